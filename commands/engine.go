@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"sync"
@@ -35,7 +36,8 @@ type Engine struct {
 	// is taken before mu.
 	handing sync.RWMutex
 
-	onCommand func(index uint64, i int) // see OnCommand
+	onCommand func(index uint64, i int)                      // see OnCommand
+	advance   func(ctx context.Context, logTime int64) error // see OnOverdue; may be nil
 
 	waker  Waker       // nil: nobody ever waits
 	outlet Outlet      // nil: nobody looks
@@ -81,7 +83,8 @@ func (e *Engine) Apply(index uint64, now int64, cmds [][]byte) [][]byte {
 // choices of the command. Whether that state is recent enough is the caller's
 // concern (a read index). To view a Write is a fault of the program.
 func (e *Engine) View(now int64, seed uint64, db int, spec *Spec, args []string) resp.Reply {
-	return new(e.Views(now, db)).runAlone(seed, spec, args)
+	reply, _ := new(e.Views(now, db)).runAlone(seed, spec, args, final)
+	return reply
 }
 
 // Freeze returns a view of the present state that stays as it is while
@@ -127,6 +130,9 @@ func (e *Engine) Hash() uint64 {
 // NextDeadline is the log time (ms) at which the next key is due, 0 if none
 // ever is.
 func (e *Engine) NextDeadline() int64 { return e.store.NextDeadline() }
+
+// NextUrgentDeadline is store.Store.NextUrgentDeadline.
+func (e *Engine) NextUrgentDeadline() int64 { return e.store.NextUrgentDeadline() }
 
 // AdjustClocks is store.Store.AdjustClocks; it takes effect with the next Apply.
 func (e *Engine) AdjustClocks(outage, wallOffset int64) {

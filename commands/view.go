@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -37,12 +38,27 @@ func (e *Engine) beginView(now int64, seed uint64, db int) *store.Tx {
 // ViewInTurn is View for a client's read. Only a few slow ones run at once, because each may build a
 // large reply.
 func (e *Engine) ViewInTurn(now int64, seed uint64, db int, spec *Spec, args []string) resp.Reply {
-	return new(e.Views(now, db)).runInTurn(seed, spec, args)
+	views := e.Views(now, db)
+	defer views.Unlock()
+	return views.Run(seed, spec, args)
 }
 
 // ViewEncoded is View for commands from another node (EncodeCommand), internal ones
 // included. The replies may alias cmds.
 func (e *Engine) ViewEncoded(now int64, seed uint64, cmds [][]byte) ([]resp.Reply, error) {
+	return new(e.Views(now, 0)).runEncoded(seed, cmds)
+}
+
+// ViewConfirmed is ViewEncoded after a read index that has returned now; see Views.Confirmed.
+func (e *Engine) ViewConfirmed(ctx context.Context, now int64, seed uint64, cmds [][]byte) ([]resp.Reply, error) {
+	views := e.Views(now, 0)
+	views.Confirmed(ctx)
+	return views.runEncoded(seed, cmds)
+}
+
+func (v *Views) runEncoded(seed uint64, cmds [][]byte) ([]resp.Reply, error) {
+	e := v.engine
+	defer v.Unlock() // a read may panic
 	replies := make([]resp.Reply, len(cmds))
 	for i, cmd := range cmds {
 		db, args, err := DecodeCommand(cmd)
@@ -65,7 +81,12 @@ func (e *Engine) ViewEncoded(now int64, seed uint64, cmds [][]byte) ([]resp.Repl
 		case noTouch:
 			spec = WithoutTouch(spec)
 		}
-		replies[i] = e.ViewInTurn(now, core.Seed(seed, uint64(i)), db, spec, args)
+		v.db = db
+		replies[i] = v.Run(core.Seed(seed, uint64(i)), spec, args)
+		v.Unlock()
+		if v.err != nil {
+			return nil, v.err
+		}
 		if e.views.budget != nil && replies[i].Size() > budget.Shares*e.views.budget() { // it is sent in one piece
 			replies[i] = errs.OverBudget
 		}
@@ -88,7 +109,10 @@ type Views struct {
 	direct bool // see EncodeFor
 	proto  resp.Proto
 
-	overdue bool // the last runAlone has met something that is due
+	// See Confirmed.
+	ctx   context.Context
+	until int64 // the log time up to which deadlines count; 0: that of the last entry
+	err   error
 }
 
 // Views returns Views at a log time, on a database.
@@ -104,10 +128,20 @@ func (v *Views) KeepBrief() { v.brief = true }
 
 // Run is Engine.ViewInTurn.
 func (v *Views) Run(seed uint64, spec *Spec, args []string) resp.Reply {
+	reply, overdue := v.try(seed, spec, args)
+	if overdue {
+		v.Unlock()
+		return v.runAfterExpiry(seed, spec, args)
+	}
+	return reply
+}
+
+// try runs a read whose reply holds unless it is overdue, which means that it depends on a deadline that has passed.
+func (v *Views) try(seed uint64, spec *Spec, args []string) (reply resp.Reply, overdue bool) {
 	e := v.engine
 	if spec.Flags&(Fast|Write) != Fast || spec.Data == nil || core.NeedsLimits(spec, args) || EventClass(e.wanted.Load())&MissEvents != 0 {
 		v.Unlock()
-		return v.runInTurn(seed, spec, args)
+		return v.takeTurn(seed, spec, args, tentative)
 	}
 	if v.tx == nil {
 		e.mu.RLock()
@@ -116,41 +150,30 @@ func (v *Views) Run(seed uint64, spec *Spec, args []string) resp.Reply {
 		v.tx.Seed(seed)
 		*v.tx.Cost() = store.Cost{Budget: v.tx.Cost().Budget}
 	}
-	reply := viewIfServed(v.tx, spec, args)
-	if v.tx.TakeOverdue() {
-		v.Unlock()
-		return v.runAfterExpiry(seed, spec, args)
-	}
-	return reply
+	v.tx.CheckDeadlines(v.until)
+	reply = viewIfServed(v.tx, spec, args)
+	return reply, v.tx.TakeOverdue()
 }
 
-func (v *Views) runInTurn(seed uint64, spec *Spec, args []string) resp.Reply {
-	reply := v.takeTurn(seed, spec, args)
-	if v.overdue {
-		return v.runAfterExpiry(seed, spec, args)
-	}
-	return reply
-}
+// attempt says whether a read is repeated if it is overdue.
+type attempt bool
 
-func (v *Views) runAfterExpiry(seed uint64, spec *Spec, args []string) resp.Reply {
-	if v.brief {
-		return errs.TooMuchWork
-	}
-	v.engine.awaitExpiry()
-	return v.takeTurn(seed, spec, args)
-}
+const (
+	tentative attempt = true
+	final     attempt = false
+)
 
-func (v *Views) takeTurn(seed uint64, spec *Spec, args []string) resp.Reply {
+func (v *Views) takeTurn(seed uint64, spec *Spec, args []string, kind attempt) (reply resp.Reply, overdue bool) {
 	if spec.Flags&Fast == 0 && !v.brief {
 		turns := v.engine.views.turns()
 		turns <- struct{}{}
 		defer func() { <-turns }()
 	}
-	return v.runAlone(seed, spec, args)
+	return v.runAlone(seed, spec, args, kind)
 }
 
 // runAlone runs a read in a view of its own.
-func (v *Views) runAlone(seed uint64, spec *Spec, args []string) resp.Reply {
+func (v *Views) runAlone(seed uint64, spec *Spec, args []string, kind attempt) (reply resp.Reply, overdue bool) {
 	if spec.Flags&Write != 0 || spec.Data == nil {
 		panic("commands: View of " + spec.Name + ", which is no read of data")
 	}
@@ -173,12 +196,15 @@ func (v *Views) runAlone(seed uint64, spec *Spec, args []string) resp.Reply {
 	if wantsMisses {
 		tx.Want(wanted)
 	}
-	reply := viewIfServed(tx, spec, args)
-	if wantsMisses {
+	if kind == tentative {
+		tx.CheckDeadlines(v.until)
+	}
+	reply = viewIfServed(tx, spec, args)
+	overdue = kind == tentative && tx.TakeOverdue()
+	if wantsMisses && !overdue {
 		missed = tx.Emitted()
 	}
-	v.overdue = tx.TakeOverdue()
-	return reply
+	return reply, overdue
 }
 
 // Unlock lets apply continue. It may be called at any time, and Run may follow.

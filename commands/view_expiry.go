@@ -1,13 +1,53 @@
 package commands
 
 import (
+	"context"
 	"time"
 
+	"coordd/commands/internal/errs"
+	"coordd/resp"
 	"coordd/store"
 )
 
-// From feature version 5, a read index does not wait for a backlog of expiry. A view hides the keys that
-// are due, but it cannot hide members or leave keys out of a count. A read that meets those waits for the log.
+// A read never hides anything by a clock, because a later leader's clock may be behind. If it depends on
+// a deadline that has passed (store/overdue.go), it waits for the log in up to two steps:
+//
+//  1. An entry takes log time past the deadline. That hides a key, even if others are removed before it.
+//  2. The backlog of expiry ends. Members, counts and the items of queues may need that.
+
+// OnOverdue sets how a read asks for an entry, for a log whose read index does not wait for deadlines.
+// advance returns when the engine has reached logTime, or has no deadline up to then. OnOverdue must
+// be called before the first view.
+func (e *Engine) OnOverdue(advance func(ctx context.Context, logTime int64) error) {
+	e.advance = advance
+}
+
+// Confirmed says that the time of the views is the leader's, from a read index. A read then shows nothing
+// that is due by that time. It may wait for the log until ctx ends, so check Err after each.
+func (v *Views) Confirmed(ctx context.Context) {
+	if v.engine.advance != nil {
+		v.ctx, v.until = ctx, v.now
+	}
+}
+
+// Err is not nil if the last read has no reply, because this replica could not reach a deadline.
+func (v *Views) Err() error { return v.err }
+
+func (v *Views) runAfterExpiry(seed uint64, spec *Spec, args []string) resp.Reply {
+	if v.brief {
+		return errs.TooMuchWork
+	}
+	if v.until != 0 {
+		if v.err = v.engine.advance(v.ctx, v.until); v.err != nil {
+			return resp.Reply{}
+		}
+		v.until = 0
+		return v.Run(seed, spec, args)
+	}
+	v.engine.awaitExpiry()
+	reply, _ := v.takeTurn(seed, spec, args, final)
+	return reply
+}
 
 // expiryStall ends the wait if the log stands still. The read then sees the members. That is still
 // linearizable, because any write that has used their collection has removed them.

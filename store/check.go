@@ -33,7 +33,7 @@ func (tx *Tx) CheckInvariants() (err error) {
 	if err != nil || !settled {
 		return err
 	}
-	if first, _ := s.earliest(); first.db != nil && (s.nextExpiry == 0 || s.nextExpiry > first.ms) {
+	if first := s.earliest().first; first.db != nil && (s.nextExpiry == 0 || s.nextExpiry > first.ms) {
 		return fmt.Errorf("the next expiry is set for %d, but is due at %d", s.nextExpiry, first.ms)
 	}
 	return s.checkAttachments()

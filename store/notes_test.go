@@ -329,3 +329,25 @@ func TestReadFromKnowsNotes(t *testing.T) {
 		}
 	}
 }
+
+// Two members have each clock and each side of the present, or no deadline. A mark that is due or not lies among them.
+func TestMemberless(t *testing.T) {
+	h := &head{now: 100, offsets: [numClocks]int64{LeaseClock: -50, WallClock: 1000}}
+	deadlines := []Expiry{{}}
+	for c := range numClocks {
+		deadlines = append(deadlines, Expiry{c, h.reading(c)}, Expiry{c, h.reading(c) + 2})
+	}
+	for _, a := range deadlines {
+		for _, b := range deadlines {
+			for _, mark := range []int64{-1, 1, 3} {
+				var n notes
+				n.setDeadline("a", a)
+				n.setDeadline("b", b)
+				n.schedule(markLapse("a", h.reading(LeaseClock)+mark))
+				if got, want := n.memberless(h, 2), h.reached(a) && h.reached(b); got != want {
+					t.Errorf("deadlines %v and %v, mark in %d ms: got %v", a, b, mark, got)
+				}
+			}
+		}
+	}
+}

@@ -15,7 +15,7 @@ func (s *Store) View(now int64) *Tx {
 		v = &view{}
 		v.bind(s)
 	}
-	v.turn = turn{now: max(s.head.now, now), view: v}
+	v.turn = turn{now: max(s.head.now, now), view: v, check: s.checkUntil(s.head.now)}
 	return &v.txs[0]
 }
 
@@ -62,13 +62,6 @@ func (tx *Tx) Detach() {
 
 // Detached reports whether Detach has been called.
 func (tx *Tx) Detached() bool { return tx.s.detachedFrom != nil }
-
-// TakeOverdue reports whether a view has read something that is due but not removed yet, since the last call.
-func (tx *Tx) TakeOverdue() bool {
-	met := tx.turn.metOverdue
-	tx.turn.metOverdue = false
-	return met
-}
 
 // NextExpiry returns the earliest log time at which something is due, which may have passed, or 0.
 func (tx *Tx) NextExpiry() int64 { return tx.s.nextExpiry }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -31,7 +32,7 @@ func (b *Blocker) watch(c *commands.Client, g *group, local *replica, db int, sp
 		local.readers.expect(r, slices.Clone(args))
 	}
 	queued()
-	if err := b.confirm(c, g); err != nil {
+	if err := b.confirm(c, g, r); err != nil {
 		return resp.Reply{}, err
 	}
 	reply, started := displaced(), false
@@ -172,14 +173,18 @@ func (b *Blocker) position(tx *store.Tx, args []string) resp.Reply {
 
 // confirm returns when this node's state is recent enough for the client's first look. One
 // that has said READONLY goes on without, when nobody answers soon.
-func (b *Blocker) confirm(c *commands.Client, g *group) error {
+func (b *Blocker) confirm(c *commands.Client, g *group, r *reader) error {
 	limit, readOnly := b.node.RequestTimeout, c.State().ReadOnly
 	if readOnly {
 		limit = commands.StaleAfter
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	if _, err := g.Read(ctx); err != nil && !readOnly {
+	lookups := make([][]byte, len(r.keys)) // they expire the streams that are due
+	for i, key := range r.keys {
+		lookups[i] = commands.EncodeCommand(nil, r.db, []string{commands.KeyVersion.Name, key})
+	}
+	if _, err := shard.Read(ctx, g.Group, lookups); err != nil && !readOnly {
 		return err
 	}
 	return nil

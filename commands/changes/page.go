@@ -72,6 +72,7 @@ func readPage(tx *store.Tx, args []string) resp.Reply {
 		return commands.WrongGroup()
 	}
 	r := pageReader{tx: tx.On(w.DB), watch: w, name: args[1], from: from, limit: int(count), whole: args[4] == "1"}
+	r.tx.CheckWatch(w)
 	r.read()
 	return r.page.reply()
 }

@@ -14,6 +14,7 @@ import (
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/ring"
+	"coordd/store"
 )
 
 // Bounds on one reply.
@@ -107,7 +108,7 @@ func (r *reader) fetch(ctx context.Context, part int, confirmed *commands.GroupS
 
 func (r *reader) view(ctx context.Context, g shard.Group, confirmed bool) (reply resp.Reply, local bool, err error) {
 	if g.Engine() != nil && !confirmed {
-		if _, err := g.ReadIndex(ctx); err != nil {
+		if err := r.confirm(ctx, g); err != nil {
 			return reply, false, err
 		}
 		confirmed = true
@@ -120,6 +121,28 @@ func (r *reader) view(ctx context.Context, g shard.Group, confirmed bool) (reply
 		return reply, false, err
 	}
 	return replies[0], false, nil
+}
+
+// confirm brings the local replica of a group up to date, including the deadlines of the watched keys.
+func (r *reader) confirm(ctx context.Context, g shard.Group) error {
+	now, err := g.ReadIndex(ctx)
+	e := g.Engine()
+	if err != nil || e == nil {
+		return err
+	}
+	check := commands.Spec{Name: readName, Flags: commands.Read | commands.Fast | commands.Internal}
+	check.Data = func(tx *store.Tx, _ []string) resp.Reply {
+		tx.CheckWatch(r.watch)
+		return resp.OK
+	}
+	views := e.Views(now, r.watch.DB)
+	views.Confirmed(ctx)
+	views.Run(0, &check, []string{check.Name})
+	views.Unlock()
+	if ctx.Err() == nil { // any error means that the replica has moved
+		return nil
+	}
+	return views.Err()
 }
 
 func (r *reader) register(ctx context.Context, g shard.Group) (resp.Reply, error) {
@@ -193,7 +216,7 @@ func (r *reader) confirmHosted(ctx context.Context) (confirmed commands.GroupSet
 	}
 	return confirmed, atOnce(parts, func(index int) (err error) {
 		if confirmed.Has(index) {
-			_, err = r.cluster.Group(index).ReadIndex(ctx)
+			err = r.confirm(ctx, r.cluster.Group(index))
 		}
 		return err
 	})

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -103,14 +104,10 @@ func (c *Coordinator) viewOn(ctx context.Context, group int, recent bool, args [
 	g, cmds := c.cfg.Cluster.Group(group), [][]byte{commands.EncodeCommand(nil, 0, args)}
 	var views []resp.Reply
 	var err error
-	now := g.Now()
-	if g.Engine() != nil && recent {
-		now, err = g.Read(ctx)
-	}
-	if e := g.Engine(); err == nil && e != nil && now != 0 {
+	if e, now := g.Engine(), g.Now(); !recent && e != nil && now != 0 {
 		views, err = e.ViewEncoded(now, rand.Uint64(), cmds)
-	} else if err == nil {
-		views, err = g.View(ctx, cmds)
+	} else {
+		views, err = shard.Read(ctx, g, cmds)
 	}
 	if err != nil {
 		return resp.Reply{}, err

@@ -20,6 +20,7 @@ type backend struct {
 	routes   *routing.Node
 	requests timeouts                            // the request timeout
 	reads    timeouts                            // the first attempt at a read confirmation
+	readOnly timeouts                            // the same after READONLY
 	bulk     [ring.MaxGroups]*semaphore.Weighted // see bulkBytes
 	scripts  scripts.Copier
 
@@ -36,6 +37,7 @@ func newBackend(node *Node, routes *routing.Node) *backend {
 		routes:   routes,
 		requests: timeouts{after: node.RequestTimeout, looping: node.Replication.Looping},
 		reads:    timeouts{after: min(firstReadAttempt, node.RequestTimeout), looping: node.Replication.Looping},
+		readOnly: timeouts{after: min(commands.StaleAfter, node.RequestTimeout), looping: node.Replication.Looping},
 	}
 	for g := range b.bulk {
 		b.bulk[g] = semaphore.NewWeighted(bulkInFlight)
@@ -63,8 +65,16 @@ func (b *backend) catchUp() {
 }
 
 // firstReadAttempt is how long a read waits before the session checks that its client is still
-// connected, which costs a goroutine. After READONLY the read then uses the local state.
-const firstReadAttempt = commands.StaleAfter
+// connected, which costs a goroutine. The read then starts over, so this exceeds any ordinary round trip.
+const firstReadAttempt = 500 * time.Millisecond
+
+// firstRead returns the context for the first attempt at a read confirmation. After READONLY it is the only one.
+func (b *backend) firstRead(readOnly, looping bool) context.Context {
+	if readOnly {
+		return b.readOnly.begin(time.Now(), looping)
+	}
+	return b.reads.begin(time.Now(), looping)
+}
 
 // timeouts makes contexts with a fixed timeout. Requests that begin at about the same time share
 // one, because a timer costs as much as a read.

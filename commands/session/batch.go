@@ -50,7 +50,10 @@ func (b *batch) Add(session resp.Session, cmds []resp.Command) bool {
 	s.handoff.left.Store(int32(len(p.plan.segments)))
 	for i := range p.plan.segments {
 		seg := &p.plan.segments[i]
-		j := b.requestFor(requestKind{seg.group, seg.writes, seg.class() == commands.RenewalBatch, seg.early, s.exec.loop.on(), ordered})
+		j := b.requestFor(requestKind{
+			group: seg.group, writes: seg.writes, renewal: seg.class() == commands.RenewalBatch, early: seg.early,
+			looping: s.exec.loop.on(), ordered: ordered, readOnly: s.state.ReadOnly && !seg.writes,
+		})
 		seg.joint, j.members = true, append(j.members, member{s, seg})
 	}
 	return true

@@ -184,9 +184,9 @@ func (c checks) replica() {
 			_, err = g.ReadIndex(c.ctx)
 		}
 	case last.through >= c.ops[len(c.ops)-1].number:
-		c.now, c.confirmed = last.now, true
+		c.now, c.stale, c.confirmed = last.now, last.stale, true
 	case (g.Engine() != nil || c.reads.Active()) && c.mayWait():
-		c.now, err = c.confirmRead(c.ctx, g, last.asked)
+		c.now, c.stale, err = c.confirmRead(c.ctx, g, last.asked)
 		c.confirmed = err == nil
 	}
 	if err != nil {
@@ -297,14 +297,14 @@ func (c checks) authorizeRead(o *op) {
 
 // confirmRead returns the log time once this node's replica is recent enough for the client to read.
 // After a short first attempt, which asked skips, it also ends if the client disconnects.
-func (x *executor) confirmRead(ctx context.Context, g shard.Group, asked bool) (nowMillis int64, err error) {
+func (x *executor) confirmRead(ctx context.Context, g shard.Group, asked bool) (nowMillis int64, stale bool, err error) {
 	if !asked {
-		if now, err := g.Read(x.backend.reads.begin(time.Now(), x.loop.on())); err == nil {
-			return now, nil
+		if now, err := g.Read(x.backend.firstRead(x.state.ReadOnly, x.loop.on())); err == nil {
+			return now, false, nil
 		}
 	}
 	if x.state.ReadOnly && shard.Loaded(g) { // a stale value, as from a Redis replica
-		return g.Now(), nil
+		return g.Now(), true, nil
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -317,5 +317,6 @@ func (x *executor) confirmRead(ctx context.Context, g shard.Group, asked bool) (
 		case <-ctx.Done():
 		}
 	}()
-	return g.Read(ctx)
+	nowMillis, err = g.Read(ctx)
+	return nowMillis, false, err
 }

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"coordd/commands"
 	"coordd/commands/internal/testnode"
 	"coordd/commands/session/internal/failure"
 )
@@ -77,8 +78,8 @@ func TestStaleReads(t *testing.T) {
 		r.logs[0].Hang = true
 		begin := time.Now()
 		r.expect(t, "readonly x\nGET a", "+OK|$-1|")
-		if took := time.Since(begin); took != firstReadAttempt {
-			t.Errorf("a leader that is silent is waited for %v, want %v", took, firstReadAttempt)
+		if took := time.Since(begin); took != commands.StaleAfter {
+			t.Errorf("a leader that is silent is waited for %v, want %v", took, commands.StaleAfter)
 		}
 	})
 }

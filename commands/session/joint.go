@@ -6,7 +6,6 @@ import (
 	"math"
 	"runtime/debug"
 	"sync/atomic"
-	"time"
 
 	"coordd/commands"
 	"coordd/commands/session/internal/output"
@@ -24,12 +23,13 @@ type jointRequest struct {
 
 // requestKind is what the members of a joint request have in common.
 type requestKind struct {
-	group   int
-	writes  bool
-	renewal bool
-	early   bool
-	looping bool // the batch delay counts closed-loop clients only
-	ordered bool // with other connections (package ordering)
+	group    int
+	writes   bool
+	renewal  bool
+	early    bool
+	looping  bool // the batch delay counts closed-loop clients only
+	ordered  bool // with other connections (package ordering)
+	readOnly bool // reads after READONLY
 }
 
 type member struct {
@@ -172,7 +172,7 @@ func (j *jointRequest) commit(ctx context.Context, g shard.Group, cmds [][]byte)
 // confirm makes the first, short attempt at a read confirmation. If that fails, each member
 // goes on waiting by itself, since it depends on the client for how long.
 func (j *jointRequest) confirm(g shard.Group) {
-	ctx := j.h.backend.reads.begin(time.Now(), j.looping)
+	ctx := j.h.backend.firstRead(j.readOnly, j.looping)
 	if j.looping && len(j.members) > 1 {
 		ctx = j.h.node.Replication.Readers(ctx, len(j.members))
 	}

@@ -81,6 +81,7 @@ type stop struct {
 	asked   bool   // the first attempt at a read confirmation has failed
 	through uint64 // the reads up to this number are confirmed
 	now     int64  // the log time of that
+	stale   bool   // see segment.stale
 }
 
 // result is the answer to an op.

@@ -3,6 +3,7 @@ package session
 import (
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"coordd/commands"
 	"coordd/commands/session/internal/output"
@@ -53,12 +54,10 @@ func (x *executor) answerAll(ops []*op, replies []resp.Reply) {
 
 // readLocal runs reads until their replies are large. It drops one for which the node has no memory.
 func (x *executor) readLocal(e *commands.Engine, s *segment) {
-	views := e.Views(s.now, x.state.DB)
-	if views.EncodeFor(x.state.Proto); s.joint {
-		views.KeepBrief()
-	}
+	views := x.viewsOf(e, s)
 	defer views.Unlock()
-	n, needs := 0, 0
+	n := 0
+	next := stop{through: s.ops[len(s.ops)-1].number, now: s.now, stale: s.stale}
 	for total := 0; n < len(s.ops) && total < largeReply; n++ {
 		o, spec := s.ops[n], s.ops[n].call.spec
 		if n%commands.WarmAtOnce == 0 && n+1 < len(s.ops) {
@@ -72,6 +71,13 @@ func (x *executor) readLocal(e *commands.Engine, s *segment) {
 			spec = commands.WithScriptReads(spec, x.client.Author(o.number), x.reads.Scripts().ScriptRead)
 		}
 		reply := views.Run(rand.Uint64(), spec, o.call.args)
+		if views.Err() != nil {
+			next = stop{asked: true} // it starts over, since the leader or the replica may be gone
+			if s.ctx.Err() != nil && !x.state.ReadOnly {
+				o.fail(x.node.Unavailable)
+			}
+			break
+		}
 		if s.joint && commands.ExceededRequestLimit(reply) {
 			break // the connection's goroutine repeats it
 		}
@@ -81,7 +87,7 @@ func (x *executor) readLocal(e *commands.Engine, s *segment) {
 		}
 		memory, _ := output.Measure(&reply)
 		if memory >= largeReply && !x.replies.Try(memory) {
-			needs = memory
+			next.memory = memory
 			break
 		} else if memory >= largeReply {
 			o.held = memory
@@ -92,11 +98,27 @@ func (x *executor) readLocal(e *commands.Engine, s *segment) {
 		}
 	}
 	if n < len(s.ops) && !s.ops[n].last().waits {
-		s.ops[n].stop = &stop{memory: needs, through: s.ops[len(s.ops)-1].number, now: s.now}
+		s.ops[n].stop = new(next)
 	}
 	if views.Unlock(); x.state.Tracking.On {
 		e.Settle() // what led to these values is invalidated before they are sent
 	}
+}
+
+func (x *executor) viewsOf(e *commands.Engine, s *segment) commands.Views {
+	views := e.Views(s.now, x.state.DB)
+	views.EncodeFor(x.state.Proto)
+	if s.joint {
+		views.KeepBrief()
+	}
+	switch {
+	case s.stale:
+	case x.state.ReadOnly:
+		views.Confirmed(x.backend.readOnly.begin(time.Now(), false))
+	default:
+		views.Confirmed(s.ctx)
+	}
+	return views
 }
 
 // prefetch brings the keys of the next reads into the CPU cache.

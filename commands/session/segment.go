@@ -34,6 +34,7 @@ type segment struct {
 	// Set by the checks.
 	confirmed bool             // the local replica is recent enough
 	now       int64            // its log time
+	stale     bool             // no leader has confirmed it, which READONLY permits
 	request   *runaway.Request // nil without scripts
 	bulk      int64            // see bulkBytes
 

@@ -104,5 +104,5 @@ func (l *local) View(ctx context.Context, cmds [][]byte) ([]resp.Reply, error) {
 	if err != nil {
 		return nil, err
 	}
-	return l.engine.ViewEncoded(now, rand.Uint64(), cmds)
+	return l.engine.ViewConfirmed(ctx, now, rand.Uint64(), cmds)
 }

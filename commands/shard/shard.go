@@ -4,6 +4,7 @@ package shard
 
 import (
 	"context"
+	"math/rand/v2"
 
 	"coordd/commands"
 	"coordd/resp"
@@ -18,7 +19,8 @@ type Group interface {
 	// ProposeNotify is Propose, and calls queued once the order of cmds is fixed.
 	ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) (replies [][]byte, err error)
 	// ReadIndex returns the leader's log time once this node has received the effects of
-	// every write acknowledged before the call.
+	// every write acknowledged before the call. Deadlines up to that time need not have taken
+	// effect; see commands.Views.Confirmed.
 	ReadIndex(ctx context.Context) (nowMillis int64, err error)
 	// Read is ReadIndex at the configured read consistency.
 	Read(ctx context.Context) (nowMillis int64, err error)
@@ -33,6 +35,23 @@ type Group interface {
 	// WantTouched makes the group's effects include Touched until release is called, from
 	// the next ReadIndex on. A node without a replica otherwise receives only Emitted.
 	WantTouched() (release func())
+}
+
+// Read is Group.View at the configured read consistency.
+func Read(ctx context.Context, g Group, cmds [][]byte) ([]resp.Reply, error) {
+	if g.Engine() == nil {
+		return g.View(ctx, cmds)
+	}
+	now, err := g.Read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if e := g.Engine(); e != nil {
+		if replies, err := e.ViewConfirmed(ctx, now, rand.Uint64(), cmds); err == nil {
+			return replies, nil
+		}
+	}
+	return g.View(ctx, cmds) // the replica may have moved
 }
 
 // Map is an immutable slot map.

@@ -46,22 +46,6 @@ var knownFailures = []knownFailure{
 		history: "groups=1 workloads=waiters actions=failover",
 	},
 	{
-		name:    "queue-looks-empty",
-		pattern: `^missing jobs: \d`,
-		needs:   "small-thresholds=yes",
-		history: "groups=1 workloads=expiry-bursts actions=slow-link small-thresholds=yes",
-	},
-	{
-		name:    "read-round-trips",
-		pattern: `^slow reads: .* take [1-6]\.\d+ round trips`,
-		history: "groups=1 workloads=read-cost episodes=0",
-	},
-	{
-		name:    "reads-beside-expiry",
-		pattern: `^slow reads: .* beside expiry wait for \d\.`,
-		history: "groups=1 workloads=read-cost episodes=0",
-	},
-	{
 		name:    "history-evicts-cache",
 		pattern: `^ordinary work \(watched: true\)`,
 		history: "groups=1 workloads=memory episodes=0",

@@ -12,8 +12,8 @@ type plantedBug struct {
 var plantedBugs = []plantedBug{
 	// A leader reads without asking whether it still leads.
 	{"read-unconfirmed", byHistories("groups=1 workloads=keys actions=firewall"), []build.Edit{
-		{File: "raftfsm/internal/readindex/confirm.go", Old: "\t\tc.gather(claims, voters, body)\n",
-			New: "if PLANTED { for _, cl := range claims { cl.need = 0 } } else { c.gather(claims, voters, body) }\n"},
+		{File: "raftfsm/internal/readindex/leader.go", Old: "return p, rd.replica.MajorityWith(w.node) &&",
+			New: "return p, (PLANTED || rd.replica.MajorityWith(w.node)) &&"},
 	}},
 	// The log acknowledges entries 300 ms before it writes them.
 	{"reply-before-fsync", byHistories("groups=1 workloads=keys,appends actions=outage"), []build.Edit{
@@ -72,11 +72,58 @@ var plantedBugs = []plantedBug{
 	}},
 	// A voter confirms a read although it is in another term.
 	{"read-ignores-term", byHistories("groups=1 workloads=keys actions=brief-firewall"), []build.Edit{
-		{File: "raftfsm/internal/readindex/confirm.go", Old: "term == cl.point.term &&", New: "(PLANTED || term == cl.point.term) &&"},
+		{File: "raftfsm/internal/readindex/round.go", Old: "term == cl.point.term &&", New: "(PLANTED || term == cl.point.term) &&"},
 	}},
 	// With an even number of voters, half of them answer reads without a majority.
 	{"read-confirmed-by-half", byTest("raftfsm/internal/readindex", "TestReadNeedsAMajorityInTheLeadersTerm"), []build.Edit{
-		{File: "raftfsm/internal/readindex/confirm.go", Old: "len(all)/2", New: "(len(all)-map[bool]int{true: 1}[PLANTED])/2"},
+		{File: "raftfsm/internal/readindex/round.go", Old: "len(all)/2", New: "(len(all)-map[bool]int{true: 1}[PLANTED])/2"},
+	}},
+	// A read is answered by a round that started before it.
+	{"read-joins-running-round", byTest("raftfsm/internal/readindex", "TestAReadIgnoresEarlierRounds"), []build.Edit{
+		{File: "raftfsm/internal/readindex/follower.go", Old: "\tr := f.replica\n",
+			New: "r := f.replica\nif c := f.last; PLANTED && c != nil && !c.over.Load() { c.waiting = append(c.waiting, waiting...); finished(); return }\n"},
+		{File: "raftfsm/internal/readindex/follower.go", Old: "\tslow := ", New: "if PLANTED { f.last = c }\nslow := "},
+		{File: "raftfsm/internal/readindex/follower.go", Old: "type follower struct {\n", New: "type follower struct {\nlast *leaderCall\n"},
+	}},
+	// The follower that asks counts although it is in another term.
+	{"asker-in-any-term", byTest("raftfsm/internal/readindex", "TestWhenTheAskingNodeCounts"), []build.Edit{
+		{File: "raftfsm/internal/readindex/leader.go", Old: "if w.term != p.term {",
+			New: "if !PLANTED && w.term != p.term {"},
+	}},
+	// A leader that has voted in a later term counts itself.
+	{"leader-in-any-term", byTest("raftfsm/internal/readindex", "TestADeposedLeaderConfirmsNothing"), []build.Edit{
+		{File: "raftfsm/internal/readindex/leader.go", Old: "rd.replica.Term() == term",
+			New: "(PLANTED || rd.replica.Term() == term)"},
+	}},
+	// A learner that asks counts as a voter.
+	{"asker-without-vote", byTest("raftfsm/internal/readindex", "TestWhenTheAskingNodeCounts"), []build.Edit{
+		{File: "raftfsm/internal/replica/replica.go", Old: "if s.Suffrage != raft.Voter {",
+			New: "if s.Suffrage != raft.Voter {\nif PLANTED && string(s.ID) == other { among++ }"},
+	}},
+	// The leader and the follower that asks are taken for a majority of four.
+	{"asker-makes-half", byTest("raftfsm/internal/readindex", "TestWhenTheAskingNodeCounts"), []build.Edit{
+		{File: "raftfsm/internal/replica/replica.go", Old: "among > voters/2",
+			New: "among > voters/2 || PLANTED && among == 2"},
+	}},
+	// A replica that has forgotten its past confirms reads.
+	{"abstainer-confirms", byTest("raftfsm/internal/readindex", "TestAnAbstainingReplicaConfirmsNothing"), []build.Edit{
+		{File: "raftfsm/internal/readindex/confirm.go", Old: "if r.Abstains() {",
+			New: "if !PLANTED && r.Abstains() {"},
+	}},
+	// A replica is read before it has applied the read index.
+	{"read-before-apply", byTest("raftfsm/internal/readindex", "TestAReadWaitsForApply"), []build.Edit{
+		{File: "raftfsm/internal/readindex/reader.go", Old: "if r.Applied() >= p.index {",
+			New: "if PLANTED || r.Applied() >= p.index {"},
+	}},
+	// A follower of an older release sees keys after their deadlines.
+	{"older-follower-gets-no-tick", byTest("raftfsm/internal/readindex", "TestOnlyReadsThatAskGetATick"), []build.Edit{
+		{File: "raftfsm/internal/readindex/follower.go", Old: "question{tick: true}",
+			New: "question{tick: !PLANTED}"},
+	}},
+	// A read of a queue misses the items that are due to return.
+	{"read-misses-returning-items", byTest("commands", "TestEveryReadAtEveryDeadline"), []build.Edit{
+		{File: "store/overdue.go", Old: "return mayBeList &&",
+			New: "return !PLANTED && mayBeList &&"},
 	}},
 	// With lease reads, a leader that has handed over answers with stale data.
 	{"lease-survives-transfer", byTest("raftfsm/internal/readindex", "TestNoLeaseAfterATransfer"), []build.Edit{
@@ -105,7 +152,7 @@ var plantedBugs = []plantedBug{
 	}},
 	// Idle time extends locks and leases as if it were an outage.
 	{"idle-time-counts-as-outage", byTest("integration/simulation", "TestLockExpiresOnTimeInAnIdleCluster"), []build.Edit{
-		{File: "raftfsm/internal/logtime/keeper.go", Old: "if k.replica.HasLeases() {", New: "if !PLANTED && k.replica.HasLeases() {"},
+		{File: "raftfsm/internal/logtime/keeper.go", Old: "if r.HasLeases() {", New: "if !PLANTED && r.HasLeases() {"},
 	}},
 	// A read sees members that are due at exactly the present log time, behind a backlog.
 	{"read-skips-expiry-backlog", byTest("commands", "TestReadsAroundTheDeadlineOfABacklog"), []build.Edit{

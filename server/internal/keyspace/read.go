@@ -1,9 +1,6 @@
 package keyspace
 
 import (
-	"context"
-	"math/rand/v2"
-
 	"coordd/commands"
 	"coordd/commands/script"
 	"coordd/commands/shard"
@@ -39,7 +36,7 @@ func (k *Reader) ViewSlot(slot uint16, db int, args []string) resp.Reply {
 	cmds := [][]byte{commands.EncodeCommand(nil, db, args)}
 	for {
 		m := k.Raft.Map()
-		replies, err := readGroup(ctx, k.Raft.Shard(m.Ring.Owner(slot)), cmds)
+		replies, err := shard.Read(ctx, k.Raft.Shard(m.Ring.Owner(slot)), cmds)
 		if err == nil && !commands.IsWrongGroup(replies[0]) {
 			return replies[0]
 		}
@@ -47,20 +44,6 @@ func (k *Reader) ViewSlot(slot uint16, db int, args []string) resp.Reply {
 			return k.Raft.NoLeader()
 		}
 	}
-}
-
-// readGroup is Group.View at the configured read consistency.
-func readGroup(ctx context.Context, g shard.Group, cmds [][]byte) ([]resp.Reply, error) {
-	if g.Engine() != nil {
-		now, err := g.Read(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if e := g.Engine(); e != nil {
-			return e.ViewEncoded(now, rand.Uint64(), cmds)
-		}
-	}
-	return g.View(ctx, cmds)
 }
 
 // Commands returns the read that ReadOnlyScript uses.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"coordd/raftfsm"
 )
@@ -12,12 +14,18 @@ const (
 	maxInFlight = 2 // batches; one slow read does not hold up the rest
 	batchBytes  = 256 << 10
 	batchCalls  = 256
+
+	// If the leader is far, a batch leaves anyway after overlapAfter for each that is in flight.
+	overlapAfter   = 500 * time.Microsecond
+	maxOverlapping = 8
 )
 
 // batcher combines concurrent requests. A request never joins a batch that has been sent,
 // so reads stay linearizable.
 type batcher[Q, A any] struct {
 	send func(context.Context, []Q) ([]A, error)
+	// large is set by send while the replies are, so that few are in memory at once.
+	large atomic.Bool
 
 	mu       sync.Mutex // guards all below, and the batches' callers
 	queue    []*batch[Q, A]
@@ -63,12 +71,24 @@ func (b *batcher[Q, A]) join(request Q, bytes int) (joined *batch[Q, A], positio
 		if b.inFlight < maxInFlight {
 			b.inFlight++
 			go b.drain()
+		} else {
+			time.AfterFunc(time.Duration(b.inFlight)*overlapAfter, func() { b.overlap(joined) })
 		}
 	}
 	joined.requests = append(joined.requests, request)
 	joined.bytes += bytes
 	joined.callers++
 	return joined, len(joined.requests) - 1
+}
+
+// overlap adds a sender if a batch is still queued.
+func (b *batcher[Q, A]) overlap(queued *batch[Q, A]) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if slices.Contains(b.queue, queued) && b.inFlight < maxOverlapping && !b.large.Load() {
+		b.inFlight++
+		go b.drain()
+	}
 }
 
 func (b *batcher[Q, A]) leave(left *batch[Q, A]) {
@@ -92,7 +112,8 @@ func (b *batcher[Q, A]) drain() {
 func (b *batcher[Q, A]) next() *batch[Q, A] {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.queue) == 0 {
+	tooMany := b.inFlight > maxInFlight && b.large.Load()
+	if len(b.queue) == 0 || tooMany {
 		b.inFlight--
 		return nil
 	}

@@ -116,6 +116,9 @@ func (c *Cluster) Open(id int, e *commands.Engine) raftfsm.Machine {
 	}
 	g, r := &c.groups[Index(id)], &replica{engine: e}
 	e.Observe(func(done *commands.Effects) { g.applied(r, done) })
+	if !c.cfg.StaleReads {
+		e.OnOverdue(func(ctx context.Context, logTime int64) error { return g.advance(ctx, r, logTime) })
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e.Listen(commands.EventClass(c.events.Load()))

@@ -159,6 +159,7 @@ func TestBatcherCombinesWaitingRequests(t *testing.T) {
 			wait.Sleep(ctx, time.Second)
 			return requests, ctx.Err()
 		}}
+		b.large.Store(true) // so that no third batch overlaps
 		for i := range 9 {
 			go func() {
 				if got, err := b.do(t.Context(), i, 1); got != i || err != nil {
@@ -176,6 +177,27 @@ func TestBatcherCombinesWaitingRequests(t *testing.T) {
 		if got := []int{<-sizes, <-sizes, <-sizes}; !slices.Equal(got, []int{1, 1, 8}) {
 			t.Errorf("batch sizes %v", got)
 		}
+	})
+}
+
+func TestBatchesToAFarLeaderOverlap(t *testing.T) {
+	const roundTrip = time.Second
+	synctest.Test(t, func(t *testing.T) {
+		b := batcher[int, int]{send: func(_ context.Context, requests []int) ([]int, error) {
+			time.Sleep(roundTrip)
+			return requests, nil
+		}}
+		for i := range maxOverlapping + 1 {
+			go func() {
+				began := time.Now()
+				_, err := b.do(t.Context(), i, 1)
+				if queued := time.Since(began) > roundTrip*11/10; err != nil || queued != (i == maxOverlapping) {
+					t.Errorf("request %d took %v: %v", i, time.Since(began), err)
+				}
+			}()
+			time.Sleep(roundTrip / 100)
+		}
+		time.Sleep(time.Minute)
 	})
 }
 

@@ -138,11 +138,29 @@ func (g *group) readLocally(ctx context.Context) (r *replica, now int64, err err
 	if r == nil {
 		return nil, 0, nil
 	}
-	now, err = log.ReadIndex(ctx)
+	now, err = g.cluster.readIndex(ctx, log)
 	if err != nil && ctx.Err() == nil {
 		if _, current := g.local(); current != log {
 			return nil, 0, nil
 		}
 	}
 	return r, now, err
+}
+
+// readIndex brings a replica up to date. Deadlines are left to the reads that depend on them. But on a node
+// with stale reads those never wait for the log, so there it waits for all.
+func (c *Cluster) readIndex(ctx context.Context, log *raftfsm.Group) (now int64, err error) {
+	if c.cfg.StaleReads {
+		return log.ReadIndex(ctx)
+	}
+	return log.CatchUp(ctx)
+}
+
+// advance implements commands.Engine.OnOverdue for a replica. It fails once that has moved.
+func (g *group) advance(ctx context.Context, r *replica, logTime int64) error {
+	current, log := g.local()
+	if current != r {
+		return raftfsm.ErrUnavailable
+	}
+	return log.Advance(ctx, logTime)
 }

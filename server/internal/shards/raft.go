@@ -53,7 +53,10 @@ func (s *Set) Add(id int) { *s |= 1 << Index(id) }
 // Machine adapts an engine to raftfsm.
 type Machine struct{ *commands.Engine }
 
-var _ raftfsm.VersionedMachine = Machine{}
+var (
+	_ raftfsm.VersionedMachine = Machine{}
+	_ raftfsm.BatchingMachine  = Machine{}
+)
 
 // Freeze implements raftfsm.Machine.
 func (m Machine) Freeze() raftfsm.Frozen { return m.Engine.Freeze() }

@@ -127,7 +127,7 @@ func serveReadIndex(ctx context.Context, r request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	now, err := r.log.ReadIndex(ctx)
+	now, err := r.log.CatchUp(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package shards
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
@@ -9,6 +10,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/internal/varint"
+	"coordd/raftfsm"
 	"coordd/resp"
 )
 
@@ -17,11 +19,12 @@ func (g *group) View(ctx context.Context, cmds [][]byte) (replies []resp.Reply, 
 	if err != nil {
 		return nil, err
 	}
-	if r == nil {
+	if r != nil {
+		replies, err = r.engine.ViewConfirmed(ctx, now, rand.Uint64(), cmds)
+	}
+	if r == nil || errors.Is(err, raftfsm.ErrUnavailable) { // the replica may have moved
 		body := appendFields(nil, cmds...)
 		replies, err = g.views.do(ctx, views{body, len(cmds), shard.IsPartial(ctx)}, len(body))
-	} else {
-		replies, err = r.engine.ViewEncoded(now, rand.Uint64(), cmds)
 	}
 	if err != nil {
 		return nil, err
@@ -57,6 +60,7 @@ func (g *group) sendViews(ctx context.Context, requests []views) ([][]resp.Reply
 				if wire, err = g.call(ctx, viewCall, unanswered.Rest); err != nil {
 					return nil, err
 				}
+				g.views.large.Store(len(wire) >= pageBytes)
 			}
 			unanswered.Bytes()
 			reply, n, err := resp.ParseDeep(wire)
@@ -70,7 +74,7 @@ func (g *group) sendViews(ctx context.Context, requests []views) ([][]resp.Reply
 }
 
 func (c *Cluster) serveView(ctx context.Context, r request) (wire []byte, err error) {
-	now, err := r.log.ReadIndex(ctx)
+	now, err := c.readIndex(ctx, r.log)
 	if err != nil {
 		return nil, err
 	}
@@ -78,22 +82,29 @@ func (c *Cluster) serveView(ctx context.Context, r request) (wire []byte, err er
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		wire = c.view(r.engine, now, in.Bytes()).Append(wire, resp.Wire)
+		reply, err := c.view(ctx, r.engine, now, in.Bytes())
+		if err != nil {
+			return nil, err
+		}
+		wire = reply.Append(wire, resp.Wire)
 	}
 	return wire, nil
 }
 
-// view runs one encoded read. Its failure spares the rest of the batch, and the node.
-func (c *Cluster) view(e *commands.Engine, now int64, cmd []byte) (reply resp.Reply) {
+// view runs one encoded read. Unless the group is unavailable, its failure spares the rest of the batch, and the node.
+func (c *Cluster) view(ctx context.Context, e *commands.Engine, now int64, cmd []byte) (reply resp.Reply, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			c.cfg.Log.Error("a forwarded read panicked", "panic", cause, "stack", string(debug.Stack()))
 			reply = resp.Error("ERR internal error, see the log of the group's leader")
 		}
 	}()
-	replies, err := e.ViewEncoded(now, rand.Uint64(), [][]byte{cmd})
-	if err != nil {
-		return resp.Error("ERR " + err.Error())
+	switch replies, err := e.ViewConfirmed(ctx, now, rand.Uint64(), [][]byte{cmd}); {
+	case errors.Is(err, raftfsm.ErrUnavailable):
+		return reply, err
+	case err != nil:
+		return resp.Error("ERR " + err.Error()), nil
+	default:
+		return replies[0], nil
 	}
-	return replies[0]
 }

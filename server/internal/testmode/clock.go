@@ -89,7 +89,7 @@ func (c *Clock) drain(ctx context.Context, id int) error {
 	}
 }
 
-// Sync waits until this node has applied all acknowledged writes, and due keys have expired.
+// Sync waits until this node has applied all acknowledged writes.
 func (c *Clock) Sync(ctx context.Context) error {
 	for _, id := range append([]int{shards.Registry}, c.Topology.GroupsWithSlots()...) {
 		if err := c.Raft.ReadIndex(ctx, id); err != nil {

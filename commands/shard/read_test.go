@@ -1,9 +1,10 @@
-package keyspace
+package shard_test
 
 import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
 )
 
@@ -12,7 +13,7 @@ func TestReadWithAndWithoutAReplica(t *testing.T) {
 	groups.Do(0, "SET", "k", "v")
 	get := [][]byte{commands.EncodeCommand(nil, 0, []string{"GET", "k"})}
 	for name, node := range map[string]*shardtest.Node{"hosted": groups.Node(nil, 0), "remote": groups.Node(nil)} {
-		if replies, err := readGroup(t.Context(), node.Group(0), get); err != nil || replies[0].Str != "v" {
+		if replies, err := shard.Read(t.Context(), node.Group(0), get); err != nil || replies[0].Str != "v" {
 			t.Errorf("%s: %v, %v", name, replies, err)
 		}
 	}

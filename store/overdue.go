@@ -1,0 +1,225 @@
+package store
+
+import (
+	"strings"
+
+	"coordd/store/internal/trie"
+)
+
+// Only a log entry can expire something, so a view may meet a deadline that has passed but not taken effect.
+// It then notes that it is overdue, and its caller repeats the read when the log has caught up.
+//
+// A read depends on the deadlines of the keys that it looks up, of their members, of the leases that they are
+// attached to, and of the hidden items of queues. It does not depend on a blocked command that a deadline
+// will wake, since that is a concurrent write. Nor does it wait for a backlog of leases or scheduled members.
+
+// deadlineCheck is what a view knows about deadlines. The zero value checks nothing.
+type deadlineCheck struct {
+	until  int64 // log time
+	anyDue bool  // the store has a deadline up to then
+	urgent bool  // it has one that is no TTL; see NextUrgentDeadline
+	met    bool  // the read depends on one
+
+	// A tentative read is counted only if it is not repeated.
+	tentative    bool
+	hits, misses uint64
+}
+
+func (s *Store) checkUntil(logTime int64) deadlineCheck {
+	next, urgent := s.NextDeadline(), s.NextUrgentDeadline()
+	return deadlineCheck{
+		until:  logTime,
+		anyDue: next != 0 && next <= logTime,
+		urgent: urgent != 0 && urgent <= logTime,
+	}
+}
+
+// CheckDeadlines begins a read in a view that will be repeated if it depends on a deadline up to a log time, or
+// up to that of the last entry if that is later. TakeOverdue must end it.
+func (tx *Tx) CheckDeadlines(logTime int64) {
+	tx.turn.check = tx.s.checkUntil(max(logTime, tx.s.head.now))
+	tx.turn.check.tentative = tx.turn.check.anyDue
+}
+
+// TakeOverdue reports whether a view has read something that is due but not removed yet, since the last call.
+func (tx *Tx) TakeOverdue() bool {
+	c := &tx.turn.check
+	met := c.met
+	if c.tentative && !met {
+		tx.s.access.hits.Add(c.hits)
+		tx.s.access.misses.Add(c.misses)
+	}
+	c.met, c.tentative = false, false
+	return met
+}
+
+// CheckWatch makes a view overdue if the next entry may expire something that w covers. It does not
+// wait for a backlog, whose events the watcher must go on reading.
+func (tx *Tx) CheckWatch(w Watch) {
+	if tx.turn.check.anyDue && (w.Prefix || tx.changes(w.Key, tx.stored(w.Key))) {
+		tx.dependOnTime()
+	}
+}
+
+// dependOnTime makes a view overdue if any deadline has passed since the last entry.
+func (tx *Tx) dependOnTime() {
+	if c := &tx.turn.check; c.anyDue && c.until > tx.s.head.now {
+		c.met = true
+	}
+}
+
+// dependOnAll makes a view overdue if any deadline has passed.
+func (tx *Tx) dependOnAll() {
+	if c := &tx.turn.check; c.anyDue {
+		c.met = true
+	}
+}
+
+// checkKey notes the deadlines that the lookup of a key depends on. e is nil if it is absent.
+func (tx *Tx) checkKey(key string, e *entry) {
+	c := &tx.turn.check
+	if c.met || !tx.changes(key, e) {
+		return
+	}
+	if tx.s.isHeld(tx.db, key) { // its expiry is suspended, so an entry only makes it unreadable
+		tx.dependOnTime()
+	} else {
+		c.met = true
+	}
+}
+
+// changes reports whether a deadline that has passed changes what the view shows of a key.
+func (tx *Tx) changes(key string, e *entry) bool {
+	if tx.expires(e) {
+		return true
+	}
+	return tx.turn.check.urgent && tx.changesIndirectly(key, e)
+}
+
+// checkScan notes the deadlines that can add keys to the database, or remove some that have none themselves.
+func (tx *Tx) checkScan() {
+	if !tx.turn.check.urgent {
+		return
+	}
+	switch {
+	case tx.db.number < Databases && tx.Reserved().hasDueMembers():
+		tx.dependOnAll() // a queue may become a key again
+	case tx.db.isOfClients(), tx.db.number == Leases && tx.leasesEnd():
+		tx.dependOnTime()
+	}
+}
+
+func (tx *Tx) hasDueMembers() bool {
+	for c := range numClocks {
+		if index := &tx.db.lapses[c]; index.n > 0 && tx.passed(Expiry{c, index.first().ms}) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkAttachment notes the deadlines of an attachment's key. It stays attached until that is removed.
+func (tx *Tx) checkAttachment(a Attachment) {
+	if tx.turn.check.anyDue && tx.hasPassedDeadline(tx.On(a.database()).stored(a.Key)) {
+		tx.turn.check.met = true
+	}
+}
+
+// isOfClients reports whether this is a client's database, or the Reserved one beside it.
+func (d *database) isOfClients() bool { return d.number < Databases || d.isReserved() }
+
+// passed reports whether a deadline is within the check.
+func (tx *Tx) passed(e Expiry) bool {
+	return e.At != 0 && tx.s.head.convert(e, LogClock) <= tx.turn.check.until
+}
+
+// expires reports whether a deadline of e or of something in it has passed, and the view cannot show the result.
+func (tx *Tx) expires(e *entry) bool {
+	if !tx.db.isOfClients() || !tx.hasPassedDeadline(e) {
+		return false
+	}
+	// A key that the log has passed is hidden. But a queue's items return, and a lock may be handed over.
+	mayHaveWaiters := e.kind() == LockType && tx.On(Waiting).Len() > 0
+	return !tx.due(e) || tx.db.isReserved() || mayHaveWaiters
+}
+
+func (tx *Tx) hasPassedDeadline(e *entry) bool {
+	return e != nil && (tx.passed(e.expiry()) || tx.passed(e.compactLease()) || tx.membersExpire(e))
+}
+
+func (tx *Tx) membersExpire(e *entry) bool {
+	if e.obj == nil || e.obj.notes == nil {
+		return false
+	}
+	h := &tx.s.head
+	first := e.obj.notes.firstBelow(h, allClocks).expiry()
+	awaitsTurn := first.Clock >= numClocks && h.reached(first)
+	return tx.passed(first) && !awaitsTurn
+}
+
+// changesIndirectly reports whether a deadline that is stored elsewhere changes a key.
+func (tx *Tx) changesIndirectly(key string, e *entry) bool {
+	switch {
+	case tx.db.number == Leases:
+		return tx.leasesEnd() && tx.leaseEnds(e)
+	case tx.db.number == Waiting:
+		return tx.leasesEnd()
+	case tx.losesAttachments(key):
+		return true
+	case tx.db.number >= Databases:
+		return false
+	}
+	mayBeList := e == nil || e.kind() == ListType || tx.due(e)
+	return mayBeList && tx.gainsItems(key)
+}
+
+// leasesEnd reports whether the next entry looks for leases to end.
+func (tx *Tx) leasesEnd() bool {
+	alarm := tx.On(Leases).stored(alarmKey)
+	return alarm != nil && tx.membersExpire(alarm)
+}
+
+// leaseEnds reports whether a lease may be due. Up to feature version 2 its key has no deadline.
+func (tx *Tx) leaseEnds(lease *entry) bool {
+	return lease != nil && (lease.deadline == 0 || tx.passed(Expiry{LeaseClock, lease.deadline}))
+}
+
+// maxCheckedAttachments is the number in one key beyond which one of their leases is assumed to end.
+const maxCheckedAttachments = 64
+
+// losesAttachments reports whether a key, or something in it, may end with a lease.
+func (tx *Tx) losesAttachments(key string) (loses bool) {
+	record := tx.s.recordOf(tx.db, key)
+	if record == nil || !tx.leasesEnd() {
+		return false
+	}
+	checked := 0
+	record.eachField(func(_, id string) bool {
+		checked++
+		loses = checked > maxCheckedAttachments || tx.leaseEnds(tx.On(Leases).stored(id))
+		return !loses
+	})
+	return loses
+}
+
+// gainsItems reports whether hidden items are due to be pushed to a list.
+func (tx *Tx) gainsItems(list string) bool {
+	hidden := tx.Reserved()
+	if trie.Len(&hidden.db.keys) == 0 {
+		return false
+	}
+	sources := []string{ItemsPrefix + list, SchedulePrefix + list}
+	if queue, isDeadLetterList := strings.CutSuffix(list, ":dead"); isDeadLetterList {
+		untagged := strings.TrimSuffix(strings.TrimPrefix(queue, "{"), "}")
+		sources = append(sources, ItemsPrefix+queue, ItemsPrefix+untagged)
+	}
+	for _, key := range sources {
+		if hidden.expires(hidden.stored(key)) || hidden.losesAttachments(key) {
+			return true
+		}
+	}
+	return false
+}
+
+// stored returns the entry of a key whether or not it is due, or nil.
+func (tx *Tx) stored(key string) *entry { return trie.Get(&tx.db.keys, tx.position(key), key) }
