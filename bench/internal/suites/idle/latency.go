@@ -8,7 +8,6 @@ import (
 	"coordd/bench/internal/runner"
 	"coordd/bench/internal/stats"
 	"coordd/bench/internal/system"
-	"coordd/resp"
 )
 
 const (
@@ -25,35 +24,15 @@ commit. Each row has %d samples on a new cluster. Before every %dth, the cluster
 
 // A waiter is a way to wait for another client.
 type waiter struct {
-	name    string
-	trigger []string
-	// open returns the function that begins to wait, and the one that checks the waiter's reply and
-	// prepares the next sample.
-	open func(waiting, other *load.Conn) (block func(), woken func(resp.Reply) bool)
+	name string
+	open func(waiting, other *load.Conn) load.Waiter
 }
 
 var waiters = []waiter{
-	{"subscriber (PUBLISH)", []string{"PUBLISH", "news", "hello"}, func(waiting, _ *load.Conn) (func(), func(resp.Reply) bool) {
-		waiting.Do("SUBSCRIBE", "news")
-		return func() {}, func(r resp.Reply) bool { return len(r.Elems) == 3 && r.Elems[2].Str == "hello" }
-	}},
-	{"lock waiter (UNLOCK)", []string{"UNLOCK", "lock", "holder"}, func(waiting, other *load.Conn) (func(), func(resp.Reply) bool) {
-		block := func() {
-			other.Exchange([]string{"LOCK", "lock", "holder", "60000"})
-			waiting.Send([]string{"LOCK", "lock", "waiter", "60000", "WAIT", "60000"})
-		}
-		return block, func(token resp.Reply) bool { return token.Int > 0 && waiting.Do("UNLOCK", "lock", "waiter").Int > 0 }
-	}},
-	{"blocked pop (LPUSH)", []string{"LPUSH", "jobs", "job"}, func(waiting, _ *load.Conn) (func(), func(resp.Reply) bool) {
-		return func() { waiting.Send([]string{"BRPOP", "jobs", "0"}) }, func(r resp.Reply) bool { return len(r.Elems) == 2 }
-	}},
-	{"watch (INCR)", []string{"INCR", "watched"}, func(waiting, _ *load.Conn) (func(), func(resp.Reply) bool) {
-		cursor := waiting.Do("CHANGES", "KEY", "watched", "FROM", "$").Elems[0].Str
-		return func() { waiting.Send([]string{"CHANGES", "KEY", "watched", "FROM", cursor, "BLOCK", "0"}) }, func(r resp.Reply) bool {
-			cursor = r.Elems[0].Str
-			return len(r.Elems[1].Elems) == 1
-		}
-	}},
+	{"subscriber (PUBLISH)", load.Subscriber},
+	{"lock waiter (UNLOCK)", load.LockWaiter},
+	{"blocked pop (LPUSH)", load.BlockedPop},
+	{"watch (INCR)", load.Watcher},
 }
 
 // Latency returns the benchmark of the delay until a waiting client is woken.
@@ -86,24 +65,15 @@ func latency(b *runner.B) {
 // measure takes the samples at the node with an index in the order of roles.
 func (w waiter) measure(b *runner.B, sys *system.System, node int) (delays stats.Series, late int) {
 	addr, term := sys.ByRole()[node].Addr, sys.Term()
-	waiting, other := load.Dial(b, addr), load.Dial(b, addr)
-	block, woken := w.open(waiting, other)
+	client := w.open(load.Dial(b, addr), load.Dial(b, addr))
 	for i := range b.Size(samples) {
-		block()
-		time.Sleep(blockTime)
+		wait := blockTime
 		if i%pauseEvery == 0 {
-			time.Sleep(pause)
+			wait += pause
 		}
-		began := time.Now()
-		other.Send(w.trigger)
-		reply := waiting.Receive()
-		delays = append(delays, stats.Millis(time.Since(began)))
+		delays = append(delays, stats.Millis(client.Wake(wait)))
 		if delays[i] > lateMillis {
 			late++
-		}
-		other.Receive()
-		if !woken(reply) {
-			b.Fatalf("the waiter got %q", reply.Append(nil, resp.Wire))
 		}
 	}
 	if sys.Term() != term {
