@@ -271,7 +271,7 @@ bench-quick: redis integration/clients/node/node_modules/.package-lock.json
 ### bench-failover time the loss of a leader, beside etcd; writes bench/FAILOVER.md (about 7 minutes; BENCH=-quick)
 ### bench-idle  measure idle CPU time and wake-ups, beside etcd and Redis; writes bench/IDLE.md (about 3 minutes; BENCH="-before BINARY")
 ### bench-latency time how soon an idle cluster wakes a waiting client; writes bench/LATENCY.md (about 4 minutes; BENCH="-before BINARY")
-### bench-scaleout compare nine nodes with three under CPU quotas, beside Redis Cluster; writes bench/SCALEOUT.md (about 5 minutes; needs root; BENCH="-before BINARY")
+### bench-scaleout compare nine nodes with three under CPU quotas, beside Redis Cluster; writes bench/SCALEOUT.md (about 9 minutes; needs root; BENCH="-before BINARY")
 ### bench-isolation make one client's mistakes beside a lock holder, on coordd and Redis (about 13 minutes; ISOLATION="-run script")
 ### bench-backup time backup and restore beside Redis 8.8's save and load
 ### bench-reshard measure placement and resharding beside Redis Cluster (about 9 minutes; RESHARD="-run move,redis")

@@ -41,7 +41,7 @@ func shardsOf(b *runner.B, sys *system.System) (shards []shard) {
 	return shards
 }
 
-// String returns the cells for the clients and the work.
+// String returns the cells for the load, the clients and the work.
 func (w workload) String() string {
 	kind, work := "Cluster", w.command
 	if w.plain {
@@ -55,7 +55,17 @@ func (w workload) String() string {
 	} else if w.plain && w.depth > 1 {
 		work += ", in order"
 	}
-	return kind + " | " + work
+	scope := "in all"
+	if w.perNode {
+		scope = "for each node"
+	}
+	return fmt.Sprintf("%d %s | %s | %s", clients, scope, kind, work)
+}
+
+func setPipelineOrder(sys *system.System, value string) {
+	for _, n := range sys.Nodes {
+		n.Do("CONFIG", "SET", "pipeline-order", value)
+	}
 }
 
 // result is one turn of a workload. quotaUsed is a fraction of the sum of all quotas.
@@ -63,9 +73,8 @@ type result struct{ perSecond, quotaUsed float64 }
 
 func (w workload) measure(b *runner.B, sys *system.System) result {
 	if w.unordered {
-		for _, n := range sys.Nodes {
-			n.Do("CONFIG", "SET", "pipeline-order", "no")
-		}
+		setPipelineOrder(sys, "no")
+		defer setPipelineOrder(sys, "yes")
 	}
 	sys.Await()
 	shards := shardsOf(b, sys)
@@ -90,9 +99,13 @@ func (w workload) measure(b *runner.B, sys *system.System) result {
 		}
 		return []string{"SET", own[rand.IntN(len(own))], load.Value}
 	})
-	work.Run(b, addrs, clients, load.For(b.Turn/8))
+	connections := clients
+	if w.perNode {
+		connections *= sys.Size
+	}
+	work.Run(b, addrs, connections, load.For(b.Turn/8))
 	began, before := time.Now(), sys.CPUMicros()
-	s := work.Run(b, addrs, clients, load.For(b.Turn))
+	s := work.Run(b, addrs, connections, load.For(b.Turn))
 	quotaMicros := coresEach * float64(sys.Size) * float64(time.Since(began).Microseconds())
 	return result{s.PerSecond, (sys.CPUMicros() - before) / quotaMicros}
 }

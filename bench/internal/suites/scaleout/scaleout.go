@@ -2,6 +2,7 @@
 package scaleout
 
 import (
+	"slices"
 	"time"
 
 	"coordd/bench/internal/load"
@@ -12,7 +13,7 @@ import (
 
 const (
 	coresEach = 0.15
-	clients   = 20
+	clients   = 20 // in all, or for each node
 )
 
 const method = `Each server process has a CPU quota of %.2f of a core, in periods of %d ms, as a stand-in for a machine of its own. The load
@@ -21,7 +22,9 @@ generator has none. All share one disk and loopback, so this cannot show the gai
 - coordd has three nodes with one group, or nine nodes with nine groups and ` + "`replicas 3`" + `. Its Raft timeouts are 3 s, because a
   process pauses when it has used its quota. Leaders begin evenly spread, but such a node may hand its group to another.
 - Redis Cluster has one master or three, each with two asynchronous replicas, and ` + "`appendfsync always`" + `.
-- There are %d clients and %d random keys. Cluster clients are spread over the leaders, and each uses only the keys that its node
+- Each load runs with %d clients in all, and with as many for each node, replicas included. The first shows what more nodes do
+  for the same clients, and the second what they do when the clients grow with the cluster.
+- There are %d random keys. Cluster clients are spread over the leaders, and each uses only the keys that its node
   leads, as ` + "`redis-benchmark --cluster`" + ` does. Plain clients are spread over all nodes, and use all keys.
 
 One cluster runs at a time, and each round starts new ones. A load runs for %s after a warm-up. Figures are medians of %s,
@@ -34,9 +37,10 @@ type workload struct {
 	command   string
 	depth     int
 	unordered bool // with pipeline-order no
+	perNode   bool // the number of clients grows with the nodes
 }
 
-// workloads has the unordered one last, since its setting stays.
+// workloads begins with the three that Redis Cluster can serve.
 var workloads = []workload{
 	{command: "SET", depth: 16},
 	{command: "SET", depth: 1},
@@ -45,6 +49,16 @@ var workloads = []workload{
 	{plain: true, command: "GET", depth: 1},
 	{plain: true, command: "SET", depth: 16},
 	{plain: true, command: "SET", depth: 16, unordered: true},
+}
+
+// withBothLoads returns the workloads, followed by the same with clients for each node.
+func withBothLoads(fixed []workload) []workload {
+	all := slices.Clone(fixed)
+	for _, w := range fixed {
+		w.perNode = true
+		all = append(all, w)
+	}
+	return all
 }
 
 // product is a cluster of three nodes and one of nine.
@@ -68,14 +82,15 @@ func run(b *runner.B) {
 	b.Title("Scale-out", "bench-scaleout")
 	b.Text(method, coresEach, quotaPeriod/1000, clients, b.Size(keys), b.Turn, runner.Count(b.Rule.Min, "round"))
 	b.Machine()
-	b.Table(3, "system | clients | work | 3 nodes, per second | 9 nodes, per second | multiple | 3 nodes, quota used | 9 nodes, quota used")
+	b.Table(4, "system | load | clients | work | 3 nodes, per second | 9 nodes, per second | multiple | 3 nodes, quota used | 9 nodes, quota used")
 	var products []product
 	for _, small := range system.Coordd(3, "--heartbeat-timeout", "3s", "--election-timeout", "3s").Named("coordd").AndBefore(b) {
 		large := small.Sharded(9, 3)
 		large.Size = 9
-		products = append(products, product{small, large, workloads})
+		products = append(products, product{small, large, withBothLoads(workloads)})
 	}
-	for _, p := range append(products, product{system.RedisCluster(3, 1, 2), system.RedisCluster(9, 3, 2), workloads[:3]}) {
+	redis := product{system.RedisCluster(3, 1, 2), system.RedisCluster(9, 3, 2), withBothLoads(workloads[:3])}
+	for _, p := range append(products, redis) {
 		b.Run(p.small.Name, func(b *runner.B) { p.compare(b, controller) })
 	}
 }
