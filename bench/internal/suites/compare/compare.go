@@ -31,7 +31,7 @@ func Suite() runner.Suite {
 			rows := chosenRows(b, redis8Binary != "")
 			provide(b, rows, redis8Binary)
 			report(b, measureRows(b, rows, budget), redis8Binary)
-			if b.Filtered() || !b.Quick && b.Before == "" { // the phases do not measure -before
+			if b.Filtered() || !b.Quick && b.Before == "" { // with -quick or -before, only -run selects a phase
 				b.Run("1,000,000 keys", manyKeys)
 				b.Run("snapshots: 50 clients", snapshotsUnderLoad)
 				b.Run("snapshots: one client", snapshotPauses)

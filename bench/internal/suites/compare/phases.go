@@ -14,7 +14,8 @@ const million = 1_000_000
 
 // manyKeys measures the memory of small strings, and the time until a restarted server has them.
 func manyKeys(b *runner.B) {
-	keys, setups := b.Size(million), []system.Setup{system.Redis(0), system.Coordd(1)}
+	keys := b.Size(million)
+	setups := append([]system.Setup{system.Redis(0)}, system.Coordd(1).AndBefore(b)...)
 	var perKey []system.Memory
 	var restarts []func() float64
 	for _, setup := range setups {
