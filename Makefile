@@ -62,7 +62,7 @@ GO_TEST = go test -vet=off -parallel 4 -timeout $(TEST_TIMEOUT) $(TEST_FLAGS)
 test-all race: GO_TEST += -count=1
 
 BENCHMARKS = $(addprefix bench-,scale slow failover idle latency scaleout isolation backup reshard watch once renewal \
-	crossgroup schedule throttle reads dns miniredis)
+	crossgroup schedule throttle reads dns miniredis fewclients roundtrips)
 INSTALLERS = redis redis-conda etcd deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
 RELEASE_TESTS = $(addprefix release-,deploy upgrade processes liveness planted)
 
@@ -269,6 +269,8 @@ bench-quick: redis integration/clients/node/node_modules/.package-lock.json
 ### bench-scale measure scaling; writes bench/SCALE-RESULTS.md (about 10 minutes; SCALE=clients,values,keys,groups,nodes,blocked)
 ### bench-slow  measure with 2 ms fsync and 1 ms between nodes, beside etcd; writes bench/SLOW-RESULTS.md (about 2 minutes; BENCH=-quick)
 ### bench-failover time the loss of a leader, beside etcd; writes bench/FAILOVER.md (about 7 minutes; BENCH=-quick)
+### bench-fewclients measure GET and SET with few clients, beside Redis 8.8; writes bench/FEW-CLIENTS.md (about 3 minutes; BENCH="-before BINARY")
+### bench-roundtrips measure latency in round trips between nodes, beside etcd; writes bench/ROUND-TRIPS.md (about 2 minutes; BENCH="-before BINARY")
 ### bench-idle  measure idle CPU time and wake-ups, beside etcd and Redis; writes bench/IDLE.md (about 3 minutes; BENCH="-before BINARY")
 ### bench-latency time how soon an idle cluster wakes a waiting client; writes bench/LATENCY.md (about 4 minutes; BENCH="-before BINARY")
 ### bench-scaleout compare nine nodes with three under CPU quotas, beside Redis Cluster; writes bench/SCALEOUT.md (about 9 minutes; needs root; BENCH="-before BINARY")
@@ -290,8 +292,9 @@ $(BENCHMARKS): bench-%:
 	@go run ./bench $* $(SUITE_FLAGS) $(BENCH)
 bench-scale: SUITE_FLAGS = $(addprefix -run ,$(filter-out all,$(SCALE)))
 bench-backup: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" $(BACKUP)
-$(addprefix bench-,scale idle scaleout isolation backup reshard once crossgroup schedule throttle reads): redis
-$(addprefix bench-,slow failover idle watch): etcd
+bench-fewclients: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" $(FEWCLIENTS)
+$(addprefix bench-,scale idle scaleout isolation backup reshard once crossgroup schedule throttle reads fewclients): redis
+$(addprefix bench-,slow failover idle watch roundtrips): etcd
 bench-crossgroup: integration/clients/node/node_modules/.package-lock.json
 bench-dns: dns-tools
 

@@ -10,6 +10,7 @@ import (
 	"coordd/bench/internal/suites/costs"
 	"coordd/bench/internal/suites/crossgroup"
 	"coordd/bench/internal/suites/failover"
+	"coordd/bench/internal/suites/fewclients"
 	"coordd/bench/internal/suites/idle"
 	"coordd/bench/internal/suites/isolation"
 	"coordd/bench/internal/suites/reshard"
@@ -21,6 +22,7 @@ import (
 func main() {
 	os.Exit(runner.Main(os.Args[1:],
 		compare.Suite(), scale.Suite(), slow.Suite(), failover.Suite(),
+		fewclients.Rates(), fewclients.RoundTrips(),
 		idle.Cost(), idle.Latency(), scaleout.Suite(),
 		isolation.Suite(), reshard.Suite(), crossgroup.Suite(), backup.Suite(),
 		costs.Complexity(), costs.Footprint(), costs.Cache(),

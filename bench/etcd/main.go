@@ -7,6 +7,7 @@ import (
 	"flag"
 	"math/rand/v2"
 	"os"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
@@ -20,6 +21,7 @@ import (
 type job struct {
 	name, addr                string
 	clients, operations, rate int
+	pause                     time.Duration
 	resp                      bool
 }
 
@@ -27,11 +29,12 @@ func main() {
 	var j job
 	os.Exit(runner.Main(os.Args[1:], watch.Suite(), runner.Suite{Name: "load", About: "run a job, and print its sample as JSON", NoServer: true,
 		Flags: func(flags *flag.FlagSet) {
-			flags.StringVar(&j.name, "job", "", "set, lock, handoff or random-set")
-			flags.StringVar(&j.addr, "addr", "", "`host:port` of the leader")
+			flags.StringVar(&j.name, "job", "", "get, set, lock, handoff or random-set")
+			flags.StringVar(&j.addr, "addr", "", "`host:port` of the node")
 			flags.IntVar(&j.clients, "clients", load.Clients, "clients at once")
 			flags.IntVar(&j.operations, "operations", 0, "handoffs; the other jobs run for -turn")
 			flags.IntVar(&j.rate, "rate", 0, "requests per second of random-set; 0 is a closed loop")
+			flags.DurationVar(&j.pause, "pause", 0, "longest random pause of a client before a request")
 			flags.BoolVar(&j.resp, "resp", false, "send random-set to coordd, so that both systems get the same load")
 		},
 		Run: func(b *runner.B) {
@@ -45,6 +48,8 @@ func (j job) run(b *runner.B) load.Sample {
 	ops, locks := make([]load.Op, j.clients), make([]load.Lock, j.clients)
 	for i := range j.clients {
 		switch j.name {
+		case "get":
+			ops[i] = j.getter(b)
 		case "set":
 			ops[i] = j.setter(b)
 		case "random-set":
@@ -69,6 +74,13 @@ func (j job) run(b *runner.B) load.Sample {
 	if j.name == "random-set" { // a warm-up would distort the CPU time per operation of the others
 		load.Closed(b, ops, load.For(b.Turn/10))
 	}
+	if j.pause > 0 {
+		var timed []load.TimedOp
+		for _, op := range ops {
+			timed = append(timed, load.Timed(op))
+		}
+		return load.Independent(b, timed, j.pause, load.For(b.Turn))
+	}
 	if j.rate > 0 {
 		return load.Open(b, ops, load.Poisson(float64(j.rate)), load.For(b.Turn))
 	}
@@ -81,6 +93,17 @@ func (j job) dial(b *runner.B) *clientv3.Client {
 	_, err := db.Get(b.Context(), "warm-up", clientv3.WithSerializable())
 	b.Check(err)
 	return db
+}
+
+// getter writes a key, and returns a linearizable read of it.
+func (j job) getter(b *runner.B) load.Op {
+	db := j.dial(b)
+	_, err := db.Put(b.Context(), "key", load.Value)
+	b.Check(err)
+	return func(int) {
+		_, err := db.Get(b.Context(), "key")
+		b.Check(err)
+	}
 }
 
 func (j job) setter(b *runner.B) load.Op {

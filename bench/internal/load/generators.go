@@ -53,11 +53,16 @@ func (g Generator) Rate(b *runner.B, least int) func() float64 {
 // RedisBenchmark divides the usual clients among one redis-benchmark for each address, and takes
 // the figures of the slowest. args are a built-in test or a command. An error reply is a failure.
 func RedisBenchmark(b *runner.B, addrs []string, depth int, args ...string) Generator {
+	return RedisBenchmarkWith(b, addrs, Clients, depth, args...)
+}
+
+// RedisBenchmarkWith is RedisBenchmark for any number of clients.
+func RedisBenchmarkWith(b *runner.B, addrs []string, clients, depth int, args ...string) Generator {
 	return func(requests int, _ time.Duration) Sample {
 		samples := make([]Sample, len(addrs))
 		b.Parallel(len(addrs), func(i int) {
 			host, port, _ := strings.Cut(addrs[i], ":")
-			flags := fmt.Sprintf("--csv -h %s -p %s -r %d -c %d -P %d -n %d", host, port, Keyspace, (Clients+i)/len(addrs), depth, requests/len(addrs))
+			flags := fmt.Sprintf("--csv -h %s -p %s -r %d -c %d -P %d -n %d", host, port, Keyspace, (clients+i)/len(addrs), depth, requests/len(addrs))
 			var err error
 			samples[i], err = parseCSV(b.Exec("redis-benchmark", append(strings.Fields(flags), args...)...))
 			b.Check(err)

@@ -89,6 +89,34 @@ func Closed(b *runner.B, clients []Op, more Limit) Sample {
 	return summarize(slices.Concat(took...), elapsed)
 }
 
+// A TimedOp is an Op that returns its own latency, which may leave out its preparation.
+type TimedOp func(n int) time.Duration
+
+// Timed counts all of an operation as its latency.
+func Timed(op Op) TimedOp {
+	return func(n int) time.Duration {
+		began := time.Now()
+		op(n)
+		return time.Since(began)
+	}
+}
+
+// Independent is Closed with a random pause before each operation, so that the clients do not fall
+// into step and share their batches.
+func Independent(b *runner.B, clients []TimedOp, longestPause time.Duration, more Limit) Sample {
+	took := make([]stats.Series, len(clients))
+	ops := make([]Op, len(clients))
+	for i, client := range clients {
+		ops[i] = func(n int) {
+			time.Sleep(rand.N(longestPause))
+			took[i] = append(took[i], stats.Millis(client(n)))
+		}
+	}
+	began := time.Now()
+	Closed(b, ops, more)
+	return summarize(slices.Concat(took...), time.Since(began))
+}
+
 // A Schedule waits until the operation with a number is due, and returns that time.
 type Schedule func(n int) time.Time
 
