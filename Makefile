@@ -27,8 +27,8 @@ REDIS_DIR = $(CACHE_DIR)/redis-$(REDIS_VERSION)
 # Tools, nested modules and the builds that tests start all use one toolchain and one
 # set of flags, so that they share the build cache.
 export PATH := $(REDIS_DIR)/bin:$(shell go env GOROOT)/bin:$(PATH):$(CACHE_DIR)/deploy-tools/bin:$(CACHE_DIR)/nginx/sbin:$(CACHE_DIR)/nginx/bin:/usr/sbin
-# The published benchmarks compare with Redis 7.2.
-bench bench-%: export PATH := $(CACHE_DIR)/redis-7.2/bin:$(PATH)
+# The published benchmarks compare with Redis 7.2, and with the etcd that "make etcd" builds.
+bench bench-%: export PATH := $(CACHE_DIR)/redis-7.2/bin:$(CACHE_DIR)/etcd/bin:$(PATH)
 USER_GOFLAGS := $(shell go env GOFLAGS)
 export GOFLAGS := $(filter-out -trimpath,$(USER_GOFLAGS)) -trimpath
 # Checks and tests spend most of their time compiling. They do without the server's profile and

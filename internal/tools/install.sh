@@ -7,6 +7,7 @@ set -u
 
 cache=${CACHE_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/coordd}
 locks=$(dirname "${BASH_SOURCE[0]}")/conda
+root=$(dirname "${BASH_SOURCE[0]}")/../..
 
 # has_versions DIRECTORY NAME=VERSION... succeeds if a conda environment has those packages.
 has_versions() {
@@ -87,8 +88,9 @@ redis-conda) # The Makefile puts the first on the PATH. Package internal/rediste
 redis) # The fallback. If it is older than 7.4, the replies that changed since 7.0 are not compared.
 	has_programs redis-server redis-cli redis-benchmark || from_apt redis-server redis-server redis-tools
 	;;
-etcd)
-	has_programs etcd || from_apt etcd etcd-server
+etcd) # Go does nothing if the binary is up to date.
+	CGO_ENABLED=0 GOFLAGS=-trimpath go build -C "$root/bench/etcdserver" -o "$cache/etcd/bin/etcd" go.etcd.io/etcd/server/v3 ||
+		echo "could not build etcd; benchmarks that need it will fail" >&2
 	;;
 monitoring-tools)
 	has_programs prometheus promtool chromium || from_apt prometheus prometheus chromium

@@ -4,14 +4,17 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"os/exec"
 	"strings"
 	"time"
-
-	"coordd/internal/testrig/cluster"
 )
 
 func (s *System) startEtcd() {
-	nodes, binary := s.layOut(), cluster.Require(s.b, "etcd", "etcd-server")
+	binary, err := exec.LookPath("etcd")
+	if err != nil {
+		s.b.Fatal("etcd is not on the PATH: use the benchmark's make target, which builds it")
+	}
+	nodes := s.layOut()
 	var members []string
 	for _, n := range nodes {
 		n.Reached = s.advertise(n.PeerAddr)
