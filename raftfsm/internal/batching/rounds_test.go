@@ -109,7 +109,7 @@ func TestRoundsStopWaitingForClientsThatDoNotCome(t *testing.T) {
 			}
 		}
 		if delayed == 0 || delayed > maxMisses {
-			t.Errorf("%d of 100 rounds waited in vain", delayed)
+			t.Errorf("%d of 100 rounds were delayed", delayed)
 		}
 	})
 }
