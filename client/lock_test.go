@@ -253,7 +253,11 @@ func waitingFor(ctx context.Context, db *redis.Client, name string, want int64) 
 func TestAcquireKeepsItsPlace(t *testing.T) {
 	t.Parallel()
 	ctx, n := bounded(t), start(t, 1).Nodes[0]
-	db := redis.NewClient(&redis.Options{Addr: n.Addr, ReadTimeout: 600 * time.Millisecond}) // requests wait 300 ms
+	db := redis.NewClient(&redis.Options{
+		Addr:        n.Addr,
+		ReadTimeout: 600 * time.Millisecond, // requests wait 300 ms
+		PoolSize:    20,                     // waiters may use half of it; the default depends on the CPUs
+	})
 	defer db.Close()
 	held := must[*client.Lock](t)(client.Acquire(ctx, db, "door", client.LockConfig{}))
 	order := make(chan int, 3)
