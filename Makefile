@@ -167,11 +167,14 @@ RACE_PACKAGES = ./server ./server/servertest ./server/internal/dns ./resp $(addp
 # These take many inputs through code that shorter tests cover too.
 RACE_SKIP = .*AtEveryStep|.*CrashPoints.*|.*AgreeWithOneGroup|RandomKeyOverGroups|TranscriptsWithoutReplica|CoordinationReserve|$(RACE_SKIP_MOVES)
 RACE_SKIP_MOVES = Recover.*|Discovery.*|.*During(A?Move|AReshard)|.*(Across|Survives|Replica)Moves|NothingDependsOnAnIdleGroup|Groups?(Serve)?Without.*|ScheduledItemsArePushedOnce
+# The timers of a synctest bubble share one race detector context, and the detector crashes when two threads
+# fire timers at once (golang/go#78156). It needs no parallelism to find races, so each test binary gets one CPU.
+RACE_TEST = $(GO_TEST) -short -race -cpu 1
 # An instrumented cluster needs much CPU time even when idle. Four at once can lose their quorums.
 race:
-	@$(GO_TEST) -parallel 2 -short -race -skip '^Test($(RACE_SKIP))$$' $(RACE_PACKAGES)
-	@COORDD_RACE=1 GORACE=halt_on_error=1 $(GO_TEST) -short -race -count=1 ./client/...
-	@GORACE=halt_on_error=1 COORDD_HISTORY='nodes=3 groups=3 episodes=2' $(GO_TEST) -short -race -run '^Test(Histories|CachesFollow|PushesWithout)' ./integration/simulation
+	@$(RACE_TEST) -parallel 2 -skip '^Test($(RACE_SKIP))$$' $(RACE_PACKAGES)
+	@COORDD_RACE=1 GORACE=halt_on_error=1 $(RACE_TEST) -count=1 ./client/...
+	@GORACE=halt_on_error=1 COORDD_HISTORY='nodes=3 groups=3 episodes=2' $(RACE_TEST) -run '^Test(Histories|CachesFollow|PushesWithout)' ./integration/simulation
 
 ### race-all    the same, with the quick tests of every concurrent package
 # These packages and tests start no goroutines, or only drive other processes.
