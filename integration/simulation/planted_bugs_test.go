@@ -117,8 +117,8 @@ var plantedBugs = []plantedBug{
 	}},
 	// A follower of an older release sees keys after their deadlines.
 	{"older-follower-gets-no-tick", byTest("raftfsm/internal/readindex", "TestOnlyReadsThatAskGetATick"), []build.Edit{
-		{File: "raftfsm/internal/readindex/follower.go", Old: "question{tick: true}",
-			New: "question{tick: !PLANTED}"},
+		{File: "raftfsm/internal/readindex/leader.go", Old: "case olderRelease:",
+			New: "case !PLANTED && olderRelease:"},
 	}},
 	// A read of a queue misses the items that are due to return.
 	{"read-misses-returning-items", byTest("commands", "TestEveryReadAtEveryDeadline"), []build.Edit{

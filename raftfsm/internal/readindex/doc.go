@@ -30,8 +30,8 @@
 // # Deadlines
 //
 // A read index carries the leader's time, but commits nothing. A read that depends on a deadline up to that time
-// calls Advance, which has the leader commit a tick. Releases up to 0.5.0 expect that tick with every read
-// index, and get it.
+// calls Advance, which has the leader commit a tick. That needs no further confirmation, since it only takes
+// the replica to a later committed index. Releases up to 0.5.0 expect the tick with every read index, and get it.
 //
 // Read reader.go first, then follower.go, leader.go and round.go.
 package readindex

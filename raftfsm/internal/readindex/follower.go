@@ -12,42 +12,40 @@ import (
 	"coordd/raftfsm/internal/rpc"
 )
 
-// question is a request for a read index.
+// question is a request for a read index, or for a tick.
 type question struct {
-	term uint64 // see reportedTerm
-	tick bool   // the index must cover the deadlines up to the leader's time
+	term  uint64 // see reportedTerm
+	until int64  // if not 0, a confirmed read needs the deadlines up to this log time to take effect
 }
 
 func (q question) encode(group uint32) []byte {
-	var tick uint64
-	if q.tick {
-		tick = 1
-	}
-	return varint.AppendUints(rpc.GroupBody(group), q.term, tick)
+	return varint.AppendUints(rpc.GroupBody(group), q.term, uint64(q.until))
 }
 
 // parseQuestion takes a body that starts with a group. Releases up to 0.5.0 send nothing else.
-func parseQuestion(body []byte) question {
+func parseQuestion(body []byte) (q question, olderRelease bool) {
 	r := varint.Reader{Rest: body[4:]}
-	q := question{term: r.Uint(), tick: r.Uint() != 0}
-	if r.Err != nil {
-		return question{tick: true}
-	}
-	return q
+	q = question{term: r.Uint(), until: int64(r.Uint())}
+	return q, r.Err != nil
 }
 
-// follower asks the leader for read indexes.
+// waiter is a read that waits for the leader.
+type waiter struct {
+	until int64 // see question
+	done  callback
+}
+
+// follower asks the leader either for read indexes or for ticks.
 type follower struct {
 	replica *replica.Replica
 	peers   rpc.Client
-	tick    bool // see question
 
 	mu      sync.Mutex // guards timeout
 	timeout rpc.AdaptiveTimeout
 }
 
 // ask starts a round. That fails after a timeout, or when another node becomes the leader.
-func (f *follower) ask(waiting []callback, finished func()) {
+func (f *follower) ask(waiting []waiter, finished func()) {
 	r := f.replica
 	c := &leaderCall{follower: f, leader: r.Leader(), began: time.Now(), waiting: waiting, finished: finished}
 	if c.leader.ID == "" || c.leader.ID == r.Env.NodeID {
@@ -55,7 +53,10 @@ func (f *follower) ask(waiting []callback, finished func()) {
 		return
 	}
 	slow := time.AfterFunc(cluster.PollInterval, c.watch)
-	q := question{term: reportedTerm(r), tick: f.tick}
+	q := question{term: reportedTerm(r)}
+	for _, w := range waiting {
+		q.until = max(q.until, w.until)
+	}
 	f.peers.Go(c.leader, rpc.ReadIndex, q.encode(r.ID), func(b []byte, err error) {
 		slow.Stop()
 		reply := varint.Reader{Rest: b}
@@ -69,7 +70,7 @@ type leaderCall struct {
 	*follower
 	leader   cluster.Member
 	began    time.Time
-	waiting  []callback
+	waiting  []waiter
 	finished func()
 	over     atomic.Bool
 }
@@ -95,7 +96,7 @@ func (c *leaderCall) end(p point, err error) {
 	c.timeout.Record(c.began)
 	c.mu.Unlock()
 	c.finished()
-	for _, done := range c.waiting {
-		done(p, err)
+	for _, w := range c.waiting {
+		w.done(p, err)
 	}
 }

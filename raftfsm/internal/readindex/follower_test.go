@@ -102,8 +102,10 @@ func TestADeposedLeaderConfirmsNothing(t *testing.T) {
 		term := old.Term()
 		must(t, old.Transport.StartElection(raft.ServerID(next.ID), raft.ServerAddress(next.PeerAddr), term))
 		time.Sleep(time.Second)
-		if nodes[2].ask(old, question{term: term}.encode(1)) == nil {
-			t.Errorf("a node in term %d gave a read index for term %d", old.Term(), term)
+		for _, q := range []question{{term: term}, {term: term, until: 1}} {
+			if nodes[2].ask(old, q.encode(1)) == nil {
+				t.Errorf("a node in term %d answered %+v", old.Term(), q)
+			}
 		}
 	})
 }
@@ -190,6 +192,21 @@ func TestAReadWaitsForApply(t *testing.T) {
 		must(t, read(follower.reader, time.Second))
 		if follower.Applied() != leader.Applied() {
 			t.Errorf("read at index %d, after %d was acknowledged", follower.Applied(), leader.Applied())
+		}
+	})
+}
+
+// The read is confirmed already, and needs only the deadlines up to its own time.
+func TestAdvanceTakesNoRoundAndNoLaterTick(t *testing.T) {
+	withGroup(t, 5, nil, func(t *testing.T, nodes []testNode) {
+		leader, follower := nodes[0], nodes[1]
+		now := leader.Clock.Now()
+		follower.Machine.Deadline.Store(now)
+		leader.Machine.Deadline.Store(now + 1) // as if it were one entry ahead
+		began := time.Now()
+		must(t, follower.reader.Advance(context.Background(), now))
+		if took := time.Since(began); took != roundTrip {
+			t.Errorf("Advance took %v, want %v", took, roundTrip)
 		}
 	})
 }

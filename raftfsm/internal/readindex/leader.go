@@ -20,19 +20,37 @@ func (c *Confirmer) serveReadIndex(req rpc.Request, respond peer.Respond) {
 		respond(nil, cluster.ErrNotLeader)
 		return
 	}
-	q := parseQuestion(req.Body)
-	from := witness{req.From.Node, q.term}
 	answer := func(p point, err error) { respond(varint.AppendUints(nil, p.term, p.index, uint64(p.now)), err) }
-	if !q.tick {
-		rd.confirm(from, answer)
-		return
+	q, olderRelease := parseQuestion(req.Body)
+	switch {
+	case olderRelease:
+		rd.tickAndConfirm(answer)
+	case q.until != 0:
+		rd.tickOnly(q.until, answer)
+	default:
+		rd.confirm(witness{req.From.Node, q.term}, answer)
 	}
+}
+
+// tickAndConfirm gets a read index that covers all deadlines up to the present.
+func (rd *Reader) tickAndConfirm(done callback) {
 	rd.tick(rd.replica.Clock.Now(), func(err error) {
 		if err != nil {
-			respond(nil, err)
+			done(point{}, err)
 		} else {
-			rd.confirm(from, answer)
+			rd.confirm(witness{}, done)
 		}
+	})
+}
+
+// tickOnly gets a committed index that covers the deadlines up to a log time.
+func (rd *Reader) tickOnly(until int64, done callback) {
+	rd.tick(until, func(err error) {
+		p := rd.unconfirmed()
+		if !rd.leadsIn(p.term) { // the index may be of a later term
+			err = cluster.ErrNotLeader
+		}
+		done(p, err)
 	})
 }
 
@@ -67,8 +85,10 @@ func (rd *Reader) leadsIn(term uint64) bool {
 	return term != 0 && rd.replica.ServingTerm() == term && rd.replica.Term() == term
 }
 
-// tick calls done when the leader has passed its deadlines up to a log time. It does not block.
-func (rd *Reader) tick(now int64, done func(error)) {
+// tick calls done when the leader has passed its deadlines up to a log time, or up to its own if that is
+// earlier. It does not block.
+func (rd *Reader) tick(until int64, done func(error)) {
+	now := min(until, rd.replica.Clock.Now())
 	needed := func() bool { return rd.replica.ReadNeedsTick(now) }
 	if !needed() {
 		done(nil)

@@ -42,8 +42,8 @@ type Reader struct {
 	tickWhile func(needed func() bool) error
 
 	lease atomic.Pointer[lease] // nil without one
-	// A follower's requests to the leader. Those that need a tick are apart, so that they delay no others.
-	following, ticking *batching.Rounds[callback]
+	// A follower's requests to the leader. Those for a tick are apart, since they are slower and confirm nothing.
+	following, ticking *batching.Rounds[waiter]
 }
 
 // NewReader returns the Reader of r. tickWhile commits entries that advance log time for as long
@@ -52,7 +52,7 @@ func (c *Confirmer) NewReader(r *replica.Replica, tickWhile func(needed func() b
 	return &Reader{
 		replica: r, confirmer: c, tickWhile: tickWhile,
 		following: batching.NewRounds((&follower{replica: r, peers: c.cfg.Peers}).ask),
-		ticking:   batching.NewRounds((&follower{replica: r, peers: c.cfg.Peers, tick: true}).ask),
+		ticking:   batching.NewRounds((&follower{replica: r, peers: c.cfg.Peers}).ask),
 	}
 }
 
@@ -76,10 +76,10 @@ func (rd *Reader) Advance(ctx context.Context, now int64) error {
 	}
 	_, err := rd.reach(ctx, func(ctx context.Context) (point, error) {
 		if r.ServingTerm() == 0 {
-			return await(ctx, func(done callback) { rd.ticking.Add(done, 0) })
+			return await(ctx, func(done callback) { rd.ticking.Add(waiter{now, done}, 0) })
 		}
 		return await(ctx, func(done callback) {
-			rd.tick(min(now, r.Clock.Now()), func(err error) { done(point{}, err) })
+			rd.tick(now, func(err error) { done(point{}, err) })
 		})
 	})
 	return err
@@ -105,7 +105,7 @@ func (rd *Reader) reach(ctx context.Context, get func(context.Context) (point, e
 
 func (rd *Reader) readIndex(ctx context.Context) (point, error) {
 	if rd.replica.ServingTerm() == 0 {
-		return await(ctx, func(done callback) { rd.following.Add(done, closedLoop(ctx)) })
+		return await(ctx, func(done callback) { rd.following.Add(waiter{done: done}, closedLoop(ctx)) })
 	}
 	if p, ok := rd.withoutRound(witness{}); ok {
 		return p, nil
