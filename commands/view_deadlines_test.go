@@ -67,9 +67,14 @@ type deadlineLog struct {
 }
 
 func newDeadlineLog(t *testing.T, setup string, backlog int) *deadlineLog {
+	return newDeadlineLogAt(t, store.LatestFeatureVersion, setup, backlog)
+}
+
+func newDeadlineLogAt(t *testing.T, version int, setup string, backlog int) *deadlineLog {
 	var table *commands.Table
 	table = commands.NewTable(append(commands.DataGroups(), lease.Commands(lease.Config{Table: func() *commands.Table { return table }}))...)
 	s := store.New(enginetest.Slot)
+	s.SetFeatureVersion(version)
 	l := &deadlineLog{Log: &enginetest.Log{T: t, Engine: commands.NewEngine(table, s), Store: s}, lease: "0", ticked: make(chan struct{})}
 	l.Engine.OnOverdue(func(context.Context, int64) error {
 		<-l.ticked
@@ -85,7 +90,7 @@ func newDeadlineLog(t *testing.T, setup string, backlog int) *deadlineLog {
 		}
 	}
 	for i := range backlog {
-		l.Do(createdAt, "SET", fmt.Sprint("earlier", i), "1", "PX", "499")
+		l.Do(createdAt, "SET", fmt.Sprint("earlier", i), "1", "PX", "498")
 	}
 	return l
 }
@@ -152,9 +157,13 @@ func (l *deadlineLog) start(calls [][]string) []atomic.Pointer[string] {
 func TestEveryReadAtEveryDeadline(t *testing.T) {
 	succeeded := map[string]bool{}
 	for kind, setup := range deadlineKinds {
-		for _, backlog := range []int{0, store.MaxExpirePerEntry + 1} {
+		for _, c := range []struct{ version, backlog int }{
+			{store.LatestFeatureVersion, 0},
+			{store.LatestFeatureVersion, store.MaxExpirePerEntry + 1},
+			{store.FeatureV5, store.MaxExpirePerEntry + 1},
+		} {
 			synctest.Test(t, func(t *testing.T) {
-				l := newDeadlineLog(t, setup, backlog)
+				l := newDeadlineLogAt(t, c.version, setup, c.backlog)
 				calls := l.reads("k")
 				if kind == "dead letter" {
 					calls = append(calls, l.reads("{k}:dead")...)
@@ -168,7 +177,7 @@ func TestEveryReadAtEveryDeadline(t *testing.T) {
 				l.catchUp()
 				for i, args := range calls {
 					if got, want := *replies[i].Load(), l.read(dueAt, args); got != want {
-						t.Errorf("%s behind %d keys: %q got %q, want %q", kind, backlog, args, got, want)
+						t.Errorf("%s with %+v: %q got %q, want %q", kind, c, args, got, want)
 					}
 				}
 			})
@@ -204,7 +213,7 @@ func TestReadsOfOtherKeysWaitForNoDeadline(t *testing.T) {
 
 func TestListingsDoNotWaitForABacklogThatTheyCanHide(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newDeadlineLog(t, "LEASE GRANT 9000; LEASE DO ID SET leased 1; LOCK k m 500", 2*store.MaxExpirePerEntry)
+		l := newDeadlineLogAt(t, store.FeatureV5, "LEASE GRANT 9000; LEASE DO ID SET leased 1; LOCK k m 500", 2*store.MaxExpirePerEntry)
 		l.Do(dueAt, "GET", "string")
 		defer l.catchUp()
 		for _, line := range []string{"SCAN 0", "KEYS *", "LOCKSCAN 0", "POOLSCAN 0", "LOCKINFO k", "LEASE INFO ID", "GET earlier1"} {
@@ -213,6 +222,42 @@ func TestListingsDoNotWaitForABacklogThatTheyCanHide(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The entry that reaches a deadline is enough for every read, except counts of keys and reads of a hash with a relative field TTL.
+func TestWhichReadsWaitForABacklogOfTTLs(t *testing.T) {
+	for kind, setup := range deadlineKinds {
+		synctest.Test(t, func(t *testing.T) {
+			l := newDeadlineLog(t, setup, 2*store.MaxExpirePerEntry)
+			l.Do(dueAt, "GET", "string")
+			defer l.catchUp()
+			calls := l.reads("k")
+			replies := l.start(calls)
+			for i, args := range calls {
+				countsKeys := args[0] == "dbsize" || args[0] == "randomkey"
+				readsDueField := kind == "field" && slices.Contains(args, "k")
+				if replies[i].Load() == nil && !countsKeys && !readsDueField {
+					t.Errorf("%s: %q waits", kind, args)
+				}
+			}
+		})
+	}
+}
+
+func TestKeysAreWalkedOnce(t *testing.T) {
+	for kind, setup := range deadlineKinds {
+		l := newDeadlineLog(t, setup, 0)
+		tx := l.Store.View(dueAt)
+		tx.CheckDeadlines(dueAt)
+		visited := 0
+		tx.Each(func(string, store.Type) bool {
+			visited++
+			return true
+		})
+		if overdue := tx.TakeOverdue(); !overdue || visited > 0 {
+			t.Errorf("%s: visited %d keys, and overdue is %v", kind, visited, overdue)
+		}
+	}
 }
 
 func TestARepeatedReadCountsOnce(t *testing.T) {

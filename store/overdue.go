@@ -102,23 +102,37 @@ func (tx *Tx) checkScan() {
 		return
 	}
 	switch {
-	case tx.db.number < Databases && tx.Reserved().hasDueMembers():
+	case tx.db.number < Databases && tx.anyPassed(tx.Reserved().db.lapses[:]):
 		tx.dependOnAll() // a queue may become a key again
 	case tx.db.isOfClients(), tx.db.number == Leases && tx.leasesEnd():
 		tx.dependOnTime()
 	}
 }
 
-func (tx *Tx) hasDueMembers() bool {
+// checkAllKeys notes the deadlines that a walk over the whole database would meet.
+func (tx *Tx) checkAllKeys() {
+	if !tx.turn.check.anyDue || !tx.db.isOfClients() {
+		return
+	}
+	if tx.anyPassed(tx.db.due[:]) || tx.anyPassed(tx.db.lapses[:]) {
+		tx.dependOnTime()
+	}
+}
+
+// willRepeat reports whether the reply of the running read will be discarded.
+func (tx *Tx) willRepeat() bool { return tx.turn.check.tentative && tx.turn.check.met }
+
+// anyPassed takes an index for each clock, and reports whether one has a deadline within the check.
+func (tx *Tx) anyPassed(indexes []deadlines) bool {
 	for c := range numClocks {
-		if index := &tx.db.lapses[c]; index.n > 0 && tx.passed(Expiry{c, index.first().ms}) {
+		if index := &indexes[c]; index.n > 0 && tx.passed(Expiry{c, index.first().ms}) {
 			return true
 		}
 	}
 	return false
 }
 
-// checkAttachment notes the deadlines of an attachment's key. It stays attached until that is removed.
+// checkAttachment notes the deadlines of an attachment's key.
 func (tx *Tx) checkAttachment(a Attachment) {
 	if tx.turn.check.anyDue && tx.hasPassedDeadline(tx.On(a.database()).stored(a.Key)) {
 		tx.turn.check.met = true

@@ -27,7 +27,7 @@ server)
 
 # The others leave out their sweeps and their largest inputs.
 cmd/coordd) except=(WaitingIsTold LocalGivesUp DamagedTickets) ;;
-commands) except=(TranscriptsOnColdKeys DefaultLimitsAdmit ManyMisses ApplyStopsAndDefers EveryReadAtEveryDeadline ReadsOfOtherKeys) ;;
+commands) except=(TranscriptsOnColdKeys DefaultLimitsAdmit ManyMisses ApplyStopsAndDefers EveryReadAtEveryDeadline ReadsOfOtherKeys WhichReadsWait) ;;
 commands/changes) except=(WatchersRebuildTheState) ;;
 commands/crossgroup) except=(CrashAtEveryStep) ;;
 commands/internal/coordination/calendar) except=(RangesAndSteps) ;;
