@@ -46,17 +46,18 @@ func (e *Engine) ViewInTurn(now int64, seed uint64, db int, spec *Spec, args []s
 // ViewEncoded is View for commands from another node (EncodeCommand), internal ones
 // included. The replies may alias cmds.
 func (e *Engine) ViewEncoded(now int64, seed uint64, cmds [][]byte) ([]resp.Reply, error) {
-	return new(e.Views(now, 0)).runEncoded(seed, cmds)
+	return new(e.Views(now, 0)).RunEncoded(seed, cmds)
 }
 
 // ViewConfirmed is ViewEncoded after a read index that has returned now; see Views.Confirmed.
 func (e *Engine) ViewConfirmed(ctx context.Context, now int64, seed uint64, cmds [][]byte) ([]resp.Reply, error) {
 	views := e.Views(now, 0)
 	views.Confirmed(ctx)
-	return views.runEncoded(seed, cmds)
+	return views.RunEncoded(seed, cmds)
 }
 
-func (v *Views) runEncoded(seed uint64, cmds [][]byte) ([]resp.Reply, error) {
+// RunEncoded is Run for the commands that Engine.ViewEncoded takes.
+func (v *Views) RunEncoded(seed uint64, cmds [][]byte) ([]resp.Reply, error) {
 	e := v.engine
 	defer v.Unlock() // a read may panic
 	replies := make([]resp.Reply, len(cmds))
@@ -113,6 +114,8 @@ type Views struct {
 	ctx   context.Context
 	until int64 // the log time up to which deadlines count; 0: that of the last entry
 	err   error
+
+	backlogReply *resp.Reply // see OnBacklog
 }
 
 // Views returns Views at a log time, on a database.

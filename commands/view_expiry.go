@@ -30,6 +30,9 @@ func (v *Views) Confirmed(ctx context.Context) {
 	}
 }
 
+// OnBacklog sets a reply that a read gives instead of waiting for a backlog.
+func (v *Views) OnBacklog(reply *resp.Reply) { v.backlogReply = reply }
+
 // Err is not nil if the last read has no reply, because this replica could not reach a deadline.
 func (v *Views) Err() error { return v.err }
 
@@ -43,6 +46,9 @@ func (v *Views) runAfterExpiry(seed uint64, spec *Spec, args []string) resp.Repl
 		}
 		v.until = 0
 		return v.Run(seed, spec, args)
+	}
+	if v.backlogReply != nil {
+		return *v.backlogReply
 	}
 	v.engine.awaitExpiry()
 	reply, _ := v.takeTurn(seed, spec, args, final)

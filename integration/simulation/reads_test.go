@@ -155,3 +155,23 @@ func TestADistantReadTakesOneRoundTrip(t *testing.T) {
 		}
 	})
 }
+
+// A node without a replica sends its clients' reads in shared batches.
+func TestForwardedReadsPassThoseThatWaitForABacklog(t *testing.T) {
+	simulateSpread(t, "", func(t *testing.T, first, _, outsider *cluster.Node) {
+		const syncTime = 100 * time.Millisecond // for each of ten entries
+		key := keysOfGroups(2)[0]
+		expect(t, outsider, "HSET "+key+"hash due 1 stays 1", ":2")
+		expect(t, outsider, `EVAL "for i = 1, 10000 do redis.call('set', KEYS[1] .. i, 1, 'px', 1000) end" 1 `+key, "nil")
+		expect(t, outsider, "HPEXPIRE "+key+"hash 1001 FIELDS 1 due", "[:1]")
+		sim.MachineOf(first).SetSyncTime(syncTime)
+		time.Sleep(time.Second + 3*syncTime)
+		for range 20 {
+			c := connect(t, outsider).send("GET "+key, "HKEYS "+key+"hash", "EXISTS "+key+"hash")
+			defer c.receive("nil", "[stays]", ":1")
+			time.Sleep(5 * time.Millisecond)
+		}
+		time.Sleep(2 * syncTime) // until log time has passed those reads
+		requireDuration(t, 0, syncTime/10, func() { expect(t, outsider, "GET "+key, "nil") })
+	})
+}

@@ -13,6 +13,7 @@ import (
 // Names of the calls to a group's leader. They are on the wire and never change.
 const (
 	viewCall      = "shards.view"
+	tryViewCall   = "shards.try-view" // from feature version 6
 	readIndexCall = "shards.read-index"
 	pollCall      = "shards.poll"
 	chunkCall     = "shards.chunk"
@@ -36,7 +37,10 @@ type request struct {
 // Calls returns the handlers for raftfsm.Config.GroupCalls.
 func (c *Cluster) Calls() map[string]raftfsm.GroupCall {
 	return map[string]raftfsm.GroupCall{
-		viewCall: c.handler(c.serveView), readIndexCall: c.handler(serveReadIndex), pollCall: c.handler(servePoll),
+		viewCall:      c.handler(c.serveView),
+		tryViewCall:   c.handler(c.serveTryView),
+		readIndexCall: c.handler(serveReadIndex),
+		pollCall:      c.handler(servePoll),
 		chunkCall: func(_ context.Context, _ *raftfsm.Group, _ string, body []byte) ([]byte, error) {
 			if rest := c.parked.take((&varint.Reader{Rest: body}).Uint()); rest != nil {
 				return c.parked.firstChunk(rest), nil

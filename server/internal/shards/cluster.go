@@ -70,7 +70,9 @@ func New() *Cluster {
 	for i := range c.groups {
 		g := &c.groups[i]
 		g.cluster, g.id = c, ID(i)
-		g.views.send, g.marks.send = g.sendViews, g.sendMarks
+		g.views = newViewSender(g, viewCall)
+		g.tryViews = newViewSender(g, tryViewCall)
+		g.marks.send = g.sendMarks
 	}
 	return c
 }

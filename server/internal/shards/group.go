@@ -11,7 +11,6 @@ import (
 	"coordd/internal/renewal"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
-	"coordd/resp"
 )
 
 // retryPause separates attempts while a replica opens or closes.
@@ -27,8 +26,8 @@ type group struct {
 	clock   atomic.Int64            // log time (ms) at cluster.started, as of the leader's last answer
 	wanted  atomic.Int32            // holders of WantTouched
 
-	views batcher[views, []resp.Reply]
-	marks batcher[struct{}, mark]
+	views, tryViews *viewSender
+	marks           batcher[struct{}, mark]
 
 	mu        longlock.Mutex // guards all below; held while effects are delivered
 	delivered uint64         // the log index up to which the node has received effects

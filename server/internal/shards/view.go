@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
+	"slices"
 
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/internal/varint"
 	"coordd/raftfsm"
 	"coordd/resp"
+	"coordd/store"
 )
 
 func (g *group) View(ctx context.Context, cmds [][]byte) (replies []resp.Reply, err error) {
@@ -23,13 +25,50 @@ func (g *group) View(ctx context.Context, cmds [][]byte) (replies []resp.Reply, 
 		replies, err = r.engine.ViewConfirmed(ctx, now, rand.Uint64(), cmds)
 	}
 	if r == nil || errors.Is(err, raftfsm.ErrUnavailable) { // the replica may have moved
-		body := appendFields(nil, cmds...)
-		replies, err = g.views.do(ctx, views{body, len(cmds), shard.IsPartial(ctx)}, len(body))
+		replies, err = g.forwardReads(ctx, cmds)
 	}
 	if err != nil {
 		return nil, err
 	}
 	return replies, g.cluster.cfg.AfterRead(ctx, g.id)
+}
+
+// behindBacklog is the reply to a read in a tryViewCall that would have to wait for a backlog of expiry.
+var behindBacklog = resp.Error("BACKLOG the read must wait for expiry")
+
+func isBehindBacklog(r resp.Reply) bool { return r.IsError() && r.Str == behindBacklog.Str }
+
+// forwardReads runs reads at the leader. One that must wait for a backlog is sent again in separate
+// batches, so that it delays no other caller. Those after it are too, which keeps their order.
+func (g *group) forwardReads(ctx context.Context, cmds [][]byte) ([]resp.Reply, error) {
+	if g.cluster.raft.Load().RegistryFeatureVersion() < store.FeatureV6 {
+		return g.views.read(ctx, cmds)
+	}
+	replies, err := g.tryViews.read(ctx, cmds)
+	first := slices.IndexFunc(replies, isBehindBacklog)
+	if err != nil || first < 0 {
+		return replies, err
+	}
+	rest, err := g.views.read(ctx, cmds[first:])
+	return append(replies[:first], rest...), err
+}
+
+// viewSender sends batches of reads to the leader of a group.
+type viewSender struct {
+	group   *group
+	call    string // viewCall or tryViewCall
+	batches batcher[views, []resp.Reply]
+}
+
+func newViewSender(g *group, call string) *viewSender {
+	s := &viewSender{group: g, call: call}
+	s.batches.send = s.send
+	return s
+}
+
+func (s *viewSender) read(ctx context.Context, cmds [][]byte) ([]resp.Reply, error) {
+	body := appendFields(nil, cmds...)
+	return s.batches.do(ctx, views{body, len(cmds), shard.IsPartial(ctx)}, len(body))
 }
 
 // views is a copy of one caller's commands, since the caller may give up before they are sent.
@@ -39,7 +78,7 @@ type views struct {
 	partial bool
 }
 
-func (g *group) sendViews(ctx context.Context, requests []views) ([][]resp.Reply, error) {
+func (s *viewSender) send(ctx context.Context, requests []views) ([][]resp.Reply, error) {
 	body := requests[0].body
 	for _, r := range requests[1:] {
 		body = append(body, r.body...)
@@ -57,15 +96,15 @@ func (g *group) sendViews(ctx context.Context, requests []views) ([][]resp.Reply
 			}
 			if len(wire) == 0 {
 				var err error
-				if wire, err = g.call(ctx, viewCall, unanswered.Rest); err != nil {
+				if wire, err = s.group.call(ctx, s.call, unanswered.Rest); err != nil {
 					return nil, err
 				}
-				g.views.large.Store(len(wire) >= pageBytes)
+				s.batches.large.Store(len(wire) >= pageBytes)
 			}
 			unanswered.Bytes()
 			reply, n, err := resp.ParseDeep(wire)
 			if err != nil {
-				return nil, fmt.Errorf("reply from the leader of group %d: %w", g.id, err)
+				return nil, fmt.Errorf("reply from the leader of group %d: %w", s.group.id, err)
 			}
 			answers[i], wire, received = append(answers[i], reply), wire[n:], received+n
 		}
@@ -73,7 +112,15 @@ func (g *group) sendViews(ctx context.Context, requests []views) ([][]resp.Reply
 	return answers, nil
 }
 
-func (c *Cluster) serveView(ctx context.Context, r request) (wire []byte, err error) {
+func (c *Cluster) serveView(ctx context.Context, r request) ([]byte, error) {
+	return c.runViews(ctx, r, nil)
+}
+
+func (c *Cluster) serveTryView(ctx context.Context, r request) ([]byte, error) {
+	return c.runViews(ctx, r, &behindBacklog)
+}
+
+func (c *Cluster) runViews(ctx context.Context, r request, onBacklog *resp.Reply) (wire []byte, err error) {
 	now, err := c.readIndex(ctx, r.log)
 	if err != nil {
 		return nil, err
@@ -82,7 +129,10 @@ func (c *Cluster) serveView(ctx context.Context, r request) (wire []byte, err er
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		reply, err := c.view(ctx, r.engine, now, in.Bytes())
+		v := r.engine.Views(now, 0)
+		v.Confirmed(ctx)
+		v.OnBacklog(onBacklog)
+		reply, err := c.view(&v, in.Bytes())
 		if err != nil {
 			return nil, err
 		}
@@ -92,14 +142,15 @@ func (c *Cluster) serveView(ctx context.Context, r request) (wire []byte, err er
 }
 
 // view runs one encoded read. Unless the group is unavailable, its failure spares the rest of the batch, and the node.
-func (c *Cluster) view(ctx context.Context, e *commands.Engine, now int64, cmd []byte) (reply resp.Reply, err error) {
+func (c *Cluster) view(v *commands.Views, cmd []byte) (reply resp.Reply, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			c.cfg.Log.Error("a forwarded read panicked", "panic", cause, "stack", string(debug.Stack()))
 			reply = resp.Error("ERR internal error, see the log of the group's leader")
 		}
 	}()
-	switch replies, err := e.ViewConfirmed(ctx, now, rand.Uint64(), [][]byte{cmd}); {
+	replies, err := v.RunEncoded(rand.Uint64(), [][]byte{cmd})
+	switch {
 	case errors.Is(err, raftfsm.ErrUnavailable):
 		return reply, err
 	case err != nil:
