@@ -119,8 +119,9 @@ func (tx *Tx) checkAllKeys() {
 	}
 }
 
-// willRepeat reports whether the reply of the running read will be discarded.
-func (tx *Tx) willRepeat() bool { return tx.turn.check.tentative && tx.turn.check.met }
+// WillRepeat reports whether the reply of the running read will be discarded. The read should then stop,
+// because what it gets from the store may be incomplete.
+func (tx *Tx) WillRepeat() bool { return tx.turn.check.tentative && tx.turn.check.met }
 
 // anyPassed takes an index for each clock, and reports whether one has a deadline within the check.
 func (tx *Tx) anyPassed(indexes []deadlines) bool {

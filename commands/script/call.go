@@ -110,6 +110,9 @@ func (r *run) carryOut(c *lua.Call, args []string) (reply resp.Reply, why string
 		return resp.Reply{}, textUnknown
 	}
 	reply, why = r.dispatch(c.M, spec, args)
+	if r.tx.WillRepeat() {
+		c.M.Abort("the script must wait for expiry")
+	}
 	switch {
 	case !r.observed:
 		if why == "" {
