@@ -71,3 +71,14 @@ func TestLeaseInfoInTheLogListsADueKeyUpToVersion5(t *testing.T) {
 		}
 	}
 }
+
+func TestLeaseInfoCountsWhatItLists(t *testing.T) {
+	l := newDeadlineLog(t, "LEASE GRANT 9000; LEASE DO ID SET stays 1", store.MaxExpirePerEntry)
+	for i := range 1200 { // more than it would list
+		l.Do(createdAt, "LEASE", "DO", l.lease, "SET", fmt.Sprint("due", i), "1", "PX", "500")
+	}
+	reply := string(l.Do(dueAt, "LEASE", "INFO", l.lease).Append(nil, resp.Wire))
+	if !strings.Contains(reply, "attachments\r\n:1\r\n") {
+		t.Errorf("got %q", reply)
+	}
+}

@@ -58,7 +58,8 @@ func owner(tx *store.Tx, args []string) resp.Reply {
 
 func attached(tx *store.Tx, args []string) resp.Reply {
 	var rows []resp.Reply
-	for _, a := range tx.Attachments().Of(args[1], maxListed) {
+	listed := tx.Attachments().Of(args[1], maxListed)
+	for _, a := range listed {
 		kind, key, name := "member", a.Key, resp.Bulk(a.Name)
 		switch a.Kind {
 		case store.AttachedKey:
@@ -76,7 +77,8 @@ func attached(tx *store.Tx, args []string) resp.Reply {
 		rows = append(rows, resp.Array(resp.Bulk(kind), resp.Int(int64(a.DB)), resp.Bulk(key), name))
 	}
 	count := tx.Attachments().Count(args[1])
-	if count <= maxListed {
+	onlyExpiredOmitted := tx.FeatureVersion() >= store.FeatureV6 && len(listed) < maxListed
+	if count <= maxListed || onlyExpiredOmitted {
 		count = len(rows) // without waiters
 	}
 	return resp.Array(resp.Int(int64(count)), resp.Array(rows...))
