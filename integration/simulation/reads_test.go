@@ -166,12 +166,34 @@ func TestForwardedReadsPassThoseThatWaitForABacklog(t *testing.T) {
 		expect(t, outsider, "HPEXPIRE "+key+"hash 1001 FIELDS 1 due", "[:1]")
 		sim.MachineOf(first).SetSyncTime(syncTime)
 		time.Sleep(time.Second + 3*syncTime)
+		defer expect(t, first, "INFO stats", "...keyspace_misses:41...") // each GET has run once
 		for range 20 {
-			c := connect(t, outsider).send("GET "+key, "HKEYS "+key+"hash", "EXISTS "+key+"hash")
-			defer c.receive("nil", "[stays]", ":1")
+			c := connect(t, outsider).send("GET "+key, "HKEYS "+key+"hash", "GET "+key)
+			defer c.receive("nil", "[stays]", "nil")
 			time.Sleep(5 * time.Millisecond)
 		}
 		time.Sleep(2 * syncTime) // until log time has passed those reads
 		requireDuration(t, 0, syncTime/10, func() { expect(t, outsider, "GET "+key, "nil") })
+	})
+}
+
+// The first run ends at the call that depends on a deadline, so the script never acts on that call's reply.
+func TestAScriptSeesNoDiscardedReply(t *testing.T) {
+	simulate(t, 1, "", func(t *testing.T, c *sim.Cluster) {
+		n := c.Nodes[0]
+		expect(t, n, "SET stays 1", "OK")
+		for _, wrong := range []string{
+			"#redis.call('keys', '*') ~= 1",
+			"redis.pcall('get', 'due')",
+			"not pcall(redis.call, 'get', 'due')",
+		} {
+			expect(t, n, "SET earlier 1 PX 200", "OK")
+			expect(t, n, "SET due 1 PX 205", "OK")
+			time.Sleep(210 * time.Millisecond) // between two batches of expiry
+			expect(t, n, `EVAL_RO "if `+wrong+` then redis.call('strlen', 'stays') end return 1" 0`, ":1")
+			if stats := n.Do(t, "INFO", "commandstats").Str; strings.Contains(stats, "strlen") {
+				t.Fatalf("a run has seen that %s", wrong)
+			}
+		}
 	})
 }

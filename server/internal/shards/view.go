@@ -34,12 +34,13 @@ func (g *group) View(ctx context.Context, cmds [][]byte) (replies []resp.Reply, 
 }
 
 // behindBacklog is the reply to a read in a tryViewCall that would have to wait for a backlog of expiry.
+// The leader runs no further read of that call.
 var behindBacklog = resp.Error("BACKLOG the read must wait for expiry")
 
 func isBehindBacklog(r resp.Reply) bool { return r.IsError() && r.Str == behindBacklog.Str }
 
 // forwardReads runs reads at the leader. One that must wait for a backlog is sent again in separate
-// batches, so that it delays no other caller. Those after it are too, which keeps their order.
+// batches, so that it delays no other caller. Those after it go with it, which keeps their order.
 func (g *group) forwardReads(ctx context.Context, cmds [][]byte) ([]resp.Reply, error) {
 	if g.cluster.raft.Load().RegistryFeatureVersion() < store.FeatureV6 {
 		return g.views.read(ctx, cmds)
@@ -88,9 +89,10 @@ func (s *viewSender) send(ctx context.Context, requests []views) ([][]resp.Reply
 	answers := make([][]resp.Reply, len(requests))
 	for i, r := range requests {
 		answers[i] = make([]resp.Reply, 0, r.count)
-		received := 0
+		received, postponed := 0, false
 		for range r.count {
-			if len(wire) == 0 && r.partial && received >= pageBytes {
+			hasEnough := r.partial && received >= pageBytes
+			if len(wire) == 0 && (hasEnough || postponed) {
 				unanswered.Bytes()
 				continue
 			}
@@ -107,6 +109,7 @@ func (s *viewSender) send(ctx context.Context, requests []views) ([][]resp.Reply
 				return nil, fmt.Errorf("reply from the leader of group %d: %w", s.group.id, err)
 			}
 			answers[i], wire, received = append(answers[i], reply), wire[n:], received+n
+			postponed = s.call == tryViewCall && isBehindBacklog(reply)
 		}
 	}
 	return answers, nil
@@ -137,6 +140,9 @@ func (c *Cluster) runViews(ctx context.Context, r request, onBacklog *resp.Reply
 			return nil, err
 		}
 		wire = reply.Append(wire, resp.Wire)
+		if isBehindBacklog(reply) {
+			break
+		}
 	}
 	return wire, nil
 }
