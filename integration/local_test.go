@@ -33,6 +33,7 @@ func startLocal(t *testing.T, dir string, port int, args ...string) *localCluste
 	spec := cluster.Spec{Name: "coordd local", Path: binary(t), Dir: dir, Args: args}
 	clock := detectStalls(t)
 	l := &localCluster{Process: cluster.Spawn(t, spec, filepath.Join(t.TempDir(), "local.log"))}
+	t.Cleanup(func() { l.stop(t) })
 	cluster.Poll(t, cluster.ReadyWithin, "the line ready", func() error {
 		if !l.Running() {
 			t.Fatalf("coordd local ended:\n%s", l.Output())
@@ -52,6 +53,14 @@ func startLocal(t *testing.T, dir string, port int, args ...string) *localCluste
 		t.Fatalf("coordd local has children %v, wanted three (%v)", l.children, err)
 	}
 	return l
+}
+
+// stop ends the cluster if it still runs. Kill would wait only for the parent, so a node could
+// create a file while its directory is being removed.
+func (l *localCluster) stop(t *testing.T) {
+	if l.Signal(syscall.SIGINT) == nil {
+		l.requireEnd(t)
+	}
 }
 
 // requireTable checks that before `ready` there is a row per node with its
