@@ -184,7 +184,7 @@ func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
 			return nil, refusal
 		}
 	}
-	if s.Arity > 0 && len(args) != s.Arity && !unlocksByToken(s, args, version) || len(args) < -s.Arity {
+	if s.Arity > 0 && len(args) != s.Arity && !hasAddedOption(s, args, version) || len(args) < -s.Arity {
 		return nil, errs.Arity(s.Name)
 	}
 	if s.Flags&MayRead != 0 && s.OnlyReads(args) {
@@ -196,10 +196,16 @@ func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
 	return s, resp.Reply{}
 }
 
-// unlocksByToken reports the one option that a command with a fixed arity has gained. The arity stays,
+// hasAddedOption reports the options that commands with a fixed arity have gained. The arity stays,
 // because transactions and scripts report a wrong one in their own ways.
-func unlocksByToken(s *Spec, args []string, version int) bool {
-	return s.Name == "unlock" && len(args) == 5 && handler.IsKeyword(args[3], "TOKEN") && version >= store.FeatureV5
+func hasAddedOption(s *Spec, args []string, version int) bool {
+	switch s.Name {
+	case "unlock":
+		return len(args) == 5 && handler.IsKeyword(args[3], "TOKEN") && version >= store.FeatureV5
+	case "pexpiremember":
+		return len(args) == 6 && handler.IsKeyword(args[4], "LEASE") && version >= store.FeatureV6
+	}
+	return false
 }
 
 // findRow finds the row of any command or subcommand, in any case of letters.

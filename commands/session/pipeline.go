@@ -57,7 +57,8 @@ func (s *Session) newOp(p *pipeline, spec *commands.Spec, args []string) *op {
 	}
 	p.writes, p.slow = p.writes || writes, p.slow || slow
 	o := p.newOp(spec, args)
-	o.rules, o.slow, o.early = s.auth.judge, slow, p.early && s.node.Replication.FeatureVersion() >= store.FeatureV5
+	o.rules, o.slow = s.auth.judge, slow
+	o.early = p.early && s.node.Replication.FeatureVersion() >= max(earlySince(args), store.FeatureV5)
 	return o
 }
 

@@ -15,7 +15,7 @@ import (
 var Specs = []core.Spec{
 	{
 		Name: "lock", Arity: -4, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.Acquires | trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: lock,
-		Syntax:  "name owner ttl-ms [WAIT ms] [SHARED | PERMITS n] [TOKEN token [EARLY | DETACH]]",
+		Syntax:  "name owner ttl-ms [WAIT ms] [SHARED | PERMITS n] [TOKEN token [EXCLUSIVE] [EARLY | DETACH]]",
 		Summary: "Acquires or renews a lock with a TTL and returns its fencing token. WAIT blocks in FIFO order (0: no timeout). TOKEN only renews.",
 	},
 	{

@@ -22,11 +22,16 @@ func isToken(text string) bool {
 
 func hasToken(h store.Holder, text string) bool { return strconv.FormatUint(h.Token, 10) == text }
 
-// renew is "LOCK name owner ttl-ms TOKEN token [DETACH]". Without DETACH or a lease it can only postpone the end
-// of that one hold, so it is harmless however late it arrives.
+// renew is "LOCK name owner ttl-ms TOKEN token [EXCLUSIVE] [DETACH]". Without DETACH or a lease it can only postpone
+// the end of that one hold, so it is harmless however late it arrives.
 func renew(tx *store.Tx, args []string) resp.Reply {
 	r, refusal := parseLock(args[:4], tx.Now())
-	detach := len(args) == 7 && handler.IsKeyword(args[6], "DETACH")
+	options := args[6:]
+	exclusive := len(options) > 0 && handler.IsKeyword(options[0], "EXCLUSIVE") && tx.FeatureVersion() >= store.FeatureV6
+	if exclusive {
+		options = options[1:]
+	}
+	detach := len(options) == 1 && handler.IsKeyword(options[0], "DETACH")
 	held, err := tx.Lock(args[1])
 	h, holds := held.Holder(r.owner)
 	switch {
@@ -34,11 +39,11 @@ func renew(tx *store.Tx, args []string) resp.Reply {
 		return refusal
 	case !isToken(args[5]):
 		return errLockToken
-	case len(args) > 6 && !detach:
-		return errs.Option("LOCK", args[6])
+	case len(options) > 0 && !detach:
+		return errs.Option("LOCK", options[0])
 	case err != nil:
 		return errs.FromStore(err)
-	case !holds || !hasToken(h, args[5]):
+	case !holds, !hasToken(h, args[5]), exclusive && held.Mode() != store.Exclusive:
 		return resp.Null
 	}
 	l, _ := tx.MakeLock(r.name)

@@ -1,6 +1,8 @@
 package keyspace
 
 import (
+	"cmp"
+
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
@@ -30,7 +32,7 @@ var MemberExpirySpecs = []core.Spec{
 	},
 	{
 		Name: "pexpiremember", Arity: 4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: pexpireMember,
-		Syntax:  "key member milliseconds",
+		Syntax:  "key member milliseconds [LEASE id [EARLY]]",
 		Summary: "Sets or renews the TTL of a set, sorted set or hash member in milliseconds.",
 	},
 	{
@@ -79,7 +81,23 @@ func expireMember(tx *store.Tx, args []string) resp.Reply {
 	return setMemberDeadline(tx, args, tx.Now(), unit)
 }
 
+var errLeaseOption = resp.Error("ERR LEASE takes the ID of a lease, or 0 for none")
+
+// pexpireMember with LEASE changes only a member of that lease, so a late heartbeat spares a successor.
 func pexpireMember(tx *store.Tx, args []string) resp.Reply {
+	if len(args) > 4 {
+		if id, ok := handler.ParseInt(args[5]); !ok || id < 0 {
+			return errLeaseOption
+		}
+		if _, refusal := handler.DeadlineOf(args[0], args[3], tx.Now(), 1); refusal.IsError() {
+			return refusal
+		}
+		_, refusal := memberAt(tx, args[1], args[2], false)
+		member := store.Attachment{Kind: store.AttachedMember, DB: tx.DB(), Key: args[1], Name: args[2]}
+		if cmp.Or(tx.Attachments().LeaseOf(member), "0") != args[5] {
+			return handler.ErrorOrZero(refusal)
+		}
+	}
 	return setMemberDeadline(tx, args, tx.Now(), 1)
 }
 
