@@ -177,11 +177,23 @@ func (a *applier) runBatch(r *request) {
 		if used.memory += size + generated; generated > 0 && used.memory >= batchMemory {
 			a.replies[outcome] |= byte(core.GrewData)
 		}
-		if used.work += workOf(&cost); reply.Kind == resp.ErrorKind && IsWrongGroup(reply) {
+		work := workOf(&cost)
+		if work >= core.EntryWork {
+			a.noteSlow(a.cmds[i].Args)
+		}
+		used.work += work
+		if reply.Kind == resp.ErrorKind && IsWrongGroup(reply) {
 			break // later commands must not overtake it
 		}
 	}
 	a.used = share{a.used.work + used.work, a.used.memory + used.memory}
+}
+
+// noteSlow sets Engine.SlowScript if a command has a script.
+func (a *applier) noteSlow(args []string) {
+	if at := slices.IndexFunc(args[:len(args)-1], core.IsScriptCommand); at >= 0 {
+		a.slowScript.Store(strings.Clone(args[at+1]))
+	}
 }
 
 // workOf returns the steps by which a pipeline yields, which include those that were refunded.

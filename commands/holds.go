@@ -5,7 +5,6 @@ import (
 
 	"coordd/commands/internal/core"
 	"coordd/commands/trait"
-	"coordd/internal/renewal"
 	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/store"
@@ -34,25 +33,7 @@ func (t *Table) holdsGroup() Group {
 			tx.ExtendLease(args[1], args[2], renewalGrace)
 			return resp.OK
 		},
-	}, {
-		Name: renewal.Command, Arity: -2, Flags: Write | Internal | core.SinceV5, Since: "coordd",
-		Summary: "Runs a renewal that its client may have been promised.", Data: t.renewEarly,
 	}}}
-}
-
-// renewEarly runs a renewal now, or when the hold on its key ends. It only moves a deadline, so it may pass a hold
-// on the whole keyspace.
-func (t *Table) renewEarly(tx *store.Tx, args []string) resp.Reply {
-	if tx.AnyHeld() && tx.KeyspaceHeld(false) {
-		defer tx.HoldKeyspace(!tx.KeyspaceHeld(true))
-		tx.UnholdKeyspace()
-	}
-	reply := t.Run(tx, args[1:])
-	if _, held := HeldName(reply); held {
-		DeferOnce(tx, DecodeRequest(args[1:]).Inner[1], args)
-		return resp.Simple(renewal.Committed)
-	}
-	return reply
 }
 
 // RefuseHeld returns the refusal of a command that needs a held key, or the zero Reply.

@@ -34,6 +34,8 @@ type Table struct {
 	beginHooks []func(*store.Tx)
 	commitHook func(*store.Tx)
 	endWait    func(tx *store.Tx, id string)
+
+	refusedRenewals refusedRenewals // has a lock of its own
 }
 
 // NewTable builds the table. A duplicate or incomplete row is a fault of the
@@ -54,8 +56,10 @@ func NewTable(groups ...Group) *Table {
 
 		slotStates: slotStatesOf(groups),
 		keyStates:  keyStatesOf(groups),
+
+		refusedRenewals: newRefusedRenewals(),
 	}
-	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences(), t.slotsGroup(), t.onceGroup(), t.holdsGroup(), limitsGroup()) {
+	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences(), t.slotsGroup(), t.onceGroup(), t.holdsGroup(), t.renewalsGroup(), limitsGroup()) {
 		t.addHooks(g)
 		for i := range g.Specs {
 			t.add(&g.Specs[i], g.Name)

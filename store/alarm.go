@@ -10,13 +10,24 @@ func (tx *Tx) LeaseTime() int64 { return tx.turn.now + tx.s.head.offsets[LeaseCl
 // SetAlarm makes NextDeadline ask for an entry at a time on the lease clock, unless the alarm of
 // this database, Leases, Feeds or Once, is already set for earlier. A feature that keeps its own
 // deadlines behind one alarm can spread a backlog over entries without holding up reads.
-func (tx *Tx) SetAlarm(at int64) {
-	if h, _ := tx.Hash(alarmKey); h != nil && h.MemberDeadline("") <= at {
+func (tx *Tx) SetAlarm(at int64) { tx.setAlarm(Expiry{LeaseClock, at}) }
+
+// SetAlarmIn is SetAlarm for the next part of a backlog, which PostponeLeases must not delay again.
+func (tx *Tx) SetAlarmIn(ms int64) {
+	if tx.LeasesPostponed() {
+		tx.setAlarm(tx.ExpiryIn(LogClock, ms))
+	} else {
+		tx.SetAlarm(tx.LeaseTime() + ms)
+	}
+}
+
+func (tx *Tx) setAlarm(e Expiry) {
+	if h, _ := tx.Hash(alarmKey); h != nil && !tx.s.head.precedes(e, h.MemberExpiry("")) {
 		return
 	}
 	h, _ := tx.MakeHash(alarmKey)
 	h.Put("", "")
-	h.SetMemberDeadline("", at)
+	h.SetMemberExpiry("", e)
 }
 
 // AlarmPending reports whether the database's alarm is set and not yet due.

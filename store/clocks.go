@@ -85,5 +85,24 @@ func (h *head) convert(e Expiry, to Clock) int64 {
 	return max(e.At+shift, 1)
 }
 
+// postponed returns e, or the later time at which it is due because of PostponeLeases.
+func (h *head) postponed(e Expiry) Expiry {
+	if h.windows != "" && e.Clock == LeaseClock {
+		e.At = h.windows.postponed(e.At)
+	}
+	return e
+}
+
+// due returns the log time at which e is due.
+func (h *head) due(e Expiry) int64 { return h.convert(h.postponed(e), LogClock) }
+
+// precedes reports whether a is due before b.
+func (h *head) precedes(a, b Expiry) bool {
+	if a.Clock == b.Clock {
+		return a.At < b.At
+	}
+	return h.convert(h.postponed(a), b.Clock) < h.postponed(b).At
+}
+
 // reached reports whether e is due at the current log time.
-func (h *head) reached(e Expiry) bool { return e.At != 0 && h.convert(e, LogClock) <= h.now }
+func (h *head) reached(e Expiry) bool { return e.At != 0 && h.due(e) <= h.now }

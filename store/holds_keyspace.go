@@ -9,14 +9,28 @@ import (
 
 // The keys of Transactions that the store reads itself, from feature version 4 on.
 const (
-	keyspaceKey = "all"   // exists while the whole keyspace is held; its value is as in Holds
-	pauseKey    = "pause" // the log time until which the lease clock stands still
+	keyspaceKey = "all"    // exists while the whole keyspace is held; its value is as in Holds
+	pauseKey    = "pause"  // the log time until which the lease clock stands still
+	heldAtKey   = "all at" // the log time of the last HoldKeyspace, from feature version 6
 )
 
+// briefHold is how long (ms) the keyspace may be held before that is an outage.
+const briefHold = 500
+
 // HoldKeyspace makes callers refuse commands on any key, or only writes. Unlike Hold it does not suspend expiry,
-// except that the lease clock stops, since nobody can renew. Some key must be held too.
+// except that the lease clock may stop, since nobody can renew. Some key must be held too.
 func (tx *Tx) HoldKeyspace(forReading bool) {
 	tx.On(Transactions).Set(keyspaceKey, holdMark(forReading))
+	if tx.FeatureVersion() >= FeatureV6 {
+		tx.On(Transactions).Set(heldAtKey, strconv.FormatInt(tx.LogTime(), 10))
+	}
+}
+
+// LiftKeyspaceHold interrupts HoldKeyspace for one command.
+func (tx *Tx) LiftKeyspaceHold() (restore func()) {
+	mark := holdMark(!tx.KeyspaceHeld(true))
+	tx.UnholdKeyspace()
+	return func() { tx.On(Transactions).Set(keyspaceKey, mark) }
 }
 
 // UnholdKeyspace ends HoldKeyspace.
@@ -36,7 +50,7 @@ func (tx *Tx) PauseLeases(ms int64) {
 // skipPause keeps the paused part of the time up to now off the lease clock, unless an outage already does.
 func (s *Store) skipPause(now int64) {
 	var until int64
-	if _, held := s.transactionValue(keyspaceKey); held {
+	if _, held := s.transactionValue(keyspaceKey); held && s.holdIsOutage() {
 		until = math.MaxInt64
 	} else if text, paused := s.transactionValue(pauseKey); paused {
 		until, _ = strconv.ParseInt(text, 10, 64)
@@ -44,6 +58,14 @@ func (s *Store) skipPause(now int64) {
 	if paused := min(now, until) - s.head.now; paused > 0 {
 		s.nextOffsets[LeaseClock] = min(s.nextOffsets[LeaseClock], s.head.offsets[LeaseClock]-paused)
 	}
+}
+
+// holdIsOutage reports whether a hold on the keyspace stops the lease clock. From FeatureV6, neither a brief one
+// nor that of a slow command does, because any number of those can follow each other.
+func (s *Store) holdIsOutage() bool {
+	text, _ := s.transactionValue(heldAtKey)
+	heldAt, err := strconv.ParseInt(text, 10, 64)
+	return err != nil || s.head.now-heldAt >= briefHold && !s.txs[0].LeasesPostponed()
 }
 
 func (s *Store) transactionValue(key string) (string, bool) {

@@ -145,7 +145,7 @@ func (d *database) isOfClients() bool { return d.number < Databases || d.isReser
 
 // passed reports whether a deadline is within the check.
 func (tx *Tx) passed(e Expiry) bool {
-	return e.At != 0 && tx.s.head.convert(e, LogClock) <= tx.turn.check.until
+	return e.At != 0 && tx.s.head.due(e) <= tx.turn.check.until
 }
 
 // expires reports whether a deadline of e or of something in it has passed, and the view cannot show the result.

@@ -28,6 +28,7 @@ func (s *Store) ReadFrom(r io.Reader) (int64, error) {
 	for i := range s.dbs {
 		s.dbs[i] = loaded.dbs[i]
 	}
+	s.loadWindows()
 	s.deadlinesChanged()
 	return d.n, nil
 }

@@ -83,10 +83,14 @@ func (m machine) pause(args []string) resp.Reply {
 	return resp.OK
 }
 
-// pauseLeasesIfSlow does for an evaluation what a group does for a slow command. A client that waits for a
+// announceIfSlow does for an evaluation what a group does for a slow command. A client that waits for a
 // held key may have a renewal behind it, and that may be for any group.
-func (c *Coordinator) pauseLeasesIfSlow() (stop func()) {
-	stall := renewal.NewStall(func(args []string) {
+func (c *Coordinator) announceIfSlow() (stop func()) {
+	stall := renewal.NewStall(func(notice renewal.Notice) {
+		args := notice.Postpone()
+		if c.cfg.FeatureVersion() < store.FeatureV6 {
+			args = notice.Pause()
+		}
 		for group := range c.cfg.Cluster.Map().Groups {
 			go c.post(group, commands.EncodeCommand(nil, 0, args), true) // ends with its timeout
 		}

@@ -193,7 +193,7 @@ func (e *evaluator) probeKeyless(p *plan) func(reply resp.Reply, probed replies)
 func (e *evaluator) runRounds(ctx context.Context, p *plan, probes []ref, first replies) (err error) {
 	for round, probed, began := 1, first, time.Now(); ; round++ {
 		if round == MaxRounds && e.v4 { // as slow as a long script
-			defer e.pauseLeasesIfSlow()()
+			defer e.announceIfSlow()()
 		}
 		if err = e.runRound(ctx, p, probes, probed, first); err != nil {
 			return err
@@ -237,7 +237,7 @@ func (e *evaluator) runRound(ctx context.Context, p *plan, probes []ref, copies,
 	}
 	defer e.running.Release(1)
 	if e.v4 && e.reads == 0 {
-		defer e.pauseLeasesIfSlow()()
+		defer e.announceIfSlow()()
 	}
 	e.rewind()
 	e.ran = 0

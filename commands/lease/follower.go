@@ -27,6 +27,8 @@ type FollowerConfig struct {
 	// Term returns the term in which this node leads a group, or 0.
 	Term           func(group int) uint64
 	RequestTimeout time.Duration
+	// Renewal, if set, marks the context of a proposal that must not queue behind others.
+	Renewal func(context.Context) context.Context
 }
 
 // Follower releases, in the groups that this node leads, the attachments of leases that have ended
@@ -159,6 +161,9 @@ func (f *Follower) release(ctx context.Context, g shard.Group, ids []string) boo
 	e := g.Engine()
 	if e == nil {
 		return false
+	}
+	if f.cfg.Renewal != nil {
+		ctx = f.cfg.Renewal(ctx)
 	}
 	for batch := range slices.Chunk(ids, batchLeases) {
 		var present []string

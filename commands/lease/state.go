@@ -110,10 +110,10 @@ func (h *handlers) expire(tx *store.Tx) {
 	for ended, attachments := 0, 0; ; {
 		switch next := nextDeadline(tx); {
 		case next == 0:
-		case next > tx.LeaseTime():
+		case tx.LeaseDue(next) > tx.LeaseTime():
 			leases.SetAlarm(next)
 		case ended >= batchLeases || attachments >= batchAttachments:
-			leases.SetAlarm(tx.LeaseTime() + batchInterval)
+			leases.SetAlarmIn(batchInterval)
 		default:
 			ids := takeDue(tx)
 			ended, attachments = ended+len(ids), attachments+h.end(tx, ids...)
@@ -142,7 +142,7 @@ func takeDue(tx *store.Tx) []string {
 	ids := make([]string, 0, store.WarmAtOnce)
 	for len(ids) < cap(ids) {
 		id, at := tx.FirstLease()
-		if at == 0 || at > tx.LeaseTime() {
+		if at == 0 || tx.LeaseDue(at) > tx.LeaseTime() {
 			break
 		}
 		tx.SetLeaseDeadline(id, 0)

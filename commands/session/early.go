@@ -6,7 +6,6 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/renewal"
-	"coordd/resp"
 	"coordd/store"
 )
 
@@ -56,15 +55,4 @@ func (b *backend) laneOf(s *segment) context.Context {
 		return renewal.Early(b.node.Replication.Renewal(s.ctx), true)
 	}
 	return b.node.Replication.Renewal(s.ctx)
-}
-
-// acceptCommitted answers a segment of early renewals that its group will apply, unless their slots have moved.
-func (x *executor) acceptCommitted(s *segment) {
-	for _, o := range s.ops {
-		if x.router.Cluster.Map() == x.router.Map {
-			o.answer(resp.Simple(renewal.Committed))
-		} else {
-			o.refuse(commands.WrongGroup())
-		}
-	}
 }

@@ -87,6 +87,7 @@ type stop struct {
 // result is the answer to an op.
 type result struct {
 	answered bool
+	renewed  bool   // hasRenewed, once the reply has been written
 	wire     []byte // the reply from a log, or else nil
 	view     resp.Reply
 	err      error // of its groups; it replaces the reply

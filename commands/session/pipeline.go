@@ -102,7 +102,11 @@ func (s *Session) execute(p *pipeline) {
 func (s *Session) endQueue(p *pipeline) {
 	if len(p.ops) > 0 {
 		p.out.Follow(p.ops[len(p.ops)-1].number)
-		p.report()
+		began := p.stats.Began
+		p.report() // begins the next interval
+		if waited := p.stats.Began.Sub(began); waited >= lateReply {
+			s.exec.reportLateRenewals(p.ops, waited)
+		}
 		p.reset()
 	}
 }
@@ -137,5 +141,6 @@ func (s *Session) reply(p *pipeline, o *op) {
 		}
 	}
 	s.replies.Release(o.held)
+	o.renewed = o.hasRenewed()
 	o.wire, o.view = nil, resp.Reply{}
 }

@@ -78,10 +78,6 @@ func (s *segment) logCommands() int {
 // accept takes the log's answer to a segment. It does not block. Only a refusal proves that a write was
 // not applied, so nothing else is ever sent again.
 func (x *executor) accept(s *segment, replies [][]byte, err error) {
-	if err == renewal.ErrCommitted {
-		x.acceptCommitted(s)
-		return
-	}
 	if err != nil {
 		for _, o := range s.ops {
 			o.fail(err)
@@ -100,6 +96,8 @@ func (x *executor) accept(s *segment, replies [][]byte, err error) {
 		switch o := s.ops[i]; {
 		case wire[0] == '-' && !s.v1 && commands.IsWrongGroupWire(wire):
 			o.refuse(parseLogReply(wire))
+		case s.early && renewal.IsCommitted(wire) && x.router.Cluster.Map() != x.router.Map: // its slot may have moved
+			o.refuse(commands.WrongGroup())
 		case s.early && bytes.HasPrefix(wire, []byte("-ERR unknown command")): // asking for the group's version could stall
 			o.early, o.stop = false, &stop{}
 		case wire[0] == '-' && commands.IsUnconfirmedLeaseWire(wire) && commands.DecodeRequest(o.call.args).LeaseUser != nil:

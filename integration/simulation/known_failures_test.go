@@ -18,27 +18,9 @@ type knownFailure struct {
 
 var knownFailures = []knownFailure{
 	{
-		name:    "dead-holder-outlives-ttl",
-		pattern: `(had to end|must have ended|a RESERVE did not see it).* behind slow commands`,
-		needs:   "slow-commands",
-		history: "groups=2 workloads=deadlines actions=slow-commands episodes=1",
-	},
-	{
-		name:    "deleted-lock-still-confirmed",
-		pattern: `^not told: .* was removed .* behind slow commands`,
-		needs:   "slow-commands",
-		history: "groups=1 workloads=holders actions=slow-commands",
-	},
-	{
 		name:    "nested-read-admits-readers",
 		pattern: `^not told: lock .* was downgraded`,
 		history: "groups=1 workloads=holders actions=slow-link",
-	},
-	{
-		name:    "default-ttl-lost-in-stall",
-		pattern: `^not kept: .* behind slow commands`,
-		needs:   "small-thresholds=yes",
-		history: "groups=1 workloads=holders actions=slow-command small-thresholds=yes",
 	},
 	{
 		name:    "waiter-past-the-limit-starves",

@@ -142,8 +142,8 @@ var plantedBugs = []plantedBug{
 	}},
 	// During a reshard a renewal is answered COMMITTED but never applied.
 	{"committed-after-slot-move", byTest("integration/simulation", "TestEarlyRenewalFollowsItsSlot"), []build.Edit{
-		{File: "server/internal/shards/renewal.go", Old: "if g.cluster.cfg.KeepsSlots(ctx, g.id) {",
-			New: "if PLANTED || g.cluster.cfg.KeepsSlots(ctx, g.id) {"},
+		{File: "server/internal/shards/renewal.go", Old: "g.cluster.cfg.KeepsSlots(ctx, g.id) {",
+			New: "(PLANTED || g.cluster.cfg.KeepsSlots(ctx, g.id)) {"},
 	}},
 	// Locks expire 5 s late.
 	{"late-lock-expiry", byHistories("groups=1 workloads=deadlines episodes=1"), []build.Edit{

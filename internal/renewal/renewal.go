@@ -1,14 +1,13 @@
 // Package renewal has what the layers of a node share to keep locks and leases through a slow command.
 //
-// While a group applies one, the lease clocks of all groups stop (Stall). Clients would still give up
-// by their own clocks, so a renewal may ask to be confirmed once it is committed (Early).
+// While a group applies one, their expiry waits in all groups (Stall). Clients would still give up
+// by their own clocks, so a renewal may ask to be confirmed once it is committed (Early). Between long
+// commands, a group leaves time to replace dead holders (Gate).
 package renewal
 
 import (
 	"context"
 	"errors"
-	"strconv"
-	"sync/atomic"
 	"time"
 )
 
@@ -17,9 +16,21 @@ const (
 	Command = "coordd.renew"
 	// Committed is the reply to an early renewal that has not been applied yet.
 	Committed = "COMMITTED"
+	// CommittedWire is Committed as a log replies it.
+	CommittedWire = "+" + Committed + "\r\n"
+	// LateCommand is "coordd.renew-late ms renewal...", for a renewal whose reply has taken so long.
+	LateCommand = "coordd.renew-late"
+	// PostponeCommand is "coordd.postpone id ms", which calls store.Tx.PostponeLeases.
+	PostponeCommand = "coordd.postpone"
 	// PauseCommand stops a group's lease clock for some milliseconds.
 	PauseCommand = "coordd.txn-pause"
 )
+
+// Timeout is how long it is of any use to propose a Notice or LateCommand.
+const Timeout = time.Second
+
+// IsCommitted reports whether a reply from a log is Committed.
+func IsCommitted(wire []byte) bool { return string(wire) == CommittedWire }
 
 // ErrCommitted ends an early proposal that is committed, but waits for a slow command.
 var ErrCommitted = errors.New("the renewal is committed, but has not been applied yet")
@@ -33,40 +44,3 @@ func Early(ctx context.Context, early bool) context.Context {
 
 // IsEarly returns what Early has set.
 func IsEarly(ctx context.Context) bool { return ctx.Value(earlyKey{}) == true }
-
-// slow is the time after which a command stops the lease clocks.
-const slow = 250 * time.Millisecond
-
-// Stall times one command after another.
-type Stall struct {
-	timer   *time.Timer
-	running atomic.Bool
-}
-
-// Timed is a state machine whose entries are timed.
-type Timed interface{ Stall() *Stall }
-
-// NewStall returns a Stall that calls pause with a PauseCommand for all groups, repeatedly, while a command is slow.
-func NewStall(pause func(args []string)) *Stall {
-	s := &Stall{}
-	s.timer = time.AfterFunc(time.Hour, func() {
-		if s.running.Load() {
-			s.timer.Reset(slow)
-			pause([]string{PauseCommand, strconv.FormatInt(2*slow.Milliseconds(), 10)})
-		}
-	})
-	s.timer.Stop()
-	return s
-}
-
-// Begin precedes a command.
-func (s *Stall) Begin() {
-	s.running.Store(true)
-	s.timer.Reset(slow)
-}
-
-// End follows it.
-func (s *Stall) End() {
-	s.running.Store(false)
-	s.timer.Stop()
-}

@@ -83,6 +83,7 @@ const (
 	Exports                                 // streams the whole data set (Client.Stream): needs read access to all keys; sessions run it at any feature version
 	SinceV3                                 // like SinceV2, for feature version 3
 	SinceV5                                 // and 5
+	SinceV6                                 // and 6
 )
 
 // Keys says which arguments are keys. The zero value means none.
@@ -132,6 +133,8 @@ func (s *Spec) Shown() Flags {
 // FeatureVersion returns the feature version that introduced the command.
 func (s *Spec) FeatureVersion() int {
 	switch {
+	case s.Flags&SinceV6 != 0:
+		return store.FeatureV6
 	case s.Flags&SinceV5 != 0:
 		return store.FeatureV5
 	case s.Flags&SinceV3 != 0:

@@ -56,7 +56,7 @@ type outbox struct {
 	closed   bool
 	sink     sink      // nil while no leader is known
 	sent     int       // slots[:sent] were pushed to it
-	inFlight int       // bytes of those without a reply
+	inFlight int       // bytes of those that are neither answered nor known to be committed
 	unacked  int       // bytes of replies that no section has acknowledged yet
 	heard    time.Time // when the sink last answered, or got something while it owed nothing
 	active   time.Time // when it last answered or got something
@@ -64,11 +64,12 @@ type outbox struct {
 
 // slot is one command.
 type slot struct {
-	call     *call // nil once the command is answered or abandoned
-	at       int32 // its position in the call
-	inFlight int32 // its part of outbox.inFlight
-	cmd      []byte
-	answered bool
+	call      *call // nil once the command is answered or abandoned
+	at        int32 // its position in the call
+	inFlight  int32 // its part of outbox.inFlight
+	cmd       []byte
+	answered  bool
+	committed bool // the leader has said so, and owes nothing more until a slow command ends
 }
 
 // call is one proposal.
@@ -221,8 +222,10 @@ func (o *outbox) sendUpTo(end int, newest [][]byte, closedLoop int) {
 	from := o.sent
 	for ; o.sent < end && o.inFlight < maxInFlight; o.sent++ {
 		s := &o.slots[o.sent]
-		s.inFlight = int32(len(s.cmd) + slotBytes)
-		o.inFlight += int(s.inFlight)
+		if !s.committed {
+			s.inFlight = int32(len(s.cmd) + slotBytes)
+			o.inFlight += int(s.inFlight)
+		}
 		if s.call != nil {
 			s.call.pushed = true
 		}
@@ -282,7 +285,10 @@ func (o *outbox) commit(start, next uint64) {
 	o.active = time.Now()
 	o.heard = o.active
 	for i := 0; i < len(o.slots) && o.base+uint64(i) < next; i++ {
-		if c := o.slots[i].call; c != nil && c.committed != nil && int(o.slots[i].at) == len(c.replies)-1 {
+		s := &o.slots[i]
+		o.inFlight -= int(s.inFlight)
+		s.inFlight, s.committed = 0, true
+		if c := s.call; c != nil && c.committed != nil && int(s.at) == len(c.replies)-1 {
 			close(c.committed)
 			c.committed = nil
 		}

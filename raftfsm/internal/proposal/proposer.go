@@ -1,11 +1,14 @@
 package proposal
 
 import (
+	"bytes"
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"coordd/internal/renewal"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/batching"
 	"coordd/raftfsm/internal/entry"
@@ -29,6 +32,7 @@ type proposer struct {
 	replica *replica.Replica
 	failed  func(*proposer) // called for each entry that was refused or lost
 	commits commitWatch
+	gate    renewal.Gate                       // without a Machine if entries are not timed
 	flush   func(cancel <-chan struct{}) error // waits for the sync of the local log
 
 	mu              sync.Mutex // guards all below
@@ -54,6 +58,7 @@ func newProposer(r *replica.Replica, failed func(*proposer)) *proposer {
 		replica: r, failed: failed, flush: r.Log.Flush, expect: map[string]position{}, overdue: time.NewTimer(renewalDelay),
 		queued: wait.NewSignal(), finished: wait.NewSignal(), quit: make(chan struct{}),
 	}
+	p.gate.Machine, _ = r.Machine.(renewal.Timed)
 	p.overdue.Stop()
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.delay = batching.NewDelay(&p.mu)
@@ -129,6 +134,7 @@ func (p *proposer) run() {
 			return
 		}
 		p.delay.Wait(p.quit)
+		p.awaitGate()
 		p.replica.Pause.Wait()
 		p.propose(entry.Batch, p.take(), true)
 	}
@@ -168,14 +174,52 @@ func (p *proposer) awaitTurn() bool {
 	return true
 }
 
+// postponesExpiry reports whether slow commands in this group postpone expiry instead of stopping the lease clock.
+func (p *proposer) postponesExpiry() bool {
+	return p.gate.Machine != nil && p.replica.FeatureVersion() >= entry.FeatureV6
+}
+
+// awaitGate proposes only renewals while the gate is closed.
+func (p *proposer) awaitGate() {
+	for p.postponesExpiry() && p.gate.Closed(p.isQueued) {
+		select {
+		case <-p.overdue.C:
+			p.proposeRenewals()
+		case <-p.finished:
+			p.hurryRenewals()
+		case <-time.After(renewalDelay):
+		case <-p.quit:
+			return
+		}
+	}
+}
+
+// hurryRenewals ends a delay that was meant for entries which are no longer in flight.
+func (p *proposer) hurryRenewals() {
+	if p.inFlight.Load() == 0 {
+		p.proposeRenewals()
+	}
+}
+
+// isQueued reports whether a waiting command, other than a renewal, contains a text.
+func (p *proposer) isQueued(text string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	wanted := []byte(text)
+	return slices.ContainsFunc(p.queue, func(s entry.Section) bool {
+		return slices.ContainsFunc(s.Cmds, func(cmd []byte) bool { return bytes.Contains(cmd, wanted) })
+	})
+}
+
 // proposeRenewals appends the waiting renewals out of turn. Such entries would hide a stall, in
 // which clients wait for replies and cannot renew, so during one they do not advance the
-// lease clock.
+// lease clock. From feature version 6 they do if it is apply that stalls.
 func (p *proposer) proposeRenewals() {
 	p.replica.Pause.Wait()
+	applying := p.postponesExpiry() && p.replica.Raft.CommitIndex() > p.replica.Applied()
 	p.mu.Lock()
 	kind, sections := entry.Batch, p.takeRenewals()
-	if time.Since(p.progress) > fsm.LeaseTick*time.Millisecond {
+	if !applying && p.inFlight.Load() > 0 && time.Since(p.progress) > fsm.LeaseTick*time.Millisecond {
 		kind = entry.Start
 	}
 	p.mu.Unlock()

@@ -17,6 +17,8 @@ const (
 	readIndexCall = "shards.read-index"
 	pollCall      = "shards.poll"
 	chunkCall     = "shards.chunk"
+
+	earlyRepliesCall = "shards.early-replies" // from feature version 6
 )
 
 // A large reply travels in chunks, because it shares its connection with other calls. Each
@@ -47,17 +49,15 @@ func (c *Cluster) Calls() map[string]raftfsm.GroupCall {
 			}
 			return nil, nil
 		},
+		earlyRepliesCall: c.serveEarlyReplies,
 	}
 }
 
 func (c *Cluster) handler(serve func(context.Context, request) ([]byte, error)) raftfsm.GroupCall {
 	return func(ctx context.Context, log *raftfsm.Group, from string, body []byte) ([]byte, error) {
-		if log.ID == Registry {
-			return nil, varint.ErrMalformed
-		}
-		r, current := c.groups[Index(int(log.ID))].local()
-		if current != log {
-			return nil, raftfsm.ErrUnavailable
+		r, err := c.replicaOf(log)
+		if err != nil {
+			return nil, err
 		}
 		c.SetPlaced(0) // the caller may have learned of the first placement before this node
 		reply, err := serve(ctx, request{r, log, from, body})
@@ -66,6 +66,18 @@ func (c *Cluster) handler(serve func(context.Context, request) ([]byte, error)) 
 		}
 		return c.parked.firstChunk(reply), nil
 	}
+}
+
+// replicaOf returns the replica that a call is for.
+func (c *Cluster) replicaOf(log *raftfsm.Group) (*replica, error) {
+	if log.ID == Registry {
+		return nil, varint.ErrMalformed
+	}
+	r, current := c.groups[Index(int(log.ID))].local()
+	if current != log {
+		return nil, raftfsm.ErrUnavailable
+	}
+	return r, nil
 }
 
 // call returns the leader's whole reply. It starts over if a chunk is lost, as in a failover.

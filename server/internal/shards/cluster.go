@@ -128,7 +128,7 @@ func (c *Cluster) Open(id int, e *commands.Engine) raftfsm.Machine {
 	if c.raft.Load() == nil {
 		g.source.Store(r)
 	}
-	return timedMachine{Machine{e}, renewal.NewStall(func(args []string) { c.pauseLeases(id, args) })}
+	return timedMachine{Machine{e}, renewal.NewStall(func(n renewal.Notice) { c.announceStall(id, n) })}
 }
 
 // Drop forgets the engine of a replica that has closed.

@@ -59,11 +59,10 @@ func (g *group) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 }
 
 func (g *group) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	replies, err := g.route().ProposeNotify(ctx, cmds, queued)
-	if err == renewal.ErrCommitted {
-		return g.confirmEarly(ctx, cmds)
+	if renewal.IsEarly(ctx) {
+		return g.proposeEarly(ctx, cmds, queued)
 	}
-	return replies, err
+	return g.route().ProposeNotify(ctx, cmds, queued)
 }
 
 func (g *group) Engine() *commands.Engine {

@@ -2,45 +2,103 @@ package shards
 
 import (
 	"context"
-	"time"
+	"errors"
+	"slices"
 
 	"coordd/commands"
 	"coordd/internal/renewal"
+	"coordd/internal/varint"
 	"coordd/raftfsm"
 	"coordd/store"
 )
 
-// pauseTimeout is how long a pause of the lease clock is of any use.
-const pauseTimeout = time.Second
-
-// pauseLeases stops the lease clocks of the other groups while a group that this node leads is stalled. A renewal
-// in any of them may be waiting behind a command for that one.
-func (c *Cluster) pauseLeases(stalled int, args []string) {
+// announceStall passes a notice to all groups, if this node leads the stalled one.
+func (c *Cluster) announceStall(stalled int, notice renewal.Notice) {
 	raft := c.raft.Load()
 	if raft == nil || raft.RegistryFeatureVersion() < store.FeatureV4 {
 		return
 	}
-	if log := raft.Group(uint32(stalled)); log == nil || !log.Leads() {
+	log := raft.Group(uint32(stalled))
+	if log == nil || !log.Leads() {
 		return
+	}
+	args, pauses := notice.Postpone(), log.FeatureVersion() < store.FeatureV6
+	if pauses {
+		args = notice.Pause()
 	}
 	cmds := [][]byte{commands.EncodeCommand(nil, 0, args)}
 	for id := First; id <= c.Map().Groups; id++ {
-		if id == stalled {
+		if pauses && id == stalled { // it takes the stall for an outage
 			continue
 		}
 		go func() { // ends with its timeout
-			ctx, cancel := context.WithTimeout(context.Background(), pauseTimeout)
+			ctx, cancel := context.WithTimeout(context.Background(), renewal.Timeout)
 			defer cancel()
 			_, _ = c.Shard(id).Propose(raftfsm.Renewal(ctx), cmds) // the next one follows soon
 		}()
 	}
 }
 
-// confirmEarly follows an early proposal that has ended with renewal.ErrCommitted. The entries before it may take
-// its slots away, and then only apply can tell.
-func (g *group) confirmEarly(ctx context.Context, cmds [][]byte) ([][]byte, error) {
-	if g.cluster.cfg.KeepsSlots(ctx, g.id) {
-		return nil, renewal.ErrCommitted
+// proposeEarly is ProposeNotify for early renewals.
+func (g *group) proposeEarly(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
+	replies, err := g.route().ProposeNotify(ctx, cmds, queued)
+	// The entries before a committed renewal may take its slot away, and then only apply can tell.
+	if err == renewal.ErrCommitted && g.cluster.cfg.KeepsSlots(ctx, g.id) {
+		if replies, err := g.earlyReplies(ctx, cmds); err == nil {
+			return replies, nil
+		}
 	}
-	return g.Propose(renewal.Early(ctx, false), cmds)
+	if err == renewal.ErrCommitted {
+		replies, err = g.route().ProposeNotify(renewal.Early(ctx, false), cmds, nil)
+	}
+	if err != nil || !slices.ContainsFunc(replies, renewal.IsCommitted) {
+		return replies, err
+	}
+	early, err := g.earlyReplies(ctx, cmds) // some wait for a held key
+	if err != nil {
+		return nil, raftfsm.ErrUnknownOutcome
+	}
+	for i, reply := range replies {
+		if renewal.IsCommitted(reply) {
+			replies[i] = early[i]
+		}
+	}
+	return replies, nil
+}
+
+// earlyReplies asks the leader for commands.Engine.EarlyReply, since this node's replica may be behind or missing.
+func (g *group) earlyReplies(ctx context.Context, cmds [][]byte) ([][]byte, error) {
+	if g.cluster.raft.Load().FeatureVersion() < store.FeatureV6 {
+		return slices.Repeat([][]byte{[]byte(renewal.CommittedWire)}, len(cmds)), nil
+	}
+	var body []byte
+	for _, cmd := range cmds {
+		body = varint.AppendBytes(body, cmd)
+	}
+	body, err := g.route().Call(ctx, earlyRepliesCall, body)
+	if err != nil {
+		return nil, err
+	}
+	in, replies := varint.Reader{Rest: body}, make([][]byte, len(cmds))
+	for i := range replies {
+		replies[i] = in.Bytes()
+	}
+	return replies, in.Err
+}
+
+var errNotRaised = errors.New("the group may not know these renewals yet")
+
+func (c *Cluster) serveEarlyReplies(_ context.Context, log *raftfsm.Group, _ string, body []byte) (replies []byte, err error) {
+	r, err := c.replicaOf(log)
+	if err != nil {
+		return nil, err
+	}
+	if log.FeatureVersion() < store.FeatureV6 {
+		return nil, errNotRaised
+	}
+	in := varint.Reader{Rest: body}
+	for in.More() {
+		replies = varint.AppendBytes(replies, r.engine.EarlyReply(in.Bytes()))
+	}
+	return replies, in.Err
 }

@@ -1,0 +1,143 @@
+package commands
+
+import (
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+	lru "github.com/hashicorp/golang-lru"
+
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/handler"
+	"coordd/internal/renewal"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// renewalsGroup has the internal commands that keep locks and leases through a slow command.
+func (t *Table) renewalsGroup() Group {
+	return Group{Name: "renewals", Specs: []Spec{{
+		Name: renewal.Command, Arity: -2, Flags: Write | Internal | core.SinceV5, Since: "coordd",
+		Summary: "Runs a renewal that its client may have been promised.", Data: t.renewEarly,
+	}, {
+		Name: renewal.LateCommand, Arity: -3, Flags: Write | Internal | core.SinceV6, Since: "coordd",
+		Summary: "Gives a renewal back the time for which its reply was delayed.", Data: t.renewLate,
+	}, {
+		Name: renewal.PostponeCommand, Arity: 3, Flags: Write | Internal | core.SinceV6, Since: "coordd",
+		Summary: "Postpones the expiry of locks and leases during a slow command.", Data: postpone,
+	}}}
+}
+
+func postpone(tx *store.Tx, args []string) resp.Reply {
+	id, _ := ParseInt(args[1])
+	ms, _ := ParseInt(args[2])
+	tx.PostponeLeases(uint64(id), ms)
+	return resp.OK
+}
+
+// renewEarly runs a renewal now, or when the hold on its key ends. It only moves a deadline, so it may pass a hold
+// on the whole keyspace.
+func (t *Table) renewEarly(tx *store.Tx, args []string) resp.Reply {
+	if tx.AnyHeld() && tx.KeyspaceHeld(false) {
+		defer tx.LiftKeyspaceHold()()
+	}
+	reply := t.Run(tx, args[1:])
+	inner := DecodeRequest(args[1:]).Inner
+	if _, held := HeldName(reply); held {
+		DeferOnce(tx, inner[1], args)
+		return resp.Simple(renewal.Committed)
+	}
+	t.refusedRenewals.record(tx.DB(), inner, reply)
+	return reply
+}
+
+// renewLate follows a renewal that has succeeded. Its client could not send the next one while it waited for
+// the reply, so that time does not count if a slow command was the cause.
+func (t *Table) renewLate(tx *store.Tx, args []string) resp.Reply {
+	waited, _ := ParseInt(args[1])
+	inner := DecodeRequest(args[2:]).Inner
+	switch at := renewedTTLPosition(inner); {
+	case !tx.LeasesPostponed():
+	case handler.IsKeyword(inner[0], "LEASE"):
+		t.Run(tx, args[2:])
+	case at == 0:
+	case tx.Held(inner[1]):
+		DeferOnce(tx, inner[1], args)
+	default:
+		ttl, _ := ParseInt(inner[at])
+		if handler.IsKeyword(inner[0], "EXPIREMEMBER") && !handler.IsKeyword(inner[len(inner)-1], "MS") {
+			ttl *= 1000
+		}
+		tx.DelayLease(inner[1], inner[2], waited, ttl)
+	}
+	return resp.OK
+}
+
+// renewedTTLPosition returns where a renewal of the form "command key member ..." has its TTL, or 0.
+func renewedTTLPosition(args []string) int {
+	is := func(name string) bool { return handler.IsKeyword(args[0], name) }
+	switch {
+	case is("LOCK"), is("PEXPIREMEMBER"), is("EXPIREMEMBER"):
+		return 3
+	case is("EXTEND"):
+		return 4
+	}
+	return 0
+}
+
+// refusedRenewals has the replies to the latest early renewals that found nothing to renew. It is local to the
+// node, and can be read while a slow command has the store.
+type refusedRenewals struct{ replies *lru.Cache }
+
+func newRefusedRenewals() refusedRenewals {
+	const size = 32 << 10
+	replies, _ := lru.New(size) // fails only for a size of 0
+	return refusedRenewals{replies}
+}
+
+func (r refusedRenewals) record(db int, args []string, reply resp.Reply) {
+	switch {
+	case isNotHeld(reply):
+		r.replies.Add(renewalKey(db, args), reply.Append(nil, resp.Wire))
+	case !reply.IsError() && r.replies.Len() > 0: // a member can return
+		r.replies.Remove(renewalKey(db, args))
+	}
+}
+
+func isNotHeld(reply resp.Reply) bool {
+	if reply.IsError() {
+		return strings.HasPrefix(reply.Str, "NOLEASE") || strings.HasPrefix(reply.Str, "WRONGTYPE")
+	}
+	return reply.Int == 0 // or null
+}
+
+// renewalKey is the same for renewals that differ only in their TTL.
+func renewalKey(db int, args []string) uint64 {
+	ttl, key := renewedTTLPosition(args), uint64(db)
+	for i := 1; i < len(args); i++ {
+		if i != ttl {
+			key = core.Seed(key, xxhash.Sum64String(args[i]))
+		}
+	}
+	return key
+}
+
+// EarlyReply returns the reply, in resp.Wire form, to an early renewal that is committed but not applied. That is
+// COMMITTED, unless apply has refused the last one like it. It does not wait for a running command.
+func (e *Engine) EarlyReply(cmd []byte) []byte {
+	if db, args, err := DecodeCommand(cmd); err == nil && len(args) > 1 {
+		if refusal, found := e.table.refusedRenewals.replies.Get(renewalKey(db, DecodeRequest(args[1:]).Inner)); found {
+			return refusal.([]byte)
+		}
+	}
+	return []byte(renewal.CommittedWire)
+}
+
+// ExpiryPostponed is store.Store.ExpiryPostponed.
+func (e *Engine) ExpiryPostponed() bool { return e.store.ExpiryPostponed() }
+
+// SlowScript returns the text, digest or function name of the last script that did a whole entry's work, or "".
+// It does not wait for a running command.
+func (e *Engine) SlowScript() string {
+	script, _ := e.slowScript.Load().(string)
+	return script
+}
