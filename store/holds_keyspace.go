@@ -11,11 +11,11 @@ import (
 const (
 	keyspaceKey = "all"    // exists while the whole keyspace is held; its value is as in Holds
 	pauseKey    = "pause"  // the log time until which the lease clock stands still
-	heldAtKey   = "all at" // the log time of the last HoldKeyspace, from feature version 6
+	heldAtKey   = "all at" // the log time of HoldKeyspace, from feature version 6
 )
 
 // briefHold is how long (ms) the keyspace may be held before that is an outage.
-const briefHold = 500
+const briefHold = 250
 
 // HoldKeyspace makes callers refuse commands on any key, or only writes. Unlike Hold it does not suspend expiry,
 // except that the lease clock may stop, since nobody can renew. Some key must be held too.
@@ -29,12 +29,15 @@ func (tx *Tx) HoldKeyspace(forReading bool) {
 // LiftKeyspaceHold interrupts HoldKeyspace for one command.
 func (tx *Tx) LiftKeyspaceHold() (restore func()) {
 	mark := holdMark(!tx.KeyspaceHeld(true))
-	tx.UnholdKeyspace()
+	tx.On(Transactions).Delete(keyspaceKey)
 	return func() { tx.On(Transactions).Set(keyspaceKey, mark) }
 }
 
 // UnholdKeyspace ends HoldKeyspace.
-func (tx *Tx) UnholdKeyspace() { tx.On(Transactions).Delete(keyspaceKey) }
+func (tx *Tx) UnholdKeyspace() {
+	tx.On(Transactions).Delete(keyspaceKey)
+	tx.On(Transactions).Delete(heldAtKey)
+}
 
 // KeyspaceHeld reports whether HoldKeyspace keeps out a read, or a write.
 func (tx *Tx) KeyspaceHeld(reading bool) bool {
@@ -49,23 +52,27 @@ func (tx *Tx) PauseLeases(ms int64) {
 
 // skipPause keeps the paused part of the time up to now off the lease clock, unless an outage already does.
 func (s *Store) skipPause(now int64) {
-	var until int64
-	if _, held := s.transactionValue(keyspaceKey); held && s.holdIsOutage() {
-		until = math.MaxInt64
+	from, until := s.head.now, int64(0)
+	if _, held := s.transactionValue(keyspaceKey); held {
+		from, until = max(from, s.outageOfHold()), math.MaxInt64
 	} else if text, paused := s.transactionValue(pauseKey); paused {
 		until, _ = strconv.ParseInt(text, 10, 64)
 	}
-	if paused := min(now, until) - s.head.now; paused > 0 {
+	if paused := min(now, until) - from; paused > 0 {
 		s.nextOffsets[LeaseClock] = min(s.nextOffsets[LeaseClock], s.head.offsets[LeaseClock]-paused)
 	}
 }
 
-// holdIsOutage reports whether a hold on the keyspace stops the lease clock. From FeatureV6, neither a brief one
-// nor that of a slow command does, because any number of those can follow each other.
-func (s *Store) holdIsOutage() bool {
-	text, _ := s.transactionValue(heldAtKey)
-	heldAt, err := strconv.ParseInt(text, 10, 64)
-	return err != nil || s.head.now-heldAt >= briefHold && !s.txs[0].LeasesPostponed()
+// outageOfHold returns the log time from which a hold on the keyspace stops the lease clock. From FeatureV6,
+// neither a brief one nor that of a slow command does, because any number of those can follow each other.
+func (s *Store) outageOfHold() int64 {
+	text, known := s.transactionValue(heldAtKey)
+	if !known {
+		return 0
+	}
+	heldAt, _ := strconv.ParseInt(text, 10, 64)
+	postponedUntil := s.head.due(Expiry{LeaseClock, s.head.reading(LeaseClock) + 1})
+	return max(heldAt+briefHold, postponedUntil-1)
 }
 
 func (s *Store) transactionValue(key string) (string, bool) {

@@ -67,6 +67,9 @@ func (c checks) featureVersion() {
 		c.fail(c.node.Unavailable)
 		return
 	}
+	if c.early { // asking a stalled group would take too long; see accept
+		return
+	}
 	newest := c.newest
 	if (newest == nil || newest.FeatureVersion() < store.FeatureV3) && slices.ContainsFunc(c.ops, func(o *op) bool { return o.once != nil }) {
 		newest = c.node.Table.Lookup("once")

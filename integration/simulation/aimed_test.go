@@ -87,13 +87,14 @@ var aimedNever = []string{
 	"coordd.after-hold", "coordd.grace", // apply defers them to the end of a hold
 	"coordd.enter",     // apply calls it
 	"coordd.backlog",   // DEBUG FAST-FORWARD
-	"coordd.txn-pause", // a script on copies takes no simulated time
+	"coordd.txn-pause", // only below feature version 6
 }
 
 // aimedHistories each provoke some of the commands. They take turns until none is left.
 var aimedHistories = []struct{ spec, provokes string }{
 	{"workloads=scenarios,leases actions=configure", ""},
 	{"workloads=across-groups,scenarios actions=reshard,pause", "coordd.txn- coordd.move coordd.slots meta/ placement"},
+	{"workloads=renewals actions=slow-command", "coordd.postpone coordd.renew-late"},
 	{"workloads=cache actions=failover", "coordd.evict"},
 	{"workloads=cache actions=low-disk", "coordd.full coordd.short coordd.pause-repeats"},
 	{"workloads=lock-turns,messages actions=isolate", "coordd.forget coordd.rejoin"},

@@ -19,7 +19,6 @@ const (
 // Timed is a state machine whose entries are timed.
 type Timed interface {
 	Stall() *Stall
-	HasLeases() bool
 	// ExpiryPostponed reports whether something waits for the end of a Notice to expire.
 	ExpiryPostponed() bool
 	// SlowScript returns the text, digest or function name of the last script that was slow, or "".
@@ -42,7 +41,7 @@ func (g *Gate) Closed(isQueued func(text string) bool) bool {
 	if !began.IsZero() && time.Since(began) >= slow {
 		return true // an entry that is appended now would run at once after this command
 	}
-	if last.ended.IsZero() || time.Since(last.ended) >= maxClosed || !g.Machine.HasLeases() {
+	if last.ended.IsZero() || time.Since(last.ended) >= maxClosed {
 		return false
 	}
 	if script := g.Machine.SlowScript(); !last.follows && (script == "" || !isQueued(script)) {

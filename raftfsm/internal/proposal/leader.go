@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"coordd/internal/renewal"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
@@ -74,6 +75,7 @@ func (l *Leader) start(term uint64) {
 	}
 	l.proposer = newProposer(r, l.failed)
 	l.proposer.commits = commitWatch{replica: r, report: l.committed}
+	l.proposer.gate.Machine, _ = r.Machine.(renewal.Timed)
 	r.Standby.Store(false)
 	r.SetServingTerm(term)
 	r.Go(l.proposer.run)

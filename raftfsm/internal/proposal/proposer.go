@@ -58,7 +58,6 @@ func newProposer(r *replica.Replica, failed func(*proposer)) *proposer {
 		replica: r, failed: failed, flush: r.Log.Flush, expect: map[string]position{}, overdue: time.NewTimer(renewalDelay),
 		queued: wait.NewSignal(), finished: wait.NewSignal(), quit: make(chan struct{}),
 	}
-	p.gate.Machine, _ = r.Machine.(renewal.Timed)
 	p.overdue.Stop()
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.delay = batching.NewDelay(&p.mu)
