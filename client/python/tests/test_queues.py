@@ -11,6 +11,7 @@ import redis
 from support import WITHIN, eventually, info
 
 import coordd
+from coordd._protocol import fields
 
 
 def backlog(db, key):
@@ -42,9 +43,10 @@ def test_calendar_options_reach_the_server(db, key):
 
 
 def test_scheduled_items_arrive_unless_they_are_cancelled(db, key):
-    queue, in_an_hour = db.queue(key), datetime.now(UTC) + timedelta(hours=1)
+    queue, in_an_hour = db.queue(key), datetime.now(UTC).replace(microsecond=0) + timedelta(hours=1)
     cancelled = queue.schedule("never", at=in_an_hour)
-    assert 3_500_000 < info(db, "QUEUEINFO", key)["next-ms"] <= 3_600_001
+    _, (listed,) = db.execute_command("SCHEDULESCAN", key, 0, "WITHDUE")
+    assert fields(listed)["due"] == in_an_hour.timestamp() * 1000
     assert (queue.unschedule(cancelled), queue.unschedule(cancelled)) == (True, False)
 
     queue.schedule("later", delay=3600)
