@@ -3,9 +3,6 @@ package commands
 import (
 	"strings"
 
-	"github.com/cespare/xxhash/v2"
-	lru "github.com/hashicorp/golang-lru"
-
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/handler"
 	"coordd/internal/renewal"
@@ -46,7 +43,11 @@ func (t *Table) renewEarly(tx *store.Tx, args []string) resp.Reply {
 		DeferOnce(tx, inner[1], args)
 		return resp.Simple(renewal.Committed)
 	}
-	t.refusedRenewals.record(tx.DB(), inner, reply)
+	if isNotHeld(reply) {
+		t.refusedRenewals.Add(renewalID(tx.DB(), inner), reply.Append(nil, resp.Wire))
+	} else if !reply.IsError() {
+		t.refusedRenewals.Remove(renewalID(tx.DB(), inner)) // a member can return
+	}
 	return reply
 }
 
@@ -84,25 +85,6 @@ func renewedTTLPosition(args []string) int {
 	return 0
 }
 
-// refusedRenewals has the replies to the latest early renewals that found nothing to renew. It is local to the
-// node, and can be read while a slow command has the store.
-type refusedRenewals struct{ replies *lru.Cache }
-
-func newRefusedRenewals() refusedRenewals {
-	const size = 32 << 10
-	replies, _ := lru.New(size) // fails only for a size of 0
-	return refusedRenewals{replies}
-}
-
-func (r refusedRenewals) record(db int, args []string, reply resp.Reply) {
-	switch {
-	case isNotHeld(reply):
-		r.replies.Add(renewalKey(db, args), reply.Append(nil, resp.Wire))
-	case !reply.IsError() && r.replies.Len() > 0: // a member can return
-		r.replies.Remove(renewalKey(db, args))
-	}
-}
-
 func isNotHeld(reply resp.Reply) bool {
 	if reply.IsError() {
 		return strings.HasPrefix(reply.Str, "NOLEASE") || strings.HasPrefix(reply.Str, "WRONGTYPE")
@@ -110,23 +92,16 @@ func isNotHeld(reply resp.Reply) bool {
 	return reply.Int == 0 // or null
 }
 
-// renewalKey is the same for renewals that differ only in their TTL.
-func renewalKey(db int, args []string) uint64 {
-	ttl, key := renewedTTLPosition(args), uint64(db)
-	for i := 1; i < len(args); i++ {
-		if i != ttl {
-			key = core.Seed(key, xxhash.Sum64String(args[i]))
-		}
-	}
-	return key
+func renewalID(db int, args []string) renewal.ID {
+	return renewal.IDOf(db, args, renewedTTLPosition(args))
 }
 
 // EarlyReply returns the reply, in resp.Wire form, to an early renewal that is committed but not applied. That is
 // COMMITTED, unless apply has refused the last one like it. It does not wait for a running command.
 func (e *Engine) EarlyReply(cmd []byte) []byte {
 	if db, args, err := DecodeCommand(cmd); err == nil && len(args) > 1 {
-		if refusal, found := e.table.refusedRenewals.replies.Get(renewalKey(db, DecodeRequest(args[1:]).Inner)); found {
-			return refusal.([]byte)
+		if refusal, found := e.table.refusedRenewals.Get(renewalID(db, DecodeRequest(args[1:]).Inner)); found {
+			return refusal
 		}
 	}
 	return []byte(renewal.CommittedWire)

@@ -9,6 +9,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/renewal"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -35,7 +36,7 @@ type Table struct {
 	commitHook func(*store.Tx)
 	endWait    func(tx *store.Tx, id string)
 
-	refusedRenewals refusedRenewals // has a lock of its own
+	refusedRenewals renewal.Refusals // has a lock of its own
 }
 
 // NewTable builds the table. A duplicate or incomplete row is a fault of the
@@ -57,7 +58,7 @@ func NewTable(groups ...Group) *Table {
 		slotStates: slotStatesOf(groups),
 		keyStates:  keyStatesOf(groups),
 
-		refusedRenewals: newRefusedRenewals(),
+		refusedRenewals: renewal.NewRefusals(),
 	}
 	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences(), t.slotsGroup(), t.onceGroup(), t.holdsGroup(), t.renewalsGroup(), limitsGroup()) {
 		t.addHooks(g)
