@@ -48,8 +48,7 @@ func run(ctx context.Context, addr string) error {
 	if err != nil {
 		return err
 	}
-	// The same owner again: the same token, and a new end.
-	renewed, err := lock(ctx, db, "slow", time.Second)
+	renewed, err := renew(ctx, db, "slow", slow, time.Second)
 	if err != nil {
 		return err
 	}
@@ -76,6 +75,11 @@ func run(ctx context.Context, addr string) error {
 		return errors.New("the ledger took an old token")
 	}
 
+	if _, err := renew(ctx, db, "slow", slow, time.Second); !errors.Is(err, redis.Nil) {
+		return cmp.Or(err, errors.New("a lost lock was renewed"))
+	}
+	fmt.Println("slow tries to renew, and learns that it has lost the lock")
+
 	for _, owner := range []string{"slow", "quick"} {
 		ended, err := db.Do(ctx, "UNLOCK", "example:lock", owner).Int()
 		if err != nil {
@@ -98,4 +102,10 @@ func lock(ctx context.Context, db *redis.Client, owner string, last time.Duratio
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
+}
+
+// renew extends the hold with this token, and returns redis.Nil if it was lost. Without TOKEN,
+// a renewal that arrives late would take the lock again.
+func renew(ctx context.Context, db *redis.Client, owner string, token int64, last time.Duration) (int64, error) {
+	return db.Do(ctx, "LOCK", "example:lock", owner, last.Milliseconds(), "TOKEN", token).Int64()
 }
