@@ -36,6 +36,7 @@ type DialConfig struct {
 	// must wait for less than this.
 	ReadTimeout time.Duration
 	// PoolSize limits the connections for commands, which are opened on demand. 0 means 256.
+	// Half as many lock waiters keep their position in the server's queue.
 	PoolSize int
 	// OnOutage, if set, is called with the reason when the node in use fails, and with nil
 	// when a node serves again. It must not block or call Close.
@@ -61,7 +62,7 @@ type DialConfig struct {
 // A blocking XREAD from "$" or "+" first looks up the last ID, so that a repeat skips nothing. In
 // a pipeline, or without permission for XREVRANGE, it is not repeated.
 //
-// Renewals and releases have connections of their own, which other commands cannot occupy.
+// Renewals, releases and waits for locks have connections of their own, which other commands cannot occupy.
 type Client struct {
 	*redis.Client
 	sender *failover.Sender

@@ -24,16 +24,21 @@
 // that it is suspended until it resumes, or that a server's clock jumped forward.
 // Lock.Fence covers both cases: the server rejects a write with a stale token.
 //
-// A waiting Acquire occupies one or two connections. If half of the connection pool
-// is in use it polls instead, and callers in the server's wait queue go first. Each
-// call of Queue.Work, watch and PoolView occupies one connection. Set PoolSize
-// to more than twice the number of concurrent waiters.
+// Of one client's calls of Acquire and Campaign, up to half of its PoolSize wait in the server's
+// queue and keep their position, on one or two connections each. Further ones poll, and also take
+// turns in that queue, 16 at a time, so none starves. Each call of Queue.Work, watch and PoolView
+// occupies one connection of the pool.
 //
 // # Other go-redis clients
 //
 // Any go-redis client can be used instead of a Client, with its default retry options.
 // Blocking requests wait for less than its ReadTimeout and are then sent again. Renewals
 // use the connections that it keeps for pipelines.
+//
+// A renewal that gets no connection within 50 ms uses an extra one, as does a lock waiter while
+// half of the pool is in use. These have the client's options but not its hooks, and are closed
+// a second after their last use. A wrapper around a go-redis client gets no extra connections,
+// and no limit on waiters.
 //
 // When a reply is lost, Lock.Fence, Lease.Do, Queue.Push, Pool.Pick and Pool.PickLeast
 // are not sent again and return ErrUnknownOutcome. Queue.Work reports a lost reservation

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -13,16 +14,20 @@ type lease struct {
 	every time.Duration // between renewals
 	// renew asks for another ttl. held false: it is gone. An error: not known.
 	renew func(ctx context.Context) (held bool, err error)
+	// followUp runs after a successful renewal, unless it is still running. It may take long, and
+	// does not prolong the lease. May be nil.
+	followUp func(ctx context.Context) (held bool, err error)
 	// late is called when a renewal may have been granted after the end. May be nil.
 	late func()
 	// parent, if set, ends this lease when it ends.
 	parent *lease
 
-	fallback fallback
-	ctx      context.Context
-	cancel   context.CancelCauseFunc
-	outcomes chan outcome
-	attempts sync.WaitGroup
+	fallback    fallback
+	ctx         context.Context
+	cancel      context.CancelCauseFunc
+	outcomes    chan outcome
+	attempts    sync.WaitGroup
+	followingUp atomic.Bool
 
 	mu    sync.Mutex  // guards what follows
 	until time.Time   // when it counts as lost
@@ -59,24 +64,23 @@ func (l *lease) end(sent time.Time) time.Time { return sent.Add(l.ttl - l.ttl/10
 // run renews until the lease ends. It does not wait for an unanswered renewal before it sends
 // the next, which may find another node.
 func (l *lease) run(sent time.Time) {
-	next := time.NewTimer(time.Until(sent.Add(l.every)))
-	defer next.Stop()
+	pace := newPacer(sent, l.every)
+	defer pace.timer.Stop()
 	for {
 		select {
 		case <-l.ctx.Done():
 			return
-		case <-next.C:
+		case <-pace.timer.C:
 			l.attempts.Go(l.attempt)
-			next.Reset(l.every)
+			pace.sent()
 		case o := <-l.outcomes:
 			switch {
 			case o.err != nil:
-				next.Reset(l.every / 4)
+				pace.failed()
 			case !o.held:
 				l.stop(ErrLost)
 			default:
 				l.prolong(o.sent)
-				next.Reset(time.Until(o.sent.Add(l.every)))
 			}
 		}
 	}
@@ -91,10 +95,23 @@ func (l *lease) attempt() {
 	o.held, o.err = l.renew(ctx)
 	select {
 	case l.outcomes <- o:
+		if o.held {
+			l.runFollowUp(ctx)
+		}
 	case <-l.ctx.Done():
 		if l.late != nil && (o.held || o.err != nil) {
 			l.late()
 		}
+	}
+}
+
+func (l *lease) runFollowUp(ctx context.Context) {
+	if l.followUp == nil || l.ctx.Err() != nil || !l.followingUp.CompareAndSwap(false, true) {
+		return
+	}
+	defer l.followingUp.Store(false)
+	if held, err := l.followUp(ctx); err == nil && !held {
+		l.stop(ErrLost)
 	}
 }
 

@@ -93,10 +93,10 @@ func isLost(t *testing.T, l *Lock) {
 }
 
 // A grant is counted from before its request came to the server, and less than its
-// whole time; one that was waited for is renewed first.
+// whole time; one that took over two thirds of it is renewed first.
 func TestTimeIsCountedFromTheRequest(t *testing.T) {
-	const ttl = 2 * time.Second
-	for name, held := range map[string]time.Duration{"at once": 0, "waited for": ttl/3 + ttl/10} {
+	const ttl = time.Second
+	for name, held := range map[string]time.Duration{"at once": 0, "waited briefly": ttl / 2, "waited for": ttl * 7 / 10} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := play(func(n int, _ string) (any, error) {
@@ -110,9 +110,9 @@ func TestTimeIsCountedFromTheRequest(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer lock.Unlock()
-				want := []string{"LOCK door me 2000 WAIT 1500"}
-				if held > 0 {
-					want = append(want, "LOCK door me 2000")
+				want := []string{"LOCK door me 1000 WAIT 1500"}
+				if held > ttl*2/3 {
+					want = append(want, "LOCK door me 1000")
 				}
 				if !slices.Equal(s.asked(), want) {
 					t.Errorf("requests %q", s.asked())

@@ -6,7 +6,6 @@ import (
 	crand "crypto/rand"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,7 +24,8 @@ type LockConfig struct {
 	TTL time.Duration
 	// Owner is the holder's name in LOCKINFO. Empty means a random name for each Lock.
 	// Acquiring a lock again with the same owner shares the existing hold, which lets a
-	// program resume after a restart.
+	// program resume after a restart. Doing so with Shared or Permits downgrades an exclusive
+	// hold, whose Lock is then lost (from feature version 6).
 	Owner string
 	// Shared acquires a read lock, which other shared owners can hold at the same time.
 	Shared bool
@@ -38,10 +38,6 @@ type LockConfig struct {
 }
 
 const defaultTTL = 10 * time.Second
-
-// crowdedPause is at least how long an Acquire waits before it asks again while too
-// many connections are in use, and half of what it waits at most.
-const crowdedPause = 250 * time.Millisecond
 
 // Lock is an acquired lock. It is renewed every third of its TTL until it is unlocked or lost.
 type Lock struct {
@@ -58,7 +54,10 @@ type Lock struct {
 	tries   sync.WaitGroup // those that do not wait
 	fenced  atomic.Bool    // Fence has shown the loss
 
-	keepUntil atomic.Pointer[time.Time] // set by KeepUntil
+	keepUntil   atomic.Pointer[time.Time] // set by KeepUntil
+	anyMode     fallback                  // the cluster lacks EXCLUSIVE
+	modeChecked atomic.Bool               // it is known whether it does
+	refused     atomic.Bool               // a renewal got nil, so what the owner still holds is another Lock's
 
 	returned atomic.Bool // Unlock has asked for its end, or is about to
 	unlock   sync.Once
@@ -66,8 +65,9 @@ type Lock struct {
 }
 
 // Acquire waits until it holds the named lock or ctx ends. Waiters are served in order of
-// arrival unless half of the connection pool is in use. If no server can be reached, it
-// retries for one TTL. ctx applies only to this call, not to the Lock.
+// arrival, up to the limit in the package documentation. If no server can be reached, it
+// retries for one TTL. It outlasts another client's slow command. ctx applies only to this
+// call, not to the Lock.
 //
 // When ctx ends, Acquire withdraws its requests before it returns, and releases what they were
 // granted unless cfg names an Owner. It waits up to 2 s for that.
@@ -94,12 +94,16 @@ func TryAcquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Loc
 	}
 	l := newLock(db, name, cfg)
 	defer l.endAcquisition()
-	l.open.Add(1)
-	g := l.ask(ctx, l.session.try(), 0)
-	if errors.Is(g.err, redis.Nil) {
+	var g grant
+	_, err := timelyGrant(l.cfg.TTL, func() error {
+		l.open.Add(1)
+		g = l.ask(ctx, l.session.request(doIdempotent), 0)
+		return g.err
+	})
+	if errors.Is(err, redis.Nil) {
 		return nil, ErrHeld
-	} else if g.err != nil {
-		return nil, g.err
+	} else if err != nil {
+		return nil, err
 	}
 	l.hold(g)
 	return l, nil
@@ -122,6 +126,7 @@ func newLock(db Doer, name string, cfg LockConfig) *Lock {
 		l.cfg.Owner, l.unique = crand.Text(), true
 	}
 	l.lease.ttl, l.lease.renew, l.lease.late = l.cfg.TTL, l.renew, l.late
+	l.lease.followUp = l.followUp
 	return l
 }
 
@@ -130,72 +135,6 @@ type grant struct {
 	token int64
 	sent  time.Time // when the request went off, at the latest
 	err   error
-}
-
-// acquire asks until the lock is granted. Each request waits in the server for a
-// while, and before that is over the next is there beside it: an owner that asks
-// again keeps its place among those who wait. It waits here instead while half of
-// the connections are in use: if all of them waited, whoever has the lock could
-// neither renew it nor give it back.
-func (l *Lock) acquire(ctx context.Context) error {
-	defer l.endAcquisition()
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	listening, stop := context.WithCancel(ctx)
-	defer stop()
-	answers := make(chan grant)
-	ask := func(wait time.Duration) {
-		l.open.Add(1)
-		if wait == 0 {
-			send := l.session.try()
-			l.tries.Go(func() { l.request(listening, send, 0, answers) })
-		} else {
-			send := l.session.wait()
-			l.lease.attempts.Go(func() { l.request(listening, send, wait, answers) })
-		}
-	}
-	wait := waitOf(l.db)
-	pool := poolOf(l.db)
-	next := time.NewTimer(0)
-	defer next.Stop()
-	for answered, first := time.Now(), pool.size > 0; ; {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-next.C:
-			switch {
-			case first: // many may come at once, before they see of each other in the pool
-				ask(0)
-				next.Reset(wait)
-			case pool.isCrowded():
-				ask(0)
-				next.Reset(crowdedPause + rand.N(crowdedPause))
-			default:
-				ask(wait)
-				next.Reset(wait * 3 / 4)
-			}
-		case g := <-answers:
-			if g.err == nil || errors.Is(g.err, redis.Nil) {
-				answered = time.Now()
-			}
-			switch {
-			case g.err == nil && time.Since(g.sent) < l.lease.every:
-				l.hold(g)
-				return nil
-			case g.err == nil: // some of its time is over: it is renewed at once
-				ask(0)
-			case errors.Is(g.err, redis.Nil) && first:
-				first = false
-				next.Reset(0)
-			case errors.Is(g.err, redis.Nil): // the next request is on its way, or about to be
-			case isFinal(g.err) || time.Since(answered) > l.cfg.TTL:
-				return g.err
-			default:
-				next.Reset(min(l.cfg.TTL/10, 100*time.Millisecond))
-			}
-		}
-	}
 }
 
 // endAcquisition withdraws the requests of one that has failed. Otherwise Unlock does, if any is left.
@@ -209,13 +148,17 @@ func (l *Lock) endAcquisition() {
 	}
 }
 
+// sharesOwner reports whether an UNLOCK under the owner's name might release another Lock's hold.
+func (l *Lock) sharesOwner() bool { return !l.unique || l.refused.Load() }
+
 // withdraw makes sure that no request gets the lock later, when the process may have exited. It also
 // releases the lock, unless others may share its owner.
 func (l *Lock) withdraw() {
 	owner := l.cfg.Owner
-	if !l.unique && !routesOnce(l.db) {
-		return
-	} else if !l.unique {
+	if l.sharesOwner() {
+		if !routesOnce(l.db) {
+			return
+		}
 		owner = crand.Text()
 	}
 	waiting, cancel := context.WithTimeout(context.Background(), stopGrace)
@@ -294,40 +237,6 @@ func (l *Lock) lockArgs(ttl, wait time.Duration) []any {
 	return args
 }
 
-// renew leaves the retrying to the lease: a retry by go-redis could follow Unlock.
-func (l *Lock) renew(ctx context.Context) (held bool, err error) {
-	byToken := func() (bool, error) {
-		until := l.keepUntil.Load()
-		if until == nil || l.cfg.Lease == nil || time.Until(*until) > 0 {
-			return wasHeld(doEarly(ctx, l.db, l.tokenArgs(l.cfg.TTL)...))
-		}
-		if held, err = wasHeld(l.cfg.Lease.attach(ctx, l.db, doRenewal, l.tokenArgs(l.cfg.TTL))); held {
-			l.keepUntil.CompareAndSwap(until, nil) // it is back under its lease
-		}
-		return held, err
-	}
-	return l.lease.fallback.run(byToken, func() (bool, error) { return l.extend(ctx, doRenewal) })
-}
-
-func (l *Lock) tokenArgs(ttl time.Duration) []any {
-	return []any{"LOCK", l.name, l.cfg.Owner, millis(ttl), "TOKEN", l.token}
-}
-
-// extend resets the lock's TTL in a cluster that cannot renew by token. Another token means that the lock was lost meanwhile.
-func (l *Lock) extend(ctx context.Context, send sender) (held bool, err error) {
-	token, err := l.lock(ctx, send, 0)
-	switch {
-	case errors.Is(err, redis.Nil):
-		return false, nil
-	case err != nil:
-		return false, err
-	case token != l.token:
-		l.giveUp()
-		return false, nil
-	}
-	return true, nil
-}
-
 // late is for a request that may have been granted when the lock was not wanted
 // any more. If Unlock has still to ask, it asks for this one too.
 func (l *Lock) late() {
@@ -340,7 +249,7 @@ func (l *Lock) late() {
 // giveUp ends a lock that was granted to nobody any more. Under a name that
 // others may have, it ends by itself: it may be somebody's.
 func (l *Lock) giveUp() {
-	if !l.unique {
+	if l.sharesOwner() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), l.cfg.TTL)
@@ -356,7 +265,7 @@ func (l *Lock) KeepUntil(ctx context.Context, t time.Time) error {
 	}
 	l.keepUntil.Store(&t)
 	held, err := l.lease.fallback.run(func() (bool, error) {
-		return wasHeld(doIdempotent(ctx, l.db, append(l.tokenArgs(max(l.cfg.TTL, time.Until(t))), "DETACH")...))
+		return l.renewByToken(ctx, doIdempotent, max(l.cfg.TTL, time.Until(t)), true, "DETACH")
 	}, func() (bool, error) { return l.extend(ctx, doIdempotent) })
 	if err == nil && !held {
 		l.lease.stop(ErrLost)

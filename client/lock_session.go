@@ -38,16 +38,8 @@ func routesOnce(db Doer) bool {
 	return false
 }
 
-// try returns the sender for a request that does not wait.
-func (s *lockSession) try() sender { return s.next(liveWaits, doIdempotent) }
-
-// wait returns the sender for a waiting request. It does not resend, because a repeat under the
-// same number would lose the owner's position in the queue.
-func (s *lockSession) wait() sender {
-	return s.next(liveWaits, func(ctx context.Context, db Doer, args ...any) *redis.Cmd {
-		return doSingle(failover.Numbered.With(ctx), db, false, args)
-	})
-}
+// request returns the sender for a LOCK that goes through send.
+func (s *lockSession) request(send sender) sender { return s.next(liveWaits, send) }
 
 // revoke returns a sender whose command also revokes all earlier requests.
 func (s *lockSession) revoke() sender { return s.next(1, doUrgent) }
@@ -68,6 +60,6 @@ func (s *lockSession) next(live int64, send sender) sender {
 			}
 		}
 		s.bare.Store(true)
-		return doIdempotent(ctx, db, args...)
+		return send(ctx, db, args...)
 	}
 }

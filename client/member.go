@@ -8,14 +8,12 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
-
-	"coordd/internal/wait"
 )
 
 const (
-	maxHeartbeatInterval = 5 * time.Second
-	maxLeaseName         = 256 // bytes; the server's limit
+	maxLeaseName = 256 // bytes; the server's limit
 	// cleanupTimeout limits the revocation of a lease after a failed Register.
 	cleanupTimeout = time.Second
 )
@@ -47,12 +45,19 @@ type Member struct {
 	stop context.CancelFunc
 	idle chan struct{} // closed when the heartbeats have ended
 
-	// Register, the heartbeats and Leave use these in turn.
-	lease    string   // "" if the server has no leases, or the user may not grant one
-	noTTL    bool     // the user may not run PEXPIREMEMBER
-	standing standing // to restore with the next add
+	joined      atomic.Bool // Register has added the member
+	noTTL       atomic.Bool // the user may not run PEXPIREMEMBER
+	extendedAny atomic.Bool // a heartbeat may have changed a successor's TTL
+	notEarly    fallback    // the cluster lacks EARLY
+	anyLease    fallback    // the cluster lacks the option LEASE of PEXPIREMEMBER
 
-	mu      sync.Mutex // guards err and onError
+	// restoring guards the next two among heartbeats. Register uses them before, and Leave after.
+	restoring  sync.Mutex
+	standing   standing // to restore with the next add
+	wasMissing bool     // and that has not been reported
+
+	mu      sync.Mutex // guards what follows
+	lease   string     // "" if the server has no leases, or the user may not grant one
 	err     error      // of the last heartbeat
 	onError func(error)
 }
@@ -105,13 +110,8 @@ func (m *Member) Rejoin(ctx context.Context) (*Member, error) {
 }
 
 func (m *Member) start(ctx context.Context) (*Member, error) {
-	if err := m.grant(ctx); err != nil {
-		return nil, err
-	}
-	if err := m.add(ctx); err != nil {
-		cleanup, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
-		defer cancel()
-		_ = m.revoke(cleanup) // or it expires
+	granted, err := m.grant(ctx)
+	if err != nil {
 		return nil, err
 	}
 	beating := context.Background()
@@ -120,25 +120,47 @@ func (m *Member) start(ctx context.Context) (*Member, error) {
 	}
 	beating, m.stop = context.WithCancel(beating)
 	m.idle = make(chan struct{})
-	go m.run(beating)
+	go m.run(beating, granted) // already now, because a slow command may delay the add beyond the lease's TTL
+	if err := m.add(ctx); err != nil {
+		m.stop()
+		cleanup, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
+		defer cancel()
+		_ = m.revoke(cleanup) // or it expires
+		return nil, err
+	}
+	m.joined.Store(true)
 	return m, nil
 }
 
-func (m *Member) ownsLease() bool { return m.lease != "" && m.cfg.Lease == nil }
-
-// grant sets m.lease.
-func (m *Member) grant(ctx context.Context) error {
+// leaseID returns "" if the member has no lease.
+func (m *Member) leaseID() string {
 	if m.cfg.Lease != nil {
-		m.lease = m.cfg.Lease.id
-		return nil
+		return m.cfg.Lease.id
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.lease
+}
+
+func (m *Member) ownsLease() bool { return m.leaseID() != "" && m.cfg.Lease == nil }
+
+// grant gives the member a lease of its own unless it has the caller's, and returns when it asked.
+func (m *Member) grant(ctx context.Context) (sent time.Time, err error) {
+	if m.cfg.Lease != nil {
+		return time.Now(), nil
 	}
 	host, _ := os.Hostname()
 	name := fmt.Sprintf("%s:%d register %s %s", host, os.Getpid(), m.pool.name, m.name)
-	id, err := grantLease(ctx, m.pool.db, m.cfg.TTL, strings.ToValidUTF8(name[:min(len(name), maxLeaseName)], ""))
-	if err == nil || isRefusal(err) && m.lease == "" {
-		m.lease, err = id, nil
+	id, sent, err := grantLease(ctx, m.pool.db, m.cfg.TTL, strings.ToValidUTF8(name[:min(len(name), maxLeaseName)], ""))
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch {
+	case err == nil:
+		m.lease = id
+	case isRefusal(err) && m.lease == "":
+		return sent, nil
 	}
-	return err
+	return sent, err
 }
 
 // weight returns the configured weight, or "" for none.
@@ -165,9 +187,10 @@ func (m *Member) add(ctx context.Context) error {
 
 func (m *Member) addWith(ctx context.Context, weight string) error {
 	db, mark := m.pool.db, m.standing.markMillis()
-	if m.lease == "" || mark != 0 {
+	lease := m.leaseID()
+	if lease == "" || mark != 0 {
 		err := doIdempotent(ctx, db, "EVAL", addScript, 1, m.pool.name, m.name, millis(m.cfg.TTL), weight, mark).Err()
-		if m.lease == "" || err != nil && !isDenied(err) {
+		if lease == "" || err != nil && !isDenied(err) {
 			return err
 		}
 	}
@@ -179,10 +202,10 @@ func (m *Member) addWith(ctx context.Context, weight string) error {
 	if m.cfg.Lease != nil {
 		err = m.cfg.Lease.attach(ctx, db, doIdempotent, args).Err()
 	} else {
-		err = doIdempotent(ctx, db, append([]any{"LEASE", "DO", m.lease}, args...)...).Err()
+		err = doIdempotent(ctx, db, append([]any{"LEASE", "DO", lease}, args...)...).Err()
 	}
 	if err == nil {
-		_, err = m.extend(ctx, doIdempotent)
+		_, err = m.extend(ctx, doIdempotent, doIdempotent)
 	}
 	return err
 }
@@ -194,78 +217,12 @@ func (s standing) markMillis() int64 {
 	return max(0, time.Until(s.downUntil).Milliseconds())
 }
 
-// extend resets the member's TTL, and reports whether it is in the pool. A user who may not do
-// that relies on the lease alone.
-func (m *Member) extend(ctx context.Context, send sender) (present bool, err error) {
-	if !m.noTTL {
-		present, err = send(ctx, m.pool.db, "PEXPIREMEMBER", m.pool.name, m.name, millis(m.cfg.TTL)).Bool()
-		if m.noTTL = isDenied(err) && m.lease != ""; !m.noTTL {
-			return present, err
-		}
-	}
-	return m.present(ctx, send)
-}
-
-// present reports whether the member is in the pool, or true if the user may not ask.
-func (m *Member) present(ctx context.Context, send sender) (bool, error) {
-	ttl, err := send(ctx, m.pool.db, "PTTL", m.pool.name, m.name).Int64()
-	if isDenied(err) {
-		return true, nil
-	}
-	return ttl != -2, err
-}
-
-// run sends heartbeats until ctx ends, and sooner after a failure.
-func (m *Member) run(ctx context.Context) {
-	defer close(m.idle)
-	every := min(m.cfg.TTL/3, maxHeartbeatInterval)
-	for pause := every; wait.Sleep(ctx, pause); {
-		added, err := m.beat(ctx, doWithin(m.cfg.TTL/4))
-		if ctx.Err() != nil {
-			return
-		}
-		m.report(added, err)
-		if pause = every; err != nil {
-			pause = every / 4
-		}
-	}
-}
-
-func (m *Member) report(added bool, err error) {
-	m.mu.Lock()
-	onError := m.onError
-	m.err = err
-	m.mu.Unlock()
-	if added && err == nil {
-		err = fmt.Errorf("%w: %q was missing from pool %q and has been added again", ErrLost, m.name, m.pool.name)
-	}
-	if onError != nil && err != nil {
-		onError(err)
-	}
-}
-
 // OnError sets a function that is called when a heartbeat fails, and with ErrLost when one has
 // had to add the member again. It must not block.
 func (m *Member) OnError(f func(error)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.onError = f
-}
-
-// beat is one heartbeat. It leaves a member that is in the pool as it is, with its weight and lease.
-func (m *Member) beat(ctx context.Context, send sender) (added bool, err error) {
-	if m.ownsLease() {
-		if err = send(ctx, m.pool.db, "LEASE", "RENEW", m.lease).Err(); isNoLease(err) {
-			err = m.grant(ctx)
-		}
-		if err != nil {
-			return false, err
-		}
-	}
-	if present, err := m.extend(ctx, send); present || err != nil {
-		return false, err
-	}
-	return true, m.add(ctx)
 }
 
 // Err returns the error of the last heartbeat, or nil. If heartbeats fail for a whole TTL, the

@@ -30,16 +30,18 @@ func (m *Member) Leave(ctx context.Context) error {
 		return nil // it goes with the lease, and the name may be a successor's by now
 	}
 	m.rememberStanding(ctx)
-	if m.lease == "" {
+	if m.leaseID() == "" {
 		return m.remove(ctx)
 	}
 	if err := m.revoke(ctx); err != nil {
 		return err
 	}
-	if present, err := m.present(ctx, doIdempotent); err != nil || !present {
+	if present, err := m.present(ctx, doIdempotent); !isDenied(err) && (err != nil || !present) {
 		return err
 	}
 	switch succeeded, err := m.hasSuccessor(ctx); {
+	case succeeded && !m.extendedAny.Load():
+		return nil
 	case succeeded:
 		// The TTL may be this instance's, and end before the successor's next heartbeat.
 		if err := doIdempotent(ctx, m.pool.db, "PERSIST", m.pool.name, m.name).Err(); !isDenied(err) {
@@ -78,7 +80,7 @@ func (m *Member) revoke(ctx context.Context) error {
 	if !m.ownsLease() {
 		return nil
 	}
-	_, err := (&releaseCmd{db: m.pool.db, args: []any{"LEASE", "REVOKE", m.lease}}).send(ctx)
+	_, err := (&releaseCmd{db: m.pool.db, args: []any{"LEASE", "REVOKE", m.leaseID()}}).send(ctx)
 	return err
 }
 
@@ -97,7 +99,7 @@ func (m *Member) remove(ctx context.Context) error {
 // hasSuccessor reports whether the member is attached to another lease. If it is attached to
 // none, an operator has rewritten it.
 func (m *Member) hasSuccessor(ctx context.Context) (bool, error) {
-	if own, err := m.attachedTo(ctx, m.lease); own || err != nil {
+	if own, err := m.attachedTo(ctx, m.leaseID()); own || err != nil {
 		return false, err
 	}
 	for cursor, searched := "0", 0; ; {

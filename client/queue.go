@@ -14,6 +14,9 @@ import (
 	"coordd/internal/wait"
 )
 
+// confirmTimeout lets the confirmation of a short reservation outlast a slow command.
+const confirmTimeout = time.Minute
+
 // QueueConfig configures a Queue. The zero value is valid.
 type QueueConfig struct {
 	// Lease is how long an item stays reserved without a renewal, before another worker can
@@ -179,21 +182,27 @@ func (q *Queue) reserve(ctx context.Context, wait time.Duration) (item Item, sen
 	if err == nil {
 		err = scan(reply, &item.ticket, &item.Value, &item.Tries)
 	}
-	if err != nil || time.Since(sent) < q.cfg.Lease/3 {
+	if err != nil || isTimely(sent, q.cfg.Lease) {
 		return item, sent, err
 	}
-	var held bool
-	extending, cancel := context.WithTimeout(ctx, q.cfg.Lease)
-	defer cancel()
-	err = repeat(extending, func() (err error) {
-		sent = time.Now()
-		held, err = wasHeld(doRenewal(extending, q.db, q.extension(item)...))
-		return err
-	})
-	if err == nil && !held {
-		err = redis.Nil // somebody else's by now
-	}
+	sent, err = q.confirm(ctx, item)
 	return item, sent, err
+}
+
+// confirm extends a reservation that may have expired, so COMMITTED would not do. It returns
+// redis.Nil if it has.
+func (q *Queue) confirm(ctx context.Context, item Item) (sent time.Time, err error) {
+	ctx, cancel := context.WithTimeout(ctx, max(q.cfg.Lease, confirmTimeout))
+	defer cancel()
+	return timelyGrant(q.cfg.Lease, func() error {
+		return repeat(ctx, func() error {
+			held, err := wasHeld(doRenewal(ctx, q.db, q.extension(item)...))
+			if err == nil && !held {
+				return redis.Nil
+			}
+			return err
+		})
+	})
 }
 
 func (q *Queue) extension(item Item) []any {

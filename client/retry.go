@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -33,57 +31,10 @@ func doOnce(ctx context.Context, db Doer, args ...any) *redis.Cmd {
 	return markUnknown(doSingle(ctx, db, false, args))
 }
 
-// doUrgent is doOnce for a renewal or release, which must not wait behind blocked commands.
+// doUrgent is doOnce for a release, which must not wait behind blocked commands.
 func doUrgent(ctx context.Context, db Doer, args ...any) *redis.Cmd {
 	defer findLeader(db, 0)()
 	return markUnknown(doSingle(failover.Urgent.With(ctx), db, true, args))
-}
-
-// doRenewal is doUrgent for a command that may run twice.
-func doRenewal(ctx context.Context, db Doer, args ...any) *redis.Cmd {
-	return withStandby(ctx, db, 0, func(db Doer) *redis.Cmd { return doUrgent(ctx, db, args...) })
-}
-
-// doEarly is doRenewal with the option EARLY, so the reply may be COMMITTED. That confirms only
-// what was certainly still held when the reply arrived.
-func doEarly(ctx context.Context, db Doer, args ...any) *redis.Cmd {
-	args = append(slices.Clip(args), "EARLY")
-	return withStandby(ctx, db, 0, func(db Doer) *redis.Cmd {
-		defer findLeader(db, 0)()
-		return markUnknown(doSingle(failover.Early.With(ctx), db, true, args))
-	})
-}
-
-// fallback remembers that a cluster lacks the options TOKEN and EARLY of feature version 5.
-type fallback struct{ needed atomic.Bool }
-
-// run returns the result of newer, or else that of the same request for such a cluster.
-func (f *fallback) run(newer, older func() (bool, error)) (bool, error) {
-	if !f.needed.Load() {
-		ok, err := newer()
-		if !redis.HasErrorPrefix(err, "syntax error") && !redis.HasErrorPrefix(err, "wrong number of arguments") {
-			return ok, err
-		}
-		f.needed.Store(true)
-	}
-	return older()
-}
-
-// renew sends LEASE RENEW or EXTEND, early if it can.
-func (f *fallback) renew(ctx context.Context, db Doer, args ...any) (held bool, err error) {
-	return f.run(
-		func() (bool, error) { return wasHeld(doEarly(ctx, db, args...)) },
-		func() (bool, error) { return wasHeld(doRenewal(ctx, db, args...)) },
-	)
-}
-
-// doWithin returns a doRenewal that stops waiting after a time, even if db ignores contexts.
-func doWithin(limit time.Duration) sender {
-	return func(ctx context.Context, db Doer, args ...any) *redis.Cmd {
-		ctx, cancel := context.WithTimeout(ctx, limit)
-		defer cancel()
-		return redis.NewCmdResult(await(ctx, func() (any, error) { return doRenewal(ctx, db, args...).Result() }, nil))
-	}
 }
 
 // doSingle spends the retries of db only on failures that prove the command did not run. With
@@ -191,10 +142,10 @@ func markUnknown(cmd *redis.Cmd) *redis.Cmd {
 	return cmd
 }
 
-// wasHeld reads the reply to a renewal or a release: 0, nil and NOLEASE mean not held.
+// wasHeld reads the reply to a renewal or a release: 0, nil, NOLEASE and WRONGTYPE mean not held.
 func wasHeld(cmd *redis.Cmd) (bool, error) {
 	reply, err := cmd.Result()
-	if isNoLease(err) || errors.Is(err, redis.Nil) {
+	if isNoLease(err) || isWrongType(err) || errors.Is(err, redis.Nil) {
 		return false, nil
 	}
 	return err == nil && reply != int64(0), err

@@ -45,26 +45,26 @@ func Grant(ctx context.Context, db Doer, cfg LeaseConfig) (*Lease, error) {
 	if cfg.RenewInterval < 0 || cfg.RenewInterval > ttl/3 {
 		return nil, fmt.Errorf("client: the RenewInterval %v is not between 0 and a third of the TTL", cfg.RenewInterval)
 	}
-	sent := time.Now()
-	id, err := grantLease(ctx, db, ttl, cfg.Name)
+	id, sent, err := grantLease(ctx, db, ttl, cfg.Name)
 	if err != nil {
 		return nil, err
 	}
 	l := &Lease{db: db, id: id}
 	l.renewal.ttl, l.renewal.every, l.renewal.renew = ttl, cmp.Or(cfg.RenewInterval, ttl/3), l.renew
 	l.renewal.keep(sent)
-	if err := l.Err(); err != nil {
-		return nil, fmt.Errorf("%w: granting a lease of %v took %v", err, ttl, time.Since(sent))
-	}
 	return l, nil
 }
 
-func grantLease(ctx context.Context, db Doer, ttl time.Duration, name string) (id string, err error) {
+func grantLease(ctx context.Context, db Doer, ttl time.Duration, name string) (id string, sent time.Time, err error) {
 	args := []any{"LEASE", "GRANT", millis(ttl)}
 	if name != "" {
 		args = append(args, "NAME", name)
 	}
-	return doIdempotent(ctx, db, args...).Text() // a duplicate is empty and expires
+	sent, err = timelyGrant(ttl, func() (err error) {
+		id, err = doIdempotent(ctx, db, args...).Text() // a duplicate is empty and expires
+		return err
+	})
+	return id, sent, err
 }
 
 func (l *Lease) renew(ctx context.Context) (held bool, err error) {

@@ -74,17 +74,15 @@ func TestLeaseLoss(t *testing.T) {
 
 func TestGrantErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		slow := play(func(n int, _ string) (any, error) {
-			if n == 1 {
-				time.Sleep(time.Minute)
-			}
+		slow := play(func(int, string) (any, error) {
+			time.Sleep(time.Minute)
 			return "7", nil
 		})
 		if _, err := Grant(t.Context(), slow, LeaseConfig{TTL: -1}); err == nil || len(slow.asked()) > 0 {
 			t.Errorf("negative TTL: %v", err)
 		}
 		if _, err := Grant(t.Context(), slow, LeaseConfig{}); !errors.Is(err, ErrLost) {
-			t.Errorf("grant slower than its TTL: %v", err)
+			t.Errorf("every grant slower than its TTL: %v", err)
 		}
 	})
 }

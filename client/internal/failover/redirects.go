@@ -24,14 +24,20 @@ type redirects struct {
 func (r *redirects) follow(ctx context.Context, cmd redis.Cmder, process redis.ProcessHook) error {
 	err := process(ctx, cmd)
 	for range maxRedirects {
-		addr, moved := redis.IsMovedError(err)
-		if !moved || !clusterError.MatchString(err.Error()) {
+		addr, moved := MovedTo(err)
+		if !moved {
 			break
 		}
-		err = r.target(dialable(addr)).process(ctx, cmd)
+		err = r.target(addr).process(ctx, cmd)
 	}
 	cmd.SetErr(err)
 	return err
+}
+
+// MovedTo returns the address in a MOVED reply.
+func MovedTo(err error) (addr string, moved bool) {
+	addr, moved = redis.IsMovedError(err)
+	return dialable(addr), moved && clusterError.MatchString(err.Error())
 }
 
 func (r *redirects) target(addr string) *target {

@@ -26,8 +26,9 @@ const (
 	// Urgent commands have connections of their own. They are sent without ONCE, so that a lock
 	// does not depend on the server's memory for sessions, and repeated only if they did not run.
 	Urgent
-	// Numbered commands begin with a ONCE of the caller's. They are repeated only if they did not run.
-	Numbered
+	// Waiting commands block until a lock is free, on connections of their own. They are repeated only
+	// if they did not run: a repeat under the caller's ONCE would lose the owner's position in the queue.
+	Waiting
 	// Early is Urgent for renewals that a slow command does not delay. They must not queue behind those that it does.
 	Early
 )
@@ -44,17 +45,17 @@ func modeOf(ctx context.Context) Mode {
 
 // Sender is a redis.Hook that repeats commands through the failures of nodes.
 type Sender struct {
-	monitor       *Monitor
-	urgent, early *redis.Client
-	redirects     *redirects
-	sessions      sessions
+	monitor   *Monitor
+	pools     pools
+	redirects *redirects
+	sessions  sessions
 }
 
 // NewClient returns a go-redis client that follows m, and its hook. Both must be closed.
 func NewClient(m *Monitor, opt redis.Options) (*redis.Client, *Sender) {
 	opt.Addr = m.current().addr // only a label: the dialer chooses
-	s := &Sender{monitor: m, urgent: newPool(opt, m.dial), early: newPool(opt, m.dial), redirects: &redirects{monitor: m, opt: opt, targets: map[string]*target{}}}
-	go wait.Every(m.ctx, acknowledgeAfter/2, func() { s.sessions.acknowledge(m.ctx, s.urgent, acknowledgeAfter) })
+	s := &Sender{monitor: m, pools: newPools(opt, m.dial), redirects: &redirects{monitor: m, opt: opt, targets: map[string]*target{}}}
+	go wait.Every(m.ctx, acknowledgeAfter/2, func() { s.sessions.acknowledge(m.ctx, s.pools[Urgent], acknowledgeAfter) })
 	db := newPool(opt, m.dial)
 	db.AddHook(s)
 	return db, s
@@ -62,9 +63,8 @@ func NewClient(m *Monitor, opt redis.Options) (*redis.Client, *Sender) {
 
 // Close acknowledges the last replies, and closes the Monitor.
 func (s *Sender) Close() {
-	s.sessions.acknowledge(s.monitor.ctx, s.urgent, 0)
-	s.urgent.Close()
-	s.early.Close()
+	s.sessions.acknowledge(s.monitor.ctx, s.pools[Urgent], 0)
+	s.pools.close()
 	s.monitor.Close()
 }
 
@@ -83,14 +83,7 @@ func (s *Sender) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 		if kindOf(cmd) == direct && !numbered || queuing.Load() {
 			return next(ctx, cmd)
 		}
-		process := next
-		switch modeOf(ctx) {
-		case Urgent:
-			process = s.urgent.Process
-		case Early:
-			process = s.early.Process
-		}
-		return s.runCommand(ctx, cmd, process)
+		return s.runCommand(ctx, cmd, s.pools.choose(ctx, next))
 	}
 }
 
@@ -163,7 +156,7 @@ func (s *Sender) run(ctx context.Context, requests []*request, send redis.Proces
 			break
 		}
 		if onceFull(pending[0].err()) {
-			s.sessions.acknowledge(ctx, s.urgent, 0)
+			s.sessions.acknowledge(ctx, s.pools[Urgent], 0)
 		}
 		if r := pending[0]; len(r.cmds) > 1 && replied(r.err()) {
 			// EXEC has ended any WATCH, so the transaction must not be repeated on its connection.

@@ -19,6 +19,7 @@ type target struct {
 	monitor *Monitor
 	addr    string
 	pool    *redis.Client
+	byMode  pools
 	waiting atomic.Int32
 
 	mu   sync.Mutex // guards node
@@ -27,7 +28,9 @@ type target struct {
 
 func newTarget(m *Monitor, addr string, opt redis.Options) *target {
 	t := &target{monitor: m, addr: addr}
-	t.pool = newPool(opt, func(ctx context.Context) (net.Conn, error) { return t.current().connect(ctx, m.cfg, addr) })
+	dial := func(ctx context.Context) (net.Conn, error) { return t.current().connect(ctx, m.cfg, addr) }
+	t.pool = newPool(opt, dial)
+	t.byMode = newPools(opt, dial)
 	go t.watch()
 	return t
 }
@@ -35,7 +38,7 @@ func newTarget(m *Monitor, addr string, opt redis.Options) *target {
 func (t *target) process(ctx context.Context, cmd redis.Cmder) error {
 	t.waiting.Add(1)
 	defer t.waiting.Add(-1)
-	return t.pool.Process(ctx, cmd)
+	return t.byMode.choose(ctx, t.pool.Process)(ctx, cmd)
 }
 
 func (t *target) current() *node {
@@ -53,6 +56,7 @@ func (t *target) watch() {
 	p, timeout := &probe{cfg: t.monitor.cfg, addr: t.addr}, 2*minProbeTimeout
 	defer p.close()
 	defer t.pool.Close()
+	defer t.byMode.close()
 	wait.Every(t.monitor.ctx, probeInterval, func() {
 		if t.waiting.Load() == 0 {
 			return

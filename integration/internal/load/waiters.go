@@ -14,10 +14,12 @@ import (
 const (
 	// waiterPool shrinks the Go client's limit on waiters, which is half of its pool.
 	waiterPool = 12
-	rivalCount = 3
-	rivalHold  = 200 * time.Millisecond
+	// manyWaiters exceeds that limit and the client's 16 turns together.
+	manyWaiters = 30
+	rivalCount  = 3
+	rivalHold   = 200 * time.Millisecond
 	// mostPassed is how many grants a waiter may see go to others. Each rival is ahead of it once, and
-	// may be again while its requests are on their way.
+	// may be again while its requests are on their way, or while it waits up to a second for a turn.
 	mostPassed = 3 * rivalCount
 )
 
@@ -37,12 +39,16 @@ func waitForBusyLock(c keyOwner) {
 	defer cancel()
 	db, rival := c.dialGo(ctx, waiterPool), c.dialGo(ctx, 0)
 	key := fmt.Sprint("busy:", c.nextID.Add(1))
-	if _, f := c.exactlyOnce([]string{"LOCK", key + ":taken", c.owner, millis(time.Hour)}); f != answered || db == nil || rival == nil {
+	if db == nil || rival == nil {
 		return
 	}
-	standing := draw(c.worker, 0, 1, waiterPool)
-	for range standing {
-		programs.Go(func() { _, _ = client.Acquire(ctx, db, key+":taken", client.LockConfig{}) }) // fails with ctx
+	standing := draw(c.worker, 0, 1, waiterPool, manyWaiters)
+	for i := range standing {
+		taken := fmt.Sprint(key, ":taken:", i)
+		if _, f := c.exactlyOnce([]string{"LOCK", taken, c.owner, millis(time.Hour)}); f != answered {
+			return
+		}
+		programs.Go(func() { _, _ = client.Acquire(ctx, db, taken, client.LockConfig{}) }) // fails with ctx
 	}
 	var calmGrants atomic.Int64
 	for range rivalCount {

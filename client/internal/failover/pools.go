@@ -1,0 +1,55 @@
+package failover
+
+import (
+	"context"
+	"net"
+
+	"github.com/redis/go-redis/v9"
+)
+
+const (
+	// WaitTurns is how many lock waiters may block beside those that fit in half of the pool size.
+	WaitTurns = 16
+	// requestsPerTurn covers two that overlap, and two that remain from the turn before.
+	requestsPerTurn = 4
+	// minEarlyPool lets many holds wait for COMMITTED at once.
+	minEarlyPool = 256
+)
+
+// PoolOptions adapts a client's options to the separate pool for commands of mode m.
+func (m Mode) PoolOptions(opt redis.Options) redis.Options {
+	switch m {
+	case Early:
+		opt.PoolSize = max(opt.PoolSize, minEarlyPool)
+		// Any reply before the hold's deadline counts, so only the context limits the wait.
+		opt.ReadTimeout = min(opt.ReadTimeout, -1)
+	case Waiting:
+		opt.PoolSize += WaitTurns * requestsPerTurn
+	}
+	return opt
+}
+
+// pools has the connections to one node for the modes that do not share those of other commands.
+type pools map[Mode]*redis.Client
+
+func newPools(opt redis.Options, dial func(context.Context) (net.Conn, error)) pools {
+	p := pools{}
+	for _, mode := range []Mode{Urgent, Early, Waiting} {
+		p[mode] = newPool(mode.PoolOptions(opt), dial)
+	}
+	return p
+}
+
+// choose returns the way to send a command with this context, which is shared unless its mode has a pool.
+func (p pools) choose(ctx context.Context, shared redis.ProcessHook) redis.ProcessHook {
+	if pool := p[modeOf(ctx)]; pool != nil {
+		return pool.Process
+	}
+	return shared
+}
+
+func (p pools) close() {
+	for _, pool := range p {
+		pool.Close()
+	}
+}

@@ -1,0 +1,189 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+)
+
+const (
+	maxHeartbeatInterval = 5 * time.Second
+	// noLease is the ID that stands for no lease in PEXPIREMEMBER.
+	noLease = "0"
+)
+
+// errRestoring is the result of a heartbeat that has left its work to an earlier one.
+var errRestoring = errors.New("client: the member is being added")
+
+// heartbeat is the result of one.
+type heartbeat struct {
+	sent  time.Time
+	added bool
+	err   error
+}
+
+// run sends heartbeats until ctx ends, and sooner after a failure. None waits for the one before it.
+// granted is when the member's lease was asked for.
+func (m *Member) run(ctx context.Context, granted time.Time) {
+	defer close(m.idle)
+	var beats sync.WaitGroup
+	defer beats.Wait()
+	results := make(chan heartbeat)
+	pace := newPacer(granted, min(m.cfg.TTL/3, maxHeartbeatInterval))
+	defer pace.timer.Stop()
+	var reported time.Time // when the newest reported heartbeat was sent
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-pace.timer.C:
+			pace.sent()
+			beats.Go(func() {
+				h := heartbeat{sent: time.Now()}
+				h.added, h.err = m.beat(ctx)
+				select {
+				case results <- h:
+				case <-ctx.Done():
+				}
+			})
+		case h := <-results:
+			outdated := h.sent.Before(reported) && !h.added
+			if outdated || errors.Is(h.err, errRestoring) || ctx.Err() != nil {
+				continue
+			}
+			reported = h.sent
+			m.report(h.added, h.err)
+			if h.err != nil {
+				pace.failed()
+			}
+		}
+	}
+}
+
+func (m *Member) report(added bool, err error) {
+	m.mu.Lock()
+	onError := m.onError
+	m.err = err
+	m.mu.Unlock()
+	if added {
+		err = fmt.Errorf("%w: %q was missing from pool %q and has been added again", ErrLost, m.name, m.pool.name)
+	}
+	if onError != nil && err != nil {
+		onError(err)
+	}
+}
+
+// replyTimeout ends when the member could expire, or sooner if its TTL is long.
+func (m *Member) replyTimeout() time.Duration { return min(m.cfg.TTL-m.cfg.TTL/3, defaultReadTimeout) }
+
+// beat is one heartbeat. It leaves a member that is in the pool as it is, with its weight and lease.
+func (m *Member) beat(ctx context.Context) (added bool, err error) {
+	lease := m.leaseID()
+	var (
+		renewal  sync.WaitGroup
+		leased   bool
+		leaseErr error
+		extended bool
+	)
+	renewal.Go(func() { leased, leaseErr = m.renewLease(ctx, lease) })
+	if m.joined.Load() {
+		extended, err = m.extend(ctx, sender(doEarly).within(m.replyTimeout()), sender(doRenewal).within(m.replyTimeout()))
+	}
+	renewal.Wait()
+	if err := cmp.Or(leaseErr, err); err != nil {
+		return false, err
+	}
+	if !m.joined.Load() || !m.restoring.TryLock() {
+		return false, errRestoring
+	}
+	defer m.restoring.Unlock()
+	if !leased && lease == m.leaseID() {
+		if _, err := m.grant(ctx); err != nil {
+			return false, err
+		}
+	}
+	if !extended {
+		if err := m.addIfAbsent(ctx); err != nil {
+			return false, err
+		}
+	}
+	added = m.wasMissing
+	m.wasMissing = false
+	return added, nil
+}
+
+// renewLease renews the member's lease if it is its own.
+func (m *Member) renewLease(ctx context.Context, id string) (held bool, err error) {
+	if id == "" || m.cfg.Lease != nil {
+		return true, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.replyTimeout())
+	defer cancel()
+	return await(ctx, func() (bool, error) { return m.notEarly.renew(ctx, m.pool.db, "LEASE", "RENEW", id) }, nil)
+}
+
+// extend resets the member's TTL unless it is absent or a successor's. A user who may not do that
+// relies on the lease alone. sendOlder is for a cluster below feature version 6.
+func (m *Member) extend(ctx context.Context, send, sendOlder sender) (extended bool, err error) {
+	if m.noTTL.Load() {
+		return false, nil
+	}
+	extended, err = m.anyLease.run(
+		func() (bool, error) { return m.extendOwn(ctx, send) },
+		func() (bool, error) { return m.extendAny(ctx, sendOlder) },
+	)
+	if isDenied(err) && m.leaseID() != "" {
+		m.noTTL.Store(true)
+		return false, nil
+	}
+	return extended, err
+}
+
+// extendOwn also covers a member that an operator has detached, which COMMITTED does not rule out.
+func (m *Member) extendOwn(ctx context.Context, send sender) (extended bool, err error) {
+	lease := cmp.Or(m.leaseID(), noLease)
+	cmd := send(ctx, m.pool.db, m.extension("LEASE", lease)...)
+	extended, err = wasHeld(cmd)
+	applied := extended && cmd.Val() != committed
+	if applied || err != nil || lease == noLease {
+		return extended, err
+	}
+	detached, err := wasHeld(send(ctx, m.pool.db, m.extension("LEASE", noLease)...))
+	return extended || detached, err
+}
+
+// extendAny resets the TTL even of a successor.
+func (m *Member) extendAny(ctx context.Context, send sender) (present bool, err error) {
+	m.extendedAny.Store(true)
+	return wasHeld(send(ctx, m.pool.db, m.extension()...))
+}
+
+func (m *Member) extension(options ...any) []any {
+	return append([]any{"PEXPIREMEMBER", m.pool.name, m.name, millis(m.cfg.TTL)}, options...)
+}
+
+// addIfAbsent needs m.restoring.
+func (m *Member) addIfAbsent(ctx context.Context) error {
+	send := sender(doRenewal).within(m.replyTimeout())
+	present, err := m.present(ctx, send)
+	if isDenied(err) {
+		if m.noTTL.Load() {
+			return nil // this user has no way to find out
+		}
+		present, err = m.extendAny(ctx, send)
+	}
+	if present || err != nil {
+		return err
+	}
+	m.wasMissing = true
+	return m.add(ctx)
+}
+
+// present reports whether the member is in the pool.
+func (m *Member) present(ctx context.Context, send sender) (bool, error) {
+	ttl, err := send(ctx, m.pool.db, "PTTL", m.pool.name, m.name).Int64()
+	return ttl != -2, err
+}
