@@ -104,6 +104,40 @@ func connections(t *testing.T, n *cluster.Node, user, command string) (count int
 	return count
 }
 
+func awaitRenewal(t *testing.T, lock *client.Lock, ttl time.Duration) {
+	t.Helper()
+	later := time.Now().Add(ttl - ttl/10) // the deadline of a renewal that is sent now
+	cluster.Poll(t, within, "renewals", func() error {
+		if !lock.Deadline().After(later) {
+			return fmt.Errorf("none yet; the lock has the error %v", lock.Err())
+		}
+		return nil
+	})
+}
+
+func TestRedirectedRenewalsPassFullPools(t *testing.T) {
+	t.Parallel()
+	const ttl = time.Minute
+	ctx := bounded(t)
+	c := cluster.Start(t, cluster.Options{Binary: must[string](t)(build()), Args: []string{"--redirect", "yes"}})
+	leader := c.Leader(t)
+	follower := c.Others(leader)[0]
+	misled := redis.NewClusterClient(&redis.ClusterOptions{
+		PoolSize: 1, PipelinePoolSize: -1,
+		ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) {
+			return []redis.ClusterSlot{{End: 16383, Nodes: []redis.ClusterNode{{Addr: follower.Addr}}}}, nil
+		},
+	})
+	defer misled.Close()
+	for i, db := range []redis.UniversalClient{dial(t, client.DialConfig{PoolSize: 1}, follower.Addr), misled} {
+		lease := must[*client.Lease](t)(client.Grant(ctx, db, client.LeaseConfig{TTL: ttl, RenewInterval: 200 * time.Millisecond}))
+		lock := must[*client.Lock](t)(client.Acquire(ctx, db, fmt.Sprint("door", i), client.LockConfig{Lease: lease}))
+		go db.BLPop(ctx, 0, "empty")
+		awaitConnections(t, leader, "default", "blpop", i+1)
+		awaitRenewal(t, lock, ttl)
+	}
+}
+
 func TestRenewalsPassFullPoolsUntilClose(t *testing.T) {
 	t.Parallel()
 	ctx, n := bounded(t), start(t, 1).Nodes[0]
@@ -118,18 +152,12 @@ func TestRenewalsPassFullPoolsUntilClose(t *testing.T) {
 			go db.Pipelined(ctx, func(p redis.Pipeliner) error { return p.BLPop(ctx, 0, "empty").Err() })
 			return errors.New("one is not")
 		})
-		later := time.Now().Add(ttl - ttl/10) // the deadline of a renewal that is sent now
-		cluster.Poll(t, within, "renewals", func() error {
-			if !lock.Deadline().After(later) {
-				return fmt.Errorf("none yet; the lock has the error %v", lock.Err())
-			}
-			return nil
-		})
+		awaitRenewal(t, lock, ttl)
 		if connections(t, n, kind, "") <= 2 {
 			t.Error("the extra connections are another user's")
 		}
 		db.Close()
-		later = time.Now().Add(ttl - ttl/10)
+		later := time.Now().Add(ttl - ttl/10)
 		awaitConnections(t, n, kind, "", 0)
 		if lock.Deadline().After(later) {
 			t.Error("the lock was renewed after Close")
