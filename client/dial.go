@@ -36,7 +36,7 @@ type DialConfig struct {
 	// must wait for less than this.
 	ReadTimeout time.Duration
 	// PoolSize limits the connections for commands, which are opened on demand. 0 means 256.
-	// Half as many lock waiters keep their position in the server's queue.
+	// A quarter as many lock waiters, and at least 8, keep their position in the server's queue.
 	PoolSize int
 	// OnOutage, if set, is called with the reason when the node in use fails, and with nil
 	// when a node serves again. It must not block or call Close.

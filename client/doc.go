@@ -24,10 +24,10 @@
 // that it is suspended until it resumes, or that a server's clock jumped forward.
 // Lock.Fence covers both cases: the server rejects a write with a stale token.
 //
-// Of one client's calls of Acquire and Campaign, up to half of its PoolSize wait in the server's
-// queue and keep their position, on one or two connections each. Further ones poll, and also take
-// turns in that queue, 16 at a time, so none starves. Each call of Queue.Work, watch and PoolView
-// occupies one connection of the pool.
+// The limit on one client's waiting calls of Acquire and Campaign is a quarter of its PoolSize,
+// and at least 8. That many keep their position in the server's queue, on one or two connections
+// each. Further ones poll, and also take turns in that queue, 16 at a time, so none starves. Each
+// call of Queue.Work, watch and PoolView occupies one connection of the pool.
 //
 // # Other go-redis clients
 //

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"coordd/client/internal/failover"
 )
 
 const (
@@ -19,6 +21,15 @@ const (
 )
 
 func pollPause() time.Duration { return shortestPollPause + rand.N(shortestPollPause) }
+
+// doPoll sends a waiter's request that does not block. On a Client it uses the connections of those
+// that do, so that a crowd of waiters fills only one pool.
+func doPoll(ctx context.Context, db Doer, args ...any) *redis.Cmd {
+	if _, dialed := db.(*Client); dialed {
+		return db.Do(failover.Waiting.With(ctx), args...)
+	}
+	return doIdempotent(ctx, db, args...)
+}
 
 // acquisition asks for a lock until it is granted. While it may block, each request waits in the
 // server for a while and overlaps with the next, which keeps the owner's position in the queue.
@@ -121,7 +132,7 @@ func (a *acquisition) clusterWorks(ctx context.Context) bool {
 // ask sends a request, and schedules the next.
 func (a *acquisition) ask(ctx context.Context) {
 	if !a.blocks {
-		a.try(ctx, doIdempotent)
+		a.try(ctx, doPoll)
 		a.next.Reset(a.wait)
 		return
 	}
@@ -150,7 +161,7 @@ func (a *acquisition) join(ctx context.Context) {
 		return
 	}
 	db := a.lock.db
-	limit, release := waitLimits.use(db, func() *waitLimit { return newWaitLimit(poolOf(db).size) })
+	limit, release := waitLimits.use(db, func() *waitLimit { return newWaitLimit(failover.WaitSlots(poolOf(db).size)) })
 	admitted, leave := context.WithCancel(context.Background())
 	a.sendWait = limit.send
 	a.leave = leave
@@ -167,7 +178,7 @@ func (a *acquisition) join(ctx context.Context) {
 }
 
 func (a *acquisition) viewLock(ctx context.Context) lockView {
-	info, err := doIdempotent(ctx, a.lock.db, "LOCKINFO", a.lock.name).Result()
+	info, err := doPoll(ctx, a.lock.db, "LOCKINFO", a.lock.name).Result()
 	view := lockView{denied: isDenied(err)}
 	holders, _ := fields(info)["holders"].([]any)
 	for _, holder := range holders {

@@ -172,7 +172,7 @@ func TestWaiterPastTheLimitGetsABusyLock(t *testing.T) {
 	n.Do(t, "ACL", "SETUSER", "dialed", "on", ">secret", "~*", "+@all")
 	clients["dialed"] = dial(t, client.DialConfig{PoolSize: 1, DB: 3, Username: "dialed", Password: "secret"}, n.Addr)
 	forEach(t, clients, func(t *testing.T, kind string, db redis.UniversalClient) {
-		const standing = 20 // more than the one slot and all turns
+		const standing = 30 // more than all slots and turns
 		ctx, cancel := context.WithTimeout(t.Context(), within)
 		defer cancel()
 		cfg := client.DialConfig{DB: 3}

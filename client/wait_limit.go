@@ -48,9 +48,9 @@ type lockView struct {
 	denied bool  // the user may not ask
 }
 
-func newWaitLimit(poolSize int) *waitLimit {
+func newWaitLimit(slots int) *waitLimit {
 	return &waitLimit{
-		slots:    make(chan struct{}, max(1, poolSize/2)),
+		slots:    make(chan struct{}, slots),
 		turns:    make(chan struct{}, failover.WaitTurns),
 		handover: make(chan struct{}),
 	}

@@ -53,7 +53,7 @@ func TestNoWaiterStarves(t *testing.T) {
 		"without LOCKINFO": {64, 1, long, true, 3 * time.Minute},
 	} {
 		simulate(t, name, func(t *testing.T) {
-			limit := newWaitLimit(2 * slots)
+			limit := newWaitLimit(slots)
 			var blocked, served atomic.Int32
 			for i := range c.standing {
 				go modelWaiter(t.Context(), limit, fmt.Sprint("standing", i), never, c.denied, &blocked)
@@ -81,7 +81,7 @@ func TestNoWaiterStarves(t *testing.T) {
 
 func TestWaitersForOneLockShareOneTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		limit := newWaitLimit(2)
+		limit := newWaitLimit(1)
 		var blocked atomic.Int32
 		for range 50 {
 			go modelWaiter(t.Context(), limit, "door", time.Second, false, &blocked)

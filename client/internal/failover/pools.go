@@ -8,13 +8,19 @@ import (
 )
 
 const (
-	// WaitTurns is how many lock waiters may block beside those that fit in half of the pool size.
-	WaitTurns = 16
-	// requestsPerTurn covers two that overlap, and two that remain from the turn before.
-	requestsPerTurn = 4
+	// WaitTurns is how many lock waiters may block for a time, beside those of WaitSlots.
+	WaitTurns    = 16
+	minWaitSlots = 8
+	// requestsPerSlot is two because they overlap.
+	requestsPerSlot = 2
+	// requestsPerTurn adds two that remain from the turn before, and a poll.
+	requestsPerTurn = 5
 	// minEarlyPool lets many holds wait for COMMITTED at once.
 	minEarlyPool = 256
 )
+
+// WaitSlots returns how many lock waiters of a client may block for as long as they need.
+func WaitSlots(poolSize int) int { return max(minWaitSlots, poolSize/2/requestsPerSlot) }
 
 // PoolOptions adapts a client's options to the separate pool for commands of mode m.
 func (m Mode) PoolOptions(opt redis.Options) redis.Options {
@@ -24,7 +30,7 @@ func (m Mode) PoolOptions(opt redis.Options) redis.Options {
 		// Any reply before the hold's deadline counts, so only the context limits the wait.
 		opt.ReadTimeout = min(opt.ReadTimeout, -1)
 	case Waiting:
-		opt.PoolSize += WaitTurns * requestsPerTurn
+		opt.PoolSize = max(opt.PoolSize, WaitSlots(opt.PoolSize)*requestsPerSlot+WaitTurns*requestsPerTurn)
 	}
 	return opt
 }

@@ -26,7 +26,7 @@ const (
 	// Urgent commands have connections of their own. They are sent without ONCE, so that a lock
 	// does not depend on the server's memory for sessions, and repeated only if they did not run.
 	Urgent
-	// Waiting commands block until a lock is free, on connections of their own. They are repeated only
+	// Waiting commands are those of lock waiters, on connections of their own. They are repeated only
 	// if they did not run: a repeat under the caller's ONCE would lose the owner's position in the queue.
 	Waiting
 	// Early is Urgent for renewals that a slow command does not delay. They must not queue behind those that it does.

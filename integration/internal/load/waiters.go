@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// waiterPool shrinks the Go client's limit on waiters, which is half of its pool.
+	// waiterPool shrinks the Go client's limit on waiters to its minimum of 8.
 	waiterPool = 12
 	// manyWaiters exceeds that limit and the client's 16 turns together.
 	manyWaiters = 30
