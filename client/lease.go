@@ -54,7 +54,7 @@ func (l *lease) keep(sent time.Time) {
 	l.until = l.end(sent)
 	l.timer = time.AfterFunc(time.Until(l.until), func() { l.cancel(ErrLost) })
 	l.mu.Unlock()
-	go l.run(sent)
+	l.attempts.Go(func() { l.run(sent) }) // counted, so that release cannot miss an attempt that is starting
 }
 
 // end is when a lease that was granted by a request sent at sent counts as lost:

@@ -317,3 +317,19 @@ func TestMemberRenewsItsLeaseWhileItIsAdded(t *testing.T) {
 		})
 	}
 }
+
+// For the race detector.
+func TestUnlockAsARenewalStarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for range 200 {
+			s := play(func(_ int, request string) (any, error) {
+				time.Sleep(time.Millisecond)
+				return grantAll(request)
+			})
+			lock := holdLock(t, s, LockConfig{TTL: shortTTL})
+			time.Sleep(shortTTL/3 - time.Millisecond)
+			succeed(t, lock.Unlock())
+		}
+		time.Sleep(shortTTL) // for the last renewal
+	})
+}

@@ -34,6 +34,9 @@ func doOnce(ctx context.Context, db Doer, args ...any) *redis.Cmd {
 // doUrgent is doOnce for a release, which must not wait behind blocked commands.
 func doUrgent(ctx context.Context, db Doer, args ...any) *redis.Cmd {
 	defer findLeader(db, 0)()
+	if _, isRing := db.(*redis.Ring); isRing { // doSingle cannot use its pipeline connections
+		return markUnknown(doPromptly(ctx, db, failover.Urgent, args))
+	}
 	return markUnknown(doSingle(failover.Urgent.With(ctx), db, true, args))
 }
 
@@ -54,6 +57,7 @@ func doSingle(ctx context.Context, db Doer, pipelined bool, args []any) *redis.C
 		via, retries = db, db.Options().MaxRedirects
 	case *redis.Ring:
 		via, retries = db, db.Options().MaxRetries
+		pipelined = false // go-redis panics if a Ring is closed as a pipeline starts
 	case *redis.Conn:
 		via, retries = db, defaultRetries
 	default:

@@ -89,13 +89,13 @@ var build = sync.OnceValues(func() (string, error) {
 })
 
 // start runs a cluster of so many nodes.
-func start(t *testing.T, nodes int) *cluster.Cluster {
+func start(t *testing.T, nodes int, args ...string) *cluster.Cluster {
 	t.Helper()
 	binary, err := build()
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := cluster.Start(t, cluster.Options{Binary: binary, Nodes: nodes})
+	c := cluster.Start(t, cluster.Options{Binary: binary, Nodes: nodes, Args: args})
 	// For a moment after the first election a node lists only itself, and a client that asks
 	// then has no other node to turn to.
 	cluster.Poll(t, within, "every node to list the others", func() error {

@@ -119,7 +119,7 @@ func TestRedirectedRenewalsPassFullPools(t *testing.T) {
 	t.Parallel()
 	const ttl = time.Minute
 	ctx := bounded(t)
-	c := cluster.Start(t, cluster.Options{Binary: must[string](t)(build()), Args: []string{"--redirect", "yes"}})
+	c := start(t, 3, "--redirect", "yes")
 	leader := c.Leader(t)
 	follower := c.Others(leader)[0]
 	misled := redis.NewClusterClient(&redis.ClusterOptions{
@@ -169,12 +169,16 @@ func TestWaiterPastTheLimitGetsABusyLock(t *testing.T) {
 	t.Parallel()
 	n := start(t, 1).Nodes[0]
 	clients := tinyClients(t, n)
+	// Dozens of TLS handshakes would only cost time.
+	delete(clients, "tls")
+	delete(clients, "dialer")
+	n.Do(t, "ACL", "SETUSER", "plain", "on", ">secret", "~*", "+@all")
+	clients["plain"] = redis.NewClient(&redis.Options{Addr: n.Addr, PoolSize: 1, DB: 3, Username: "plain", Password: "secret"})
 	n.Do(t, "ACL", "SETUSER", "dialed", "on", ">secret", "~*", "+@all")
 	clients["dialed"] = dial(t, client.DialConfig{PoolSize: 1, DB: 3, Username: "dialed", Password: "secret"}, n.Addr)
 	forEach(t, clients, func(t *testing.T, kind string, db redis.UniversalClient) {
 		const standing = 30 // more than all slots and turns
-		ctx, cancel := context.WithTimeout(t.Context(), within)
-		defer cancel()
+		ctx := bounded(t)
 		cfg := client.DialConfig{DB: 3}
 		if kind == "cluster" {
 			cfg.DB = 0

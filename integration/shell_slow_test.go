@@ -40,7 +40,7 @@ func TestShellHoldsOutlastASlowCommand(t *testing.T) {
 	var holders []shellCommand
 	for _, args := range []string{
 		"lock plain", "lock tried --wait 0", "lock graceful --grace 1s", "lock impatient --timeout 100ms",
-		"lock kept --min-hold 1h", "lock kept-briefly --min-hold 1500ms", "lock other --db 3",
+		"lock kept --min-hold 1h", "lock kept-briefly --min-hold 4s", "lock other --db 3",
 		"register web a", "register web b --timeout 100ms", "register web detached --weight 2",
 	} {
 		holder := start(strings.Fields(args)...)
@@ -52,7 +52,7 @@ func TestShellHoldsOutlastASlowCommand(t *testing.T) {
 	awaitReply(t, node, "ZCARD web", "= 3")
 	node.Do(t, "ZADD", "web", "5", "detached")
 
-	runSlowScript(t, node, 2*ttl)
+	runSlowScript(t, node, 4*ttl) // the shorter --min-hold ends meanwhile
 
 	holders[0].signal(syscall.SIGKILL)
 	waiter.await("started") // so holds expire again
