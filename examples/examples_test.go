@@ -24,7 +24,7 @@ var said = map[string]string{
 	"weighted-pick":     `(7 picks: \[.*\]\n){10}large is drained: \[(small-[12] ?){8}\]`,
 	"lock-recipe":       `balance: 40`,
 	"lock": `slow has token \d+ and after renewing \d+\nquick has token \d+\n` +
-		`slow wakes up and writes: token \d+ is older than \d+\nunlocked by slow: 0\nunlocked by quick: 1`,
+		`slow wakes up and writes: token \d+ is older than \d+\nslow tries to renew, .*\nunlocked by slow: 0\nunlocked by quick: 1`,
 	"election": `first leads with token \d+\nfirst is killed, second leads with token \d+\n` +
 		`a late write of first: FENCED token \d+ is older than \d+, the newest seen for 'example:\{election\}'\nwhat counts is the plan of second`,
 	"cache":               `100 reads, loads: \d+\nafter it has expired: \d+ EUR`,
