@@ -17,6 +17,8 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
+from .errors import ClosedError
+
 _POLLIN, _POLLOUT = 1, 4
 _MAX_DEFERRED_LOGS = 1000
 
@@ -31,6 +33,19 @@ def _original(module: str, name: str) -> Any:
 
 def _is_green() -> bool:
     return socket.socket.__module__.startswith(("gevent", "eventlet"))
+
+
+def require_threads() -> None:
+    """After the exit handlers no other thread runs, so starting one or waiting for one would hang."""
+    if sys.is_finalizing():
+        raise ClosedError("the interpreter is shutting down")
+
+
+def is_this_thread() -> Callable[[], bool]:
+    """Returns a function that tells whether its caller is on the same real thread as this call."""
+    get_ident: Callable[[], int] = _original("_thread", "get_ident")
+    ident = get_ident()
+    return lambda: get_ident() == ident
 
 
 def start_thread(target: Callable[[], None]) -> None:
@@ -95,13 +110,14 @@ class Wakeup:
         with contextlib.suppress(RuntimeError):  # it was set before
             self._lock.release()
 
-    def wait(self) -> None:
+    def wait(self, timeout: float | None) -> None:
         if not self._sockets:
-            self._lock.acquire()
+            self._lock.acquire(timeout=timeout or -1)
             return
         with contextlib.closing(self._sockets[1]), socket.socket(fileno=self._sockets[0].detach()) as reader:
-            reader.settimeout(None)
-            reader.recv(1)
+            reader.settimeout(timeout)
+            with contextlib.suppress(TimeoutError) if timeout else contextlib.nullcontext():
+                reader.recv(1)
 
 
 class EventLoop(asyncio.SelectorEventLoop):

@@ -14,6 +14,8 @@ from .errors import DeadlockError, FencedError, NoLeaseError, UnknownOutcomeErro
 Args = Sequence[Any]
 Duration = float | timedelta  # a number is in seconds
 
+GRACE = 2.0  # how long a program that is failing or stopping waits for a node
+
 # Safe to repeat, and sent without ONCE. Other reads are wrapped, which the server ignores.
 IDEMPOTENT = {
     "CHANGES", "COMMAND", "DBSIZE", "DUMP", "ECHO", "EXISTS", "GET", "GETRANGE", "HEXISTS", "HGET", "HGETALL", "HKEYS",

@@ -5,6 +5,7 @@ Both interfaces use these coroutines. On a thread other than the event loop's th
 
 import asyncio
 import random
+import sys
 import time
 from typing import Any
 
@@ -31,11 +32,16 @@ class Sender:
         self.nodes = Nodes(config)
         self.sessions = Sessions(self.nodes, lambda requests: self._repeat(requests, _ACKNOWLEDGE_TIMEOUT, 0, True))
         self.waiters = Waiters()
-        self._timeout = config.timeout
         self._encoder = self.nodes.connections.encoder
         self._calls = asyncio.Semaphore(_MAX_CALLS)
         self._renewals = asyncio.Semaphore(_MAX_CALLS)
         self._early = asyncio.Semaphore(_MAX_CALLS)  # a slow command delays the other renewals, but not these
+
+    @property
+    def _timeout(self) -> float:
+        """Short during interpreter shutdown, when no thread is left to find another node."""
+        timeout = self.nodes.config.timeout
+        return min(timeout, protocol.GRACE) if sys.is_finalizing() else timeout
 
     async def close(self) -> None:
         try:

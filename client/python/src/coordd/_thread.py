@@ -7,18 +7,25 @@ import asyncio
 import atexit
 import contextlib
 import os
+import sys
 import threading
 import weakref
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, Generic, TypeVar
 
 from ._config import Config
-from ._native import EventLoop, Wakeup, start_thread
+from ._native import EventLoop, Wakeup, is_this_thread, require_threads, start_thread
+from ._protocol import GRACE
 from ._sender import Sender
 from .errors import ClosedError
 
 T = TypeVar("T")
 R = TypeVar("R", bound=contextlib.AbstractAsyncContextManager[Any])
+
+
+def _closing_generator() -> bool:
+    """The garbage collector closes generators at any point, even under a lock that the event loop needs."""
+    return isinstance(sys.exception(), GeneratorExit)
 
 
 class _Call(Generic[T]):
@@ -47,7 +54,9 @@ class LoopThread:
     """An event loop with the Sender that uses it. It belongs to the process that made it."""
 
     def __init__(self, sender: Sender) -> None:
+        require_threads()
         self.sender = sender
+        self._is_current: Callable[[], bool] = lambda: False
         self._pid = os.getpid()
         self._loop = sender.nodes.loop = EventLoop()
         sender.nodes.threaded = True
@@ -70,6 +79,7 @@ class LoopThread:
         return self._pid != os.getpid()
 
     def _serve(self) -> None:
+        self._is_current = is_this_thread()
         try:
             self._loop.run_until_complete(self._run_until_stopped())
         finally:
@@ -93,7 +103,7 @@ class LoopThread:
 
     def acknowledge(self) -> None:
         with contextlib.suppress(ClosedError):
-            self.inline(self.sender.sessions.acknowledge_all())
+            self.clean_up(self.sender.sessions.acknowledge_all(), inline=True)
 
     def stop(self) -> None:
         self.closed = True
@@ -101,16 +111,16 @@ class LoopThread:
 
     def close(self) -> None:
         self.stop()
-        if not self.inherited and self.sender.nodes.blocking():
-            self._wait(Wakeup())
+        if not self.inherited and not self._is_current() and not sys.is_finalizing():
+            self._wait(Wakeup(), GRACE if _closing_generator() else None)
             self.sender.nodes.connections.close_blocking()
 
-    def _wait(self, wakeup: Wakeup) -> None:
+    def _wait(self, wakeup: Wakeup, timeout: float | None = None) -> None:
         try:
             self._waiters.add(wakeup)
             if self._loop.is_closed():
                 wakeup.set()
-            wakeup.wait()
+            wakeup.wait(timeout)
         finally:
             self._waiters.discard(wakeup)
 
@@ -118,20 +128,22 @@ class LoopThread:
         if self.inherited:
             raise ClosedError("this object was made before a fork, and belongs to the parent process")
 
-    def _admit(self, work: Coroutine[Any, Any, T]) -> None:
+    def _admit(self, work: Coroutine[Any, Any, T], needs_thread: bool) -> None:
         try:
             self.check_owner()
             if self.closed:
                 raise ClosedError("the client is closed")
-            if not self.sender.nodes.blocking():
-                raise RuntimeError("a predicate or log handler that the client calls cannot use the client")
+            if needs_thread:
+                require_threads()
+            if self._is_current():
+                raise RuntimeError("a predicate, log handler or finalizer on the client's thread cannot use the client")
         except BaseException:
             work.close()
             raise
 
     def inline(self, work: Coroutine[Any, Any, T]) -> T:
         """Runs work on the calling thread. It may await only the Sender, which blocks there instead of suspending."""
-        self._admit(work)
+        self._admit(work, needs_thread=False)
         try:
             work.send(None)
         except StopIteration as returned:
@@ -141,7 +153,7 @@ class LoopThread:
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
         """Runs work on the event loop, and cancels it if the caller is interrupted, as by Ctrl-C."""
-        self._admit(work)
+        self._admit(work, needs_thread=True)
         call = _Call(work)
         try:
             self.soon(call.start)
@@ -157,6 +169,30 @@ class LoopThread:
             return task.result()
         finally:
             del task  # a cycle through its exception would keep the caller's locks referenced
+
+    def clean_up(self, work: Coroutine[Any, Any, None], inline: bool = False) -> None:
+        """Like run or inline, for work that gives something back. A finalizer may call it, on any thread."""
+        if sys.is_finalizing():
+            work.close()  # what is held expires
+        elif self._is_current() or _closing_generator():
+            self._detach(work)
+        elif inline:
+            self.inline(work)
+        else:
+            self.run(work)
+
+    def _detach(self, work: Coroutine[Any, Any, None]) -> None:
+        """Starts work on the event loop. A caller on another thread waits a short time for its outcome."""
+        if self.closed or self.inherited:
+            work.close()
+            return
+        call = _Call(work)
+        self.soon(call.start)
+        if self._is_current():
+            return
+        self._wait(call.done, GRACE)
+        if call.task and call.task.done() and not call.task.cancelled():
+            call.task.result()
 
     def open(self, opening: Callable[[], Awaitable[R]]) -> R:
         """Like run, but also releases what was acquired just as the caller was interrupted."""

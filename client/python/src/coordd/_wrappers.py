@@ -13,6 +13,7 @@ import redis
 
 from . import asyncio as aio
 from ._log import log
+from ._native import require_threads
 from ._protocol import Duration
 from ._sender import Sender
 from ._stopping import Stopper, Watch
@@ -70,6 +71,7 @@ class _Held(_Owned[H]):
     def on_lost(self, callback: Callable[[], object]) -> None:
         """Calls callback once, on a thread of its own, if this is lost before its release."""
         _require_synchronous(callback)
+        require_threads()
         self._thread.check_owner()
         thread, ended, what = self._thread, self._inner._ended, self._inner._what
 
@@ -110,7 +112,7 @@ class _Releasable(_Held[R]):
 
     def release(self) -> None:
         """Gives it back. Raises LostError if it was lost before, so that work may have overlapped another holder's."""
-        self._thread.run(self._inner.release())
+        self._thread.clean_up(self._inner.release())
 
     def __enter__(self) -> Self:
         block = self._exits.pop(threading.get_ident(), None)
@@ -123,7 +125,7 @@ class _Releasable(_Held[R]):
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         if not self._thread.inherited:
             with contextlib.suppress(redis.RedisError) if error else contextlib.nullcontext():
-                self._thread.run(self._inner.__aexit__(kind, error, traceback))
+                self._thread.clean_up(self._inner.__aexit__(kind, error, traceback))
 
     if not TYPE_CHECKING:  # type checkers need a plain method to see a context manager
         __exit__ = _TrackedExit(__exit__)
@@ -266,6 +268,7 @@ class Queue(_Named[aio.Queue]):
         """
         thread, queue = self._bind()
         _require_synchronous(handle)
+        require_threads()
         Workers(thread, queue, lambda item: handle(Item(self._background, item)), concurrency).run()
 
 
@@ -279,7 +282,7 @@ class Member(_Owned[aio.Member]):
 
     def leave(self) -> None:
         """Removes the member, unless a successor has registered the same name. If that fails, it expires."""
-        self._thread.run(self._inner.leave())
+        self._thread.clean_up(self._inner.leave())
 
     def rejoin(self) -> None:
         """Undoes leave. The member gets back the weight and mark that it had, so an operator's drain survives."""
@@ -291,7 +294,8 @@ class Member(_Owned[aio.Member]):
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         if not self._thread.inherited:
-            self._thread.run(self._inner.__aexit__(kind, error, traceback))
+            with contextlib.suppress(redis.RedisError) if error else contextlib.nullcontext():
+                self._thread.clean_up(self._inner.__aexit__(kind, error, traceback))
 
 
 class PoolView(_Owned[aio.PoolView]):
@@ -319,7 +323,7 @@ class PoolView(_Owned[aio.PoolView]):
     def close(self) -> None:
         """Stops following the pool. members keeps the last state."""
         if not self._thread.inherited and not self._thread.closed:
-            self._thread.run(self._inner.close())
+            self._thread.clean_up(self._inner.close())
 
     def __enter__(self) -> Self:
         return self
@@ -352,7 +356,8 @@ class Pool(_Named[aio.Pool]):
         try:
             yield member
         finally:
-            thread.inline(pool._done(ticket))
+            with contextlib.suppress(ClosedError):  # then the ticket expires
+                thread.clean_up(pool._done(ticket), inline=True)
 
     def view(self) -> PoolView:
         """Loads the pool and keeps the copy current."""

@@ -11,14 +11,13 @@ from typing import Any, Generic, Protocol, Self, TypeVar
 import redis
 
 from .._log import log
-from .._protocol import Duration, message_of, millis, seconds
+from .._protocol import GRACE, Duration, message_of, millis, seconds
 from .._sender import Sender
 from ..errors import LostError
 
 T = TypeVar("T")
 
 DEFAULT_TTL = 10.0
-GRACE = 2.0  # how long a program that is failing or stopping waits for a node
 
 
 async def clean_up(release: Callable[[], Awaitable[None]], error: BaseException | None) -> None:

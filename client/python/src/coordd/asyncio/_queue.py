@@ -13,11 +13,11 @@ from typing import Any
 import redis
 
 from .._log import log
-from .._protocol import Duration, message_of, millis, seconds, text
+from .._protocol import GRACE, Duration, message_of, millis, seconds, text
 from .._request import Request
 from .._sender import Sender
 from ..errors import UnavailableError, UnknownOutcomeError
-from ._held import GRACE, Held
+from ._held import Held
 
 _BLOCK_MS = 1000  # also how long an idle worker takes to stop
 
