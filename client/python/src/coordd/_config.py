@@ -20,6 +20,8 @@ _KEEPALIVE = {
     for name, value in (("TCP_KEEPIDLE", 5), ("TCP_KEEPINTVL", 2), ("TCP_KEEPCNT", 5))
     if hasattr(socket, name)
 }
+# Without it, a recent redis-py reads its version from disk for each connection.
+_DRIVER = {"driver_info": redis.DriverInfo(lib_version=redis.__version__)} if hasattr(redis, "DriverInfo") else {}
 # Prefixes of redis-py's options for what this client manages itself. Libraries pass them as a matter of course.
 _MANAGED = (
     "driver_info", "event_dispatcher", "health_check_interval", "himport", "lib_", "maint", "max_connections", "orig_",
@@ -145,6 +147,7 @@ class Config:
         """Returns the arguments of a redis-py connection, except for TLS."""
         return {
             **address._asdict(),
+            **_DRIVER,
             "socket_keepalive": True,
             "socket_keepalive_options": _KEEPALIVE,
             "socket_timeout": None,  # both are 5 s by default in redis-py 8

@@ -1,17 +1,13 @@
 """The connections of a client to all nodes."""
 
 import contextlib
-import math
-import ssl
-import time
 from typing import Any
-
-import redis.asyncio
 
 from ._config import Address, Config
 from ._connection import AsyncConnection, BlockingConnection, Connection
+from ._redials import Redials
+from ._tls import Certificates
 
-_RELOAD_TLS_AFTER = 60.0
 _MAX_IDLE: dict[Any, int] = {AsyncConnection: 64, BlockingConnection: 1024}  # per node
 
 
@@ -23,31 +19,22 @@ class Connections:
         self._idle: dict[tuple[Address, bool, bool], list[Connection]] = {}
         self.busy: dict[Connection, float] = {}  # since when each has waited for its node
         self.closed = False
-        self._tls: ssl.SSLContext | None = None
-        self._tls_expires = -math.inf
+        self.certificates = Certificates(config)
+        self.redials = Redials()
         self.encoder: Any = AsyncConnection(**config.connection_options(config.seeds[0])).encoder
 
-    def tls(self) -> ssl.SSLContext | None:
-        """Loading certificates is slow, so connections share them until the files may have changed."""
-        if self._config.options.get("ssl") and time.monotonic() > self._tls_expires:
-            options = {name: value for name, value in self._config.options.items() if name.startswith("ssl_")}
-            try:
-                self._tls = redis.asyncio.SSLConnection(**options).ssl_context.get()
-            except OSError as error:
-                raise redis.ConnectionError(f"loading the certificates failed: {error}") from error
-            self._tls_expires = time.monotonic() + _RELOAD_TLS_AFTER
-        return self._tls
-
-    def take(self, address: Address, blocking: bool, reserved: bool) -> Connection:
+    def take(self, address: Address, blocking: bool, reserved: bool, probe: bool = False) -> Connection:
         """Renewals and probes use the reserved connections, which other commands cannot occupy."""
         idle = self._idle.setdefault((address, blocking, reserved), [])
         try:
             while not (conn := idle.pop()).usable():
                 conn.abort()
         except IndexError:
+            if not blocking and not probe:
+                self.redials.admit(address)
             options = self._config.connection_options(address) | {"decode_responses": False}
             conn = BlockingConnection(**options) if blocking else AsyncConnection(**options)  # type: ignore[no-untyped-call]
-            conn.address, conn.idle_list, conn.tls = address, idle, self.tls()
+            conn.address, conn.idle_list, conn.tls = address, idle, self.certificates.context()
         conn.sent = False
         return conn
 

@@ -112,7 +112,7 @@ class Nodes:
         self.bind()
         await self._check()
         conn.host, conn.port = conn.address = self.current
-        conn.tls = self.connections.tls()
+        conn.tls = self.connections.certificates.context()
         conn.following = True
         self._followers.add(conn)
         self.watch()
@@ -144,7 +144,10 @@ class Nodes:
             if watched and not self._used:
                 self.watch()
             await conn.exchange(commands, replies, timeout)
-        except BaseException:
+            self.connections.redials.answered(conn.address)
+        except BaseException as error:
+            if is_temporary(error):
+                self.connections.redials.failed(conn.address, str(error))
             self._unanswered |= watched
             conn.abort()
             raise
@@ -187,7 +190,7 @@ class Nodes:
         raise UnavailableError("no node can serve: " + "; ".join(map(str, errors.values())))
 
     async def _ask(self, address: Address, timeout: float, *args: str) -> Any:
-        conn = self.connections.take(address, blocking=False, reserved=True)
+        conn = self.connections.take(address, blocking=False, reserved=True, probe=True)
         replies: list[Any] = []
         await self.exchange(conn, [args], replies, timeout, watched=False)
         self.connections.put(conn)
