@@ -157,6 +157,11 @@ def code_of(reply: Any) -> str:
     return message_of(reply).partition(" ")[0]
 
 
+def is_unknown_option(reply: Any) -> bool:
+    """Whether reply is how an older cluster refuses a newer option."""
+    return message_of(reply).startswith(("ERR syntax error", "ERR wrong number of arguments"))
+
+
 def cluster_code(args: Args, reply: Any) -> str:
     """Like code_of, but empty for a script's own error."""
     message = message_of(reply)

@@ -12,16 +12,18 @@ from typing import Any
 import redis
 
 from . import _protocol as protocol
+from ._batches import Batches
 from ._config import Address, Config
 from ._connection import Connection
 from ._nodes import Nodes, is_temporary
 from ._protocol import Args, code_of
+from ._renewer import Renewer
 from ._request import Request, keep_order
 from ._sessions import Session, Sessions
 from ._waiters import Waiters
 
 _REPLY_TIMEOUT = 15.0  # above the server's request-timeout
-_MAX_CALLS = 64  # at a time on an event loop, and as many renewals; calls that block at the server do not count
+_MAX_CALLS = 64  # at a time on an event loop, and as many reserved; calls that block at the server do not count
 _ACKNOWLEDGE_TIMEOUT = 1.0
 _FULL_TIMEOUT = 3.0  # how long a write waits for clients to free ONCE's memory
 _PROMPT_REDIRECT = 0.2  # a later MOVED may have ended a wait
@@ -34,8 +36,9 @@ class Sender:
         self.waiters = Waiters()
         self._encoder = self.nodes.connections.encoder
         self._calls = asyncio.Semaphore(_MAX_CALLS)
-        self._renewals = asyncio.Semaphore(_MAX_CALLS)
-        self._early = asyncio.Semaphore(_MAX_CALLS)  # a slow command delays the other renewals, but not these
+        self._reserved_calls = asyncio.Semaphore(_MAX_CALLS)
+        batches = Batches(self.nodes, lambda requests: self._repeat(requests, config.timeout, 0, True))
+        self.renewer = Renewer(self.nodes, batches, self.call_reserved)
 
     @property
     def _timeout(self) -> float:
@@ -66,7 +69,7 @@ class Sender:
         """Runs a command and returns its undecoded reply."""
         return await self.result(self.request(args))
 
-    async def renew(self, *args: Any) -> Any:
+    async def call_reserved(self, *args: Any) -> Any:
         """Runs an idempotent command on a reserved connection, without using the server's memory for ONCE."""
         return await self.result(Request(args, wrap=False, idempotent=True), reserved=True)
 
@@ -146,7 +149,7 @@ class Sender:
             wrapped |= request.wrap
         timeout, limit, session = self._timeout, None, None
         if not block and not self.nodes.blocking():
-            limit = self._calls if not reserved else self._early if requests[0].args[-1] == "EARLY" else self._renewals
+            limit = self._reserved_calls if reserved else self._calls
             queued = time.monotonic()
             await limit.acquire()
             timeout -= time.monotonic() - queued

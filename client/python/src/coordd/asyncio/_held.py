@@ -11,13 +11,15 @@ from typing import Any, Generic, Protocol, Self, TypeVar
 import redis
 
 from .._log import log
-from .._protocol import GRACE, Duration, message_of, millis, seconds
+from .._protocol import GRACE, Duration, millis, seconds
+from .._renewer import Forms
 from .._sender import Sender
-from ..errors import LostError
+from ..errors import LostError, UnavailableError
 
 T = TypeVar("T")
 
 DEFAULT_TTL = 10.0
+_PROMPT_REPLY = 0.1  # asking again would not help a TTL that is too short for this
 
 
 async def clean_up(release: Callable[[], Awaitable[None]], error: BaseException | None) -> None:
@@ -65,30 +67,32 @@ class Held:
         self._lost = False
         self._ended = End()
         self._block: weakref.ref[Any] | None = None  # dies when the with statement is left
-        self._older_cluster = False  # it lacks the options TOKEN and EARLY of feature version 5
+        self._attempts: set[asyncio.Task[bool]] = set()  # the unanswered renewals
+        self._refused = False  # the server has answered a renewal with its loss
 
-    def _renewal(self) -> tuple[Any, ...]:
-        """Returns the command that renews it."""
+    def _renewal(self) -> Forms:
         raise NotImplementedError
 
-    async def _renew(self) -> bool:
+    async def _renew(self, early: bool = True) -> bool:
         """Returns whether it is still held."""
-        return bool(await self._sender.renew(*self._renewal()))
+        return bool(await self._sender.renewer.renew(self._renewal(), early))
 
-    async def _renew_early(self) -> bool:
-        """The reply may be COMMITTED, which confirms only what was certainly still held when it arrived."""
-        return bool(await self._either(lambda: self._sender.renew(*self._renewal(), "EARLY"), self._renew))
+    async def _accept(self, sent: float, confirm: Callable[[], Awaitable[bool]]) -> bool:
+        """Starts renewing what a request that was sent at that time has granted. Returns False if it has expired.
 
-    async def _either(self, newer: Callable[[], Awaitable[T]], older: Callable[[], Awaitable[T]]) -> T:
-        """Returns the result of newer, or else that of the same request for an older cluster."""
-        if not self._older_cluster:
-            try:
-                return await newer()
-            except redis.ResponseError as error:
-                if not message_of(error).startswith(("ERR syntax error", "ERR wrong number of arguments")):
-                    raise
-                self._older_cluster = True
-        return await older()
+        After a late reply too little of the TTL is certain, so it calls confirm until that answers in time.
+        """
+        in_time = 2 / 3 * self._ttl
+        give_up_at = time.monotonic() + self._sender.nodes.config.timeout
+        while time.monotonic() - sent > in_time:
+            sent = time.monotonic()
+            if sent > give_up_at:
+                raise UnavailableError(f"no node confirmed {self._what} within its TTL")
+            if not await confirm():
+                return False
+            in_time = max(in_time, _PROMPT_REPLY)
+        self._start(sent)
+        return True
 
     def _lose(self) -> None:
         """Follows a reply that shows the loss. Any thread may call it."""
@@ -96,7 +100,6 @@ class Held:
         self._sender.nodes.soon(lambda: self._end(lost=True))
 
     def _start(self, sent: float) -> None:
-        """Starts renewing what a request that was sent at that time has granted."""
         self._deadline = sent + 0.9 * self._ttl
         ref, ended = weakref.ref(self), self._ended
 
@@ -115,21 +118,32 @@ class Held:
                 self._end(lost=True)
 
     async def _renew_in_time(self) -> float | None:
-        """Returns when to renew next, or None if it is lost."""
-        sent = time.monotonic()
-        try:
-            async with asyncio.timeout(min(self._ttl / 3, self._deadline - sent)):
-                if self.lost or not await self._renew_early() or self.lost:
-                    return None
-        except TimeoutError:
-            return sent
-        except LostError:
+        """Returns when to renew next, or None if it is lost. An unanswered renewal continues beside the next."""
+        if self.lost:
             return None
+        sent = time.monotonic()
+        due = sent + self._ttl / 3
+        attempt = self._sender.nodes.spawn(self._attempt(sent))
+        self._attempts.add(attempt)
+        attempt.add_done_callback(self._attempts.discard)
+        await asyncio.wait([attempt], timeout=min(due, self._deadline) - sent)
+        if attempt.done() and not attempt.result():
+            due = time.monotonic() + self._ttl / 12
+        return min(due, self._deadline)
+
+    async def _attempt(self, sent: float) -> bool:
+        """Renews once, and returns whether that succeeded."""
+        try:
+            if not await self._renew():
+                self._refused = True
         except redis.RedisError as error:
             log.warning("renewing %s failed: %s", self._what, str(error))
-            return min(time.monotonic() + self._ttl / 12, self._deadline)
-        self._deadline = sent + 0.9 * self._ttl
-        return sent + self._ttl / 3
+            return False
+        if self._refused or self.lost:
+            self._end(lost=True)
+            return False
+        self._deadline = max(self._deadline, sent + 0.9 * self._ttl)
+        return True
 
     def _end(self, lost: bool) -> None:
         """Stops renewing. The first call counts."""
@@ -137,7 +151,8 @@ class Held:
             return
         self._lost = self._ended.lost = self.lost or lost
         self._ended.set()
-        self._renewer.cancel()
+        for task in self._renewer, *self._attempts:
+            task.cancel()
         if self._parent:
             self._parent._children.discard(self)
         for child in list(self._children):

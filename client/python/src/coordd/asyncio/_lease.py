@@ -4,10 +4,16 @@ import time
 from typing import Any, Self
 
 from .._protocol import Duration, split_name, text
+from .._renewer import Forms
 from .._request import Request
 from .._sender import Sender
 from ..errors import NoLeaseError
 from ._held import Releasable
+
+
+def lease_renewal(lease_id: str) -> Forms:
+    command = "LEASE", "RENEW", lease_id
+    return {5: command, 1: command}
 
 
 class Lease(Releasable):
@@ -19,26 +25,31 @@ class Lease(Releasable):
         super().__init__(sender, "the lease", ttl)
 
     async def _grant(self, name: str | None) -> Self:
+        async def grant() -> None:
+            args = ("LEASE", "GRANT", self._ttl_ms, *(("NAME", name) if name else ()))
+            self.id = text(await self._sender.result(Request(args, wrap=False, idempotent=True)))  # a duplicate expires
+
+        async def confirm() -> bool:
+            if not await self._renew(early=False):
+                await grant()
+            return True
+
         sent = time.monotonic()
-        args = ("LEASE", "GRANT", self._ttl_ms, *(("NAME", name) if name else ()))
-        self.id = text(await self._sender.result(Request(args, wrap=False, idempotent=True)))  # a duplicate expires
-        if time.monotonic() - sent > self._ttl / 3:  # a failover has used up part of the TTL
-            sent = time.monotonic()
-            await self._renew()
-        self._start(sent)
+        await grant()
+        await self._accept(sent, confirm)
         return self
 
-    def _renewal(self) -> tuple[Any, ...]:
-        return "LEASE", "RENEW", self.id
+    def _renewal(self) -> Forms:
+        return lease_renewal(self.id)
 
     async def _give_back(self) -> bool:
         return await self._sender.release("LEASE", "REVOKE", self.id)
 
-    async def _attach(self, request: Request, reserved: bool = False) -> Any:
+    async def _attach(self, request: Request) -> Any:
         self._check()
         request.args = ("LEASE", "DO", self.id, *request.args)
         try:
-            return await self._sender.result(request, reserved)
+            return await self._sender.result(request)
         except NoLeaseError:
             self._lose()
             raise

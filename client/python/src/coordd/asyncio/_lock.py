@@ -5,19 +5,23 @@ import contextlib
 import functools
 import secrets
 import time
+from collections.abc import Awaitable
 from typing import Any, Self
 
 import redis
 
-from .._protocol import Duration, millis, seconds, split_name
+from .._protocol import Args, Duration, fields, is_unknown_option, millis, seconds, split_name
+from .._renewer import COMMITTED, Forms
 from .._request import Request
 from .._sender import Sender
 from .._sessions import Session
+from .._waiters import Waiter
 from ..errors import FencedError, HeldError, LostError, UnavailableError
 from ._held import DEFAULT_TTL, Releasable
 from ._lease import Lease
 
 _MIN_REPLY_TIMEOUT = 1.0  # however little of wait is left
+_MIN_CONFIRM_TIMEOUT = 2.0  # the same, for confirming a late grant
 _TRY_TIMEOUT = 3.0  # for wait=0; long enough for a failover
 _WITHDRAW_TIMEOUT = 2.0  # how long an acquisition that has failed waits for its withdrawal
 
@@ -51,57 +55,74 @@ class Lock(Releasable):
         self._mode = (*(("SHARED",) if shared else ()), *(() if permits is None else ("PERMITS", permits)))
         self._fenced = False
 
-    async def _lock(self, session: Session | None, *options: Any) -> int | None:
-        """Without a session it is the renewal for an older cluster."""
+    async def _lock(self, session: Session, *options: Any) -> int | None:
         # ONCE keeps a delayed copy of an acquisition from taking the lock again after its release.
         args = ("LOCK", self.name, self.owner, self._ttl_ms, *self._mode, *options)
-        request = Request(args, wrap=bool(session), idempotent=True, lent=session)
         send = self._lease._attach if self._lease else self._sender.result
-        token: int | None = await send(request, not session)
+        token: int | None = await send(Request(args, idempotent=True, lent=session))
         return token
 
-    async def _lock_by(self, session: Session, deadline: float | None) -> int | None:
+    async def _try(self, session: Session) -> bool:
+        self.token = await self._lock(session) or 0
+        return bool(self.token)
+
+    async def _answer_by(self, deadline: float | None, min_timeout: float, answer: Awaitable[bool]) -> bool:
         try:
-            async with asyncio.timeout(deadline and max(deadline - time.monotonic(), _MIN_REPLY_TIMEOUT)):
-                return await self._lock(session)
+            async with asyncio.timeout(deadline and max(deadline - time.monotonic(), min_timeout)):
+                return await answer
         except TimeoutError:
             raise UnavailableError(f"no node answered while waiting for {self._what}") from None
 
     async def _acquire(self, wait: Duration | None) -> Self:
         if wait:
             millis("wait", wait)
-        wait = None if wait is None else seconds(wait)
-        sent, session = time.monotonic(), self._sender.sessions.take()
-        deadline = None if wait is None else sent + (wait or _TRY_TIMEOUT)
+        session = self._sender.sessions.take()
         try:
-            token = await self._lock_by(session, deadline)
-            if token is None and wait != 0:
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(deadline and deadline - time.monotonic()):
-                        token = await (self._lease.run(self._wait(session)) if self._lease else self._wait(session))
-            if token is not None and time.monotonic() - sent > self._ttl / 3:  # part of the TTL may be over
-                sent = time.monotonic()
-                token = await self._lock_by(session, deadline)
+            acquired = await self._acquire_in(session, None if wait is None else seconds(wait))
         except (asyncio.CancelledError, UnavailableError, LostError):
             await self._withdraw(session)
             raise
-        if token is None and wait:
+        if not acquired and wait:
             await self._withdraw(session)
         else:
             self._sender.sessions.put(session)
-        if token is None and wait is None:
-            return await self._acquire(wait)
-        if token is None:
+        if not acquired:
             raise HeldError(f"{self._what} is held by another owner")
-        self.token = token
-        self._start(sent)
+        if not self._mode:
+            self._sender.renewer.check(self._renewal())  # for EXCLUSIVE, before a renewal depends on it
         return self
 
-    async def _wait(self, session: Session) -> int:
+    async def _acquire_in(self, session: Session, wait: float | None) -> bool:
+        sent = time.monotonic()
+        deadline = None if wait is None else sent + (wait or _TRY_TIMEOUT)
+        try_once = functools.partial(self._try, session)
+        granted = await self._answer_by(deadline, _MIN_REPLY_TIMEOUT, try_once())
+        while True:
+            if granted and await self._answer_by(deadline, _MIN_CONFIRM_TIMEOUT, self._accept(sent, try_once)):
+                return True
+            if wait == 0:
+                return False
+            sent = time.monotonic()
+            try:
+                async with asyncio.timeout(deadline and deadline - sent):
+                    granted = await (self._lease.run(self._wait(session)) if self._lease else self._wait(session))
+            except TimeoutError:
+                return False
+
+    async def _wait(self, session: Session) -> bool:
+        """Returns False if the server ends the wait, as for CLIENT UNBLOCK."""
         poll = functools.partial(self._lock, session)
-        while (token := await self._sender.waiters.wait(self.name, poll, functools.partial(poll, "WAIT", 0))) is None:
-            pass  # CLIENT UNBLOCK
-        return token
+        waiter = Waiter(poll, functools.partial(poll, "WAIT", 0), self._newest_token)
+        self.token = await self._sender.waiters.wait(self.name, waiter) or 0
+        return bool(self.token)
+
+    async def _newest_token(self) -> int | None:
+        try:
+            info = await self._sender.call("LOCKINFO", self.name)
+        except redis.ResponseError:
+            return None
+        holders = fields(info or []).get("holders", [])
+        return max((int(fields(holder)["token"]) for holder in holders), default=0)
 
     async def _withdraw(self, session: Session) -> None:
         """Waits a while for _abandon, which continues if the caller is cancelled."""
@@ -118,21 +139,35 @@ class Lock(Releasable):
         with contextlib.suppress(redis.RedisError):
             await self._sender.release("UNLOCK", self.name, owner, session=session)
 
-    def _renewal(self) -> tuple[Any, ...]:
-        return "LOCK", self.name, self.owner, self._ttl_ms, "TOKEN", self.token
+    def _renewal(self) -> Forms:
+        lock = "LOCK", self.name, self.owner, self._ttl_ms
+        under_lease: Args = ("LEASE", "DO", self._lease.id) if self._lease else ()
+        forms: Forms = {5: (*lock, "TOKEN", self.token), 1: (*under_lease, *lock, *self._mode)}
+        if not self._mode:
+            forms[6] = (*forms[5], "EXCLUSIVE")
+        return forms
 
-    async def _renew(self) -> bool:
-        token = await self._lock(None)
-        if token not in (None, self.token):  # it was free, so another owner may have held it
+    async def _renew(self, early: bool = True) -> bool:
+        reply = await self._sender.renewer.renew(self._renewal(), early)
+        held = reply in (self.token, COMMITTED)
+        if reply and not held:  # the oldest form found it free, so another owner may have held it
             self._sender.nodes.spawn(self._abandon())
-        return token == self.token
+        return held
 
     async def _give_back(self) -> bool:
+        if self._refused:  # after a downgrade, the owner and token are those of the shared hold
+            return False
         unlock = functools.partial(self._sender.release, "UNLOCK", self.name, self.owner)
         if self._unique:
             return await unlock()
-        # The owner may acquire it again.
-        return not self._lost and await self._either(lambda: unlock("TOKEN", self.token), unlock)
+        if self._lost:  # the owner may have acquired it again
+            return False
+        try:
+            return await unlock("TOKEN", self.token)
+        except redis.ResponseError as error:
+            if not is_unknown_option(error):
+                raise
+        return await unlock()
 
     async def fence(self, *command: Any) -> Any:
         """Runs a write under the token. If another owner has had the lock since, it is lost and raises FencedError."""

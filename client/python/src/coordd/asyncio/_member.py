@@ -4,19 +4,22 @@ import asyncio
 import contextlib
 import os
 import socket
+import time
 from typing import Any, Self
 
 import redis
 
 from .._log import log
 from .._protocol import Duration, code_of, fields, millis, seconds, text
+from .._renewer import COMMITTED
 from .._request import Request
 from .._sender import Sender
 from ..errors import ClosedError, LostError, NoLeaseError
+from ._heartbeat import Heartbeat
 from ._held import DEFAULT_TTL, clean_up
-from ._lease import Lease
+from ._lease import Lease, lease_renewal
 
-_MAX_HEARTBEAT_INTERVAL = 5.0
+_NO_LEASE = "0"
 _MAX_LEASES_SEARCHED = 1000
 
 
@@ -40,10 +43,12 @@ class Member:
         self._lease_id = lease.id if lease else ""
         self._down_ms = 0  # of the mark that it had when it left; -1 if that was permanent
         self._heartbeat: asyncio.Task[None] | None = None
+        self._repairing = asyncio.Lock()  # heartbeats overlap, but only one may grant or add
         self.error: redis.RedisError | None = None
         """Why the member may be out of the pool."""
 
     async def _join(self) -> Self:
+        began = time.monotonic()
         if self._callers_lease:
             self._callers_lease._check()
         else:
@@ -53,13 +58,13 @@ class Member:
         except BaseException:
             self._sender.nodes.spawn(self._revoke())
             raise
-        self._heartbeat, self.error = self._sender.nodes.spawn(self._keep()), None
+        self._heartbeat, self.error = self._sender.nodes.spawn(self._keep(began)), None
         return self
 
     async def _grant(self) -> None:
         label = f"{socket.gethostname()}:{os.getpid()} register {self._pool} {self._name}".encode()[:256]
         grant = ("LEASE", "GRANT", self._ttl_ms, "NAME", label.decode(errors="ignore"))
-        self._lease_id = text(await self._sender.renew(*grant))  # a duplicate expires
+        self._lease_id = text(await self._sender.call_reserved(*grant))  # a duplicate expires
 
     async def _add(self) -> None:
         to_set = ("SADD", self._pool, self._name)
@@ -88,45 +93,63 @@ class Member:
                 raise reply
 
     async def _extend(self) -> bool:
-        """Resets the member's TTL, if the user may, and returns whether it is in the pool."""
-        try:
-            return bool(await self._sender.renew("PEXPIREMEMBER", self._pool, self._name, self._ttl_ms))
-        except redis.exceptions.NoPermissionError:
-            return await self._present()
+        """Resets the member's TTL. Returns False if it is absent or a successor's, or if the user may not."""
+        reply = await self._extend_under(self._lease_id)
+        if reply == COMMITTED:  # which does not tell whether it is still attached
+            detached = self._sender.nodes.spawn(self._extend_under(_NO_LEASE))
+            detached.add_done_callback(lambda task: task.cancelled() or task.exception())
+        return bool(reply or await self._extend_under(_NO_LEASE))
 
-    async def _present(self) -> bool:
-        """Whether the member is in the pool, or True if the user may not ask."""
+    async def _extend_under(self, lease_id: str) -> Any:
+        command = "PEXPIREMEMBER", self._pool, self._name, self._ttl_ms
         try:
-            return bool(await self._sender.renew("PTTL", self._pool, self._name) != -2)
+            return await self._sender.renewer.renew({6: (*command, "LEASE", lease_id), 1: command})
         except redis.exceptions.NoPermissionError:
-            return True
+            return None
+
+    async def _present(self) -> bool | None:
+        """Whether the member is in the pool, or None if the user may not ask."""
+        try:
+            return bool(await self._sender.call_reserved("PTTL", self._pool, self._name) != -2)
+        except redis.exceptions.NoPermissionError:
+            return None
+
+    async def _removed(self) -> bool:
+        """A user without PTTL finds that out by setting the TTL, even if it is a successor's."""
+        if (present := await self._present()) is not None:
+            return not present
+        try:
+            return not await self._sender.renewer.renew({1: ("PEXPIREMEMBER", self._pool, self._name, self._ttl_ms)})
+        except redis.exceptions.NoPermissionError:
+            return False
+
+    async def _renew_lease(self, lease_id: str) -> bool:
+        return bool(self._callers_lease or await self._sender.renewer.renew(lease_renewal(lease_id)))
 
     async def _beat(self) -> None:
         """Leaves a member that is in the pool as it is, with its weight and lease."""
-        if not self._callers_lease:
-            try:
-                await self._sender.renew("LEASE", "RENEW", self._lease_id)
-            except NoLeaseError:
+        lease_id = self._lease_id
+        has_lease, extended = await asyncio.gather(self._renew_lease(lease_id), self._extend())
+        if has_lease and extended:
+            return
+        async with self._repairing:
+            if not has_lease and lease_id == self._lease_id:
                 await self._grant()
-        if not await self._extend():
-            await self._add()
+            if await self._removed():
+                await self._add()
+                raise LostError("the member was removed, and has been added again")
 
-    async def _keep(self) -> None:
-        interval = min(self._ttl / 3, _MAX_HEARTBEAT_INTERVAL)
-        while True:
-            pause = interval / 4 if self.error else interval
-            if not self._callers_lease:
-                await asyncio.sleep(pause)
-            elif await self._callers_lease.wait_lost(pause) or self._callers_lease._over:
-                self.error = self._callers_lease._lost_error()
-                return
-            try:
-                async with asyncio.timeout(self._ttl / 3):
-                    await self._beat()
-                self.error = None
-            except (TimeoutError, redis.RedisError) as error:
-                self.error = error if isinstance(error, redis.RedisError) else redis.TimeoutError("no node answered")
-                log.warning("the heartbeat of %r in %r failed: %s", self._name, self._pool, self.error)
+    def _report(self, error: redis.RedisError | None) -> None:
+        if not self._heartbeat:  # it has left
+            return
+        self.error = error
+        if error:
+            log.warning("the heartbeat of %r in %r failed: %s", self._name, self._pool, error)
+
+    async def _keep(self, joined: float) -> None:
+        await Heartbeat(self._ttl, self._beat, self._report).run(joined, self._callers_lease)
+        if self._callers_lease:
+            self.error = self._callers_lease._lost_error()
 
     async def leave(self) -> None:
         """Removes the member, unless a successor has registered the same name. If that fails, it expires."""
@@ -153,7 +176,7 @@ class Member:
                 self._weight, self._down_ms = float(fields(info)["weight"]), fields(info)["up-in"]
         await self._revoke()
         with contextlib.suppress(redis.exceptions.NoPermissionError):  # then it expires
-            if await self._present():
+            if await self._present() is not False:
                 await self._remove_unless_replaced()
 
     async def _revoke(self) -> None:
@@ -166,8 +189,9 @@ class Member:
         if holders is None:
             return  # it expires, unless a successor renews it
         if holders and holders != [self._lease_id]:
-            # The TTL may be this instance's, and end before the successor's next heartbeat.
-            await self._sender.call("PERSIST", self._pool, self._name)
+            if not self._sender.renewer.accepts(6):
+                # The TTL may be this instance's, and end before the successor's next heartbeat.
+                await self._sender.call("PERSIST", self._pool, self._name)
             return
         try:
             await self._sender.call("SREM", self._pool, self._name)

@@ -14,6 +14,7 @@ import redis
 
 from .._log import log
 from .._protocol import GRACE, Duration, message_of, millis, seconds, text
+from .._renewer import Forms
 from .._request import Request
 from .._sender import Sender
 from ..errors import UnavailableError, UnknownOutcomeError
@@ -48,8 +49,9 @@ class Item(Held):
         """A str with decode_responses, and otherwise bytes."""
         return self._sender.decode(self._value)
 
-    def _renewal(self) -> tuple[Any, ...]:
-        return "EXTEND", self._list, self._ticket, "PX", self._ttl_ms
+    def _renewal(self) -> Forms:
+        command = "EXTEND", self._list, self._ticket, "PX", self._ttl_ms
+        return {5: command, 1: command}
 
     async def _settle(self, command: str, *options: Any) -> None:
         try:
@@ -203,12 +205,8 @@ class Queue:
         if reply is None:
             return None
         item = Item(self, *reply)
-        if time.monotonic() - sent > self._ttl / 3:  # part of the reservation may be over
-            sent = time.monotonic()
-            if not await item._renew():
-                return None
-        item._start(sent)
-        return item
+        accepted = await item._accept(sent, lambda: item._renew(early=False))
+        return item if accepted else None
 
     async def _handle(self, item: Item, handle: Callable[[Item], Awaitable[object]]) -> None:
         outcome: tuple[Any, ...] = ("NACK", "UNTRIED")
