@@ -3,6 +3,7 @@ import { type Arg, optional } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import { Held } from "./held";
 import { DEFAULT_TTL, type Renewal, startRenewal } from "./renewal";
+import type { RenewOptions } from "./renewer";
 import { millis, now } from "./time";
 
 export interface LeaseOptions {
@@ -50,13 +51,23 @@ export class Lease extends Held {
   }
 }
 
+export function renewLease(sender: Sender, id: string, options: RenewOptions): Promise<unknown> {
+  const command = ["LEASE", "RENEW", id];
+  return sender.renewer.renew({ 5: command, 1: command }, options);
+}
+
 export async function grantLease(sender: Sender, options: LeaseOptions): Promise<Lease> {
   const ttl = ttlOf(options);
+  const command = ["LEASE", "GRANT", ttl, ...optional("NAME", options.name)];
+  const grant = async () => String(await sender.callReserved(command, Infinity)); // a duplicate expires
   const sent = now();
-  const id = String(await sender.renew(["LEASE", "GRANT", ttl, ...optional("NAME", options.name)], Infinity)); // a duplicate expires
-  const renewal = await startRenewal({ sender, what: "the lease", ttl, renewal: ["LEASE", "RENEW", id] }, sent);
-  if (!renewal) throw new NoLeaseError("the lease expired before it could be renewed");
-  return new Lease(id, renewal);
+  let id = await grant();
+  const renew = (how: RenewOptions) => renewLease(sender, id, how);
+  const renewal = await startRenewal({ sender, what: "the lease", ttl, renew }, sent, async () => {
+    if (!(await renew({ ttl, early: false }))) id = await grant();
+    return true;
+  });
+  return new Lease(id, renewal!); // its confirmation is never false
 }
 
 /** The TTL of something that has its own, or that of a lease. */

@@ -1,13 +1,15 @@
 import { randomUUID } from "node:crypto";
 import { FencedError, HeldError, UnavailableError } from "./errors";
-import { type Arg, codeOf, optional } from "./failover/protocol";
+import { type Arg, codeOf, fields, isUnknownOption, optional } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import { Held } from "./held";
 import { checkLease, type Lease, ttlOf } from "./lease";
-import { type Grant, Renewal } from "./renewal";
+import { type Grant, type Renewal, startRenewal } from "./renewal";
+import { type Forms, isCommitted, type RenewOptions } from "./renewer";
 import { after, controller, ignore, millis, now, settlesWithin } from "./time";
 
 const MIN_REPLY_WAIT = 1000; // a shorter wait must not fail on a free lock
+const MIN_CONFIRM_WAIT = 2000; // nor discard a late grant
 const WITHDRAW_TIMEOUT = 2000; // how long an acquisition that has failed waits for its withdrawal
 
 /** The ONCE session of one acquisition at a time. Each request acknowledges the earlier ones, which then never run. */
@@ -73,15 +75,16 @@ export class Lock extends Held {
   protected async giveBack(): Promise<boolean> {
     const claim = this.#claim;
     if (this.lost) {
-      void claim.abandon();
+      // After a downgrade, the owner and token are those of the shared hold.
+      if (!this.#renewal.refused) void claim.abandon();
       return false;
     }
     if (claim.unique) return claim.unlock();
     // However late it arrives, it spares the owner's next hold.
-    return this.#renewal.either(
-      () => claim.unlock("TOKEN", this.token),
-      () => claim.unlock(),
-    );
+    return claim.unlock("TOKEN", this.token).catch((error: unknown) => {
+      if (!isUnknownOption(error)) throw error;
+      return claim.unlock();
+    });
   }
 }
 
@@ -95,7 +98,11 @@ export class Claim implements Grant {
   readonly ttl: number;
   readonly lease?: Lease;
   private readonly command: Arg[];
-  private token: number | null = null;
+  private readonly exclusive: boolean;
+  /** 0 until it is granted. */
+  private token = 0;
+  /** Whether a request was granted or went unanswered, so that a failed acquisition must be withdrawn. */
+  private mayHold = false;
 
   constructor(
     readonly sender: Sender,
@@ -110,6 +117,7 @@ export class Claim implements Grant {
     this.unique = owner === undefined;
     this.ttl = ttlOf(options);
     this.lease = lease;
+    this.exclusive = !shared && permits === undefined;
     this.command = ["LOCK", this.key, this.owner, this.ttl, ...optional("PERMITS", permits)];
     if (shared) this.command.push("SHARED");
     if (lease) this.command.unshift("LEASE", "DO", lease.id);
@@ -119,6 +127,9 @@ export class Claim implements Grant {
     const numbering = Numbering.idle.pop() ?? new Numbering();
     try {
       return await this.acquireIn(numbering);
+    } catch (error) {
+      if (this.mayHold) await settlesWithin(WITHDRAW_TIMEOUT, this.abandon(numbering.next()));
+      throw error;
     } finally {
       Numbering.idle.push(numbering);
     }
@@ -130,39 +141,54 @@ export class Claim implements Grant {
     const held = () => new HeldError(`${this.what} is held by another owner`);
     const late = () => this.sender.nodes.outage ?? held();
     const silent = () => new UnavailableError(`no node answered in time for ${this.what}`);
-    const tryOnce = () =>
-      this.within(wait === 0 ? Infinity : Math.max(deadline - now(), MIN_REPLY_WAIT), silent, (signal) =>
-        this.request([], numbering, signal),
-      );
-    let sent: number;
-    do {
-      sent = now();
-      this.token = await tryOnce();
-      if (this.token === null && now() >= deadline) throw held();
-      this.token ??= await this.within(deadline - now(), late, (signal) =>
-        this.sender.waiters.wait(
-          this.key,
-          signal,
-          () => this.request([], numbering, signal),
-          () => this.request(["WAIT", 0], numbering, signal),
-        ),
-      );
-      if (now() - sent > this.ttl / 3) {
-        sent = now(); // part of the TTL may be over
-        this.token = await tryOnce();
-      }
-    } while (this.token === null);
-    return new Lock(this, this.token, new Renewal(this, sent));
+    const timeLeft = (least: number) => (wait === 0 ? Infinity : Math.max(deadline - now(), least));
+    const tryOnce = (ms: number) => this.within(ms, silent, (signal) => this.request([], numbering, signal));
+    for (;;) {
+      const sent = now();
+      let token = await tryOnce(timeLeft(MIN_REPLY_WAIT));
+      if (token === null && now() >= deadline) throw held();
+      token ??= await this.within(deadline - now(), late, (signal) => this.wait(numbering, signal));
+      if (token === null) continue;
+      const confirmBy = now() + timeLeft(MIN_CONFIRM_WAIT);
+      const renewal = await startRenewal(this, sent, () => tryOnce(confirmBy - now()));
+      if (!renewal) continue;
+      if (this.exclusive) void this.sender.renewer.check(this.forms); // before a renewal depends on EXCLUSIVE
+      return new Lock(this, this.token, renewal);
+    }
   }
 
-  get renewal(): Arg[] {
-    return ["LOCK", this.key, this.owner, this.ttl, "TOKEN", this.token ?? 0];
+  private wait(numbering: Numbering, signal: AbortSignal): Promise<number | null> {
+    return this.sender.waiters.wait(this.key, {
+      signal,
+      poll: () => this.request([], numbering, signal),
+      block: (scope) => this.request(["WAIT", 0], numbering, scope),
+      newestToken: () => this.newestToken(signal),
+    });
   }
 
-  async renewInOlderCluster(signal: AbortSignal): Promise<boolean> {
-    const token = await this.sender.renew(this.command, this.ttl, signal);
-    if (token !== null && token !== this.token) void this.abandon(); // it was free, so another owner may have held it
-    return token === this.token;
+  private async newestToken(signal: AbortSignal): Promise<number | null> {
+    try {
+      const info = fields(await this.sender.call(["LOCKINFO", this.key], { signal }));
+      const holders = info.get("holders") as unknown[] | undefined;
+      return Number(fields(holders?.at(-1)).get("token") ?? 0);
+    } catch (error) {
+      if (!codeOf(error)) throw error;
+      return null;
+    }
+  }
+
+  private get forms(): Forms {
+    const byToken = ["LOCK", this.key, this.owner, this.ttl, "TOKEN", this.token];
+    const forms: Forms = { 5: byToken, 1: this.command };
+    if (this.exclusive) forms[6] = [...byToken, "EXCLUSIVE"];
+    return forms;
+  }
+
+  async renew(options: RenewOptions): Promise<boolean> {
+    const reply = await this.sender.renewer.renew(this.forms, options);
+    const held = reply === this.token || isCommitted(reply);
+    if (reply && !held) void this.abandon(); // the oldest form found it free, so another owner may have held it
+    return held;
   }
 
   unlock(...options: Arg[]): Promise<boolean> {
@@ -175,12 +201,16 @@ export class Claim implements Grant {
   }
 
   private async request(wait: Arg[], numbering: Numbering, signal: AbortSignal): Promise<number | null> {
+    signal.throwIfAborted();
     try {
       const options = { wrap: true, once: numbering.next(), idempotent: true, signal };
-      return await this.sender.call([...this.command, ...wait], options);
+      const token = await this.sender.call<number | null>([...this.command, ...wait], options);
+      this.token = token ?? 0;
+      this.mayHold ||= token !== null;
+      return token;
     } catch (error) {
       checkLease(this.lease, error);
-      if (!codeOf(error)) await settlesWithin(WITHDRAW_TIMEOUT, this.abandon(numbering.next()));
+      this.mayHold ||= !codeOf(error);
       throw error;
     }
   }

@@ -4,13 +4,15 @@ import { hostname } from "node:os";
 import { LostError, NoLeaseError } from "./errors";
 import { type Arg, codeOf, fields, tolerate } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
-import { checkLease, type Lease, ttlOf } from "./lease";
-import { controller, ignore, sleep } from "./time";
+import { checkLease, type Lease, renewLease, ttlOf } from "./lease";
+import { isCommitted } from "./renewer";
+import { controller, ignore, now, repeat } from "./time";
 import { parseWeight } from "./view";
 
 const MAX_HEARTBEAT_INTERVAL = 5000;
 const MAX_LEASES_SEARCHED = 1000;
 const MAX_LEASE_NAME = 256;
+const NO_LEASE = "0";
 
 export interface MemberOptions {
   /** Makes a new pool a sorted set. */
@@ -39,7 +41,7 @@ export class Member {
   #downFor = 0;
   #heartbeat?: AbortController;
   #error?: Error;
-  /** Joining, heartbeats and leaving run one at a time. */
+  /** Joining, repairs and leaving run one at a time. */
   #last: Promise<void> = Promise.resolve();
 
   constructor(
@@ -74,7 +76,7 @@ export class Member {
         this.#downFor = Number(info.get("up-in"));
       }
       await this.#revoke();
-      if (await this.#present()) await this.#removeUnlessReplaced().catch(tolerate("NOPERM"));
+      if ((await this.#present()) !== false) await this.#removeUnlessReplaced().catch(tolerate("NOPERM"));
     });
   }
 
@@ -82,6 +84,7 @@ export class Member {
   rejoin(): Promise<void> {
     return this.#inTurn(async () => {
       if (this.#joined) return;
+      const began = now();
       if (this.#callersLease) this.#callersLease.signal.throwIfAborted();
       else await this.#grant();
       await this.#add().catch((error: unknown) => {
@@ -90,7 +93,8 @@ export class Member {
       });
       this.#error = undefined;
       this.#heartbeat = controller(this.#sender.nodes.closed, this.#callersLease?.signal);
-      void this.#keep(this.#heartbeat.signal);
+      const { signal } = this.#heartbeat;
+      void repeat(began, Math.min(this.#ttl / 3, MAX_HEARTBEAT_INTERVAL), signal, () => this.#beat(signal));
     });
   }
 
@@ -106,13 +110,14 @@ export class Member {
     return (this.#last = this.#last.then(step, step));
   }
 
-  #renew(...args: Arg[]): Promise<unknown> {
-    return this.#sender.renew(args, this.#ttl);
+  #callReserved(...args: Arg[]): Promise<unknown> {
+    return this.#sender.callReserved(args, this.#ttl);
   }
 
   async #grant(): Promise<void> {
     const label = Buffer.from(`${hostname()}:${process.pid} register ${this.#pool} ${this.name}`);
-    this.#leaseId = String(await this.#renew("LEASE", "GRANT", this.#ttl, "NAME", label.subarray(0, MAX_LEASE_NAME)));
+    const id = await this.#callReserved("LEASE", "GRANT", this.#ttl, "NAME", label.subarray(0, MAX_LEASE_NAME));
+    this.#leaseId = String(id);
   }
 
   async #revoke(): Promise<void> {
@@ -144,49 +149,71 @@ export class Member {
     }
   }
 
-  /** Resets the member's TTL, if the user may, and returns whether it is in the pool. */
-  async #extend(): Promise<boolean> {
-    const reply = await this.#renew("PEXPIREMEMBER", this.#pool, this.name, this.#ttl).catch(tolerate("NOPERM"));
-    return reply === undefined ? this.#present() : Boolean(reply);
+  get #setTTL(): Arg[] {
+    return ["PEXPIREMEMBER", this.#pool, this.name, this.#ttl];
   }
 
-  /** Whether the member is in the pool, or true if the user may not ask. */
-  async #present(): Promise<boolean> {
-    return (await this.#renew("PTTL", this.#pool, this.name).catch(tolerate("NOPERM"))) !== -2;
+  /** Resets the member's TTL. Returns false if it is absent or a successor's, or if the user may not. */
+  async #extend(signal?: AbortSignal): Promise<boolean> {
+    const under = (leaseId: string) => {
+      const forms = { 6: [...this.#setTTL, "LEASE", leaseId], 1: this.#setTTL };
+      return this.#sender.renewer.renew(forms, { ttl: this.#ttl, signal }).catch(tolerate("NOPERM"));
+    };
+    const reply = await under(this.#leaseId);
+    if (isCommitted(reply)) under(NO_LEASE).catch(ignore); // that does not tell whether it is still attached
+    return Boolean(reply || (await under(NO_LEASE)));
   }
 
-  async #keep(signal: AbortSignal): Promise<void> {
-    const interval = Math.min(this.#ttl / 3, MAX_HEARTBEAT_INTERVAL);
-    while (await sleep(this.#error ? interval / 4 : interval, signal)) {
-      try {
-        await this.#inTurn(() => this.#beat());
-        this.#error = undefined;
-      } catch (error) {
-        this.#error = error as Error;
-        this.#sender.report(`the heartbeat of "${this.name}" in "${this.#pool}" failed`, error);
-      }
+  /** Whether the member is in the pool, or undefined if the user may not ask. */
+  #present(): Promise<boolean | undefined> {
+    return this.#callReserved("PTTL", this.#pool, this.name).then((ttl) => ttl !== -2, tolerate("NOPERM"));
+  }
+
+  /** A user without PTTL finds that out by setting the TTL, even if it is a successor's. */
+  async #removed(): Promise<boolean> {
+    const present = await this.#present();
+    if (present !== undefined) return !present;
+    const reply = await this.#sender.renewer.renew({ 1: this.#setTTL }, { ttl: this.#ttl }).catch(tolerate("NOPERM"));
+    return reply !== undefined && !reply;
+  }
+
+  /** Returns whether it succeeded. */
+  async #beat(signal: AbortSignal): Promise<boolean> {
+    const leaseId = this.#leaseId;
+    try {
+      const [hasLease, extended] = await Promise.all([
+        this.#callersLease ? true : renewLease(this.#sender, leaseId, { ttl: this.#ttl, signal }),
+        this.#extend(signal),
+      ]);
+      if (!hasLease || !extended) await this.#inTurn(() => this.#repair(hasLease ? undefined : leaseId));
+      this.#error = undefined;
+      return true;
+    } catch (error) {
+      if (error === signal.reason) return false;
+      this.#error = error as Error;
+      this.#sender.report(`the heartbeat of "${this.name}" in "${this.#pool}" failed`, error);
+      return false;
     }
   }
 
   /** Leaves a member that is in the pool as it is, with its weight and lease. */
-  async #beat(): Promise<void> {
+  async #repair(lostLeaseId?: string): Promise<void> {
     if (!this.#joined) return;
-    try {
-      if (!this.#callersLease) await this.#renew("LEASE", "RENEW", this.#leaseId);
-    } catch (error) {
-      if (!(error instanceof NoLeaseError)) throw error;
-      await this.#grant();
-    }
-    if (!(await this.#extend())) await this.#add();
+    if (lostLeaseId === this.#leaseId) await this.#grant();
+    if (!(await this.#removed())) return;
+    await this.#add();
+    throw new LostError("the member was removed, and has been added again");
   }
 
   async #removeUnlessReplaced(): Promise<void> {
     const holder = (await this.#holder([this.#leaseId])) ?? (await this.#holder(await this.#allLeases()));
     const call = (command: string) => this.#sender.call([command, this.#pool, this.name]);
     if (holder === undefined) return; // it expires, unless a successor renews it
-    // The TTL may be this instance's, and end before the successor's next heartbeat.
-    if (holder !== null && holder !== this.#leaseId) await call("PERSIST");
-    else if ((await call("SREM").catch(tolerate("WRONGTYPE"))) === undefined) await call("ZREM");
+    if (holder === null || holder === this.#leaseId) {
+      if ((await call("SREM").catch(tolerate("WRONGTYPE"))) === undefined) await call("ZREM");
+    } else if (!this.#sender.renewer.accepts(6)) {
+      await call("PERSIST"); // the TTL may be this instance's, and end before the successor's next heartbeat
+    }
   }
 
   /** Returns their IDs, but stops soon after more than are searched. */

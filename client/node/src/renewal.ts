@@ -1,9 +1,10 @@
-import { LostError } from "./errors";
-import { type Arg, codeOf } from "./failover/protocol";
+import { LostError, UnavailableError } from "./errors";
 import type { Sender } from "./failover/sender";
-import { after, controller, now, sleep } from "./time";
+import type { RenewOptions } from "./renewer";
+import { after, controller, now, repeat } from "./time";
 
 export const DEFAULT_TTL = 10_000;
+const PROMPT_REPLY = 100; // asking again would not help a TTL that is too short for this
 
 /** Something that the server grants for a TTL. */
 export interface Grant {
@@ -13,10 +14,8 @@ export interface Grant {
   readonly ttl: number;
   /** The grant is lost when this ends. */
   readonly lease?: { readonly signal: AbortSignal };
-  /** The command that renews it. Its reply says whether it is still held. */
-  readonly renewal: Arg[];
-  /** Replaces that command in a cluster that does not know it. */
-  renewInOlderCluster?(signal: AbortSignal): Promise<boolean>;
+  /** The result is falsy if it is lost. */
+  renew(options: RenewOptions): Promise<unknown>;
 }
 
 /** Renews a grant every third of its TTL, and learns of its loss before the server can give it to another. */
@@ -26,8 +25,8 @@ export class Renewal {
   private wasLost = false;
   private deadline = 0;
   private timer?: NodeJS.Timeout;
-  /** The cluster lacks the options TOKEN and EARLY of feature version 5. */
-  private olderCluster = false;
+  /** Whether the server has answered a renewal with its loss. */
+  refused = false;
 
   /** sent is when the request that obtained the grant was sent. */
   constructor(
@@ -39,7 +38,7 @@ export class Renewal {
     this.parents = controller(grant.sender.nodes.closed, grant.lease?.signal);
     this.parents.signal.addEventListener("abort", () => this.end(true));
     if (this.parents.signal.aborted) this.end(true);
-    void this.keep(sent);
+    void repeat(sent, grant.ttl / 3, this.signal, () => this.attempt());
   }
 
   /** Aborts with a LostError at the end. It reads the clock, because timers do not fire in a busy process. */
@@ -61,29 +60,8 @@ export class Renewal {
     this.parents.abort(null);
   }
 
-  /** Returns the result of newer, or else that of the same request for an older cluster. */
-  async either<T>(newer: () => Promise<T>, older: () => Promise<T>): Promise<T> {
-    if (this.olderCluster) return older();
-    return newer().catch((error: unknown) => {
-      if (!codeOf(error) || !/^ERR (syntax error|wrong number of arguments)/.test((error as Error).message))
-        throw error;
-      this.olderCluster = true;
-      return older();
-    });
-  }
-
-  /** The reply may be COMMITTED, which confirms only what was certainly still held when it arrived. */
-  private renew(): Promise<unknown> {
-    const { grant, signal } = this;
-    const send = (...options: Arg[]) => grant.sender.renew([...grant.renewal, ...options], grant.ttl, signal);
-    return this.either(
-      () => send("EARLY"),
-      () => grant.renewInOlderCluster?.(signal) ?? send(),
-    );
-  }
-
   private confirm(sent: number): void {
-    this.deadline = sent + 0.9 * this.grant.ttl;
+    this.deadline = Math.max(this.deadline, sent + 0.9 * this.grant.ttl);
     this.awaitDeadline();
   }
 
@@ -92,29 +70,41 @@ export class Renewal {
     this.timer = after(this.deadline - now(), () => this.signal.aborted || this.awaitDeadline());
   }
 
-  private async keep(sent: number): Promise<void> {
+  /** Renews once, and returns whether that succeeded. */
+  private async attempt(): Promise<boolean> {
     const { sender, ttl, what } = this.grant;
-    let due = sent + ttl / 3;
-    while (await sleep(due - now(), this.signal)) {
-      sent = now();
-      try {
-        if (!(await this.renew()) || this.signal.aborted) return this.end(true);
-        this.confirm(sent);
-        due = sent + ttl / 3;
-      } catch (error) {
-        if (error instanceof LostError) return this.end(true);
-        sender.report(`renewing ${what} failed`, error);
-        due = now() + ttl / 12;
-      }
+    const sent = now();
+    try {
+      if (!(await this.grant.renew({ ttl, signal: this.signal }))) this.refused = true;
+    } catch (error) {
+      if (!this.signal.aborted) sender.report(`renewing ${what} failed`, error);
+      return false;
     }
+    if (this.refused || this.signal.aborted) {
+      this.end(true);
+      return false;
+    }
+    this.confirm(sent);
+    return true;
   }
 }
 
-/** Starts renewing a new grant. Returns undefined if a wait or a failover has used up its TTL. */
-export async function startRenewal(grant: Grant, sent: number): Promise<Renewal | undefined> {
-  if (now() - sent > grant.ttl / 3) {
+/**
+ * Starts renewing what a request that was sent at that time has granted. Returns undefined if it has expired.
+ * After a late reply too little of the TTL is certain, so it calls confirm until that answers in time.
+ */
+export async function startRenewal(
+  grant: Grant,
+  sent: number,
+  confirm: () => Promise<unknown>,
+): Promise<Renewal | undefined> {
+  const giveUpAt = now() + grant.sender.nodes.settings.timeout;
+  let inTime = (2 / 3) * grant.ttl;
+  while (now() - sent > inTime) {
     sent = now();
-    if (!(await grant.sender.renew(grant.renewal, grant.ttl))) return undefined;
+    if (sent > giveUpAt) throw new UnavailableError(`no node confirmed ${grant.what} within its TTL`);
+    if (!(await confirm())) return undefined;
+    inTime = Math.max(inTime, PROMPT_REPLY);
   }
   return new Renewal(grant, sent);
 }

@@ -39,6 +39,25 @@ export function settlesWithin(ms: number, work: Promise<unknown>): Promise<boole
   });
 }
 
+/**
+ * Calls attempt at each interval after start until signal aborts, even while earlier calls are unanswered.
+ * After one that returns false, the next comes sooner.
+ */
+export async function repeat(
+  start: number,
+  interval: number,
+  signal: AbortSignal,
+  attempt: () => Promise<boolean>,
+): Promise<void> {
+  let due = start + interval;
+  while (await sleep(due - now(), signal)) {
+    due = now() + interval;
+    const succeeded = attempt();
+    const failed = (await settlesWithin(interval, succeeded)) && !(await succeeded);
+    if (failed) due = Math.min(due, now() + interval / 4);
+  }
+}
+
 /** Returns a controller that also aborts with any parent. Abort it to detach it; AbortSignal.any leaks in Node 20. */
 export function controller(...parents: (AbortSignal | undefined)[]): AbortController {
   const child = new AbortController();

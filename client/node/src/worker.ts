@@ -4,6 +4,7 @@ import { type Arg, codeOf, optional } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import type { Work } from "./held";
 import { type Renewal, startRenewal } from "./renewal";
+import type { RenewOptions } from "./renewer";
 import { after, controller, ignore, now } from "./time";
 
 const BLOCK = 1000; // also how long an idle worker takes to stop
@@ -96,7 +97,10 @@ export class Worker {
     if (!reply) return undefined;
     const [ticket, value, tries] = reply;
     const what = `the reservation of an item in "${key}"`;
-    const renewal = await startRenewal({ sender, what, ttl, renewal: ["EXTEND", key, ticket, "PX", ttl] }, sent);
+    const extend = ["EXTEND", key, ticket, "PX", ttl];
+    const renew = (options: RenewOptions) => sender.renewer.renew({ 5: extend, 1: extend }, options);
+    const confirm = () => renew({ ttl, early: false, signal: this.overdue.signal });
+    const renewal = await startRenewal({ sender, what, ttl, renew }, sent, confirm);
     return renewal && { ticket, value, tries, renewal };
   }
 

@@ -79,6 +79,11 @@ export function codeOf(reply: unknown): string {
   return reply instanceof ReplyError ? reply.message.split(" ", 1)[0] : "";
 }
 
+/** Whether reply is how an older cluster refuses a newer option. */
+export function isUnknownOption(reply: unknown): boolean {
+  return reply instanceof ReplyError && /^ERR (syntax error|wrong number of arguments)/.test(reply.message);
+}
+
 /** Like codeOf, but empty for an error that a script has made. */
 export function serverCode(args: Arg[], error: Error): string {
   const trusted =

@@ -1,7 +1,9 @@
 import { inspect } from "node:util";
 import { Command } from "ioredis";
 import { NoLeaseError } from "../errors";
+import { Renewer } from "../renewer";
 import { Waiters } from "../waiters";
+import { Batches } from "./batches";
 import type { Nodes } from "./nodes";
 import { type Arg, blockTime } from "./protocol";
 import { Request, type RequestOptions } from "./request";
@@ -21,9 +23,10 @@ export class Sender {
   /** Releases use it too, so that they do not overtake a renewal. */
   private readonly renewals: Session;
   /** A slow command delays the other renewals, but not these. */
-  private readonly early: Session;
+  private readonly early: Batches;
   private readonly idle: Session[] = [];
   readonly waiters = new Waiters();
+  readonly renewer: Renewer = new Renewer(this);
   readonly prefix: string;
 
   constructor(
@@ -32,7 +35,7 @@ export class Sender {
   ) {
     this.calls = new Session(nodes, { db });
     this.renewals = new Session(nodes, { db });
-    this.early = new Session(nodes, { db });
+    this.early = new Batches(nodes, db);
     this.prefix = String(nodes.settings.keyPrefix ?? "");
   }
 
@@ -61,14 +64,19 @@ export class Sender {
 
   /** Connects for renewals and releases at once, since the node may have no connections left later. */
   prepareRenewals(): void {
-    for (const session of [this.early, this.renewals]) session.prepare();
+    for (const session of [this.early.sessions[0], this.renewals]) session.prepare();
   }
 
   /** Runs an idempotent command that keeps something with this TTL alive. */
-  renew<T = unknown>(args: Arg[], ttl: number, signal?: AbortSignal): Promise<T> {
+  callReserved<T = unknown>(args: Arg[], ttl: number, signal?: AbortSignal): Promise<T> {
     const replyTimeout = Math.max(ttl / 3, MIN_REPLY_TIMEOUT);
-    const session = args.at(-1) === "EARLY" ? this.early : this.renewals;
-    return this.call(args, { idempotent: true, session, replyTimeout, signal });
+    return this.call(args, { idempotent: true, session: this.renewals, replyTimeout, signal });
+  }
+
+  /** Runs a renewal with EARLY. */
+  async callEarly(args: Arg[], signal?: AbortSignal): Promise<unknown> {
+    const session = await this.early.next();
+    return this.call([...args, "EARLY"], { idempotent: true, session, signal });
   }
 
   /** Runs UNLOCK, ACK or the like, and returns whether there was anything to release. */
@@ -92,7 +100,8 @@ export class Sender {
   }
 
   async drain(): Promise<void> {
-    await Promise.all([this.calls, this.renewals, this.early, ...this.idle].map((session) => session.drain()));
+    const sessions = [this.calls, this.renewals, ...this.early.sessions, ...this.idle];
+    await Promise.all(sessions.map((session) => session.drain()));
   }
 
   /** Reports an error that has no caller. */

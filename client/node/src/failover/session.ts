@@ -67,6 +67,11 @@ export class Session implements Dependent {
     return this.oldest && this.address;
   }
 
+  /** Infinity if it is idle. */
+  get waitingSince(): number {
+    return this.oldest?.since ?? Infinity;
+  }
+
   submit(request: Request): void {
     if (this.closed || this.nodes.closed.aborted) return request.close();
     if (!this.oldest) this.silence = 0;
