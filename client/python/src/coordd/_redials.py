@@ -9,6 +9,10 @@ from ._config import Address
 _REDIAL_AFTER = 0.1
 
 
+class NotDialedError(redis.ConnectionError):
+    """Repeats a known failure, so it is no reason to probe the nodes again."""
+
+
 class Redials:
     """Lets one call try for all, so that an event loop has time to find another node. Any thread may use it."""
 
@@ -26,5 +30,5 @@ class Redials:
         if failure := self._failures.get(address):
             retry_at, why = failure
             if time.monotonic() < retry_at:
-                raise redis.ConnectionError(why)
+                raise NotDialedError(why)
             self.failed(address, why)

@@ -17,6 +17,7 @@ from ._config import Address, Config
 from ._connection import Connection
 from ._nodes import Nodes, is_temporary
 from ._protocol import Args, code_of
+from ._redials import NotDialedError
 from ._renewer import Renewer
 from ._request import Request, keep_order
 from ._sessions import Session, Sessions
@@ -185,7 +186,7 @@ class Sender:
                 if code_of(failure) == "OOM":
                     self.nodes.soon(self.sessions.server_full.set)
                     full_for += delay
-                else:
+                elif not isinstance(failure, NotDialedError):
                     self.nodes.watch(failed=True)
                 if self.nodes.blocking():
                     time.sleep(delay)

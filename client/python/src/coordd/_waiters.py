@@ -26,7 +26,7 @@ class Waiter:
     block: _Request
     newest_token: _Request  # of any holder; None if the user may not ask
     turn: asyncio.Event = dataclasses.field(default_factory=asyncio.Event)
-    turn_length: float = _MIN_TURN
+    queued_turns: int = 0
 
 
 class Waiters:
@@ -72,7 +72,7 @@ class Waiters:
             if waiter.turn not in self._turns.queued:
                 newest = await waiter.newest_token()
                 if newest is None or seen not in (None, newest):
-                    waiter.turn_length *= 2  # so that it eventually outlasts any wait queue
+                    waiter.queued_turns += 1
                     self._turns.request(waiter.turn)
                 seen = newest
             with contextlib.suppress(TimeoutError):
@@ -88,7 +88,7 @@ class Waiters:
         """Blocks until the turn has lasted its length and another waiter wants it."""
 
         async def give_way(scope: asyncio.Timeout) -> None:
-            await asyncio.sleep(waiter.turn_length)
+            await asyncio.sleep(_MIN_TURN * 2**waiter.queued_turns)  # so that it eventually outlasts any wait queue
             while not self._turns.queued:
                 await asyncio.sleep(_CHECK_TURN_EVERY)
             self._turns.leave(waiter.turn)  # at once, so that no other turn ends for the same waiter
