@@ -6,7 +6,9 @@ import "./connecting.mjs";
 import "./locks.mjs";
 import "./pools.mjs";
 import "./queues.mjs";
+import "./renewals.mjs";
 import "./retries.mjs";
+import "./waiters.mjs";
 
 describe("coordd", { concurrency: 8 }, () => {
   for (const [name, run] of tests) it(name, { timeout: 60_000 }, run);

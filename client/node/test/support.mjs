@@ -53,6 +53,8 @@ class FaultyProxy {
   seen = "";
   down = false;
   hidesNodes = true;
+  /** May change what a client has sent, or delay it and all that follows on its connection. */
+  intercept = (data) => data;
   #sockets = new Set();
   #lose;
   #refusal;
@@ -85,6 +87,7 @@ class FaultyProxy {
   #pass(client, node) {
     let losing = false;
     let error;
+    let written = Promise.resolve();
     for (const socket of [client, node]) {
       this.#sockets.add(socket);
       socket
@@ -101,7 +104,8 @@ class FaultyProxy {
         data = data.replace(this.#refusal.name, unknown);
         [error, this.#refusal] = [this.#refusal.error, undefined];
       }
-      node.write(this.hidesNodes ? data.replace(/SENTINEL|CLUSTER/, unknown) : data, "latin1");
+      if (this.hidesNodes) data = data.replace(/SENTINEL|CLUSTER/, unknown);
+      written = written.then(async () => node.write(await this.intercept(data), "latin1"));
     });
     node.on("data", (data) => {
       if (losing) client.destroy();

@@ -71,6 +71,7 @@ class Proxy:
         self.without_once = False  # acts as a server of an older release
         self.hides_nodes = True
         self.silent = False  # drops everything
+        self.intercept = lambda data: data  # may change a request, or block its connection
         self.delayed = []
         self.requests = []
 
@@ -117,6 +118,7 @@ class Proxy:
         with contextlib.suppress(OSError):
             while data := client.recv(1 << 16):
                 self.requests.append(data)
+                data = self.intercept(data)
                 if self.without_once:
                     data = data.replace(bulk("ONCE"), bulk("ONCX")).replace(bulk("UNTRIED"), bulk("UNKNOWN"))
                 fault = (

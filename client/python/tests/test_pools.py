@@ -80,3 +80,9 @@ def test_a_member_under_the_callers_lease_ends_with_it(db, key):
         member = db.pool(key).register("a", lease=lease)
     assert isinstance(eventually(lambda: member.error), coordd.LostError)
     assert not db.exists(key)
+
+
+def test_closing_the_client_in_a_block_keeps_the_exit_status(db, key):
+    pool = db.pool(key)
+    with pytest.raises(SystemExit), pool.register("a"), pool.pick_least(), pool.view(), db.lease(), db:
+        raise SystemExit(7)

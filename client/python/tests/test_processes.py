@@ -91,3 +91,11 @@ def test_an_exception_ends_the_program_in_an_outage(nodes, key, part):
             process.stdin.close()
             running.append(process)
         assert [process.wait(WITHIN) for process in running] == [7] * len(running)
+
+
+@pytest.mark.parametrize("closer", ["shutdown", "client", "caller"])
+def test_finalizers_do_not_hang(nodes, key, closer):
+    command = sys.executable, "tests/finalizers.py", nodes[0], key, closer
+    result = subprocess.run(command, capture_output=True, text=True, timeout=1.5 * WITHIN)
+    assert (result.returncode, result.stdout) == (1, "finalized"), result.stderr
+    assert result.stderr.count("Traceback") == 1, result.stderr

@@ -1,6 +1,8 @@
 """TLS and ACL users."""
 
 import os
+import ssl
+import threading
 
 import pytest
 import redis
@@ -54,3 +56,20 @@ def test_a_restricted_user_leaves_a_frozen_node(nodes, db, proxy, key):
     with coordd.connect([proxy.address, nodes[1]], username=user, password="secret") as client:
         proxy.silent = True
         assert client.incr(key) == 1
+
+
+@in_asyncio
+async def test_certificates_are_reloaded_beside_the_event_loop(tls, key, monkeypatch):
+    address, options = tls
+    threads = []
+    load = ssl.SSLContext.load_cert_chain
+
+    def record(*args, **kwargs):
+        threads.append(threading.current_thread())
+        load(*args, **kwargs)
+
+    monkeypatch.setattr("coordd._tls._RELOAD_AFTER", 0)
+    async with coordd.asyncio.connect(address, **options) as db:
+        monkeypatch.setattr(ssl.SSLContext, "load_cert_chain", record)
+        assert await db.incr(key) == 1
+    assert threading.current_thread() not in eventually(lambda: threads)

@@ -1,0 +1,119 @@
+import { LostError } from "coordd";
+import { aborted, assert, env, eventually, sleep, test } from "./support.mjs";
+
+const ttl = 4000;
+const count = (proxy, word) => proxy.seen.split(`\n${word}\r`).length - 1;
+
+/** Declares a test whose variants wait side by side, each with its own client, proxy and key. */
+function testEach(name, variants, body) {
+  test(name, async ({ key, proxied }) => {
+    const run = async (variant) => {
+      const [db, proxy] = await proxied();
+      await body({ db, proxy, key: key + variant }, variant);
+    };
+    await Promise.all(variants.map(run));
+  });
+}
+
+const acquire = {
+  lock: (db, key) => db.fencedLock(key, { ttl }),
+  shared: (db, key) => db.fencedLock(key, { ttl, shared: true }),
+  term: (db, key) => db.election(key, { ttl }).campaign(),
+  lease: (db) => db.lease({ ttl }),
+  async item(db, key) {
+    const queue = db.queue(key, { ttl });
+    await queue.push("a");
+    return new Promise((resolve) => queue.work((item) => new Promise(() => resolve(item))));
+  },
+};
+const kinds = Object.keys(acquire);
+
+testEach("a reply counts after the next renewal was sent", kinds, async ({ db, proxy, key }, kind) => {
+  proxy.intercept = async (data) => {
+    if (!data.includes("EARLY")) return data;
+    if (count(proxy, "EARLY") > 1) return "";
+    await eventually(() => count(proxy, "EARLY") > 1);
+    return data;
+  };
+  const held = await acquire[kind](db, key);
+  await eventually(() => held.lost || count(proxy, "EARLY") >= 3);
+  assert(!held.lost, kind);
+});
+
+testEach("a grant is confirmed until a reply is in time", kinds, async ({ db, proxy, key }, kind) => {
+  let requests = 0;
+  proxy.intercept = async (data) => {
+    if (!/\n(LOCK|GRANT|RESERVE|RENEW|EXTEND)\r/.test(data) || data.includes("TOKEN")) return data;
+    requests++;
+    if (requests <= 2) await sleep(0.7 * ttl); // as behind a slow command
+    return data;
+  };
+  const held = await acquire[kind](db, key);
+  assert(!held.lost && requests >= 3, kind);
+});
+
+test("a grant within two thirds of the TTL is accepted", async ({ key, proxied }) => {
+  const [db, proxy] = await proxied();
+  // As behind slow commands that follow each other.
+  proxy.intercept = (data) => (data.includes("ONCE") ? sleep(0.35 * ttl, data) : data);
+  await acquire.lock(db, key);
+  assert.equal(count(proxy, "ONCE"), 1);
+});
+
+testEach("a downgrade ends only the outer hold", [undefined, "task"], async ({ db, key }, owner) => {
+  const outer = await db.fencedLock(key, { ttl, owner });
+  await db.withLock(key, { owner: outer.owner, shared: true }, async () => {
+    await eventually(() => outer.lost);
+    await assert.rejects(outer.release(), LostError);
+  });
+});
+
+testEach("another type is a loss", ["lock", "shared", "term"], async ({ db, proxy, key }, kind) => {
+  const held = await acquire[kind](db, key);
+  await db.multi().del(key).set(key, 1).exec();
+  await aborted(held.signal);
+  assert(held.lost);
+  assert.equal(count(proxy, "EARLY"), 1);
+});
+
+test("older clusters renew", async ({ key, open, proxied }) => {
+  const [version5, proxy] = await proxied();
+  proxy.intercept = (data) => data.replace("EXCLUSIVE", "NO-OPTION");
+  const version2 = await open({}, env.TEST_V2_NODE);
+  await version2.withLock(key, { ttl }, () =>
+    version5.withLock(key, { ttl }, () => eventually(() => count(proxy, "EARLY") >= 3)),
+  );
+  assert.doesNotMatch(proxy.seen, /EXCLUSIVE\r\n\$5\r\nEARLY/);
+});
+
+test("a heartbeat spares a successor", async ({ db, key, proxied }) => {
+  const [client, proxy] = await proxied();
+  const old = await client.pool(key).register("a", { ttl });
+  await db.pool(key).register("a", { ttl: 600_000 });
+  await eventually(() => count(proxy, "PEXPIREMEMBER") >= 3);
+  await old.leave();
+  assert((await db.call("PTTL", key, "a")) > ttl);
+});
+
+testEach("a detached member is kept", [0, "COMMITTED"], async ({ db, proxy, key }, reply) => {
+  const member = await db.pool(key).register("a", { ttl, weight: 2 });
+  const [attached] = proxy.seen.match(/\*\d\r\n\$13\r\nPEXPIREMEMBER[^*]*/);
+  if (reply) proxy.intercept = (data) => data.replace(attached, `ECHO ${reply}\r\n`);
+  await db.zadd(key, 0, "a");
+  await db.call("PERSIST", key, "a");
+  await eventually(async () => (await db.call("PTTL", key, "a")) > 0);
+  assert.equal(await db.zscore(key, "a"), "0");
+  assert.equal(member.error, undefined);
+});
+
+test("a removed member says so, and its blocked repair delays no heartbeat", async ({ key, proxied, reported }) => {
+  const [db, proxy] = await proxied();
+  await db.pool(key).register("a", { ttl });
+  proxy.intercept = async (data) => {
+    if (data.includes("SADD")) await eventually(() => count(proxy, "RENEW") >= 2);
+    return data;
+  };
+  await db.del(key);
+  await eventually(() => reported.some(({ cause }) => cause instanceof LostError));
+  assert(await db.sismember(key, "a"));
+});

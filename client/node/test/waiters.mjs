@@ -1,0 +1,34 @@
+import { assert, eventually, sleep, test } from "./support.mjs";
+
+const CONNECTIONS = 64 + 16;
+const STANDING = CONNECTIONS + 4;
+
+for (const mayAsk of [true, false]) {
+  const name = `a waiter beside ${STANDING} campaigns gets a lock that is never free (LOCKINFO: ${mayAsk})`;
+  test(name, async ({ db, key, proxied }) => {
+    const [client, proxy] = await proxied();
+    if (!mayAsk) proxy.intercept = (data) => data.replaceAll("LOCKINFO", "REFUSED!");
+    const waits = () => proxy.seen.split("\nWAIT\r").length - 1;
+    const names = Array.from({ length: STANDING }, (_, i) => key + i);
+    await Promise.all(names.map((each) => db.call("LOCK", each, "leader", 600_000)));
+    const campaigns = Promise.all(names.map((each) => client.election(each).campaign()));
+    await eventually(() => waits() >= CONNECTIONS);
+
+    let grants = 0;
+    let served = false;
+    const takeTurns = async () => {
+      while (!served) {
+        await db.withLock(key, () => sleep(50)); // time for the last holder to queue again
+        grants++;
+      }
+    };
+    const rivals = Promise.all([takeTurns(), takeTurns(), takeTurns()]);
+    await eventually(() => grants > 0);
+    await client.withLock(key, { wait: 20_000 }, () => {
+      served = true;
+      if (mayAsk) assert(waits() <= CONNECTIONS + 1, "a waiter that nobody passed has ended a turn");
+    });
+    await db.del(names);
+    await Promise.all([rivals, campaigns]);
+  });
+}

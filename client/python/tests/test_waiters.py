@@ -1,0 +1,61 @@
+"""Lock waiters beyond the limit, which these tests lower."""
+
+import asyncio
+import contextlib
+
+import pytest
+from support import WITHIN, bulk, in_asyncio, info, until
+
+import coordd
+
+BLOCKED = 2
+TURNS = 2
+
+
+@pytest.fixture(autouse=True)
+def low_limits(monkeypatch):
+    monkeypatch.setattr("coordd._waiters._MAX_BLOCKED", BLOCKED)
+    monkeypatch.setattr("coordd._waiters._MIN_TURN", 0.01)
+    monkeypatch.setattr("coordd._turns._CONNECTIONS", TURNS)
+
+
+@contextlib.asynccontextmanager
+async def standing_campaigns(db, client, key, count):
+    names = [f"{key}{i}" for i in range(count)]
+    for name in names:
+        db.execute_command("LOCK", name, "leader", 600_000)
+    campaigns = [asyncio.ensure_future(client.election(name).campaign()) for name in names]
+    await until(lambda: sum(info(db, "LOCKINFO", name)["waiting"] for name in names) >= min(count, BLOCKED + TURNS))
+    yield
+    db.delete(*names)
+    await asyncio.gather(*campaigns)
+
+
+@pytest.mark.parametrize(("standing", "may_ask"), [(BLOCKED, True), (8, True), (BLOCKED + TURNS, False)])
+@in_asyncio
+async def test_a_waiter_gets_a_lock_that_is_never_free(nodes, db, proxy, key, standing, may_ask):
+    async def take_turns(other):
+        while True:
+            async with other.fenced_lock(key):
+                await asyncio.sleep(0.04)  # the wait queue outlasts the first turns
+
+    if not may_ask:
+        proxy.intercept = lambda data: data.replace(b"LOCKINFO", b"REFUSED!")
+    async with (
+        coordd.asyncio.connect(nodes) as other,
+        coordd.asyncio.connect(proxy.address) as client,
+        standing_campaigns(db, client, key, standing),
+    ):
+        rivals = [asyncio.create_task(take_turns(other)) for _ in range(3)]
+        await until(lambda: info(db, "LOCKINFO", key).get("waiting"))
+        async with client.fenced_lock(key, wait=WITHIN):
+            for rival in rivals:
+                rival.cancel()
+            await asyncio.wait(rivals)
+
+
+@in_asyncio
+async def test_waiters_that_nobody_passes_end_no_turn(db, proxy, key):
+    async with coordd.asyncio.connect(proxy.address) as client, standing_campaigns(db, client, key, 8):
+        await until(lambda: sum(bulk("LOCKINFO") in data for data in proxy.requests) >= 20)
+        assert sum(bulk("WAIT") in data for data in proxy.requests) == BLOCKED + TURNS
