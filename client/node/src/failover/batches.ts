@@ -2,9 +2,10 @@ import { now, sleep } from "../time";
 import type { Nodes } from "./nodes";
 import { Session } from "./session";
 
-const MAX_SESSIONS = 16;
+const MAX_SESSIONS = 32;
 const SLOW_REPLY = 50;
-const PAUSE_PER_BATCH = 25;
+const SLOW_FOR = 10_000; // during a slow command all replies come together, so at times none is outstanding
+const COLLECT_FOR = 40; // a TTL of 2 s has little more to spare when COMMITTED takes a second
 
 /**
  * The sessions for early renewals. One is enough while replies are prompt. Otherwise renewals are collected into
@@ -12,6 +13,7 @@ const PAUSE_PER_BATCH = 25;
  */
 export class Batches {
   readonly sessions: Session[] = [];
+  private slowUntil = 0;
   private collecting?: Promise<Session>;
 
   constructor(
@@ -23,14 +25,15 @@ export class Batches {
 
   /** Returns the session on which to send a renewal at once. */
   async next(): Promise<Session> {
-    const slow = this.sessions.filter((session) => session.waitingSince < now() - SLOW_REPLY);
-    if (slow.length === 0) return this.sessions[0];
-    this.collecting ??= this.collect(PAUSE_PER_BATCH * slow.length);
+    const slow = this.sessions.some((session) => session.waitingSince < now() - SLOW_REPLY);
+    if (slow) this.slowUntil = now() + SLOW_FOR;
+    if (now() >= this.slowUntil) return this.sessions[0];
+    this.collecting ??= this.collect();
     return this.collecting;
   }
 
-  private async collect(pause: number): Promise<Session> {
-    await sleep(pause, this.nodes.closed);
+  private async collect(): Promise<Session> {
+    await sleep(COLLECT_FOR, this.nodes.closed);
     this.collecting = undefined;
     const idle = this.sessions.find((session) => !session.waitingAt);
     if (idle) return idle;

@@ -6,11 +6,12 @@ from collections.abc import Awaitable, Callable
 from ._nodes import Nodes
 from ._request import Request
 
-_PAUSE_PER_BATCH = 0.025
+_MIN_PAUSE = 0.04  # a TTL of 2 s has little more to spare when COMMITTED takes a second
+_PAUSE_PER_BATCH = 0.002
 
 
 class Batches:
-    """No batch waits for another's reply, but each unanswered one makes the next collect requests for longer.
+    """No batch waits for another's reply, but unanswered ones make the next collect requests for longer.
 
     So the connections grow only with the square root of the reply time. Use it on the event loop.
     """
@@ -37,7 +38,7 @@ class Batches:
 
     async def _run(self, batch: list[Request]) -> None:
         if self._unanswered:
-            await asyncio.sleep(_PAUSE_PER_BATCH * self._unanswered)
+            await asyncio.sleep(max(_MIN_PAUSE, _PAUSE_PER_BATCH * self._unanswered))
         self._collecting = None
         self._unanswered += 1
         try:
