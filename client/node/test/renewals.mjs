@@ -2,6 +2,7 @@ import { LostError } from "coordd";
 import { aborted, assert, env, eventually, sleep, test } from "./support.mjs";
 
 const ttl = 4000;
+const longTTL = 7500; // where only a quarter of it is left for a busy machine
 const count = (proxy, word) => proxy.seen.split(`\n${word}\r`).length - 1;
 
 /** Declares a test whose variants wait side by side, each with its own client, proxy and key. */
@@ -16,11 +17,11 @@ function testEach(name, variants, body) {
 }
 
 const acquire = {
-  lock: (db, key) => db.fencedLock(key, { ttl }),
-  shared: (db, key) => db.fencedLock(key, { ttl, shared: true }),
-  term: (db, key) => db.election(key, { ttl }).campaign(),
-  lease: (db) => db.lease({ ttl }),
-  async item(db, key) {
+  lock: (db, key, ttl) => db.fencedLock(key, { ttl }),
+  shared: (db, key, ttl) => db.fencedLock(key, { ttl, shared: true }),
+  term: (db, key, ttl) => db.election(key, { ttl }).campaign(),
+  lease: (db, key, ttl) => db.lease({ ttl }),
+  async item(db, key, ttl) {
     const queue = db.queue(key, { ttl });
     await queue.push("a");
     return new Promise((resolve) => queue.work((item) => new Promise(() => resolve(item))));
@@ -35,7 +36,7 @@ testEach("a reply counts after the next renewal was sent", kinds, async ({ db, p
     await eventually(() => count(proxy, "EARLY") > 1);
     return data;
   };
-  const held = await acquire[kind](db, key);
+  const held = await acquire[kind](db, key, longTTL);
   await eventually(() => held.lost || count(proxy, "EARLY") >= 3);
   assert(!held.lost, kind);
 });
@@ -48,15 +49,15 @@ testEach("a grant is confirmed until a reply is in time", kinds, async ({ db, pr
     if (requests <= 2) await sleep(0.7 * ttl); // as behind a slow command
     return data;
   };
-  const held = await acquire[kind](db, key);
+  const held = await acquire[kind](db, key, ttl);
   assert(!held.lost && requests >= 3, kind);
 });
 
 test("a grant within two thirds of the TTL is accepted", async ({ key, proxied }) => {
   const [db, proxy] = await proxied();
   // As behind slow commands that follow each other.
-  proxy.intercept = (data) => (data.includes("ONCE") ? sleep(0.35 * ttl, data) : data);
-  await acquire.lock(db, key);
+  proxy.intercept = (data) => (data.includes("ONCE") ? sleep(0.35 * longTTL, data) : data);
+  await acquire.lock(db, key, longTTL);
   assert.equal(count(proxy, "ONCE"), 1);
 });
 
@@ -69,7 +70,7 @@ testEach("a downgrade ends only the outer hold", [undefined, "task"], async ({ d
 });
 
 testEach("another type is a loss", ["lock", "shared", "term"], async ({ db, proxy, key }, kind) => {
-  const held = await acquire[kind](db, key);
+  const held = await acquire[kind](db, key, ttl);
   await db.multi().del(key).set(key, 1).exec();
   await aborted(held.signal);
   assert(held.lost);

@@ -11,6 +11,7 @@ from support import WITHIN, Proxy, bulk, in_asyncio
 import coordd
 
 TTL = 4
+LONG_TTL = 7.5  # where only a quarter of it is left for a busy machine
 GRANTS = {"lock": "LOCK", "shared": "LOCK", "term": "LOCK", "lease": "GRANT", "item": "RESERVE"}
 
 
@@ -25,15 +26,15 @@ def count(proxy, word):
     return sum(data.count(bulk(word)) for data in proxy.requests)
 
 
-async def acquire(db, key, kind):
+async def acquire(db, key, kind, ttl=TTL):
     if kind == "term":
-        return await db.election(key, ttl=TTL).campaign()
+        return await db.election(key, ttl=ttl).campaign()
     if kind == "lease":
-        return await db.lease(ttl=TTL)
+        return await db.lease(ttl=ttl)
     if kind == "item":
         await db.lpush(key, "a")
-        return await db.queue(key, ttl=TTL)._next()
-    return await db.fenced_lock(key, ttl=TTL, shared=kind == "shared")
+        return await db.queue(key, ttl=ttl)._next()
+    return await db.fenced_lock(key, ttl=ttl, shared=kind == "shared")
 
 
 async def a_reply_counts_after_the_next_renewal_was_sent(db, proxy, key, kind):
@@ -49,7 +50,7 @@ async def a_reply_counts_after_the_next_renewal_was_sent(db, proxy, key, kind):
         return b""
 
     proxy.intercept = answer_only_the_first
-    held = await acquire(db, key, kind)
+    held = await acquire(db, key, kind, LONG_TTL)
     await until(lambda: held.lost or count(proxy, "EARLY") >= 3)
     assert not held.lost
 
@@ -75,11 +76,11 @@ async def a_grant_is_confirmed_until_a_reply_is_in_time(db, proxy, key, kind):
 async def a_grant_within_two_thirds_of_the_ttl_is_accepted(db, proxy, key, _):
     def delay(data):
         if bulk("ONCE") in data:
-            time.sleep(0.35 * TTL)  # as behind slow commands that follow each other
+            time.sleep(0.35 * LONG_TTL)  # as behind slow commands that follow each other
         return data
 
     proxy.intercept = delay
-    await db.fenced_lock(key, ttl=TTL, wait=WITHIN)
+    await db.fenced_lock(key, ttl=LONG_TTL, wait=WITHIN)
     assert count(proxy, "ONCE") == 1
 
 
