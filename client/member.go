@@ -46,6 +46,7 @@ type Member struct {
 	idle chan struct{} // closed when the heartbeats have ended
 
 	joined      atomic.Bool // Register has added the member
+	extended    atomic.Bool // by the last heartbeat
 	noTTL       atomic.Bool // the user may not run PEXPIREMEMBER
 	extendedAny atomic.Bool // a heartbeat may have changed a successor's TTL
 	notEarly    fallback    // the cluster lacks EARLY
@@ -204,9 +205,11 @@ func (m *Member) addWith(ctx context.Context, weight string) error {
 	} else {
 		err = doIdempotent(ctx, db, append([]any{"LEASE", "DO", lease}, args...)...).Err()
 	}
-	if err == nil {
-		_, err = m.extend(ctx, doIdempotent, doIdempotent)
+	if err != nil {
+		return err
 	}
+	extended, err := m.extend(ctx, doIdempotent, doIdempotent)
+	m.extended.Store(extended)
 	return err
 }
 
@@ -218,7 +221,7 @@ func (s standing) markMillis() int64 {
 }
 
 // OnError sets a function that is called when a heartbeat fails, and with ErrLost when one has
-// had to add the member again. It must not block.
+// had to add the member again. If that takes long, it also gets ErrLost beforehand. It must not block.
 func (m *Member) OnError(f func(error)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

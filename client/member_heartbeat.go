@@ -32,6 +32,12 @@ func (m *Member) run(ctx context.Context, granted time.Time) {
 	var beats sync.WaitGroup
 	defer beats.Wait()
 	results := make(chan heartbeat)
+	tell := func(h heartbeat) {
+		select {
+		case results <- h:
+		case <-ctx.Done():
+		}
+	}
 	pace := newPacer(granted, min(m.cfg.TTL/3, maxHeartbeatInterval))
 	defer pace.timer.Stop()
 	var reported time.Time // when the newest reported heartbeat was sent
@@ -43,11 +49,8 @@ func (m *Member) run(ctx context.Context, granted time.Time) {
 			pace.sent()
 			beats.Go(func() {
 				h := heartbeat{sent: time.Now()}
-				h.added, h.err = m.beat(ctx)
-				select {
-				case results <- h:
-				case <-ctx.Done():
-				}
+				h.added, h.err = m.beat(ctx, tell)
+				tell(h)
 			})
 		case h := <-results:
 			outdated := h.sent.Before(reported) && !h.added
@@ -80,8 +83,9 @@ func (m *Member) report(added bool, err error) {
 func (m *Member) replyTimeout() time.Duration { return min(m.cfg.TTL-m.cfg.TTL/3, defaultReadTimeout) }
 
 // beat is one heartbeat. It leaves a member that is in the pool as it is, with its weight and lease.
-func (m *Member) beat(ctx context.Context) (added bool, err error) {
-	lease := m.leaseID()
+// Slow commands can delay adding one again, so it may tell of the loss before it returns.
+func (m *Member) beat(ctx context.Context, tell func(heartbeat)) (added bool, err error) {
+	sent, lease, joined := time.Now(), m.leaseID(), m.joined.Load()
 	var (
 		renewal  sync.WaitGroup
 		leased   bool
@@ -89,17 +93,21 @@ func (m *Member) beat(ctx context.Context) (added bool, err error) {
 		extended bool
 	)
 	renewal.Go(func() { leased, leaseErr = m.renewLease(ctx, lease) })
-	if m.joined.Load() {
+	if joined {
 		extended, err = m.extend(ctx, sender(doEarly).within(m.replyTimeout()), sender(doRenewal).within(m.replyTimeout()))
 	}
 	renewal.Wait()
 	if err := cmp.Or(leaseErr, err); err != nil {
 		return false, err
 	}
-	if !m.joined.Load() || !m.restoring.TryLock() {
+	if !joined || !m.restoring.TryLock() {
 		return false, errRestoring
 	}
 	defer m.restoring.Unlock()
+	if wasExtended := m.extended.Swap(extended); wasExtended && !extended {
+		loss := fmt.Errorf("%w: %q was removed from pool %q, or replaced", ErrLost, m.name, m.pool.name)
+		defer time.AfterFunc(m.cfg.TTL/6, func() { tell(heartbeat{sent: sent, err: loss}) }).Stop()
+	}
 	if !leased && lease == m.leaseID() {
 		if _, err := m.grant(ctx); err != nil {
 			return false, err

@@ -61,6 +61,11 @@ func grantLease(ctx context.Context, db Doer, ttl time.Duration, name string) (i
 		args = append(args, "NAME", name)
 	}
 	sent, err = timelyGrant(ttl, func() (err error) {
+		if id != "" { // unlike a grant, a renewal runs between slow commands
+			if held, _ := wasHeld(doRenewal(ctx, db, "LEASE", "RENEW", id)); held {
+				return nil
+			}
+		}
 		id, err = doIdempotent(ctx, db, args...).Text() // a duplicate is empty and expires
 		return err
 	})

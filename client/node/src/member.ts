@@ -6,7 +6,7 @@ import { type Arg, codeOf, fields, tolerate } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import { checkLease, type Lease, renewLease, ttlOf } from "./lease";
 import { isCommitted } from "./renewer";
-import { controller, ignore, now, repeat } from "./time";
+import { after, controller, ignore, now, repeat } from "./time";
 import { parseWeight } from "./view";
 
 const MAX_HEARTBEAT_INTERVAL = 5000;
@@ -41,6 +41,8 @@ export class Member {
   #downFor = 0;
   #heartbeat?: AbortController;
   #error?: Error;
+  /** By the last heartbeat. */
+  #extended = false;
   /** Joining, repairs and leaving run one at a time. */
   #last: Promise<void> = Promise.resolve();
 
@@ -87,10 +89,7 @@ export class Member {
       const began = now();
       if (this.#callersLease) this.#callersLease.signal.throwIfAborted();
       else await this.#grant();
-      await this.#add().catch((error: unknown) => {
-        void this.#revoke();
-        throw error;
-      });
+      await this.#firstAdd(began);
       this.#error = undefined;
       this.#heartbeat = controller(this.#sender.nodes.closed, this.#callersLease?.signal);
       const { signal } = this.#heartbeat;
@@ -124,6 +123,25 @@ export class Member {
     if (!this.#callersLease) await this.#sender.release(["LEASE", "REVOKE", this.#leaseId]).catch(ignore);
   }
 
+  /** Renews the lease meanwhile, because slow commands may delay the add beyond its TTL. */
+  async #firstAdd(granted: number): Promise<void> {
+    const adding = controller(this.#sender.nodes.closed);
+    const { signal } = adding;
+    void repeat(granted, this.#ttl / 3, signal, () => this.#renewLease(signal).catch(() => false));
+    try {
+      await this.#add();
+    } catch (error) {
+      void this.#revoke();
+      throw error;
+    } finally {
+      adding.abort();
+    }
+  }
+
+  async #renewLease(signal: AbortSignal): Promise<boolean> {
+    return Boolean(this.#callersLease ?? (await renewLease(this.#sender, this.#leaseId, { ttl: this.#ttl, signal })));
+  }
+
   async #add(): Promise<void> {
     const toSet = ["SADD", this.#pool, this.name];
     const toSortedSet = ["ZADD", this.#pool, this.#weight ?? 1, this.name];
@@ -136,7 +154,7 @@ export class Member {
       await this.#addWith(second);
     }
     this.#downFor = 0;
-    await this.#extend();
+    this.#extended = await this.#extend();
   }
 
   async #addWith(command: Arg[]): Promise<void> {
@@ -180,20 +198,28 @@ export class Member {
   /** Returns whether it succeeded. */
   async #beat(signal: AbortSignal): Promise<boolean> {
     const leaseId = this.#leaseId;
+    let news: NodeJS.Timeout | undefined;
     try {
-      const [hasLease, extended] = await Promise.all([
-        this.#callersLease ? true : renewLease(this.#sender, leaseId, { ttl: this.#ttl, signal }),
-        this.#extend(signal),
-      ]);
+      const [hasLease, extended] = await Promise.all([this.#renewLease(signal), this.#extend(signal)]);
+      if (this.#extended && !extended) {
+        // Slow commands can delay the repair, but must not delay the news.
+        news = after(this.#ttl / 6, () => this.#fail(new LostError("the member was removed or replaced")));
+      }
+      this.#extended = extended;
       if (!hasLease || !extended) await this.#inTurn(() => this.#repair(hasLease ? undefined : leaseId));
       this.#error = undefined;
       return true;
     } catch (error) {
-      if (error === signal.reason) return false;
-      this.#error = error as Error;
-      this.#sender.report(`the heartbeat of "${this.name}" in "${this.#pool}" failed`, error);
+      if (error !== signal.reason) this.#fail(error as Error);
       return false;
+    } finally {
+      clearTimeout(news);
     }
+  }
+
+  #fail(error: Error): void {
+    this.#error = error;
+    this.#sender.report(`the heartbeat of "${this.name}" in "${this.#pool}" failed`, error);
   }
 
   /** Leaves a member that is in the pool as it is, with its weight and lease. */

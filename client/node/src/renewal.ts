@@ -99,12 +99,12 @@ export async function startRenewal(
   confirm: () => Promise<unknown>,
 ): Promise<Renewal | undefined> {
   const giveUpAt = now() + grant.sender.nodes.settings.timeout;
-  let inTime = (2 / 3) * grant.ttl;
+  let inTime = grant.ttl / 3;
   while (now() - sent > inTime) {
     sent = now();
     if (sent > giveUpAt) throw new UnavailableError(`no node confirmed ${grant.what} within its TTL`);
     if (!(await confirm())) return undefined;
-    inTime = Math.max(inTime, PROMPT_REPLY);
+    inTime = Math.max((2 / 3) * grant.ttl, PROMPT_REPLY); // slow commands may delay every reply
   }
   return new Renewal(grant, sent);
 }

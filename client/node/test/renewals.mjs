@@ -53,12 +53,12 @@ testEach("a grant is confirmed until a reply is in time", kinds, async ({ db, pr
   assert(!held.lost && requests >= 3, kind);
 });
 
-test("a grant within two thirds of the TTL is accepted", async ({ key, proxied }) => {
+test("a confirmation within two thirds of the TTL is accepted", async ({ key, proxied }) => {
   const [db, proxy] = await proxied();
   // As behind slow commands that follow each other.
   proxy.intercept = (data) => (data.includes("ONCE") ? sleep(0.35 * longTTL, data) : data);
   await acquire.lock(db, key, longTTL);
-  assert.equal(count(proxy, "ONCE"), 1);
+  assert.equal(count(proxy, "ONCE"), 2);
 });
 
 testEach("a downgrade ends only the outer hold", [undefined, "task"], async ({ db, key }, owner) => {
@@ -111,10 +111,18 @@ test("a removed member says so, and its blocked repair delays no heartbeat", asy
   const [db, proxy] = await proxied();
   await db.pool(key).register("a", { ttl });
   proxy.intercept = async (data) => {
-    if (data.includes("SADD")) await eventually(() => count(proxy, "RENEW") >= 2);
+    if (data.includes("SADD")) await eventually(() => count(proxy, "RENEW") >= 2 && reported.length > 0);
     return data;
   };
   await db.del(key);
-  await eventually(() => reported.some(({ cause }) => cause instanceof LostError));
+  const losses = () => reported.filter(({ cause }) => cause instanceof LostError).length;
+  await eventually(() => losses() === 2); // while the repair waits, and after it
   assert(await db.sismember(key, "a"));
+});
+
+test("a lease outlasts a slow registration", async ({ key, proxied }) => {
+  const [db, proxy] = await proxied();
+  proxy.intercept = (data) => (data.includes("SADD") ? sleep(1.2 * ttl, data) : data); // as behind a slow command
+  await db.pool(key).register("a", { ttl });
+  assert.equal(await db.sismember(key, "a"), 1);
 });

@@ -73,7 +73,7 @@ async def a_grant_is_confirmed_until_a_reply_is_in_time(db, proxy, key, kind):
     assert not count(proxy, "EARLY")
 
 
-async def a_grant_within_two_thirds_of_the_ttl_is_accepted(db, proxy, key, _):
+async def a_confirmation_within_two_thirds_of_the_ttl_is_accepted(db, proxy, key, _):
     def delay(data):
         if bulk("ONCE") in data:
             time.sleep(0.35 * LONG_TTL)  # as behind slow commands that follow each other
@@ -81,7 +81,7 @@ async def a_grant_within_two_thirds_of_the_ttl_is_accepted(db, proxy, key, _):
 
     proxy.intercept = delay
     await db.fenced_lock(key, ttl=LONG_TTL, wait=WITHIN)
-    assert count(proxy, "ONCE") == 1
+    assert count(proxy, "ONCE") == 2
 
 
 async def a_downgrade_ends_only_the_outer_hold(db, proxy, key, owner):
@@ -118,6 +118,13 @@ async def many_holds_share_their_writes(db, proxy, key, _):
     assert sum(bulk("EARLY") in data for data in proxy.requests) < len(locks)
 
 
+async def an_outage_of_one_group_costs_only_its_holds(db, proxy, key, _):
+    first, stuck, *others = await asyncio.gather(*(db.fenced_lock(f"{key}{i}", ttl=LONG_TTL) for i in range(6)))
+    proxy.intercept = lambda data: b"" if bulk(first.name) in data or bulk(stuck.name) in data else data
+    assert await stuck.wait_lost(WITHIN)
+    assert not any(await asyncio.gather(*(lock.wait_lost(0.5) for lock in others)))
+
+
 async def a_heartbeat_spares_a_successor(db, proxy, key, _):
     old = await db.pool(key).register("a", ttl=TTL)
     await db.pool(key).register("a", ttl=600)
@@ -150,6 +157,17 @@ async def a_removed_member_says_so(db, proxy, key, _):
     await until(lambda: member.error is None)
 
 
+async def a_lease_outlasts_a_slow_registration(db, proxy, key, _):
+    def delay(data):
+        if bulk("SADD") in data:
+            time.sleep(1.2 * TTL)  # as behind a slow command
+        return data
+
+    proxy.intercept = delay
+    await db.pool(key).register("a", ttl=TTL)
+    assert await db.sismember(key, "a")
+
+
 async def a_blocked_repair_delays_no_heartbeat(db, proxy, key, _):
     await db.pool(key).register("a", ttl=TTL)
     proxy.intercept = lambda data: data if bulk("SADD") not in data else b""
@@ -160,14 +178,16 @@ async def a_blocked_repair_delays_no_heartbeat(db, proxy, key, _):
 CASES = {
     a_reply_counts_after_the_next_renewal_was_sent: GRANTS,
     a_grant_is_confirmed_until_a_reply_is_in_time: GRANTS,
-    a_grant_within_two_thirds_of_the_ttl_is_accepted: [None],
+    a_confirmation_within_two_thirds_of_the_ttl_is_accepted: [None],
     a_downgrade_ends_only_the_outer_hold: [None, "task"],
     another_type_is_a_loss: ["lock", "shared", "term"],
     an_older_cluster_renews: [2, 5],
     many_holds_share_their_writes: [None],
+    an_outage_of_one_group_costs_only_its_holds: [None],
     a_heartbeat_spares_a_successor: [None],
     a_detached_member_is_kept: [0, "COMMITTED"],
     a_removed_member_says_so: [None],
+    a_lease_outlasts_a_slow_registration: [None],
     a_blocked_repair_delays_no_heartbeat: [None],
 }
 

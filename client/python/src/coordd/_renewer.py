@@ -10,7 +10,6 @@ import redis
 from ._batches import Batches
 from ._nodes import Nodes
 from ._protocol import Args, code_of, is_unknown_option
-from ._request import Request
 from .errors import NoLeaseError
 
 Forms = dict[int, Args]
@@ -55,11 +54,10 @@ class Renewer:
         return await self.renew(forms, early)
 
     async def _send_early(self, command: Args) -> Any:
-        request = Request((*command, "EARLY"), wrap=False, idempotent=True)
-        await self._batches.send(request)
-        if isinstance(request.reply, Exception):
-            raise request.reply
-        return request.reply
+        reply = await self._batches.send((*command, "EARLY"))
+        if isinstance(reply, Exception):
+            raise reply
+        return reply
 
     def check(self, forms: Forms) -> None:
         """Tries the newest form in the background, if that is due. A slow command can delay its refusal."""

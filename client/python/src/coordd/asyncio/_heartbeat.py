@@ -16,7 +16,7 @@ class Heartbeat:
     """Starts each beat on time, even if the last one is unanswered, and reports its error or None."""
 
     def __init__(
-        self, ttl: float, beat: Callable[[], Awaitable[None]], report: Callable[[redis.RedisError | None], None]
+        self, ttl: float, beat: Callable[[], Awaitable[object]], report: Callable[[redis.RedisError | None], None]
     ) -> None:
         self._interval = min(ttl / 3, _MAX_INTERVAL)
         self._timeout = 0.9 * ttl - self._interval

@@ -82,7 +82,7 @@ class Held:
 
         After a late reply too little of the TTL is certain, so it calls confirm until that answers in time.
         """
-        in_time = 2 / 3 * self._ttl
+        in_time = self._ttl / 3
         give_up_at = time.monotonic() + self._sender.nodes.config.timeout
         while time.monotonic() - sent > in_time:
             sent = time.monotonic()
@@ -90,7 +90,7 @@ class Held:
                 raise UnavailableError(f"no node confirmed {self._what} within its TTL")
             if not await confirm():
                 return False
-            in_time = max(in_time, _PROMPT_REPLY)
+            in_time = max(2 / 3 * self._ttl, _PROMPT_REPLY)  # slow commands may delay every reply
         self._start(sent)
         return True
 

@@ -44,6 +44,7 @@ class Member:
         self._down_ms = 0  # of the mark that it had when it left; -1 if that was permanent
         self._heartbeat: asyncio.Task[None] | None = None
         self._repairing = asyncio.Lock()  # heartbeats overlap, but only one may grant or add
+        self._extended = False  # by the last heartbeat
         self.error: redis.RedisError | None = None
         """Why the member may be out of the pool."""
 
@@ -53,11 +54,16 @@ class Member:
             self._callers_lease._check()
         else:
             await self._grant()
+        # Slow commands may delay the add beyond the lease's TTL.
+        renewals = Heartbeat(self._ttl, lambda: self._renew_lease(self._lease_id), self._report)
+        renewing = self._sender.nodes.spawn(renewals.run(began, None))
         try:
             await self._add()
         except BaseException:
             self._sender.nodes.spawn(self._revoke())
             raise
+        finally:
+            renewing.cancel()
         self._heartbeat, self.error = self._sender.nodes.spawn(self._keep(began)), None
         return self
 
@@ -79,7 +85,7 @@ class Member:
                 raise
             await self._add_with(second)
         self._down_ms = 0
-        await self._extend()
+        self._extended = await self._extend()
 
     async def _add_with(self, add: tuple[Any, ...]) -> None:
         add = ("LEASE", "DO", self._lease_id, *add)
@@ -130,17 +136,25 @@ class Member:
         """Leaves a member that is in the pool as it is, with its weight and lease."""
         lease_id = self._lease_id
         has_lease, extended = await asyncio.gather(self._renew_lease(lease_id), self._extend())
+        was_extended, self._extended = self._extended, extended
         if has_lease and extended:
             return
+        with contextlib.ExitStack() as cleanup:
+            if was_extended and not extended:  # slow commands can delay the repair, but must not delay the news
+                loss = LostError("the member was removed or replaced")
+                cleanup.callback(asyncio.get_running_loop().call_later(self._ttl / 6, self._report, loss).cancel)
+            await self._repair(None if has_lease else lease_id)
+
+    async def _repair(self, lost_lease_id: str | None) -> None:
         async with self._repairing:
-            if not has_lease and lease_id == self._lease_id:
+            if lost_lease_id == self._lease_id:
                 await self._grant()
             if await self._removed():
                 await self._add()
                 raise LostError("the member was removed, and has been added again")
 
     def _report(self, error: redis.RedisError | None) -> None:
-        if not self._heartbeat:  # it has left
+        if not self._heartbeat:  # it has left, or not joined yet
             return
         self.error = error
         if error:
