@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"coordd/integration/internal/late"
 	"coordd/internal/testrig/cluster"
@@ -23,9 +24,7 @@ func TestLateRequestsOfThePackages(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--groups", "3", "--advertise", "127.0.0.1:1"}}) // so clients keep to their proxies
 	c.WaitUpgraded(t)
-	python, node := exec.Command(requirePython(t), "holder.py"), exec.Command(requireNodePackage(t), "holder.mjs")
-	python.Dir, python.Env, node.Dir = pythonPrograms, append(os.Environ(), pythonEnv(t)...), nodePrograms
-	for name, program := range map[string]*exec.Cmd{"python": python, "node": node} {
+	for name, program := range holderPrograms(t) {
 		t.Run(name, func(t *testing.T) {
 			holders := map[string]func(addr, step string) string{}
 			for _, lateCase := range late.Cases() {
@@ -49,6 +48,55 @@ func TestLateRequestsOfThePackages(t *testing.T) {
 			}
 		})
 	}
+}
+
+// It is not parallel, because its scripts take a whole core.
+func TestSlowCommandsBesideThePackages(t *testing.T) {
+	slow(t)
+	args := []string{"--groups", "3", "--advertise", "127.0.0.1:1", "--script-max-steps", "100000000000", "--request-timeout", "1m"}
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: args})
+	c.WaitUpgraded(t)
+	busy, loops := c.Nodes[0].Dial(t), 10e6
+	busy.Timeout = time.Minute
+	runScript := func() time.Duration {
+		began := time.Now()
+		const script = "redis.call('SET', KEYS[1], 1) for i = 1, tonumber(ARGV[1]) do end"
+		if reply, err := busy.Do("EVAL", script, "1", late.SlowTag, fmt.Sprint(loops)); err != nil || reply.IsError() {
+			t.Errorf("the slow script got %q (error: %v)", reply.Str, err)
+		}
+		return time.Since(began)
+	}
+	for _, length := range []time.Duration{late.SlowLength / 8, late.SlowLength} {
+		took := runScript()
+		loops *= float64(length) / float64(took)
+	}
+	var stall late.Stall
+	var runs []func()
+	for name, program := range holderPrograms(t) {
+		ask := startHolders(t, program)
+		for i, slowCase := range stall.Cases() {
+			proxy, operator := &late.Proxy{}, c.Nodes[0].Dial(t)
+			addr := serveProxy(t, proxy, c.Nodes[0].Addr)
+			runs = append(runs, func() {
+				holder := func(step string) string { return ask(addr, step) }
+				if err := slowCase.Run(late.SlowTag+name+strconv.Itoa(i), holder, proxy, operator); err != nil {
+					t.Error(name, err)
+				}
+			})
+		}
+	}
+	var all sync.WaitGroup
+	defer all.Wait()
+	for _, run := range runs {
+		all.Go(run)
+	}
+	stall.Run(runScript)
+}
+
+func holderPrograms(t *testing.T) map[string]*exec.Cmd {
+	python, node := exec.Command(requirePython(t), "holder.py"), exec.Command(requireNodePackage(t), "holder.mjs")
+	python.Dir, python.Env, node.Dir = pythonPrograms, append(os.Environ(), pythonEnv(t)...), nodePrograms
+	return map[string]*exec.Cmd{"python": python, "node": node}
 }
 
 func startHolders(t *testing.T, template *exec.Cmd) (ask func(addr, step string) string) {

@@ -34,7 +34,7 @@ func (e *episode) slowCommand() func() {
 
 // slowCommands keeps one group busy for several short TTLs, with one command after another.
 func (e *episode) slowCommands() func() {
-	if !e.hasVersion(store.FeatureV5) {
+	if !e.hasVersion(store.FeatureV6) {
 		return nil
 	}
 	return func() {

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -29,11 +30,14 @@ func dialClient(t *testing.T, n *cluster.Node, dial func(context.Context, string
 
 // goHolder implements late.Holder.
 type goHolder struct {
-	db      *client.Client
-	lock    *client.Lock
-	lease   *client.Lease
-	cancel  context.CancelFunc
-	leading sync.WaitGroup
+	db             *client.Client
+	lock           *client.Lock
+	lease          *client.Lease
+	member         *client.Member
+	removed        atomic.Bool // the member or item
+	stopBackground context.CancelFunc
+	cancel         context.CancelFunc
+	background     sync.WaitGroup
 }
 
 func (h *goHolder) acquire(ctx context.Context, kind, name string, ttl time.Duration) (err error) {
@@ -42,11 +46,18 @@ func (h *goHolder) acquire(ctx context.Context, kind, name string, ttl time.Dura
 	case "term":
 		h.lock, err = client.NewElection(h.db, name, client.ElectionConfig{TTL: ttl}).Campaign(ctx)
 		return err
+	case "member":
+		return h.register(ctx, name, ttl)
+	case "item":
+		return h.reserve(name, ttl)
 	case "named":
 		cfg.Owner = "me"
 	case "lease", "leased":
-		if h.lease, err = client.Grant(ctx, h.db, client.LeaseConfig{TTL: ttl}); err != nil || kind == "lease" {
+		if h.lease, err = client.Grant(ctx, h.db, client.LeaseConfig{TTL: ttl}); err != nil {
 			return err
+		}
+		if kind == "lease" {
+			return h.lease.Do(ctx, "SET", name, h.lease.ID()).Err()
 		}
 		cfg = client.LockConfig{Lease: h.lease}
 	}
@@ -54,8 +65,39 @@ func (h *goHolder) acquire(ctx context.Context, kind, name string, ttl time.Dura
 	return err
 }
 
+func (h *goHolder) register(ctx context.Context, pool string, ttl time.Duration) (err error) {
+	if h.member, err = client.NewPool(h.db, pool).Register(ctx, "me", client.MemberConfig{TTL: ttl}); err != nil {
+		return err
+	}
+	h.member.OnError(func(err error) {
+		if errors.Is(err, client.ErrLost) {
+			h.removed.Store(true)
+		}
+	})
+	return nil
+}
+
+func (h *goHolder) reserve(queue string, ttl time.Duration) error {
+	ctx, reserved := h.untilClose(), make(chan error, 2)
+	h.background.Go(func() {
+		reserved <- client.NewQueue(h.db, queue, client.QueueConfig{Lease: ttl}).Work(ctx, 1, func(held context.Context, _ client.Item) error {
+			reserved <- nil
+			context.AfterFunc(held, func() { h.removed.Store(true) })
+			<-ctx.Done()
+			return nil
+		})
+	})
+	return <-reserved
+}
+
+// untilClose returns the context of h.background. A holder calls it at most once.
+func (h *goHolder) untilClose() (ctx context.Context) {
+	ctx, h.stopBackground = context.WithCancel(context.Background())
+	return ctx
+}
+
 func (h *goHolder) lost() bool {
-	return h.lock != nil && h.lock.Err() != nil || h.lease != nil && h.lease.Err() != nil
+	return h.removed.Load() || h.lock != nil && h.lock.Err() != nil || h.lease != nil && h.lease.Err() != nil
 }
 
 func (h *goHolder) do(step string) string {
@@ -75,9 +117,8 @@ func (h *goHolder) do(step string) string {
 		h.db.Close()
 		return ""
 	case "lead":
-		ctx, cancel := context.WithCancel(context.Background())
-		h.cancel = cancel
-		h.leading.Go(func() {
+		ctx := h.untilClose()
+		h.background.Go(func() {
 			_ = client.NewElection(h.db, args[1], client.ElectionConfig{TTL: 2 * time.Second}).Run(ctx, func(ctx context.Context, term *client.Lock) (err error) {
 				for ; err == nil; time.Sleep(100 * time.Millisecond) {
 					err = term.Fence(ctx, "SET", args[1]+":data", 1).Err()
@@ -99,7 +140,18 @@ func (h *goHolder) do(step string) string {
 			})
 		}
 		return answer(all.Wait() == nil, "done", "failed")
+	case "stand":
+		ctx := h.untilClose()
+		count, _ := strconv.Atoi(args[2])
+		for i := range count {
+			election := client.NewElection(h.db, fmt.Sprintf("{%s}%d", args[1], i+1), client.ElectionConfig{})
+			h.background.Go(func() { _, _ = election.Campaign(ctx) })
+		}
+		return "started"
 	case "release":
+		if h.member != nil {
+			return answer(h.member.Leave(context.Background()) == nil, "released", "lost")
+		}
 		return answer(h.lock.Unlock() == nil, "released", "lost")
 	case "fence":
 		return answer(errors.Is(h.lock.Fence(context.Background(), "SET", h.lock.Name()+":data", 1).Err(), client.ErrFenced), "fenced", "ok")
@@ -111,7 +163,15 @@ func (h *goHolder) close() {
 	if h.cancel != nil {
 		h.cancel()
 	}
-	h.leading.Wait()
+	if h.stopBackground != nil {
+		h.stopBackground()
+	}
+	h.background.Wait()
+	if h.member != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		_ = h.member.Leave(ctx)
+	}
 	if h.lock != nil {
 		_ = h.lock.Unlock()
 	}
@@ -128,26 +188,48 @@ func TestLateRequestsOfTheGoClient(t *testing.T) {
 			if lateCase.Alone {
 				all.Wait()
 			}
-			var proxy late.Proxy
-			operator := c.Nodes[i%3].Dial(t)
-			h := goHolder{db: dialClient(t, c.Nodes[i%2], func(ctx context.Context, network, addr string) (net.Conn, error) {
-				node, err := c.DialContext(ctx, network, addr)
-				if err != nil {
-					return nil, err
-				}
-				own, other := net.Pipe()
-				go proxy.Serve(other, node)
-				return own, nil
-			})}
-			all.Go(func() {
-				defer h.db.Close()
-				defer h.close()
-				if err := lateCase.Run(fmt.Sprint("lock", i), h.do, &proxy, operator); err != nil {
-					t.Error(err)
-				}
-			})
+			all.Go(prepareCase(t, c, i, lateCase, "lock"))
 		}
 	})
+}
+
+func TestSlowCommandsBesideTheGoClient(t *testing.T) {
+	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
+		awaitSpreadLeaders()
+		var stall late.Stall
+		var all sync.WaitGroup
+		defer all.Wait()
+		for i, slowCase := range stall.Cases() {
+			all.Go(prepareCase(t, c, i, slowCase, late.SlowTag))
+		}
+		busy := connect(t, c.Nodes[2])
+		stall.Run(func() time.Duration {
+			busy.ask(slowWrite(late.SlowTag, late.SlowLength))
+			return late.SlowLength
+		})
+	})
+}
+
+// prepareCase connects a holder through a proxy, and returns a function that runs the case with a number.
+func prepareCase(t *testing.T, c *sim.Cluster, i int, lateCase late.Case, prefix string) func() {
+	var proxy late.Proxy
+	operator := c.Nodes[i%3].Dial(t)
+	h := goHolder{db: dialClient(t, c.Nodes[i%2], func(ctx context.Context, network, addr string) (net.Conn, error) {
+		node, err := c.DialContext(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		own, other := net.Pipe()
+		go proxy.Serve(other, node)
+		return own, nil
+	})}
+	return func() {
+		defer h.db.Close()
+		defer h.close()
+		if err := lateCase.Run(fmt.Sprint(prefix, i), h.do, &proxy, operator); err != nil {
+			t.Error(err)
+		}
+	}
 }
 
 // Each kind of hold is in each group, and so are the leases. Plain renewals share a connection and a pipeline.

@@ -18,16 +18,6 @@ type knownFailure struct {
 
 var knownFailures = []knownFailure{
 	{
-		name:    "nested-read-admits-readers",
-		pattern: `^not told: lock .* was downgraded`,
-		history: "groups=1 workloads=holders actions=slow-link",
-	},
-	{
-		name:    "waiter-past-the-limit-starves",
-		pattern: `^starved waiter: .* with 12 other waiters`,
-		history: "groups=1 workloads=waiters actions=failover",
-	},
-	{
 		name:    "history-evicts-cache",
 		pattern: `^ordinary work \(watched: true\)`,
 		history: "groups=1 workloads=memory episodes=0",

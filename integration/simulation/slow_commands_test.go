@@ -253,9 +253,10 @@ func TestHoldsOfTheKeyspaceDoNotAddUp(t *testing.T) {
 	})
 }
 
-// One entry ends only a batch of leases, and the next batch must not wait for another slow command.
+// One entry ends only a batch of leases, and the next batch must not wait for another slow command. At this
+// length, the times for which the commands postpone expiry overlap.
 func TestManyLeasesEndInASeriesOfSlowCommands(t *testing.T) {
-	const ttl, length, leases = 2 * time.Second, 600 * time.Millisecond, 3000
+	const ttl, length, leases = 2 * time.Second, 900 * time.Millisecond, 3000
 	simulate(t, 1, "--groups 2", func(t *testing.T, c *sim.Cluster) {
 		conn, grants := connect(t, c.Nodes[0]), make([]string, leases)
 		for i := range grants {

@@ -8,13 +8,32 @@ const holds = new Map()
 const leases = [] // one that is garbage-collected would be reported
 const attempts = new Map()
 
+function membership(member) {
+  return {
+    release: () => member.leave(),
+    get lost() {
+      return member.error instanceof LostError
+    },
+  }
+}
+
+function reserve(queue) {
+  return new Promise((resolve, reject) => {
+    queue.work((item) => new Promise(() => resolve(item))).catch(reject)
+  })
+}
+
 async function acquire(db, kind, name, ttl, wait, signal) {
   if (kind === 'term') return db.election(name, { ttl }).campaign({ signal })
   if (kind === 'lease' || kind === 'leased') {
     const lease = await db.lease({ ttl })
     leases.push(lease)
-    return kind === 'lease' ? lease : db.fencedLock(name, { wait, signal, lease })
+    if (kind === 'leased') return db.fencedLock(name, { wait, signal, lease })
+    await lease.do('SET', name, lease.id)
+    return lease
   }
+  if (kind === 'member') return membership(await db.pool(name).register('me', { ttl }))
+  if (kind === 'item') return reserve(db.queue(name, { ttl }))
   return db.fencedLock(name, { ttl, wait, signal, owner: kind === 'named' ? 'me' : undefined, shared: kind === 'shared' })
 }
 
@@ -29,9 +48,13 @@ async function take(address, step, kind, name, ttl, wait) {
   if (step === 'lost') return hold.lost ? 'yes' : 'no'
   const attempt = new AbortController()
   attempts.set(address, attempt)
-  const db = await connect(address, { onError: () => {} })
+  const db = clients.get(address) ?? await connect(address, { onError: () => {} })
   clients.set(address, db)
   if (step === 'crowd') return Promise.all(Array.from({ length: Number(name) }, () => db.withLock(kind, () => {}))).then(() => 'done')
+  if (step === 'stand') {
+    Promise.allSettled(Array.from({ length: Number(name) }, (_, i) => db.election(`{${kind}}${i + 1}`).campaign()))
+    return 'started'
+  }
   if (step === 'lead') {
     db.options.timeout = 3000
     db.election(kind, { ttl: 2000 }).run(lead).catch(console.error)

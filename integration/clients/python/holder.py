@@ -9,13 +9,40 @@ import coordd
 import coordd.asyncio
 
 clients, holds, tasks = {}, {}, {}
+background = []
+
+
+class Membership:
+    def __init__(self, member):
+        self.member, self.release = member, member.leave
+
+    @property
+    def lost(self):
+        return isinstance(self.member.error, coordd.LostError)
+
+
+async def reserve(queue):
+    reserved = asyncio.Queue()
+
+    async def handle(item):
+        reserved.put_nowait(item)
+        await asyncio.Future()
+
+    background.append(asyncio.create_task(queue.work(handle)))
+    return await reserved.get()
 
 
 async def acquire(db, kind, name, ttl, wait):
     if kind == "term":
         return await db.election(name, ttl=ttl).campaign()
     if kind == "lease":
-        return await db.lease(ttl=ttl)
+        lease = await db.lease(ttl=ttl)
+        await lease.do("SET", name, lease.id)
+        return lease
+    if kind == "member":
+        return Membership(await db.pool(name).register("me", ttl=ttl))
+    if kind == "item":
+        return await reserve(db.queue(name, ttl=ttl))
     if kind == "leased":
         return await db.fenced_lock(name, wait=wait, lease=await db.lease(ttl=ttl))
     owner = "me" if kind == "named" else None
@@ -37,7 +64,7 @@ async def take(address, step, *args):
     hold = holds.get(address)
     try:
         if step == "acquire":
-            db = clients[address] = await coordd.asyncio.connect(address)
+            db = clients[address] = clients.get(address) or await coordd.asyncio.connect(address)
             holds[address] = await acquire(db, args[0], args[1], int(args[2]) / 1000, int(args[3]) / 1000)
             return "held"
         if step == "lead":  # the synchronous interface, which cannot cancel lead
@@ -49,6 +76,11 @@ async def take(address, step, *args):
             db = clients[address] = await coordd.asyncio.connect(address)
             await asyncio.gather(*(hold_briefly(db, args[0]) for _ in range(int(args[1]))))
             return "done"
+        if step == "stand":
+            db = clients[address] = await coordd.asyncio.connect(address)
+            campaigns = (db.election(f"{{{args[0]}}}{i + 1}").campaign() for i in range(int(args[1])))
+            background.append(asyncio.gather(*campaigns, return_exceptions=True))
+            return "started"
         if step == "release":
             await hold.release()
             return "released"
