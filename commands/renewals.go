@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"strconv"
 	"strings"
 
 	"coordd/commands/internal/core"
@@ -10,11 +11,17 @@ import (
 	"coordd/store"
 )
 
+// renewAtName is the internal command "coordd.renew-at lease-time renewal...".
+const renewAtName = "coordd.renew-at"
+
 // renewalsGroup has the internal commands that keep locks and leases through a slow command.
 func (t *Table) renewalsGroup() Group {
 	return Group{Name: "renewals", Specs: []Spec{{
 		Name: renewal.Command, Arity: -2, Flags: Write | Internal | core.SinceV5, Since: "coordd",
 		Summary: "Runs a renewal that its client may have been promised.", Data: t.renewEarly,
+	}, {
+		Name: renewAtName, Arity: -3, Flags: Write | Internal | core.SinceV6, Since: "coordd",
+		Summary: "Runs an early renewal that has waited for a held key.", Data: t.renewAt,
 	}, {
 		Name: renewal.LateCommand, Arity: -3, Flags: Write | Internal | core.SinceV6, Since: "coordd",
 		Summary: "Gives a renewal back the time for which its reply was delayed.", Data: t.renewLate,
@@ -40,6 +47,9 @@ func (t *Table) renewEarly(tx *store.Tx, args []string) resp.Reply {
 	reply := t.Run(tx, args[1:])
 	inner := DecodeRequest(args[1:]).Inner
 	if _, held := HeldName(reply); held {
+		if tx.FeatureVersion() >= store.FeatureV6 {
+			args = append([]string{renewAtName, strconv.FormatInt(tx.LeaseTime(), 10)}, args...)
+		}
 		DeferOnce(tx, inner[1], args)
 		return resp.Simple(renewal.Committed)
 	}
@@ -49,6 +59,14 @@ func (t *Table) renewEarly(tx *store.Tx, args []string) resp.Reply {
 		t.refusedRenewals.Remove(renewalID(tx.DB(), inner)) // a member can return
 	}
 	return reply
+}
+
+// renewAt counts the TTL from the time at which the renewal was confirmed, since its holder may have died then.
+func (t *Table) renewAt(tx *store.Tx, args []string) resp.Reply {
+	confirmed, _ := ParseInt(args[1])
+	defer tx.SetNow(tx.Now())
+	tx.SetNow(tx.Now() + confirmed - tx.LeaseTime())
+	return t.Run(tx, args[2:])
 }
 
 // renewLate follows a renewal that has succeeded. Its client could not send the next one while it waited for

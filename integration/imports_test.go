@@ -131,6 +131,7 @@ var owners = []struct {
 }{
 	{"github.com/tidwall/redcon", append(slices.Clone(proofs), "resp"), "resp guards its parser against invalid lengths"},
 	{"github.com/tidwall/btree", []string{"store"}, "the shape of the data is the store's secret"},
+	{"github.com/hashicorp/golang-lru", []string{"internal/renewal"}, "a cache is local to a node, so apply must not read one"},
 	{"github.com/hashicorp", []string{"raftfsm"}, "nobody else may know which Raft runs"},
 	{"go.etcd.io/bbolt", []string{"raftfsm"}, "the log's files have one owner"},
 	{"github.com/cespare/xxhash", []string{"ring", "store", "raftfsm"}, "hashes that nodes must agree on are made in three places"},

@@ -15,15 +15,23 @@ import (
 // lateReply is the wait for a reply from which a renewal without EARLY gets that time back.
 const lateReply = time.Second
 
-// hasRenewed reports whether an answered op is such a renewal, and has succeeded.
-func (o *op) hasRenewed() bool {
-	if o.spec == nil || !o.spec.Is(trait.Renews|trait.LeaseDo) || o.early || o.err != nil {
-		return false
+// successfulRenewals returns 1 if an answered op is such a renewal and has succeeded. For a transaction it
+// returns such a bit for each command.
+func (o *op) successfulRenewals() (bits uint32) {
+	mayRenew := o.spec != nil && (o.tx != nil || o.spec.Is(trait.Renews|trait.LeaseDo))
+	if !mayRenew || o.early || o.err != nil || o.has().blocked != nil || o.class() != commands.RenewalBatch {
+		return 0
 	}
-	if o.wire != nil {
-		return o.wire[0] == ':' && o.wire[1] != '0'
+	reply := o.reply()
+	if reply.Int > 0 {
+		return 1
 	}
-	return o.view.Int > 0
+	for i, q := range o.queued() {
+		if i < len(reply.Elems) && reply.Elems[i].Int > 0 && isRenewal(q.Spec, q.Args) {
+			bits |= 1 << i
+		}
+	}
+	return bits
 }
 
 // reportLateRenewals proposes renewal.LateCommand for those among ops. It does not block.
@@ -34,9 +42,17 @@ func (x *executor) reportLateRenewals(ops []op, waited time.Duration) {
 	head := []string{renewal.LateCommand, strconv.FormatInt(waited.Milliseconds(), 10)}
 	byGroup := map[int][][]byte{}
 	for i := range ops {
-		if o := &ops[i]; o.renewed && o.has().blocked == nil && classOf(o.spec, o.args) == commands.RenewalBatch {
-			cmd := commands.EncodeCommand(nil, x.state.DB, slices.Concat(head, o.call.args))
-			byGroup[o.group()] = append(byGroup[o.group()], cmd)
+		o := &ops[i]
+		report := func(args []string) {
+			byGroup[o.group()] = append(byGroup[o.group()], commands.EncodeCommand(nil, x.state.DB, slices.Concat(head, args)))
+		}
+		if o.tx == nil && o.renewed != 0 {
+			report(o.call.args)
+		}
+		for at, q := range o.queued() {
+			if o.renewed&(1<<at) != 0 {
+				report(q.Args)
+			}
 		}
 	}
 	lane := x.node.Replication.Renewal(context.Background())

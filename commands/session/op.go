@@ -87,7 +87,7 @@ type stop struct {
 // result is the answer to an op.
 type result struct {
 	answered bool
-	renewed  bool   // hasRenewed, once the reply has been written
+	renewed  uint32 // successfulRenewals, once the reply has been written
 	wire     []byte // the reply from a log, or else nil
 	view     resp.Reply
 	err      error // of its groups; it replaces the reply
@@ -161,6 +161,26 @@ func (c *call) scriptName() string {
 		names = append(names, rest[0])
 	}
 	return strings.Join(names, "\n")
+}
+
+// maxRenewalQueue is the number of bits in result.renewed.
+const maxRenewalQueue = 32
+
+// class is classOf. A short transaction in one group is a renewal if a pipeline of its commands would be one.
+func (o *op) class() commands.BatchClass {
+	if o.tx != nil && o.route == inGroup && len(o.tx.Queue) <= maxRenewalQueue {
+		isOther := func(spec *commands.Spec, args []string) bool {
+			return spec.Data == nil || classOf(spec, args) == commands.SlowBatch
+		}
+		if o.any(isRenewal) && !o.any(isOther) {
+			return commands.RenewalBatch
+		}
+	}
+	return classOf(o.spec, o.args)
+}
+
+func isRenewal(spec *commands.Spec, args []string) bool {
+	return classOf(spec, args) == commands.RenewalBatch
 }
 
 // classOf counts a LOCK under a lease as a renewal, like any other LOCK.

@@ -141,6 +141,6 @@ func (s *Session) reply(p *pipeline, o *op) {
 		}
 	}
 	s.replies.Release(o.held)
-	o.renewed = o.hasRenewed()
+	o.renewed = o.successfulRenewals()
 	o.wire, o.view = nil, resp.Reply{}
 }

@@ -64,7 +64,7 @@ func (s *segment) add(o *op) {
 	if n := len(s.ops); n > 1 && o.spec == s.ops[n-2].spec && o.tx == nil && !o.spec.Is(trait.LeaseDo) {
 		return
 	}
-	s.traits, s.classes = s.traits|o.spec.Traits, s.classes|1<<classOf(o.spec, o.args)
+	s.traits, s.classes = s.traits|o.spec.Traits, s.classes|1<<o.class()
 	o.any(func(spec *commands.Spec, _ []string) bool {
 		if spec.Data != nil && (s.newest == nil || spec.FeatureVersion() > s.newest.FeatureVersion()) {
 			s.newest = spec

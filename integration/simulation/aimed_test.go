@@ -84,7 +84,7 @@ func (h *history) aimAtEach(names []string) {
 
 // aimedNever lists the internal commands that nothing proposes in a history.
 var aimedNever = []string{
-	"coordd.after-hold", "coordd.grace", // apply defers them to the end of a hold
+	"coordd.after-hold", "coordd.grace", "coordd.renew-at", // apply defers them to the end of a hold
 	"coordd.enter",     // apply calls it
 	"coordd.backlog",   // DEBUG FAST-FORWARD
 	"coordd.txn-pause", // only below feature version 6

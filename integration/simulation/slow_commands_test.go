@@ -57,6 +57,12 @@ func (c *testConn) ask(line string) string {
 	return formatReply(reply)
 }
 
+func (c *testConn) askInTransaction(line string) string {
+	c.ask("MULTI")
+	c.ask(line)
+	return strings.Trim(c.ask("EXEC"), "[]")
+}
+
 func isConfirmation(reply string) bool {
 	return reply == "COMMITTED" || strings.HasPrefix(reply, ":") && reply != ":0"
 }
@@ -165,16 +171,20 @@ func TestEarlyRenewalsAtAnyTTL(t *testing.T) {
 	}
 }
 
-// These holders wait for each reply, and then for a third of the TTL.
+// These holders wait for each reply, and then for a third of the TTL. Every second one uses MULTI.
 func TestRenewalsWithoutEarlyAreKeptAndFreed(t *testing.T) {
 	const ttl, length = 7 * time.Second, 8 * time.Second
 	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
 		awaitSpreadLeaders()
 		end := time.Now().Add(2 * length)
-		holders := eachRawHold(t, c, ttl, 3, func(i int, conn *testConn, h rawHold) {
-			for pause := ttl * time.Duration(i) / 9; time.Now().Before(end); pause = ttl / 3 {
+		holders := eachRawHold(t, c, ttl, 4, func(i int, conn *testConn, h rawHold) {
+			ask := conn.ask
+			if i%2 == 1 {
+				ask = conn.askInTransaction
+			}
+			for pause := ttl * time.Duration(i) / 12; time.Now().Before(end); pause = ttl / 3 {
 				time.Sleep(pause)
-				if reply := conn.ask(h.renew); !isConfirmation(reply) {
+				if reply := ask(h.renew); !isConfirmation(reply) {
 					t.Errorf("not kept: %s got %s", h.renew, reply)
 					return
 				}
@@ -237,6 +247,22 @@ func TestARefusedRenewalIsNotConfirmedAgain(t *testing.T) {
 	})
 }
 
+// The renewals are applied when the transaction ends, but count from when they were confirmed.
+func TestEarlyRenewalsOfAHeldKey(t *testing.T) {
+	const ttl, length = 3 * time.Second, 8 * time.Second
+	tags := keysOfGroups(2)
+	simulate(t, 1, "--groups 2", func(t *testing.T, c *sim.Cluster) {
+		holder, other := connect(t, c.Nodes[0]), connect(t, c.Nodes[0])
+		for _, kind := range []string{"lock", "member", "reservation"} {
+			h := rawHoldKinds[kind](holder, tags[0]+kind, ttl.Milliseconds())
+			other.send("MULTI", "TTL "+tags[0]+kind, slowWrite(tags[1], length), "EXEC")
+			h.renewEarlyUntil(holder, ttl, time.Now().Add(length-time.Second))
+			requireDuration(t, ttl-settleTime, ttl+3*settleTime, func() { h.awaitEnd(holder, 2*ttl) })
+			other.receive("OK", "QUEUED", "QUEUED", "[...]")
+		}
+	})
+}
+
 // Each transaction keeps all commands out of all groups.
 func TestHoldsOfTheKeyspaceDoNotAddUp(t *testing.T) {
 	const ttl = 2 * time.Second
@@ -256,21 +282,23 @@ func TestHoldsOfTheKeyspaceDoNotAddUp(t *testing.T) {
 // One entry ends only a batch of leases, and the next batch must not wait for another slow command. At this
 // length, the times for which the commands postpone expiry overlap.
 func TestManyLeasesEndInASeriesOfSlowCommands(t *testing.T) {
-	const ttl, length, leases = 2 * time.Second, 900 * time.Millisecond, 3000
+	const ttl, length, clients, leasesEach = 2 * time.Second, 900 * time.Millisecond, 50, 60
 	simulate(t, 1, "--groups 2", func(t *testing.T, c *sim.Cluster) {
-		conn, grants := connect(t, c.Nodes[0]), make([]string, leases)
-		for i := range grants {
-			grants[i] = fmt.Sprint("LEASE GRANT ", ttl.Milliseconds())
+		var conns []*testConn
+		for range clients {
+			grants := slices.Repeat([]string{fmt.Sprint("LEASE GRANT ", ttl.Milliseconds())}, leasesEach)
+			conns = append(conns, connect(t, c.Nodes[0]).send(grants...))
 		}
-		conn.send(grants...)
-		var last string
-		for range grants {
-			last = conn.receive("...").Str
+		var renewals []string // of the second group
+		owners := ring.New(2)
+		for _, conn := range slices.Repeat(conns, leasesEach) {
+			if id := conn.receive("...").Str; owners.Owner(ring.SlotOf(id)) == 2 {
+				renewals = append(renewals, "LEASE RENEW "+id)
+			}
 		}
-		home := ring.New(2).Owner(ring.SlotOf(last)) - 1
-		defer startSlowCommands(t, c.Nodes[0], 0, slowWrite(keysOfGroups(2)[1-home], length))()
+		defer startSlowCommands(t, c.Nodes[0], 0, slowWrite(keysOfGroups(2)[0], length))()
 		time.Sleep(2*ttl + length) // the bound
-		conn.expect("LEASE RENEW "+last, "-NOLEASE ...")
+		conns[0].send(renewals...).receive(slices.Repeat([]string{"-NOLEASE ..."}, len(renewals))...)
 	})
 }
 
