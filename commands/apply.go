@@ -49,6 +49,8 @@ type applier struct {
 	woken   int    // see Engine.wake
 	replies []byte // the buffer that its small replies share
 	used    share
+
+	heaviest heaviest
 }
 
 // apply runs an entry, which may have been decoded already.
@@ -58,6 +60,7 @@ func (a *applier) apply(index uint64, now int64, cmds [][]byte) (replies [][]byt
 		a.decode(index, cmds)
 	}
 	defer a.forget() // the journal may abandon the entry
+	a.heaviest = heaviest{}
 	a.listen()
 	a.root = a.store.Begin(index, now)
 	a.replies, replies = make([]byte, 0, usualReply*len(a.cmds)), make([][]byte, len(cmds))
@@ -178,8 +181,8 @@ func (a *applier) runBatch(r *request) {
 			a.replies[outcome] |= byte(core.GrewData)
 		}
 		work := workOf(&cost)
-		if work >= core.EntryWork {
-			a.noteSlow(a.cmds[i].Args)
+		if work > a.heaviest.work && r.Class == core.SlowBatch {
+			a.heaviest = heaviest{work, r.position, i - r.from}
 		}
 		used.work += work
 		if reply.Kind == resp.ErrorKind && IsWrongGroup(reply) {
@@ -187,13 +190,6 @@ func (a *applier) runBatch(r *request) {
 		}
 	}
 	a.used = share{a.used.work + used.work, a.used.memory + used.memory}
-}
-
-// noteSlow sets Engine.SlowScript if a command has a script.
-func (a *applier) noteSlow(args []string) {
-	if at := slices.IndexFunc(args[:len(args)-1], core.IsScriptCommand); at >= 0 {
-		a.slowScript.Store(strings.Clone(args[at+1]))
-	}
 }
 
 // workOf returns the steps by which a pipeline yields, which include those that were refunded.

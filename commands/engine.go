@@ -47,8 +47,6 @@ type Engine struct {
 	watcher Watcher // guarded by mu; may be nil
 	views   viewLimits
 	writes  recentWrites
-
-	slowScript atomic.Value // see SlowScript
 }
 
 // NewEngine joins a table and a store; the store must be used through the

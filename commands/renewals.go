@@ -127,10 +127,3 @@ func (e *Engine) EarlyReply(cmd []byte) []byte {
 
 // ExpiryPostponed is store.Store.ExpiryPostponed.
 func (e *Engine) ExpiryPostponed() bool { return e.store.ExpiryPostponed() }
-
-// SlowScript returns the text, digest or function name of the last script that did a whole entry's work, or "".
-// It does not wait for a running command.
-func (e *Engine) SlowScript() string {
-	script, _ := e.slowScript.Load().(string)
-	return script
-}

@@ -204,7 +204,7 @@ func TestSlowCommandsBesideTheGoClient(t *testing.T) {
 		}
 		busy := connect(t, c.Nodes[2])
 		stall.Run(func() time.Duration {
-			busy.ask(slowWrite(late.SlowTag, late.SlowLength))
+			busy.ask(slowScript(late.SlowTag, late.SlowLength))
 			return late.SlowLength
 		})
 	})

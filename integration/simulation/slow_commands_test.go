@@ -90,6 +90,11 @@ func (h rawHold) awaitEnd(c *testConn, limit time.Duration) {
 	}
 }
 
+// slowScript is slowWrite as a command that apply knows may be slow.
+func slowScript(tag string, d time.Duration) string {
+	return fmt.Sprintf(`EVAL "for i = 1, 9000 do end redis.call('SET', KEYS[1], 1)" 1 %sslow "%s"`, tag, sim.Slow(d))
+}
+
 // startSlowCommands repeats a pipeline until stop is called.
 func startSlowCommands(t *testing.T, n *cluster.Node, rest time.Duration, lines ...string) (stop func()) {
 	c, stopped, done := connect(t, n), make(chan struct{}), make(chan struct{})
@@ -137,7 +142,7 @@ func TestHoldsAreKeptAndFreedInASeriesOfSlowCommands(t *testing.T) {
 		awaitSpreadLeaders()
 		for _, ms := range []time.Duration{350, 900, 1500, 2100, 5000} {
 			length := ms * time.Millisecond
-			first := time.Now().Add(ttl + length)
+			first := time.Now().Add(length)
 			holders := eachRawHold(t, c, ttl, deaths, func(i int, conn *testConn, h rawHold) {
 				died := h.renewEarlyUntil(conn, ttl, first.Add(length*time.Duration(i)/deaths))
 				h.awaitEnd(conn, 2*ttl+length)
@@ -145,7 +150,7 @@ func TestHoldsAreKeptAndFreedInASeriesOfSlowCommands(t *testing.T) {
 					t.Errorf("commands of %v: %s lasted %v", length, h.renew, took)
 				}
 			})
-			stop := startSlowCommands(t, c.Nodes[1], 0, slowWrite(keysOfGroups(3)[0], length))
+			stop := startSlowCommands(t, c.Nodes[1], 0, slowScript(keysOfGroups(3)[0], length))
 			holders.Wait()
 			stop()
 		}
@@ -153,6 +158,31 @@ func TestHoldsAreKeptAndFreedInASeriesOfSlowCommands(t *testing.T) {
 		eachRawHold(t, c, ttl, 1, func(_ int, conn *testConn, h rawHold) {
 			requireDuration(t, ttl-settleTime, ttl+3*settleTime, func() { h.awaitEnd(conn, 2*ttl) })
 		}).Wait()
+	})
+}
+
+// The gap between long commands is open to all others, so none waits for two, and a worker can finish its item.
+func TestOtherWritesRunBetweenLongCommands(t *testing.T) {
+	const length = 4 * time.Second
+	tag := keysOfGroups(3)[0]
+	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
+		awaitSpreadLeaders()
+		worker := connect(t, c.Nodes[0])
+		item := rawHoldKinds["reservation"](worker, tag+"jobs", 2000)
+		defer startSlowCommands(t, c.Nodes[1], 0, slowScript(tag, length))()
+		settle()
+		worker.expect(item.remove[0], ":1")
+		var writers sync.WaitGroup
+		defer writers.Wait()
+		for i, line := range []string{"SET @a 1", "SUNIONSTORE @b @c", `EVAL "redis.call('INCR', KEYS[1])" 1 @d`, "LEASE GRANT 60000"} {
+			conn := connect(t, c.Nodes[i%2])
+			writers.Go(func() {
+				for range 4 {
+					time.Sleep(time.Second) // into a command
+					requireDuration(t, 0, length+2*settleTime, func() { conn.ask(strings.ReplaceAll(line, "@", tag)) })
+				}
+			})
+		}
 	})
 }
 
@@ -191,7 +221,7 @@ func TestRenewalsWithoutEarlyAreKeptAndFreed(t *testing.T) {
 			}
 			requireDuration(t, ttl-time.Second, 2*ttl+length, func() { h.awaitEnd(conn, 2*ttl+length) })
 		})
-		defer startSlowCommands(t, c.Nodes[1], 0, slowWrite(keysOfGroups(3)[0], length))()
+		defer startSlowCommands(t, c.Nodes[1], 0, slowScript(keysOfGroups(3)[0], length))()
 		holders.Wait()
 	})
 }

@@ -1,54 +1,103 @@
 package renewal
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const (
-	// long is the length of the commands between which a group leaves time for a handover.
+	// long is the length of the commands between which a group leaves a gap.
 	long = time.Second
 	// handover is the time in which a new holder hears of its grant, and confirms it.
 	handover = 250 * time.Millisecond
 	// veryLong is the length from which a postponed expiry cannot wait for one more command. It is the
 	// shortest TTL that the guarantees cover.
 	veryLong = 2 * time.Second
-	// maxClosed bounds how long a Gate stays closed after a command.
-	maxClosed = maxGrace + 2*handover
+	maxGap   = maxGrace + 2*handover
 	// seriesGap is the longest time between two commands of a series.
-	seriesGap = maxClosed + handover
+	seriesGap     = maxGap + handover
+	maxSignatures = 16
 )
+
+// A Signature is what a command has in common with its repeats.
+type Signature struct {
+	Name    string
+	Subject string // the text, digest or function name of a script, or else the first argument
+}
 
 // Timed is a state machine whose entries are timed.
 type Timed interface {
 	Stall() *Stall
+	// Heaviest returns the signature of what did the most work among cmds, which have just been applied.
+	Heaviest(cmds [][]byte) Signature
+	// Deferral returns a substitute for cmd that has its sender propose it again, if that is possible and
+	// something in it matches. Otherwise it returns nil.
+	Deferral(cmd []byte, matches func(Signature) bool) []byte
 	// ExpiryPostponed reports whether something waits for the end of a Notice to expire.
 	ExpiryPostponed() bool
-	// SlowScript returns the text, digest or function name of the last script that was slow, or "".
-	SlowScript() string
 }
 
-// Gate leaves time for renewals, expiry and grants between the commands of a series of long ones. A lone
-// command does not close it, because renewals may be waiting behind other writes on their connections.
-// It is for one goroutine.
+// series is the long commands that have followed each other.
+type series struct {
+	took       time.Duration // the last one
+	ended      time.Time
+	signatures []Signature // never changed in place
+	varies     bool        // the last one was neither the first nor a repeat
+}
+
+func (s series) with(began time.Time, signature Signature) series {
+	next := series{took: time.Since(began), ended: time.Now()}
+	if began.Sub(s.ended) < seriesGap {
+		next.signatures = s.signatures
+	}
+	if !slices.Contains(next.signatures, signature) {
+		next.varies = len(next.signatures) > 0
+		kept := next.signatures[:min(len(next.signatures), maxSignatures-1)]
+		next.signatures = append([]Signature{signature}, kept...)
+	}
+	return next
+}
+
+// mayContinue reports whether a command is likely to be the next.
+func (s series) mayContinue(with Signature) bool {
+	return slices.Contains(s.signatures, with) || s.varies && with.Name == s.signatures[0].Name
+}
+
+// Gate keeps a long command from being repeated until the holds that it has kept alive have expired and
+// passed on. All other commands run meanwhile. It is for one goroutine.
 type Gate struct {
 	Machine Timed
 
 	postponed time.Time // when an expiry was last found to be
 }
 
-// Closed reports whether the leader should propose nothing but renewals for now. isQueued reports whether one
-// of the other commands contains a text.
-func (g *Gate) Closed(isQueued func(text string) bool) bool {
-	began, last := g.Machine.Stall().state()
-	if !began.IsZero() && time.Since(began) >= slow {
-		return true // an entry that is appended now would run at once after this command
+// Stalled reports whether a slow command is running. An entry that is appended now would follow it without a gap.
+func (g *Gate) Stalled() bool {
+	began, _ := g.Machine.Stall().state()
+	return !began.IsZero() && time.Since(began) >= slow
+}
+
+// Filter returns the commands to propose now instead of cmds, and whether it has deferred any.
+func (g *Gate) Filter(cmds [][]byte) (_ [][]byte, deferred bool) {
+	_, last := g.Machine.Stall().state()
+	if !g.inGap(last) {
+		return cmds, false
 	}
-	if last.ended.IsZero() || time.Since(last.ended) >= maxClosed {
+	cmds = slices.Clone(cmds)
+	for i, cmd := range cmds {
+		if substitute := g.Machine.Deferral(cmd, last.mayContinue); substitute != nil {
+			cmds[i], deferred = substitute, true
+		}
+	}
+	return cmds, deferred
+}
+
+func (g *Gate) inGap(after series) bool {
+	if after.ended.IsZero() || time.Since(after.ended) >= maxGap {
 		return false
 	}
-	if script := g.Machine.SlowScript(); !last.follows && (script == "" || !isQueued(script)) {
-		return false
-	}
-	if last.took >= veryLong && g.Machine.ExpiryPostponed() {
+	if after.took >= veryLong && g.Machine.ExpiryPostponed() {
 		g.postponed = time.Now()
 	}
-	return time.Since(last.ended) < handover || time.Since(g.postponed) < handover
+	return time.Since(after.ended) < handover || time.Since(g.postponed) < handover
 }

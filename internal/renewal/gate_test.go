@@ -1,11 +1,13 @@
 package renewal
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 )
 
+// machine takes commands of two letters: the name and the subject.
 type machine struct {
 	stall          *Stall
 	postponedUntil time.Time
@@ -13,45 +15,57 @@ type machine struct {
 
 func (m *machine) Stall() *Stall         { return m.stall }
 func (m *machine) ExpiryPostponed() bool { return time.Now().Before(m.postponedUntil) }
-func (m *machine) SlowScript() string    { return "slow" }
+
+func (*machine) Heaviest(cmds [][]byte) Signature {
+	return Signature{string(cmds[0][:1]), string(cmds[0][1:])}
+}
+
+func (m *machine) Deferral(cmd []byte, matches func(Signature) bool) []byte {
+	if matches(m.Heaviest([][]byte{cmd})) {
+		return []byte("deferred")
+	}
+	return nil
+}
 
 func TestGate(t *testing.T) {
 	const ms = time.Millisecond
 	for _, test := range []struct {
-		name                string
-		commands            int
-		length, rest        time.Duration
-		queued              string
-		postponed, wantOpen time.Duration // after the last command
+		name, series, next string
+		length, rest       time.Duration
+		postponed, wantGap time.Duration // after the last command
 	}{
-		{"a lone command", 1, 9000 * ms, 0, "other", 1000 * ms, 0},
-		{"the same script again", 1, 9000 * ms, 0, "slow", 1000 * ms, 1240 * ms},
-		{"nothing to expire", 2, 9000 * ms, 0, "other", 0, 250 * ms},
-		{"a series", 2, 2000 * ms, 1900 * ms, "other", 1000 * ms, 1240 * ms},
-		{"too far apart", 2, 2000 * ms, 2000 * ms, "other", 1000 * ms, 0},
-		{"expiry can wait", 2, 1990 * ms, 0, "other", 1000 * ms, 250 * ms},
-		{"too short", 5, 990 * ms, 0, "slow", 1000 * ms, 0},
-		{"postponed by other groups", 2, 9000 * ms, 0, "slow", time.Hour, 1750 * ms},
+		{"a repeat", "Ea", "Ea", 2000 * ms, 0, 1000 * ms, 1240 * ms},
+		{"another script", "Ea Ea", "Eb", 9000 * ms, 0, 1000 * ms, 0},
+		{"nothing to expire", "Ea", "Ea", 9000 * ms, 0, 0, 250 * ms},
+		{"scripts in turns", "Ea Eb Ea", "Eb", 2000 * ms, 1900 * ms, 0, 250 * ms},
+		{"none of those", "Ea Eb Ea", "Ec", 2000 * ms, 0, 0, 0},
+		{"new scripts", "Ea Eb", "Ec", 2000 * ms, 0, 0, 250 * ms},
+		{"another command", "Ea Eb", "Sa", 2000 * ms, 0, 0, 0},
+		{"too far apart", "Ea Eb", "Ea", 2000 * ms, 2000 * ms, 0, 0},
+		{"expiry can wait", "Ea", "Ea", 1990 * ms, 0, 1000 * ms, 250 * ms},
+		{"too short", "Ea Ea", "Ea", 990 * ms, 0, 1000 * ms, 0},
+		{"postponed by other groups", "Ea", "Ea", 9000 * ms, 0, time.Hour, 1750 * ms},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { // all sleeps are simulated
 				m := &machine{stall: NewStall(func(Notice) {})}
-				gate, isQueued := Gate{Machine: m}, func(text string) bool { return text == test.queued }
-				for range test.commands {
+				gate := Gate{Machine: m}
+				for cmd := range strings.FieldsSeq(test.series) {
 					time.Sleep(test.rest)
 					m.stall.Begin()
 					time.Sleep(test.length)
-					if !gate.Closed(isQueued) {
-						t.Error("open during a slow command")
+					if !gate.Stalled() {
+						t.Error("not stalled during a slow command")
 					}
-					m.stall.End()
+					m.stall.EndEntry(m, [][]byte{[]byte(cmd)})
 				}
-				ended := time.Now()
-				for m.postponedUntil = ended.Add(test.postponed); gate.Closed(isQueued); {
+				ended, next := time.Now(), [][]byte{[]byte(test.next)}
+				m.postponedUntil = ended.Add(test.postponed)
+				for _, deferred := gate.Filter(next); deferred; _, deferred = gate.Filter(next) {
 					time.Sleep(10 * ms)
 				}
-				if open := time.Since(ended); open != test.wantOpen {
-					t.Errorf("open after %v, want %v", open, test.wantOpen)
+				if gap := time.Since(ended); gap != test.wantGap || gate.Stalled() {
+					t.Errorf("a gap of %v, want %v; stalled: %t", gap, test.wantGap, gate.Stalled())
 				}
 			})
 		})

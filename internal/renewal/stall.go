@@ -38,14 +38,7 @@ type Stall struct {
 
 	mu    sync.Mutex // guards all below
 	began time.Time  // of the running command, or zero
-	last  longCommand
-}
-
-// longCommand is a command that has taken longer than long.
-type longCommand struct {
-	took    time.Duration
-	ended   time.Time
-	follows bool // it began soon after another had ended
+	last  series
 }
 
 // NewStall returns a Stall that calls notify repeatedly while a command is slow.
@@ -73,14 +66,21 @@ func (s *Stall) Begin() {
 func (s *Stall) End() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if took := time.Since(s.began); took >= long {
-		s.last = longCommand{took: took, ended: time.Now(), follows: s.began.Sub(s.last.ended) < seriesGap}
-	}
 	s.began = time.Time{}
 	s.timer.Stop()
 }
 
-func (s *Stall) state() (began time.Time, last longCommand) {
+// EndEntry is End for a log entry with cmds. It remembers a long one for the machine's Gate.
+func (s *Stall) EndEntry(m Timed, cmds [][]byte) {
+	s.mu.Lock()
+	if time.Since(s.began) >= long {
+		s.last = s.last.with(s.began, m.Heaviest(cmds))
+	}
+	s.mu.Unlock()
+	s.End()
+}
+
+func (s *Stall) state() (began time.Time, last series) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.began, s.last

@@ -199,7 +199,7 @@ func (f *FSM) applyEntry(stub *raft.Log) error {
 	}
 	if timed, ok := f.Machine.(renewal.Timed); ok {
 		timed.Stall().Begin()
-		defer timed.Stall().End()
+		defer timed.Stall().EndEntry(timed, fresh)
 	}
 	f.reached(testhook.Committed, fresh)
 	f.trace.begin(l.Index)

@@ -1,9 +1,7 @@
 package proposal
 
 import (
-	"bytes"
 	"context"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,6 +22,9 @@ const (
 	// delayPerEntry in flight replaces that when it is longer. Raft commits only 128 batches ahead of
 	// apply, and these must last through a slow command: they do for about a minute.
 	delayPerEntry = 8 * time.Millisecond
+	// deferralPause follows an entry with deferred commands, which come back at once. It also brings them
+	// together in the next entry, where the oldest runs first.
+	deferralPause = 10 * time.Millisecond
 )
 
 // proposer implements group commit: it batches all waiting commands into one log entry after
@@ -133,9 +134,14 @@ func (p *proposer) run() {
 			return
 		}
 		p.delay.Wait(p.quit)
-		p.awaitGate()
+		p.awaitSlowCommand()
 		p.replica.Pause.Wait()
-		p.propose(entry.Batch, p.take(), true)
+		sections := p.take()
+		deferred := p.deferRepeats(sections)
+		p.propose(entry.Batch, sections, true)
+		if deferred {
+			wait.Sleep(p.ctx, deferralPause)
+		}
 	}
 }
 
@@ -178,36 +184,27 @@ func (p *proposer) postponesExpiry() bool {
 	return p.gate.Machine != nil && p.replica.FeatureVersion() >= entry.FeatureV6
 }
 
-// awaitGate proposes only renewals while the gate is closed.
-func (p *proposer) awaitGate() {
-	for p.postponesExpiry() && p.gate.Closed(p.isQueued) {
+// awaitSlowCommand proposes only renewals while one is running.
+func (p *proposer) awaitSlowCommand() {
+	for p.postponesExpiry() && p.gate.Stalled() {
 		select {
 		case <-p.overdue.C:
 			p.proposeRenewals()
 		case <-p.finished:
-			p.hurryRenewals()
-		case <-time.After(renewalDelay):
+		case <-time.After(renewalDelay): // the slow entry may be a tick
 		case <-p.quit:
 			return
 		}
 	}
 }
 
-// hurryRenewals ends a delay that was meant for entries which are no longer in flight.
-func (p *proposer) hurryRenewals() {
-	if p.inFlight.Load() == 0 {
-		p.proposeRenewals()
+// deferRepeats passes sections through the gate, and reports whether that has deferred any command.
+func (p *proposer) deferRepeats(sections []entry.Section) (some bool) {
+	for i := 0; i < len(sections) && p.postponesExpiry(); i++ {
+		cmds, deferred := p.gate.Filter(sections[i].Cmds)
+		sections[i].Cmds, some = cmds, some || deferred
 	}
-}
-
-// isQueued reports whether a waiting command, other than a renewal, contains a text.
-func (p *proposer) isQueued(text string) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	wanted := []byte(text)
-	return slices.ContainsFunc(p.queue, func(s entry.Section) bool {
-		return slices.ContainsFunc(s.Cmds, func(cmd []byte) bool { return bytes.Contains(cmd, wanted) })
-	})
+	return some
 }
 
 // proposeRenewals appends the waiting renewals out of turn. Such entries would hide a stall, in
@@ -218,7 +215,7 @@ func (p *proposer) proposeRenewals() {
 	applying := p.postponesExpiry() && p.replica.Raft.CommitIndex() > p.replica.Applied()
 	p.mu.Lock()
 	kind, sections := entry.Batch, p.takeRenewals()
-	if !applying && p.inFlight.Load() > 0 && time.Since(p.progress) > fsm.LeaseTick*time.Millisecond {
+	if !applying && time.Since(p.progress) > fsm.LeaseTick*time.Millisecond {
 		kind = entry.Start
 	}
 	p.mu.Unlock()
