@@ -184,7 +184,7 @@ func TestNeighboursCostNoLock(t *testing.T) {
 		}
 		r.expect("LOCK @alock me 500", "1")
 	})
-	inRig(t, "a slow script stops the lease clock of every group", func(r *rig) {
+	inRig(t, "a slow script postpones expiry in every group", func(r *rig) {
 		r.plain("LOCK @clock me 500")
 		eval := r.table.Lookup("eval")
 		run := eval.Data

@@ -37,14 +37,14 @@ func TestGate(t *testing.T) {
 		{"a repeat", "Ea", "Ea", 2000 * ms, 0, 1000 * ms, 1240 * ms},
 		{"another script", "Ea Ea", "Eb", 9000 * ms, 0, 1000 * ms, 0},
 		{"nothing to expire", "Ea", "Ea", 9000 * ms, 0, 0, 250 * ms},
-		{"scripts in turns", "Ea Eb Ea", "Eb", 2000 * ms, 1900 * ms, 0, 250 * ms},
+		{"scripts in turns", "Ea Eb Ea", "Eb", 2000 * ms, 1700 * ms, 0, 250 * ms},
 		{"none of those", "Ea Eb Ea", "Ec", 2000 * ms, 0, 0, 0},
 		{"new scripts", "Ea Eb", "Ec", 2000 * ms, 0, 0, 250 * ms},
 		{"another command", "Ea Eb", "Sa", 2000 * ms, 0, 0, 0},
-		{"too far apart", "Ea Eb", "Ea", 2000 * ms, 2000 * ms, 0, 0},
+		{"too far apart", "Ea Eb", "Ea", 2000 * ms, 1750 * ms, 0, 0},
 		{"expiry can wait", "Ea", "Ea", 1990 * ms, 0, 1000 * ms, 250 * ms},
 		{"too short", "Ea Ea", "Ea", 990 * ms, 0, 1000 * ms, 0},
-		{"postponed by other groups", "Ea", "Ea", 9000 * ms, 0, time.Hour, 1750 * ms},
+		{"postponed by other groups", "Ea", "Ea", 9000 * ms, 0, time.Hour, 1500 * ms},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { // all sleeps are simulated

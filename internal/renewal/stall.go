@@ -9,9 +9,8 @@ import (
 const (
 	// slow is the time after which a command holds up expiry, and the interval of its notices.
 	slow = 250 * time.Millisecond
-	// maxGrace is the longest that expiry waits after a notice. With the last interval taken off, it leaves
-	// a second for the renewals that have waited behind the command.
-	maxGrace = time.Second + slow
+	// maxGrace is the longest that expiry waits after a notice, for the renewals behind the command.
+	maxGrace = time.Second
 )
 
 // A Notice says that a command is slow. All groups get it, since a renewal in any of them may be waiting
