@@ -21,7 +21,7 @@ func (e *Engine) Heaviest(cmds [][]byte) renewal.Signature {
 	}
 	_, signatures := signaturesOf(cmds[h.position])
 	s := signatures[h.inBatch]
-	return renewal.Signature{Name: strings.Clone(s.Name), Subject: strings.Clone(s.Subject)}
+	return renewal.Signature{Name: strings.Clone(s.Name), Key: strings.Clone(s.Key)}
 }
 
 // Deferral is for renewal.Timed. A batch without its commands gets the reply of one that apply has deferred.
@@ -57,6 +57,13 @@ func signatureOf(args []string) renewal.Signature {
 	if len(args) < 2 {
 		return renewal.Signature{Name: args[0]}
 	}
-	at := max(0, slices.IndexFunc(args[:len(args)-1], core.IsScriptCommand)) // also in a transaction
-	return renewal.Signature{Name: args[at], Subject: args[at+1]}
+	at := slices.IndexFunc(args[:len(args)-1], core.IsScriptCommand) // also in a transaction
+	if at < 0 {
+		return renewal.Signature{Name: args[0], Key: args[1]}
+	}
+	script := args[at+1:] // its name, the number of keys, and the keys
+	if len(script) < 3 || script[1] == "0" {
+		return renewal.Signature{Name: script[0]}
+	}
+	return renewal.Signature{Name: script[0], Key: script[2]}
 }

@@ -35,10 +35,9 @@ const briefPushTimeout = 50 * time.Millisecond
 
 func (s *segment) pushWait() pushWait {
 	isLock := func(o *op) bool { return strings.EqualFold(commands.DecodeRequest(o.call.args).Inner[0], "lock") }
-	isTransaction := func(o *op) bool { return o.tx != nil }
 	switch {
 	case s.early:
-	case s.class() != commands.RenewalBatch, slices.ContainsFunc(s.ops, isTransaction):
+	case s.class() != commands.RenewalBatch:
 		return fullPushWait
 	case s.classes != 1<<commands.RenewalBatch || slices.ContainsFunc(s.ops, isLock):
 		return briefPushWait

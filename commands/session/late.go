@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/trait"
 	"coordd/internal/renewal"
 	"coordd/store"
 )
@@ -18,8 +17,8 @@ const lateReply = time.Second
 // successfulRenewals returns 1 if an answered op is such a renewal and has succeeded. For a transaction it
 // returns such a bit for each command.
 func (o *op) successfulRenewals() (bits uint32) {
-	mayRenew := o.spec != nil && (o.tx != nil || o.spec.Is(trait.Renews|trait.LeaseDo))
-	if !mayRenew || o.early || o.err != nil || o.has().blocked != nil || o.class() != commands.RenewalBatch {
+	renews := o.spec != nil && (isRenewal(o.spec, o.args) || o.isRenewingTransaction())
+	if !renews || o.early || o.err != nil || o.has().blocked != nil {
 		return 0
 	}
 	reply := o.reply()

@@ -166,15 +166,19 @@ func (c *call) scriptName() string {
 // maxRenewalQueue is the number of bits in result.renewed.
 const maxRenewalQueue = 32
 
-// class is classOf. A short transaction in one group is a renewal if a pipeline of its commands would be one.
+// isRenewingTransaction reports a short transaction in one group that has a renewal and only fast commands.
+func (o *op) isRenewingTransaction() bool {
+	isOther := func(spec *commands.Spec, args []string) bool {
+		return spec.Data == nil || classOf(spec, args) == commands.SlowBatch
+	}
+	return o.tx != nil && o.route == inGroup && len(o.tx.Queue) <= maxRenewalQueue && o.any(isRenewal) && !o.any(isOther)
+}
+
+// class is classOf, except that such a transaction does not take turns with slow commands. It keeps its
+// place among other writes.
 func (o *op) class() commands.BatchClass {
-	if o.tx != nil && o.route == inGroup && len(o.tx.Queue) <= maxRenewalQueue {
-		isOther := func(spec *commands.Spec, args []string) bool {
-			return spec.Data == nil || classOf(spec, args) == commands.SlowBatch
-		}
-		if o.any(isRenewal) && !o.any(isOther) {
-			return commands.RenewalBatch
-		}
+	if o.isRenewingTransaction() {
+		return commands.FastBatch
 	}
 	return classOf(o.spec, o.args)
 }

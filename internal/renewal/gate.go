@@ -21,8 +21,8 @@ const (
 
 // A Signature is what a command has in common with its repeats.
 type Signature struct {
-	Name    string
-	Subject string // the text, digest or function name of a script, or else the first argument
+	Name string // of the command; for a script its text, digest or function name
+	Key  string // the first
 }
 
 // Timed is a state machine whose entries are timed.

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// machine takes commands of two letters: the name and the subject.
+// machine takes commands of two letters: the name and the key.
 type machine struct {
 	stall          *Stall
 	postponedUntil time.Time
@@ -35,11 +35,11 @@ func TestGate(t *testing.T) {
 		postponed, wantGap time.Duration // after the last command
 	}{
 		{"a repeat", "Ea", "Ea", 2000 * ms, 0, 1000 * ms, 1240 * ms},
-		{"another script", "Ea Ea", "Eb", 9000 * ms, 0, 1000 * ms, 0},
+		{"another key", "Ea Ea", "Eb", 9000 * ms, 0, 1000 * ms, 0},
 		{"nothing to expire", "Ea", "Ea", 9000 * ms, 0, 0, 250 * ms},
-		{"scripts in turns", "Ea Eb Ea", "Eb", 2000 * ms, 1700 * ms, 0, 250 * ms},
+		{"keys in turns", "Ea Eb Ea", "Eb", 2000 * ms, 1700 * ms, 0, 250 * ms},
 		{"none of those", "Ea Eb Ea", "Ec", 2000 * ms, 0, 0, 0},
-		{"new scripts", "Ea Eb", "Ec", 2000 * ms, 0, 0, 250 * ms},
+		{"new keys", "Ea Eb", "Ec", 2000 * ms, 0, 0, 250 * ms},
 		{"another command", "Ea Eb", "Sa", 2000 * ms, 0, 0, 0},
 		{"too far apart", "Ea Eb", "Ea", 2000 * ms, 1750 * ms, 0, 0},
 		{"expiry can wait", "Ea", "Ea", 1990 * ms, 0, 1000 * ms, 250 * ms},
