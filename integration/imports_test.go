@@ -100,7 +100,7 @@ func ownImport(from, to string, test bool) string {
 	if a == "raftfsm" && (to == "internal/testhook" || to == "internal/simnet" && (test || strings.HasSuffix(from, "test"))) {
 		return ""
 	}
-	if (to == "internal/resputil" || to == "internal/once") && within(a, "commands") {
+	if (to == "internal/resputil" || to == "internal/once" || to == "internal/defaultuser") && within(a, "commands") {
 		return ""
 	}
 	if to == "internal/varint" && a == "store" || to == "internal/atomicfile" && a == "raftfsm" {
@@ -133,6 +133,7 @@ var owners = []struct {
 	{"github.com/tidwall/btree", []string{"store"}, "the shape of the data is the store's secret"},
 	{"github.com/hashicorp/golang-lru", []string{"internal/renewal"}, "a cache is local to a node, so apply must not read one"},
 	{"github.com/hashicorp", []string{"raftfsm"}, "nobody else may know which Raft runs"},
+	{"github.com/coreos/etcd", []string{"raftfsm"}, "it preallocates log segments as raft-wal does"},
 	{"go.etcd.io/bbolt", []string{"raftfsm"}, "the log's files have one owner"},
 	{"github.com/cespare/xxhash", []string{"ring", "store", "raftfsm"}, "hashes that nodes must agree on are made in three places"},
 	{"github.com/redis/go-redis", append(slices.Clone(proofs), "client", "cmd/coordd/internal/remote"), "a client library is for programs and proofs, not for the server"},

@@ -190,7 +190,7 @@ func TestStorageErrorReachesTheCaller(t *testing.T) {
 	srv := start(t, server.Config{Dir: dir})
 	db := dial(t, srv)
 	must(t, db.Ping(t.Context()).Err())
-	must(t, os.Rename(dir, filepath.Join(t.TempDir(), "moved"))) // the next log segment cannot be created
+	must(t, os.Rename(dir, filepath.Join(t.TempDir(), "moved"))) // the log now takes only a limited number of segments
 	value := strings.Repeat("x", 4<<20)
 	testwait.Until(t, "a failed write", func() bool { return db.Set(t.Context(), "k", value, 0).Err() != nil })
 	if stopReason(t, srv) == nil {

@@ -7,10 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/raft-wal/types"
 	"golang.org/x/sys/unix"
 
-	"coordd/internal/atomicfile"
 	"coordd/internal/wait"
 )
 
@@ -94,39 +92,4 @@ func (d *Descriptors) endWait() {
 // ENFILE contains that of EMFILE.
 func outOfDescriptors(err error) bool {
 	return err != nil && strings.Contains(err.Error(), unix.EMFILE.Error())
-}
-
-// waitingFS waits for the descriptors that a new segment needs. raft-wal never repeats a failed
-// rotation, so it must not see the error. It does tolerate a failure to delete a segment.
-type waitingFS struct {
-	types.VFS
-	descriptors *Descriptors
-}
-
-// Create implements types.VFS.
-func (w waitingFS) Create(dir, name string, size uint64) (types.WritableFile, error) {
-	var f types.WritableFile
-	err := w.descriptors.Retry(func() (err error) {
-		f, err = w.VFS.Create(dir, name, size)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return waitingFile{f.(truncatableFile), dir, w.descriptors}, nil
-}
-
-type waitingFile struct {
-	truncatableFile
-	dir         string
-	descriptors *Descriptors
-}
-
-// Sync implements types.WritableFile. After the first sync of a file, raft-wal opens and syncs
-// its directory. A second call would skip that even if it had failed.
-func (f waitingFile) Sync() error {
-	if err := f.truncatableFile.Sync(); !outOfDescriptors(err) {
-		return err
-	}
-	return f.descriptors.Retry(func() error { return atomicfile.Sync(f.dir) })
 }

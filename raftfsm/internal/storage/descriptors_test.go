@@ -36,11 +36,12 @@ func TestLogWaitsForDescriptors(t *testing.T) {
 		kind           string
 		before, during steps
 		last           uint64
+		shortage       error
 	}{
-		"watermark":      {"bolt", nil, steps{appendEntry(1, 1)}, 1},
-		"directory sync": {"wal", steps{appendEntry(1, SegmentSize)}, steps{appendEntry(2, 1)}, 2},
-		"rotation":       {"wal", steps{appendEntry(1, 1)}, steps{appendEntry(2, SegmentSize)}, 2},
-		"truncation":     {"wal", steps{appendEntry(1, 1), appendEntry(2, 1)}, steps{func(l *Log) error { return l.DeleteRange(2, 2) }}, 1},
+		"watermark":      {"bolt", nil, steps{appendEntry(1, 1)}, 1, syscall.EMFILE},
+		"directory sync": {"wal", steps{appendEntry(1, SegmentSize)}, steps{appendEntry(2, 1)}, 2, nil}, // the directory stays open
+		"rotation":       {"wal", steps{appendEntry(1, 1)}, steps{appendEntry(2, SegmentSize)}, 2, syscall.EMFILE},
+		"truncation":     {"wal", steps{appendEntry(1, 1), appendEntry(2, 1)}, steps{func(l *Log) error { return l.DeleteRange(2, 2) }}, 1, syscall.EMFILE},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -63,7 +64,7 @@ func TestLogWaitsForDescriptors(t *testing.T) {
 				release := exhaustDescriptors(t)
 				go run(c.during)
 				time.Sleep(2 * stallLimit)
-				if err := d.Shortage(); !errors.Is(err, syscall.EMFILE) {
+				if err := d.Shortage(); !errors.Is(err, c.shortage) {
 					t.Errorf("the shortage is reported as %v", err)
 				}
 				release()

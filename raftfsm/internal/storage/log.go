@@ -44,12 +44,13 @@ type Log struct {
 
 	descriptors *Descriptors // may be nil
 
-	dir   string  // for messages
-	files *trimFS // nil unless the backend preallocates
-	queue writeQueue
-	stubs stubs
-	mark  *watermark
-	fatal func(error)
+	dir      string  // for messages
+	files    *trimFS // nil unless the backend preallocates
+	queue    writeQueue
+	stubs    stubs
+	mark     *watermark
+	location location // of its database, which stays open
+	fatal    func(error)
 
 	retention   *retention // may be nil
 	maxRetained uint64     // entries

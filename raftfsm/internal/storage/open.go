@@ -46,6 +46,7 @@ func Open(dir string, c Config) (*Log, *SnapshotStore, error) {
 	if err != nil {
 		return nil, nil, errors.Join(err, logs.Close())
 	}
+	snaps.log = logs.location
 	logs.retention, logs.maxRetained = &snaps.retention, maxRetainedIntervals*c.SnapshotEntries
 	return logs, snaps, nil
 }
@@ -80,6 +81,9 @@ func openLogDir(dir string, c Config) (*Log, error) {
 	}
 	log := newLog(store, logDir, mark, c.Fatal)
 	log.descriptors, mark.descriptors = c.Descriptors, c.Descriptors
+	if log.location, err = locate(logDatabase(logDir, c.Kind)); err != nil {
+		return nil, errors.Join(err, log.Close())
+	}
 	return log, nil
 }
 

@@ -23,6 +23,7 @@ type SnapshotStore struct {
 	raft.SnapshotStore
 	quiet      *raft.FileSnapshotStore // the same files, without logging
 	dir        string                  // of the group; "" in memory
+	log        location
 	mark       *watermark
 	retention  retention
 	order      snapshotOrder
@@ -77,6 +78,9 @@ func (s *SnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 
 // Create implements raft.SnapshotStore.
 func (s *SnapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, t raft.Transport) (raft.SnapshotSink, error) {
+	if err := s.log.check(); err != nil { // the log would be truncated for a snapshot in another directory
+		return nil, err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	sink, err := s.SnapshotStore.Create(v, index, term, c, ci, t)
@@ -102,7 +106,7 @@ func (s *SnapshotStore) Unfinished() int64 { return s.unfinished.Load() }
 // DropOlder deletes all snapshots but the newest, unless one is being written. One that it
 // fails to delete goes with a later snapshot.
 func (s *SnapshotStore) DropOlder() {
-	if s.dir == "" {
+	if s.dir == "" || s.log.check() != nil {
 		return
 	}
 	s.mu.Lock()

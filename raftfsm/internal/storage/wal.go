@@ -21,7 +21,17 @@ import (
 
 // openWAL opens or creates a raft-wal log and recovers it from a crash.
 func openWAL(dir string, c Config) (Backend, error) {
-	return openWALOn(dir, &trimFS{VFS: waitingFS{fs.New(), c.Descriptors}}, &metadb.BoltMetaDB{}, c.Logger)
+	segments, err := openSegmentDir(dir, c.Descriptors)
+	if err != nil {
+		return nil, classifyOpenError(dir, err)
+	}
+	log, err := openWALOn(dir, &trimFS{VFS: segments}, &metadb.BoltMetaDB{}, c.Logger)
+	if err != nil {
+		_ = segments.handle.Close() // it is read-only
+		return nil, err
+	}
+	log.(*walLog).dir = segments.handle
+	return log, nil
 }
 
 // inspectWAL opens a log for reading. It runs the same recovery as openWAL but
@@ -122,6 +132,7 @@ func (t *trackingFS) OpenWriter(dir, name string) (types.WritableFile, error) {
 type walLog struct {
 	*wal.WAL
 	files    *trimFS      // nil if the log is only inspected
+	dir      *os.File     // of segmentDir; likewise
 	deleting sync.RWMutex // write-locked while segments may be deleted
 }
 
@@ -155,6 +166,9 @@ func (w *walLog) DeleteRange(from, to uint64) error {
 // past the end waits for the rotation and changes nothing.
 func (w *walLog) Close() error {
 	_ = w.DeleteRange(math.MaxUint64, math.MaxUint64) // fails only if already closed
+	if w.dir != nil {
+		defer w.dir.Close()
+	}
 	return w.WAL.Close()
 }
 
