@@ -90,7 +90,7 @@ func (c *Reconciler) reconcile() (changed bool, err error) {
 	if c.matches() || r.ID != meta && r.FeatureVersion() >= entry.FeatureV2 && c.Registry.SyncBriefly(c.Context) != nil {
 		return false, nil
 	}
-	if s, found := nextAddressChange(r.Servers(), c.Registry.Members()); found {
+	if s, found := c.addresses().nextChange(); found {
 		return true, c.setServer(s)
 	}
 	p := c.Registry.Placement()
@@ -111,38 +111,18 @@ func (c *Reconciler) setServer(s cluster.Server) error {
 // matches reports whether the configuration matches the local registry.
 func (c *Reconciler) matches() bool {
 	group, p, servers, members := c.Replica.ID, c.Registry.Placement(), c.Replica.Servers(), c.Registry.Members()
-	_, moved := nextAddressChange(servers, members)
+	_, moved := addressPlan{servers, members, c.reaches}.nextChange()
 	return !moved && len(c.surplus(p)) == 0 && !slices.ContainsFunc(members, func(m cluster.Member) bool {
 		return p.Assigns(group, m.ID) && !cluster.HasVoter(servers, m.ID) || group == meta && !cluster.HasServer(servers, m.ID)
 	})
 }
 
-// nextAddressChange returns a server with the address that it should get next. Raft takes no
-// address twice, and two nodes may have swapped theirs, so one that still has an address which it
-// has left gets an unreachable one first.
-func nextAddressChange(servers []cluster.Server, members []cluster.Member) (_ cluster.Server, found bool) {
-	byID := map[string]cluster.Server{}
-	for _, s := range servers {
-		byID[s.ID] = s
-	}
-	for _, m := range members {
-		s, included := byID[m.ID]
-		if !included || s.PeerAddr == m.PeerAddr {
-			continue
-		}
-		s.PeerAddr = m.PeerAddr
-		for _, other := range members {
-			if displaced := byID[other.ID]; displaced.PeerAddr == m.PeerAddr && other.PeerAddr != m.PeerAddr {
-				displaced.PeerAddr = cluster.Unreachable + m.PeerAddr
-				return displaced, true
-			}
-		}
-		return s, true
-	}
-	return cluster.Server{}, false
+func (c *Reconciler) addresses() addressPlan {
+	return addressPlan{servers: c.Replica.Servers(), members: c.Registry.Members(), reaches: c.reaches}
 }
 
-// nextAddition returns a learner to add, or a voter that has caught up as a learner in this term.
+// nextAddition returns a learner to add, or a voter that has caught up as a learner in this term. If a
+// learner's address is taken, it returns the change that frees it.
 func (c *Reconciler) nextAddition(p *registry.Record, term uint64) (_ cluster.Server, found bool) {
 	r, servers := c.Replica, c.Replica.Servers()
 	for _, m := range c.Registry.Members() {
@@ -150,7 +130,9 @@ func (c *Reconciler) nextAddition(p *registry.Record, term uint64) (_ cluster.Se
 		case !cluster.HasServer(servers, m.ID):
 			// With a placement, the node first has to create its replica.
 			if r.ID == meta || assigned && (!c.Groups.Placed() || c.responds(r.ID, m)) {
-				return cluster.Server{ID: m.ID, PeerAddr: m.PeerAddr}, true
+				if change, possible := c.addresses().stepToward(cluster.Server{ID: m.ID, PeerAddr: m.PeerAddr}); possible {
+					return change, true
+				}
 			}
 		case assigned && !cluster.HasVoter(servers, m.ID) && c.Leadership.CaughtUp(m) && r.ServingTerm() == term:
 			return cluster.Server{ID: m.ID, PeerAddr: m.PeerAddr, Voter: true}, true

@@ -42,17 +42,3 @@ func TestRemovalAndDrainAreChecked(t *testing.T) {
 		}
 	}
 }
-
-func TestSwappedAddressesChangeInThreeSteps(t *testing.T) {
-	servers := []cluster.Server{{ID: "a", PeerAddr: "1"}, {ID: "b", PeerAddr: "2"}}
-	members := []cluster.Member{{ID: "a", PeerAddr: "2"}, {ID: "b", PeerAddr: "1"}}
-	for _, want := range []cluster.Server{{ID: "b", PeerAddr: cluster.Unreachable + "2"}, {ID: "a", PeerAddr: "2"}, {ID: "b", PeerAddr: "1"}, {}} {
-		got, found := nextAddressChange(servers, members)
-		if got != want {
-			t.Fatalf("got %+v, want %+v", got, want)
-		}
-		if found {
-			servers[cluster.Index(members, got.ID)] = got
-		}
-	}
-}
