@@ -11,6 +11,13 @@ import (
 // abandonAfter is how long Close waits for a failed node, whose disk may never respond.
 const abandonAfter = 5 * time.Second
 
+// BeginShutdown makes the node hand over its groups, and lead from then on only where no other voter can.
+// It does not wait. The node votes and serves requests until Close.
+func (n *Node) BeginShutdown() {
+	n.drain.Stopping.Store(true)
+	n.activity.Notify()
+}
+
 // Close is a graceful shutdown. It transfers leadership if that is quick, takes a snapshot if that
 // speeds up the next start, and releases the node's goroutines, connections and files. It must be
 // called once, also after a fatal error.

@@ -70,6 +70,10 @@ func (n *Node) Disk() DiskStatus { return n.disk.Status() }
 // DescriptorShortage returns the cause while storage waits for a file descriptor, and otherwise nil.
 func (n *Node) DescriptorShortage() error { return n.env.Descriptors.Shortage() }
 
+// DirectoryLost returns what has happened to the data directory if it was deleted, moved or replaced while
+// the node ran, and otherwise nil.
+func (n *Node) DirectoryLost() error { return n.directory.Lost() }
+
 // Members returns the nodes in this node's registry, ordered by ID.
 func (n *Node) Members() []Member { return n.registry.Members() }
 

@@ -51,6 +51,7 @@ type Node struct {
 	confirmer  *readindex.Confirmer
 	versions   *feature.Versions
 	disk       *compaction.DiskMonitor
+	directory  *monitor.Directory
 	drain      *leadership.Drain
 	broadcasts *rpc.Broadcaster
 	bootstrap  *bootstrap.Bootstrap
@@ -101,9 +102,10 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.env.Descriptors.Enable(n.ctx, cfg.Log)
 	if !cfg.Ephemeral {
 		n.disk.Start(n.ctx, &n.activity, n.running.Go)
+		n.running.Go(func() { n.directory.Run(n.ctx) })
 	}
 	for _, task := range []func(){
-		n.joiner.Run, n.departure.Run, reaper.Run, n.monitor.Run, n.host.run,
+		n.joiner.Run, n.joiner.Inviter.Run, n.departure.Run, reaper.Run, n.monitor.Run, n.host.run,
 		func() { n.env.Journal.Run(n.ctx.Done()) },
 		func() { // no node can return to release 0.1.0 from feature version 2
 			n.env.EnableJournal(n.ctx, func() bool { return len(n.routes.Locals()) > 2 && n.FeatureVersion() >= entry.FeatureV2 })
@@ -144,12 +146,11 @@ func (n *Node) wirePeers() {
 	n.versions = &feature.Versions{Survey: func() monitor.Survey { return n.monitor.Survey(monitor.SurveyInterval, nil) }}
 	n.monitor = monitor.New(monitor.Config{
 		Context: n.ctx, Self: n.self, Peers: n.peers, Clock: cfg.hooks.Clock, Idle: cfg.Idle, Log: cfg.Log,
-		Nodes: func() map[string]Member { return n.routes.Nodes() },
-		Replicas: func() []*replica.Replica {
-			return collect(n.host, func(g *Group) *replica.Replica { return g.replica })
-		},
-		Placed:  func() bool { return n.routes.Placed() },
-		Allowed: n.versions.Allowed, OnSurvey: n.surveyed,
+		Nodes:    func() map[string]Member { return n.routes.Nodes() },
+		Replicas: n.replicas,
+		Stopping: func() bool { return n.drain.Stopping.Load() },
+		Placed:   func() bool { return n.routes.Placed() },
+		Allowed:  n.versions.Allowed, OnSurvey: n.surveyed,
 		OnDivergence: func(group uint32) {
 			n.fatal(storage.Damaged(n.dir.Path, "the state of group %d on this node differs from that of the majority", group))
 		},
@@ -185,6 +186,7 @@ func (n *Node) wireReplicas() {
 			return collect(n.host, func(g *Group) *compaction.Snapshotter { return g.snapshots })
 		},
 	}
+	n.directory = &monitor.Directory{Dir: n.dir, Replicas: n.replicas, Log: cfg.Log}
 	reads := readindex.Config{Peers: n.peers, Lease: cfg.lease(), Clock: cfg.hooks.BootTime, Reader: func(group uint32) *readindex.Reader {
 		if l := n.routes.Local(group); l != nil {
 			return l.Reads
@@ -233,6 +235,9 @@ func (n *Node) wireMembership() {
 	}, n.server)
 	n.joiner = &membership.Joiner{
 		Admin: n.admin, Zone: cfg.Zone, Moved: n.dialer.Link.Moved,
+		Inviter: &membership.Inviter{
+			View: n.view, BootstrapsAlone: cfg.BootstrapExpect == 1 && cfg.FixedPeerAddr, ClusterID: n.Cluster, Link: n.dialer.Link,
+		},
 		FeatureVersion: func() int {
 			_, highest := n.versions.Range()
 			return highest
@@ -287,6 +292,10 @@ func (n *Node) checkFiles(group uint32, found storage.State) error {
 		}
 	}
 	return n.bootstrap.CheckLog(group, max(found.Last, found.Snapshot))
+}
+
+func (n *Node) replicas() []*replica.Replica {
+	return collect(n.host, func(g *Group) *replica.Replica { return g.replica })
 }
 
 func (n *Node) leaderships() []*leadership.Group {

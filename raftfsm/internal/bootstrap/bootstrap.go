@@ -55,6 +55,8 @@ type Bootstrap struct {
 	remembered map[uint32]testimony // by group; written only while the node starts
 	duplicate  duplicateGuard
 
+	warnOfInvitation sync.Once
+
 	mu         sync.Mutex // guards all below
 	existing   string     // a cluster that a self-repairing node has heard of
 	introduced []string   // addresses of its members
@@ -67,6 +69,7 @@ func New(cfg Config, s *rpc.Server) *Bootstrap {
 	b.duplicate.cfg = &b.cfg
 	b.noteHold(b.hold(0, nil))
 	s.HandleInline(rpc.Hello, func(r rpc.Request, respond peer.Respond) { respond(json.Marshal(b.serveHello(r))) })
+	s.HandleInline(rpc.Invite, func(r rpc.Request, respond peer.Respond) { respond(nil, b.serveInvite(r.Body)) })
 	s.Handle(rpc.Promise, func(r rpc.Request) ([]byte, error) { return nil, b.servePromise(r.From.Node, r.Body) })
 	s.Handle(rpc.Form, func(r rpc.Request) ([]byte, error) { return nil, b.serveForm(r) })
 	return b

@@ -19,12 +19,14 @@ import (
 // first election.
 const drainFileName = "drained"
 
-// Drain keeps this node from leading while the registry marks it as drained.
+// Drain keeps this node from leading while the registry marks it as drained or removed, and once it is stopping.
 type Drain struct {
 	note     storage.Note
 	nodeID   string
 	registry *registry.Client
 	log      *slog.Logger
+
+	Stopping atomic.Bool // set when it has closed its client ports
 
 	mu      sync.Mutex  // held while the file is changed
 	present atomic.Bool // the file is
@@ -38,8 +40,10 @@ func NewDrain(dir *storage.Dir, nodeID string, r *registry.Client, log *slog.Log
 	return d
 }
 
-// Active reports whether this node is drained.
-func (d *Drain) Active() bool { return d.present.Load() || d.registry.IsDrained(d.nodeID) }
+// Active reports whether this node should not lead.
+func (d *Drain) Active() bool {
+	return d.present.Load() || d.Stopping.Load() || !d.registry.MayLead(d.nodeID)
+}
 
 // Sync catches up with the registry and makes the file agree with it.
 func (d *Drain) Sync(ctx context.Context) (err error) {
@@ -63,7 +67,7 @@ func (d *Drain) Sync(ctx context.Context) (err error) {
 	return nil
 }
 
-// Enforce hands over every group that this node leads while it is drained, until ctx ends.
+// Enforce hands over every group that this node leads while the drain is active, until ctx ends.
 func (d *Drain) Enforce(ctx context.Context, activity *wait.Activity, groups func() []*Group) {
 	activity.Every(ctx, cluster.PollInterval, func() {
 		if d.present.Load() != d.registry.IsDrained(d.nodeID) {
@@ -90,7 +94,7 @@ func (d *Drain) Enforce(ctx context.Context, activity *wait.Activity, groups fun
 // yield transfers leadership to an eligible voter once one has caught up. An earlier
 // transfer would only block writes.
 func (g *Group) yield() {
-	if next, found := g.successor(g.eligibleVoters()); found {
+	if next, found := g.successor(g.eligibleVoters()); found && !next.Stopping {
 		if _, ok := g.keepsUp(next.Member); ok {
 			g.logFailure(g.Transfer(next.Member))
 		}

@@ -145,15 +145,24 @@ const resignLimit = 2*time.Second + connectLimit
 // ResignAll is part of a graceful shutdown. It spares clients the wait for an election.
 func ResignAll(groups []*Group) {
 	limit, done := time.After(resignLimit), rpc.FanOut(groups, func(g *Group) bool {
-		if g.ServingTerm() != 0 && len(g.Servers()) > 1 {
-			g.logFailure(g.Resign())
-		}
+		g.resignBeforeStop()
 		return true
 	})
 	for range groups {
 		select {
 		case <-done:
 		case <-limit:
+			return
+		}
+	}
+}
+
+// resignBeforeStop also waits for a transfer that is under way, which the stop would cut short.
+func (g *Group) resignBeforeStop() {
+	for g.ServingTerm() != 0 && len(g.Servers()) > 1 {
+		err := g.Resign()
+		if !errors.Is(err, raft.ErrLeadershipTransferInProgress) || !wait.Sleep(g.Context, cluster.RetryDelay) {
+			g.logFailure(err)
 			return
 		}
 	}
@@ -168,6 +177,7 @@ func (g *Group) YieldToReadyVoter() {
 }
 
 // successor picks the voter, other than this node, that can win an election and has applied the most.
+// One that is stopping is the last resort: when all nodes leave, one of them has to remove the others.
 func (g *Group) successor(voters []cluster.Member) (best monitor.Progress, found bool) {
 	candidates, commit := cluster.Without(voters, g.Env.NodeID), g.Raft.CommitIndex()
 	results := rpc.FanOut(candidates, func(m cluster.Member) monitor.Progress { return g.Progress(g.ID, m) })
@@ -175,10 +185,11 @@ func (g *Group) successor(voters []cluster.Member) (best monitor.Progress, found
 	for range candidates {
 		select {
 		case p := <-results:
-			if p.Err != nil || p.CutOff || found && p.Applied <= best.Applied {
+			if p.Err != nil || p.CutOff || found && !isBetterSuccessor(p, best) {
 				continue
 			}
-			if best, found = p, true; p.Applied+closeEnough >= commit {
+			best, found = p, true
+			if !p.Stopping && p.Applied+closeEnough >= commit {
 				enough = time.After(successorGrace)
 			}
 		case <-enough:
@@ -186,6 +197,13 @@ func (g *Group) successor(voters []cluster.Member) (best monitor.Progress, found
 		}
 	}
 	return best, found
+}
+
+func isBetterSuccessor(p, than monitor.Progress) bool {
+	if p.Stopping != than.Stopping {
+		return than.Stopping
+	}
+	return p.Applied > than.Applied
 }
 
 func (g *Group) drained(m cluster.Member) bool { return g.Registry.IsDrained(m.ID) }
@@ -210,7 +228,7 @@ func (g *Group) probeSuccessor(m cluster.Member) (p monitor.Progress, ok bool) {
 		return p, false
 	}
 	p, ok = g.keepsUp(m)
-	return p, ok && !p.CutOff && g.Registry.MayLead(m.ID)
+	return p, ok && !p.CutOff && !p.Stopping && g.Registry.MayLead(m.ID)
 }
 
 func (g *Group) canTakeOver(m cluster.Member) bool {

@@ -18,6 +18,7 @@ import (
 // group's Reconciler does the rest.
 type Joiner struct {
 	*Admin
+	Inviter        *Inviter
 	Zone           string
 	FeatureVersion func() int            // the highest of this node's groups
 	Form           func() bootstrap.Form // without voters
@@ -27,6 +28,7 @@ type Joiner struct {
 // Run registers this node whenever the registry lacks its current addresses, until it stops.
 func (j *Joiner) Run() {
 	wait.EveryTick(j.Context, cluster.MembershipInterval, func() {
+		j.Inviter.RecordAddress()
 		m, _ := j.Registry.Member(j.Self.ID)
 		if m == j.Self && j.Registry.Zone(m.ID) == j.Zone || j.Registry.IsRemoved(j.Self.ID) {
 			return

@@ -48,12 +48,13 @@ func (a *Admin) LeaveBeforeClose(ctx context.Context) error {
 	go wait.Every(ctx, leaveLogInterval, func() {
 		a.Log.Warn("waiting to leave the cluster, which still needs this node's data directory", "reason", obstacle())
 	})
+	hadPeers := len(a.Groups.Nodes()) > 1
 	for !a.departure.done() {
 		if a.Context.Err() != nil {
 			return cluster.ErrStopping
 		}
 		if len(a.Groups.Nodes()) == 1 && a.inMetaGroup(a.Self.ID) {
-			if refusal.Load() != nil {
+			if hadPeers {
 				wait.Sleep(ctx, lastNodeGrace)
 			}
 			return errLastMember

@@ -62,7 +62,7 @@ func (c *Client) MarkRemoved(ctx context.Context, id string) error {
 
 // Forget deletes a node's tombstone, and what the node has registered since it got that.
 func (c *Client) Forget(ctx context.Context, id string) error {
-	_, err := c.propose(ctx, append(deletions(id), change{Name: GonePrefix + id})...)
+	_, err := c.propose(ctx, append(deletions(id), change{Name: firstPrefix + id}, change{Name: GonePrefix + id})...)
 	return err
 }
 
@@ -75,6 +75,16 @@ func (c *Client) SetDrained(ctx context.Context, id string, drained bool) error 
 	ch := change{Name: drainPrefix + id}
 	if drained {
 		ch.Value = new("yes")
+	}
+	_, err := c.propose(ctx, ch)
+	return err
+}
+
+// SetFirstNode sets what FirstNode returns.
+func (c *Client) SetFirstNode(ctx context.Context, id, addr string) error {
+	ch := change{Name: firstPrefix + id}
+	if addr != "" {
+		ch.Value = &addr
 	}
 	_, err := c.propose(ctx, ch)
 	return err

@@ -37,6 +37,7 @@ type Registry struct {
 const (
 	drainPrefix = "drain/"  // + node ID: the node should not lead; from feature version 2
 	zonePrefix  = "zone/"   // + node ID: its zone
+	firstPrefix = "first/"  // + node ID: see FirstNode
 	skippedName = "skipped" // see Skipped; from feature version 4
 
 	NodePrefix    = "node/"     // + node ID: a Member

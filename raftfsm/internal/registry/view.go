@@ -76,6 +76,16 @@ func (r *Registry) Zone(id string) string {
 	return zone
 }
 
+// FirstNode returns the peer address of a node that would bootstrap alone on an empty directory, or "".
+// It outlasts the node's removal.
+func (r *Registry) FirstNode(id string) string {
+	addr, _ := r.Get(firstPrefix + id)
+	return addr
+}
+
+// FirstNodes returns all those addresses, by node ID.
+func (r *Registry) FirstNodes() map[string]string { return r.List(firstPrefix) }
+
 // Placement says which groups exist and where they should run. Each group's leader moves
 // its Raft configuration toward it.
 type Placement struct {

@@ -20,6 +20,7 @@ const (
 	Hello     peer.Verb = 5 // package bootstrap
 	Promise   peer.Verb = 6
 	Form      peer.Verb = 7
+	Invite    peer.Verb = 24
 	Transfer  peer.Verb = 9 // package leadership
 	Connect   peer.Verb = 23
 	Join      peer.Verb = 8 // package membership
@@ -78,7 +79,7 @@ func (s *Server) IsMember(from peer.Identity) bool {
 
 // Serve answers a request. Nodes outside the cluster may only bootstrap, join and ask for the status.
 func (s *Server) Serve(from peer.Identity, v peer.Verb, body []byte, respond peer.Respond) {
-	public := v == Hello || v == Promise || v == Form || v == Status || v == Survey || v == Join && from.Cluster == ""
+	public := v == Hello || v == Promise || v == Form || v == Invite || v == Status || v == Survey || v == Join && from.Cluster == ""
 	switch member, handler := s.IsMember(from), s.handlers[v]; {
 	case !member && !public:
 		respond(nil, fmt.Errorf("this node belongs to cluster %q, not %q", s.clusterID(), from.Cluster))
