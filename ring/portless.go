@@ -2,21 +2,23 @@ package ring
 
 import "slices"
 
-// Substitutes maps each node without a client port to the node that clients are sent to instead.
-// Any node will do, since it forwards commands; all choose the same one. A node that has no port
+// Substitutes maps each node that is leaving or has no client port to the node that clients are sent to
+// instead. Any node will do, since it forwards commands; all choose the same one. A node that has no port
 // itself shows its in-process clients the real cluster.
 func (t Topology) Substitutes() (byID map[string]string) {
-	first := slices.IndexFunc(t.Nodes, func(n Node) bool { return !n.NoClientPort && !n.Down() })
-	if self, _ := t.Node(t.Self); self.NoClientPort || first < 0 {
-		return nil
-	}
+	closed := slices.Clone(t.Leaving)
 	for _, n := range t.Nodes {
 		if n.NoClientPort {
-			if byID == nil {
-				byID = map[string]string{}
-			}
-			byID[n.ID] = t.Nodes[first].ID
+			closed = append(closed, n.ID)
 		}
+	}
+	first := slices.IndexFunc(t.Nodes, func(n Node) bool { return !slices.Contains(closed, n.ID) && !n.Down() })
+	if len(closed) == 0 || slices.Contains(closed, t.Self) || first < 0 {
+		return nil
+	}
+	byID = map[string]string{}
+	for _, id := range closed {
+		byID[id] = t.Nodes[first].ID
 	}
 	return byID
 }
@@ -27,7 +29,7 @@ func (t Topology) withSubstitutes() Topology {
 	if substitutes == nil {
 		return t
 	}
-	t.Nodes = slices.DeleteFunc(slices.Clone(t.Nodes), func(n Node) bool { return n.NoClientPort })
+	t.Nodes = slices.DeleteFunc(slices.Clone(t.Nodes), func(n Node) bool { return substitutes[n.ID] != "" })
 	t.Groups = slices.Clone(t.Groups)
 	for i := range t.Groups {
 		g := &t.Groups[i]

@@ -22,6 +22,9 @@ type Topology struct {
 	AnyHost bool
 	// LastMaster is the ID of the last leader of group 1 that Self knew, or "".
 	LastMaster string
+	// Leaving has the IDs of other nodes that are leaving the cluster. They need not be in Nodes, but may
+	// still lead a group; see Substitutes.
+	Leaving []string
 }
 
 // Node is one member of the cluster.

@@ -1,10 +1,13 @@
 package server_test
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
+	"coordd/internal/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 )
@@ -31,4 +34,31 @@ func TestNodesLeaveDownToTheLast(t *testing.T) {
 	last.Restart()
 	must(t, last.Server().WaitReady(ctx))
 	must(t, dial(t, last.Server()).Get(ctx, "k").Err())
+}
+
+// Without a quorum, Close waits for ever. The program can end that wait.
+func TestEmbedderBoundsTheWaitToLeave(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(*server.Server) error{
+		"Kill": (*server.Server).Kill,
+		"Leave": func(srv *server.Server) error {
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+			defer cancel()
+			return srv.Leave(ctx)
+		},
+	} {
+		other := start(t, server.Config{})
+		srv, err := server.Start(t.Context(), server.Config{
+			Dir: t.TempDir(), Addr: anyPort, Join: []string{other.PeerAddr()}, Settings: map[string]string{"leave-on-shutdown": "yes"},
+		})
+		must(t, err)
+		must(t, srv.WaitReady(t.Context()))
+		must(t, other.Kill())
+		closed := make(chan error, 1)
+		go func() { closed <- srv.Close() }()
+		<-srv.Done()
+		ended := make(chan error, 1)
+		go func() { ended <- end(srv) }()
+		testwait.Until(t, name+" to end the wait", func() bool { return len(closed)+len(ended) == 2 })
+	}
 }

@@ -16,13 +16,13 @@ import (
 	"path/filepath"
 	"strconv"
 
+	"coordd/internal/textfile"
 	"coordd/internal/wait"
 	"coordd/server/internal/listen"
 	"coordd/server/internal/node"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/testmode"
-	"coordd/server/internal/textfile"
 )
 
 var (
@@ -211,8 +211,8 @@ func (s *Server) stopped() bool { return wait.IsClosed(s.done) }
 // Close is a graceful shutdown. It answers the running commands for up to 2 seconds, disconnects
 // clients, hands over leadership, and releases the node's ports, files and goroutines. The node
 // remains a cluster member, unless leave-on-shutdown is set. Close then waits until the cluster can
-// do without the node; if Kill or the loss of every leader ends that wait, it returns an error, and
-// the cluster still needs the directory. Close may be called more than once.
+// do without the node; a voter waits even through an outage. To bound that wait, call Leave or Kill, instead
+// of Close or beside it. After an error the cluster still needs the directory. Close may be called more than once.
 func (s *Server) Close() error {
 	s.stop()
 	<-s.released

@@ -52,8 +52,11 @@ func restoreCommand() *cobra.Command {
 		if *asJSON {
 			return remote.WriteJSON(cmd.OutOrStdout(), result)
 		}
-		cmd.Printf("restored %s\nnext: coordd serve --dir %s --raft-log %s, then start the other nodes with --join on new directories\n",
-			describeBackup(result.Backup), *dir, *raftLog)
+		cmd.Println("restored", describeBackup(result.Backup))
+		if result.Password != "" {
+			cmd.Println(result.Password)
+		}
+		cmd.Printf("next: coordd serve --dir %s --raft-log %s, then start the other nodes with --join on new directories\n", *dir, *raftLog)
 		return nil
 	}
 	return cmd

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -121,6 +122,9 @@ func printStatus(stdout io.Writer, r health.Report) error {
 	row("State:", r.State+toleranceText(r))
 	row("Feature version:", r.FeatureVersion)
 	row("Replicas:", replicasText(r))
+	for _, text := range passwordTexts(r.Nodes) {
+		row("Password:", text)
+	}
 	if n := fullestDisk(r.Nodes); n != nil {
 		row("Fullest disk:", fmt.Sprintf("%s (%s)", n.Disk, n.Name()))
 	}
@@ -166,6 +170,31 @@ func printStatus(stdout io.Writer, r health.Report) error {
 		row(g.ID, slots, leader, g.Term, g.Commit, fmt.Sprintf("%d/%d", g.HealthyVoters, g.Voters), g.FailureTolerance, votersText(r, g))
 	}
 	return w.Flush()
+}
+
+// passwordTexts says whether clients have to log in. It names the nodes if they differ, or if some that are up do not say.
+func passwordTexts(nodes []health.Node) (texts []string) {
+	names := map[string][]string{}
+	complete := true
+	for _, n := range nodes {
+		if n.Password == nil {
+			complete = complete && !n.Up
+			continue
+		}
+		text := "none"
+		if n.Password.Required {
+			text = "required"
+		}
+		text += " (" + n.Password.Source + ")"
+		names[text] = append(names[text], n.Name())
+	}
+	for _, text := range slices.Sorted(maps.Keys(names)) {
+		if len(names) > 1 || !complete {
+			text += " on " + strings.Join(names[text], ", ")
+		}
+		texts = append(texts, text)
+	}
+	return texts
 }
 
 // fullestDisk returns the node that has the least disk space to spare, or nil if none is known.

@@ -41,3 +41,16 @@ func TestStatusPrintsWarnings(t *testing.T) {
 		t.Errorf("%v\n%s", err, &out)
 	}
 }
+
+func TestStatusNamesTheNodesWhosePasswordsDiffer(t *testing.T) {
+	required := health.Node{Addr: "a:1", Up: true, Password: &health.Password{Required: true, Source: "requirepass"}}
+	for want, other := range map[string]health.Node{
+		"required (requirepass)":                               {Addr: "b:1"},
+		"required (requirepass) on a:1":                        {Addr: "b:1", Up: true},
+		"none (aclfile) on b:1; required (requirepass) on a:1": {Addr: "b:1", Up: true, Password: &health.Password{Source: "aclfile"}},
+	} {
+		if got := strings.Join(passwordTexts([]health.Node{required, other}), "; "); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

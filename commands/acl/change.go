@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/defaultuser"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
@@ -23,7 +24,8 @@ const tries = 100
 func (u *Users) change(c *commands.Client, args []string, f func(users map[string]*User) (rules map[string]string, refusal resp.Reply)) resp.Reply {
 	for range tries {
 		u.mu.Lock()
-		index, users, stored, defaultRules := u.index, u.users, u.areStored, u.defaultRules()
+		index, users := u.index, u.users
+		current, stored := u.rules()
 		u.mu.Unlock()
 		if refusal := u.Still(c, args); refusal.IsError() {
 			return refusal
@@ -32,11 +34,10 @@ func (u *Users) change(c *commands.Client, args []string, f func(users map[strin
 		if refusal.IsError() || len(rules) == 0 {
 			return refusal
 		}
-		if !stored && u.filed { // from now on the cluster decides about all of them
-			own := maps.Clone(u.own)
-			own[commands.DefaultUser] = defaultRules
-			maps.Copy(own, rules)
-			rules = own
+		declared := u.settings.HasACLFile || len(u.settings.Users) > 0
+		if !stored && declared { // from now on the cluster decides about all of them
+			maps.Copy(current, rules)
+			rules = current
 		}
 		args := []string{PutName, strconv.FormatUint(index, 10)}
 		for _, name := range slices.Sorted(maps.Keys(rules)) {
@@ -173,6 +174,9 @@ func (u *Users) load(c *commands.Client, args []string) resp.Reply {
 	if wrong != "" {
 		return resp.Error("ERR " + resputil.OneLine(wrong) + "WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
 	}
+	if loaded[commands.DefaultUser] == "" {
+		loaded[commands.DefaultUser] = defaultuser.OpenRules
+	}
 	reply := u.change(c, args, func(users map[string]*User) (map[string]string, resp.Reply) {
 		rules := maps.Clone(loaded)
 		for name := range users {
@@ -224,9 +228,6 @@ func (u *Users) parseFile(file, content string) (rules map[string]string, wrong 
 			}
 		}
 		rules[user.name] = user.String()
-	}
-	if rules[commands.DefaultUser] == "" {
-		rules[commands.DefaultUser] = openFiledRules
 	}
 	return rules, wrong
 }

@@ -27,7 +27,7 @@ func (u *Users) Declare(users []Declaration) error {
 				return fmt.Errorf("%s: %s: %s", d.Source, nameRule(d.Name, rules, i), why)
 			}
 		}
-		u.own[d.Name], u.filed = user.String(), true
+		u.settings.Users[d.Name] = user.String()
 	}
 	u.Adopt(Decided{})
 	return nil

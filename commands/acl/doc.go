@@ -4,6 +4,7 @@
 // server/internal/shared replicates the users. A connection points to its permissions; a change
 // updates those pointers and closes the connections that lost their user or a subscribed channel.
 // A node catches up with the leader before it refuses a login, so a new user works everywhere at once.
+// Logins that it accepts before it has caught up are checked again; see provisional.go.
 //
 // What programs call is judged where they run, which is on every node, so the
 // command that starts one carries its user's rules with it (commands.As): later

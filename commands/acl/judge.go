@@ -12,7 +12,7 @@ type judge struct {
 	*vocabulary
 	name, rules string
 	selectors   []*selector
-	removed     bool // the user was deleted, and the connection is closing
+	removed     bool // the user was deleted or the login revoked, and the connection is closing
 }
 
 var _ commands.Judge = (*judge)(nil)

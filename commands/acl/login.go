@@ -13,15 +13,6 @@ func (u *Users) Open() bool { return u.open.Load() }
 // Passwordless tells whether the user default takes any password.
 func (u *Users) Passwordless() bool { return u.passwordless.Load() }
 
-// IsDefaultPassword reports whether the default user needs a password and accepts
-// this one.
-func (u *Users) IsDefaultPassword(password string) bool {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	user := u.users[commands.DefaultUser]
-	return !user.noPass && user.admits(password)
-}
-
 // Origin implements session.Users.
 func (u *Users) Origin() string { return u.cfg.Origin }
 
@@ -31,17 +22,22 @@ func (u *Users) Enter(c *commands.Client) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.become(c, u.users[commands.DefaultUser], u.Open())
+	u.provisional.add(c, credential{user: commands.DefaultUser})
 }
 
 // Login makes a connection one of a user if the password lets that user in. It
 // refuses nobody before it knows what was decided on other nodes by now. word is
 // the command that the client has sent, for ACL LOG.
 func (u *Users) Login(c *commands.Client, name, password, word string) bool {
-	if u.login(c, name, password) {
+	attempt := credential{user: strings.Clone(name), passwordHash: hashOf(password)}
+	u.setAttempt(c, &attempt)
+	defer u.setAttempt(c, nil)
+	u.cfg.AwaitConfirmed()
+	if u.login(c, attempt) {
 		return true
 	}
 	u.cfg.Refresh()
-	if u.login(c, name, password) {
+	if u.login(c, attempt) {
 		return true
 	}
 	context := topLevel
@@ -52,14 +48,20 @@ func (u *Users) Login(c *commands.Client, name, password, word string) bool {
 	return false
 }
 
-func (u *Users) login(c *commands.Client, name, password string) bool {
+func (u *Users) setAttempt(c *commands.Client, attempt *credential) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	user := u.users[name]
-	if user == nil || !user.admits(password) {
+	u.provisional.setAttempt(c, attempt)
+}
+
+func (u *Users) login(c *commands.Client, with credential) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if !with.validIn(u.users) {
 		return false
 	}
-	u.become(c, user, true)
+	u.become(c, u.users[with.user], true)
+	u.provisional.add(c, with)
 	return true
 }
 

@@ -132,10 +132,10 @@ func isHash(text string) bool {
 	return len(text) == digits && strings.Trim(text, "0123456789abcdef") == ""
 }
 
-// admits tells whether a password lets the user in. It takes the same time
+// admits tells whether the hash of a password lets the user in. It takes the same time
 // whichever of the passwords it is like, and how much.
-func (u *User) admits(password string) bool {
-	hash, same := hashOf(password), 0
+func (u *User) admits(hash string) bool {
+	same := 0
 	for _, p := range u.passwords {
 		same |= subtle.ConstantTimeCompare([]byte(p), []byte(hash))
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/defaultuser"
 	"coordd/resp"
 )
 
@@ -34,6 +35,11 @@ type Config struct {
 	// Refresh returns when Adopt was given all that had been decided before the
 	// call, or when that takes too long.
 	Refresh func()
+	// Confirmed reports whether Adopt was given every change that was acknowledged before a time.
+	// A login is provisional until then. It must not wait. Nil means always.
+	Confirmed func(at time.Time) bool
+	// AwaitConfirmed is called before a login, and may wait briefly for that. It may be nil.
+	AwaitConfirmed func()
 	// Changed is called after users have changed, and must not wait.
 	Changed func()
 	// Origin names this start of this node; unique among all nodes.
@@ -65,8 +71,7 @@ type Users struct {
 	log    log
 	parsed parsed
 
-	own   map[string]string // rules of this node's users, as long as the cluster has none; set by Start and Declare
-	filed bool              // they come from a file
+	settings defaultuser.Settings // set by Start and Declare
 
 	open         atomic.Bool // clients are let in without a password
 	passwordless atomic.Bool // the user default takes any password
@@ -75,17 +80,23 @@ type Users struct {
 	index uint64     // of the entry of the log that decided last
 	users map[string]*User
 
-	remembered                 string // see rememberedName
-	areStored, defaultIsStored bool
+	cluster     defaultuser.Cluster
+	provisional provisionalLogins
 }
 
 // New makes the users of a node that starts: there is none before Start.
 func New(cfg Config) (*Users, error) {
 	if cfg.Table == nil || cfg.Clients == nil || cfg.Find == nil || cfg.Topics == nil || cfg.Reconsider == nil || cfg.Decide == nil || cfg.Refresh == nil || cfg.Changed == nil ||
 		cfg.Origin == "" || cfg.AllChannels == nil || cfg.LogLength == nil || cfg.Load == nil || cfg.Save == nil || cfg.Now == nil {
-		return nil, errors.New("acl: every field of Config but Password must be set")
+		return nil, errors.New("acl: every field of Config but Password, Confirmed and AwaitConfirmed must be set")
 	}
-	u := &Users{cfg: cfg}
+	if cfg.Confirmed == nil {
+		cfg.Confirmed = func(time.Time) bool { return true }
+	}
+	if cfg.AwaitConfirmed == nil {
+		cfg.AwaitConfirmed = func() {}
+	}
+	u := &Users{cfg: cfg, provisional: provisionalLogins{confirmed: cfg.Confirmed}}
 	u.words = sync.OnceValue(func() *vocabulary { return newVocabulary(cfg.Table()) })
 	return u, nil
 }
@@ -95,9 +106,9 @@ func New(cfg Config) (*Users, error) {
 // table of commands must be there by then. An error tells what is wrong with the
 // file.
 func (u *Users) Start() error {
-	u.own = map[string]string{commands.DefaultUser: openRules}
+	u.settings = defaultuser.Settings{Users: map[string]string{}}
 	if u.cfg.Password != "" {
-		u.own[commands.DefaultUser] = "on #" + hashOf(u.cfg.Password) + " ~* &* +@all"
+		u.settings.PasswordHash = hashOf(u.cfg.Password)
 	}
 	file, content, err := u.cfg.Load()
 	if err == nil {
@@ -105,7 +116,7 @@ func (u *Users) Start() error {
 		if wrong != "" {
 			return errors.New(strings.TrimSpace(wrong))
 		}
-		u.own, u.filed = loaded, true
+		u.settings.Users, u.settings.HasACLFile = loaded, true
 	} else if err != ErrNoFile {
 		return err
 	}
@@ -132,16 +143,24 @@ func (u *Users) Adopt(d Decided) {
 	if d.Index < u.index {
 		return
 	}
-	u.remembered, u.defaultIsStored = d.Users[rememberedName], d.Users[commands.DefaultUser] != ""
-	rules := maps.Clone(d.Users)
-	delete(rules, rememberedName)
-	u.areStored = d.Index > 0 && len(rules) > 0
-	if !u.areStored {
-		rules = maps.Clone(u.own)
+	u.index, u.cluster.Users = d.Index, maps.Clone(d.Users)
+	u.update()
+}
+
+// rules returns the rules in effect, by user, and whether those are the cluster's users; mu is held.
+func (u *Users) rules() (rules map[string]string, stored bool) {
+	rules = u.cluster.StoredUsers()
+	stored = len(rules) > 0
+	if !stored {
+		rules = maps.Clone(u.settings.Users)
 	}
-	if !u.defaultIsStored {
-		rules[commands.DefaultUser] = u.defaultRules()
-	}
+	rules[commands.DefaultUser] = defaultuser.Decide(u.settings, u.cluster).Rules
+	return rules, stored
+}
+
+// update applies the current rules to the users and their connections; mu is held.
+func (u *Users) update() {
+	rules, _ := u.rules()
 	next := map[string]*User{}
 	for name, text := range rules {
 		if was := u.users[name]; was != nil && was.String() == text {
@@ -150,24 +169,25 @@ func (u *Users) Adopt(d Decided) {
 			next[name] = u.stored().parse(name, text)
 		}
 	}
-	u.index, u.users = d.Index, next
+	before := u.users
+	u.users = next
 	first := next[commands.DefaultUser]
 	u.passwordless.Store(first.noPass)
 	u.open.Store(first.noPass && first.enabled)
 	for _, c := range u.cfg.Clients() {
-		u.follow(c)
+		u.follow(c, u.provisional.revoked(c, before, next))
 	}
 	u.cfg.Changed()
 }
 
-// follow has a connection go by the present users; mu is held.
-func (u *Users) follow(c *commands.Client) {
+// follow has a connection go by the present users, or ends it if its login is revoked; mu is held.
+func (u *Users) follow(c *commands.Client, revoked bool) {
 	if j, ok := c.Judge().(*judge); ok && j.removed {
 		return // a command still in flight must not become the default user's
 	}
 	state := c.State()
 	user := u.users[state.User]
-	if user == nil {
+	if user == nil || revoked {
 		// What the connection has sent already, nobody may do any more.
 		c.SetJudge(&judge{vocabulary: u.words(), name: state.User, removed: true})
 		c.Change(func(s *commands.ClientState) { s.User, s.Authenticated = commands.DefaultUser, false })

@@ -15,13 +15,22 @@ func (a *admin) auth(c *commands.Client, args []string) resp.Reply {
 		return resputil.ErrSyntax
 	case len(args) == 3:
 		user, password = args[1], args[2]
-	case a.Users.Passwordless():
+	case a.Users.Passwordless() && !a.isOpenDefault(c):
 		return errNoPassword
 	}
 	if !a.Users.Login(c, user, password, args[0]) {
 		return errWrongPass
 	}
+	if len(args) == 2 && a.Users.Passwordless() { // only now: Login may have learned of a password
+		return errNoPassword
+	}
 	return resp.OK
+}
+
+// isOpenDefault reports whether a login as the default user would succeed and change nothing.
+func (a *admin) isOpenDefault(c *commands.Client) bool {
+	state := c.State()
+	return state.Authenticated && state.User == commands.DefaultUser && a.Users.Open()
 }
 
 // greeting is what a client says in HELLO.

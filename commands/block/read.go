@@ -174,7 +174,7 @@ func (b *Blocker) position(tx *store.Tx, args []string) resp.Reply {
 // confirm returns when this node's state is recent enough for the client's first look. One
 // that has said READONLY goes on without, when nobody answers soon.
 func (b *Blocker) confirm(c *commands.Client, g *group, r *reader) error {
-	limit, readOnly := b.node.RequestTimeout, c.State().ReadOnly
+	limit, readOnly := b.node.RequestTimeout, c.State().ReadOnly && shard.Loaded(g.Group)
 	if readOnly {
 		limit = commands.StaleAfter
 	}

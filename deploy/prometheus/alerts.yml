@@ -148,6 +148,13 @@ groups:
           summary: "Growing writes fail because {{ $labels.instance }} is low on disk space."
           description: Free or add disk space, or delete data. No restart is needed.
 
+      - alert: CoorddDataDirectoryLost
+        expr: coordd_data_directory_lost == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The data directory of {{ $labels.instance }} was deleted, moved or replaced."
+          description: Run coordd backup before you stop any node. Then move the directory back, or replace the node.
+
       - alert: CoorddClientsNearLimit
         expr: coordd_clients_connected / coordd_clients_max > 0.9
         for: 5m

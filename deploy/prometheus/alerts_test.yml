@@ -201,6 +201,17 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'coordd_data_directory_lost{job="c",instance="a"}', values: 0x4 1x4}
+    alert_rule_test:
+      - {alertname: CoorddDataDirectoryLost, eval_time: 4m}
+      - alertname: CoorddDataDirectoryLost
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "c", instance: "a"}
+            exp_annotations: {summary: "The data directory of a was deleted, moved or replaced.", description: "Run coordd backup before you stop any node. Then move the directory back, or replace the node."}
+
+  - interval: 1m
+    input_series:
       - {series: 'coordd_clock_offset_seconds{job="c",instance="a"}', values: 0x30 -2x30}
     alert_rule_test:
       - {alertname: CoorddClockOffset, eval_time: 30m}

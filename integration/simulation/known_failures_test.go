@@ -38,22 +38,6 @@ var knownFailures = []knownFailure{
 		pattern: `^pipeline of .*\(half closed: true\): \["(LRANGE|CHANGES)".* got CLUSTERDOWN`,
 		history: "groups=1 workloads=jobs actions=slow-commands",
 	},
-	{
-		name:    "old-password-after-restart",
-		pattern: `^revoked password: .*after a fault: true`,
-		history: "groups=1 workloads=logins actions=kill sync-ms=20 episodes=5",
-	},
-	{
-		name:    "no-master-while-leaver-copies",
-		pattern: `^discovery: `,
-		needs:   "during-leave",
-		history: "groups=1 replicas=3 leave-on-shutdown=yes workloads=discovery actions=leave",
-	},
-	{
-		name:    "leaver-quits-while-needed",
-		pattern: `^leaver: .*none of its groups has a leader`,
-		history: "nodes=5 groups=1 leave-on-shutdown=yes workloads=renewals actions=leave-in-outage episodes=2",
-	},
 }
 
 // knownAs returns the name of a known failure, or "". circumstances are the history's choices and actions.

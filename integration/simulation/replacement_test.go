@@ -86,22 +86,6 @@ func TestNewNodeIsReadyOnlyWithItsReplicas(t *testing.T) {
 	})
 }
 
-// A node that the quorum needs keeps running. Once there is no quorum it stops, and fails.
-func TestNodeThatCannotLeave(t *testing.T) {
-	simulate(t, 3, "--leave-on-shutdown yes", func(t *testing.T, c *sim.Cluster) {
-		c.Nodes[2].Kill(t)
-		leaving := sim.MachineOf(c.Nodes[0])
-		if _ = leaving.Stop(time.Minute); !leaving.Running() || !strings.Contains(leaving.Log(), "would lose the quorum") {
-			t.Fatalf("the node has not waited and said why; its exit: %v", leaving.Err())
-		}
-		expect(t, c.Nodes[1], "SET k v", "OK")
-		c.Nodes[1].Kill(t)
-		if err := leaving.Stop(time.Minute); err == nil || !strings.Contains(err.Error(), "still needs its data directory") {
-			t.Errorf("its exit: %v", err)
-		}
-	})
-}
-
 // New nodes that have the flags of a cluster join it, however long it is silent and whichever of them names it.
 func TestNoSecondCluster(t *testing.T) {
 	skipIfShort(t)
@@ -250,4 +234,94 @@ func TestRemovedMembersArePruned(t *testing.T) {
 		}
 		stays.WaitLayout(t, cluster.Layout{Nodes: 2, Replicas: 2})
 	})
+}
+
+// A node takes the address of a member that is lost. Nodes can still join, at any address that is free.
+func TestAddressOfADeadMember(t *testing.T) {
+	for _, flags := range []string{"", "--groups 3 --replicas 3"} {
+		simulate(t, 3, flags, func(t *testing.T, c *sim.Cluster) {
+			stays, moves, lost := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+			expect(t, stays, "SET k v", "OK")
+			lost.Kill(t)
+			moves.Kill(t)
+			vacated := sim.MachineOf(moves).Host()
+			sim.MachineOf(moves).MoveTo(sim.MachineOf(lost).Host())
+			sim.MachineOf(lost).Move()
+			startWith(t, moves, flags, c.Nodes[:1])
+			awaitReady(t, moves)
+			time.Sleep(failoverTime) // it has registered its address
+
+			elsewhere, successor := c.Add(t), c.Add(t)
+			sim.MachineOf(successor).MoveTo(vacated)
+			for _, n := range []*cluster.Node{elsewhere, successor, lost} { // the last was not lost after all
+				startWith(t, n, flags, c.Nodes[:1])
+				awaitReady(t, n)
+				expect(t, n, "GET k", "v")
+			}
+		})
+	}
+}
+
+// afterRemovalOfTheFirstNode runs a test when the node that has no join list is stopped, removed and wiped.
+func afterRemovalOfTheFirstNode(t *testing.T, flags string, test func(*testing.T, *sim.Cluster)) {
+	sim.Run(t, cluster.Options{Nodes: 4}, func(t *testing.T, c *sim.Cluster) {
+		first := c.Nodes[0]
+		sim.MachineOf(first).Start(t, strings.Fields(flags))
+		awaitReady(t, first)
+		for i, n := range c.Nodes[1:] {
+			startWith(t, n, flags, c.Nodes[i:i+1])
+			awaitReady(t, n)
+		}
+		id := first.Do(t, "CLUSTER", "MYID").Str
+		expect(t, first, "LOCK job first 3600000", ":...")
+		first.StopIn(t, operationLimit)
+		if flags == "--self-repair yes" {
+			expect(t, c.Nodes[1], "CLUSTER FORGET "+id, "OK")
+		}
+		c.Nodes[1].WaitLayout(t, cluster.Layout{Nodes: 3, Replicas: 3})
+		sim.MachineOf(first).Wipe()
+		for _, n := range c.Nodes[1:] { // none remembers the address by itself
+			n.Kill(t)
+			startWith(t, n, flags, c.Nodes[1:])
+			awaitReady(t, n)
+		}
+		test(t, c)
+	})
+}
+
+func TestRebuiltFirstNodeRejoins(t *testing.T) {
+	for _, flags := range []string{"--remove-dead-after 3s", "--leave-on-shutdown yes", "--self-repair yes"} {
+		afterRemovalOfTheFirstNode(t, flags, func(t *testing.T, c *sim.Cluster) {
+			sim.MachineOf(c.Nodes[0]).Start(t, strings.Fields(flags))
+			awaitReady(t, c.Nodes[0])
+			expect(t, c.Nodes[0], "LOCK job second 1000", "nil")
+		})
+	}
+}
+
+func TestAddressOfARemovedFirstNodeCanBeReused(t *testing.T) {
+	for _, alone := range []bool{true, false} {
+		afterRemovalOfTheFirstNode(t, "--self-repair yes", func(t *testing.T, c *sim.Cluster) {
+			reused := c.Nodes[0]
+			if alone {
+				sim.MachineOf(reused).Start(t, nil)
+			} else {
+				pair := []*cluster.Node{reused, c.Add(t)}
+				for _, n := range pair {
+					startWith(t, n, "--self-repair yes --bootstrap-expect 2", pair)
+				}
+			}
+			awaitReady(t, reused)
+			time.Sleep(failoverTime) // the old cluster has called
+			expect(t, reused, "LOCK job second 1000", ":...")
+			if warned := strings.Contains(reused.Log(), "another cluster's first node"); warned != alone {
+				t.Errorf("alone: %v, warned: %v", alone, warned)
+			}
+			for _, old := range c.Nodes[1:4] {
+				if len(c.Net.Conns(sim.MachineOf(old).Host(), sim.MachineOf(reused).Host())) > 0 {
+					t.Errorf("%s still calls the address", old.Name)
+				}
+			}
+		})
+	}
 }

@@ -58,6 +58,9 @@ func (r *Report) Assess(views Views) {
 			r.Nodes[i].Role = "unknown"
 			r.Problems = append(r.Problems, fmt.Sprintf("node %s is unreachable: %s", n.Name(), n.Error))
 		}
+		if n.DirectoryLost != "" {
+			r.Problems = append(r.Problems, fmt.Sprintf("node %s has lost its data directory: %s; run coordd backup before you stop any node", n.Name(), n.DirectoryLost))
+		}
 		if n.Disk != nil && n.Disk.Low {
 			r.Problems = append(r.Problems, fmt.Sprintf("node %s is low on disk space, so growing writes fail: %s", n.Name(), n.Disk))
 		}

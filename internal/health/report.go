@@ -66,10 +66,19 @@ type Node struct {
 	Backup            *Backup `json:"backup,omitempty"`              // nil if it knows of no attempt
 	Warning           string  `json:"warning,omitempty"`             // about its configuration; it does not affect State
 
+	Password      *Password `json:"password,omitempty"`       // nil until it has confirmed its users
+	DirectoryLost string    `json:"directory_lost,omitempty"` // what has happened to its data directory
+
 	Role  string  `json:"role"`  // "leader" of any data group, "follower", "nonvoter", or "unknown" while down
 	Leads []int   `json:"leads"` // group IDs
 	Hosts []int   `json:"hosts"` // the data groups of which it has a replica
 	Lag   *uint64 `json:"lag"`   // the highest of its replicas; nil if unknown
+}
+
+// Password says whether a node's clients have to log in.
+type Password struct {
+	Required bool   `json:"required"`
+	Source   string `json:"source"` // of the default user
 }
 
 // Backup is what a node knows of the backups that it took or found in backup-dir.

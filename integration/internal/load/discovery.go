@@ -3,7 +3,9 @@ package load
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,12 +17,20 @@ import (
 // discoveryLag is how long a node may take to show a new leader.
 const discoveryLag = 3 * time.Second
 
-// Discovery returns the crew that checks that Sentinel and Cluster clients find masters which accept
-// connections, at any node that serves every slot itself.
+// discoveryKeys is enough keys to have some in every group.
+const discoveryKeys = 24
+
+// Discovery returns the crew of a Sentinel and a Cluster client. At any node that serves every slot itself,
+// they must find masters that accept connections, call themselves masters, and together list all keys.
 func Discovery() Crew {
 	return &owners{requests: "discovery", newClient: func(c keyOwner) func() {
 		var wrongSince time.Time
+		written := false
 		return func() {
+			if !written {
+				written = writeDiscoveryKeys(c)
+				return
+			}
 			began := time.Now()
 			replies, ok := c.pipeline([]string{"DBSIZE"}, []string{"SENTINEL", "MASTER", "mymaster"}, []string{"CLUSTER", "SLOTS"})
 			var err error
@@ -42,11 +52,28 @@ func Discovery() Crew {
 	}}
 }
 
+func writeDiscoveryKeys(c keyOwner) bool {
+	var writes [][]string
+	for i := range discoveryKeys {
+		writes = append(writes, []string{"SET", fmt.Sprint("discovery:", i), "v"})
+	}
+	_, ok := c.pipeline(writes...)
+	return ok
+}
+
 func checkSentinel(w *Workload, master resp.Reply) error {
 	if flags := field(master, "flags").Str; strings.Contains(flags, "_down") {
 		return fmt.Errorf("SENTINEL gives its master the flags %s", flags)
 	}
-	return checkAccepts(w, "SENTINEL", field(master, "ip").Str, field(master, "port").Str)
+	host := field(master, "ip").Str
+	role, answered, err := askMaster(w, host, field(master, "port").Str, "ROLE")
+	switch {
+	case err != nil:
+		return fmt.Errorf("SENTINEL names %s: %w", host, err)
+	case answered && role.Elems[0].Str != "master":
+		return fmt.Errorf("SENTINEL names %s, whose role is %s", host, role.Elems[0].Str)
+	}
+	return nil
 }
 
 func checkSlots(w *Workload, ranges resp.Reply) error {
@@ -60,18 +87,33 @@ func checkSlots(w *Workload, ranges resp.Reply) error {
 	if slots != ring.Slots {
 		return fmt.Errorf("CLUSTER SLOTS has masters for %d slots", slots)
 	}
-	for host, port := range ports {
-		if err := checkAccepts(w, "CLUSTER SLOTS", host, port); err != nil {
-			return err
+	keys := map[string]bool{}
+	for _, host := range slices.Sorted(maps.Keys(ports)) {
+		listed, answered, err := askMaster(w, host, ports[host], "KEYS", "discovery:*")
+		if err != nil {
+			return fmt.Errorf("CLUSTER SLOTS names %s: %w", host, err)
 		}
+		if !answered {
+			return nil
+		}
+		for _, key := range listed.Elems {
+			keys[key.Str] = true
+		}
+	}
+	if len(keys) != discoveryKeys {
+		return fmt.Errorf("the masters %v list %d of %d keys", ports, len(keys), discoveryKeys)
 	}
 	return nil
 }
 
-func checkAccepts(w *Workload, source, host, port string) error {
+// askMaster returns an error if a node refuses the connection. A fault may keep it from answering.
+func askMaster(w *Workload, host, port string, args ...string) (reply resp.Reply, answered bool, err error) {
 	conn, err := w.Dial(net.JoinHostPort(host, port))
 	if err != nil {
-		return fmt.Errorf("%s names %s: %w", source, host, err)
+		return reply, false, err
 	}
-	return conn.Close()
+	defer conn.Close()
+	conn.Timeout = discoveryLag / 4
+	reply, err = conn.Do(args...)
+	return reply, err == nil && !reply.IsError(), nil
 }

@@ -71,8 +71,10 @@ func (m *Machine) Dir() string {
 }
 
 // Move gives a stopped machine an IP address that no other has had.
-func (m *Machine) Move() {
-	host := fmt.Sprint("127.0.0.", 10+m.cluster.hosts.Add(1))
+func (m *Machine) Move() { m.MoveTo(fmt.Sprint("127.0.0.", 10+m.cluster.hosts.Add(1))) }
+
+// MoveTo gives a stopped machine an IP address that no running one has.
+func (m *Machine) MoveTo(host string) {
 	m.cluster.Net.SetLink(host, simnet.Link{Delay: linkDelay})
 	m.mu.Lock()
 	defer m.mu.Unlock()

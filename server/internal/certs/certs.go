@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 
 	"coordd/commands/config"
-	"coordd/server/internal/textfile"
+	"coordd/internal/textfile"
 )
 
 // Files holds the certificates that the tls-* settings name. It is safe for concurrent
@@ -96,7 +96,7 @@ func (c *Files) Prepare(values map[string]string) (done func(), refusal string) 
 func loadCredentials(forPeers bool, setting func(name string) string) (*credentials, error) {
 	c := &credentials{stamp: stampFiles(setting)}
 	var err error
-	if c.own, err = loadKeyPair(setting("tls-cert-file"), setting("tls-key-file")); err != nil {
+	if c.own, err = textfile.ReadKeyPair(setting("tls-cert-file"), setting("tls-key-file")); err != nil {
 		return nil, fmt.Errorf("tls-cert-file and tls-key-file: %w", err)
 	}
 	if c.cas, err = loadCAs(setting("tls-ca-cert-file"), setting("tls-ca-cert-dir")); err != nil {
@@ -116,18 +116,6 @@ func loadCredentials(forPeers bool, setting func(name string) string) (*credenti
 		return nil, errors.New("verifying certificates requires tls-ca-cert-file or tls-ca-cert-dir")
 	}
 	return c, nil
-}
-
-func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := textfile.Read(certFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	key, err := textfile.Read(keyFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	return tls.X509KeyPair(cert, key)
 }
 
 // loadCAs reads a CA file and directory. It returns nil if both names are empty.

@@ -45,6 +45,7 @@ func (a Auth) Login(r *http.Request) (*commands.Client, error) {
 		Addr: r.RemoteAddr, LocalAddr: fmt.Sprint(r.Context().Value(http.LocalAddrContextKey)), TLS: r.TLS != nil, Created: time.Now(),
 	})
 	c.Change(func(s *commands.ClientState) { s.Name = "http" }) // for ACL LOG
+	defer c.End()                                               // Users need not keep it
 	a.Users.Enter(c)
 	if user, password, ok := r.BasicAuth(); ok && !a.Users.Login(c, cmp.Or(user, commands.DefaultUser), password, "AUTH") {
 		return nil, errWrongPass

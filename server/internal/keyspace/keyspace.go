@@ -25,6 +25,8 @@ type Reader struct {
 	Topology *topology.View
 	Table    func() *commands.Table
 	Running  context.Context // ends when the node stops
+	// ConfirmUsers is shards.Config.AfterRead, for the reads that go to a replica directly.
+	ConfirmUsers func(ctx context.Context, group int) error
 }
 
 // Calls returns the handlers for raftfsm.Config.GroupCalls.
@@ -116,7 +118,11 @@ func (k *Reader) querySlot(q slotQuery) (slotAnswer, error) {
 	defer cancel()
 	for {
 		m := k.Raft.Map()
-		a, err := askReplica(ctx, k.Raft, m.Ring.Owner(q.Slot), slotKeysCall, readSlot, q)
+		group := m.Ring.Owner(q.Slot)
+		if err := k.ConfirmUsers(ctx, group); err != nil {
+			return slotAnswer{}, err
+		}
+		a, err := askReplica(ctx, k.Raft, group, slotKeysCall, readSlot, q)
 		if err != nil || a.Served {
 			return a, err
 		}

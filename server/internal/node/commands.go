@@ -52,7 +52,7 @@ func (n *Node) buildTable() error {
 		commands.DataGroups(), []commands.Group{session.Transactions(), n.backups.Specs(), changes.Commands(), leases, testmode.Commands()},
 		n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), shared.Guard(n.users.Groups()), own,
 		[]commands.Group{shared.Commands(n.commandTable), move.Commands(n.commandTable), crossgroup.Commands(n.commandTable), keyspace.Commands(), dns.Commands()},
-		forCluster, forSentinel, scripting, shared.Guard(forConfig), evict.Groups(n.commandTable, script.Source), n.observed.Groups(),
+		forCluster, forSentinel, scripting, shared.Guard(forConfig), evict.Groups(n.commandTable, script.Source), guardedRecorder{n.observed, n.shared}.Groups(),
 	)...)
 	return nil
 }

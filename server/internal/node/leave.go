@@ -1,76 +1,88 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"coordd/internal/wait"
 	"coordd/raftfsm"
+	"coordd/server/internal/shards"
 )
 
 const leaveCheckInterval = 100 * time.Millisecond
 
-// leaveState is the state of leave-on-shutdown.
-type leaveState struct {
-	wanted atomic.Bool // without the setting
-	skip   atomic.Bool // it no longer applies
-	forced atomic.Bool
-	err    atomic.Pointer[error] // why the node stops although the cluster needs it
+// leaver removes a stopping node from the cluster.
+type leaver struct {
+	raft *shards.Raft
+	log  *slog.Logger
+
+	wanted  atomic.Bool // leave-on-shutdown
+	leaving atomic.Bool // the other nodes should send no clients here
+	forced  atomic.Bool
+	err     atomic.Pointer[error] // why the node stops although the cluster needs it
 }
 
-// Leave answers the running commands, disconnects the clients and removes the node from the
-// cluster. The clients go first, because a node that has left can answer nothing. The caller
-// then calls Close.
-func (n *Node) Leave(ctx context.Context) error {
-	defer n.leave.skip.Store(true)
-	n.wire.Drain(drainTimeout)
-	return n.raft.LeaveBeforeClose(ctx)
+// leave returns when the replicas are copied and the node is removed, or when ctx ends.
+func (l *leaver) leave(ctx context.Context) error {
+	l.leaving.Store(true)
+	return l.raft.LeaveBeforeClose(ctx)
 }
 
-// LeaveOnShutdown turns that setting on.
-func (n *Node) LeaveOnShutdown() { n.leave.wanted.Store(true) }
-
-// ForceStop ends the wait of leave-on-shutdown. Close then fails, unless the node has left.
-func (n *Node) ForceStop() { n.leave.forced.Store(true) }
-
-// stopServing begins a requested shutdown, while the background tasks still run.
-func (n *Node) stopServing() {
-	n.wire.Drain(drainTimeout)
-	if n.settings.LeaveOnShutdown != "yes" && !n.leave.wanted.Load() || n.leave.skip.Load() {
+// leaveIfWanted is leave-on-shutdown.
+func (l *leaver) leaveIfWanted(ctx context.Context) {
+	if !l.wanted.Load() {
 		return
 	}
-	ctx, giveUp := context.WithCancelCause(n.running)
+	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
-	// Without a leader in any of its groups the node can neither leave nor keep a quorum alive.
-	sawLeader := time.Now()
-	n.tasks.Go(func() {
-		wait.Every(ctx, leaveCheckInterval, func() {
-			switch {
-			case n.leave.forced.Load():
-				giveUp(errors.New("forced to stop"))
-			case slices.ContainsFunc(n.raft.Locals(), func(g *raftfsm.Group) bool { return n.raft.HasLeader(int(g.ID)) }):
-				sawLeader = time.Now()
-			case time.Since(sawLeader) > n.settings.RequestTimeout:
-				giveUp(errors.New("none of its groups has a leader"))
-			}
-		})
-	})
-	err := n.raft.LeaveBeforeClose(ctx)
+	go l.watch(ctx, giveUp)
+	err := l.leave(ctx)
 	if err == nil {
-		n.log.Info("left the cluster; to add this node again, start it with --join and another --dir")
+		l.log.Info("left the cluster; to add this node again, start it with --join and another --dir")
 		return
 	}
 	if ctx.Err() != nil { // otherwise it is the last member, which is how a cluster is shut down
 		err = fmt.Errorf("%w: %w", context.Cause(ctx), err)
-		n.leave.err.Store(new(fmt.Errorf("the node has not left the cluster, which still needs its data directory: %w", err)))
+		l.err.Store(new(fmt.Errorf("the node has not left the cluster, which still needs its data directory: %w", err)))
 	}
-	n.log.Warn("stopping without having left the cluster; keep the data directory, which the cluster still needs", "reason", err)
+	l.log.Warn("stopping without having left the cluster; keep the data directory, which the cluster still needs", "reason", err)
+}
+
+// watch calls giveUp if the wait must end, until ctx ends. A voter waits through an outage of any length,
+// because the others may have no quorum without it when they return.
+func (l *leaver) watch(ctx context.Context, giveUp func(cause error)) {
+	lastUseful := time.Now()
+	wait.Every(ctx, leaveCheckInterval, func() {
+		switch {
+		case l.forced.Load():
+			giveUp(errors.New("forced to stop"))
+		case slices.ContainsFunc(l.raft.Locals(), l.votesOrHasLeader):
+			lastUseful = time.Now()
+		case time.Since(lastUseful) > l.raft.RequestTimeout:
+			giveUp(errors.New("it has no vote, and none of its groups has a leader"))
+		}
+	})
+}
+
+func (l *leaver) votesOrHasLeader(g *raftfsm.Group) bool {
+	return l.raft.Info(int(g.ID)).IsVoter(l.raft.ID()) || l.raft.HasLeader(int(g.ID))
+}
+
+// cancel ends a wait of leave-on-shutdown, and prevents a later one.
+func (l *leaver) cancel() {
+	l.wanted.Store(false)
+	l.forced.Store(true)
 }
 
 // failure returns nil unless leave-on-shutdown was cut short.
-func (s *leaveState) failure() error { return *cmp.Or(s.err.Load(), new(error)) }
+func (l *leaver) failure() error {
+	if err := l.err.Load(); err != nil {
+		return *err
+	}
+	return nil
+}

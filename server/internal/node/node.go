@@ -3,6 +3,7 @@
 //
 // New builds every component before Raft opens, because the command table refers to them and
 // replaying the log needs the table. They reach Raft through one shards.Raft, which Start fills in.
+// start.go and stop.go each have their steps in order.
 package node
 
 import (
@@ -62,6 +63,7 @@ type Node struct {
 	started  time.Time
 	runID    string
 	lifecycle
+	leaver leaver
 
 	raft        *shards.Raft
 	shared      *shared.State
@@ -127,6 +129,8 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 	n.running, n.stop = context.WithCancelCause(context.Background())
 	n.log = slog.New(levelFilter{cmp.Or(opts.LogHandler, slog.DiscardHandler), &n.level})
 	n.level.Set(s.Level())
+	n.leaver.raft, n.leaver.log = n.raft, n.log
+	n.leaver.wanted.Store(s.LeaveOnShutdown == "yes")
 	n.memory = memory.NewLimiter(n.log, opts.GC, opts.SetMemoryLimit)
 	n.clientMemory = &memory.Clients{Budget: n.budget, Limiter: n.memory, Count: n.countClients}
 	n.memory.Exclude(n.clientMemory.Heap)
@@ -178,9 +182,10 @@ func (n *Node) buildCluster() (err error) {
 	n.topology = &topology.View{Raft: n.raft, Settings: s, Started: n.started, Running: n.running, Log: n.log}
 	n.exchange = peerstatus.New(peerstatus.Config{
 		Raft: n.raft, RunID: n.runID, Ports: n.topology.OwnPorts(), Budget: n.budget.Own, Pressure: n.pressure.Own, OnBudget: n.budget.SetPeers,
-		DNS: peerstatus.DNS{On: s.DNSAddr != "", Prefix: s.DNSPrefix},
+		DNS: peerstatus.DNS{On: s.DNSAddr != "", Prefix: s.DNSPrefix}, Leaving: n.leaver.leaving.Load,
 	})
 	n.topology.PeerPorts, n.pressure.Peers = n.exchange.PeerPorts, n.exchange.PeerPressure
+	n.topology.PeerIsLeaving = n.exchange.PeerIsLeaving
 	n.topology.LoadMembers()
 	n.buildTestMode()
 	n.sentinel = topology.NewSentinel(n.topology, n.hub.PublishHere)
@@ -191,7 +196,7 @@ func (n *Node) buildCluster() (err error) {
 		CrossSlot: func() []session.CrossSlotCount { return n.handler.CrossSlot() },
 	}
 	n.maintainer = &rebalance.Maintainer{Raft: n.raft, Topology: n.topology, Clients: n.clients.All, DisconnectBlocked: n.blocker.DisconnectAll}
-	n.keyspace = &keyspace.Reader{Raft: n.raft, Topology: n.topology, Table: n.commandTable, Running: n.running}
+	n.keyspace = &keyspace.Reader{Raft: n.raft, Topology: n.topology, Table: n.commandTable, Running: n.running, ConfirmUsers: n.shared.ConfirmRead}
 	n.backups = &backup.Service{
 		Raft: n.raft, Running: n.running, Version: Version, Users: n.users, Authorize: n.shared.Reauthorize,
 		Registry: n.shared.RegistryValues, Commands: n.commandsServed, Transactions: n.transactions, Log: n.log,
@@ -199,6 +204,7 @@ func (n *Node) buildCluster() (err error) {
 	n.status = &status.Reporter{
 		Raft: n.raft, Topology: n.topology, Rebalancer: n.rebalancer, Settings: s, Live: n.live, Version: Version, Started: n.started,
 		HasStarted: n.wired.Load, Backups: n.backups.Stats, LeaseHeld: n.shared.Lease.Held, Go: n.tasks.Go, ContainerLimit: math.MaxInt64,
+		DefaultUser: n.shared.DefaultUser.Result,
 	}
 	if n.opts.GC != nil {
 		n.status.ContainerLimit = memory.ContainerLimit()

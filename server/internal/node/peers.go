@@ -28,14 +28,15 @@ const (
 // peerQueries returns the handlers of queries from other nodes, which may arrive during Start.
 func (n *Node) peerQueries() map[string]raftfsm.QueryHandler {
 	queries := map[string]raftfsm.QueryHandler{
-		backup.ViewQuery:         n.backups.ServeView,
-		health.Query:             n.status.ServeHealth,
-		rebalance.CrossSlotQuery: n.serveCrossSlot,
-		shared.StateQuery:        n.shared.ServeState,
-		shared.SyncQuery:         n.shared.ServeSync,
-		clientListQuery:          n.serveClientList,
-		scriptKillQuery:          n.serveScriptKill,
-		testmode.SyncQuery:       n.serveTestSync,
+		backup.ViewQuery:           n.backups.ServeView,
+		health.Query:               n.status.ServeHealth,
+		rebalance.CrossSlotQuery:   n.serveCrossSlot,
+		shared.StateQuery:          n.shared.ServeState,
+		shared.SyncQuery:           n.shared.ServeSync,
+		shared.PendingDefaultQuery: n.shared.DefaultUser.ServePending,
+		clientListQuery:            n.serveClientList,
+		scriptKillQuery:            n.serveScriptKill,
+		testmode.SyncQuery:         n.serveTestSync,
 	}
 	maps.Copy(queries, n.exchange.Queries())
 	return queries

@@ -138,7 +138,7 @@ func (n *Node) buildEffects() {
 		maps.Copy(decoders, d)
 	}
 	n.raft.Configure(shards.Config{
-		Deliver: n.deliver, EngineChanged: n.blocker.ReplicaChanged, AfterRead: n.shared.ConfirmRead,
+		Deliver: n.deliver, EngineChanged: n.blocker.ReplicaChanged, AfterRead: n.shared.ConfirmRead, MayReadStale: n.shared.Lease.EverHeld,
 		KeepsSlots: func(ctx context.Context, id int) bool {
 			plan, err := reshard.Status(ctx, n.resharder)
 			return err == nil && (!plan.Running() || plan.Move.From != id)

@@ -22,7 +22,8 @@ func (n *Node) sessionNode() session.Node {
 		Users: &sessionAccess{n.users, n}, Memory: sessionMemory{n},
 
 		Transactions: &sessionCoordinator{n.transactions, version3, n}, Evictor: n.evictor, PubSub: n.hub, Tracker: n.tracker,
-		Waiters: n.blocker, Scripts: n.keyspace, Leases: lease.Router{Cluster: n.raft.Cluster}, Changes: n.changes, Observer: n.observed,
+		Waiters: n.blocker, Scripts: n.keyspace, Leases: lease.Router{Cluster: n.raft.Cluster}, Changes: n.changes,
+		Observer: guardedRecorder{n.observed, n.shared},
 
 		Redirects: n.settings.Redirect != "no", Unavailable: raftfsm.ErrUnavailable, RequestTimeout: n.settings.RequestTimeout, MaxCommand: maxCommand,
 	}

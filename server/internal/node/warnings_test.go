@@ -57,7 +57,7 @@ func TestStartupWarnings(t *testing.T) {
 		if c.stored != "" {
 			n.users.Adopt(acl.Decided{Index: 1, Users: map[string]string{"default": c.stored}})
 		}
-		n.shared.WarnAboutUsers()
+		log.WriteString(strings.Join(n.users.DefaultUser(false).Warnings, "\n"))
 		if got := log.String(); !strings.Contains(got, c.want) || c.want == "" && got != "" || strings.Contains(got, "hunter2") {
 			t.Errorf("%+v: logged %q", c, got)
 		}

@@ -64,6 +64,8 @@ func (r *recovery) newMachine(group uint32, groups int) raftfsm.Machine {
 
 func (r *recovery) prepare(dir string) error {
 	registry := r.recoverShared(append([]string{dir}, r.With...))
+	password, warn := describePassword(r.caches, false)
+	r.findings = append(r.findings, raftfsm.Finding{Path: "password", Text: password, Bad: warn, Harmless: warn})
 	engines := make([]*commands.Engine, r.Groups())
 	for id, e := range shards.ByID(engines) {
 		*e = r.engine(id)

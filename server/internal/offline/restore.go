@@ -23,14 +23,11 @@ type Restored struct {
 	Cluster  string        `json:"cluster"`
 	Node     string        `json:"node"`
 	Warnings []string      `json:"warnings,omitempty"`
+	Password string        `json:"password,omitempty"` // which one clients will need, unless a warning says so
 	Backup   backup.Header `json:"backup"`
 }
 
-const (
-	clockWarning = "this machine's clock is earlier than the data, so fencing tokens were advanced as if the data were a year old; check the clock"
-	authWarning  = "the old cluster's password came from requirepass or aclfile, which a backup does not contain; " +
-		"start every node with that setting, or clients may need no password"
-)
+const clockWarning = "this machine's clock is earlier than the data, so fencing tokens were advanced as if the data were a year old; check the clock"
 
 func (r *Restored) warn(text string) {
 	if !slices.Contains(r.Warnings, text) {
@@ -60,8 +57,10 @@ func (es Engines) Restore(dir, raftLog string, src io.Reader) (*Restored, error)
 	if err != nil {
 		return nil, err
 	}
-	if r.Header.AuthRequired && caches.Users.Users[commands.DefaultUser] == "" {
-		result.warn(authWarning)
+	if text, warn := describePassword(caches, r.Header.AuthRequired); warn {
+		result.warn(text)
+	} else {
+		result.Password = text
 	}
 	return result, nil
 }

@@ -39,6 +39,7 @@ type Status struct {
 	Budget   int64    `json:",omitzero"` // request-max-memory in bytes; 0 if it is not known
 	Pressure Pressure `json:",omitzero"`
 	DNS      DNS      `json:",omitzero"`
+	Leaving  bool     `json:",omitzero"` // it has closed its client ports, and waits to be removed
 }
 
 // DNS says which pools a node serves over DNS.
@@ -94,6 +95,7 @@ type Config struct {
 	DNS      DNS
 	Budget   func() int64 // neither this nor Pressure is called before Swap or Run
 	Pressure func() Pressure
+	Leaving  func() bool
 	OnBudget func(least int64) // receives the smallest budget of any peer
 }
 
@@ -120,6 +122,9 @@ func New(cfg Config) *Exchange {
 
 // PeerPorts returns the cluster ports of another node.
 func (x *Exchange) PeerPorts(id string) Ports { return x.peer(id).Ports }
+
+// PeerIsLeaving returns the Status.Leaving of another node.
+func (x *Exchange) PeerIsLeaving(id string) bool { return x.peer(id).Leaving }
 
 // PeerPressure returns the reports of the other nodes that are short of something. It takes no lock.
 func (x *Exchange) PeerPressure() []Pressure { return *x.pressure.Load() }
@@ -201,7 +206,7 @@ func (x *Exchange) combine() {
 func (x *Exchange) sample() message {
 	x.sampling.Lock()
 	defer x.sampling.Unlock()
-	s := Status{x.cfg.Ports, x.cfg.Budget(), x.cfg.Pressure(), x.cfg.DNS}
+	s := Status{x.cfg.Ports, x.cfg.Budget(), x.cfg.Pressure(), x.cfg.DNS, x.cfg.Leaving()}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if s != x.own.Status {

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
+	"coordd/internal/textfile"
 	"coordd/resp"
-	"coordd/server/internal/textfile"
 )
 
 // maxProblems bounds the error message for a file that is not a config file at all.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"coordd/commands/config"
-	"coordd/server/internal/textfile"
+	"coordd/internal/textfile"
 )
 
 // Rewrite implements CONFIG REWRITE. changed is keyed by CONFIG GET name.

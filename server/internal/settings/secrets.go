@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"coordd/server/internal/textfile"
+	"coordd/internal/textfile"
 )
 
 // readSecretLines returns the non-empty lines of a secret file. The bytes that

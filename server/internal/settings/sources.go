@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/server/internal/textfile"
+	"coordd/internal/textfile"
 )
 
 // Value is the text of a setting's value and where it was written.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"coordd/commands/config"
-	"coordd/server/internal/textfile"
+	"coordd/internal/textfile"
 )
 
 func (s *Settings) tlsRows() []setting {

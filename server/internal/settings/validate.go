@@ -1,12 +1,13 @@
 package settings
 
 import (
+	"errors"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
 
-	"coordd/server/internal/textfile"
+	"coordd/internal/textfile"
 )
 
 // PeerPortOffset is the default distance from client port to peer port, as in Redis
@@ -119,18 +120,14 @@ func (s *Settings) completePassword(values Values) error {
 	if other, both := values["requirepass"]; both {
 		return origin.invalid("%s also sets a password: use only one", other.From)
 	}
-	content, err := textfile.Read(s.RequirepassFile)
+	password, err := textfile.ReadPassword(s.RequirepassFile)
+	if errors.Is(err, textfile.ErrNotOneLine) {
+		return origin.invalid("%w", err)
+	}
 	if err != nil {
 		return origin.wrap(err)
 	}
-	passwords := strings.FieldsFunc(string(content), func(r rune) bool { return r == '\r' || r == '\n' })
-	if len(passwords) > 1 {
-		passwords = slices.DeleteFunc(passwords, func(line string) bool { return strings.TrimSpace(line) == "" })
-	}
-	if len(passwords) != 1 {
-		return origin.invalid("the file must contain the password on a single line")
-	}
-	s.Requirepass = passwords[0]
+	s.Requirepass = password
 	return nil
 }
 

@@ -36,6 +36,8 @@ type Config struct {
 	EngineChanged func(index int)
 	// AfterRead is called after a read in the group with an ID was confirmed, and may fail it.
 	AfterRead func(ctx context.Context, id int) error
+	// MayReadStale reports whether a read in that group may do without the leader, and so without AfterRead.
+	MayReadStale func(id int) bool
 	// KeepsSlots reports whether this node's map is current, and no slots are leaving the group with an ID.
 	KeepsSlots func(ctx context.Context, id int) bool
 	Decoders   Decoders

@@ -75,7 +75,7 @@ func (g *group) Engine() *commands.Engine {
 // Loaded is for shard.Loaded.
 func (g *group) Loaded() bool {
 	_, log := g.local()
-	return log != nil && log.Loaded()
+	return log != nil && log.Loaded() && g.cluster.cfg.MayReadStale(g.id)
 }
 
 func (g *group) Now() int64 {
@@ -94,7 +94,7 @@ func (g *group) WantTouched() (release func()) {
 }
 
 func (g *group) Read(ctx context.Context) (int64, error) {
-	if g.cluster.cfg.StaleReads {
+	if g.cluster.cfg.StaleReads && g.cluster.cfg.MayReadStale(g.id) {
 		if r, log := g.local(); r != nil && g.source.Load() == r {
 			if now, err := log.Read(ctx); err == nil {
 				return now, nil

@@ -39,6 +39,9 @@ func (s *State) change(ctx context.Context, args []string) (resp.Reply, error) {
 		reply, err := s.raft.Do(ctx, shards.First, args...)
 		if err == nil && !reply.IsError() {
 			_ = s.Sync(ctx) // the command is committed even if this wait fails
+			if args[0] == acl.PutName {
+				s.syncPeers(true)
+			}
 		}
 		if reply.Str != SealedError {
 			return reply, err
@@ -67,7 +70,7 @@ func (s *State) changeUsers(ctx context.Context, index string, pairs []string) (
 	if changed, err := s.tables.Users.Change(ctx, s.raft, version, set, remove); !changed {
 		return resp.Int(0), err
 	}
-	s.syncPeers()
+	s.syncPeers(true)
 	return resp.Int(1), nil
 }
 
@@ -82,7 +85,7 @@ func (s *State) changeSettings(ctx context.Context, pairs []string) (err error) 
 			return err
 		}
 	}
-	s.syncPeers()
+	s.syncPeers(false)
 	return nil
 }
 

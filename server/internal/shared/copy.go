@@ -14,8 +14,8 @@ import (
 	"coordd/commands"
 	"coordd/commands/acl"
 	"coordd/commands/config"
+	"coordd/internal/textfile"
 	"coordd/raftfsm"
-	"coordd/server/internal/textfile"
 	"coordd/store"
 )
 

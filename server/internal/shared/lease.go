@@ -44,7 +44,7 @@ type LeaseConfig struct {
 type Lease struct {
 	cfg    LeaseConfig
 	synced atomic.Pointer[time.Time] // when the last successful Sync began; never nil
-	missed atomic.Pointer[time.Time] // synced, as of the last AwaitOnce that timed out
+	began  time.Time
 
 	stopped chan struct{} // closed when Run's context has ended
 
@@ -59,7 +59,7 @@ type Lease struct {
 func NewLease(cfg LeaseConfig) *Lease {
 	l := &Lease{cfg: cfg, exchanged: map[string]time.Time{}, asking: map[string]bool{}, renewed: make(chan struct{}), stopped: make(chan struct{})}
 	l.synced.Store(new(time.Time))
-	l.missed.Store(l.synced.Load()) // AwaitOnce must not delay the replay of the logs
+	l.began = time.Now()
 	return l
 }
 
@@ -143,6 +143,19 @@ func (l *Lease) Held(group int) bool {
 	return held
 }
 
+// EverHeld reports whether Held has been true since the node started.
+func (l *Lease) EverHeld(group int) bool {
+	if !l.synced.Load().IsZero() {
+		return true
+	}
+	held, _ := l.heldAt(l.began, group)
+	return held
+}
+
+// Covers reports whether the registry has confirmed that the node has every change that was
+// acknowledged before a time.
+func (l *Lease) Covers(at time.Time) bool { return at.Sub(*l.synced.Load()) < MaxStaleness }
+
 // heldAt also returns a channel that is closed when the answer may have changed.
 func (l *Lease) heldAt(at time.Time, group int) (bool, <-chan struct{}) {
 	oldest, voters := at.Add(-MaxStaleness), l.cfg.Voters(group)
@@ -180,16 +193,21 @@ func (l *Lease) Await(ctx context.Context, group int) error {
 	}
 }
 
-// AwaitOnce is Await for a caller that goes on regardless and must not be held up again and
-// again. It waits for at most MaxStaleness, and after that not until the next Sync succeeds.
-func (l *Lease) AwaitOnce(ctx context.Context, group int) {
-	synced := l.synced.Load()
-	if l.missed.Load() == synced || l.Held(group) {
+// briefWait is Lease.Await for callers that go on regardless, and must not be held up again and again.
+type briefWait struct {
+	lease  *Lease
+	missed atomic.Pointer[time.Time] // Lease.synced, as of the last wait that timed out
+}
+
+// await waits for at most MaxStaleness, and after that not until the next Sync succeeds.
+func (w *briefWait) await(ctx context.Context, group int) {
+	synced := w.lease.synced.Load()
+	if w.missed.Load() == synced || w.lease.Held(group) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, MaxStaleness)
 	defer cancel()
-	if l.Await(ctx, group) != nil {
-		l.missed.Store(synced)
+	if w.lease.Await(ctx, group) != nil {
+		w.missed.Store(synced)
 	}
 }

@@ -137,18 +137,18 @@ func TestAwaitEndsWhenTheNodeStops(t *testing.T) {
 	})
 }
 
-func TestAwaitOnceWaitsOncePerOutage(t *testing.T) {
+func TestBriefWaitWaitsOncePerOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n network
-		l := n.startLease(t)
+		w := briefWait{lease: n.startLease(t)}
 		for outage := range 2 {
 			n.setDelays(nil)
 			time.Sleep(time.Second)
 			n.setDelays(map[string]time.Duration{registry: refused, "b": refused, "c": refused})
 			time.Sleep(2 * time.Second)
 			began := time.Now()
-			l.AwaitOnce(t.Context(), 1)
-			l.AwaitOnce(t.Context(), 1)
+			w.await(t.Context(), 1)
+			w.await(t.Context(), 1)
 			if waited := time.Since(began); waited != MaxStaleness {
 				t.Errorf("outage %d: waited %v", outage, waited)
 			}

@@ -11,6 +11,7 @@
 //
 // A restarted node cannot replay its log until a leader supplies the commit index, but must
 // enforce passwords from the start. So it caches the users and settings in its data directory.
+// The cache may be out of date, so the node serves no data until it first holds the lease.
 package shared
 
 import (
@@ -22,10 +23,10 @@ import (
 	"coordd/commands"
 	"coordd/commands/acl"
 	"coordd/commands/config"
+	"coordd/internal/textfile"
 	"coordd/internal/wait"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
-	"coordd/server/internal/textfile"
 	"coordd/store"
 )
 
@@ -45,8 +46,9 @@ type Config struct {
 
 // State is what a node knows of the cluster's users and settings.
 type State struct {
-	Users *acl.Users
-	Lease *Lease
+	Users       *acl.Users
+	DefaultUser *DefaultUser
+	Lease       *Lease
 
 	cfg      Config
 	raft     *shards.Raft
@@ -54,6 +56,8 @@ type State struct {
 	sealed   context.Context // ends when either log shows that the first group is sealed
 	noteSeal context.CancelFunc
 	unsaved  wait.Signal // the settings have changed
+
+	logins, deliveries briefWait
 
 	saving sync.Mutex // guards saved and the settings file
 	saved  uint64     // the version in that file
@@ -70,6 +74,8 @@ func New(cfg Config) (s *State, err error) {
 		Self: func() string { return s.raft.ID() }, Timeout: max(cfg.Settings.RequestTimeout, MaxStaleness),
 		Sync: s.Sync, Exchange: s.fetch, Voters: s.leaseVoters, Nodes: s.nodeIDs,
 	})
+	s.logins.lease, s.deliveries.lease = s.Lease, s.Lease
+	s.DefaultUser = &DefaultUser{state: s, changed: wait.NewSignal()}
 	s.Users, err = acl.New(s.aclConfig())
 	return s, err
 }
@@ -98,7 +104,6 @@ func (s *State) Run(ctx context.Context) {
 	var renewals sync.WaitGroup
 	defer renewals.Wait()
 	renewals.Go(func() { s.Lease.Run(ctx) })
-	renewals.Go(func() { s.rememberDefaultUser(ctx) })
 	for running := true; running && !s.tables.Exist(); running = wait.Sleep(ctx, migrateInterval) {
 		if s.raft.Leads(shards.First) && s.raft.FeatureVersion() >= store.FeatureV2 {
 			attempt, cancel := context.WithTimeout(ctx, s.raft.RequestTimeout)
@@ -124,9 +129,9 @@ func (s *State) Effects(group int, done *commands.Effects) {
 	if group == shards.First && s.sealed.Err() == nil {
 		s.observeFirstGroup(done)
 	}
-	// A node that returns from a pause must not deliver messages to a revoked user.
+	// A node that has started or returns from a pause must not deliver messages to a revoked user.
 	if len(done.Emitted) > 0 && s.cfg.Started() && s.usesRegistry() {
-		s.Lease.AwaitOnce(s.cfg.Running, group)
+		s.deliveries.await(s.cfg.Running, group)
 	}
 }
 

@@ -3,6 +3,8 @@ package shared
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"slices"
 
 	"coordd/commands/acl"
 	"coordd/commands/config"
@@ -43,22 +45,35 @@ func (s *State) Confirm(ctx context.Context, group int) error {
 	return nil
 }
 
-// ConfirmRead is Confirm for a consistent read. Before the migration, the read
-// index of the first group covers the users.
+// HasConfirmedUsers reports whether the node has held the lease, for any group, since it started.
+func (s *State) HasConfirmedUsers() bool {
+	return s.Lease.EverHeld(shards.Registry) || slices.ContainsFunc(shards.Active(s.raft.Map()), s.Lease.EverHeld)
+}
+
+// ConfirmRead is Confirm for a read. Once the node has held the lease, stale reads do without it, and
+// before the migration the read index of the first group covers the users.
 func (s *State) ConfirmRead(ctx context.Context, group int) error {
-	if s.cfg.Settings.Reads == "stale" || !s.usesRegistry() {
+	exempt := s.cfg.Settings.Reads == "stale" || !s.usesRegistry()
+	if exempt && s.Lease.EverHeld(group) {
 		return nil
 	}
 	return s.Confirm(ctx, group)
 }
 
-// syncPeers makes the other nodes apply a change, or waits until their leases expire. It does not
-// wait for a node whose connection fails.
-func (s *State) syncPeers() {
+// syncPeers makes the other nodes apply a change, and waits for them until their leases expire. A node whose
+// connection fails may be running behind a firewall; awaitUnreachable waits for its lease too.
+func (s *State) syncPeers(awaitUnreachable bool) {
 	ctx, cancel := context.WithTimeout(s.cfg.Running, MaxStaleness)
 	defer cancel()
-	s.raft.QueryPeers(ctx, SyncQuery, nil, nil) // a node that seems down may just have returned
+	results := s.raft.QueryPeers(ctx, SyncQuery, nil, nil) // a node that seems down may just have returned
 	s.cfg.AwaitDenied(ctx)
+	if awaitUnreachable && slices.ContainsFunc(results, s.mayHoldOldLease) {
+		<-ctx.Done()
+	}
+}
+
+func (s *State) mayHoldOldLease(r raftfsm.QueryResult) bool {
+	return r.Err != nil && !errors.Is(r.Err, raftfsm.ErrUnknownQuery) && !s.raft.IsDown(r.Node.ID)
 }
 
 // ServeSync answers SyncQuery.

@@ -19,6 +19,7 @@ import (
 
 	"coordd/commands/admin"
 	"coordd/commands/config"
+	"coordd/internal/defaultuser"
 	"coordd/internal/health"
 	"coordd/raftfsm"
 	"coordd/ring"
@@ -39,17 +40,18 @@ const (
 
 // Reporter describes a node. Only ServeHealth may be called before the node has started.
 type Reporter struct {
-	Raft       *shards.Raft
-	Topology   *topology.View
-	Rebalancer *rebalance.Rebalancer
-	Settings   *settings.Settings
-	Live       *config.Settings
-	Version    string
-	Started    time.Time
-	HasStarted func() bool
-	Backups    func() admin.Backups
-	LeaseHeld  func(group int) bool // whether the users are recent enough to serve a group
-	Go         func(func())         // starts a goroutine that the node waits for when it stops
+	Raft        *shards.Raft
+	Topology    *topology.View
+	Rebalancer  *rebalance.Rebalancer
+	Settings    *settings.Settings
+	Live        *config.Settings
+	Version     string
+	Started     time.Time
+	HasStarted  func() bool
+	Backups     func() admin.Backups
+	LeaseHeld   func(group int) bool // whether the users are recent enough to serve a group
+	Go          func(func())         // starts a goroutine that the node waits for when it stops
+	DefaultUser func() (_ defaultuser.Result, known bool)
 	// ContainerLimit is memory.ContainerLimit, or math.MaxInt64 if the node shares its process.
 	ContainerLimit int64
 }
@@ -68,6 +70,8 @@ type nodeHealth struct {
 	Disk              *health.Disk        `json:"disk,omitempty"`
 	Backup            *health.Backup      `json:"backup,omitempty"`
 	Warning           string              `json:"warning,omitempty"`
+	Password          *health.Password    `json:"password,omitempty"`
+	DirectoryLost     string              `json:"directory_lost,omitempty"`
 	Groups            map[int]health.View `json:"groups"` // empty while the node starts
 }
 
@@ -84,7 +88,7 @@ func (r *Reporter) Health(ctx context.Context) health.Report {
 		report.Nodes = append(report.Nodes, health.Node{
 			ID: m.ID, Addr: cmp.Or(h.Addr, m.ClientAddr), PeerAddr: m.PeerAddr, Up: failure == "", Error: failure, Drained: r.Raft.IsDrained(m.ID),
 			Zone: r.Raft.Zone(m.ID), Version: h.Version, MaxFeatureVersion: h.MaxFeatureVersion, UptimeSeconds: h.UptimeSeconds, Disk: h.Disk, Backup: h.Backup,
-			Warning: h.Warning,
+			Warning: h.Warning, Password: h.Password, DirectoryLost: h.DirectoryLost,
 		})
 	}
 	own := r.ownHealth(true)
@@ -139,10 +143,7 @@ func (r *Reporter) ownHealth(started bool) nodeHealth {
 		Groups:            map[int]health.View{},
 	}
 	if started {
-		h.Warning = r.Warning()
-		if err := r.Raft.DescriptorShortage(); err != nil {
-			h.Warning = strings.TrimSuffix("writes wait for a file descriptor: "+err.Error()+"; "+h.Warning, "; ")
-		}
+		r.addFindings(&h)
 		if disk := r.Raft.Disk(); disk.Total > 0 {
 			h.Disk = &health.Disk{FreeBytes: disk.Free, RequiredBytes: disk.Required, Low: disk.Low}
 		}
@@ -157,6 +158,25 @@ func (r *Reporter) ownHealth(started bool) nodeHealth {
 		}
 	}
 	return h
+}
+
+// addFindings adds what an operator should know about a started node.
+func (r *Reporter) addFindings(h *nodeHealth) {
+	var warnings []string
+	if err := r.Raft.DescriptorShortage(); err != nil {
+		warnings = append(warnings, "writes wait for a file descriptor: "+err.Error())
+	}
+	if warning := r.Warning(); warning != "" {
+		warnings = append(warnings, warning)
+	}
+	if user, known := r.DefaultUser(); known {
+		h.Password = &health.Password{Required: !user.Open(), Source: string(user.Source)}
+		warnings = append(warnings, user.Warnings...)
+	}
+	h.Warning = strings.Join(warnings, "; ")
+	if err := r.Raft.DirectoryLost(); err != nil {
+		h.DirectoryLost = err.Error()
+	}
 }
 
 func backupHealth(stats admin.Backups) *health.Backup {

@@ -45,6 +45,7 @@ func (r *Reporter) collectPlacement(s *metrics.Scrape) {
 }
 
 func (r *Reporter) collectDisk(s *metrics.Scrape) {
+	s.Flag("data_directory_lost", "Whether the data directory has been deleted, moved or replaced while the node runs.", r.Raft.DirectoryLost() != nil)
 	disk := r.Raft.Disk()
 	if disk.Total == 0 {
 		return

@@ -23,13 +23,13 @@ import (
 
 	"coordd/commands/shard"
 	"coordd/internal/reshardplan"
+	"coordd/internal/textfile"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/internal/peerstatus"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
-	"coordd/server/internal/textfile"
 )
 
 const (
@@ -65,7 +65,8 @@ type View struct {
 	Running  context.Context // ends when the node stops
 	Log      *slog.Logger
 
-	PeerPorts func(id string) peerstatus.Ports
+	PeerPorts     func(id string) peerstatus.Ports
+	PeerIsLeaving func(id string) bool
 
 	owners      atomic.Pointer[slotOwners]
 	plan        atomic.Pointer[reshardplan.Plan] // nil if there never was one
@@ -103,12 +104,27 @@ func (v *View) Build() ring.Topology {
 		}
 	}
 	t.Nodes = v.knownNodes(t.Group(shards.Registry).LeaderID == "")
+	t.Leaving = v.leaving(t)
 	if leader := t.Group(shards.First).LeaderID; leader != "" {
 		v.lastMaster.Store(leader)
 	}
 	v.substitutes.Store(t.Substitutes())
 	t.LastMaster, _ = v.lastMaster.Load().(string)
 	return t
+}
+
+// leaving returns the other nodes that are being removed, or wait for that. One that is down has given
+// up waiting, and is shown like any failed member.
+func (v *View) leaving(t ring.Topology) []string {
+	ids := slices.DeleteFunc(v.Raft.Removed(), func(id string) bool {
+		return !slices.ContainsFunc(t.Groups, func(g ring.GroupInfo) bool { return g.IsVoter(id) })
+	})
+	for _, n := range t.Nodes {
+		if !n.Down() && v.PeerIsLeaving(n.ID) {
+			ids = append(ids, n.ID)
+		}
+	}
+	return slices.DeleteFunc(ids, func(id string) bool { return id == t.Self })
 }
 
 // ClientLeader returns the node that clients take for a group's leader, or "" if there is none.

@@ -43,7 +43,7 @@ func (r *fakeRaft) Info(id int) ring.GroupInfo {
 
 func TestLostGroupIsNotTheMaster(t *testing.T) {
 	for leaders, want := range map[[3]string]int{{"a", "b", "a"}: 1, {"a", "", "a"}: 2, {"", "", "a"}: 1} {
-		v := &View{Raft: &fakeRaft{leaders: leaders}, Settings: &settings.Settings{}}
+		v := &View{PeerIsLeaving: nobody, Raft: &fakeRaft{leaders: leaders}, Settings: &settings.Settings{}}
 		if got := v.MasterGroup(); got != want {
 			t.Errorf("leaders %q: group %d, want %d", leaders, got, want)
 		}
@@ -52,7 +52,7 @@ func TestLostGroupIsNotTheMaster(t *testing.T) {
 
 func TestRedirectUsesTheClusterPort(t *testing.T) {
 	raft := &fakeRaft{leaders: [3]string{"a", "b", "a"}, members: []raftfsm.Member{{ID: "b", ClientAddr: "b:1"}}}
-	v := &View{Raft: raft, Settings: &settings.Settings{}}
+	v := &View{PeerIsLeaving: nobody, Raft: raft, Settings: &settings.Settings{}}
 	v.PeerPorts = func(id string) peerstatus.Ports { return map[string]peerstatus.Ports{"b": {Main: 2}}[id] }
 	for _, r := range ring.New(2).Ranges() {
 		if got, want := v.Redirect(r.From, false), map[int]string{1: "b:2"}[r.Group]; got != want {
@@ -64,14 +64,16 @@ func TestRedirectUsesTheClusterPort(t *testing.T) {
 func TestAddressesSurviveARestartWithoutQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &settings.Settings{Dir: t.TempDir()}
-		before := &View{Raft: &fakeRaft{leaders: [3]string{"a"}, members: []raftfsm.Member{{ID: "b", ClientAddr: "b:1"}}}, Settings: s}
+		before := &View{PeerIsLeaving: nobody, Raft: &fakeRaft{leaders: [3]string{"a"}, members: []raftfsm.Member{{ID: "b", ClientAddr: "b:1"}}}, Settings: s}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		before.SaveMembers(ctx)
-		after := &View{Raft: &fakeRaft{}, Settings: s}
+		after := &View{PeerIsLeaving: nobody, Raft: &fakeRaft{}, Settings: s}
 		after.LoadMembers()
 		if b, _ := after.Current().Node("b"); b.ClientAddr != "b:1" {
 			t.Errorf("node b is at %q", b.ClientAddr)
 		}
 	})
 }
+
+func nobody(string) bool { return false }

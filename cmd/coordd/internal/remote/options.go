@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+
+	"coordd/internal/textfile"
 )
 
 const (
@@ -197,13 +199,12 @@ func (o *Options) password() (string, error) {
 	if o.Password != "" {
 		return "", fmt.Errorf("%w: give either --password or --password-file", ErrInvalid)
 	}
-	content, err := os.ReadFile(o.PasswordFile)
+	password, err := textfile.ReadPassword(o.PasswordFile)
+	if errors.Is(err, textfile.ErrNotOneLine) {
+		return "", fmt.Errorf("password file %s: %w", o.PasswordFile, err)
+	}
 	if err != nil {
 		return "", fmt.Errorf("password file: %w", err)
-	}
-	password := strings.TrimRight(string(content), "\r\n")
-	if password == "" {
-		return "", fmt.Errorf("password file %s is empty", o.PasswordFile)
 	}
 	return password, nil
 }
@@ -211,7 +212,7 @@ func (o *Options) password() (string, error) {
 func (o *Options) tlsConfig() (*tls.Config, error) {
 	config := &tls.Config{ServerName: o.SNI, InsecureSkipVerify: o.Insecure} // #nosec G402 -- only with --insecure
 	if o.CACert != "" {
-		pem, err := os.ReadFile(o.CACert)
+		pem, err := textfile.Read(o.CACert)
 		if err != nil {
 			return nil, fmt.Errorf("CA certificate: %w", err)
 		}
@@ -224,7 +225,7 @@ func (o *Options) tlsConfig() (*tls.Config, error) {
 		return nil, fmt.Errorf("%w: a client certificate and its key must be given together", ErrInvalid)
 	}
 	if o.Cert != "" {
-		pair, err := tls.LoadX509KeyPair(o.Cert, o.Key)
+		pair, err := textfile.ReadKeyPair(o.Cert, o.Key)
 		if err != nil {
 			return nil, fmt.Errorf("client certificate %s: %w", o.Cert, err)
 		}

@@ -1,0 +1,40 @@
+package acl
+
+import (
+	"strconv"
+
+	"coordd/internal/defaultuser"
+)
+
+// DefaultUser returns this node's default user, and why. With startsAlone, it returns what applies
+// to a node that is starting as the only member; see ForgetDefault.
+func (u *Users) DefaultUser(startsAlone bool) defaultuser.Result {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	cluster := u.cluster
+	cluster.StartsAlone = startsAlone
+	return defaultuser.Decide(u.settings, cluster)
+}
+
+// SetPendingDefault takes the rules of another node's default user, which the cluster has yet to remember.
+func (u *Users) SetPendingDefault(rules string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.cluster.Pending = rules
+	u.update()
+}
+
+// RememberDefault has the cluster keep this node's default user, for nodes whose settings lack one.
+// It requires feature version 5. Call it again if it returns false.
+func (u *Users) RememberDefault() (done bool) {
+	index := u.Index() // first, so that a change in between makes the write fail
+	user := u.DefaultUser(false)
+	return !user.Remember || u.putRemembered(index, user.Rules)
+}
+
+// ForgetDefault undoes RememberDefault.
+func (u *Users) ForgetDefault() { u.putRemembered(u.Index(), "") }
+
+func (u *Users) putRemembered(index uint64, rules string) bool {
+	return u.cfg.Decide([]string{PutName, strconv.FormatUint(index, 10), defaultuser.RememberedName, rules}).Int == 1
+}

@@ -1,0 +1,114 @@
+// Package defaultuser decides the rules of a node's default user from its settings and the state of
+// its cluster. The node, its log, coordd status, restore and recover all use that one result.
+// SECURITY.md shows it as a table.
+//
+// Rules have the form of ACL LIST: they begin with "on" or "off", which "nopass" may follow, and
+// have passwords as "#" and their SHA-256.
+package defaultuser
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+)
+
+const (
+	// Name is the name of the default user.
+	Name = "default"
+	// RememberedName is where the cluster keeps, among its users, the default user of the last node
+	// that started with one. No user can have this name.
+	RememberedName = "configured default"
+	// OpenRules are the rules of a default user that nothing has set.
+	OpenRules = "on nopass sanitize-payload ~* &* +@all"
+)
+
+// Source says where the rules come from. The values appear in coordd status.
+type Source string
+
+// The sources, in order of precedence.
+const (
+	Stored      Source = "stored in the cluster"
+	ACLFile     Source = "aclfile"
+	Directive   Source = "user directive"
+	Requirepass Source = "requirepass"
+	Remembered  Source = "remembered by the cluster"
+	None        Source = "not set"
+)
+
+// Settings are a node's own sources of users.
+type Settings struct {
+	PasswordHash string            // of requirepass; "" without it
+	Users        map[string]string // the rules in aclfile or in user directives, by name
+	HasACLFile   bool
+}
+
+// Cluster is the state of the cluster, as far as a node knows it.
+type Cluster struct {
+	Users map[string]string // the stored rules by name, and RememberedName
+	// Pending is the default user of another node, which the cluster has yet to remember.
+	Pending string
+	// StartsAlone means that the node is starting as the only member, as it does after a restore or recovery.
+	StartsAlone bool
+}
+
+// StoredUsers returns the users that commands have stored. If there are any, they replace Settings.Users.
+func (c Cluster) StoredUsers() map[string]string {
+	users := maps.Clone(c.Users)
+	delete(users, RememberedName)
+	return users
+}
+
+// Result is the default user of a node.
+type Result struct {
+	Rules  string
+	Source Source
+
+	Remember bool     // the cluster should remember Rules, for nodes without a setting
+	Forget   bool     // the cluster should forget what it remembers
+	Warnings []string // for the operator; none contains a credential
+}
+
+// Decide returns a node's default user.
+func Decide(s Settings, c Cluster) Result {
+	own, ownSource := s.defaultUser()
+	remembered := cmp.Or(c.Users[RememberedName], c.Pending)
+	var r Result
+	switch {
+	case c.Users[Name] != "":
+		r = Result{Rules: c.Users[Name], Source: Stored}
+	case ownSource != None:
+		r = Result{Rules: own, Source: ownSource, Remember: own != c.Users[RememberedName]}
+	case remembered == "" || remembered == OpenRules:
+		r = Result{Rules: OpenRules, Source: None}
+	case c.StartsAlone && len(c.StoredUsers()) == 0: // as when Redis restarts without requirepass
+		r = Result{Rules: OpenRules, Source: None, Forget: true}
+	default:
+		r = Result{Rules: remembered, Source: Remembered}
+	}
+	r.Warnings = warnings(s, c, r)
+	return r
+}
+
+// defaultUser returns what the settings say about the default user. As in Redis, an aclfile
+// overrides requirepass even if it does not mention that user.
+func (s Settings) defaultUser() (rules string, source Source) {
+	switch rules = s.Users[Name]; {
+	case rules != "" && s.HasACLFile:
+		return rules, ACLFile
+	case rules != "":
+		return rules, Directive
+	case s.PasswordHash != "" && !s.HasACLFile:
+		return "on #" + s.PasswordHash + " ~* &* +@all", Requirepass
+	}
+	return "", None
+}
+
+// Open reports whether clients get in without a password.
+func (r Result) Open() bool { return strings.HasPrefix(r.Rules, "on nopass") }
+
+func (r Result) enabled() bool { return strings.HasPrefix(r.Rules, "on ") }
+
+func (r Result) accepts(passwordHash string) bool {
+	return r.enabled() && slices.Contains(strings.Fields(r.Rules), "#"+passwordHash)
+}

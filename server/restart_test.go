@@ -1,0 +1,52 @@
+package server_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"coordd/internal/testwait"
+	"coordd/server"
+	"coordd/server/servertest"
+)
+
+func TestRevokedPasswordOverHTTPAfterARestart(t *testing.T) {
+	t.Parallel()
+	c := servertest.StartCluster(t, 3, servertest.WithSetting("http-addr", anyPort), servertest.WithSetting("request-timeout", "1m"))
+	late := c.Nodes[2]
+	admin := dial(t, c.Nodes[0].Server())
+	must(t, runLine(admin, "ACL SETUSER app on >old ~* +@all").Err())
+	must(t, runLine(admin, "LOCK secret owner 600000").Err())
+	must(t, connect(t, redis.Options{Dialer: late.Dial, Username: "app", Password: "old"}).DBSize(t.Context()).Err())
+	late.Stop()
+	must(t, runLine(admin, "ACL SETUSER app resetpass >new").Err())
+	c.Nodes[0].Stop()
+	c.Nodes[1].Stop()
+
+	late.Restart()
+	locks := func(password string) httpCall {
+		return httpCall{url: "http://app:" + password + "@" + late.Server().HTTPAddr() + "/api/locks"}
+	}
+	page := make(chan string, 1)
+	go func() { page <- locks("old").do() }()
+	operator := dial(t, late.Server())
+	testwait.Until(t, "the request to log in", func() bool { return strings.Contains(operator.ClientList(t.Context()).Val(), "user=app") })
+	c.Nodes[0].Restart()
+	if got := <-page; strings.HasPrefix(got, "200") {
+		t.Errorf("with the revoked password: %.200s", got)
+	}
+	locks("new").expect(t, "200")
+}
+
+func TestLostDirectoryIsAMetric(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "data")
+	srv := start(t, server.Config{Dir: dir, HTTPAddr: anyPort})
+	awaitPage(t, srv, "/metrics", "coordd_data_directory_lost 0")
+	must(t, srv.WaitReady(t.Context()))
+	must(t, os.Rename(dir, dir+".old"))
+	awaitPage(t, srv, "/metrics", "coordd_data_directory_lost 1")
+}
