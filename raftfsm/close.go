@@ -14,7 +14,7 @@ const abandonAfter = 5 * time.Second
 // BeginShutdown makes the node hand over its groups, and lead from then on only where no other voter can.
 // It does not wait. The node votes and serves requests until Close.
 func (n *Node) BeginShutdown() {
-	n.drain.Stopping.Store(true)
+	n.stopping.Store(true)
 	n.activity.Notify()
 }
 

@@ -33,6 +33,7 @@ type host struct {
 	spawn    func(func())
 	open     func(id uint32, file storage.NodeFile) (*Group, error)
 	dropped  func(id uint32) // Config.DropMachine
+	checkDir func() error    // fails while the data directory is lost
 
 	changing longlock.Mutex // held while a replica is created or deleted
 	groups   [membership.MaxGroups + 1]atomic.Pointer[Group]
@@ -185,6 +186,9 @@ func (h *host) create(id uint32) error {
 	if h.ctx.Err() != nil {
 		return cluster.ErrStopping
 	}
+	if err := h.checkDir(); err != nil {
+		return err
+	}
 	if err := h.env.CreateFiles(id, h.initialVoters(id)); err != nil {
 		return fmt.Errorf("group %d: %w", id, err)
 	}
@@ -216,6 +220,9 @@ func (h *host) create(id uint32) error {
 // retire deletes a replica if the group's leader confirms that it is no member. The replica
 // reports no progress meanwhile, so it cannot be promoted after that answer.
 func (h *host) retire(r *replica.Replica) error {
+	if err := h.checkDir(); err != nil { // failing to record it would stop a node that may have other groups to hand over
+		return err
+	}
 	ctx, cancel := context.WithTimeout(h.ctx, 2*monitor.ProbeTimeout)
 	defer cancel()
 	r.Retiring.Store(true)

@@ -64,6 +64,7 @@ type Node struct {
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
 	closed   chan struct{} // closed once it serves no more reads
+	stopping atomic.Bool   // see BeginShutdown
 	haltOnce sync.Once
 	fatalErr atomic.Pointer[error]
 	failed   chan struct{} // closed once fatalErr is set
@@ -148,7 +149,7 @@ func (n *Node) wirePeers() {
 		Context: n.ctx, Self: n.self, Peers: n.peers, Clock: cfg.hooks.Clock, Idle: cfg.Idle, Log: cfg.Log,
 		Nodes:    func() map[string]Member { return n.routes.Nodes() },
 		Replicas: n.replicas,
-		Stopping: func() bool { return n.drain.Stopping.Load() },
+		Yields:   n.yields,
 		Placed:   func() bool { return n.routes.Placed() },
 		Allowed:  n.versions.Allowed, OnSurvey: n.surveyed,
 		OnDivergence: func(group uint32) {
@@ -170,7 +171,8 @@ func (n *Node) wirePeers() {
 // wireReplicas constructs the components that the node's replicas share.
 func (n *Node) wireReplicas() {
 	cfg := &n.cfg
-	n.drain = leadership.NewDrain(n.dir, n.self.ID, n.registry, cfg.Log)
+	n.directory = &monitor.Directory{Dir: n.dir, Replicas: n.replicas, Log: cfg.Log}
+	n.drain = leadership.NewDrain(n.dir, n.self.ID, n.registry, n.yields, cfg.Log)
 	n.env = &replica.Env{
 		NodeID: n.self.ID, Addr: cfg.PeerAdvertise, Dir: n.dir, Dialer: n.dialer, Clock: cfg.hooks.Clock, Activity: &n.activity,
 		Log: cfg.Log, Raft: eventlog.RaftLogger(cfg.Log, n.ctx.Done()),
@@ -179,14 +181,16 @@ func (n *Node) wireReplicas() {
 		SnapshotBytes: func(group uint32, m Member) int64 { return n.monitor.Progress(group, m).SnapshotBytes },
 		WrapLog:       cfg.breakLog, Hooks: cfg.hooks,
 	}
-	n.host = &host{ctx: n.ctx, env: n.env, routes: n.routes, registry: n.registry, spawn: n.running.Go, open: n.openGroup, dropped: cfg.DropMachine}
+	n.host = &host{
+		ctx: n.ctx, env: n.env, routes: n.routes, registry: n.registry, spawn: n.running.Go, open: n.openGroup, dropped: cfg.DropMachine,
+		checkDir: n.directory.Check,
+	}
 	n.disk = &compaction.DiskMonitor{
 		Dir: cfg.Dir, Log: cfg.Log, Reserve: cfg.DiskReserve, Idle: cfg.Idle,
 		Groups: func() []*compaction.Snapshotter {
 			return collect(n.host, func(g *Group) *compaction.Snapshotter { return g.snapshots })
 		},
 	}
-	n.directory = &monitor.Directory{Dir: n.dir, Replicas: n.replicas, Log: cfg.Log}
 	reads := readindex.Config{Peers: n.peers, Lease: cfg.lease(), Clock: cfg.hooks.BootTime, Reader: func(group uint32) *readindex.Reader {
 		if l := n.routes.Local(group); l != nil {
 			return l.Reads
@@ -293,6 +297,9 @@ func (n *Node) checkFiles(group uint32, found storage.State) error {
 	}
 	return n.bootstrap.CheckLog(group, max(found.Last, found.Snapshot))
 }
+
+// yields reports whether the node should lead only if no other can. Without its directory it has no snapshot to send.
+func (n *Node) yields() bool { return n.stopping.Load() || n.directory.Lost() != nil }
 
 func (n *Node) replicas() []*replica.Replica {
 	return collect(n.host, func(g *Group) *replica.Replica { return g.replica })

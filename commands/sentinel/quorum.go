@@ -11,6 +11,7 @@ import (
 
 // ckQuorum counts the voters that answer this node.
 func (s *sentinel) ckQuorum(v view) resp.Reply {
+	v.Topology = s.Topology() // also the voters that serve no clients
 	usable := 0
 	for _, n := range v.Nodes {
 		if v.Group(1).IsVoter(n.ID) && !n.Down() {

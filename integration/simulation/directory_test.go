@@ -96,3 +96,34 @@ func TestDirectoryThatIsMovedBackHasEveryWrite(t *testing.T) {
 		})
 	}
 }
+
+// A leader that has lost its directory, and its snapshots with it, can be replaced.
+func TestNodeWithoutItsDirectoryCanBeReplaced(t *testing.T) {
+	for flags, moves := range map[string]bool{"": true, "--groups 6 --replicas 1": false} {
+		simulate(t, 3, flags+" --snapshot-entries 10 --leave-on-shutdown yes", func(t *testing.T, c *sim.Cluster) {
+			lost := c.Leader(t)
+			write := func() {
+				for _, key := range keysOfGroups(6) {
+					repeat(t, lost, 30, "INCR "+key, ":...")
+				}
+			}
+			write()
+			dir := sim.MachineOf(lost).Dir()
+			err := os.Rename(dir, dir+".old")
+			if !moves {
+				err = errors.Join(err, os.RemoveAll(dir+".old"))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			write()
+			added := c.Add(t)
+			added.Start(t)
+			awaitReady(t, added)
+			lost.StopIn(t, operationLimit)
+			for _, key := range keysOfGroups(6) {
+				expect(t, added, "GET "+key, "60")
+			}
+		})
+	}
+}

@@ -111,6 +111,7 @@ func TestNodeThatCannotLeave(t *testing.T) {
 				time.Sleep(discoveryTime) // leaders would be spread again meanwhile
 				requireDiscovery(t, c, stays, 1)
 				requireLeadsNothing(t, stays, id)
+				expect(t, stays, "SENTINEL CKQUORUM mymaster", "OK 2 ...")
 			}
 			if !strings.Contains(leaver.Log(), "would lose the quorum") {
 				t.Error("the node has not said why it waits")

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"testing"
@@ -21,6 +22,7 @@ type patchedBuild struct {
 }
 
 func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // simulated clusters make much garbage, and keep little
 	m.Run()
 	if err := os.RemoveAll(patched.dir); err != nil {
 		log.Print(err)

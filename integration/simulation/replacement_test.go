@@ -317,11 +317,23 @@ func TestAddressOfARemovedFirstNodeCanBeReused(t *testing.T) {
 			if warned := strings.Contains(reused.Log(), "another cluster's first node"); warned != alone {
 				t.Errorf("alone: %v, warned: %v", alone, warned)
 			}
-			for _, old := range c.Nodes[1:4] {
-				if len(c.Net.Conns(sim.MachineOf(old).Host(), sim.MachineOf(reused).Host())) > 0 {
-					t.Errorf("%s still calls the address", old.Name)
-				}
-			}
+		})
+	}
+}
+
+// The cluster goes on calling after a mistaken start, but not once another cluster has settled at the address.
+func TestCallsToARemovedFirstNodeEnd(t *testing.T) {
+	skipIfShort(t)
+	for ran, want := range map[time.Duration]string{10 * time.Second: "nil", 310 * time.Second: ":1"} {
+		afterRemovalOfTheFirstNode(t, "--self-repair yes", func(t *testing.T, c *sim.Cluster) {
+			m := sim.MachineOf(c.Nodes[0])
+			m.Start(t, nil)
+			time.Sleep(ran) // as a cluster of its own
+			m.Kill()
+			m.Wipe()
+			m.Start(t, []string{"--self-repair", "yes"})
+			awaitReady(t, c.Nodes[0])
+			expect(t, c.Nodes[0], "LOCK job second 1000", want)
 		})
 	}
 }

@@ -19,22 +19,21 @@ import (
 // first election.
 const drainFileName = "drained"
 
-// Drain keeps this node from leading while the registry marks it as drained or removed, and once it is stopping.
+// Drain keeps this node from leading while the registry marks it as drained or removed, or while it yields.
 type Drain struct {
 	note     storage.Note
 	nodeID   string
 	registry *registry.Client
+	yields   func() bool // see monitor.Report
 	log      *slog.Logger
-
-	Stopping atomic.Bool // set when it has closed its client ports
 
 	mu      sync.Mutex  // held while the file is changed
 	present atomic.Bool // the file is
 }
 
 // NewDrain reads the drain state from a data directory.
-func NewDrain(dir *storage.Dir, nodeID string, r *registry.Client, log *slog.Logger) *Drain {
-	d := &Drain{note: dir.Note(drainFileName), nodeID: nodeID, registry: r, log: log}
+func NewDrain(dir *storage.Dir, nodeID string, r *registry.Client, yields func() bool, log *slog.Logger) *Drain {
+	d := &Drain{note: dir.Note(drainFileName), nodeID: nodeID, registry: r, yields: yields, log: log}
 	id, err := d.note.Read()
 	d.present.Store(err == nil && id == nodeID)
 	return d
@@ -42,7 +41,7 @@ func NewDrain(dir *storage.Dir, nodeID string, r *registry.Client, log *slog.Log
 
 // Active reports whether this node should not lead.
 func (d *Drain) Active() bool {
-	return d.present.Load() || d.Stopping.Load() || !d.registry.MayLead(d.nodeID)
+	return d.present.Load() || d.yields() || !d.registry.MayLead(d.nodeID)
 }
 
 // Sync catches up with the registry and makes the file agree with it.
@@ -94,7 +93,7 @@ func (d *Drain) Enforce(ctx context.Context, activity *wait.Activity, groups fun
 // yield transfers leadership to an eligible voter once one has caught up. An earlier
 // transfer would only block writes.
 func (g *Group) yield() {
-	if next, found := g.successor(g.eligibleVoters()); found && !next.Stopping {
+	if next, found := g.successor(g.eligibleVoters()); found && !next.Yields {
 		if _, ok := g.keepsUp(next.Member); ok {
 			g.logFailure(g.Transfer(next.Member))
 		}

@@ -177,7 +177,7 @@ func (g *Group) YieldToReadyVoter() {
 }
 
 // successor picks the voter, other than this node, that can win an election and has applied the most.
-// One that is stopping is the last resort: when all nodes leave, one of them has to remove the others.
+// One that yields is the last resort: when all nodes leave, one of them has to remove the others.
 func (g *Group) successor(voters []cluster.Member) (best monitor.Progress, found bool) {
 	candidates, commit := cluster.Without(voters, g.Env.NodeID), g.Raft.CommitIndex()
 	results := rpc.FanOut(candidates, func(m cluster.Member) monitor.Progress { return g.Progress(g.ID, m) })
@@ -189,7 +189,7 @@ func (g *Group) successor(voters []cluster.Member) (best monitor.Progress, found
 				continue
 			}
 			best, found = p, true
-			if !p.Stopping && p.Applied+closeEnough >= commit {
+			if !p.Yields && p.Applied+closeEnough >= commit {
 				enough = time.After(successorGrace)
 			}
 		case <-enough:
@@ -200,8 +200,8 @@ func (g *Group) successor(voters []cluster.Member) (best monitor.Progress, found
 }
 
 func isBetterSuccessor(p, than monitor.Progress) bool {
-	if p.Stopping != than.Stopping {
-		return than.Stopping
+	if p.Yields != than.Yields {
+		return than.Yields
 	}
 	return p.Applied > than.Applied
 }
@@ -228,7 +228,7 @@ func (g *Group) probeSuccessor(m cluster.Member) (p monitor.Progress, ok bool) {
 		return p, false
 	}
 	p, ok = g.keepsUp(m)
-	return p, ok && !p.CutOff && !p.Stopping && g.Registry.MayLead(m.ID)
+	return p, ok && !p.CutOff && !p.Yields && g.Registry.MayLead(m.ID)
 }
 
 func (g *Group) canTakeOver(m cluster.Member) bool {

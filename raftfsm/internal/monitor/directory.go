@@ -34,7 +34,7 @@ func (d *Directory) Lost() error {
 // Run checks the directory until ctx ends.
 func (d *Directory) Run(ctx context.Context) {
 	wait.EveryTick(ctx, directoryCheckInterval, func() {
-		previous, err := d.Lost(), d.check()
+		previous, err := d.Lost(), d.Check()
 		d.lost.Store(&err)
 		switch {
 		case err != nil && previous == nil:
@@ -46,7 +46,11 @@ func (d *Directory) Run(ctx context.Context) {
 	})
 }
 
-func (d *Directory) check() error {
+// Check looks at the directory now.
+func (d *Directory) Check() error {
+	if d.Dir.InMemory() {
+		return nil
+	}
 	if err := d.Dir.CheckLocation(); err != nil {
 		return err
 	}

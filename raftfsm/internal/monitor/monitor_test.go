@@ -75,7 +75,7 @@ func withMonitors(t *testing.T, old bool, test func(t *testing.T, m *Monitor, no
 			Nodes:    func() map[string]cluster.Member { return members },
 			Replicas: func() []*replica.Replica { return []*replica.Replica{n.Replica} },
 			Placed:   func() bool { return false }, Allowed: func() int { return 2 },
-			Stopping: func() bool { return false },
+			Yields: func() bool { return false },
 		}, n.Server)
 		if old {
 			n.Server.HandleInline(rpc.Status, nil)

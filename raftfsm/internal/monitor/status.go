@@ -52,7 +52,7 @@ type Report struct {
 	Wall      int64            `json:"wall"`      // Unix ms
 	Groups    map[uint32]Group `json:"groups"`
 	CPU       CPUState         `json:"cpu,omitempty"`
-	Stopping  bool             `json:"stopping,omitempty"` // it still votes, but serves no clients
+	Yields    bool             `json:"yields,omitempty"` // it should not lead: it is stopping, or has lost its directory
 
 	sent, received time.Duration // on the caller's monotonic clock
 }
@@ -87,7 +87,7 @@ type Config struct {
 	Replicas func() []*replica.Replica        // the open ones, by ascending ID
 	Placed   func() bool                      // two nodes may have no data group in common
 	Allowed  func() int                       // see Report
-	Stopping func() bool                      // see Report
+	Yields   func() bool                      // see Report
 
 	OnSurvey     func(Survey)
 	OnDivergence func(group uint32) // this node's state differs from the majority's
@@ -134,7 +134,7 @@ func (m *Monitor) serve(r rpc.Request, req Request) Report {
 func (m *Monitor) report(req Request) Report {
 	report := Report{Supported: entry.LatestFeature, Allowed: m.cfg.Allowed(), Groups: map[uint32]Group{}, sent: m.cfg.Clock.Monotonic()}
 	report.Wall, report.CPU = m.cfg.Clock.Wall(), m.CPU.state()
-	report.Stopping = m.cfg.Stopping()
+	report.Yields = m.cfg.Yields()
 	for _, r := range m.cfg.Replicas() {
 		term := r.ServingTerm()
 		if req.Group != nil && r.ID != *req.Group || req.Led && term == 0 {
@@ -201,7 +201,7 @@ type Progress struct {
 	cluster.Member
 	Applied       uint64
 	CutOff        bool
-	Stopping      bool
+	Yields        bool
 	CPU           CPUState
 	SnapshotBytes int64
 	Err           error
@@ -221,7 +221,7 @@ func (r Report) progress(group uint32, node cluster.Member, err error) Progress 
 	case g.Unavailable != "":
 		err = errors.New(g.Unavailable)
 	default:
-		return Progress{node, g.Applied, g.CutOff, r.Stopping, r.CPU, g.SnapshotBytes, nil}
+		return Progress{node, g.Applied, g.CutOff, r.Yields, r.CPU, g.SnapshotBytes, nil}
 	}
 	return Progress{Member: node, Err: err}
 }

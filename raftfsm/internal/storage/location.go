@@ -36,10 +36,14 @@ func (l location) check() error {
 	return nil
 }
 
-// CheckLocation returns an error if node.json or the stable store is no longer where the next start
-// will look for it. The directory must be on disk.
+// CheckLocation returns an error if node.json, the stable store or the journal is no longer where the next
+// start will look for it. The directory must be on disk.
 func (d *Dir) CheckLocation() error {
-	for _, path := range []string{d.Path, filepath.Join(d.Path, NodeFileName), StablePath(d.Path)} {
+	paths := []string{d.Path, filepath.Join(d.Path, NodeFileName), StablePath(d.Path)}
+	if d.File().Format == JournalDirFormat {
+		paths = append(paths, filepath.Join(d.Path, JournalDir))
+	}
+	for _, path := range paths {
 		if err := (location{path: path}).check(); err != nil {
 			return err
 		}

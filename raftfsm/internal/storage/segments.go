@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxLostSegments is how many segments a log may add while its directory is lost. No snapshot truncates
-// it meanwhile, and a full disk would stop the writes of the whole group, not only this node.
+// maxLostSegments is how many segments a log may add while its directory is lost. It may get no snapshot
+// meanwhile, and a full disk would stop the writes of the whole group, not only this node.
 const maxLostSegments = 64
 
 // segmentDir creates and deletes a log's segments through a handle of its directory, not by path.

@@ -78,7 +78,8 @@ func (s *SnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 
 // Create implements raft.SnapshotStore.
 func (s *SnapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, t raft.Transport) (raft.SnapshotSink, error) {
-	if err := s.log.check(); err != nil { // the log would be truncated for a snapshot in another directory
+	// A log that has moved must not be truncated for a snapshot at its old path. A deleted one has nothing to lose.
+	if err := s.log.check(); err != nil && !s.mark.isDeleted() {
 		return nil, err
 	}
 	s.mu.Lock()

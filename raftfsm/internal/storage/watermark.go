@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cespare/xxhash/v2"
+	"golang.org/x/sys/unix"
 )
 
 // watermark records, in its own file, the highest index that has been durable. A log can lose
@@ -127,6 +128,14 @@ func (w *watermark) write(sync bool) error {
 		return w.file.Sync()
 	}
 	return nil
+}
+
+// isDeleted reports whether the open file has no name any more.
+func (w *watermark) isDeleted() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var stat unix.Stat_t
+	return w.file != nil && unix.Fstat(int(w.file.Fd()), &stat) == nil && stat.Nlink == 0
 }
 
 func (w *watermark) encode() []byte {
