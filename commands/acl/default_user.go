@@ -10,10 +10,23 @@ import (
 // to a node that is starting as the only member; see ForgetDefault.
 func (u *Users) DefaultUser(startsAlone bool) defaultuser.Result {
 	u.mu.Lock()
-	defer u.mu.Unlock()
-	cluster := u.cluster
+	settings, cluster := u.settings, u.cluster
+	u.mu.Unlock()
 	cluster.StartsAlone = startsAlone
-	return defaultuser.Decide(u.settings, cluster)
+	if settings.HasACLFile && cluster.Users[defaultuser.Name] != "" {
+		settings.Users = u.usersInFile() // they affect only the warnings
+	}
+	return defaultuser.Decide(settings, cluster)
+}
+
+// usersInFile reads the aclfile again, since ACL SAVE or an edit for ACL LOAD may have changed it.
+func (u *Users) usersInFile() map[string]string {
+	file, content, err := u.cfg.Load()
+	if err != nil {
+		return u.settings.Users
+	}
+	rules, _ := u.parseFile(file, content) // ACL LOAD reports mistakes
+	return rules
 }
 
 // SetPendingDefault takes the rules of another node's default user, which the cluster has yet to remember.

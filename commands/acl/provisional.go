@@ -20,8 +20,9 @@ func (c credential) validIn(users map[string]*User) bool {
 
 type provisionalLogin struct {
 	credential
-	at      time.Time
-	attempt *credential // of an AUTH that is waiting for the users to be confirmed
+	at       time.Time
+	inherits bool        // pushes that an earlier provisional login has asked for
+	attempt  *credential // of an AUTH that is waiting for the users to be confirmed
 }
 
 // provisionalLogins are the logins that a node has checked against users that may be out of date,
@@ -48,7 +49,14 @@ func (p *provisionalLogins) add(c *commands.Client, with credential) {
 		maps.DeleteFunc(p.logins, func(c *commands.Client, _ *provisionalLogin) bool { return c.Ended() })
 		p.pruneAt = 2 * len(p.logins)
 	}
-	p.logins[c] = &provisionalLogin{credential: with, at: now}
+	earlier := p.logins[c]
+	inherits := earlier != nil && !p.confirmed(earlier.at) && receivesPushes(c)
+	p.logins[c] = &provisionalLogin{credential: with, at: now, inherits: inherits}
+}
+
+func receivesPushes(c *commands.Client) bool {
+	state := c.State()
+	return state.Listens() || state.Told()
 }
 
 // setAttempt notes the credential that a client is trying, or nil.
@@ -65,7 +73,10 @@ func (p *provisionalLogins) revoked(c *commands.Client, before, after map[string
 	if login == nil || p.confirmed(login.at) {
 		return false
 	}
-	if login.attempt != nil && login.attempt.validIn(after) {
+	if login.inherits {
+		return true
+	}
+	if login.attempt != nil && login.attempt.validIn(after) && !receivesPushes(c) {
 		login.credential = *login.attempt
 	}
 	return login.validIn(before) && !login.validIn(after)

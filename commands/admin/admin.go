@@ -28,6 +28,8 @@ type Config struct {
 	Unblock func(client uint64, withError bool) bool
 	// Users says who may log in.
 	Users Users
+	// AwaitUsers waits briefly if Users may be out of date. It may be nil.
+	AwaitUsers func()
 	// Cluster tells where this node stands among the others.
 	Cluster Cluster
 	// Node tells what INFO shows of this process.

@@ -21,10 +21,19 @@ func (a *admin) auth(c *commands.Client, args []string) resp.Reply {
 	if !a.Users.Login(c, user, password, args[0]) {
 		return errWrongPass
 	}
-	if len(args) == 2 && a.Users.Passwordless() { // only now: Login may have learned of a password
+	if len(args) == 2 && a.staysPasswordless() {
 		return errNoPassword
 	}
 	return resp.OK
+}
+
+// staysPasswordless lets a node that is behind catch up before it says that there is no password. The login
+// comes first, so that the connection outlasts the arrival of its password.
+func (a *admin) staysPasswordless() bool {
+	if a.Users.Passwordless() && a.AwaitUsers != nil {
+		a.AwaitUsers()
+	}
+	return a.Users.Passwordless()
 }
 
 // isOpenDefault reports whether a login as the default user would succeed and change nothing.

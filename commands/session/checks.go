@@ -236,7 +236,7 @@ func (c checks) logCapacity() {
 // permissions stops at the first op that the current ACL rules forbid. A node that was paused or partitioned may not
 // know them yet. So a write waits until it does, which a linearizable read implies anyway.
 func (c checks) permissions() {
-	if (c.writes || c.runner() == atomically) && c.node.Users.Confirm(c.ctx, c.group) != nil {
+	if c.usesLog() && c.node.Users.Confirm(c.ctx, c.group) != nil {
 		c.fail(c.node.Unavailable)
 		return
 	}
@@ -256,6 +256,14 @@ func (c checks) permissions() {
 			c.encode(o) // a script carries the rules
 		}
 	}
+}
+
+// usesLog reports whether the ops are proposed. So is a blocking read on a node without a replica.
+func (c checks) usesLog() bool {
+	if c.writes || c.runner() == atomically {
+		return true
+	}
+	return c.ops[0].has().blocked != nil && c.home().Engine() == nil
 }
 
 // after ends what before has begun, and returns what the replies must wait for. It does not block.

@@ -181,3 +181,22 @@ func (c startCase) checkForecast(t *testing.T, output string) {
 		t.Errorf("%s does not say %q: %s", c.start, want, output)
 	}
 }
+
+func TestWarningAboutTheACLFileFollowsTheFile(t *testing.T) {
+	flags := passwordSource{flag: "aclfile", value: "user app on >app", inFile: true}.flags(t)
+	simulate(t, 1, strings.Join(flags, " "), func(t *testing.T, c *sim.Cluster) {
+		check := func(command string, differs bool) {
+			t.Helper()
+			status := connect(t, c.Nodes[0]).send(command, "CLUSTER STATUS").receive("OK", "{...}").Str
+			if strings.Contains(status, "aclfile has no effect") != differs {
+				t.Errorf("after %s: %s", command, status)
+			}
+		}
+		check("ACL SETUSER team on", true)
+		check("ACL SAVE", false)
+		if err := os.WriteFile(flags[1], []byte("user other on >other"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		check("ACL LOAD", false)
+	})
+}

@@ -42,11 +42,12 @@ func revokeLogins(admin *testConn) {
 var dataRequests = []string{
 	"GET k", "SET written secret", "KEYS *", "MULTI;GET k;EXEC", "EVAL return(redis.call('get',KEYS[1])) 1 k", "BLPOP list 0",
 	"XREAD BLOCK 0 STREAMS stream 0", "DUMPALL STREAM", fmt.Sprint("CLUSTER GETKEYSINSLOT ", ring.SlotOf("secret"), " 1"),
-	"SUBSCRIBE channel", "HELLO 3;CLIENT TRACKING ON BCAST",
+	"CHANGES KEY secret FROM 0", "MGET k secret list", "EVAL_RO return(redis.call('get',KEYS[1])) 1 k",
+	"SUBSCRIBE channel", "HELLO 3;CLIENT TRACKING ON BCAST", "HELLO 3;CLIENT TRACKING ON BCAST;AUTH powerless old",
 }
 
 // localRequests need no leader on a node that has been in touch with one.
-var localRequests = []string{"READONLY;GET k", "READONLY;XREAD BLOCK 0 STREAMS stream 0", "MONITOR", "SLOWLOG GET"}
+var localRequests = []string{"READONLY;GET k", "READONLY;XREAD BLOCK 0 STREAMS stream 0", "MONITOR", "SLOWLOG GET -1"}
 
 // A node misses the revocation of logins, and clients use them before it has caught up.
 func TestRevokedLoginsAtANodeThatWasAway(t *testing.T) {
@@ -55,23 +56,28 @@ func TestRevokedLoginsAtANodeThatWasAway(t *testing.T) {
 		restarts bool
 	}{
 		{"", true}, {"", false}, {"--reads stale", true}, {"--groups 3", true}, {"--groups 3 --max-feature-version 1", true},
-		{"--groups 3 --replicas 2", true}, {"--groups 3 --replicas 2", false},
+		{"--replicas 2", true}, {"--replicas 2", false},
 	} {
 		t.Run(fmt.Sprint(tc), func(t *testing.T) {
 			simulate(t, 3, tc.flags+" --slowlog-log-slower-than 0 --request-timeout 4s", func(t *testing.T, c *sim.Cluster) {
-				revokedLoginsAtANodeThatWasAway(t, c, tc.restarts)
+				away := c.Others(c.Leader(t))[0]
+				if strings.Contains(tc.flags, "--replicas") {
+					away = nodeWithoutReplica(t, c)
+				}
+				revokedLoginsAtANodeThatWasAway(t, c, away, tc.restarts)
 			})
 		})
 	}
 }
 
-func revokedLoginsAtANodeThatWasAway(t *testing.T, c *sim.Cluster, restarts bool) {
-	leader, away, _ := roles(t, c)
-	admin := connect(t, leader)
+func revokedLoginsAtANodeThatWasAway(t *testing.T, c *sim.Cluster, away *cluster.Node, restarts bool) {
+	admin := connect(t, c.Leader(t))
 	for _, user := range []string{"changed", "disabled", "deleted", "recreated", "valid"} {
 		admin.expect("ACL SETUSER "+user+" on >old ~* &* +@all", "OK")
 	}
+	admin.expect("ACL SETUSER powerless on >old", "OK")
 	admin.send("SET k secret", "SET secret v", "RPUSH list secret", "XADD stream 1 f secret").receive("OK", "OK", ":1", "1-0")
+	settle()
 	established := login(t, away, "changed old")
 	established.send("DBSIZE", "SAVE").receive(":4", "OK")
 	heal := c.Isolate(sim.MachineOf(away))
@@ -122,6 +128,26 @@ func requireNoSecret(c *testConn) {
 	}
 }
 
+func TestRevokedLoginsDoNotChangeTheCluster(t *testing.T) {
+	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
+		leader, away, other := roles(t, c)
+		newUser(t, leader, "operator", "+@all")
+		id := other.Do(t, "CLUSTER", "MYID").Str
+		heal := c.Isolate(sim.MachineOf(away))
+		expect(t, leader, "ACL SETUSER operator resetpass", "OK")
+		for _, change := range []string{"FORGET " + id, "REMOVE " + id, "DRAIN " + id, "REPLICATION-FACTOR 1", "RESHARD START 2"} {
+			login(t, away, "operator secret").send("CLUSTER " + change)
+		}
+		settle()
+		heal()
+		time.Sleep(2 * failoverTime) // the commands have ended
+		report, err := leader.Report()
+		if err != nil || len(report.Nodes) != 3 || len(report.Groups) != 2 || report.Replicas != 0 || report.Node(id).Drained {
+			t.Errorf("%+v, %v", report, err)
+		}
+	})
+}
+
 // The first clients of a restarted node get the same answers as later ones.
 func TestFirstLoginsAfterARestart(t *testing.T) {
 	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
@@ -162,7 +188,7 @@ func TestNewLoginsReadStaleDataInAnOutage(t *testing.T) {
 		c.Nodes[2].Kill(t)
 		time.Sleep(failoverTime) // the node's lease on its users has expired
 		read := func() { login(t, c.Nodes[0], "sesame").send("READONLY", "GET k").receive("OK", "v") }
-		requireDuration(t, 0, time.Second+2*settleTime, read)
+		requireDuration(t, 0, 4*settleTime, read)
 		requireDuration(t, 0, 2*settleTime, read)
 	})
 }

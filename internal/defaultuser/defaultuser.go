@@ -7,7 +7,6 @@
 package defaultuser
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -33,6 +32,7 @@ const (
 	Directive   Source = "user directive"
 	Requirepass Source = "requirepass"
 	Remembered  Source = "remembered by the cluster"
+	Pending     Source = "from another node"
 	None        Source = "not set"
 )
 
@@ -72,19 +72,23 @@ type Result struct {
 // Decide returns a node's default user.
 func Decide(s Settings, c Cluster) Result {
 	own, ownSource := s.defaultUser()
-	remembered := cmp.Or(c.Users[RememberedName], c.Pending)
+	remembered := c.Users[RememberedName]
 	var r Result
 	switch {
 	case c.Users[Name] != "":
 		r = Result{Rules: c.Users[Name], Source: Stored}
-	case ownSource != None:
-		r = Result{Rules: own, Source: ownSource, Remember: own != c.Users[RememberedName]}
-	case remembered == "" || remembered == OpenRules:
-		r = Result{Rules: OpenRules, Source: None}
-	case c.StartsAlone && len(c.StoredUsers()) == 0: // as when Redis restarts without requirepass
+	case own == OpenRules: // it must not open the other nodes
+		r = Result{Rules: own, Source: ownSource}
+	case own != "":
+		r = Result{Rules: own, Source: ownSource, Remember: own != remembered}
+	case remembered != "" && c.StartsAlone && len(c.StoredUsers()) == 0: // as when Redis restarts without requirepass
 		r = Result{Rules: OpenRules, Source: None, Forget: true}
-	default:
+	case remembered != "":
 		r = Result{Rules: remembered, Source: Remembered}
+	case c.Pending != "":
+		r = Result{Rules: c.Pending, Source: Pending, Remember: true} // its node may die first
+	default:
+		r = Result{Rules: OpenRules, Source: None}
 	}
 	r.Warnings = warnings(s, c, r)
 	return r
@@ -107,8 +111,9 @@ func (s Settings) defaultUser() (rules string, source Source) {
 // Open reports whether clients get in without a password.
 func (r Result) Open() bool { return strings.HasPrefix(r.Rules, "on nopass") }
 
-func (r Result) enabled() bool { return strings.HasPrefix(r.Rules, "on ") }
+// Enabled reports whether the user is on.
+func (r Result) Enabled() bool { return strings.HasPrefix(r.Rules, "on ") }
 
 func (r Result) accepts(passwordHash string) bool {
-	return r.enabled() && slices.Contains(strings.Fields(r.Rules), "#"+passwordHash)
+	return r.Enabled() && slices.Contains(strings.Fields(r.Rules), "#"+passwordHash)
 }

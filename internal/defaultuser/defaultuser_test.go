@@ -39,9 +39,8 @@ func TestDecide(t *testing.T) {
 		{Cluster{}, Result{Rules: OpenRules, Source: None}},
 		{Cluster{StartsAlone: true}, Result{Rules: OpenRules, Source: None}},
 		{Cluster{Users: users{"team": offRules}}, Result{Rules: OpenRules, Source: None}},
-		{Cluster{Pending: oldRules}, Result{Rules: oldRules, Source: Remembered}},
+		{Cluster{Pending: oldRules}, Result{Rules: oldRules, Source: Pending, Remember: true}},
 		{Cluster{Users: users{RememberedName: oldRules}, Pending: ownRules}, Result{Rules: oldRules, Source: Remembered}},
-		{Cluster{Users: users{RememberedName: OpenRules}, Pending: oldRules}, Result{Rules: OpenRules, Source: None}},
 		{Cluster{Users: users{RememberedName: oldRules}, StartsAlone: true}, Result{Rules: OpenRules, Source: None, Forget: true}},
 		{Cluster{Users: users{RememberedName: oldRules, "team": offRules}, StartsAlone: true}, Result{Rules: oldRules, Source: Remembered}},
 		{Cluster{Users: users{RememberedName: oldRules, Name: storedRules}, StartsAlone: true}, Result{Rules: storedRules, Source: Stored}},
@@ -51,24 +50,25 @@ func TestDecide(t *testing.T) {
 		for _, c := range clusters {
 			want := c.withoutSetting
 			if s.source != None && want.Source != Stored {
-				want = Result{Rules: s.rules, Source: s.source, Remember: s.rules != c.Users[RememberedName]}
+				want = Result{Rules: s.rules, Source: s.source, Remember: s.rules != OpenRules}
 			}
 			got := Decide(s.Settings, c.Cluster)
 			if got.Rules != want.Rules || got.Source != want.Source || got.Remember != want.Remember || got.Forget != want.Forget {
 				t.Errorf("%+v in %+v: got %+v, want %+v", s.Settings, c.Cluster, got, want)
 			}
-			checkWarnings(t, s.Settings, got)
+			checkWarnings(t, s.Settings, c.Cluster, got)
 		}
 	}
 }
 
-func checkWarnings(t *testing.T, s Settings, r Result) {
+func checkWarnings(t *testing.T, s Settings, c Cluster, r Result) {
 	t.Helper()
+	overridesCluster := r.Source != Stored && c.Users[RememberedName] != ""
 	text := strings.Join(r.Warnings, "\n")
 	for part, want := range map[string]bool{
 		"requirepass has no effect": s.PasswordHash != "" && r.Rules != flagRules,
 		"requires the password":     r.Rules == oldRules,
-		"need no password":          r.Rules == OpenRules && (r.Forget || s.HasACLFile || s.PasswordHash != ""),
+		"need no password":          r.Rules == OpenRules && (overridesCluster || s.HasACLFile || s.PasswordHash != ""),
 		"#":                         false,
 	} {
 		if strings.Contains(text, part) != want {

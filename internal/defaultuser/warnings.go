@@ -7,7 +7,7 @@ import (
 
 // warnings lists the settings that have no effect, and results that an operator may not expect.
 func warnings(s Settings, c Cluster, r Result) []string {
-	all := []string{ignoredPassword(s, r), ignoredUsers(s, c), unexpectedAccess(s, r)}
+	all := []string{ignoredPassword(s, r), ignoredUsers(s, c), unexpectedAccess(s, c, r)}
 	return slices.DeleteFunc(all, func(text string) bool { return text == "" })
 }
 
@@ -16,7 +16,8 @@ func ignoredPassword(s Settings, r Result) string {
 	case s.PasswordHash == "" || r.accepts(s.PasswordHash):
 		return ""
 	case r.Source == Stored:
-		return "requirepass has no effect: the users stored in the cluster take precedence; use CONFIG SET requirepass"
+		return "requirepass has no effect: the default user stored in the cluster takes precedence, as after CONFIG SET requirepass; " +
+			"update or remove the setting"
 	case s.HasACLFile:
 		return "requirepass has no effect: aclfile takes precedence; set the password in a 'user default' line there"
 	}
@@ -47,18 +48,22 @@ func ignoredUsers(s Settings, c Cluster) string {
 	return "user directives have no effect" + except + ": the users stored in the cluster take precedence; use ACL SETUSER"
 }
 
-func unexpectedAccess(s Settings, r Result) string {
+func unexpectedAccess(s Settings, c Cluster, r Result) string {
+	inherited := r.Source == Remembered || r.Source == Pending
+	remembered := Result{Rules: c.Users[RememberedName]}
 	switch {
+	case r.Forget && remembered.Open():
+		return "the default user may do everything again: a single node without stored users drops its rules with the setting"
 	case r.Forget:
 		return "clients need no password any more: a single node without stored users drops it with the setting; " +
 			"to keep it, start with requirepass or a 'user default' rule"
-	case r.Source == Remembered && r.Open():
+	case inherited && r.Open():
 		return "clients need no password: this node has no requirepass or 'user default' rule in effect, " +
 			"so it takes the default user of the last node that had one"
-	case r.Source == Remembered && !r.enabled():
+	case inherited && !r.Enabled():
 		return "this node has no requirepass or 'user default' rule in effect, so that user is off, as on the last node that had one; " +
 			"to change that, run ACL SETUSER default"
-	case r.Source == Remembered:
+	case inherited:
 		return "this node has no requirepass or 'user default' rule in effect, so it requires the password of the last node that had one; " +
 			`to remove the password, run CONFIG SET requirepass ""`
 	case !r.Open():
@@ -69,6 +74,8 @@ func unexpectedAccess(s Settings, r Result) string {
 		return "clients need no password: the default user stored in the cluster has none; give 'user default' a password in aclfile and run ACL LOAD"
 	case s.PasswordHash != "":
 		return "clients need no password, although requirepass is set"
+	case r.Source == Directive && remembered.Rules != "" && !remembered.Open():
+		return "clients need no password: this node's 'user default' directive overrides the password that the cluster remembers"
 	}
 	return ""
 }

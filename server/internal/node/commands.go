@@ -52,7 +52,8 @@ func (n *Node) buildTable() error {
 		commands.DataGroups(), []commands.Group{session.Transactions(), n.backups.Specs(), changes.Commands(), leases, testmode.Commands()},
 		n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), shared.Guard(n.users.Groups()), own,
 		[]commands.Group{shared.Commands(n.commandTable), move.Commands(n.commandTable), crossgroup.Commands(n.commandTable), keyspace.Commands(), dns.Commands()},
-		forCluster, forSentinel, scripting, shared.Guard(forConfig), evict.Groups(n.commandTable, script.Source), guardedRecorder{n.observed, n.shared}.Groups(),
+		guardClusterChanges(forCluster, n.shared), forSentinel, scripting, shared.Guard(forConfig), evict.Groups(n.commandTable, script.Source),
+		guardMonitor(n.observed.Groups(), n.shared),
 	)...)
 	return nil
 }
@@ -60,7 +61,8 @@ func (n *Node) buildTable() error {
 func (n *Node) adminConfig() admin.Config {
 	cfg := admin.Config{
 		Table: n.commandTable, Users: n.users, Pauses: n.pauses, Statistics: n.observed, Now: time.Now, WallTime: n.wallTime,
-		Clients: n.clients.All, RemoteClients: n.remoteClients, Unblock: n.blocker.Unblock, BlockingKeys: n.blocker.BlockingKeys,
+		AwaitUsers: n.shared.RefreshIfBehind,
+		Clients:    n.clients.All, RemoteClients: n.remoteClients, Unblock: n.blocker.Unblock, BlockingKeys: n.blocker.BlockingKeys,
 		Cluster: n.status, Scoped: status.Scoped{Reporter: n.status}, Standalone: topology.StandaloneClients(&n.settings),
 		Keys: n.keyspace.LocalKeys, Keyspace: n.keyspace.Counts, Read: n.keyspace.ReadKey,
 		Node: n.nodeInfo, Stats: n.counters.Info, CachedBytes: n.cachedBytes, SharedProcess: n.opts.GC == nil, Save: n.saveAll, Stop: n.shutDown,

@@ -65,7 +65,10 @@ func (r *recovery) newMachine(group uint32, groups int) raftfsm.Machine {
 func (r *recovery) prepare(dir string) error {
 	registry := r.recoverShared(append([]string{dir}, r.With...))
 	password, warn := describePassword(r.caches, false)
-	r.findings = append(r.findings, raftfsm.Finding{Path: "password", Text: password, Bad: warn, Harmless: warn})
+	if warn { // not Bad, which stands for lost data
+		password = "WARNING: " + password
+	}
+	r.findings = append(r.findings, raftfsm.Finding{Path: "password", Text: password})
 	engines := make([]*commands.Engine, r.Groups())
 	for id, e := range shards.ByID(engines) {
 		*e = r.engine(id)

@@ -21,6 +21,8 @@ const (
 	// bootstrapWait is how long the nodes of a new cluster wait for each other's answers. All were up a moment ago.
 	bootstrapWait  = 3 * time.Second
 	bootstrapRetry = 10 * time.Millisecond
+	// restartWait applies to any other start, which a silent peer must not hold up.
+	restartWait = 100 * time.Millisecond
 )
 
 // DefaultUser acts on what package defaultuser decides: it passes a node's password to the nodes
@@ -37,7 +39,7 @@ func (d *DefaultUser) AskPeers(ctx context.Context, bootstrapped bool) {
 	if !d.mayRemember() || users.DefaultUser(false).Source != defaultuser.None {
 		return
 	}
-	limit := roundWait
+	limit := restartWait
 	if bootstrapped {
 		limit = bootstrapWait
 	}
@@ -66,7 +68,7 @@ func mayAnswerSoon(r raftfsm.QueryResult) bool {
 // user that the cluster has already.
 func (d *DefaultUser) ServePending(string, []byte) ([]byte, error) {
 	user := d.state.Users.DefaultUser(false)
-	if !d.mayRemember() || user.Rules == defaultuser.OpenRules {
+	if !d.mayRemember() || user.Rules == defaultuser.OpenRules || user.Source == defaultuser.Pending {
 		return nil, nil
 	}
 	return []byte(user.Rules), nil

@@ -199,13 +199,13 @@ type briefWait struct {
 	missed atomic.Pointer[time.Time] // Lease.synced, as of the last wait that timed out
 }
 
-// await waits for at most MaxStaleness, and after that not until the next Sync succeeds.
-func (w *briefWait) await(ctx context.Context, group int) {
+// await waits for at most limit, and after that not until the next Sync succeeds.
+func (w *briefWait) await(ctx context.Context, group int, limit time.Duration) {
 	synced := w.lease.synced.Load()
 	if w.missed.Load() == synced || w.lease.Held(group) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, MaxStaleness)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if w.lease.Await(ctx, group) != nil {
 		w.missed.Store(synced)

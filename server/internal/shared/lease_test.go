@@ -147,8 +147,8 @@ func TestBriefWaitWaitsOncePerOutage(t *testing.T) {
 			n.setDelays(map[string]time.Duration{registry: refused, "b": refused, "c": refused})
 			time.Sleep(2 * time.Second)
 			began := time.Now()
-			w.await(t.Context(), 1)
-			w.await(t.Context(), 1)
+			w.await(t.Context(), 1, MaxStaleness)
+			w.await(t.Context(), 1, MaxStaleness)
 			if waited := time.Since(began); waited != MaxStaleness {
 				t.Errorf("outage %d: waited %v", outage, waited)
 			}

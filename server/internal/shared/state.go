@@ -131,7 +131,7 @@ func (s *State) Effects(group int, done *commands.Effects) {
 	}
 	// A node that has started or returns from a pause must not deliver messages to a revoked user.
 	if len(done.Emitted) > 0 && s.cfg.Started() && s.usesRegistry() {
-		s.deliveries.await(s.cfg.Running, group)
+		s.deliveries.await(s.cfg.Running, group, MaxStaleness)
 	}
 }
 

@@ -53,7 +53,8 @@ func (s *State) HasConfirmedUsers() bool {
 // ConfirmRead is Confirm for a read. Once the node has held the lease, stale reads do without it, and
 // before the migration the read index of the first group covers the users.
 func (s *State) ConfirmRead(ctx context.Context, group int) error {
-	exempt := s.cfg.Settings.Reads == "stale" || !s.usesRegistry()
+	stale := s.cfg.Settings.Reads == "stale" && s.raft.Local(group) != nil
+	exempt := stale || !s.usesRegistry()
 	if exempt && s.Lease.EverHeld(group) {
 		return nil
 	}

@@ -15,6 +15,9 @@ import (
 // refreshTimeout bounds how long a failing login waits for ACL changes from other nodes.
 const refreshTimeout = time.Second
 
+// loginWait is how long a login waits for a node that is behind. The peers pass on newer users in a round trip.
+const loginWait = 100 * time.Millisecond
+
 func (s *State) aclConfig() acl.Config {
 	cfg := s.cfg.ACL
 	cfg.Decide, cfg.Refresh, cfg.Load, cfg.Save = s.Propose, s.refresh, s.loadUsers, s.saveUsers
@@ -23,7 +26,7 @@ func (s *State) aclConfig() acl.Config {
 		s.DefaultUser.changed.Notify()
 	}
 	cfg.Confirmed = s.Lease.Covers
-	cfg.AwaitConfirmed = func() { s.logins.await(s.cfg.Running, shards.Registry) }
+	cfg.AwaitConfirmed = func() { s.logins.await(s.cfg.Running, shards.Registry, loginWait) }
 	cfg.Password, cfg.Now = s.cfg.Settings.Requirepass, time.Now
 	cfg.AllChannels = func() bool { return s.cfg.Live.Get("acl-pubsub-default") == "allchannels" }
 	cfg.LogLength = func() int { return int(s.cfg.Live.Int("acllog-max-len")) }
@@ -37,11 +40,23 @@ func (s *State) refresh() {
 	_ = s.Sync(ctx) // without a leader, use the local state
 }
 
-// Reauthorize checks a command against the latest ACLs.
-func (s *State) Reauthorize(c *commands.Client, args []string) (refusal resp.Reply) {
+// RefreshIfBehind waits for the latest users as a failing login does, unless they are confirmed.
+func (s *State) RefreshIfBehind() {
+	if !s.Lease.Held(shards.Registry) {
+		s.refresh()
+	}
+}
+
+// ConfirmRegistry is Confirm for a local command. It waits for at most request-timeout.
+func (s *State) ConfirmRegistry() error {
 	ctx, cancel := s.raft.RequestContext()
 	defer cancel()
-	if err := s.Confirm(ctx, shards.Registry); err != nil {
+	return s.Confirm(ctx, shards.Registry)
+}
+
+// Reauthorize checks a command against the latest ACLs.
+func (s *State) Reauthorize(c *commands.Client, args []string) (refusal resp.Reply) {
+	if s.ConfirmRegistry() != nil {
 		return s.raft.NoLeader()
 	}
 	return s.Users.Still(c, args)
