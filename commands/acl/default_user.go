@@ -13,7 +13,7 @@ func (u *Users) DefaultUser(startsAlone bool) defaultuser.Result {
 	settings, cluster := u.settings, u.cluster
 	u.mu.Unlock()
 	cluster.StartsAlone = startsAlone
-	if settings.HasACLFile && cluster.Users[defaultuser.Name] != "" {
+	if u.cfg.RegularFile && cluster.Users[defaultuser.Name] != "" {
 		settings.Users = u.usersInFile() // they affect only the warnings
 	}
 	return defaultuser.Decide(settings, cluster)

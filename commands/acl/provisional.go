@@ -21,7 +21,7 @@ func (c credential) validIn(users map[string]*User) bool {
 type provisionalLogin struct {
 	credential
 	at       time.Time
-	inherits bool        // pushes that an earlier provisional login has asked for
+	inherits bool        // pushes that another provisional credential has asked for
 	attempt  *credential // of an AUTH that is waiting for the users to be confirmed
 }
 
@@ -49,9 +49,11 @@ func (p *provisionalLogins) add(c *commands.Client, with credential) {
 		maps.DeleteFunc(p.logins, func(c *commands.Client, _ *provisionalLogin) bool { return c.Ended() })
 		p.pruneAt = 2 * len(p.logins)
 	}
-	earlier := p.logins[c]
-	inherits := earlier != nil && !p.confirmed(earlier.at) && receivesPushes(c)
-	p.logins[c] = &provisionalLogin{credential: with, at: now, inherits: inherits}
+	login := &provisionalLogin{credential: with, at: now}
+	if earlier := p.logins[c]; earlier != nil && !p.confirmed(earlier.at) && receivesPushes(c) {
+		login.inherits = earlier.inherits || earlier.credential != with
+	}
+	p.logins[c] = login
 }
 
 func receivesPushes(c *commands.Client) bool {

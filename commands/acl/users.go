@@ -56,6 +56,8 @@ type Config struct {
 	// none.
 	Load func() (name, content string, err error)
 	Save func(content string) error
+	// RegularFile says that Load may be called at any time, which is not so for a pipe.
+	RegularFile bool
 	// Now is the node's clock.
 	Now func() time.Time
 }
@@ -88,7 +90,7 @@ type Users struct {
 func New(cfg Config) (*Users, error) {
 	if cfg.Table == nil || cfg.Clients == nil || cfg.Find == nil || cfg.Topics == nil || cfg.Reconsider == nil || cfg.Decide == nil || cfg.Refresh == nil || cfg.Changed == nil ||
 		cfg.Origin == "" || cfg.AllChannels == nil || cfg.LogLength == nil || cfg.Load == nil || cfg.Save == nil || cfg.Now == nil {
-		return nil, errors.New("acl: every field of Config but Password, Confirmed and AwaitConfirmed must be set")
+		return nil, errors.New("acl: every field of Config but Password, RegularFile, Confirmed and AwaitConfirmed must be set")
 	}
 	if cfg.Confirmed == nil {
 		cfg.Confirmed = func(time.Time) bool { return true }

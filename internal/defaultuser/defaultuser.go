@@ -73,20 +73,22 @@ type Result struct {
 func Decide(s Settings, c Cluster) Result {
 	own, ownSource := s.defaultUser()
 	remembered := c.Users[RememberedName]
+	// As when Redis restarts without requirepass, nothing else relies on the password.
+	mayForget := remembered != "" && c.StartsAlone && len(c.StoredUsers()) == 0
 	var r Result
 	switch {
 	case c.Users[Name] != "":
 		r = Result{Rules: c.Users[Name], Source: Stored}
 	case own == OpenRules: // it must not open the other nodes
-		r = Result{Rules: own, Source: ownSource}
+		r = Result{Rules: own, Source: ownSource, Forget: mayForget}
 	case own != "":
 		r = Result{Rules: own, Source: ownSource, Remember: own != remembered}
-	case remembered != "" && c.StartsAlone && len(c.StoredUsers()) == 0: // as when Redis restarts without requirepass
+	case mayForget:
 		r = Result{Rules: OpenRules, Source: None, Forget: true}
 	case remembered != "":
 		r = Result{Rules: remembered, Source: Remembered}
 	case c.Pending != "":
-		r = Result{Rules: c.Pending, Source: Pending, Remember: true} // its node may die first
+		r = Result{Rules: c.Pending, Source: Pending}
 	default:
 		r = Result{Rules: OpenRules, Source: None}
 	}

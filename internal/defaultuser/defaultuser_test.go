@@ -39,7 +39,7 @@ func TestDecide(t *testing.T) {
 		{Cluster{}, Result{Rules: OpenRules, Source: None}},
 		{Cluster{StartsAlone: true}, Result{Rules: OpenRules, Source: None}},
 		{Cluster{Users: users{"team": offRules}}, Result{Rules: OpenRules, Source: None}},
-		{Cluster{Pending: oldRules}, Result{Rules: oldRules, Source: Pending, Remember: true}},
+		{Cluster{Pending: oldRules}, Result{Rules: oldRules, Source: Pending}},
 		{Cluster{Users: users{RememberedName: oldRules}, Pending: ownRules}, Result{Rules: oldRules, Source: Remembered}},
 		{Cluster{Users: users{RememberedName: oldRules}, StartsAlone: true}, Result{Rules: OpenRules, Source: None, Forget: true}},
 		{Cluster{Users: users{RememberedName: oldRules, "team": offRules}, StartsAlone: true}, Result{Rules: oldRules, Source: Remembered}},
@@ -50,7 +50,7 @@ func TestDecide(t *testing.T) {
 		for _, c := range clusters {
 			want := c.withoutSetting
 			if s.source != None && want.Source != Stored {
-				want = Result{Rules: s.rules, Source: s.source, Remember: s.rules != OpenRules}
+				want = Result{Rules: s.rules, Source: s.source, Remember: s.rules != OpenRules, Forget: want.Forget && s.rules == OpenRules}
 			}
 			got := Decide(s.Settings, c.Cluster)
 			if got.Rules != want.Rules || got.Source != want.Source || got.Remember != want.Remember || got.Forget != want.Forget {

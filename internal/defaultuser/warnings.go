@@ -49,12 +49,13 @@ func ignoredUsers(s Settings, c Cluster) string {
 }
 
 func unexpectedAccess(s Settings, c Cluster, r Result) string {
+	dropped := r.Forget && r.Source == None
 	inherited := r.Source == Remembered || r.Source == Pending
 	remembered := Result{Rules: c.Users[RememberedName]}
 	switch {
-	case r.Forget && remembered.Open():
+	case dropped && remembered.Open():
 		return "the default user may do everything again: a single node without stored users drops its rules with the setting"
-	case r.Forget:
+	case dropped:
 		return "clients need no password any more: a single node without stored users drops it with the setting; " +
 			"to keep it, start with requirepass or a 'user default' rule"
 	case inherited && r.Open():

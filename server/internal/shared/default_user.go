@@ -89,8 +89,8 @@ func (d *DefaultUser) ForgetIfAlone() {
 		return
 	}
 	s.Users.ForgetDefault()
-	actual := s.Users.DefaultUser(false)
-	if actual.Source == defaultuser.None {
+	actual := s.Users.DefaultUser(alone)
+	if !actual.Forget {
 		d.warn(wanted.Warnings, actual.Warnings) // Report logs the rest
 	}
 }

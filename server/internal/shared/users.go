@@ -3,6 +3,7 @@ package shared
 import (
 	"context"
 	"fmt"
+	"os"
 	"time"
 
 	"coordd/commands"
@@ -30,6 +31,9 @@ func (s *State) aclConfig() acl.Config {
 	cfg.Password, cfg.Now = s.cfg.Settings.Requirepass, time.Now
 	cfg.AllChannels = func() bool { return s.cfg.Live.Get("acl-pubsub-default") == "allchannels" }
 	cfg.LogLength = func() int { return int(s.cfg.Live.Int("acllog-max-len")) }
+	if file, err := os.Stat(s.cfg.Settings.ACLFile); err == nil {
+		cfg.RegularFile = file.Mode().IsRegular()
+	}
 	return cfg
 }
 
