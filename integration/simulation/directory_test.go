@@ -99,8 +99,12 @@ func TestDirectoryThatIsMovedBackHasEveryWrite(t *testing.T) {
 
 // A leader that has lost its directory, and its snapshots with it, can be replaced.
 func TestNodeWithoutItsDirectoryCanBeReplaced(t *testing.T) {
-	for flags, moves := range map[string]bool{"": true, "--groups 6 --replicas 1": false} {
-		simulate(t, 3, flags+" --snapshot-entries 10 --leave-on-shutdown yes", func(t *testing.T, c *sim.Cluster) {
+	for flags, moves := range map[string]bool{
+		"--snapshot-entries 10":                         true,
+		"--groups 6 --replicas 1":                       true,
+		"--groups 6 --replicas 1 --snapshot-entries 10": false,
+	} {
+		simulate(t, 3, flags+" --leave-on-shutdown yes", func(t *testing.T, c *sim.Cluster) {
 			lost := c.Leader(t)
 			write := func() {
 				for _, key := range keysOfGroups(6) {

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -125,6 +126,27 @@ func TestNodeThatCannotLeave(t *testing.T) {
 			down.Start(t)
 			leaver.StopIn(t, 2*failoverTime)
 			stays.WaitLayout(t, cluster.Layout{Nodes: 2, Replicas: 2})
+		})
+	}
+}
+
+// A node that cannot take a leaver's replicas does not hold it up.
+func TestLeaveFindsAnotherReceiver(t *testing.T) {
+	for _, fault := range []string{"dies", "loses its directory"} {
+		simulate(t, 4, "--replicas 1 --leave-on-shutdown yes", func(t *testing.T, c *sim.Cluster) {
+			leaver := c.Leader(t)
+			expect(t, leaver, "SET k v", "OK")
+			others := c.Others(leaver)
+			id := func(n *cluster.Node) string { return n.Do(t, "CLUSTER", "MYID").Str }
+			slices.SortFunc(others, func(a, b *cluster.Node) int { return strings.Compare(id(a), id(b)) })
+			receiver := others[0] // ties go to the lowest ID
+			if fault == "dies" {
+				receiver.Kill(t)
+			} else if err := os.RemoveAll(sim.MachineOf(receiver).Dir()); err != nil {
+				t.Fatal(err)
+			}
+			leaver.StopIn(t, 4*failoverTime)
+			expect(t, others[1], "GET k", "v")
 		})
 	}
 }

@@ -89,7 +89,17 @@ func (p planner) countUp(nodes []string) (count int) {
 func (p planner) hasQuorum(nodes []string) bool { return p.countUp(nodes) > len(nodes)/2 }
 
 // stuck reports whether a group cannot change its configuration.
-func (p planner) stuck(g Group) bool { return !g.New && !p.hasQuorum(g.Voters) }
+func (p planner) stuck(g Group) bool {
+	return !g.New && !p.hasQuorum(g.Voters) && !p.handoverFailed(g)
+}
+
+// handoverFailed reports whether a working group is being copied from a removed node, which is not
+// among Nodes, to one that is down.
+func (p planner) handoverFailed(g Group) bool {
+	hasRemovedVoter := len(minus(g.Voters, p.all)) > 0
+	receivers := minus(g.Nodes, g.Voters)
+	return g.Leader != "" && hasRemovedVoter && p.countUp(receivers) < len(receivers)
+}
 
 // isLoad reports whether a group counts toward the balance.
 func (p planner) isLoad(id int) bool { return id != 0 && !p.Groups[id].Idle }

@@ -1,9 +1,7 @@
 package storage
 
 import (
-	"cmp"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -94,7 +92,7 @@ func (l *Log) write(logs []*raft.Log) error {
 	l.writing.Store(0)
 	watch.stop()
 	if err != nil {
-		l.fatal(fmt.Errorf("the log in %s could not be written: %w", l.dir, cmp.Or(l.location.check(), ExplainDiskFull(l.dir, err))))
+		l.fatal(writeFailure(l.dir, err))
 	} else if l.OnWrite != nil {
 		l.OnWrite(began)
 	}

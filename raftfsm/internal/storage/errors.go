@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"fmt"
 	"runtime/debug"
 )
@@ -45,4 +46,10 @@ func CatchPanic(file string, read func() error) (err error) {
 		}
 	}()
 	return read()
+}
+
+// writeFailure explains a failed append. raft-wal hides why it could not create a segment.
+func writeFailure(dir string, err error) error {
+	cause := cmp.Or(location{path: dir}.check(), ExplainDiskFull(dir, err))
+	return fmt.Errorf("the log in %s could not be written: %w", dir, cause)
 }

@@ -2,7 +2,6 @@ package storage
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 
@@ -84,7 +83,7 @@ func (l *journaledLog) flush() error {
 	l.err = l.own.StoreLogs(entries)
 	watch.stop()
 	if l.err != nil {
-		fatal(fmt.Errorf("the log in %s could not be written: %w", l.dir, ExplainDiskFull(l.dir, l.err)))
+		fatal(writeFailure(l.dir, l.err))
 		return l.err
 	}
 	l.mu.Lock()

@@ -78,8 +78,7 @@ func (s *SnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 
 // Create implements raft.SnapshotStore.
 func (s *SnapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, ci uint64, t raft.Transport) (raft.SnapshotSink, error) {
-	// A log that has moved must not be truncated for a snapshot at its old path. A deleted one has nothing to lose.
-	if err := s.log.check(); err != nil && !s.mark.isDeleted() {
+	if err := s.checkLocation(); err != nil {
 		return nil, err
 	}
 	s.mu.Lock()
@@ -90,6 +89,15 @@ func (s *SnapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raf
 	}
 	s.writing[sink.ID()] = true
 	return &snapshotSink{SnapshotSink: sink, store: s, index: index}, nil
+}
+
+// checkLocation refuses a snapshot beside another log, and one for which a log that has moved would be
+// truncated. A deleted log has nothing to lose, and its node may need a snapshot to hand the group over.
+func (s *SnapshotStore) checkLocation() error {
+	if s.mark.isDeleted() && !Exists(s.log.path) {
+		return nil
+	}
+	return s.log.check()
 }
 
 // SpaceNeeded estimates the bytes that the next snapshot has yet to write, given the bytes of

@@ -183,6 +183,7 @@ func (n *Node) buildCluster() (err error) {
 	n.exchange = peerstatus.New(peerstatus.Config{
 		Raft: n.raft, RunID: n.runID, Ports: n.topology.OwnPorts(), Budget: n.budget.Own, Pressure: n.pressure.Own, OnBudget: n.budget.SetPeers,
 		DNS: peerstatus.DNS{On: s.DNSAddr != "", Prefix: s.DNSPrefix}, Leaving: n.leaver.leaving.Load,
+		DirectoryLost: func() bool { return n.raft.DirectoryLost() != nil },
 	})
 	n.topology.PeerPorts, n.pressure.Peers = n.exchange.PeerPorts, n.exchange.PeerPressure
 	n.topology.PeerIsLeaving = n.exchange.PeerIsLeaving
@@ -191,6 +192,12 @@ func (n *Node) buildCluster() (err error) {
 	n.sentinel = topology.NewSentinel(n.topology, n.hub.PublishHere)
 	n.transactions = crossgroup.New(n.transactionConfig())
 	n.rebalancer = &rebalance.Rebalancer{Raft: n.raft, Topology: n.topology, Settings: s, Live: n.live, Migrate: n.shared.Migrate, Log: n.log}
+	n.rebalancer.DirectoryLost = func(id string) bool {
+		if id == n.raft.ID() {
+			return n.raft.DirectoryLost() != nil
+		}
+		return n.exchange.PeerHasLostDirectory(id)
+	}
 	n.resharder = &rebalance.Resharder{
 		Raft: n.raft, Rebalancer: n.rebalancer, SyncShared: n.shared.Sync, Pressure: &n.pressure,
 		CrossSlot: func() []session.CrossSlotCount { return n.handler.CrossSlot() },

@@ -40,6 +40,8 @@ type Status struct {
 	Pressure Pressure `json:",omitzero"`
 	DNS      DNS      `json:",omitzero"`
 	Leaving  bool     `json:",omitzero"` // it has closed its client ports, and waits to be removed
+
+	DirectoryLost bool `json:",omitzero"`
 }
 
 // DNS says which pools a node serves over DNS.
@@ -89,14 +91,15 @@ type Raft interface {
 
 // Config connects an Exchange to its node.
 type Config struct {
-	Raft     Raft
-	RunID    string
-	Ports    Ports
-	DNS      DNS
-	Budget   func() int64 // neither this nor Pressure is called before Swap or Run
-	Pressure func() Pressure
-	Leaving  func() bool
-	OnBudget func(least int64) // receives the smallest budget of any peer
+	Raft          Raft
+	RunID         string
+	Ports         Ports
+	DNS           DNS
+	Budget        func() int64 // neither this nor Pressure is called before Swap or Run
+	Pressure      func() Pressure
+	Leaving       func() bool
+	DirectoryLost func() bool
+	OnBudget      func(least int64) // receives the smallest budget of any peer
 }
 
 // Exchange holds the status of every node. It is safe for concurrent use.
@@ -125,6 +128,9 @@ func (x *Exchange) PeerPorts(id string) Ports { return x.peer(id).Ports }
 
 // PeerIsLeaving returns the Status.Leaving of another node.
 func (x *Exchange) PeerIsLeaving(id string) bool { return x.peer(id).Leaving }
+
+// PeerHasLostDirectory returns the Status.DirectoryLost of another node.
+func (x *Exchange) PeerHasLostDirectory(id string) bool { return x.peer(id).DirectoryLost }
 
 // PeerPressure returns the reports of the other nodes that are short of something. It takes no lock.
 func (x *Exchange) PeerPressure() []Pressure { return *x.pressure.Load() }
@@ -206,7 +212,7 @@ func (x *Exchange) combine() {
 func (x *Exchange) sample() message {
 	x.sampling.Lock()
 	defer x.sampling.Unlock()
-	s := Status{x.cfg.Ports, x.cfg.Budget(), x.cfg.Pressure(), x.cfg.DNS, x.cfg.Leaving()}
+	s := Status{x.cfg.Ports, x.cfg.Budget(), x.cfg.Pressure(), x.cfg.DNS, x.cfg.Leaving(), x.cfg.DirectoryLost()}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if s != x.own.Status {

@@ -29,7 +29,7 @@ type node struct {
 func newNode(s Status) *node {
 	n := &node{status: s}
 	n.Exchange = New(Config{
-		Raft: n, RunID: "run", Ports: s.Ports, OnBudget: n.least.Store, Leaving: func() bool { return false },
+		Raft: n, RunID: "run", Ports: s.Ports, OnBudget: n.least.Store, Leaving: func() bool { return false }, DirectoryLost: func() bool { return false },
 		Budget:   func() (b int64) { n.locked(func() { b = n.status.Budget }); return b },
 		Pressure: func() (p Pressure) { n.locked(func() { p = n.status.Pressure }); return p },
 	})

@@ -59,6 +59,8 @@ type Rebalancer struct {
 	Migrate  func(context.Context) error // moves the users and settings to the registry
 	Log      *slog.Logger
 
+	DirectoryLost func(node string) bool
+
 	complete atomic.Bool // see MissingReplica
 }
 
@@ -182,6 +184,15 @@ func assignment(p raftfsm.Placement, group int) placement.Assignment {
 	return placement.Assignment{Nodes: p.Replicas[id], Preferred: p.Leaders[id]}
 }
 
+// health counts a node without its data directory as down, since it can create no replica.
+func (b *Rebalancer) health(id string) placement.Health {
+	liveness := b.Topology.Liveness(id)
+	if liveness == placement.Up && b.DirectoryLost(id) {
+		return placement.Down
+	}
+	return liveness
+}
+
 // placementState is the planner's input for a cluster that is to use at least that many groups.
 func (b *Rebalancer) placementState(current raftfsm.Placement, groups int) (state placement.Cluster, err error) {
 	state.Replicas = b.Replicas()
@@ -189,7 +200,7 @@ func (b *Rebalancer) placementState(current raftfsm.Placement, groups int) (stat
 	accounted := b.Raft.Removed()
 	for _, m := range b.Raft.Members() {
 		accounted = append(accounted, m.ID)
-		state.Nodes = append(state.Nodes, placement.Node{ID: m.ID, Zone: b.Raft.Zone(m.ID), Health: b.Topology.Liveness(m.ID), Drained: b.Raft.IsDrained(m.ID)})
+		state.Nodes = append(state.Nodes, placement.Node{ID: m.ID, Zone: b.Raft.Zone(m.ID), Health: b.health(m.ID), Drained: b.Raft.IsDrained(m.ID)})
 	}
 	for _, s := range b.Raft.Servers(shards.Registry) {
 		if !slices.Contains(accounted, s.ID) && b.Topology.Liveness(s.ID) == placement.Up {

@@ -52,7 +52,9 @@ func TestRebalancingWaitsUntilEveryNodeAnswers(t *testing.T) {
 	for probeErr, want := range map[error]int{nil: 1, context.DeadlineExceeded: 0} {
 		synctest.Test(t, func(t *testing.T) {
 			raft, s := &fakeRaft{placement: raftfsm.Placement{Groups: 1}, probeErr: probeErr}, &settings.Settings{RequestTimeout: time.Second}
-			b := &Rebalancer{Raft: raft, Topology: &topology.View{Raft: raft, Settings: s, PeerIsLeaving: func(string) bool { return false }}, Settings: s, Log: slog.New(slog.DiscardHandler)}
+			nobody := func(string) bool { return false }
+			view := &topology.View{Raft: raft, Settings: s, PeerIsLeaving: nobody}
+			b := &Rebalancer{Raft: raft, Topology: view, DirectoryLost: nobody, Settings: s, Log: slog.New(slog.DiscardHandler)}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			if b.Run(ctx); len(raft.placement.Replicas[1]) != want {
