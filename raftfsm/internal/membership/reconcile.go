@@ -110,9 +110,9 @@ func (c *Reconciler) setServer(s cluster.Server) error {
 
 // matches reports whether the configuration matches the local registry.
 func (c *Reconciler) matches() bool {
-	group, p, servers, members := c.Replica.ID, c.Registry.Placement(), c.Replica.Servers(), c.Registry.Members()
-	_, moved := addressPlan{servers, members, c.reaches}.nextChange()
-	return !moved && len(c.surplus(p)) == 0 && !slices.ContainsFunc(members, func(m cluster.Member) bool {
+	group, p, servers := c.Replica.ID, c.Registry.Placement(), c.Replica.Servers()
+	_, moved := c.addresses().nextChange()
+	return !moved && len(c.surplus(p)) == 0 && !slices.ContainsFunc(c.Registry.Members(), func(m cluster.Member) bool {
 		return p.Assigns(group, m.ID) && !cluster.HasVoter(servers, m.ID) || group == meta && !cluster.HasServer(servers, m.ID)
 	})
 }

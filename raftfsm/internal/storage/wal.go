@@ -30,17 +30,21 @@ func openWAL(dir string, c Config) (Backend, error) {
 		_ = segments.handle.Close() // it is read-only
 		return nil, err
 	}
-	log.(*walLog).dir = segments.handle
+	log.dir = segments.handle
 	return log, nil
 }
 
 // inspectWAL opens a log for reading. It runs the same recovery as openWAL but
 // keeps the result in memory.
 func inspectWAL(dir string, c Config) (Backend, error) {
-	return openWALOn(dir, dryRunFS{fs.New()}, &dryRunMeta{MetaStore: &metadb.BoltMetaDB{}}, c.Logger)
+	log, err := openWALOn(dir, dryRunFS{fs.New()}, &dryRunMeta{MetaStore: &metadb.BoltMetaDB{}}, c.Logger)
+	if err != nil {
+		return nil, err
+	}
+	return log, nil
 }
 
-func openWALOn(dir string, files types.VFS, meta types.MetaStore, logger hclog.Logger) (Backend, error) {
+func openWALOn(dir string, files types.VFS, meta types.MetaStore, logger hclog.Logger) (*walLog, error) {
 	head := filepath.Join(dir, metadb.FileName)
 	if Exists(head) {
 		// A killed process may have left its last change in the page cache only.
