@@ -43,9 +43,10 @@ MODULES = . bench/etcd bench/miniredis internal/tools/apidiff integration/client
 
 # Packages that start server processes. They run uncached because go test cannot see that
 # the server's source has changed.
-PROCESS_PACKAGES = $$($(LIST_TESTED) | grep -E '$(STARTS_PROCESSES)')
+PROCESS_PACKAGES = $$($(LIST_TESTED) | grep -E '$(STARTS_PROCESSES)' | grep -vx $(SIMULATION))
 UNIT_PACKAGES = $$($(LIST_TESTED) | grep -Ev '$(STARTS_PROCESSES)')
 STARTS_PROCESSES = ^coordd/(integration|internal/testrig|examples|client)
+SIMULATION = coordd/integration/simulation
 LIST_TESTED = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...
 # Listed first so that they start first, and no core is idle while they finish.
 LONGEST_PACKAGES = ./raftfsm ./server
@@ -147,14 +148,17 @@ test:
 	$(GO_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -exec "'$(CURDIR)/internal/tools/quick.sh'" $(QUICK_PACKAGES)
 
 ### test-all    run every test; installs Redis and client libraries, and needs root for disk faults
-# Both sets of packages run at once: one mostly computes while the other mostly waits. The server
-# first goes into Go's build cache, where the tests find it; otherwise both sets would compile it.
+# The three sets of packages run at once: two mostly compute while the third mostly waits. The server
+# first goes into Go's build cache, where the tests find it; otherwise each set would compile it.
+# Unit tests make much garbage and keep little. A simulation spends a second CPU on waking threads.
 test-all: test-deps
 	@echo "comparing with $$(redis-server --version | cut -d ' ' -f 1-3)"
 	@go run -exec true ./cmd/coordd
-	@$(GO_TEST) $(LONGEST_PACKAGES) $(UNIT_PACKAGES) & unit=$$!; \
-	$(GO_TEST) -p 2 $(PROCESS_PACKAGES); process=$$?; \
-	wait $$unit && exit $$process
+	@GOGC=400 $(GO_TEST) $(LONGEST_PACKAGES) $(UNIT_PACKAGES) & unit=$$!; \
+	$(GO_TEST) -cpu 1 $(SIMULATION) & simulation=$$!; \
+	$(GO_TEST) -p 1 $(PROCESS_PACKAGES); status=$$?; \
+	for job in $$unit $$simulation; do wait $$job || status=1; done; \
+	exit $$status
 	@cd bench/etcd && $(GO_TEST) ./...
 
 # Fails if the disk fault tests cannot run here.
@@ -173,8 +177,10 @@ RACE_TEST = $(GO_TEST) -short -race -cpu 1
 # An instrumented cluster needs much CPU time even when idle. Four at once can lose their quorums.
 race:
 	@$(RACE_TEST) -parallel 2 -skip '^Test($(RACE_SKIP))$$' $(RACE_PACKAGES)
-	@COORDD_RACE=1 GORACE=halt_on_error=1 $(RACE_TEST) -count=1 ./client/...
-	@GORACE=halt_on_error=1 COORDD_HISTORY='nodes=3 groups=3 episodes=2' $(RACE_TEST) -run '^Test(Histories|CachesFollow|PushesWithout)' ./integration/simulation
+	@export GORACE=halt_on_error=1; \
+	COORDD_HISTORY='nodes=3 groups=3 episodes=2' $(RACE_TEST) -run '^Test(Histories|CachesFollow|PushesWithout)' $(SIMULATION) & simulation=$$!; \
+	COORDD_RACE=1 $(RACE_TEST) -count=1 ./client/...; status=$$?; \
+	wait $$simulation && exit $$status
 
 ### race-all    the same, with the quick tests of every concurrent package
 # These packages and tests start no goroutines, or only drive other processes.
