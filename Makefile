@@ -16,8 +16,8 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64
 # Seed of the property tests; 0 picks a random one.
 export RAPID_SEED ?= 1
 # Seeds of the fault tests and the random ACL rules. Other targets take them from the clock.
-test test-all race: export COORDD_SEED ?= 1
-test test-all race: export COORDD_ACL_SEED ?= 1
+test test-all race race-all: export COORDD_SEED ?= 1
+test test-all race race-all: export COORDD_ACL_SEED ?= 1
 
 # The Redis version that replies are compared with, and where "make redis" installs it.
 REDIS_VERSION = 7.4
@@ -36,17 +36,16 @@ export GOFLAGS := $(filter-out -trimpath,$(USER_GOFLAGS)) -trimpath
 # cost of that library, and of each package that imports it.
 QUICK_BUILD = -pgo=off -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=-dwarf=false -l' $(LESS_GC)
 LESS_GC = '-toolexec=env GOGC=off GOMEMLIMIT=1GiB $(COMPILER_ENV)'
-check lint platforms docs test-all race simulate vuln fuzz-short can-mount release-planted: export GOFLAGS += $(QUICK_BUILD)
+check lint platforms docs test-all race race-all simulate vuln fuzz-short can-mount release-planted: export GOFLAGS += $(QUICK_BUILD)
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
 MODULES = . bench/etcd bench/miniredis internal/tools/apidiff integration/clients/go internal/tools/gosec
 
 # Packages that start server processes. They run uncached because go test cannot see that
 # the server's source has changed.
-PROCESS_PACKAGES = $$($(LIST_TESTED) | grep -E '$(STARTS_PROCESSES)' | grep -vx $(SIMULATION))
+PROCESS_PACKAGES = $$($(LIST_TESTED) | grep -E '$(STARTS_PROCESSES)')
 UNIT_PACKAGES = $$($(LIST_TESTED) | grep -Ev '$(STARTS_PROCESSES)')
 STARTS_PROCESSES = ^coordd/(integration|internal/testrig|examples|client)
-SIMULATION = coordd/integration/simulation
 LIST_TESTED = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...
 # Listed first so that they start first, and no core is idle while they finish.
 LONGEST_PACKAGES = ./raftfsm ./server
@@ -148,24 +147,22 @@ test:
 	$(GO_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -exec "'$(CURDIR)/internal/tools/quick.sh'" $(QUICK_PACKAGES)
 
 ### test-all    run every test; installs Redis and client libraries, and needs root for disk faults
-# The three sets of packages run at once: two mostly compute while the third mostly waits. The server
-# first goes into Go's build cache, where the tests find it; otherwise each set would compile it.
-# Unit tests make much garbage and keep little. A simulation spends a second CPU on waking threads.
+# Both sets of packages run at once: one mostly computes while the other mostly waits. The server
+# first goes into Go's build cache, where the tests find it; otherwise both sets would compile it.
+# Unit tests make much garbage and keep little.
 test-all: test-deps
 	@echo "comparing with $$(redis-server --version | cut -d ' ' -f 1-3)"
 	@go run -exec true ./cmd/coordd
 	@GOGC=400 $(GO_TEST) $(LONGEST_PACKAGES) $(UNIT_PACKAGES) & unit=$$!; \
-	$(GO_TEST) -cpu 1 $(SIMULATION) & simulation=$$!; \
-	$(GO_TEST) -p 1 $(PROCESS_PACKAGES); status=$$?; \
-	for job in $$unit $$simulation; do wait $$job || status=1; done; \
-	exit $$status
+	$(GO_TEST) -p 2 $(PROCESS_PACKAGES); process=$$?; \
+	wait $$unit && exit $$process
 	@cd bench/etcd && $(GO_TEST) ./...
 
 # Fails if the disk fault tests cannot run here.
 can-mount:
 	@$(GO_TEST) -count=1 -run '^TestMountsArePossible$$' ./integration/internal/faultfs
 
-### race        run in-process and simulated clusters, the request path and the Go client under the race detector
+### race        run in-process clusters, the request path and the Go client under the race detector
 RACE_PACKAGES = ./server ./server/servertest ./server/internal/dns ./resp $(addprefix ./commands/,block crossgroup pubsub session) \
 	$(addprefix ./raftfsm/internal/,proposal readindex storage transport)
 # These take many inputs through code that shorter tests cover too.
@@ -177,24 +174,22 @@ RACE_TEST = $(GO_TEST) -short -race -cpu 1
 # An instrumented cluster needs much CPU time even when idle. Four at once can lose their quorums.
 race:
 	@$(RACE_TEST) -parallel 2 -skip '^Test($(RACE_SKIP))$$' $(RACE_PACKAGES)
-	@export GORACE=halt_on_error=1; \
-	COORDD_HISTORY='nodes=3 groups=3 episodes=2' $(RACE_TEST) -run '^Test(Histories|CachesFollow|PushesWithout)' $(SIMULATION) & simulation=$$!; \
-	COORDD_RACE=1 $(RACE_TEST) -count=1 ./client/...; status=$$?; \
-	wait $$simulation && exit $$status
+	@COORDD_RACE=1 GORACE=halt_on_error=1 $(RACE_TEST) -count=1 ./client/...
 
-### race-all    the same, with the quick tests of every concurrent package
+### race-all    the same, with simulated clusters and the quick tests of every concurrent package
 # These packages and tests start no goroutines, or only drive other processes.
 race-all: SEQUENTIAL = ^coordd/(bench|commands/internal/(datatype|coordination|handler)|commands/move|commands/script/codec|internal/rdb|store/|ring)
 race-all: RACE_SKIP = CommentDoesNotAuthenticate|SecretWithByteOrderMark|FreezeDoesNotHoldUpTheWriter|ChunksMayEndAnywhere
 race-all: RACE_PACKAGES = $(LONGEST_PACKAGES) $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
 race-all: race
+	@GORACE=halt_on_error=1 COORDD_HISTORY='nodes=3 groups=3 episodes=2' $(RACE_TEST) -run '^Test(Histories|CachesFollow|PushesWithout)' ./integration/simulation
 
 ### test-release run the slow checks before a release, and list what was skipped; needs root for containers
 test-release:
 	@COORDD_RELEASE= internal/tools/release.sh test-deps container-tools kubernetes platforms $(RELEASE_TESTS) race-all fuzz-short
 
 release-deploy: TESTS = -p 1 -timeout 30m -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd)$$' ./integration/deploy
-release-upgrade: TESTS = ./integration/upgrade
+release-upgrade: TESTS = ./integration/upgrade ./integration/expiry
 release-processes: TESTS = -run '^Test(PowerLossWhileAFolderIsMade|ClusterSecretIsReplaced|NodePackage)$$' ./integration
 release-liveness: TESTS = -run '^TestLiveness$$' ./raftfsm
 release-liveness: export COORDD_LIVENESS_SEEDS = 200

@@ -52,15 +52,13 @@ func checkWallTime(t *testing.T, n *cluster.Node) error {
 	return nil
 }
 
-func TestExpiry(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs release 0.1.0 from git history")
-	}
+// It compiles two servers with a clock that can be set.
+func TestFutureLogTime(t *testing.T) {
+	cluster.ReleaseOnly(t)
 	release, current := build.Releases()[0].Source(t), build.Current(t)
 	oldBinary, newBinary := release.Build(t, release.ClockPatch()), current.Build(t, current.ClockPatch())
-	t.Run("FutureLogTimeOneNode", func(t *testing.T) { testFutureLogTime(t, oldBinary, newBinary, 1) })
-	t.Run("FutureLogTimeThreeNodes", func(t *testing.T) { testFutureLogTime(t, oldBinary, newBinary, 3) })
-	t.Run("AllPaused", func(t *testing.T) { testAllPaused(t, newBinary) })
+	t.Run("OneNode", func(t *testing.T) { testFutureLogTime(t, oldBinary, newBinary, 1) })
+	t.Run("ThreeNodes", func(t *testing.T) { testFutureLogTime(t, oldBinary, newBinary, 3) })
 }
 
 // One write under a fast clock leaves the release's log time an hour ahead.
@@ -105,8 +103,15 @@ func testFutureLogTime(t *testing.T, oldBinary, newBinary string, nodes int) {
 }
 
 // SIGSTOP also stops the nodes' timers, which a simulated pause does not.
-func testAllPaused(t *testing.T, binary string) {
+func TestAllPaused(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the server")
+	}
 	t.Parallel()
+	binary, err := cluster.Build("../..", t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
 	const (
 		ttl       = 3 * time.Second
 		downtime  = 4 * time.Second

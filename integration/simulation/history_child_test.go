@@ -105,7 +105,7 @@ func TestHistories(t *testing.T) {
 	case minutes > 0:
 		end := time.Now().Add(time.Duration(minutes * float64(time.Minute)))
 		var workers sync.WaitGroup
-		for range runtime.NumCPU() {
+		for range runtime.GOMAXPROCS(0) {
 			workers.Go(func() {
 				for time.Now().Before(end) {
 					run("")

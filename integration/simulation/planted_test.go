@@ -37,19 +37,14 @@ func TestPlantedBugsAreCaught(t *testing.T) {
 			t.Errorf("%s: %s has no %s", bug.name, bug.caught.pkg, bug.caught.test)
 		}
 	}
-	if testing.Short() {
-		t.Skip("compiles the server again")
-	}
+	cluster.ReleaseOnly(t)
 	t.Parallel()
 	for _, bug := range plantedBugs {
 		t.Run(bug.name, func(t *testing.T) {
-			switch {
-			case bug.caught.test == "":
+			if bug.caught.test == "" {
 				requireFailingHistory(t, bug)
-			case cluster.IsReleaseRun():
+			} else {
 				requireFailingTest(t, bug)
-			default:
-				t.Skip("set COORDD_RELEASE=1 to run the rows that name a test")
 			}
 		})
 	}
