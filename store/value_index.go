@@ -1,6 +1,8 @@
 package store
 
 import (
+	"sync/atomic"
+
 	"coordd/store/internal/dict"
 	"coordd/store/internal/seq"
 )
@@ -12,20 +14,30 @@ const (
 	indexedBytes = 32
 )
 
-// valueIndex counts the elements of a list, or the values of a hash, by their digests. It is the
-// collection's derived value, so each replica builds it when it is first needed.
+// valueIndex counts the elements of a list, or the values of a hash, by their digests. It is no part
+// of the state: each replica builds it when it is first needed. It moves to a clone, which is written next.
 type valueIndex struct {
 	digest func(string) uint64
 	counts map[uint64]int
 }
 
-// MemberChanged makes it a MemberIndex, which is kept through changes and copies.
-func (*valueIndex) MemberChanged(string) {}
+// valueIndexSlot returns nil for the types that never have an index.
+func (o *object) valueIndexSlot() *atomic.Pointer[valueIndex] {
+	switch c := o.self.(type) {
+	case *List:
+		return &c.values
+	case *Hash:
+		return &c.values
+	}
+	return nil
+}
 
 // valueIndex returns nil if there is none.
 func (o *object) valueIndex() *valueIndex {
-	index, _ := o.memberIndex().(*valueIndex)
-	return index
+	if slot := o.valueIndexSlot(); slot != nil {
+		return slot.Load()
+	}
+	return nil
 }
 
 // countValue tells the index, if there is one, that a value has been added (1) or removed (-1).
@@ -42,18 +54,17 @@ func (o *object) countValue(v string, change int) {
 
 // hasValue charges nothing, since its work differs between replicas.
 func (o *object) hasValue(sum uint64, digest func(string) uint64) (found bool) {
+	slot := o.valueIndexSlot()
+	if slot == nil {
+		return false
+	}
 	if o.self.Len() <= maxUnindexed {
-		if o.valueIndex() != nil {
-			o.derived.Store(nil)
-		}
+		slot.Store(nil)
 		o.eachValue(func(v string) bool { found = digest(v) == sum; return !found })
 		return found
 	}
-	if kind := o.self.kind(); kind != ListType && kind != HashType {
-		return false
-	}
-	if o.valueIndex() == nil {
-		o.derived.Store(new(any(&valueIndex{digest, map[uint64]int{}})))
+	if slot.Load() == nil {
+		slot.Store(&valueIndex{digest, map[uint64]int{}})
 		o.eachValue(func(v string) bool { o.countValue(v, 1); return true })
 	}
 	return o.valueIndex().counts[sum] > 0

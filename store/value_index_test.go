@@ -76,3 +76,29 @@ func TestHasValueSearchesOnlyOnce(t *testing.T) {
 		t.Errorf("%d digests for %d elements", calls, 2*(elements+rounds))
 	}
 }
+
+// keptIndex is a derived value that outlasts changes.
+type keptIndex struct{}
+
+func (keptIndex) MemberChanged(string) {}
+
+func TestValueIndexAndDerivedValueCoexist(t *testing.T) {
+	s, calls := New(testSlot), 0
+	tx := s.Begin(1, 1000)
+	digest := func(v string) uint64 { calls++; return trie.Hash(v) }
+	for i := range 3 * maxUnindexed {
+		h, _ := tx.MakeHash("hash")
+		if i > 0 && h.Derived() != (keptIndex{}) {
+			t.Fatalf("with %d fields, HasValue has replaced the derived value", i)
+		}
+		h.Put(strconv.Itoa(i), "v")
+		h.Derive(keptIndex{})
+		tx.Done()
+		calls = 0
+		tx.HasValue("hash", 0, digest)
+		if i > maxUnindexed && calls > 0 {
+			t.Fatalf("with %d fields, Derive has replaced the index", i)
+		}
+		s.Savepoint()
+	}
+}

@@ -169,3 +169,34 @@ func TestChunksAreFullAtTheEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestRemoveEach(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var q sequence
+		for i := range rapid.SampledFrom([]int{1, 200, 1000, 2*blockChunks*ChunkSize + 9}).Draw(t, "length") {
+			Insert(&q.seq, End(&q.seq), i)
+			q.model = append(q.model, i)
+		}
+		original := sequence{Clone(&q.seq), slices.Clone(q.model)}
+		from := q.spot(t, len(q.model)-1)
+		to := from + q.spot(t, len(q.model)-1-from)
+		period, sparse := rapid.IntRange(1, 300).Draw(t, "period"), rapid.Bool().Draw(t, "sparse")
+		goes := func(i int) bool { return i == to || from <= i && i < to && (i%period == 0) == sparse }
+		var want, got []int
+		for i := to; i >= from; i-- {
+			if goes(i) {
+				want = append(want, i)
+			}
+		}
+		RemoveEach(&q.seq, want, func(v int) { got = append(got, v) })
+		if !slices.Equal(got, want) {
+			t.Fatalf("removed %v, want %v", got, want)
+		}
+		q.model = slices.DeleteFunc(q.model, goes)
+		q.check(t)
+		original.check(t)
+		if most := q.seq.n/(ChunkSize/4) + 1; len(q.seq.chunks) > most {
+			t.Errorf("%d items in %d chunks, want no more than %d", q.seq.n, len(q.seq.chunks), most)
+		}
+	})
+}

@@ -47,6 +47,9 @@ func complexity(b *runner.B) {
 	if b.Selects("zset removal") {
 		timeRemoval(b, 1000*size, redis)
 	}
+	if b.Selects("list removal") {
+		timeListRemoval(b, 30*size, redis)
+	}
 }
 
 func cell(micros []float64) string { return strings.Trim(fmt.Sprintf("%.1f", micros), "[]") }
@@ -94,11 +97,30 @@ func timeRemoval(b *runner.B, size int, redis engine) {
 	b.Table(0, fmt.Sprintf("ZREMRANGEBYSCORE of %d members removes | coordd ms | Redis ms", size))
 	for _, percent := range []int{1, 3, 50, 97} {
 		millis := func(run engine) float64 {
-			fill(run, "ZADD k $i m$i", size, rand.New(rand.NewPCG(1, 1)))
-			runtime.GC()
-			took, _ := run([][]string{{"ZREMRANGEBYSCORE", "k", "-inf", strconv.Itoa(size / 100 * percent)}})
-			return stats.Millis(took)
+			return timeOnce(run, "ZADD k $i m$i", size, "ZREMRANGEBYSCORE", "k", "-inf", strconv.Itoa(size/100*percent))
 		}
 		b.Row("%d%% | %.1f | %.1f", percent, millis(coorddEngine(b)), millis(redis))
 	}
+}
+
+// timeListRemoval times an LREM whose matches are spread over the whole list.
+func timeListRemoval(b *runner.B, size int, redis engine) {
+	b.Table(0, fmt.Sprintf("LREM removes | coordd ms at %d elements, 10 and 100× | Redis ms", size))
+	for _, tenths := range []int{1, 5, 9} {
+		ten := "RPUSH k" + strings.Repeat(" x", tenths) + strings.Repeat(" y", 10-tenths)
+		var ours, theirs []float64
+		for _, times := range []int{1, 10, 100} {
+			ours = append(ours, timeOnce(coorddEngine(b), ten, size*times/10, "LREM", "k", "0", "x"))
+			theirs = append(theirs, timeOnce(redis, ten, size*times/10, "LREM", "k", "0", "x"))
+		}
+		b.Row("%d%% | %s | %s", 10*tenths, cell(ours), cell(theirs))
+	}
+}
+
+// timeOnce returns the milliseconds of a command on a new data set.
+func timeOnce(run engine, template string, n int, command ...string) float64 {
+	fill(run, template, n, rand.New(rand.NewPCG(1, 1)))
+	runtime.GC()
+	took, _ := run([][]string{command})
+	return stats.Millis(took)
 }

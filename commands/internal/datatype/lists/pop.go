@@ -149,14 +149,12 @@ func lrem(tx *store.Tx, args []string) resp.Reply {
 	return resp.Int(int64(len(found)))
 }
 
-// removeAll removes the elements at descending indexes. Each removal scans the
-// list's chunks, so for many it rebuilds the list.
+// removeAll removes the elements at descending indexes. Below feature version 4 it rebuilds the
+// list for many, which can change its encoding.
 func removeAll(tx *store.Tx, l *store.List, falling []int) {
 	const many = 1000
 	if len(falling) <= many || tx.FeatureVersion() >= store.FeatureV4 {
-		for _, i := range falling {
-			l.Remove(i)
-		}
+		l.RemoveEach(falling)
 		return
 	}
 	kept := make([]string, 0, l.Len()-len(falling))
