@@ -195,7 +195,7 @@ func (a *applier) runBatch(r *request) {
 // workOf returns the steps by which a pipeline yields, which include those that were refunded.
 func workOf(cost *store.Cost) int {
 	const stepsPerRemoval = 400
-	return max(cost.Work+cost.Toil.Steps, cost.Account.Steps) + stepsPerRemoval*cost.Account.Removed
+	return max(cost.Work+cost.Toil.Steps, cost.Account.Steps) + stepsPerRemoval*cost.Account.Refunds.Removed
 }
 
 // run runs a.cmds[i]. endCommand must follow.

@@ -77,7 +77,8 @@ func (a *account) close(kept bool) (steps int) {
 	if !kept {
 		return 0
 	}
-	a.cost.Account.Stored, a.cost.Account.Effects, a.cost.Account.Removed = used.Stored, used.Effects, used.Removed
+	a.cost.Account.Stored, a.cost.Account.Effects = used.Stored, used.Effects
+	a.cost.Account.Refunds.Resume(used.Refunds)
 	a.cost.Account.Open(budget.Limits{Steps: a.request.Account.Limits().Steps, Bytes: a.limits.Bytes})
 	return used.Steps
 }

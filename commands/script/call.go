@@ -173,7 +173,7 @@ const maxRefund = 100 * DefaultMaxSteps
 
 // execute runs a data command and counts the work that it reports, unless that was a prepaid removal.
 func (r *run) execute(m *lua.Machine, spec *commands.Spec, args []string) resp.Reply {
-	toil, removed := r.tx.Toil().Steps, r.tx.Account().Removed
+	toil, removed := r.tx.Toil().Steps, r.tx.Account().Refunds.Removed
 	r.inCommand = true
 	reply, exceeded := r.account.call(r.tx, spec, args)
 	switch r.inCommand = false; {
@@ -184,7 +184,7 @@ func (r *run) execute(m *lua.Machine, spec *commands.Spec, args []string) resp.R
 	case reply.IsError() && isV3(r.tx):
 		r.checkReply(m, reply)
 	}
-	if removed = r.tx.Account().Removed - removed; removed > 0 {
+	if removed = r.tx.Account().Refunds.Removed - removed; removed > 0 {
 		refund := min(removed*budget.RefundSteps, m.Used().Steps, maxRefund-r.refunded)
 		r.refunded += refund
 		m.Spend(-refund)

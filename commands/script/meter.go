@@ -32,11 +32,11 @@ func (r *run) metered(m *lua.Machine, spec *commands.Spec, args []string) resp.R
 	if size(args) > r.limits.Bytes { // many arguments may be one long string
 		m.Hold(size(args))
 	}
-	grown, removed := r.tx.Grown(0), r.tx.Account().Removed
+	grown, removed := r.tx.Grown(0), r.tx.Account().Refunds.Removed
 	reply := r.execute(m, spec, args)
 	after := r.weighData(spec, args)
 	m.Spend(stepsPerWrite + min(r.tx.Grown(0)-grown, after.bytes)/copiedPerStep)
-	if !freesAtOnce(spec) && r.tx.Account().Removed == removed {
+	if !freesAtOnce(spec) && r.tx.Account().Refunds.Removed == removed {
 		m.Spend(stepsPerElement * max(after.elements-before.elements, before.elements-after.elements))
 	}
 	added := after.size() - before.size()

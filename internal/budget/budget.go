@@ -6,10 +6,6 @@
 //
 // Replicas must refuse the same requests, so in apply no charge may depend on node-local state, and
 // all prices are part of feature version 4.
-//
-// From feature version 5, removal is prepaid: an element can be removed only once, and its write was
-// admitted. So removing one returns steps. They cannot be saved up, and what the request itself has
-// added returns none, which keeps an endless script from lasting longer.
 package budget
 
 import "math"
@@ -33,10 +29,6 @@ const (
 	storedWeight = 2
 	// SlowSteps and slowBytes are where a Monitor learns that a request is slow.
 	SlowSteps, slowBytes = 2_500_000, 2 << 20
-	// RefundSteps is what a prepaid removal returns: enough for a script that runs dozens of commands for each.
-	RefundSteps = 10_000
-	// minElementBytes is the lowest price of an element.
-	minElementBytes = 24
 	// Shares is the multiple of request-max-memory that a request may allocate in all.
 	Shares = 4
 )
@@ -70,9 +62,7 @@ type Account struct {
 	Effects int // bytes that stay until the log entry ends
 	Monitor Monitor
 
-	Refunds bool // removal is prepaid
-	Removed int  // elements whose removal was prepaid
-	added   int  // at least the elements that the request has added and not removed again
+	Refunds Refunds
 
 	limits   Limits
 	alarm    Limits // beyond which check runs
@@ -158,20 +148,20 @@ func (a *Account) Visit(bytes int) {
 
 // Write charges for changing an element, by which the data grows or shrinks.
 func (a *Account) Write(growth int) {
-	if a.Counting() {
+	if a == nil || !a.open {
+		return
+	}
+	a.Refunds.add(growth, a.counting)
+	if a.counting {
 		a.Stored = max(0, a.Stored+growth)
-		a.added += max(growth, 0) / minElementBytes
 		a.charge(writeSteps+max(growth, 0)/newBytesPerStep, 0)
 	}
 }
 
 // Remove is Write for removing elements of so many bytes in all.
 func (a *Account) Remove(elements, bytes int) {
-	if a.Counting() && a.Refunds {
-		prepaid := max(0, elements-a.added)
-		a.added -= elements - prepaid
-		a.Removed += prepaid
-		a.Steps = max(0, a.Steps-prepaid*RefundSteps)
+	if a.Counting() {
+		a.refund(a.Refunds.remove(elements))
 	}
 	a.Write(-bytes)
 }
@@ -179,12 +169,14 @@ func (a *Account) Remove(elements, bytes int) {
 // Prepay returns the steps for an element that the running command is about to remove, and reports
 // whether that is prepaid.
 func (a *Account) Prepay() bool {
-	prepaid := a.Counting() && a.Refunds && a.added == 0
+	prepaid := a.Counting() && a.Refunds.prepaid(1) == 1
 	if prepaid {
-		a.Steps = max(0, a.Steps-RefundSteps)
+		a.refund(1)
 	}
 	return prepaid
 }
+
+func (a *Account) refund(elements int) { a.Steps = max(0, a.Steps-elements*RefundSteps) }
 
 // ExpectSlow announces long work that is not charged as it goes.
 func (a *Account) ExpectSlow() {

@@ -150,7 +150,8 @@ func (r request) run(run func() (resp.Reply, bool)) (reply resp.Reply) {
 		} else if !r.streamed {
 			cost.ReplyCopies = 1
 		}
-		cost.Account.Refunds = r.tx.FeatureVersion() >= store.FeatureV5
+		cost.Account.Refunds.Enabled = r.tx.FeatureVersion() >= store.FeatureV5
+		cost.Account.Refunds.Complete = r.tx.FeatureVersion() >= store.FeatureV6
 		cost.Account.Open(r.limits)
 		if exceeded := budget.Catch(func() { reply, undo = run() }); exceeded != budget.None {
 			return limitError(exceeded), true

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -82,4 +83,92 @@ func TestCostSweepEndsEndlessScripts(t *testing.T) {
 			}
 		}
 	})
+}
+
+// creations make the key k from nothing, with as few bytes as they can. So do some of the cost cases.
+var creations = []string{
+	"APPEND k x", "SETBIT k 1 1", "SETRANGE k 1 x", "BITFIELD k SET u8 0 1", "PFADD k", "PFMERGE k", "SET k v", "RPUSH k 1",
+	"SADD k 1", "HSET k 1 v", "ZADD k 1 1", "XADD k 1 f v", "XGROUP CREATE k read 0 MKSTREAM", "LOCK k 1 9", "SCHEDULE k v DELAY 9 ID 1",
+}
+
+// sweptWrites returns the cost cases that write, for each kind of value, without the huge ones.
+func sweptWrites(t *testing.T, table *commands.Table) map[string][]costCase {
+	all := readCases(t, "testdata/cost_cases.txt", 2)
+	delete(all, "scripts")
+	for kind, cases := range all {
+		all[kind] = slices.DeleteFunc(cases, func(c costCase) bool {
+			spec, _ := table.Resolve(c.args)
+			return spec.Flags&commands.Write == 0 || strings.Contains(c.text, "000000")
+		})
+	}
+	return all
+}
+
+// refunds runs a transaction, and returns how many of its removals were prepaid.
+func (r *sweepStore) refunds(calls ...[]string) int {
+	var work commands.Transaction
+	for _, args := range calls {
+		work.Calls = append(work.Calls, commands.Call{Args: replaced(args, "DUMPED", r.dumped)})
+	}
+	_, cost := r.run(work.Encode(false), store.Cost{Budget: 16 << 20})
+	return cost.Account.Refunds.Removed
+}
+
+// This covers the commands that create from a source, such as COPY, RESERVE and XREADGROUP.
+func TestCostSweepRefundsEndWithTheOldData(t *testing.T) {
+	const rounds = 8 // exhaust the value
+	table := sweepTable(t)
+	for kind, cases := range sweptWrites(t, table) {
+		r := newSweepStore(t, table, kind, shape{2, 0})
+		cases = append(cases, costCase{text: "DEL d", args: []string{"DEL", "d"}})
+		for _, create := range cases {
+			for _, remove := range cases {
+				refundsOf := func(rounds int) int {
+					r.reset()
+					return r.refunds(slices.Repeat([][]string{create.args, remove.args}, rounds)...)
+				}
+				if more := refundsOf(2*rounds) - refundsOf(rounds); more > 0 {
+					t.Errorf("%s: %s, then %s: later rounds got %d refunds", kind, create.text, remove.text, more)
+				}
+			}
+		}
+	}
+}
+
+func TestCostSweepRefundsNothingThatTheRequestCreated(t *testing.T) {
+	table := sweepTable(t)
+	r := newSweepStore(t, table, "keys", shape{})
+	writes := map[string][]string{}
+	for _, text := range creations {
+		writes[text] = strings.Fields(text)
+	}
+	for _, cases := range sweptWrites(t, table) {
+		for _, c := range cases {
+			writes[c.text] = c.args
+		}
+	}
+	scripted := func(args []string) []string {
+		return append([]string{"EVAL", "redis.pcall(unpack(ARGV))", "0"}, args...)
+	}
+	pairs := 0
+	for first, create := range writes {
+		for second, remove := range writes {
+			r.reset()
+			r.refunds(create)
+			if r.refunds(remove) == 0 { // in a request of its own
+				continue
+			}
+			pairs++
+			for way, calls := range map[string][][]string{"MULTI": {create, remove}, "scripts": {scripted(create), scripted(remove)}} {
+				r.reset()
+				if n := r.refunds(calls...); n > 0 {
+					t.Errorf("%s, then %s, in %s: %d removals were refunded", first, second, way, n)
+				}
+			}
+		}
+	}
+	if pairs < len(creations) {
+		t.Errorf("only %d pairs create and remove something", pairs)
+	}
+	t.Logf("%d pairs", pairs)
 }
