@@ -44,7 +44,8 @@ type DialConfig struct {
 }
 
 // Client is a go-redis client for a whole cluster. It uses one node at a time, and moves to
-// another within about a second when that one dies, freezes or is cut off from the majority.
+// another within about a second when that one dies, freezes, is cut off from the majority or
+// has no room for another connection.
 //
 // Commands, pipelines and transactions that fail with their node are sent again, for up to 30 s
 // or until their context ends. Writes are sent with ONCE, so they are applied once. A write

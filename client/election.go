@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"log"
 	"strings"
 	"sync"
 	"time"
@@ -20,6 +21,9 @@ type ElectionConfig struct {
 	ID string
 	// TTL is how long a leader keeps its term without a renewal. 0 means 10 s.
 	TTL time.Duration
+	// ErrorLog is told when a campaign continues after OOM, DISKFULL or BUSY. nil means the
+	// standard logger.
+	ErrorLog *log.Logger
 }
 
 // Election is a candidate in a leader election. At most one of the candidates that use the
@@ -51,9 +55,9 @@ func NewElection(db Doer, name string, cfg ElectionConfig) *Election {
 func (e *Election) Campaign(ctx context.Context) (*Lock, error) {
 	// Each term has an owner of its own: a process that was started again must not
 	// share the token of one that is still about.
-	term := newLock(e.db, e.name, LockConfig{TTL: e.cfg.TTL, Owner: e.cfg.ID + "/" + rand.Text()})
+	term := newLock(e.db, e.name, LockConfig{TTL: e.cfg.TTL, Owner: e.cfg.ID + "/" + rand.Text(), ErrorLog: e.cfg.ErrorLog})
 	term.unique = true
-	if err := term.acquire(ctx); err != nil {
+	if err := term.acquire(ctx, true); err != nil {
 		return nil, err
 	}
 	e.mu.Lock()

@@ -6,6 +6,7 @@ import (
 	crand "crypto/rand"
 	"errors"
 	"fmt"
+	"log"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -35,6 +36,9 @@ type LockConfig struct {
 	// Lease, if set, ends the lock together with the lease, and gives it the lease's TTL; TTL
 	// must be 0. Owner gets a random suffix, unless it ends in "/" and the lease's ID.
 	Lease *Lease
+	// ErrorLog is told when Acquire keeps waiting after OOM, DISKFULL or BUSY. nil means the
+	// standard logger.
+	ErrorLog *log.Logger
 }
 
 const defaultTTL = 10 * time.Second
@@ -66,8 +70,8 @@ type Lock struct {
 
 // Acquire waits until it holds the named lock or ctx ends. Waiters are served in order of
 // arrival, up to the limit in the package documentation. If no server can be reached, it
-// retries for one TTL. It outlasts another client's slow command. ctx applies only to this
-// call, not to the Lock.
+// retries for one TTL. It outlasts another client's slow command. Once it waits for another
+// owner, it also outlasts OOM, DISKFULL and BUSY. ctx applies only to this call, not to the Lock.
 //
 // When ctx ends, Acquire withdraws its requests before it returns, and releases what they were
 // granted unless cfg names an Owner. It waits up to 2 s for that.
@@ -81,7 +85,7 @@ func Acquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Lock, 
 		ctx = cfg.Lease.Context(waiting)
 	}
 	l := newLock(db, name, cfg)
-	if err := l.acquire(ctx); err != nil {
+	if err := l.acquire(ctx, false); err != nil {
 		return nil, err
 	}
 	return l, nil

@@ -1,8 +1,10 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"log"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -41,6 +43,9 @@ type acquisition struct {
 	answers  chan grant
 	answered time.Time // when the cluster was last known to work
 
+	patient  bool // it outlasts pressure
+	reported bool // the last answer was such a refusal
+
 	blocks   bool
 	mayBlock chan bool      // from the waitLimit
 	sendWait sender         // nil until it has joined the waitLimit
@@ -48,7 +53,8 @@ type acquisition struct {
 	leave    func()         // leaves the waitLimit; may be nil
 }
 
-func (l *Lock) acquire(ctx context.Context) error {
+// acquire waits out pressure from the start if it is patient, and otherwise from its second request.
+func (l *Lock) acquire(ctx context.Context, patient bool) error {
 	defer l.endAcquisition()
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -56,7 +62,7 @@ func (l *Lock) acquire(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	a := &acquisition{
-		lock: l, wait: waitOf(l.db), next: time.NewTimer(longestWait),
+		lock: l, wait: waitOf(l.db), next: time.NewTimer(longestWait), patient: patient,
 		answers: make(chan grant), answered: time.Now(), mayBlock: make(chan bool),
 	}
 	defer a.end()
@@ -74,6 +80,7 @@ func (a *acquisition) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-a.next.C:
+			a.patient = true
 			a.join(ctx)
 			a.ask(ctx)
 		case blocks := <-a.mayBlock:
@@ -104,6 +111,11 @@ func (a *acquisition) review(ctx context.Context, g grant) error {
 		if !a.blocks {
 			a.next.Reset(pollPause())
 		}
+	case isPressure(g.err) && a.patient:
+		if !a.reported {
+			cmp.Or(a.lock.cfg.ErrorLog, log.Default()).Printf("waiting for lock %q: %v; retrying", a.lock.name, g.err)
+		}
+		a.next.Reset(pollPause())
 	case isFinal(g.err):
 		return g.err
 	default:
@@ -116,6 +128,7 @@ func (a *acquisition) review(ctx context.Context, g grant) error {
 		}
 	}
 	a.answered = time.Now()
+	a.reported = isPressure(g.err)
 	return nil
 }
 

@@ -85,7 +85,7 @@ type Item struct {
 // When ctx ends, Work stops reserving items, waits for the running handlers and returns nil. An
 // item that arrives after that, or whose handler returns ctx's error, is handed back without
 // using up a try (from feature version 3). An error reply such as WRONGTYPE stops Work in the
-// same way, and is returned.
+// same way, and is returned. OOM, DISKFULL and BUSY go to OnError, and Work tries again.
 func (q *Queue) Work(ctx context.Context, concurrency int, handle func(ctx context.Context, item Item) error) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -118,7 +118,7 @@ func (q *Queue) work(ctx context.Context, waiter chan struct{}, handle func(ctx 
 		switch {
 		case errors.Is(err, redis.Nil):
 			failures = 0
-		case err != nil && isFinal(err):
+		case isFinal(err) && !isPressure(err):
 			return err
 		case err != nil:
 			q.cfg.OnError(err)

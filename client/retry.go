@@ -112,6 +112,9 @@ func isRefusal(err error) bool {
 	return replied && !errors.Is(err, redis.Nil) && !failover.IsReply(err, retry.Failover)
 }
 
+// isPressure reports whether err is a refusal that a long-running loop waits out.
+func isPressure(err error) bool { return failover.IsReply(err, retry.Pressure) }
+
 func isDenied(err error) bool { return redis.HasErrorPrefix(err, "NOPERM") }
 
 // mayHaveRun reports whether a request that failed with err, or an earlier attempt at it

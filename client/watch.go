@@ -66,7 +66,8 @@ type Event struct {
 // WatchKey returns an iterator over the changes to a key, each once and in order.
 // It resumes from its cursor after a lost connection or a failover, and reloads the
 // state (see Update.Reset) if it has fallen too far behind. The iteration ends with
-// an error as soon as ctx ends, db is closed or the server refuses the request.
+// an error as soon as ctx ends, db is closed or the server refuses the request for
+// another reason than OOM, DISKFULL or BUSY.
 //
 // A watch occupies one connection of db while it waits.
 func WatchKey(ctx context.Context, db Doer, key string, cfg WatchConfig) iter.Seq2[Update, error] {
@@ -121,7 +122,7 @@ func (w watch) next(ctx context.Context, cursor string, block bool) (Update, err
 			continue
 		case redis.HasErrorPrefix(err, "COMPACTED"):
 			update = Update{Cursor: fromState, Reset: true}
-		case !isTemporary(err):
+		case !isTemporary(err) && !isPressure(err):
 			return Update{}, err
 		}
 		if w.cfg.OnError != nil {

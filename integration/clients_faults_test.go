@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -219,4 +220,38 @@ func (p *muteProxy) closeMuted() {
 	for client := range p.muted.Range {
 		client.(net.Conn).Close()
 	}
+}
+
+// The clients' probes have their connections, so the node still answers those.
+func TestClientsLeaveAFullNode(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
+	c.WaitUpgraded(t)
+	waitKnown(t, c, 1)
+	full, witness := c.Nodes[0], c.Nodes[1]
+	drivers, operator := startDrivers(t, full.Addr), full.Dial(t)
+	ask := func(args ...string) string {
+		reply, err := operator.Do(args...)
+		if err != nil || reply.IsError() {
+			t.Fatalf("%s got %q (error: %v)", args, reply.Str, err)
+		}
+		return reply.Str
+	}
+	ask("CONFIG", "SET", "maxclients", "1")
+	cluster.Poll(t, leavesWithin, "the clients to leave", func() error {
+		clients := strings.Split(strings.TrimSpace(ask("CLIENT", "LIST")), "\n")
+		for _, line := range clients {
+			if strings.Contains(line, " flags=b ") {
+				ask("CLIENT", "KILL", "ID", strings.TrimPrefix(strings.Fields(line)[0], "id="))
+			}
+		}
+		const loops = 3 // of a driver: its view, watch and worker
+		if moved := strings.Count(witness.Do(t, "CLIENT", "LIST").Str+c.Nodes[2].Do(t, "CLIENT", "LIST").Str, " flags=b "); moved < loops*len(drivers) {
+			return fmt.Errorf("%d loops have moved; left are %q", moved, clients)
+		}
+		return nil
+	})
+	requireResults(t, writeAll(drivers), drivers, 1, func(string, time.Time) {})
+	requireApplied(t, witness, drivers, 1)
 }

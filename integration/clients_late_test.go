@@ -16,10 +16,14 @@ import (
 	"coordd/internal/testrig/cluster"
 )
 
+func TestLateRequestsOfThePackages(t *testing.T) { runOnThePackages(t, late.Cases()) }
+
+func TestErrorRepliesToThePackages(t *testing.T) { runOnThePackages(t, late.ErrorCases()) }
+
 // A holder program reads lines of the form "address step", and answers each with "address answer". It has a client
 // for each address. Each kind of hold has its own process: on a busy machine, one event loop takes longer than a TTL to
 // open the connections of all cases.
-func TestLateRequestsOfThePackages(t *testing.T) {
+func runOnThePackages(t *testing.T, cases []late.Case) {
 	slow(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--groups", "3", "--advertise", "127.0.0.1:1"}}) // so clients keep to their proxies
@@ -27,14 +31,14 @@ func TestLateRequestsOfThePackages(t *testing.T) {
 	for name, program := range holderPrograms(t) {
 		t.Run(name, func(t *testing.T) {
 			holders := map[string]func(addr, step string) string{}
-			for _, lateCase := range late.Cases() {
+			for _, lateCase := range cases {
 				if holders[lateCase.Kind] == nil {
 					holders[lateCase.Kind] = startHolders(t, program)
 				}
 			}
 			var all sync.WaitGroup
 			defer all.Wait()
-			for i, lateCase := range late.Cases() {
+			for i, lateCase := range cases {
 				if lateCase.Alone {
 					all.Wait()
 				}

@@ -204,3 +204,29 @@ func TestShellCommandsLogIn(t *testing.T) {
 		t.Errorf("a user with the fewest permissions did not leave cleanly: %q", member.Output())
 	}
 }
+
+func TestShellCommandsWaitOutPressure(t *testing.T) {
+	t.Parallel()
+	node := singleNode(t)
+	node.Do(t, "LOCK", "held", "other", "3600000")
+	waiter := startShell(t, node, "lock", "held", "--", "echo", "ran")
+	awaitReply(t, node, "LOCKINFO held", "waiting 1")
+	node.Do(t, "CONFIG", "SET", "disk-reserve", "1000000000gb")
+	awaitReply(t, node, "LEASE GRANT 1", "DISKFULL")
+	commands := map[shellCommand]string{
+		waiter: "ran\n",
+		startShell(t, node, "lock", "free", "--", "echo", "ran"): "ran\n",
+		startShell(t, node, "register", "web", "a"):              "registered a",
+		startShell(t, node, "watch", "k"):                        "synced",
+		startShell(t, node, "watch", "web", "--exec", "cat"):     `"member":"a"`,
+	}
+	for command := range commands {
+		command.await("DISKFULL.*retrying")
+	}
+	startShell(t, node, "lock", "--wait", "1s", "--ttl", "2s", "other", "--", "true").expectExit(75)
+	node.Do(t, "CONFIG", "SET", "disk-reserve", "1mb")
+	node.Do(t, "UNLOCK", "held", "other")
+	for command, want := range commands {
+		command.await(want)
+	}
+}

@@ -38,6 +38,7 @@ type goHolder struct {
 	stopBackground context.CancelFunc
 	cancel         context.CancelFunc
 	background     sync.WaitGroup
+	loops          goLoops
 }
 
 func (h *goHolder) acquire(ctx context.Context, kind, name string, ttl time.Duration) (err error) {
@@ -148,6 +149,10 @@ func (h *goHolder) do(step string) string {
 			h.background.Go(func() { _, _ = election.Campaign(ctx) })
 		}
 		return "started"
+	case "loops":
+		return answer(h.loops.start(h.untilClose(), h.db, args[1], &h.background) == nil, "started", "failed")
+	case "running", "reported", "served":
+		return h.loops.list(args[0])
 	case "release":
 		if h.member != nil {
 			return answer(h.member.Leave(context.Background()) == nil, "released", "lost")

@@ -26,10 +26,18 @@ const (
 	Unblocked
 	// Busy means that scripts hold up the server. Resending a script adds to that load.
 	Busy
+	// Full means that the server is short of memory or disk space.
+	Full
 
 	// Failover covers the replies that an idempotent command can get while the leader changes.
 	Failover = Unavailable | Moved | Unknown
+	// Pressure covers the refusals that last for as long as others' load does. A single command
+	// returns them, while a long-running loop reports them and tries again.
+	Pressure = Busy | Full
 )
+
+// MaxClients is the reply to a connection that a node has no room for.
+const MaxClients = "ERR max number of clients"
 
 // Matches reports whether an error reply, which begins with its code, is of a kind in k.
 func (k Kind) Matches(reply string) bool {
@@ -44,8 +52,10 @@ func (k Kind) Matches(reply string) bool {
 		return k&Unblocked != 0
 	case "BUSY":
 		return k&Busy != 0
+	case "OOM", "DISKFULL":
+		return k&Full != 0
 	}
-	return k&Unavailable != 0 && strings.HasPrefix(reply, "ERR max number of clients")
+	return k&Unavailable != 0 && strings.HasPrefix(reply, MaxClients)
 }
 
 // Backoff is a delay between attempts that doubles from Min to Max.

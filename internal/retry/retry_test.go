@@ -21,6 +21,8 @@ func TestKindOfReply(t *testing.T) {
 		"UNKNOWN outcome":                   Unknown,
 		"UNBLOCKED shutting down":           Unblocked,
 		"BUSY script":                       Busy,
+		"OOM command not allowed":           Full,
+		"DISKFULL command not allowed":      Full,
 		"BUSYKEY exists":                    0,
 		"ASK 1 a:1":                         0,
 		"ERR unknown command":               0,

@@ -1,13 +1,18 @@
 package failover
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net"
+	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
+
+	"coordd/internal/retry"
 )
 
 // newPool returns a go-redis client that gets its connections from dial and repeats nothing.
@@ -23,7 +28,13 @@ type node struct {
 	addr  string
 	ctx   context.Context
 	leave context.CancelCauseFunc
+
+	fullAt atomic.Pointer[time.Time] // when addr last had no room for a connection
 }
+
+var errFull = errors.New("max number of clients reached")
+
+func isRecent(at *time.Time) bool { return at != nil && time.Since(*at) < maxProbeTimeout }
 
 // connect returns a connection to addr that lasts no longer than n.
 func (n *node) connect(ctx context.Context, cfg Config, addr string) (net.Conn, error) {
@@ -40,27 +51,37 @@ func (n *node) connect(ctx context.Context, cfg Config, addr string) (net.Conn, 
 		}
 		return nil, err
 	}
-	return &conn{c, n.ctx, context.AfterFunc(n.ctx, func() { c.Close() })}, nil
+	return &conn{Conn: c, addr: addr, node: n, detach: context.AfterFunc(n.ctx, func() { c.Close() })}, nil
 }
 
 // conn is a connection that fails once its node has been left.
 type conn struct {
 	net.Conn
-	node   context.Context
+	addr   string
+	node   *node
 	detach func() bool
+	read   atomic.Bool // something has arrived
 }
 
+// Read turns the greeting of a full node into a failed dial. go-redis would take it for the reply of
+// a server without HELLO, and report only that the connection was closed.
 func (c *conn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if err != nil && c.node.Err() != nil {
-		err = context.Cause(c.node)
+	if n > 0 && !c.read.Swap(true) && bytes.HasPrefix(b[:n], []byte("-"+retry.MaxClients)) {
+		if c.addr == c.node.addr {
+			c.node.fullAt.Store(new(time.Now()))
+		}
+		return 0, &net.OpError{Op: "dial", Net: "tcp", Addr: c.RemoteAddr(), Err: errFull}
+	}
+	if err != nil && c.node.ctx.Err() != nil {
+		err = context.Cause(c.node.ctx)
 	}
 	return n, err
 }
 
 func (c *conn) Write(b []byte) (int, error) {
-	if c.node.Err() != nil { // it may not be closed yet
-		return 0, context.Cause(c.node)
+	if c.node.ctx.Err() != nil { // it may not be closed yet
+		return 0, context.Cause(c.node.ctx)
 	}
 	return c.Conn.Write(b)
 }
@@ -74,10 +95,10 @@ func (c *conn) Close() error {
 
 // SyscallConn is how go-redis checks an idle connection. An error makes it take another.
 func (c *conn) SyscallConn() (syscall.RawConn, error) {
-	if socket, ok := c.Conn.(syscall.Conn); ok && c.node.Err() == nil {
+	if socket, ok := c.Conn.(syscall.Conn); ok && c.node.ctx.Err() == nil {
 		return socket.SyscallConn()
 	}
-	return noSocket{}, context.Cause(c.node)
+	return noSocket{}, context.Cause(c.node.ctx)
 }
 
 // noSocket stands in for the socket under TLS, which go-redis must not peek into.

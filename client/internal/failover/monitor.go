@@ -26,6 +26,9 @@ const (
 	// reportAfter is how many probes in a row fail before an outage without a move is reported.
 	reportAfter = 3
 
+	// fullMoveInterval keeps a client that fills every node from restarting its commands all the time.
+	fullMoveInterval = 30 * time.Second
+
 	discoveryInterval = 5 * time.Second
 	onceInterval      = time.Second // between checks for ONCE while the cluster lacks it
 )
@@ -61,6 +64,7 @@ type Monitor struct {
 	failures              int // of the current node, in a row
 	reported              bool
 	discovered, onceAsked time.Time
+	leftFull              time.Time // when it last left a full node
 }
 
 // Start chooses the first of the healthiest nodes. It fails if none answers.
@@ -117,7 +121,7 @@ func (m *Monitor) currentServes() bool {
 	ctx, cancel := context.WithTimeout(m.ctx, m.timeout)
 	defer cancel()
 	began := time.Now()
-	if m.probes[0].serves(ctx) != nil || m.refuses() {
+	if m.probes[0].serves(ctx) != nil || m.refusal() != nil {
 		return false
 	}
 	if time.Since(began) < minProbeTimeout/4 {
@@ -126,10 +130,16 @@ func (m *Monitor) currentServes() bool {
 	return true
 }
 
-// refuses reports whether commands have shown what the probes of a restricted user cannot.
-func (m *Monitor) refuses() bool {
-	at := m.refusedAt.Load()
-	return m.probes[0].blind() && at != nil && time.Since(*at) < maxProbeTimeout
+// refusal returns what commands have shown and probes cannot: that the node is full or, for a
+// restricted user, that it has no leader.
+func (m *Monitor) refusal() error {
+	if m.probes[0].blind() && isRecent(m.refusedAt.Load()) {
+		return errNoLeader
+	}
+	if n := m.current(); n != nil && isRecent(n.fullAt.Load()) {
+		return errFull
+	}
+	return nil
 }
 
 // replaceCurrent moves to a healthier node, if there is one. A node that answers gets a second
@@ -141,6 +151,11 @@ func (m *Monitor) replaceCurrent() {
 	}
 	m.failures++
 	move := best != 0 && (ranks[0] == silent || m.failures > 1)
+	if move && errors.Is(errs[0], errFull) {
+		if move = time.Since(m.leftFull) > fullMoveInterval; move {
+			m.leftFull = time.Now()
+		}
+	}
 	if move {
 		m.moveTo(best, errs[0])
 	}
@@ -159,8 +174,8 @@ func (m *Monitor) survey(ctx context.Context) (best int, ranks []health, errs []
 		all.Go(func() { ranks[i], errs[i] = p.health(ctx) })
 	}
 	all.Wait()
-	if ranks[0] == serving && m.refuses() {
-		ranks[0], errs[0] = answering, m.probes[0].explain(ctx, errNoLeader)
+	if refusal := m.refusal(); ranks[0] == serving && refusal != nil {
+		ranks[0], errs[0] = answering, m.probes[0].explain(context.Background(), refusal)
 	}
 	best = slices.Index(ranks, slices.Max(ranks))
 	if ranks[best] == silent {

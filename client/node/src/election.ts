@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { FencedError, LostError, UnavailableError, UnknownOutcomeError } from "./errors";
+import { isPressure, pauseAfter } from "./failover/pressure";
 import { fields } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import { checkCallback, holding, type Work } from "./held";
@@ -47,8 +48,9 @@ export class Election {
         // Each term has its own owner, so that a restarted process does not share its predecessor's token.
         return await new Claim(this.#sender, this.name, { ttl: this.#ttl, signal }, `${this.candidate}/`).acquire();
       } catch (error) {
-        if (!(error instanceof UnavailableError)) throw error;
+        if (!(error instanceof UnavailableError || isPressure(error))) throw error;
         this.#sender.report(`the election "${this.name}" is waiting for the cluster`, error);
+        await pauseAfter(error, signal ?? this.#sender.nodes.closed);
       }
     }
   }

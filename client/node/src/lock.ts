@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { FencedError, HeldError, UnavailableError } from "./errors";
+import { isPressure, pauseAfter } from "./failover/pressure";
 import { type Arg, codeOf, fields, isUnknownOption, optional } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import { Held } from "./held";
@@ -157,13 +158,21 @@ export class Claim implements Grant {
     }
   }
 
-  private wait(numbering: Numbering, signal: AbortSignal): Promise<number | null> {
-    return this.sender.waiters.wait(this.key, {
-      signal,
-      poll: () => this.request([], numbering, signal),
-      block: (scope) => this.request(["WAIT", 0], numbering, scope),
-      newestToken: () => this.newestToken(signal),
-    });
+  private async wait(numbering: Numbering, signal: AbortSignal): Promise<number | null> {
+    for (;;) {
+      try {
+        return await this.sender.waiters.wait(this.key, {
+          signal,
+          poll: () => this.request([], numbering, signal),
+          block: (scope) => this.request(["WAIT", 0], numbering, scope),
+          newestToken: () => this.newestToken(signal),
+        });
+      } catch (error) {
+        if (!isPressure(error)) throw error;
+        this.sender.report(`${this.what} is waiting for the cluster`, error);
+        await pauseAfter(error, signal);
+      }
+    }
   }
 
   private async newestToken(signal: AbortSignal): Promise<number | null> {

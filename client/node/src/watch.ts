@@ -1,4 +1,5 @@
 import { UnavailableError } from "./errors";
+import { isPressure, pauseAfter } from "./failover/pressure";
 import { codeOf } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 
@@ -54,8 +55,12 @@ export async function* watch(
   scope: "KEY" | "PREFIX",
   name: string,
   { cursor = FROM_STATE, signal }: WatchOptions,
-  onOutage = (error: Error) => sender.report(`the watch of "${name}" is waiting for the cluster`, error),
+  onOutage?: (error: Error) => void,
 ): AsyncGenerator<Update, void> {
+  const report = (error: Error) => {
+    sender.report(`the watch of "${name}" is waiting for the cluster`, error);
+    onOutage?.(error);
+  };
   let reset = cursor === FROM_STATE;
   let events: WatchEvent[] = [];
   let block = false; // a blocked request from "$" could not be repeated without skipping changes
@@ -66,9 +71,10 @@ export async function* watch(
       reply = await sender.call(args, { signal });
     } catch (error) {
       if (signal?.aborted) return;
-      if (error instanceof UnavailableError) onOutage(error);
+      if (error instanceof UnavailableError || isPressure(error)) report(error);
       else if (codeOf(error) === "COMPACTED") [cursor, reset, events] = [FROM_STATE, true, []];
       else throw error;
+      await pauseAfter(error, signal ?? sender.nodes.closed);
       block = false;
       continue;
     }

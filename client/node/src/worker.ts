@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { LostError, UnavailableError, UnknownOutcomeError } from "./errors";
+import { isPressure, pauseAfter } from "./failover/pressure";
 import { type Arg, codeOf, optional } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import type { Work } from "./held";
@@ -71,9 +72,7 @@ export class Worker {
         reservation = await (reservation ? this.reserve() : this.reserveInTurn());
         if (reservation) await this.settle(reservation, await this.deliver(reservation));
       } catch (error) {
-        if (error instanceof UnavailableError || error instanceof UnknownOutcomeError) {
-          this.sender.report(`reserving an item in "${this.config.key}" failed`, error);
-        } else if (!this.stopping.signal.aborted) {
+        if (!this.stopping.signal.aborted) {
           this.failure = error as Error;
           this.stopping.abort();
         }
@@ -89,6 +88,18 @@ export class Worker {
 
   private async reserve(block?: number): Promise<Reservation | undefined> {
     if (this.stopping.signal.aborted) return undefined;
+    try {
+      return await this.request(block);
+    } catch (error) {
+      if (!(error instanceof UnavailableError || error instanceof UnknownOutcomeError || isPressure(error)))
+        throw error;
+      this.sender.report(`reserving an item in "${this.config.key}" failed`, error);
+      await pauseAfter(error, this.stopping.signal);
+      return undefined;
+    }
+  }
+
+  private async request(block?: number): Promise<Reservation | undefined> {
     const { sender } = this;
     const { key, ttl, maxTries } = this.config;
     const args = ["RESERVE", key, this.name, "PX", ttl, ...optional("MAXTRIES", maxTries), ...optional("BLOCK", block)];

@@ -41,11 +41,39 @@ async function lead(term) {
   for (;; await sleep(100)) await term.fence('SET', `${term.name}:data`, 1)
 }
 
+async function startLoops(address, name) {
+  const states = { running: new Set(), reported: new Set(), served: new Set() }
+  const onError = ({ message }) => {
+    for (const loop of states.running) if (message.includes(`${name}:${loop}`)) states.reported.add(loop)
+  }
+  const db = await connect(address, { onError, timeout: 10_000 })
+  const view = await db.pool(`${name}:view`).view()
+  const queue = db.queue(`${name}:worker`)
+  const watch = async () => {
+    for await (const { events } of db.watchKey(`${name}:watch`)) if (events.length > 0) return
+  }
+  const loops = {
+    election: db.election(`${name}:election`).campaign().then((term) => leases.push(term)),
+    view: view.waitFor((members) => members.size > 0),
+    watch: watch(),
+    worker: queue.work(() => queue.stop()),
+  }
+  for (const [loop, work] of Object.entries(loops)) {
+    states.running.add(loop)
+    work.then(() => states.served.add(loop), () => states.running.delete(loop))
+  }
+  clients.set(address, db)
+  holds.set(address, states)
+  return 'started'
+}
+
 async function take(address, step, kind, name, ttl, wait) {
   const hold = holds.get(address)
   if (step === 'release') return hold.release().then(() => 'released')
   if (step === 'fence') return hold.fence('SET', `${hold.name}:data`, 1).then(() => 'ok')
   if (step === 'lost') return hold.lost ? 'yes' : 'no'
+  if (step === 'loops') return startLoops(address, kind)
+  if (['running', 'reported', 'served'].includes(step)) return [...hold[step]].sort().join(' ') || 'none'
   const attempt = new AbortController()
   attempts.set(address, attempt)
   const db = clients.get(address) ?? await connect(address, { onError: () => {} })

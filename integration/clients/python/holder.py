@@ -1,9 +1,12 @@
 """Takes the steps of integration/internal/late from standard input."""
 
 import asyncio
+import logging
 import sys
 import threading
 import time
+
+import redis
 
 import coordd
 import coordd.asyncio
@@ -19,6 +22,41 @@ class Membership:
     @property
     def lost(self):
         return isinstance(self.member.error, coordd.LostError)
+
+
+class Loops(logging.Handler):
+    def __init__(self, name):
+        super().__init__()
+        self.prefix = name + ":"
+        self.running, self.reported, self.served = set(), set(), set()
+        logging.getLogger("coordd").addHandler(self)
+
+    def emit(self, record):
+        self.reported |= {loop for loop in self.running if self.prefix + loop in record.getMessage()}
+
+    async def start(self, db):
+        async def watch():
+            async for update in db.watch_key(self.prefix + "watch"):
+                if update.events:
+                    return
+
+        view = await db.pool(self.prefix + "view").view()
+        queue = db.queue(self.prefix + "worker")
+        for loop, work in {
+            "election": db.election(self.prefix + "election").campaign(),
+            "view": view.wait_for(bool),
+            "watch": watch(),
+            "worker": queue.work(lambda _: queue.stop()),
+        }.items():
+            self.running.add(loop)
+            background.append(asyncio.create_task(self.run(loop, work)))
+
+    async def run(self, loop, work):
+        try:
+            background.append(await work)
+            self.served.add(loop)
+        except redis.RedisError:
+            self.running.remove(loop)
 
 
 async def reserve(queue):
@@ -81,6 +119,13 @@ async def take(address, step, *args):
             campaigns = (db.election(f"{{{args[0]}}}{i + 1}").campaign() for i in range(int(args[1])))
             background.append(asyncio.gather(*campaigns, return_exceptions=True))
             return "started"
+        if step == "loops":
+            clients[address] = await coordd.asyncio.connect(address, timeout=10)
+            holds[address] = Loops(args[0])
+            await holds[address].start(clients[address])
+            return "started"
+        if step in ("running", "reported", "served"):
+            return " ".join(sorted(getattr(hold, step))) or "none"
         if step == "release":
             await hold.release()
             return "released"
@@ -94,6 +139,8 @@ async def take(address, step, *args):
         return "fenced"
     except coordd.LostError:
         return "lost"
+    except redis.ResponseError:
+        return "failed"
 
 
 async def answer(address, *step):

@@ -1,5 +1,5 @@
 // Package late has the scenarios that all clients run: requests that arrive after later ones, cancellation, outages,
-// shutdown, many waiters and slow commands.
+// shutdown, many waiters, error replies and slow commands.
 package late
 
 import (
@@ -15,6 +15,8 @@ import (
 //	lead NAME                    "started"; it runs an election whose leader keeps setting NAME:data, with a timeout of 3 s
 //	crowd NAME COUNT             "done" when so many concurrent waiters have each held the lock
 //	stand NAME COUNT             "started"; it campaigns for {NAME}1 to {NAME}COUNT
+//	loops NAME                   "started"; it runs an election, a view, a watch and a worker, on NAME:election and so on
+//	running, reported, served    those loops that have not failed, have reported an error, or have got something; or "none"
 //	release                      "released" or "lost"
 //	fence                        "ok" or "fenced"
 //	lost                         "yes" or "no"
@@ -27,6 +29,8 @@ type Holder func(step string) string
 // case a command of an operator. "silence", "hang-up" and "commit" trap the next request with the words that follow,
 // "trapped" waits for it, and "deliver" sends it to the node at last. "& STEP" starts a step that "join -> ANSWER" ends.
 // "down" and "up" begin and end an outage, "await KEY" waits for a key, and "few" limits the open connections.
+// Until "up", "full" turns connections away, and "refuse ERROR" answers every LOCK, RESERVE and CHANGES. "refused COUNT"
+// waits until that has hit so many keys, and "until STEP" repeats a step until it gets its answer.
 // "occupy COUNT" takes the locks of "stand", and "rotate" takes the lock again and again until a waiter gets it.
 // "stall" starts slow commands, and "remove" then takes the hold away. "told", "freed" and "succeeded" wait, within the
 // guaranteed time, for the holder to know of its loss, for the hold to end, and for the step after "&" to end.
@@ -75,6 +79,8 @@ var table = []row{
 	{"outage beyond the TTL", locks + " lease", acquired + "down; sleep; lost -> yes; up"},
 	{"outage beyond the timeout", "term", "lead NAME -> started; await NAME:data; down; sleep; sleep; DEL NAME:data -> 1; up; await NAME:data"},
 	{"outage while waiting", locks, blocked + waiting + "down; sleep; " + unblock + "up; join -> held"},
+	{"OOM before waiting", timed, "refuse OOM for a test; acquire KIND NAME 60000 600000 -> failed"},
+	{"OOM while waiting", locks, blocked + waiting + "refuse OOM for a test; refused 1; " + unblock + "up; join -> held"},
 	{"close while waiting", "lock named shared term", blocked + waiting + "close; join -> failed"},
 	{"close while holding", locks, acquired + "close; sleep; lost -> yes"},
 	{"many waiters", "crowd", blocked + "& crowd NAME 400; sleep; few; " + unblock + "join -> done"},
@@ -91,7 +97,7 @@ var slowTable = []row{
 		"LOCK NAME other 3000 -> ; succeeded; join -> held; sleep; lost -> no"},
 }
 
-// Cases returns each case for each kind of hold, except those of Stall.
+// Cases returns each case for each kind of hold, except ErrorCases and those of Stall.
 func Cases() []Case { return expand(table) }
 
 func expand(rows []row) (all []Case) {

@@ -30,21 +30,41 @@ const (
 // Proxy stands between one holder and its node.
 type Proxy struct {
 	trap    atomic.Pointer[trap]
-	down    atomic.Bool
-	clients sync.Map // of net.Conn
+	outage  atomic.Pointer[outage] // nil while there is none
+	clients sync.Map               // of net.Conn
 }
 
-func (p *Proxy) setDown(down bool) {
-	p.down.Store(down)
-	if down {
-		for client := range p.clients.Range {
-			client.(net.Conn).Close()
-		}
+// outage is how the node fails.
+type outage struct {
+	closes  bool     // each connection
+	reply   string   // an error, to the first request if it closes and otherwise to those that can wait
+	refused sync.Map // the keys of those
+}
+
+// fail begins an outage. It closes all connections, so that waiting requests are sent again.
+func (p *Proxy) fail(o *outage) {
+	p.outage.Store(o)
+	for client := range p.clients.Range {
+		client.(net.Conn).Close()
 	}
 }
 
-func (p *Proxy) open() (count int) {
-	for range p.clients.Range {
+// refuses reports whether a request gets the outage's reply.
+func (o *outage) refuses(args []string) bool {
+	if o == nil || o.reply == "" {
+		return false
+	}
+	for command, toKey := range map[string]int{"LOCK": 1, "RESERVE": 1, "CHANGES": 2} {
+		if i := slices.Index(args, command); i >= 0 {
+			o.refused.Store(args[i+toKey], nil)
+			return true
+		}
+	}
+	return o.closes
+}
+
+func size(m *sync.Map) (count int) {
+	for range m.Range {
 		count++
 	}
 	return count
@@ -56,7 +76,7 @@ func (p *Proxy) Serve(client, node net.Conn) {
 	defer node.Close()
 	p.clients.Store(client, nil)
 	defer p.clients.Delete(client)
-	if p.down.Load() {
+	if o := p.outage.Load(); o != nil && o.closes && o.reply == "" {
 		return
 	}
 	go func() { // ends with node
@@ -86,6 +106,14 @@ func (p *Proxy) relay(client, node net.Conn, request resp.Reply, wire []byte) (o
 	var args []string
 	for _, arg := range request.Elems {
 		args = append(args, strings.Clone(arg.Str))
+	}
+	if o := p.outage.Load(); o.refuses(args) {
+		if o.closes {
+			_, _ = io.WriteString(client, "-"+o.reply+"\r\n")
+			return false
+		}
+		// The node sends it, so that it keeps its place among the replies.
+		wire = resp.AppendCommand(nil, "EVAL_RO", "return {err = ARGV[1]}", "0", o.reply)
 	}
 	t := p.trap.Load()
 	lacks := func(word string) bool { return !slices.Contains(args, word) }

@@ -2,6 +2,7 @@ package late
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -67,10 +68,20 @@ func (r *run) take(step, want string) string {
 		}
 	case "sleep":
 		time.Sleep(ttl + 500*time.Millisecond)
-	case "down", "up":
-		r.proxy.setDown(args[0] == "down")
+	case "down":
+		r.proxy.fail(&outage{closes: true})
+	case "full":
+		r.proxy.fail(&outage{closes: true, reply: "ERR max number of clients reached"})
+	case "refuse":
+		r.proxy.fail(&outage{reply: strings.Join(args[1:], " ")})
+	case "refused":
+		return r.within(time.Minute, func() bool { return strconv.Itoa(size(&r.proxy.outage.Load().refused)) == args[1] })
+	case "up":
+		r.proxy.outage.Store(nil)
+	case "until":
+		return r.until(args[1], want)
 	case "few":
-		if open := r.proxy.open(); open > 300 {
+		if open := size(&r.proxy.clients); open > 300 {
 			return fmt.Sprint(open, " connections")
 		}
 	case "await":
@@ -127,10 +138,19 @@ func (r *run) within(limit time.Duration, condition func() bool) string {
 	for !condition() && time.Since(began) < time.Minute {
 		time.Sleep(50 * time.Millisecond) // the interval of polls
 	}
-	if took, longest := time.Since(began), r.stall.longestCommand(); took > limit+longest {
+	if took, longest := time.Since(began), r.stall.longestCommand(); took >= min(limit+longest, time.Minute) {
 		return fmt.Sprintf("%v, with commands of up to %v", took, longest)
 	}
 	return ""
+}
+
+// until returns want once the holder gives one of its answers, which have " or " between them.
+func (r *run) until(step, want string) string {
+	answered := func() bool { return slices.Contains(strings.Split(want, " or "), r.holder(step)) }
+	if r.within(time.Minute, answered) != "" {
+		return r.holder(step)
+	}
+	return want
 }
 
 // identify sets r.id.

@@ -2,6 +2,7 @@ import { ClosedError, UnavailableError } from "../errors";
 import { joinAddress, type Settings, splitAddress } from "../options";
 import { controller, ignore, now, settlesWithin, sleep } from "../time";
 import { Connection, dialOptions, isPermanent } from "./connection";
+import { FullNode } from "./pressure";
 import { type Arg, codeOf, fields } from "./protocol";
 
 // The first that the user may run is the probe. Each answer depends on the node's contact with a leader.
@@ -27,6 +28,7 @@ export class Nodes {
   /** Why the last probes found no node that can serve. */
   outage?: Error;
   readonly dependents = new Set<Dependent>();
+  readonly full = new FullNode();
   private readonly closing = controller();
   readonly closed: AbortSignal = this.closing.signal;
   private readonly connections = new Map<string, Connection>();
@@ -169,6 +171,7 @@ export class Nodes {
   /** Fails unless the node answers and reaches a majority, as far as the user may find that out. */
   private async probe(address: string, timeout: number): Promise<void> {
     this.leaderless.delete(address);
+    this.full.check(address);
     let reply: unknown;
     for (let i = this.firstProbe; i < PROBES.length; i++) {
       this.firstProbe = i;

@@ -142,6 +142,7 @@ export class Session implements Dependent {
           else request.finish(failure);
         }
         if (this.oldest) this.oldest.failure ??= failure;
+        this.nodes.full.observe(connection.address, failure);
         this.leave(connection.address);
         this.backOff();
       }

@@ -15,6 +15,7 @@ from ._config import Address, Config
 from ._connection import Connection
 from ._connections import Connections
 from ._log import log
+from ._pressure import FullNode
 from ._protocol import Args, code_of, fields, text
 from .errors import ClosedError, UnavailableError
 
@@ -47,6 +48,7 @@ class Nodes:
         self._monitor: asyncio.Task[None] | None = None
         self._suspect = asyncio.Event()
         self._first_probe = 0
+        self._full = FullNode()
         self._leaderless: set[Address] = set()  # by their answers to the last probe
         self.outage: redis.RedisError | None = None  # why the last probes found no node that can serve
         self._discovered_at = -math.inf
@@ -148,7 +150,9 @@ class Nodes:
         except BaseException as error:
             if is_temporary(error):
                 self.connections.redials.failed(conn.address, str(error))
-            self._unanswered |= watched
+            if watched:
+                self._full.observe(conn.address, error)
+                self._unanswered = True
             conn.abort()
             raise
         finally:
@@ -218,6 +222,7 @@ class Nodes:
     async def _probe(self, address: Address) -> None:
         """Fails unless the node answers and reaches a majority, as far as the user may find that out."""
         self._leaderless.discard(address)
+        self._full.check(address)
         for index in range(self._first_probe, len(_PROBES)):
             reply = await self._ask(address, _PROBE_TIMEOUT, *_PROBES[index])
             if code_of(reply) != "NOPERM":

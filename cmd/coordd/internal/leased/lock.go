@@ -179,8 +179,9 @@ func (l *Lock) take(ctx context.Context, h *hold, waitEnd time.Time) error {
 	session := h.feed.Session
 	waiting, stopWaiting := context.WithCancel(ctx)
 	go l.explainWait(waiting, session)
+	cfg := client.LockConfig{Owner: processName() + "/" + h.lease.ID(), Lease: h.lease, ErrorLog: l.Log}
 	err := session.Retry(ctx, func() (err error) {
-		h.lock, err = l.lock(ctx, session.Client, client.LockConfig{Owner: processName() + "/" + h.lease.ID(), Lease: h.lease}, waitEnd)
+		h.lock, err = l.lock(ctx, session.Client, cfg, waitEnd)
 		return err
 	})
 	stopWaiting()

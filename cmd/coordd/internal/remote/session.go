@@ -26,13 +26,14 @@ var sessionBackoff = retry.Backoff{Min: 25 * time.Millisecond, Max: 500 * time.M
 type SessionConfig struct {
 	DB      int
 	Timeout time.Duration // how long a reply may take before the command is repeated; 0 means no limit
-	Log     *log.Logger   // gets one line when an outage starts and one when it ends
+	Log     *log.Logger   // gets one line when an outage starts and one when it ends, and the refusals that are retried
 }
 
 // Session runs commands through node failures and elections. It is safe for concurrent use.
 type Session struct {
 	*client.Client
 	first *Conn // closed; it describes the cluster in errors
+	log   *log.Logger
 }
 
 // OpenSession fails if no node can be reached now. Later outages are waited out.
@@ -75,13 +76,21 @@ func (o *Options) OpenSession(ctx context.Context, cfg SessionConfig) (*Session,
 	if err != nil {
 		return nil, err
 	}
-	return &Session{db, first}, nil
+	return &Session{db, first, cfg.Log}, nil
 }
 
-// Retry calls attempt until it succeeds, fails for a lasting reason or ctx ends.
+// Retry calls attempt until it succeeds, fails for a lasting reason or ctx ends. It logs the first
+// refusal that it waits out.
 func (s *Session) Retry(ctx context.Context, attempt func() error) error {
+	reported := false
 	for range sessionBackoff.Attempts(ctx) {
-		if err := attempt(); err == nil || !Temporary(err) {
+		switch err := attempt(); {
+		case isPressure(err):
+			if !reported {
+				s.log.Printf("%v; retrying", s.Explain(err))
+			}
+			reported = true
+		case err == nil || !Temporary(err):
 			return s.Explain(err)
 		}
 	}
@@ -96,10 +105,15 @@ func (s *Session) Explain(err error) error {
 	return err
 }
 
-// Temporary reports whether a later attempt or another node may succeed.
+func isPressure(err error) bool {
+	reply, ok := errors.AsType[redis.Error](err)
+	return ok && retry.Pressure.Matches(reply.Error())
+}
+
+// Temporary reports whether err is part of an outage, which the session logs.
 func Temporary(err error) bool {
 	if reply, ok := errors.AsType[redis.Error](err); ok {
-		return (retry.Failover | retry.Unblocked | retry.Busy).Matches(reply.Error())
+		return (retry.Failover | retry.Unblocked).Matches(reply.Error())
 	}
 	return !errors.Is(err, redis.ErrClosed) && !errors.Is(err, client.ErrHeld)
 }

@@ -5,7 +5,9 @@ import secrets
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
 from typing import NamedTuple, TypeVar
 
-from .._log import log
+import redis
+
+from .._pressure import is_pressure, wait_out
 from .._protocol import Duration, fields, millis, text
 from .._sender import Sender
 from ..errors import FencedError, LostError, UnavailableError, UnknownOutcomeError
@@ -51,8 +53,10 @@ class Election:
                 # Each term has its own owner, so that a restarted process does not share its predecessor's token.
                 owner = f"{self._candidate}/{secrets.token_hex(16)}"
                 return await Lock(self._sender, self._name, self._ttl, owner, unique=True)._acquire(None)
-            except UnavailableError as error:
-                log.warning("the election %r is waiting for the cluster: %s", self._name, error)
+            except redis.RedisError as error:
+                if not isinstance(error, UnavailableError) and not is_pressure(error):
+                    raise
+                await wait_out(f"the election {self._name!r}", error)
 
     async def run(self, lead: Callable[[Lock], Awaitable[T]]) -> T:
         """Calls lead once elected, and returns its result. If the term is lost, cancels lead and campaigns again.

@@ -10,6 +10,7 @@ from typing import Any, Self
 
 import redis
 
+from .._pressure import is_pressure, wait_out
 from .._protocol import Args, Duration, fields, is_unknown_option, millis, seconds, split_name
 from .._renewer import COMMITTED, Forms
 from .._request import Request
@@ -110,10 +111,16 @@ class Lock(Releasable):
                 return False
 
     async def _wait(self, session: Session) -> bool:
-        """Returns False if the server ends the wait, as for CLIENT UNBLOCK."""
+        """Returns False if the server ends the wait, as for CLIENT UNBLOCK, or has no room for it."""
         poll = functools.partial(self._lock, session)
         waiter = Waiter(poll, functools.partial(poll, "WAIT", 0), self._newest_token)
-        self.token = await self._sender.waiters.wait(self.name, waiter) or 0
+        try:
+            self.token = await self._sender.waiters.wait(self.name, waiter) or 0
+        except redis.ResponseError as error:
+            if not is_pressure(error):
+                raise
+            await wait_out(self._what, error)
+            return False
         return bool(self.token)
 
     async def _newest_token(self) -> int | None:

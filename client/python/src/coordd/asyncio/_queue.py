@@ -13,7 +13,8 @@ from typing import Any
 import redis
 
 from .._log import log
-from .._protocol import GRACE, Duration, message_of, millis, seconds, text
+from .._pressure import is_pressure, wait_out
+from .._protocol import GRACE, Duration, millis, seconds, text
 from .._renewer import Forms
 from .._request import Request
 from .._sender import Sender
@@ -166,6 +167,10 @@ class Queue:
                     reserving.add(scope)
                     try:
                         return await self._next(*options)
+                    except redis.RedisError as error:
+                        if not isinstance(error, UnavailableError | UnknownOutcomeError) and not is_pressure(error):
+                            raise
+                        await wait_out(f"a worker of {self._name!r}", error)
                     finally:
                         reserving.remove(scope)
             return None
@@ -181,13 +186,8 @@ class Queue:
                             item = await reserve("BLOCK", _BLOCK_MS) if running() else None
                     if item:
                         await self._handle(item, handle)
-                except (UnavailableError, UnknownOutcomeError) as error:
-                    log.warning("reserving an item in %r failed: %s", self._name, error)
                 except (redis.RedisError, NotRunError) as error:
-                    if message_of(error).startswith("OOM ONCE "):  # other clients' replies, which expire
-                        log.warning("reserving an item in %r failed: %s", self._name, error)
-                    else:
-                        errors.append(error)
+                    errors.append(error)
 
         watchdog = asyncio.create_task(give_up_after_stop())
         try:

@@ -6,7 +6,7 @@ from typing import Any
 
 import redis
 
-from .._log import log
+from .._pressure import is_pressure, wait_out
 from .._protocol import code_of, text
 from .._sender import Sender
 from ..errors import UnavailableError
@@ -41,17 +41,13 @@ class Update:
     """Resumes the watch after this update."""
 
 
-def _log(error: redis.RedisError) -> None:
-    log.warning("a watch is waiting for the cluster: %s", error)
-
-
 async def watch(
     sender: Sender,
     scope: str,
     name: str,
     cursor: str | None,
     decode: Callable[[Any], Any],
-    on_outage: Callable[[redis.RedisError], None] = _log,
+    on_outage: Callable[[redis.RedisError], None] = lambda _: None,
 ) -> AsyncGenerator[Update, None]:
     """Yields each change once and in order, and an empty update when only the cursor has moved."""
     cursor = cursor or _FROM_STATE
@@ -61,14 +57,15 @@ async def watch(
     while True:
         try:
             reply = await sender.call("CHANGES", scope, name, "FROM", cursor, *(("BLOCK", _BLOCK_MS) if block else ()))
-        except UnavailableError as error:
-            on_outage(error)
-            block = False
-            continue
-        except redis.ResponseError as error:
-            if code_of(error) != "COMPACTED":
+        except redis.RedisError as error:
+            if isinstance(error, UnavailableError) or is_pressure(error):
+                on_outage(error)
+                await wait_out(f"the watch of {name!r}", error)
+            elif code_of(error) == "COMPACTED":
+                cursor, reset, events = _FROM_STATE, True, []
+            else:
                 raise
-            cursor, reset, events, block = _FROM_STATE, True, [], False
+            block = False
             continue
         cursor, block = text(reply[0]), not reset
         for revision, kind, key, member, value, key_type in reply[1]:
