@@ -92,6 +92,10 @@ func IsLimitError(reply resp.Reply) bool {
 // copy of those near scripts. It must be called before the first entry.
 func (e *Engine) KeepCommands() { e.journal.Immutable = true }
 
+// LimitUndoLog lowers the bytes of recent entries that the engine keeps in order to undo a request. Results
+// do not depend on it. It does not block.
+func (e *Engine) LimitUndoLog(bytes int64) { e.journal.Limit(bytes) }
+
 // applyJournaled applies an entry so that its requests can be undone.
 func (e *Engine) applyJournaled(index uint64, now int64, cmds [][]byte) (replies [][]byte, done Effects) {
 	e.mu.Lock()

@@ -44,11 +44,9 @@ type Node struct {
 	ID     string
 	Start  uint64 // counts the node's starts; larger than any before
 	Groups []Group
-	// Cluster, if set, replaces Groups.
+	// Cluster, if set, replaces Groups. If it has a method AdmitsBlocked() bool, that is asked for
+	// each client that has begun to wait, and false ends its wait with an OOM error. The server's has none.
 	Cluster shard.Cluster
-	// AdmitsBlocked is asked for each client that has begun to wait, and false ends its wait with an
-	// OOM error. The default is Cluster's method of that name, or else no limit.
-	AdmitsBlocked func() bool
 	// RequestTimeout bounds the time until a client waits, as it bounds any
 	// write, and each of the two questions to the log by which waiting ends. Waiting
 	// itself has no bound but the client's own.
@@ -101,9 +99,6 @@ func (b *Blocker) Start(n Node) {
 			groups[i] = shard.Local(notifyingLog{g.Log}, g.Engine)
 		}
 		n.Cluster = shard.Fixed(groups, nil) // the caller of Block names the group
-	}
-	if n.AdmitsBlocked == nil {
-		n.AdmitsBlocked = defaultAdmission(n.Cluster)
 	}
 	b.node = n
 	b.addGroups(n.Cluster.Map().Groups)

@@ -56,19 +56,8 @@ func (b *Blocker) fallAsleep(c *commands.Client, spec *commands.Spec, signed []s
 	b.mu.Unlock()
 	c.Change(func(state *commands.ClientState) { state.Blocked = true })
 	b.Reconsider(c) // the rules may have changed since it was let in
-	if !b.node.AdmitsBlocked() {
-		b.refuseToWait(s)
-	}
+	b.checkAdmission(s)
 	return s
-}
-
-func (b *Blocker) refuseToWait(s *sleeper) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if len(s.unblock) == 0 {
-		s.refusal = "OOM this node has no memory for another blocked client; raise 'maxmemory' or use another node"
-		s.end(forbidden)
-	}
 }
 
 func (s *sleeper) setAlarm(after time.Duration) {

@@ -11,6 +11,6 @@ var (
 	errManyWatches = resp.Error("ERR too many watched keys and prefixes: a group keeps 1000000, each for up to twice changes-retention after its last use")
 	errInternal    = resp.Error("ERR malformed request for the change history")
 
-	errCompacted    = resp.Error("COMPACTED the cursor is older than the history (see changes-retention and changes-max-bytes); start again FROM 0")
+	errCompacted    = resp.Error("COMPACTED the cursor is older than the history (see changes-retention, changes-max-bytes and maxmemory); start again FROM 0")
 	errOtherCluster = resp.Error("COMPACTED the cursor is from another cluster, or from before a restore; start again FROM 0")
 )

@@ -50,12 +50,13 @@ var declared = [...][]Setting{
 		{"changes-retention", strconv.Itoa(changes.DefaultRetention), number(1, maxInt).as("SECONDS"), Logged,
 			"How long CHANGES keeps events, and so for how long a client can resume from its cursor."},
 		{"changes-max-bytes", strconv.Itoa(changes.DefaultMaxBytes), memory(1<<10, maxLong), Logged,
-			"Most history that each group keeps for CHANGES; the oldest events are dropped."},
+			"Most history that each group keeps for CHANGES; the oldest events are dropped. The groups of a node together keep at " +
+				"most an eighth of maxmemory, or 4mb if that is more."},
 		{"once-retention", strconv.Itoa(commands.DefaultOnceRetention), number(1, maxInt).as("SECONDS"), Logged,
 			"How long an idle session of ONCE is kept, and so for how long a client can repeat a write."},
 		{"once-max-memory", strconv.Itoa(commands.DefaultOnceMaxBytes), memory(1<<10, maxLong/2), Logged,
 			"Size of a group's ONCE sessions and unacknowledged replies from which it refuses new sessions. The default is lowered to " +
-				"request-max-memory."},
+				"request-max-memory, and to half of maxmemory (at least 16mb) for all groups of a node."},
 		{"fence-max-released", strconv.Itoa(commands.DefaultFenceMaxReleased), number(0, maxInt), Logged,
 			"Most FENCE records kept for released locks, divided evenly among the groups; the least recently used are dropped, and 0 keeps " +
 				"none. A name without a record accepts only a current holder."},
@@ -74,7 +75,7 @@ var declared = [...][]Setting{
 	},
 	Connections: {
 		{"maxclients", "10000", number(1, math.MaxUint32), Local,
-			"Maximum number of client connections. It is lowered at startup to fit the open file limit (ulimit -n)."},
+			"Maximum number of client connections. It is lowered at startup to fit the open file limit (ulimit -n) and a container's memory limit."},
 		{"timeout", "0", number(0, maxInt).as("SECONDS"), Local,
 			"Close a connection after this many idle seconds; 0 disables it. Subscribers and monitors are exempt. A short timeout breaks idle " +
 				"connection pools."},
@@ -122,7 +123,7 @@ var declared = [...][]Setting{
 			"Reject remote clients while no password is set. With no and no password, anyone who can reach addr can read and write."},
 		{"maxmemory", "0", memory(0, maxLong), Replicated,
 			"Memory limit, in bytes or with kb, mb or gb; 0 for none. With noeviction it limits the live heap and the data, and growing writes fail with " +
-				"OOM above it. Otherwise it limits the data. Give the process 2.5 times this plus 96mb."},
+				"OOM above it. Otherwise it limits the data. Give the process 2.5 times this plus 96mb, and 40kb for each connection beyond 1000."},
 		{"maxmemory-policy", "noeviction", policies.as("WORD"), Replicated,
 			"What to evict above maxmemory: noeviction, volatile-ttl, or allkeys- or volatile- followed by lru, lfu, lrm or random. Use the " +
 				"same value on all nodes."},

@@ -70,6 +70,7 @@ type Evictor struct {
 
 	lastUsed     atomic.Int64
 	coordination atomic.Int64 // the part of lastUsed that is coordination state
+	history      atomic.Int64 // see ChangeHistory
 
 	mu      sync.Mutex // guards both
 	groups  []*group
@@ -113,23 +114,30 @@ func (e *Evictor) supported() bool {
 	return e.upgraded.Load()
 }
 
-// Used returns the estimated size of the data in bytes.
+// Used returns the estimated size of the data in bytes. It leaves out the history of CHANGES, for which
+// no key is evicted and no write refused.
 func (e *Evictor) Used() (total int64) {
-	var coordination int64
+	var coordination, history int64
 	for _, g := range e.hosted() {
-		var bytes, part int64
 		for complete := false; !complete; {
 			g.withMeter(func(m *store.Meter, tx *store.Tx) {
-				bytes, complete = m.Measure(tx)
-				part = m.Coordination()
+				var bytes int64
+				if bytes, complete = m.Measure(tx); complete {
+					total += bytes - m.ChangeHistory()
+					coordination += m.Coordination()
+					history += m.ChangeHistory()
+				}
 			})
 		}
-		total, coordination = total+bytes, coordination+part
 	}
 	e.coordination.Store(coordination)
+	e.history.Store(history)
 	e.lastUsed.Store(total)
 	return total
 }
+
+// ChangeHistory returns the bytes that the last call of Used has left out.
+func (e *Evictor) ChangeHistory() int64 { return e.history.Load() }
 
 // LastUsed returns the latest result of Used without taking a lock. Run keeps it current
 // while there is a limit; under noeviction it can be seconds old.

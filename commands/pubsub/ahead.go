@@ -37,16 +37,22 @@ func (h *Hub) Ahead(c *commands.Client, group int, author string, spec *commands
 	}
 	s := h.of(c)
 	if s.exec != author || s.group != group { // a refused EXEC is sent to another group
-		s.exec, s.group, s.ahead = author, group, nil
+		s.exec, s.group = author, group
+		s.ahead, s.aheadBytes = map[topicName]bool{}, 0
 	}
+	price := p.priceOfJoining(s, kind(k), args[1:])
+	if !h.memory.fits(s.aheadBytes + price) {
+		return nil
+	}
+	s.aheadBytes += price
 	word := []string{aheadName, p.Origin, strconv.FormatUint(p.Start, 10), author}
 	for _, text := range args[1:] {
 		name := topicName{kind(k), text}
 		counts := name.kind == patterns || p.slotMap().Owner(p.slotOf(text)) == group
-		if _, known := s.topics[k][text]; known || slices.Contains(s.ahead, name) || h.isOwn(name) || !counts && !name.spansGroups() {
+		if _, known := s.topics[k][text]; known || s.ahead[name] || h.isOwn(name) || !counts && !name.spansGroups() {
 			continue
 		}
-		s.ahead = append(s.ahead, name)
+		s.ahead[name] = true
 		more := "0"
 		if counts {
 			more = "1"

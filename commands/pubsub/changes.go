@@ -15,14 +15,18 @@ const (
 // change has a client join or leave topics. Unless the client is deferred, it returns when
 // that has taken effect.
 func (h *Hub) change(p *place, c *commands.Client, s *subscriber, k kind, names []string, joins bool) {
+	h.beginChange(p, c, s, k, names, joins)
+	if !s.deferred {
+		h.finish(s)
+	}
+}
+
+func (h *Hub) beginChange(p *place, c *commands.Client, s *subscriber, k kind, names []string, joins bool) {
 	now := time.Now()
 	for _, text := range names {
 		name := topicName{k, text}
 		s.needsRefresh = s.needsRefresh || joins && (k == patterns || h.isOwn(name))
 		p.begin(change{name: name, client: c, subscriber: s, joins: joins, began: now})
-	}
-	if !s.deferred {
-		h.finish(s)
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 
 var errNotReady = resp.Error("LOADING Redis is loading the dataset in memory")
 
+var errSubscriptionMemory = resp.Error("OOM this node's subscriptions would need more memory than 'request-max-memory' allows; none was added")
+
 var errCostly = resp.Error("ERR it takes too long to compare this channel with all patterns that clients are subscribed to; nothing was sent")
 
 // errSubcommand is Redis's text for a subcommand with arguments that it has not.

@@ -22,8 +22,9 @@ const (
 
 // queue is what the outlet of a group leaves for the goroutine that hands out.
 type queue struct {
-	wanted atomic.Bool // somebody listens to something
-	entry  uint64      // log index of the items that are being added; used only by the outlet
+	limit  *atomic.Int64 // see Hub.LimitQueues
+	wanted atomic.Bool   // somebody listens to something
+	entry  uint64        // log index of the items that are being added; used only by the outlet
 
 	mu      sync.Mutex // guards all below
 	news    sync.Cond  // of all below; its lock is mu
@@ -52,8 +53,8 @@ type renewal struct{}
 // way there is not known on this node.
 type gap struct{}
 
-func newQueue() *queue {
-	q := &queue{}
+func newQueue(limit *atomic.Int64) *queue {
+	q := &queue{limit: limit}
 	q.news.L = &q.mu
 	return q
 }
@@ -65,7 +66,7 @@ func (q *queue) add(what any, size int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	now := time.Now()
-	for len(q.items) > 0 && !q.closing && (q.bytes+size > queueBytes || !q.paused && now.Sub(q.items[0].at) > queueAge) {
+	for len(q.items) > 0 && !q.closing && (q.exceededBy(size) || !q.paused && now.Sub(q.items[0].at) > queueAge) {
 		q.needs = size
 		q.news.Wait()
 		q.needs, now = 0, time.Now()
@@ -75,6 +76,8 @@ func (q *queue) add(what any, size int) {
 	q.put++
 	q.news.Broadcast()
 }
+
+func (q *queue) exceededBy(size int) bool { return int64(q.bytes+size) > q.limit.Load() }
 
 // take waits for items and returns the first ones; nil at the end. What it has
 // returned before has been handed out by then; it calls removed once that is gone.
@@ -129,7 +132,7 @@ func (q *queue) from(position int) []item {
 func (q *queue) full() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.needs > 0 && q.bytes+q.needs > queueBytes
+	return q.needs > 0 && q.exceededBy(q.needs)
 }
 
 // settle waits until what is in the queue now has been handed out.

@@ -34,6 +34,8 @@ type Config struct {
 	RequestTimeout time.Duration
 	// Logger, if set, is told why subscribers are disconnected.
 	Logger *slog.Logger
+	// MaxBytes, if set, limits the estimated memory of this node's subscriptions. Further ones get OOM.
+	MaxBytes func() int
 }
 
 // Cluster is what a Hub needs of the cluster that its node belongs to.
@@ -59,15 +61,20 @@ type Hub struct {
 	clients map[*commands.Client]*subscriber
 
 	events atomic.Uint32 // the classes of keyspace events that are published
+
+	memory     subscriptionMemory
+	queueLimit atomic.Int64
 }
 
 // subscriber is what one client is subscribed to.
 type subscriber struct {
 	topics [len(kinds)]map[string]struct{}
+	bytes  int // their price
 
-	exec  string      // its last EXEC for which Ahead was asked
-	group int         // that this EXEC was sent to
-	ahead []topicName // that it was to join by that
+	exec       string             // its last EXEC for which Ahead was asked
+	group      int                // that this EXEC was sent to
+	ahead      map[topicName]bool // that it is to join by that
+	aheadBytes int                // what those commands were admitted for
 
 	deferred  bool          // between Defer and Finish
 	begun     []*change     // changes that finish waits for; place.rearrange may add some
@@ -84,8 +91,14 @@ func NewHub(cfg Config) (*Hub, error) {
 		return nil, errors.New("pubsub: Own and RequestTimeout must be set")
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	return &Hub{cfg: cfg, clients: map[*commands.Client]*subscriber{}}, nil
+	h := &Hub{cfg: cfg, clients: map[*commands.Client]*subscriber{}}
+	h.memory.limit = cfg.MaxBytes
+	h.LimitQueues(queueBytes)
+	return h, nil
 }
+
+// LimitQueues lowers the bytes of a group's messages that may wait for delivery before its apply does.
+func (h *Hub) LimitQueues(bytes int64) { h.queueLimit.Store(min(bytes, queueBytes)) }
 
 // Start has the hub take part: it hands out what Effects brings from now on, and
 // tells all groups that earlier starts of this node have no subscribers left. It
@@ -197,7 +210,8 @@ func (h *Hub) Leave(c *commands.Client, ended bool) {
 			p.drop(topicName{kind(k), text}, c)
 		}
 	}
-	for _, name := range s.ahead { // what became of it may not be known
+	h.memory.charge(s, -s.bytes)
+	for name := range s.ahead { // what became of it may not be known
 		p.drop(name, c)
 	}
 	s.show(c, [len(kinds)]map[string]struct{}{})

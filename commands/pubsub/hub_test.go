@@ -244,7 +244,9 @@ func TestQueueIsBounded(t *testing.T) {
 		"age":  {what: "first", size: 1, at: time.Now().Add(-2 * queueAge)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			q := newQueue()
+			var hub Hub
+			hub.LimitQueues(queueBytes)
+			q := newQueue(&hub.queueLimit)
 			q.items, q.bytes, q.put = []item{old}, old.size, 1
 			added := make(chan struct{})
 			go func() {

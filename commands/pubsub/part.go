@@ -2,6 +2,8 @@ package pubsub
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -58,6 +60,7 @@ type part struct {
 	mu       sync.Mutex // guards all below
 	topics   map[topicName]*topic
 	patterns map[string]*topic // those of topics that are patterns
+	peak     int               // of len(topics), since the maps were made
 	registrar
 	ownership
 	replay replay
@@ -72,7 +75,7 @@ type topic struct {
 
 func newPart(h *Hub, p *place, group int) *part {
 	added := &part{
-		hub: h, place: p, group: group, queue: newQueue(),
+		hub: h, place: p, group: group, queue: newQueue(&h.queueLimit),
 		topics: map[topicName]*topic{}, patterns: map[string]*topic{},
 		registrar: registrar{
 			dirty: map[topicName]struct{}{}, sent: map[uint64][]topicName{}, ignored: map[topicName]struct{}{},
@@ -97,6 +100,8 @@ func (p *part) topic(name topicName) *topic {
 		t = &topic{clients: map[*commands.Client]struct{}{}}
 		name.text = strings.Clone(name.text)
 		p.topics[name] = t
+		p.peak = max(p.peak, len(p.topics))
+		p.hub.memory.add(topicPrice(name.text))
 		if name.kind == patterns {
 			p.patterns[name.text] = t
 		}
@@ -109,11 +114,25 @@ func (p *part) topic(name topicName) *topic {
 func (p *part) tidy(name topicName, t *topic) {
 	if len(t.clients) == 0 && t.joining == 0 && t.leaving == 0 {
 		delete(p.topics, name)
+		p.hub.memory.add(-topicPrice(name.text))
 		if name.kind == patterns {
 			delete(p.patterns, name.text)
 		}
 		p.queue.wanted.Store(len(p.topics) > 0)
 	}
+}
+
+// shrink frees the space of many former topics, which Go's maps would keep; mu is held.
+func (p *part) shrink() {
+	const leastFreed = 1024
+	if p.peak < 4*len(p.topics)+leastFreed {
+		return
+	}
+	p.peak = len(p.topics)
+	p.topics = maps.Collect(maps.All(p.topics))
+	p.patterns = maps.Collect(maps.All(p.patterns))
+	p.dirty = maps.Collect(maps.All(p.dirty))
+	p.pending = slices.Clone(p.pending)
 }
 
 // change is a client's joining or leaving of a topic in one group.

@@ -264,4 +264,7 @@ func (p *part) counted(batch uint64) {
 	}
 	clear(p.pending[len(kept):])
 	p.pending = kept
+	if len(p.dirty) == 0 {
+		p.shrink()
+	}
 }

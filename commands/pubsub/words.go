@@ -41,23 +41,41 @@ func (h *Hub) subscribe(k kind) func(*commands.Client, []string) resp.Reply {
 			return errNotReady
 		}
 		s := h.of(c)
-		var fresh []string
-		replies := make([]resp.Reply, 0, len(args)-1)
-		for _, name := range args[1:] {
-			if _, known := s.topics[k][name]; !known {
-				name = strings.Clone(name)
-				s.topics[k][name] = struct{}{}
-				fresh = append(fresh, name)
-			}
-			replies = append(replies, resp.Push(resp.Bulk(joined[k]), resp.Bulk(name), resp.Int(s.count(k))))
+		reply := h.join(p, c, s, k, args[1:])
+		if !s.deferred {
+			h.finish(s)
 		}
-		if state := c.State(); state.Proto == resp.RESP2 && !state.Subscribed() {
-			c.Hold() // redirected invalidations must follow the confirmation
-		}
-		h.change(p, c, s, k, fresh, true)
 		s.show(c, s.topics)
-		return resp.Several(replies...)
+		return reply
 	}
+}
+
+// join begins all subscriptions of a command, or none if they do not fit in memory.
+func (h *Hub) join(p *place, c *commands.Client, s *subscriber, k kind, names []string) resp.Reply {
+	if !s.isExempt(k, names) {
+		h.memory.admitting.Lock()
+		defer h.memory.admitting.Unlock()
+		if !h.memory.fits(p.priceOfJoining(s, k, names)) {
+			return errSubscriptionMemory
+		}
+	}
+	var fresh []string
+	replies := make([]resp.Reply, 0, len(names))
+	for _, name := range names {
+		if _, known := s.topics[k][name]; !known {
+			name = strings.Clone(name)
+			s.topics[k][name] = struct{}{}
+			delete(s.ahead, topicName{k, name})
+			h.memory.charge(s, subscriptionPrice(name))
+			fresh = append(fresh, name)
+		}
+		replies = append(replies, resp.Push(resp.Bulk(joined[k]), resp.Bulk(name), resp.Int(s.count(k))))
+	}
+	if state := c.State(); state.Proto == resp.RESP2 && !state.Subscribed() {
+		c.Hold() // redirected invalidations must follow the confirmation
+	}
+	h.beginChange(p, c, s, k, fresh, true)
+	return resp.Several(replies...)
 }
 
 func (h *Hub) unsubscribe(k kind) func(*commands.Client, []string) resp.Reply {
@@ -76,6 +94,7 @@ func (h *Hub) unsubscribe(k kind) func(*commands.Client, []string) resp.Reply {
 		for _, name := range names {
 			if _, known := s.topics[k][name]; known {
 				delete(s.topics[k], name)
+				h.memory.charge(s, -subscriptionPrice(name))
 				gone = append(gone, name)
 			}
 			replies = append(replies, resp.Push(resp.Bulk(left[k]), resp.Bulk(name), resp.Int(s.count(k))))

@@ -18,11 +18,6 @@ type knownFailure struct {
 
 var knownFailures = []knownFailure{
 	{
-		name:    "history-evicts-cache",
-		pattern: `^ordinary work \(watched: true\)`,
-		history: "groups=1 workloads=memory episodes=0",
-	},
-	{
 		name:    "changes-skips-the-queue",
 		pattern: `^split pipeline: .*"CHANGES"`,
 		history: "groups=1 workloads=jobs actions=outage",

@@ -272,33 +272,3 @@ func TestRequestsOverTheMemoryBudgetAreRefused(t *testing.T) {
 		}
 	})
 }
-
-func TestClientsBlockOnlyWithinTheMemoryForThem(t *testing.T) {
-	skipIfShort(t)
-	simulate(t, 1, "--groups 2 --maxmemory 8mb", func(t *testing.T, c *sim.Cluster) {
-		const refused = "-OOM this node has no memory for another blocked client..."
-		n, keys := c.Nodes[0], keysOfGroups(2)
-		producer, first := connect(t, n), connect(t, n).block("BLPOP jobs 0")
-		for range 3000 {
-			connect(t, n).send("BLPOP others 0")
-		}
-		time.Sleep(time.Second)
-		playLines(strings.ReplaceAll(`
-			BLPOP empty 0 -> @refused
-			BLPOP `+keys[0]+` `+keys[1]+` 0 -> @refused
-			ONCE session 1 0 BZPOPMIN empty 0 -> @refused
-			XREAD BLOCK 0 STREAMS empty $ -> @refused
-			CHANGES KEY empty FROM $ BLOCK 0 -> @refused
-			LOCK held first 60000 WAIT 0 -> :...
-			LOCK held second 60000 WAIT 0 -> @refused
-			UNLOCK held first -> :1
-			EXISTS held -> :0
-			RPUSH full a -> :1
-			BLPOP full 0 -> [full a]
-			RPUSH jobs job -> :1`, "@refused", refused), producer)
-		first.receive("[jobs job]")
-		producer.expect("CLIENT KILL TYPE normal", ":...")
-		time.Sleep(time.Second)
-		producer.block("BLPOP empty 0")
-	})
-}

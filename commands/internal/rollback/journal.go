@@ -9,6 +9,7 @@ package rollback
 
 import (
 	"bytes"
+	"sync/atomic"
 	"weak"
 
 	"coordd/internal/budget"
@@ -49,7 +50,8 @@ type Journal struct {
 	// Immutable means that the commands of entries never change, so that a window need not copy them.
 	Immutable bool
 
-	store *store.Store
+	store    *store.Store
+	maxBytes atomic.Int64 // of a window
 	// The pointer is weak so that an idle store does not retain deleted data.
 	window weak.Pointer[window]
 
@@ -75,9 +77,13 @@ const (
 // New attaches a journal to a store.
 func New(s *store.Store) *Journal {
 	j := &Journal{store: s}
+	j.Limit(windowBytes)
 	s.Attach(j)
 	return j
 }
+
+// Limit lowers the bytes of the entries that are kept with a savepoint. It needs no lock.
+func (j *Journal) Limit(bytes int64) { j.maxBytes.Store(min(bytes, windowBytes)) }
 
 // Of returns the journal of a transaction's store, or nil in a view.
 func Of(tx *store.Tx) *Journal {
@@ -144,7 +150,7 @@ func (j *Journal) record(w *window, e Entry) {
 	for _, cmd := range e.Commands {
 		w.bytes += overhead + len(cmd)
 	}
-	if w.bytes > windowBytes {
+	if int64(w.bytes) > j.maxBytes.Load() {
 		j.Reset()
 		return
 	}

@@ -10,6 +10,7 @@ import (
 	"coordd/commands/config"
 	"coordd/server/internal/dns"
 	"coordd/server/internal/httpd"
+	"coordd/server/internal/memory"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
 )
@@ -46,11 +47,12 @@ func (f fdBudget) clientFloor(groups int) int64 {
 	return min(minClients, f.clients-groupDescriptors/2*int64(groups))
 }
 
-// ClientLimit lowers maxclients to what there are descriptors for, as Redis does.
+// ClientLimit lowers maxclients to what there are descriptors for, as Redis does, and to what there is memory for.
 type ClientLimit struct {
-	Live   *config.Settings
-	Groups *shards.Cluster
-	Log    *slog.Logger
+	Live      *config.Settings
+	Groups    *shards.Cluster
+	Log       *slog.Logger
+	Container int64 // see memory.ContainerLimit
 
 	budget fdBudget // set by Start
 }
@@ -74,6 +76,7 @@ func (l *ClientLimit) Start(s *settings.Settings) (handshakes int, err error) {
 	if floor < 1 {
 		return 0, fmt.Errorf("the open file limit of %d (ulimit -n) is too low: raise it to at least 1024", limit.Cur)
 	}
+	l.FitMemory()
 	l.lower(floor)
 	return l.budget.handshakes, nil
 }
@@ -88,6 +91,14 @@ func (l *ClientLimit) lower(floor int64) {
 	if requested, allowed := l.Live.Int("maxclients"), max(floor, l.Allowed()); requested > allowed {
 		l.Log.Warn("maxclients is lowered to fit the open file limit (ulimit -n)", "asked", requested, "maxclients", allowed, "files", l.budget.files)
 		l.Live.Reflect("maxclients", strconv.FormatInt(allowed, 10))
+	}
+}
+
+// FitMemory lowers maxclients to the connections that fit in the node's container.
+func (l *ClientLimit) FitMemory() {
+	if requested, fit := l.Live.Int("maxclients"), memory.MaxConnections(l.Container); requested > fit {
+		l.Log.Info("maxclients is lowered to fit the container's memory limit", "asked", requested, "maxclients", fit, "limit", l.Container)
+		l.Live.Reflect("maxclients", strconv.FormatInt(fit, 10))
 	}
 }
 

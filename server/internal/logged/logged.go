@@ -23,6 +23,7 @@ import (
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/resp"
+	"coordd/server/internal/memory"
 	"coordd/server/internal/shards"
 	"coordd/store"
 )
@@ -47,7 +48,8 @@ type Syncer struct {
 	Value          func(name string) int64     // returns a setting
 	Sync           func(context.Context) error // waits until Value reflects all committed changes
 	Budget         func() int                  // the memory that one request may use
-	Full           func(group int) bool        // reports whether a group refuses growing writes
+	Sizing         func() memory.Sizing
+	Full           func(group int) bool // reports whether a group refuses growing writes
 	RequestTimeout time.Duration
 }
 
@@ -133,13 +135,16 @@ func (s *Syncer) scriptLimits() lua.Limits {
 }
 
 func (s *Syncer) changesLimits() changes.Limits {
-	return changes.Limits{Retention: s.Value("changes-retention"), MaxBytes: s.Value("changes-max-bytes")}
+	return changes.Limits{
+		Retention: s.Value("changes-retention"),
+		MaxBytes:  min(s.Value("changes-max-bytes"), s.Sizing().ChangeHistory()),
+	}
 }
 
 func (s *Syncer) onceLimits() commands.OnceLimits {
 	l := commands.OnceLimits{Retention: s.Value("once-retention"), MaxBytes: s.Value("once-max-memory")}
 	if l.MaxBytes == commands.DefaultOnceMaxBytes {
-		l.MaxBytes = min(l.MaxBytes, int64(s.Budget()))
+		l.MaxBytes = min(l.MaxBytes, int64(s.Budget()), s.Sizing().OnceRecords())
 	}
 	return l
 }

@@ -47,6 +47,9 @@ var ContainerLimit = sync.OnceValue(func() int64 {
 // Bytes returns the cluster's budget.
 func (b *Budget) Bytes() int { return int(min(b.own.Load(), b.peers.Load())) }
 
+// Headroom returns the budget that this node is sized for, which a low setting does not reduce.
+func (b *Budget) Headroom() int { return int(b.headroom.Load()) }
+
 // Own returns this node's budget.
 func (b *Budget) Own() int64 { return b.own.Load() }
 

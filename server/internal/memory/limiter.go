@@ -16,7 +16,7 @@ import (
 
 // Limiter reports whether the live heap of the process exceeds maxmemory.
 //
-// Client buffers, log entries and snapshots count as well as keys, but see Clients. Nodes may disagree,
+// Client buffers, log entries and snapshots count as well as keys, but see Exclude. Nodes may disagree,
 // which is safe because each rejects commands before they reach the log.
 //
 // Garbage does not count. The Limiter forces a GC when the total heap is over the limit,
@@ -94,21 +94,12 @@ func (l *Limiter) counted() heap {
 		l.excluded.live, l.excluded.bytes = h.live, 0
 	}
 	l.excluded.bytes = max(l.excluded.bytes, l.exclude())
-	n := l.excluded.bytes
-	if h.all <= EmptyNode || n >= h.all { // an embedded node does not measure
+	if h.all <= EmptyNode { // an embedded node does not measure
 		return h
 	}
-	return heap{live: h.live - min(n, h.live), all: h.all - n, overhead: h.overhead + n/4*5}
-}
-
-// unused returns how many bytes are left below the limit, which is negative above it, or 0 without one.
-func (l *Limiter) unused() int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.limit == 0 {
-		return 0
-	}
-	return int64(min(l.limit, math.MaxInt64/2)) - int64(l.counted().live)
+	n := l.excluded.bytes
+	without := func(bytes uint64) uint64 { return max(bytes-min(n, bytes), min(bytes, EmptyNode)) } // n is an estimate
+	return heap{live: without(h.live), all: without(h.all), overhead: h.overhead + n/4*5}
 }
 
 // Full reports whether the limit is exceeded.
@@ -220,8 +211,10 @@ func (l *Limiter) Refresh() {
 	}
 }
 
-// Used returns the live heap in bytes, or the whole heap before the first GC.
+// Used returns the bytes that count against the limit: of the live heap, or of the whole heap before the first GC.
 func (l *Limiter) Used() uint64 {
-	h := l.read()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	h := l.counted()
 	return cmp.Or(h.live, h.all)
 }

@@ -119,9 +119,10 @@ func (n *Node) scriptConfig() script.Config {
 	levels := [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn}
 	return script.Config{
 		Table: n.commandTable, Observer: n.observed, Undeclared: n.countUndeclared, Kill: n.killScripts,
-		Evicted: func() { n.counters.EvictedScripts.Add(1) },
-		Owner:   func(slot uint16) int { return shards.Index(n.raft.InitialRing().Owner(slot)) },
-		Groups:  func() int { return n.raft.InitialRing().Groups() },
+		Evicted:   func() { n.counters.EvictedScripts.Add(1) },
+		CacheSize: n.scriptCache.Store,
+		Owner:     func(slot uint16) int { return shards.Index(n.raft.InitialRing().Owner(slot)) },
+		Groups:    func() int { return n.raft.InitialRing().Groups() },
 		Log: func(level int, message string) {
 			n.log.Log(context.Background(), levels[level], message, "from", "script")
 		},

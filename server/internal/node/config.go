@@ -53,7 +53,11 @@ func (n *Node) prepare(values map[string]string) (done func(), refusal string) {
 			return nil, name + " is determined by the TLS config of the embedding program"
 		}
 	}
-	return n.certs.Prepare(values)
+	reloadCerts, refusal := n.certs.Prepare(values)
+	return func() {
+		reloadCerts()
+		n.clientLimit.FitMemory()
+	}, refusal
 }
 
 // prepareValue implements config.Config.PrepareValue.

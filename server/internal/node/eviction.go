@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"coordd/commands/evict"
@@ -10,6 +9,7 @@ import (
 	"coordd/commands/shard"
 	"coordd/resp"
 	"coordd/ring"
+	"coordd/server/internal/memory"
 	"coordd/server/internal/shards"
 	"coordd/store"
 )
@@ -59,7 +59,7 @@ func (n *Node) startEviction() {
 		n.live.Watch(name, func(string) { n.budget.Configure(n.live.Int("request-max-memory"), n.live.Int("maxmemory")) })
 	}
 	n.background(n.evictor.Run, n.evictor.ShareReads, n.receiveReads)
-	n.every(time.Second, n.limitLogCaches) // replicas come and go
+	n.every(time.Second, n.limitCaches) // replicas come and go
 	if n.opts.embedded() {
 		n.every(sampleInterval, func() { n.evictor.Used() }) // for used_memory, also without a limit
 	}
@@ -72,20 +72,38 @@ func (n *Node) configureMemory() {
 	}
 	n.evictor.Configure(s)
 	n.memory.SetLimit(uint64(s.MaxMemory))
-	n.limitLogCaches()
+	n.limitCaches()
 }
 
-// limitLogCaches keeps the replicas' caches of entries and effects from dwarfing a small maxmemory.
-func (n *Node) limitLogCaches() {
-	replicas := slices.Collect(n.raft.Hosted())
-	var bytes int64 // the default
-	if limit := n.live.Int("maxmemory"); limit > 0 && len(replicas) > 0 {
-		bytes = max(1<<20, limit/16/int64(len(replicas)))
+func (n *Node) sizing() memory.Sizing {
+	s := memory.Sizing{MaxMemory: n.live.Int("maxmemory"), Container: memory.ContainerLimit()}
+	for range n.raft.Hosted() {
+		s.Replicas++
 	}
-	n.raft.LimitHistory(bytes)
-	for _, r := range replicas {
-		r.Raft.LimitLogCache(bytes)
+	return s
+}
+
+// limitCaches applies the shares that need no log entry.
+func (n *Node) limitCaches() {
+	s := n.sizing()
+	n.raft.LimitHistory(s.MessageHistory())
+	for r := range n.raft.Hosted() {
+		r.Raft.LimitLogCache(s.RecentEntries())
+		r.Engine.LimitUndoLog(s.RecentEntries())
 	}
+	s.Replicas = n.raft.Map().Groups // each has a queue, hosted or not
+	n.hub.LimitQueues(s.MessageQueue())
+}
+
+// overhead estimates the heap that has limits of its own, and so does not count against maxmemory.
+func (n *Node) overhead() uint64 {
+	if !n.wired.Load() {
+		return 0
+	}
+	connections := memory.ConnectionHeap(int(n.wire.Stats().Connections), n.blocker.Blocked())
+	histories := n.evictor.ChangeHistory() + n.raft.HistoryBytes()
+	caches := n.scriptCache.Load() + int64(n.tracker.Bytes())
+	return uint64(connections + histories + caches)
 }
 
 func (n *Node) receiveReads(ctx context.Context) {

@@ -28,6 +28,7 @@ import (
 	"coordd/commands/sentinel"
 	"coordd/commands/session"
 	"coordd/commands/tracking"
+	"coordd/internal/budget"
 	"coordd/internal/runaway"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
@@ -98,12 +99,12 @@ type Node struct {
 	transactions  *crossgroup.Coordinator
 	pipelineOrder atomic.Bool // the setting
 
-	memory       *memory.Limiter
-	clientMemory *memory.Clients
-	budget       *memory.Budget
-	evictor      *evict.Evictor
-	applied      wait.Signal // wakes the evictor
-	pressure     pressure.Monitor
+	memory      *memory.Limiter
+	scriptCache atomic.Int64 // bytes
+	budget      *memory.Budget
+	evictor     *evict.Evictor
+	applied     wait.Signal // wakes the evictor
+	pressure    pressure.Monitor
 
 	certs       *certs.Files
 	peerAuth    *peer.Proof // nil: peers are not authenticated
@@ -132,8 +133,7 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 	n.leaver.raft, n.leaver.log = n.raft, n.log
 	n.leaver.wanted.Store(s.LeaveOnShutdown == "yes")
 	n.memory = memory.NewLimiter(n.log, opts.GC, opts.SetMemoryLimit)
-	n.clientMemory = &memory.Clients{Budget: n.budget, Limiter: n.memory, Count: n.countClients}
-	n.memory.Exclude(n.clientMemory.Heap)
+	n.memory.Exclude(n.overhead)
 	n.blocker, n.observed = block.New(n.commandTable), observe.New(n.commandTable, time.Now)
 	shown := s.RedisConfig()
 	shown["requirepass"] = "" // CONFIG GET only shows whether there is one
@@ -157,6 +157,7 @@ func (n *Node) buildMessaging() (err error) {
 	if n.hub, err = pubsub.NewHub(pubsub.Config{
 		Own:        func(channel string) bool { return sentinel.IsChannel(channel) || channel == tracking.Channel },
 		RefreshOwn: func() { n.sentinel.Observe() }, RequestTimeout: n.settings.RequestTimeout, Logger: n.log,
+		MaxBytes: func() int { return budget.Shares * n.budget.Headroom() },
 	}); err != nil {
 		return err
 	}
@@ -178,7 +179,10 @@ func (n *Node) buildCluster() (err error) {
 		return err
 	}
 	n.users = n.shared.Users
-	n.logged = &logged.Syncer{Raft: n.raft, Value: n.live.Int, Sync: n.shared.Sync, Budget: n.budget.Bytes, Full: n.pressure.RefusesGrowth, RequestTimeout: s.RequestTimeout}
+	n.logged = &logged.Syncer{
+		Raft: n.raft, Value: n.live.Int, Sync: n.shared.Sync, RequestTimeout: s.RequestTimeout,
+		Budget: n.budget.Bytes, Sizing: n.sizing, Full: n.pressure.RefusesGrowth,
+	}
 	n.topology = &topology.View{Raft: n.raft, Settings: s, Started: n.started, Running: n.running, Log: n.log}
 	n.exchange = peerstatus.New(peerstatus.Config{
 		Raft: n.raft, RunID: n.runID, Ports: n.topology.OwnPorts(), Budget: n.budget.Own, Pressure: n.pressure.Own, OnBudget: n.budget.SetPeers,
@@ -218,7 +222,7 @@ func (n *Node) buildCluster() (err error) {
 	}
 	n.counters.Started, n.counters.Stats = n.started, n.stats
 	n.repeats.Started, n.repeats.Log = n.started, n.log
-	n.clientLimit = &listen.ClientLimit{Live: n.live, Groups: n.raft.Cluster, Log: n.log}
+	n.clientLimit = &listen.ClientLimit{Live: n.live, Groups: n.raft.Cluster, Log: n.log, Container: memory.ContainerLimit()}
 	return nil
 }
 

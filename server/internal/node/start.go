@@ -139,7 +139,6 @@ func (s *startup) startComponents() (err error) {
 		ID:             id,
 		Start:          start,
 		Cluster:        groups,
-		AdmitsBlocked:  s.clientMemory.AdmitsBlocked,
 		RequestTimeout: s.settings.RequestTimeout,
 		Unavailable:    raftfsm.ErrUnavailable,
 		Renewal:        raftfsm.Renewal,
@@ -167,7 +166,7 @@ func (s *startup) openClientPorts() error {
 	if s.opts.WrapListener != nil {
 		ln = s.opts.WrapListener(ln)
 	}
-	s.wire = resp.NewServer(ln, s.wireLimits(), boundedHandler{s.handler, s.clientMemory})
+	s.wire = resp.NewServer(ln, s.wireLimits(), s.handler)
 	s.wire.Log, s.wire.RequestMemory, s.wire.NoEventLoops = s.log, s.budget.Bytes, s.settings.NoPorts()
 	s.watchSettings()
 	s.rebalancer.Reflect()

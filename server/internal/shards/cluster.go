@@ -12,7 +12,6 @@
 package shards
 
 import (
-	"cmp"
 	"context"
 	"iter"
 	"log/slog"
@@ -68,7 +67,7 @@ type Cluster struct {
 func New() *Cluster {
 	c := &Cluster{replaced: make(chan struct{})}
 	c.current.Store(&shard.Map{Replaced: c.replaced})
-	c.LimitHistory(0)
+	c.LimitHistory(emittedBytes)
 	for i := range c.groups {
 		g := &c.groups[i]
 		g.cluster, g.id = c, ID(i)
@@ -154,9 +153,17 @@ func (c *Cluster) Listen(classes commands.EventClass) {
 	}
 }
 
-// LimitHistory lowers the bytes of messages that each replica keeps. 0 restores the default.
-func (c *Cluster) LimitHistory(bytes int64) {
-	c.historyBytes.Store(min(max(cmp.Or(bytes, emittedBytes), 4*pageBytes), emittedBytes))
+// LimitHistory lowers the bytes of messages that each replica keeps.
+func (c *Cluster) LimitHistory(bytes int64) { c.historyBytes.Store(min(bytes, emittedBytes)) }
+
+// HistoryBytes returns the size of all replicas' histories.
+func (c *Cluster) HistoryBytes() (total int64) {
+	for i := range c.groups {
+		if r := c.groups[i].replica.Load(); r != nil {
+			total += int64(r.history.size())
+		}
+	}
+	return total
 }
 
 // Replica is this node's copy of a data group. Keeping it keeps the data in memory after the

@@ -142,7 +142,7 @@ func TestHistoryOverflow(t *testing.T) {
 		r.got = nil
 		r.ask(&h, pageBytes)()
 		time.Sleep(2 * historyAge)
-		h.expire()
+		h.expire(emittedBytes)
 		r.ask(&h, pageBytes)()
 		r.expect(commands.Effects{Restored: true})
 		if left := h.emitted.bytes + h.touched.bytes; left != 0 {
@@ -209,4 +209,24 @@ func TestLargeRecordKeepsItsPredecessor(t *testing.T) {
 			t.Errorf("record %d: %d are kept, want %d", i+1, len(rs.list), c.kept)
 		}
 	}
+}
+
+func TestHistoryShrinksToItsShareAfterABurst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const share = 100_000
+		var h history
+		for range 1000 {
+			h.add(&commands.Effects{Index: h.last + 1, Emitted: []any{commands.Message{Payload: strings.Repeat("x", 1000)}}}, 0, burstBytes)
+		}
+		time.Sleep(minHistoryAge) // the longest that a reader may lag
+		h.expire(share)
+		if h.emitted.lost != 0 {
+			t.Errorf("%d recent messages are lost", h.emitted.lost)
+		}
+		time.Sleep(replicaCheck) // until the next call
+		h.expire(share)
+		if size := h.size(); size > share || size < share*9/10 {
+			t.Errorf("%d bytes remain, want nearly %d", size, share)
+		}
+	})
 }

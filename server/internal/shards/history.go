@@ -14,7 +14,9 @@ import (
 // push out messages: losing them only flushes client-side caches.
 const (
 	historyAge     = 20 * time.Second
+	minHistoryAge  = 3 * time.Second // of what exceeds the replica's share; it outlasts an election
 	emittedBytes   = 32 << 20
+	burstBytes     = 4 * pageBytes // may be emitted within minHistoryAge, however small that share is
 	touchedBytes   = 2 << 20
 	recordOverhead = 96
 )
@@ -155,15 +157,31 @@ func (h *history) lastIndex() uint64 {
 	return h.last
 }
 
-// expire drops the records older than historyAge.
-func (h *history) expire() {
+// expire drops the records older than historyAge, and those beyond share sooner.
+func (h *history) expire(share int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, rs := range []*records{&h.emitted, &h.touched} {
-		for len(rs.list) > 0 && time.Since(rs.list[0].added) > historyAge {
-			rs.dropOldest()
+	h.emitted.expire(share)
+	h.touched.expire(share)
+}
+
+func (rs *records) expire(share int) {
+	for len(rs.list) > 0 {
+		maxAge := historyAge
+		if rs.bytes > share {
+			maxAge = minHistoryAge
 		}
+		if time.Since(rs.list[0].added) <= maxAge {
+			return
+		}
+		rs.dropOldest()
 	}
+}
+
+func (h *history) size() int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.emitted.bytes + h.touched.bytes
 }
 
 // watch returns a channel that is closed when there is news for a node, or it watches again.

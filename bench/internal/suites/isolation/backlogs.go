@@ -19,11 +19,6 @@ func keptByTheNode() []mistake {
 			o.send(repeated(52, "APPEND", "filter", megabytes(4)).then(command("SAVE")))
 			o.restart = true
 		}},
-		{"9,000 clients in BLPOP beside 250,000 keys", 64, func(o *offender) {
-			o.send(each(250_000, func(i int) []string { return []string{"SET", fmt.Sprint("key:", i), strings.Repeat("v", 100)} }))
-		}, func(o *offender) {
-			o.sendUnread(clients(9000, command("BLPOP", "jobs", "0"))...)
-		}},
 	}
 }
 

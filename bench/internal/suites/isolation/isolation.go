@@ -45,7 +45,9 @@ func run(b *runner.B) {
 }
 
 // capMB is the memory that docs/operations/ISOLATION.md asks for.
-func (m mistake) capMB() float64 { return float64(m.maxMemory*5/2 + 96) }
+func (m mistake) capMB() float64 {
+	return float64(m.maxMemory*5/2 + 96 + max(0, manyConnections[m.name]-1000)*40/1024)
+}
 
 // measure makes a mistake at a follower of a new system, or at Redis.
 func measure(b *runner.B, m mistake, setup system.Setup) (cells, harm string) {

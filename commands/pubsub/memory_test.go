@@ -1,0 +1,44 @@
+package pubsub
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"coordd/resp"
+)
+
+func TestSubscriptionMemoryIsLimitedAndReturned(t *testing.T) {
+	const limit = 200_000
+	endings := map[string]func(*rig, *conn, string){
+		"disconnect":  func(r *rig, c *conn, _ string) { r.node(0).hub.Leave(c.Client, true) },
+		"RESET":       func(r *rig, c *conn, _ string) { r.node(0).hub.Leave(c.Client, false) },
+		"unsubscribe": func(r *rig, c *conn, kind string) { r.do(c, kind+"UNSUBSCRIBE") },
+	}
+	for _, topics := range []struct{ kind, prefix string }{{"", "c"}, {"P", "*"}, {"S", "{s}"}, {"", "__keyspace@0__:"}} {
+		r := newRig(t, 1, 3)
+		memory := &r.node(0).hub.memory
+		memory.limit = func() int { return limit }
+		subscribes := func(c *conn, i int) bool {
+			r.do(c, topics.kind+"SUBSCRIBE", fmt.Sprint(topics.prefix, i))
+			return !strings.HasPrefix(r.received(c)[0], "OOM ")
+		}
+		for ending, end := range endings {
+			greedy, modest, count := r.dial(0, resp.RESP2), r.dial(0, resp.RESP2), 0
+			for count < 1000 && subscribes(greedy, count) {
+				count++
+			}
+			if used := memory.used.Load(); used > limit || used < limit*9/10 {
+				t.Errorf("%v: %d subscriptions take %d bytes", topics, count, used)
+			}
+			if !subscribes(modest, count) {
+				t.Errorf("%v: a connection's first subscription was refused", topics)
+			}
+			end(r, greedy, topics.kind)
+			end(r, modest, topics.kind)
+			if used := memory.used.Load(); used != 0 {
+				t.Errorf("%v: %d bytes remain after %s", topics, used, ending)
+			}
+		}
+	}
+}

@@ -1,0 +1,45 @@
+package memory
+
+const (
+	// baseBytes is what a process needs besides 2.5 times maxmemory.
+	baseBytes = 96 << 20
+	// leastData keeps the shares usable under a tiny maxmemory. baseBytes covers it.
+	leastData = 32 << 20
+	// leastBuffer is the size of a full batch of commands.
+	leastBuffer = 1 << 20
+)
+
+// Sizing divides a node's memory among what coordd keeps for its own purposes. The shares are upper bounds,
+// in bytes for each replica. They are huge if the node has no memory limit.
+type Sizing struct {
+	MaxMemory int64 // 0 if it is not set
+	Container int64 // see ContainerLimit
+	Replicas  int   // of data groups, on this node
+}
+
+// fittingData returns the largest maxmemory for a container.
+func fittingData(container int64) int64 { return (container - baseBytes) / 5 * 2 }
+
+// share returns a replica's part of a fraction of the data's limit.
+func (s Sizing) share(divisor int64) int64 {
+	data := s.MaxMemory
+	if data == 0 {
+		data = fittingData(s.Container)
+	}
+	return max(data, leastData) / divisor / int64(max(s.Replicas, 1))
+}
+
+// ChangeHistory is the share of the history of CHANGES.
+func (s Sizing) ChangeHistory() int64 { return s.share(8) }
+
+// OnceRecords is the share of ONCE. Its records cannot be dropped early, so they count as data.
+func (s Sizing) OnceRecords() int64 { return s.share(2) }
+
+// MessageHistory is the share of the recent messages that other nodes may ask for.
+func (s Sizing) MessageHistory() int64 { return s.share(16) }
+
+// MessageQueue is the share of the messages that wait for delivery.
+func (s Sizing) MessageQueue() int64 { return max(s.share(4), leastBuffer) }
+
+// RecentEntries is the share of each cache of the last second's log entries.
+func (s Sizing) RecentEntries() int64 { return max(s.share(16), leastBuffer) }
