@@ -173,7 +173,7 @@ func TestAbandonedGrantIsGivenUp(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		l := newLock(s, "door", LockConfig{Owner: owner})
 		failed := make(chan error)
-		go func() { failed <- l.acquire(ctx) }()
+		go func() { failed <- l.acquire(ctx, false) }()
 		<-asked
 		cancel()
 		if err := <-failed; !errors.Is(err, context.Canceled) {
