@@ -50,16 +50,25 @@ func (p *Pool) View(ctx context.Context) (*PoolView, error) {
 // outcome of the first one to loaded.
 func (v *PoolView) follow(ctx context.Context, loaded chan<- error) {
 	defer close(v.done)
-	for update, err := range WatchKey(ctx, v.pool.db, v.pool.name, WatchConfig{OnError: v.setErr}) {
+	endLoading := func(err error) {
+		if loaded != nil {
+			loaded <- err
+			loaded = nil
+		}
+	}
+	onError := func(err error) {
+		v.setErr(err)
+		if isPressure(err) { // the caller has no view yet that could report it
+			endLoading(err)
+		}
+	}
+	for update, err := range WatchKey(ctx, v.pool.db, v.pool.name, WatchConfig{OnError: onError}) {
 		if err == nil {
 			v.apply(update)
 		} else {
 			v.setErr(err)
 		}
-		if loaded != nil {
-			loaded <- cmp.Or(err, v.typeErr) // only this goroutine writes typeErr
-			loaded = nil
-		}
+		endLoading(cmp.Or(err, v.typeErr)) // only this goroutine writes typeErr
 	}
 }
 

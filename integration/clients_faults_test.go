@@ -239,6 +239,7 @@ func TestClientsLeaveAFullNode(t *testing.T) {
 		return reply.Str
 	}
 	ask("CONFIG", "SET", "maxclients", "1")
+	written := writeAll(drivers)
 	cluster.Poll(t, leavesWithin, "the clients to leave", func() error {
 		clients := strings.Split(strings.TrimSpace(ask("CLIENT", "LIST")), "\n")
 		for _, line := range clients {
@@ -252,6 +253,6 @@ func TestClientsLeaveAFullNode(t *testing.T) {
 		}
 		return nil
 	})
-	requireResults(t, writeAll(drivers), drivers, 1, func(string, time.Time) {})
+	requireResults(t, written, drivers, 1, func(string, time.Time) {})
 	requireApplied(t, witness, drivers, 1)
 }

@@ -223,7 +223,9 @@ func TestShellCommandsWaitOutPressure(t *testing.T) {
 	for command := range commands {
 		command.await("DISKFULL.*retrying")
 	}
-	startShell(t, node, "lock", "--wait", "1s", "--ttl", "2s", "other", "--", "true").expectExit(75)
+	for _, wait := range []string{"0", "1s"} {
+		startShell(t, node, "lock", "--wait", wait, "other", "--", "true").expectExit(1)
+	}
 	node.Do(t, "CONFIG", "SET", "disk-reserve", "1mb")
 	node.Do(t, "UNLOCK", "held", "other")
 	for command, want := range commands {

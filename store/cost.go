@@ -113,7 +113,7 @@ func (tx *Tx) priceOf(e *entry, limit int) int {
 // chargeCopy charges for a copy at the size that it has after a restart, when it shares nothing.
 func (tx *Tx) chargeCopy(e *entry) {
 	if a := tx.account(); a.Counting() {
-		a.Write(tx.priceOf(e, a.Available()))
+		a.Copy(tx.priceOf(e, a.Available()))
 	}
 }
 

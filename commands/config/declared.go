@@ -51,12 +51,12 @@ var declared = [...][]Setting{
 			"How long CHANGES keeps events, and so for how long a client can resume from its cursor."},
 		{"changes-max-bytes", strconv.Itoa(changes.DefaultMaxBytes), memory(1<<10, maxLong), Logged,
 			"Most history that each group keeps for CHANGES; the oldest events are dropped. The groups of a node together keep at " +
-				"most an eighth of maxmemory, or 4mb if that is more."},
+				"most half of maxmemory, and an eighth (at least 4mb) when it is full."},
 		{"once-retention", strconv.Itoa(commands.DefaultOnceRetention), number(1, maxInt).as("SECONDS"), Logged,
 			"How long an idle session of ONCE is kept, and so for how long a client can repeat a write."},
 		{"once-max-memory", strconv.Itoa(commands.DefaultOnceMaxBytes), memory(1<<10, maxLong/2), Logged,
 			"Size of a group's ONCE sessions and unacknowledged replies from which it refuses new sessions. The default is lowered to " +
-				"request-max-memory, and to half of maxmemory (at least 16mb) for all groups of a node."},
+				"request-max-memory."},
 		{"fence-max-released", strconv.Itoa(commands.DefaultFenceMaxReleased), number(0, maxInt), Logged,
 			"Most FENCE records kept for released locks, divided evenly among the groups; the least recently used are dropped, and 0 keeps " +
 				"none. A name without a record accepts only a current holder."},

@@ -41,7 +41,7 @@ func (h *Hub) Ahead(c *commands.Client, group int, author string, spec *commands
 		s.ahead, s.aheadBytes = map[topicName]bool{}, 0
 	}
 	price := p.priceOfJoining(s, kind(k), args[1:])
-	if !h.memory.fits(s.aheadBytes + price) {
+	if !h.memory.fits(len(args)-1, s.aheadBytes+price) {
 		return nil
 	}
 	s.aheadBytes += price

@@ -1,7 +1,6 @@
 package pubsub
 
 import (
-	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -17,7 +16,7 @@ const (
 func topicPrice(name string) int { return 512 + 2*len(name) }
 
 // subscriptionPrice is the memory that each subscriber of a topic adds.
-func subscriptionPrice(name string) int { return 96 + len(name) }
+func subscriptionPrice(name string) int { return 72 + len(name) }
 
 // subscriptionMemory estimates and limits the memory of a node's subscriptions.
 type subscriptionMemory struct {
@@ -34,31 +33,44 @@ func (m *subscriptionMemory) charge(s *subscriber, bytes int) {
 	m.add(bytes)
 }
 
-func (m *subscriptionMemory) fits(bytes int) bool {
-	return m.limit == nil || int(m.used.Load())+bytes <= m.limit()
+// fits reports whether a command with so many names may add so many bytes. Its confirmations count
+// apart, so that one command can restore all that a client had before it reconnected.
+func (m *subscriptionMemory) fits(names, bytes int) bool {
+	return m.limit == nil || max(names*confirmationPrice, int(m.used.Load())+bytes) <= m.limit()
 }
 
-// isExempt reports whether a command is small, or has already taken effect through Ahead.
+// isExempt reports whether a command is small, or has already taken effect through Ahead. A topic
+// that is kept in every group is small only as a connection's first.
 func (s *subscriber) isExempt(k kind, names []string) bool {
-	bytes := s.bytes
-	for _, name := range names {
-		bytes += subscriptionPrice(name)
+	bytes, small := s.bytes, true
+	for _, text := range names {
+		name := topicName{k, text}
+		if s.ahead[name] {
+			return true
+		}
+		small = small && (bytes == 0 || !name.spansGroups())
+		bytes += subscriptionPrice(text)
 	}
-	return bytes <= exemptPrice || slices.ContainsFunc(names, func(name string) bool { return s.ahead[topicName{k, name}] })
+	return small && bytes <= exemptPrice
 }
 
-// priceOfJoining returns the most memory that a command can need.
-func (p *place) priceOfJoining(s *subscriber, k kind, names []string) int {
-	price := confirmationPrice * len(names)
-	for _, name := range names {
-		if _, known := s.topics[k][name]; known {
+// priceOfJoining returns the memory that a command would add.
+func (p *place) priceOfJoining(s *subscriber, k kind, names []string) (price int) {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	for _, text := range names {
+		if _, known := s.topics[k][text]; known {
 			continue
 		}
-		parts := 1
-		if (topicName{k, name}).spansGroups() {
-			parts += len(p.parts())
+		price += subscriptionPrice(text)
+		name := topicName{k, text}
+		for _, part := range p.partsOf(name) {
+			part.mu.Lock()
+			if part.topics[name] == nil {
+				price += topicPrice(text)
+			}
+			part.mu.Unlock()
 		}
-		price += subscriptionPrice(name) + parts*topicPrice(name)
 	}
 	return price
 }

@@ -34,11 +34,32 @@ func TestSubscriptionMemoryIsLimitedAndReturned(t *testing.T) {
 			if !subscribes(modest, count) {
 				t.Errorf("%v: a connection's first subscription was refused", topics)
 			}
+			if inOneGroup := topics.kind == "S" || topics.prefix == "c"; subscribes(modest, count+1) != inOneGroup {
+				t.Errorf("%v: a connection's second subscription must be accepted: %v", topics, inOneGroup)
+			}
 			end(r, greedy, topics.kind)
 			end(r, modest, topics.kind)
 			if used := memory.used.Load(); used != 0 {
 				t.Errorf("%v: %d bytes remain after %s", topics, used, ending)
 			}
 		}
+	}
+}
+
+func TestOneCommandRestoresAllSubscriptions(t *testing.T) {
+	r := newRig(t, 1, 3)
+	hub, c := r.node(0).hub, r.dial(0, resp.RESP2)
+	all := []string{"SUBSCRIBE"}
+	for i := range 100 {
+		all = append(all, fmt.Sprint("channel", i))
+		r.do(c, "SUBSCRIBE", all[i+1])
+	}
+	limit := int(hub.memory.used.Load())
+	hub.memory.limit = func() int { return limit }
+	hub.Leave(c.Client, true)
+	c = r.dial(0, resp.RESP2)
+	r.do(c, all...)
+	if got := r.received(c); len(got) != 100 {
+		t.Errorf("got %q", got)
 	}
 }

@@ -55,7 +55,7 @@ func (h *Hub) join(p *place, c *commands.Client, s *subscriber, k kind, names []
 	if !s.isExempt(k, names) {
 		h.memory.admitting.Lock()
 		defer h.memory.admitting.Unlock()
-		if !h.memory.fits(p.priceOfJoining(s, k, names)) {
+		if !h.memory.fits(len(names), p.priceOfJoining(s, k, names)) {
 			return errSubscriptionMemory
 		}
 	}

@@ -147,11 +147,16 @@ func (a *Account) Visit(bytes int) {
 }
 
 // Write charges for changing an element, by which the data grows or shrinks.
-func (a *Account) Write(growth int) {
+func (a *Account) Write(growth int) { a.write(growth, 1) }
+
+// Copy is Write for a whole key, with any number of elements.
+func (a *Account) Copy(bytes int) { a.write(bytes, math.MaxInt) }
+
+func (a *Account) write(growth, elements int) {
 	if a == nil || !a.open {
 		return
 	}
-	a.Refunds.add(growth, a.counting)
+	a.Refunds.add(growth, elements, a.counting)
 	if a.counting {
 		a.Stored = max(0, a.Stored+growth)
 		a.charge(writeSteps+max(growth, 0)/newBytesPerStep, 0)

@@ -12,9 +12,9 @@ const (
 // added returns none, which keeps an endless script from lasting longer.
 type Refunds struct {
 	Enabled bool // from feature version 5
-	// Complete, from feature version 6, also counts what the request has added while its Account
-	// was paused, or in an earlier script.
-	Complete bool
+	// Exact, from feature version 6, counts an added element once whatever its size, and also while
+	// the Account is paused, or in an earlier script.
+	Exact bool
 
 	Removed int // elements whose removal was prepaid
 	added   int // at least the elements that the request has added and not removed again
@@ -28,9 +28,13 @@ func (r *Refunds) prepaid(elements int) int {
 	return max(0, elements-r.added)
 }
 
-func (r *Refunds) add(bytes int, charged bool) {
-	if charged || r.Complete {
-		r.added += max(bytes, 0) / minElementBytes
+// add counts growth that is at most so many elements.
+func (r *Refunds) add(bytes, elements int, charged bool) {
+	bySize := max(bytes, 0) / minElementBytes
+	if r.Exact {
+		r.added += min(bySize, elements)
+	} else if charged {
+		r.added += bySize
 	}
 }
 
@@ -44,7 +48,7 @@ func (r *Refunds) remove(elements int) (prepaid int) {
 // Resume continues from a copy that a script has used.
 func (r *Refunds) Resume(script Refunds) {
 	r.Removed = script.Removed
-	if r.Complete {
+	if r.Exact {
 		r.added = script.added
 	}
 }

@@ -63,7 +63,7 @@ type conn struct {
 	read   atomic.Bool // something has arrived
 }
 
-// Read turns the greeting of a full node into a failed dial. go-redis would take it for the reply of
+// Read turns the greeting of a full node into errFull. go-redis would take it for the reply of
 // a server without HELLO, and report only that the connection was closed.
 func (c *conn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
@@ -71,7 +71,7 @@ func (c *conn) Read(b []byte) (int, error) {
 		if c.addr == c.node.addr {
 			c.node.fullAt.Store(new(time.Now()))
 		}
-		return 0, &net.OpError{Op: "dial", Net: "tcp", Addr: c.RemoteAddr(), Err: errFull}
+		return 0, errFull
 	}
 	if err != nil && c.node.ctx.Err() != nil {
 		err = context.Cause(c.node.ctx)

@@ -34,7 +34,7 @@ func SafeToRetry(err error) bool {
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return op.Op == "dial"
 	}
-	return errors.Is(err, redis.ErrPoolTimeout) || IsReply(err, retry.Unavailable)
+	return errors.Is(err, redis.ErrPoolTimeout) || errors.Is(err, errFull) || IsReply(err, retry.Unavailable)
 }
 
 func replied(err error) bool {

@@ -151,7 +151,7 @@ func (r request) run(run func() (resp.Reply, bool)) (reply resp.Reply) {
 			cost.ReplyCopies = 1
 		}
 		cost.Account.Refunds.Enabled = r.tx.FeatureVersion() >= store.FeatureV5
-		cost.Account.Refunds.Complete = r.tx.FeatureVersion() >= store.FeatureV6
+		cost.Account.Refunds.Exact = r.tx.FeatureVersion() >= store.FeatureV6
 		cost.Account.Open(r.limits)
 		if exceeded := budget.Catch(func() { reply, undo = run() }); exceeded != budget.None {
 			return limitError(exceeded), true

@@ -58,7 +58,10 @@ const (
 
 // ErrorCases returns a case for each error prefix, and one for a full node.
 func ErrorCases() []Case {
-	rows := []row{{"a full node", "loops", loopsBegin + "full; sleep; until running -> " + allLoops + "; up; " + loopsEnd + allLoops}}
+	rows := []row{
+		{"a full node", "loops", loopsBegin + "full; sleep; until running -> " + allLoops + "; up; " + loopsEnd + allLoops},
+		{"OOM for a new view", "loops", "refuse OOM for a test; loops NAME -> failed"},
+	}
 	for _, e := range errorTable {
 		reply := e.reply
 		if !strings.Contains(reply, " ") {

@@ -144,7 +144,7 @@ func (s *Syncer) changesLimits() changes.Limits {
 func (s *Syncer) onceLimits() commands.OnceLimits {
 	l := commands.OnceLimits{Retention: s.Value("once-retention"), MaxBytes: s.Value("once-max-memory")}
 	if l.MaxBytes == commands.DefaultOnceMaxBytes {
-		l.MaxBytes = min(l.MaxBytes, int64(s.Budget()), s.Sizing().OnceRecords())
+		l.MaxBytes = min(l.MaxBytes, int64(s.Budget()))
 	}
 	return l
 }

@@ -1,5 +1,7 @@
 package memory
 
+import "cmp"
+
 const (
 	// baseBytes is what a process needs besides 2.5 times maxmemory.
 	baseBytes = 96 << 20
@@ -14,26 +16,32 @@ const (
 type Sizing struct {
 	MaxMemory int64 // 0 if it is not set
 	Container int64 // see ContainerLimit
+	Data      int64 // the present size of the data
 	Replicas  int   // of data groups, on this node
 }
 
 // fittingData returns the largest maxmemory for a container.
 func fittingData(container int64) int64 { return (container - baseBytes) / 5 * 2 }
 
+func (s Sizing) maxData() int64 { return cmp.Or(s.MaxMemory, fittingData(s.Container)) }
+
+func (s Sizing) perReplica(bytes int64) int64 { return bytes / int64(max(s.Replicas, 1)) }
+
 // share returns a replica's part of a fraction of the data's limit.
 func (s Sizing) share(divisor int64) int64 {
-	data := s.MaxMemory
-	if data == 0 {
-		data = fittingData(s.Container)
-	}
-	return max(data, leastData) / divisor / int64(max(s.Replicas, 1))
+	return s.perReplica(max(s.maxData(), leastData) / divisor)
 }
 
-// ChangeHistory is the share of the history of CHANGES.
-func (s Sizing) ChangeHistory() int64 { return s.share(8) }
-
-// OnceRecords is the share of ONCE. Its records cannot be dropped early, so they count as data.
-func (s Sizing) OnceRecords() int64 { return s.share(2) }
+// ChangeHistory is the share of the history of CHANGES. It gives way as the data grows, in steps
+// because each new value takes a log entry.
+func (s Sizing) ChangeHistory() int64 {
+	for _, room := range []int64{s.maxData() / 2, s.maxData() / 4} {
+		if room <= s.maxData()-s.Data {
+			return max(s.perReplica(room), s.share(8))
+		}
+	}
+	return s.share(8)
+}
 
 // MessageHistory is the share of the recent messages that other nodes may ask for.
 func (s Sizing) MessageHistory() int64 { return s.share(16) }

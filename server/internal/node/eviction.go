@@ -76,7 +76,7 @@ func (n *Node) configureMemory() {
 }
 
 func (n *Node) sizing() memory.Sizing {
-	s := memory.Sizing{MaxMemory: n.live.Int("maxmemory"), Container: memory.ContainerLimit()}
+	s := memory.Sizing{MaxMemory: n.live.Int("maxmemory"), Container: memory.ContainerLimit(), Data: n.evictor.LastUsed()}
 	for range n.raft.Hosted() {
 		s.Replicas++
 	}
@@ -101,7 +101,7 @@ func (n *Node) overhead() uint64 {
 		return 0
 	}
 	connections := memory.ConnectionHeap(int(n.wire.Stats().Connections), n.blocker.Blocked())
-	histories := n.evictor.ChangeHistory() + n.raft.HistoryBytes()
+	histories := (n.evictor.ChangeHistory() + n.raft.HistoryBytes()) / 4 * 5 // the allocator rounds up
 	caches := n.scriptCache.Load() + int64(n.tracker.Bytes())
 	return uint64(connections + histories + caches)
 }

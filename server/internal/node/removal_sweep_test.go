@@ -116,11 +116,16 @@ func (r *sweepStore) refunds(calls ...[]string) int {
 
 // This covers the commands that create from a source, such as COPY, RESERVE and XREADGROUP.
 func TestCostSweepRefundsEndWithTheOldData(t *testing.T) {
+	skipLargeValues(t)
 	const rounds = 8 // exhaust the value
 	table := sweepTable(t)
 	for kind, cases := range sweptWrites(t, table) {
 		r := newSweepStore(t, table, kind, shape{2, 0})
-		cases = append(cases, costCase{text: "DEL d", args: []string{"DEL", "d"}})
+		r.apply("COPY", "k", "original")
+		r.start = nil
+		for _, text := range []string{"DEL d", "COPY original k REPLACE", "RESTORE k 0 DUMPED REPLACE"} {
+			cases = append(cases, costCase{text: text, args: strings.Fields(text)})
+		}
 		for _, create := range cases {
 			for _, remove := range cases {
 				refundsOf := func(rounds int) int {
@@ -171,4 +176,12 @@ func TestCostSweepRefundsNothingThatTheRequestCreated(t *testing.T) {
 		t.Errorf("only %d pairs create and remove something", pairs)
 	}
 	t.Logf("%d pairs", pairs)
+}
+
+func TestLargeValueCostsOneRefund(t *testing.T) {
+	r := newSweepStore(t, sweepTable(t), "list", shape{50, 0})
+	write := []string{"EVAL", "redis.call('SET', 'report', string.rep('x', 100000))", "0"}
+	if got := r.refunds(write, []string{"LPOP", "k", "100"}); got != 99 {
+		t.Errorf("%d of 100 removals were refunded, want 99", got)
+	}
 }

@@ -1,6 +1,7 @@
 package leased
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -134,7 +135,7 @@ func (l *Lock) acquire(ctx context.Context, session *remote.Session) (*hold, err
 	}
 	for {
 		h := &hold{feed: remote.Feed{Session: session, Key: l.Name, Cursor: remote.FromState}}
-		err := session.Retry(ctx, func() (err error) {
+		err := l.retry(ctx, session, waitEnd, func() (err error) {
 			h.lease, err = client.Grant(ctx, session.Client, cfg)
 			return err
 		})
@@ -150,6 +151,20 @@ func (l *Lock) acquire(ctx context.Context, session *remote.Session) (*hold, err
 			return nil, err
 		}
 	}
+}
+
+// retry is Session.Retry, except that a refusal is final once the time to wait is over.
+func (l *Lock) retry(ctx context.Context, session *remote.Session, waitEnd time.Time, attempt func() error) error {
+	var refusal error
+	err := session.Retry(ctx, func() error {
+		err := attempt()
+		if remote.IsPressure(err) && l.Wait >= 0 && !time.Now().Before(waitEnd) {
+			refusal = session.Explain(err)
+			return nil
+		}
+		return err
+	})
+	return cmp.Or(err, refusal)
 }
 
 // finish revokes the lease, which releases the lock unless MinHold has detached it. The lock
@@ -180,7 +195,7 @@ func (l *Lock) take(ctx context.Context, h *hold, waitEnd time.Time) error {
 	waiting, stopWaiting := context.WithCancel(ctx)
 	go l.explainWait(waiting, session)
 	cfg := client.LockConfig{Owner: processName() + "/" + h.lease.ID(), Lease: h.lease, ErrorLog: l.Log}
-	err := session.Retry(ctx, func() (err error) {
+	err := l.retry(ctx, session, waitEnd, func() (err error) {
 		h.lock, err = l.lock(ctx, session.Client, cfg, waitEnd)
 		return err
 	})

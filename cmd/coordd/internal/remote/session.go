@@ -85,7 +85,7 @@ func (s *Session) Retry(ctx context.Context, attempt func() error) error {
 	reported := false
 	for range sessionBackoff.Attempts(ctx) {
 		switch err := attempt(); {
-		case isPressure(err):
+		case IsPressure(err):
 			if !reported {
 				s.log.Printf("%v; retrying", s.Explain(err))
 			}
@@ -105,7 +105,8 @@ func (s *Session) Explain(err error) error {
 	return err
 }
 
-func isPressure(err error) bool {
+// IsPressure reports whether err is a refusal that Retry waits out.
+func IsPressure(err error) bool {
 	reply, ok := errors.AsType[redis.Error](err)
 	return ok && retry.Pressure.Matches(reply.Error())
 }
