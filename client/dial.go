@@ -38,14 +38,14 @@ type DialConfig struct {
 	// PoolSize limits the connections for commands, which are opened on demand. 0 means 256.
 	// A quarter as many lock waiters, and at least 8, keep their position in the server's queue.
 	PoolSize int
-	// OnOutage, if set, is called with the reason when the node in use fails, and with nil
-	// when a node serves again. It must not block or call Close.
+	// OnOutage, if set, is called with the reason when the node in use fails or is full, and
+	// with nil when a node serves again. It must not block or call Close.
 	OnOutage func(error)
 }
 
 // Client is a go-redis client for a whole cluster. It uses one node at a time, and moves to
-// another within about a second when that one dies, freezes, is cut off from the majority or
-// has no room for another connection.
+// another within about a second when that one dies, freezes or is cut off from the majority.
+// While its node is at maxclients, further connections go to the others.
 //
 // Commands, pipelines and transactions that fail with their node are sent again, for up to 30 s
 // or until their context ends. Writes are sent with ONCE, so they are applied once. A write

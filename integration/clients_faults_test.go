@@ -254,5 +254,6 @@ func TestClientsLeaveAFullNode(t *testing.T) {
 		return nil
 	})
 	requireResults(t, written, drivers, 1, func(string, time.Time) {})
+	requireRenewals(t, witness, drivers)
 	requireApplied(t, witness, drivers, 1)
 }

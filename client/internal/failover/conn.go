@@ -32,10 +32,6 @@ type node struct {
 	fullAt atomic.Pointer[time.Time] // when addr last had no room for a connection
 }
 
-var errFull = errors.New("max number of clients reached")
-
-func isRecent(at *time.Time) bool { return at != nil && time.Since(*at) < maxProbeTimeout }
-
 // connect returns a connection to addr that lasts no longer than n.
 func (n *node) connect(ctx context.Context, cfg Config, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -51,27 +47,28 @@ func (n *node) connect(ctx context.Context, cfg Config, addr string) (net.Conn, 
 		}
 		return nil, err
 	}
-	return &conn{Conn: c, addr: addr, node: n, detach: context.AfterFunc(n.ctx, func() { c.Close() })}, nil
+	return &conn{Conn: c, node: n, detach: context.AfterFunc(n.ctx, func() { c.Close() })}, nil
 }
 
 // conn is a connection that fails once its node has been left.
 type conn struct {
 	net.Conn
-	addr   string
 	node   *node
 	detach func() bool
 	read   atomic.Bool // something has arrived
+	full   atomic.Bool // it was the greeting of a full node
 }
 
-// Read turns the greeting of a full node into errFull. go-redis would take it for the reply of
-// a server without HELLO, and report only that the connection was closed.
+// Read notes the greeting of a full node, after which all I/O fails with errFull. go-redis takes it for
+// the reply of a server without HELLO, and would report only that the connection was closed.
 func (c *conn) Read(b []byte) (int, error) {
+	if c.full.Load() {
+		return 0, errFull
+	}
 	n, err := c.Conn.Read(b)
 	if n > 0 && !c.read.Swap(true) && bytes.HasPrefix(b[:n], []byte("-"+retry.MaxClients)) {
-		if c.addr == c.node.addr {
-			c.node.fullAt.Store(new(time.Now()))
-		}
-		return 0, errFull
+		c.node.fullAt.Store(new(time.Now()))
+		c.full.Store(true)
 	}
 	if err != nil && c.node.ctx.Err() != nil {
 		err = context.Cause(c.node.ctx)
@@ -80,6 +77,9 @@ func (c *conn) Read(b []byte) (int, error) {
 }
 
 func (c *conn) Write(b []byte) (int, error) {
+	if c.full.Load() {
+		return 0, errFull
+	}
 	if c.node.ctx.Err() != nil { // it may not be closed yet
 		return 0, context.Cause(c.node.ctx)
 	}

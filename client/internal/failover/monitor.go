@@ -26,9 +26,6 @@ const (
 	// reportAfter is how many probes in a row fail before an outage without a move is reported.
 	reportAfter = 3
 
-	// fullMoveInterval keeps a client that fills every node from restarting its commands all the time.
-	fullMoveInterval = 30 * time.Second
-
 	discoveryInterval = 5 * time.Second
 	onceInterval      = time.Second // between checks for ONCE while the cluster lacks it
 )
@@ -52,6 +49,7 @@ type Monitor struct {
 	done chan struct{} // closed when run has returned
 	wake chan struct{}
 
+	addrs     atomic.Pointer[[]string] // of all known nodes
 	hasOnce   atomic.Bool
 	refusedAt atomic.Pointer[time.Time] // when the current node last said that it has no leader
 
@@ -64,7 +62,6 @@ type Monitor struct {
 	failures              int // of the current node, in a row
 	reported              bool
 	discovered, onceAsked time.Time
-	leftFull              time.Time // when it last left a full node
 }
 
 // Start chooses the first of the healthiest nodes. It fails if none answers.
@@ -106,7 +103,7 @@ func (m *Monitor) run() {
 		}
 		if m.currentServes() {
 			m.failures = 0
-			m.report(nil)
+			m.report(m.current().fullWithin(maxProbeTimeout))
 			m.refresh(m.ctx, m.timeout)
 		} else {
 			m.replaceCurrent()
@@ -121,7 +118,7 @@ func (m *Monitor) currentServes() bool {
 	ctx, cancel := context.WithTimeout(m.ctx, m.timeout)
 	defer cancel()
 	began := time.Now()
-	if m.probes[0].serves(ctx) != nil || m.refusal() != nil {
+	if m.probes[0].serves(ctx) != nil || m.refuses() {
 		return false
 	}
 	if time.Since(began) < minProbeTimeout/4 {
@@ -130,16 +127,10 @@ func (m *Monitor) currentServes() bool {
 	return true
 }
 
-// refusal returns what commands have shown and probes cannot: that the node is full or, for a
-// restricted user, that it has no leader.
-func (m *Monitor) refusal() error {
-	if m.probes[0].blind() && isRecent(m.refusedAt.Load()) {
-		return errNoLeader
-	}
-	if n := m.current(); n != nil && isRecent(n.fullAt.Load()) {
-		return errFull
-	}
-	return nil
+// refuses reports whether commands have shown what the probes of a restricted user cannot.
+func (m *Monitor) refuses() bool {
+	at := m.refusedAt.Load()
+	return m.probes[0].blind() && at != nil && time.Since(*at) < maxProbeTimeout
 }
 
 // replaceCurrent moves to a healthier node, if there is one. A node that answers gets a second
@@ -151,11 +142,6 @@ func (m *Monitor) replaceCurrent() {
 	}
 	m.failures++
 	move := best != 0 && (ranks[0] == silent || m.failures > 1)
-	if move && errors.Is(errs[0], errFull) {
-		if move = time.Since(m.leftFull) > fullMoveInterval; move {
-			m.leftFull = time.Now()
-		}
-	}
 	if move {
 		m.moveTo(best, errs[0])
 	}
@@ -174,8 +160,8 @@ func (m *Monitor) survey(ctx context.Context) (best int, ranks []health, errs []
 		all.Go(func() { ranks[i], errs[i] = p.health(ctx) })
 	}
 	all.Wait()
-	if refusal := m.refusal(); ranks[0] == serving && refusal != nil {
-		ranks[0], errs[0] = answering, m.probes[0].explain(context.Background(), refusal)
+	if ranks[0] == serving && m.refuses() {
+		ranks[0], errs[0] = answering, m.probes[0].explain(ctx, errNoLeader)
 	}
 	best = slices.Index(ranks, slices.Max(ranks))
 	if ranks[best] == silent {
@@ -245,7 +231,9 @@ func (m *Monitor) refresh(ctx context.Context, timeout time.Duration) {
 // setPeers replaces the discovered nodes. The current and the configured ones always stay.
 func (m *Monitor) setPeers(peers []string) {
 	m.probes = m.probes[:min(1, len(m.probes))]
-	for _, addr := range slices.Concat(m.cfg.Addrs, peers) {
+	addrs := slices.Concat(m.cfg.Addrs, peers)
+	m.addrs.Store(&addrs)
+	for _, addr := range addrs {
 		if !slices.ContainsFunc(m.probes, func(p *probe) bool { return p.addr == addr }) {
 			m.probes = append(m.probes, &probe{cfg: m.cfg, addr: addr})
 		}

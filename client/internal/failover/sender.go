@@ -54,9 +54,10 @@ type Sender struct {
 // NewClient returns a go-redis client that follows m, and its hook. Both must be closed.
 func NewClient(m *Monitor, opt redis.Options) (*redis.Client, *Sender) {
 	opt.Addr = m.current().addr // only a label: the dialer chooses
-	s := &Sender{monitor: m, pools: newPools(opt, m.dial), redirects: &redirects{monitor: m, opt: opt, targets: map[string]*target{}}}
+	r := &redirects{monitor: m, opt: opt, targets: map[string]*target{}}
+	s := &Sender{monitor: m, pools: newPools(opt, r.dial), redirects: r}
 	go wait.Every(m.ctx, acknowledgeAfter/2, func() { s.sessions.acknowledge(m.ctx, s.pools[Urgent], acknowledgeAfter) })
-	db := newPool(opt, m.dial)
+	db := newPool(opt, r.dial)
 	db.AddHook(s)
 	return db, s
 }

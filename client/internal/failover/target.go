@@ -13,8 +13,8 @@ import (
 	"coordd/internal/wait"
 )
 
-// target is a node that MOVED has named. It is probed while commands wait for it, and they start
-// over at the client's own node if it fails.
+// target is a node that MOVED has named, or that takes the overflow of a full one. It is probed while
+// commands wait for it, and they start over at the client's own node if it fails.
 type target struct {
 	monitor *Monitor
 	addr    string

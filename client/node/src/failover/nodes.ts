@@ -2,7 +2,6 @@ import { ClosedError, UnavailableError } from "../errors";
 import { joinAddress, type Settings, splitAddress } from "../options";
 import { controller, ignore, now, settlesWithin, sleep } from "../time";
 import { Connection, dialOptions, isPermanent } from "./connection";
-import { FullNode } from "./pressure";
 import { type Arg, codeOf, fields } from "./protocol";
 
 // The first that the user may run is the probe. Each answer depends on the node's contact with a leader.
@@ -28,7 +27,6 @@ export class Nodes {
   /** Why the last probes found no node that can serve. */
   outage?: Error;
   readonly dependents = new Set<Dependent>();
-  readonly full = new FullNode();
   private readonly closing = controller();
   readonly closed: AbortSignal = this.closing.signal;
   private readonly connections = new Map<string, Connection>();
@@ -51,6 +49,16 @@ export class Nodes {
   /** All addresses, the current one first. */
   get known(): string[] {
     return [...new Set([this.current, ...this.discovered, ...this.settings.nodes])];
+  }
+
+  /**
+   * Returns another node for a connection that found the current one full.
+   * The client keeps its other connections: the others may have no room for them, and its locks would be lost.
+   */
+  overflow(address: string, failure: Error): string | undefined {
+    if (address !== this.current || !failure.message.includes("max number of clients")) return undefined;
+    const others = this.known.slice(1);
+    return others.at(Math.floor(Math.random() * others.length));
   }
 
   /** Moves to the first seed that answers. */
@@ -171,7 +179,6 @@ export class Nodes {
   /** Fails unless the node answers and reaches a majority, as far as the user may find that out. */
   private async probe(address: string, timeout: number): Promise<void> {
     this.leaderless.delete(address);
-    this.full.check(address);
     let reply: unknown;
     for (let i = this.firstProbe; i < PROBES.length; i++) {
       this.firstProbe = i;

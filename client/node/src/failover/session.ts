@@ -28,7 +28,7 @@ export class Session implements Dependent {
   private readonly sent = new Denque<Request>();
   private failed: Request[] = [];
   private readonly connections = new Map<string, Connection>();
-  /** The node that MOVED named last. */
+  /** The node that MOVED named last, or that stands in for a full one. */
   private target?: string;
   private redirects = false;
   private pause = 0;
@@ -142,8 +142,8 @@ export class Session implements Dependent {
           else request.finish(failure);
         }
         if (this.oldest) this.oldest.failure ??= failure;
-        this.nodes.full.observe(connection.address, failure);
         this.leave(connection.address);
+        this.target ??= this.nodes.overflow(connection.address, failure);
         this.backOff();
       }
       this.advance();

@@ -36,7 +36,6 @@ export class Subscriber extends Redis implements Dependent {
     this.on("ready", () => this.once("close", () => forward("close", "reconnecting")));
     this.on("error", (error) => {
       Reflect.deleteProperty(error, "command"); // that of a failed login has the password
-      if (this.waitingAt) nodes.full.observe(this.waitingAt, error);
       if (isPermanent(error)) client.silentEmit("error", error);
     });
     nodes.dependents.add(this);

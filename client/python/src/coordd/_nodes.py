@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import dataclasses
 import math
+import random
 import time
 import weakref
 from collections.abc import Callable, Coroutine
@@ -15,8 +16,7 @@ from ._config import Address, Config
 from ._connection import Connection
 from ._connections import Connections
 from ._log import log
-from ._pressure import FullNode
-from ._protocol import Args, code_of, fields, text
+from ._protocol import Args, code_of, fields, is_full, text
 from .errors import ClosedError, UnavailableError
 
 T = TypeVar("T")
@@ -48,7 +48,6 @@ class Nodes:
         self._monitor: asyncio.Task[None] | None = None
         self._suspect = asyncio.Event()
         self._first_probe = 0
-        self._full = FullNode()
         self._leaderless: set[Address] = set()  # by their answers to the last probe
         self.outage: redis.RedisError | None = None  # why the last probes found no node that can serve
         self._discovered_at = -math.inf
@@ -63,6 +62,14 @@ class Nodes:
         """Returns the settings with the discovered nodes as further seeds."""
         seeds = dict.fromkeys([self.current, *self.config.seeds, *self._discovered])
         return dataclasses.replace(self.config, seeds=tuple(seeds))
+
+    def overflow(self, failure: object) -> Address | None:
+        """Returns another node for a request that found the current one full. Any thread may call it.
+
+        The client keeps its connections: the others may have no room for them, and its locks would be lost.
+        """
+        others = {*self._discovered, *self.config.seeds} - {self.current}
+        return random.choice([*others]) if others and is_full(failure) else None
 
     def blocking(self) -> bool:
         """Whether the caller is on another thread than the event loop."""
@@ -150,9 +157,7 @@ class Nodes:
         except BaseException as error:
             if is_temporary(error):
                 self.connections.redials.failed(conn.address, str(error))
-            if watched:
-                self._full.observe(conn.address, error)
-                self._unanswered = True
+            self._unanswered |= watched
             conn.abort()
             raise
         finally:
@@ -222,7 +227,6 @@ class Nodes:
     async def _probe(self, address: Address) -> None:
         """Fails unless the node answers and reaches a majority, as far as the user may find that out."""
         self._leaderless.discard(address)
-        self._full.check(address)
         for index in range(self._first_probe, len(_PROBES)):
             reply = await self._ask(address, _PROBE_TIMEOUT, *_PROBES[index])
             if code_of(reply) != "NOPERM":

@@ -157,6 +157,11 @@ def code_of(reply: Any) -> str:
     return message_of(reply).partition(" ")[0]
 
 
+def is_full(failure: object) -> bool:
+    """Whether a node has refused the connection because of maxclients, and so has run nothing."""
+    return isinstance(failure, redis.ConnectionError) and "max number of clients" in str(failure)
+
+
 def is_unknown_option(reply: Any) -> bool:
     """Whether reply is how an older cluster refuses a newer option."""
     return message_of(reply).startswith(("ERR syntax error", "ERR wrong number of arguments"))

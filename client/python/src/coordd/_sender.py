@@ -180,7 +180,10 @@ class Sender:
             if not pending:
                 return
             failure, redirected_in_vain = pending[0].reply, moved and len(pending) == count
-            moved = Address.parse(str(failure).split()[-1]) if code_of(failure) == "MOVED" else None
+            if code_of(failure) == "MOVED":
+                moved = Address.parse(str(failure).split()[-1])
+            else:
+                moved = None if moved else self.nodes.overflow(failure)
             if not pending[0].needs_bare(failure) and (not moved or redirected_in_vain):
                 delay, pause = random.uniform(pause / 2, pause), min(2 * pause, 0.2)
                 if code_of(failure) == "OOM":
@@ -207,7 +210,7 @@ class Sender:
             conn = nodes.connections.take(address, nodes.blocking(), reserved)
             await nodes.exchange(conn, commands, replies, timeout)
         except (redis.ConnectionError, redis.TimeoutError, redis.ResponseError) as error:  # the last, of AUTH or SELECT
-            sent = conn is not None and conn.sent
+            sent = conn is not None and conn.sent and not protocol.is_full(error)
             for request in _deliver(requests, replies):
                 if not is_temporary(error) and not request.may_have_run:
                     request.finish(error)
