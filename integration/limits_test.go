@@ -186,3 +186,36 @@ func TestWhatNoEntryCanHold(t *testing.T) {
 	n.Restart(t)
 	n.Do(t, "SET", "k", "v")
 }
+
+// Each kind alone would fill the heap of such a node.
+func TestHistoryAndCachesDoNotFillANode(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	long := strings.Repeat("x", 100_000)
+	for name, c := range map[string]struct {
+		start   string
+		command func(i int) []string
+	}{
+		"history": {"CHANGES KEY k FROM $", func(int) []string { return []string{"SET", "k", long} }},
+		"scripts": {"PING", func(i int) []string {
+			return []string{"EVAL", fmt.Sprint(strings.Repeat("type(KEYS[1]) ", 200), "return ", i), "0"}
+		}},
+		"tracked": {"CLIENT TRACKING ON", func(i int) []string { return []string{"GET", fmt.Sprint(long, i)} }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := singleNode(t, "--maxmemory", "14mb")
+			commands := [][]string{{"HELLO", "3"}, strings.Fields(c.start)}
+			for i := range 150 {
+				commands = append(commands, c.command(i))
+			}
+			client := n.Dial(t)
+			for _, args := range append(commands, []string{"MEMORY", "PURGE"}) {
+				if reply, err := client.Do(args...); err != nil || reply.IsError() {
+					t.Fatalf("%s got %q (error: %v)", args[0], reply.Str, err)
+				}
+			}
+			n.Do(t, "CONFIG", "SET", "maxmemory", "13mb") // which compares it with the heap at once
+			n.Do(t, "SET", "data", "v")
+		})
+	}
+}

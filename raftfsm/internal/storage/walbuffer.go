@@ -3,13 +3,21 @@ package storage
 import (
 	"reflect"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// keepWriteBuffer is the largest write buffer that an open segment keeps.
-const keepWriteBuffer = 2 << 20
+const (
+	// keepWriteBuffer is the largest write buffer that an open segment keeps.
+	keepWriteBuffer = 128 << 10
+	// maxSharedBuffer is the largest that returns to sharedBuffers.
+	maxSharedBuffer = 4 << 20
+)
+
+// sharedBuffers serve the larger appends of all groups, so that their memory does not add up or outlast a burst.
+var sharedBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // trimmingFiler frees the write buffers of segments. raft-wal keeps each at the size of its
 // largest append, rounded up to a power of two, until the segment is deleted. It also keeps
@@ -43,20 +51,27 @@ func newTrimmingWriter(w types.SegmentWriter, err error) (types.SegmentWriter, e
 	return trimmingWriter{w, (*[]byte)(buffer.Addr().UnsafePointer()), (*atomic.Value)(offsets.Addr().UnsafePointer())}, nil
 }
 
-// Append implements types.SegmentWriter. A large buffer gets its exact size.
+// Append implements types.SegmentWriter.
 func (w trimmingWriter) Append(entries []types.LogEntry) error {
 	const frameBytes, indexBytes = 16, 256 << 10 // if these do not suffice, the library grows the buffer
 	size := len(*w.buffer)
 	for _, e := range entries {
 		size += len(e.Data) + frameBytes
 	}
+	var shared *[]byte
 	if size > keepWriteBuffer {
-		*w.buffer = append(make([]byte, 0, size+indexBytes), *w.buffer...)
+		if shared = sharedBuffers.Get().(*[]byte); cap(*shared) < size {
+			*shared = make([]byte, 0, size+indexBytes)
+		}
+		*w.buffer = append(*shared, *w.buffer...)
 	}
 	err := w.SegmentWriter.Append(entries)
 	sealed, _, _ := w.Sealed()
 	if len(*w.buffer) == 0 && (sealed || cap(*w.buffer) > keepWriteBuffer) {
 		*w.buffer = nil
+		if shared != nil && cap(*shared) <= maxSharedBuffer {
+			sharedBuffers.Put(shared)
+		}
 	}
 	if sealed {
 		w.offsets.Store(slices.Clone(w.offsets.Load().([]uint32)))

@@ -43,8 +43,11 @@ func (s Sizing) ChangeHistory() int64 {
 	return s.share(8)
 }
 
-// MessageHistory is the share of the recent messages that other nodes may ask for.
-func (s Sizing) MessageHistory() int64 { return s.share(16) }
+// MessageHistory is the share of the recent messages that other nodes may ask for. Replicas may exceed it
+// up to a total.
+func (s Sizing) MessageHistory() (share, total int64) {
+	return s.share(16), max(s.maxData(), leastData) / 4
+}
 
 // MessageQueue is the share of the messages that wait for delivery.
 func (s Sizing) MessageQueue() int64 { return max(s.share(4), leastBuffer) }

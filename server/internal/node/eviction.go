@@ -95,13 +95,24 @@ func (n *Node) limitCaches() {
 	n.hub.LimitQueues(s.MessageQueue())
 }
 
+// changeHistory returns the heap that the history of CHANGES takes. Where the heap decides about OOM, that
+// must not be too low: the history is measured only at intervals, and a snapshot keeps an older one.
+func (n *Node) changeHistory() int64 {
+	measured := n.evictor.ChangeHistory()
+	if measured == 0 || n.evictor.Enabled() {
+		return measured
+	}
+	s := n.sizing()
+	return 2 * max(measured, min(s.ChangeHistory(), n.live.Int("changes-max-bytes"))*int64(s.Replicas))
+}
+
 // overhead estimates the heap that has limits of its own, and so does not count against maxmemory.
 func (n *Node) overhead() uint64 {
 	if !n.wired.Load() {
 		return 0
 	}
 	connections := memory.ConnectionHeap(int(n.wire.Stats().Connections), n.blocker.Blocked())
-	histories := (n.evictor.ChangeHistory() + n.raft.HistoryBytes()) / 4 * 5 // the allocator rounds up
+	histories := n.changeHistory() + n.raft.HistoryBytes()
 	caches := n.scriptCache.Load() + int64(n.tracker.Bytes())
 	return uint64(connections + histories + caches)
 }

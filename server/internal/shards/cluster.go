@@ -67,7 +67,7 @@ type Cluster struct {
 func New() *Cluster {
 	c := &Cluster{replaced: make(chan struct{})}
 	c.current.Store(&shard.Map{Replaced: c.replaced})
-	c.LimitHistory(emittedBytes)
+	c.historyBytes.Store(emittedBytes)
 	for i := range c.groups {
 		g := &c.groups[i]
 		g.cluster, g.id = c, ID(i)
@@ -153,8 +153,19 @@ func (c *Cluster) Listen(classes commands.EventClass) {
 	}
 }
 
-// LimitHistory lowers the bytes of messages that each replica keeps.
-func (c *Cluster) LimitHistory(bytes int64) { c.historyBytes.Store(min(bytes, emittedBytes)) }
+// LimitHistory lowers the bytes of messages that each replica keeps, to no less than burstBytes. If all
+// of them together have more than total, each also drops its older messages down to share.
+func (c *Cluster) LimitHistory(share, total int64) {
+	c.historyBytes.Store(min(max(share, burstBytes), emittedBytes))
+	if c.HistoryBytes() <= total {
+		return
+	}
+	for i := range c.groups {
+		if r := c.groups[i].replica.Load(); r != nil {
+			r.history.expire(minHistoryAge, int(share))
+		}
+	}
+}
 
 // HistoryBytes returns the size of all replicas' histories.
 func (c *Cluster) HistoryBytes() (total int64) {

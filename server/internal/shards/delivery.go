@@ -24,7 +24,7 @@ func (g *group) applied(r *replica, e *commands.Effects) {
 	case e.Restored:
 		r.history.reset(index)
 	case c.placed.Load():
-		r.history.add(e, commands.EventClass(c.events.Load()), max(int(c.historyBytes.Load()), burstBytes))
+		r.history.add(e, commands.EventClass(c.events.Load()), int(c.historyBytes.Load()))
 	default:
 		r.history.skip(e, commands.EventClass(c.events.Load()))
 	}

@@ -142,7 +142,7 @@ func TestHistoryOverflow(t *testing.T) {
 		r.got = nil
 		r.ask(&h, pageBytes)()
 		time.Sleep(2 * historyAge)
-		h.expire(emittedBytes)
+		h.expire(historyAge, 0)
 		r.ask(&h, pageBytes)()
 		r.expect(commands.Effects{Restored: true})
 		if left := h.emitted.bytes + h.touched.bytes; left != 0 {
@@ -214,17 +214,23 @@ func TestLargeRecordKeepsItsPredecessor(t *testing.T) {
 func TestHistoryShrinksToItsShareAfterABurst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const share = 100_000
-		var h history
+		c, r := New(), &replica{}
+		c.groups[0].replica.Store(r)
+		h := &r.history
 		for range 1000 {
 			h.add(&commands.Effects{Index: h.last + 1, Emitted: []any{commands.Message{Payload: strings.Repeat("x", 1000)}}}, 0, burstBytes)
 		}
 		time.Sleep(minHistoryAge) // the longest that a reader may lag
-		h.expire(share)
+		c.LimitHistory(share, share)
 		if h.emitted.lost != 0 {
 			t.Errorf("%d recent messages are lost", h.emitted.lost)
 		}
-		time.Sleep(replicaCheck) // until the next call
-		h.expire(share)
+		time.Sleep(time.Second) // until the next call
+		c.LimitHistory(share, 20*share)
+		if h.emitted.lost != 0 {
+			t.Errorf("%d messages are lost, although the node has room", h.emitted.lost)
+		}
+		c.LimitHistory(share, share)
 		if size := h.size(); size > share || size < share*9/10 {
 			t.Errorf("%d bytes remain, want nearly %d", size, share)
 		}

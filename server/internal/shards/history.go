@@ -14,9 +14,9 @@ import (
 // push out messages: losing them only flushes client-side caches.
 const (
 	historyAge     = 20 * time.Second
-	minHistoryAge  = 3 * time.Second // of what exceeds the replica's share; it outlasts an election
+	minHistoryAge  = 3 * time.Second // on a node that is short of memory; it outlasts an election
 	emittedBytes   = 32 << 20
-	burstBytes     = 4 * pageBytes // may be emitted within minHistoryAge, however small that share is
+	burstBytes     = 4 * pageBytes // the least limit of emitted values
 	touchedBytes   = 2 << 20
 	recordOverhead = 96
 )
@@ -157,24 +157,14 @@ func (h *history) lastIndex() uint64 {
 	return h.last
 }
 
-// expire drops the records older than historyAge, and those beyond share sooner.
-func (h *history) expire(share int) {
+// expire drops records that are older than maxAge, until so many bytes of each kind are left.
+func (h *history) expire(maxAge time.Duration, keep int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.emitted.expire(share)
-	h.touched.expire(share)
-}
-
-func (rs *records) expire(share int) {
-	for len(rs.list) > 0 {
-		maxAge := historyAge
-		if rs.bytes > share {
-			maxAge = minHistoryAge
+	for _, rs := range []*records{&h.emitted, &h.touched} {
+		for rs.bytes > keep && time.Since(rs.list[0].added) > maxAge {
+			rs.dropOldest()
 		}
-		if time.Since(rs.list[0].added) <= maxAge {
-			return
-		}
-		rs.dropOldest()
 	}
 }
 

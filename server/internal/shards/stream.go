@@ -29,7 +29,7 @@ func (g *group) stream(ctx context.Context, activity *wait.Activity) {
 			_, err = g.catchUp(ctx) // adopts the replica
 		default:
 			activity.Poll(ctx, replicaCheck, nil, func() bool {
-				r.history.expire(int(g.cluster.historyBytes.Load()))
+				r.history.expire(historyAge, 0)
 				serving, _ := g.local()
 				return serving == r && g.source.Load() == r
 			})
