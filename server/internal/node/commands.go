@@ -120,7 +120,7 @@ func (n *Node) scriptConfig() script.Config {
 	return script.Config{
 		Table: n.commandTable, Observer: n.observed, Undeclared: n.countUndeclared, Kill: n.killScripts,
 		Evicted:   func() { n.counters.EvictedScripts.Add(1) },
-		CacheSize: n.scriptCache.Store,
+		CacheSize: n.shares.scriptCache.Store,
 		Owner:     func(slot uint16) int { return shards.Index(n.raft.InitialRing().Owner(slot)) },
 		Groups:    func() int { return n.raft.InitialRing().Groups() },
 		Log: func(level int, message string) {

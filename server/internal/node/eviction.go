@@ -9,7 +9,6 @@ import (
 	"coordd/commands/shard"
 	"coordd/resp"
 	"coordd/ring"
-	"coordd/server/internal/memory"
 	"coordd/server/internal/shards"
 	"coordd/store"
 )
@@ -59,7 +58,7 @@ func (n *Node) startEviction() {
 		n.live.Watch(name, func(string) { n.budget.Configure(n.live.Int("request-max-memory"), n.live.Int("maxmemory")) })
 	}
 	n.background(n.evictor.Run, n.evictor.ShareReads, n.receiveReads)
-	n.every(time.Second, n.limitCaches) // replicas come and go
+	n.every(time.Second, n.shares.limitCaches) // replicas come and go
 	if n.opts.embedded() {
 		n.every(sampleInterval, func() { n.evictor.Used() }) // for used_memory, also without a limit
 	}
@@ -72,49 +71,7 @@ func (n *Node) configureMemory() {
 	}
 	n.evictor.Configure(s)
 	n.memory.SetLimit(uint64(s.MaxMemory))
-	n.limitCaches()
-}
-
-func (n *Node) sizing() memory.Sizing {
-	s := memory.Sizing{MaxMemory: n.live.Int("maxmemory"), Container: memory.ContainerLimit(), Data: n.evictor.LastUsed()}
-	for range n.raft.Hosted() {
-		s.Replicas++
-	}
-	return s
-}
-
-// limitCaches applies the shares that need no log entry.
-func (n *Node) limitCaches() {
-	s := n.sizing()
-	n.raft.LimitHistory(s.MessageHistory())
-	for r := range n.raft.Hosted() {
-		r.Raft.LimitLogCache(s.RecentEntries())
-		r.Engine.LimitUndoLog(s.RecentEntries())
-	}
-	s.Replicas = n.raft.Map().Groups // each has a queue, hosted or not
-	n.hub.LimitQueues(s.MessageQueue())
-}
-
-// changeHistory returns the heap that the history of CHANGES takes. Where the heap decides about OOM, that
-// must not be too low: the history is measured only at intervals, and a snapshot keeps an older one.
-func (n *Node) changeHistory() int64 {
-	measured := n.evictor.ChangeHistory()
-	if measured == 0 || n.evictor.Enabled() {
-		return measured
-	}
-	s := n.sizing()
-	return 2 * max(measured, min(s.ChangeHistory(), n.live.Int("changes-max-bytes"))*int64(s.Replicas))
-}
-
-// overhead estimates the heap that has limits of its own, and so does not count against maxmemory.
-func (n *Node) overhead() uint64 {
-	if !n.wired.Load() {
-		return 0
-	}
-	connections := memory.ConnectionHeap(int(n.wire.Stats().Connections), n.blocker.Blocked())
-	histories := n.changeHistory() + n.raft.HistoryBytes()
-	caches := n.scriptCache.Load() + int64(n.tracker.Bytes())
-	return uint64(connections + histories + caches)
+	n.shares.limitCaches()
 }
 
 func (n *Node) receiveReads(ctx context.Context) {

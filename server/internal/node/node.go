@@ -99,12 +99,12 @@ type Node struct {
 	transactions  *crossgroup.Coordinator
 	pipelineOrder atomic.Bool // the setting
 
-	memory      *memory.Limiter
-	scriptCache atomic.Int64 // bytes
-	budget      *memory.Budget
-	evictor     *evict.Evictor
-	applied     wait.Signal // wakes the evictor
-	pressure    pressure.Monitor
+	memory   *memory.Limiter
+	shares   memoryShares
+	budget   *memory.Budget
+	evictor  *evict.Evictor
+	applied  wait.Signal // wakes the evictor
+	pressure pressure.Monitor
 
 	certs       *certs.Files
 	peerAuth    *peer.Proof // nil: peers are not authenticated
@@ -133,7 +133,8 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 	n.leaver.raft, n.leaver.log = n.raft, n.log
 	n.leaver.wanted.Store(s.LeaveOnShutdown == "yes")
 	n.memory = memory.NewLimiter(n.log, opts.GC, opts.SetMemoryLimit)
-	n.memory.Exclude(n.overhead)
+	n.shares.n = n
+	n.memory.Exclude(n.shares.overhead)
 	n.blocker, n.observed = block.New(n.commandTable), observe.New(n.commandTable, time.Now)
 	shown := s.RedisConfig()
 	shown["requirepass"] = "" // CONFIG GET only shows whether there is one
@@ -181,7 +182,7 @@ func (n *Node) buildCluster() (err error) {
 	n.users = n.shared.Users
 	n.logged = &logged.Syncer{
 		Raft: n.raft, Value: n.live.Int, Sync: n.shared.Sync, RequestTimeout: s.RequestTimeout,
-		Budget: n.budget.Bytes, Sizing: n.sizing, Full: n.pressure.RefusesGrowth,
+		Budget: n.budget.Bytes, Sizing: n.shares.sizing, Full: n.pressure.RefusesGrowth,
 	}
 	n.topology = &topology.View{Raft: n.raft, Settings: s, Started: n.started, Running: n.running, Log: n.log}
 	n.exchange = peerstatus.New(peerstatus.Config{
