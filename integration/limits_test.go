@@ -187,7 +187,7 @@ func TestWhatNoEntryCanHold(t *testing.T) {
 	n.Do(t, "SET", "k", "v")
 }
 
-// Each kind alone would fill the heap of such a node.
+// With the ballast, each kind would fill the heap of such a node.
 func TestHistoryAndCachesDoNotFillANode(t *testing.T) {
 	slow(t)
 	t.Parallel()
@@ -209,6 +209,7 @@ func TestHistoryAndCachesDoNotFillANode(t *testing.T) {
 				commands = append(commands, c.command(i))
 			}
 			client := n.Dial(t)
+			n.Do(t, "SETRANGE", "ballast", "4000000", "x")
 			for _, args := range append(commands, []string{"MEMORY", "PURGE"}) {
 				if reply, err := client.Do(args...); err != nil || reply.IsError() {
 					t.Fatalf("%s got %q (error: %v)", args[0], reply.Str, err)
