@@ -14,8 +14,12 @@ import (
 // While the current node is at maxclients, further connections go to other nodes. The client keeps
 // those that it has: the others may have no room for them, and its locks would be lost.
 
-// fullFor is how long a node counts as full after it has refused a connection.
-const fullFor = time.Second
+const (
+	// fullFor is how long a node counts as full after it has refused a connection.
+	fullFor = time.Second
+	// overflowIdle is how long an unused connection occupies another node.
+	overflowIdle = 15 * time.Second
+)
 
 var errFull = errors.New("max number of clients reached")
 
@@ -48,12 +52,26 @@ func (t *target) dialOverflow(ctx context.Context) (net.Conn, error) {
 		done()
 		return nil, err
 	}
-	return &overflowConn{c.(*conn), done}, nil
+	return newOverflowConn(c.(*conn), done), nil
 }
 
+// overflowConn closes itself when nothing has read from it for overflowIdle.
 type overflowConn struct {
 	*conn
 	done func()
+	idle *time.Timer
+}
+
+func newOverflowConn(c *conn, done func()) *overflowConn {
+	o := &overflowConn{conn: c, done: done}
+	o.idle = time.AfterFunc(overflowIdle, func() { _ = o.Close() }) // its pool finds it closed, and dials again
+	return o
+}
+
+func (c *overflowConn) Read(b []byte) (int, error) {
+	c.idle.Stop()
+	defer c.idle.Reset(overflowIdle)
+	return c.conn.Read(b)
 }
 
 func (c *overflowConn) Close() error {

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -54,6 +55,10 @@ func (t *target) current() *node {
 // watch ends with the Monitor. Its timeout grows until it fits a distant node.
 func (t *target) watch() {
 	p, timeout := &probe{cfg: t.monitor.cfg, addr: t.addr}, 2*minProbeTimeout
+	probed := &node{addr: t.addr, ctx: t.monitor.ctx} // its connections recognize a full node
+	p.cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		return probed.connect(ctx, t.monitor.cfg, addr)
+	}
 	defer p.close()
 	defer t.pool.Close()
 	defer t.byMode.close()
@@ -64,7 +69,7 @@ func (t *target) watch() {
 		ctx, cancel := context.WithTimeout(t.monitor.ctx, timeout)
 		defer cancel()
 		began := time.Now()
-		if err := p.serves(ctx); err != nil {
+		if err := p.serves(ctx); err != nil && !errors.Is(err, errFull) {
 			t.current().leave(fmt.Errorf("%w: %v", errLeft, p.explain(ctx, err)))
 		}
 		timeout = min(max(time.Since(began)*3/2, 2*minProbeTimeout), maxProbeTimeout)

@@ -12,6 +12,8 @@ const TARGET_TIMEOUT = 1000; // for a node that MOVED has named
 const PROBE_TIMEOUT = 3000;
 const DISCOVER_EVERY = 5000;
 
+const isFull = (failure: Error) => failure.message.includes("max number of clients");
+
 /** Something that has connections to nodes. */
 export interface Dependent {
   /** The node that it is waiting for. */
@@ -56,7 +58,7 @@ export class Nodes {
    * The client keeps its other connections: the others may have no room for them, and its locks would be lost.
    */
   overflow(address: string, failure: Error): string | undefined {
-    if (address !== this.current || !failure.message.includes("max number of clients")) return undefined;
+    if (address !== this.current || !isFull(failure)) return undefined;
     const others = this.known.slice(1);
     return others.at(Math.floor(Math.random() * others.length));
   }
@@ -102,10 +104,15 @@ export class Nodes {
       const idle = awaited.size === 0 && !this.outage && !this.checking;
       if (idle && now() < this.discoverAt && this.discoverAfter === DISCOVER_EVERY) break;
       awaited.delete(this.current);
-      const targets = [...awaited].map((target) => this.probe(target, TARGET_TIMEOUT).catch(() => this.leave(target)));
+      const targets = [...awaited].map((target) => this.checkTarget(target));
       await Promise.all([this.check(), ...targets]);
     }
     this.monitoring = false;
+  }
+
+  /** Restarts the requests at a node that cannot serve. One that has no room for the probe is alive. */
+  private async checkTarget(target: string): Promise<void> {
+    await this.probe(target, TARGET_TIMEOUT).catch((error: Error) => isFull(error) || this.leave(target));
   }
 
   /** Moves to another node if that one can serve and the current one cannot. */

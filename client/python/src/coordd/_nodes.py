@@ -28,6 +28,7 @@ _SLOW_CALL = 0.05  # a node that answers sooner needs no probe
 _SUSPECT_AFTER = 0.4  # then the other nodes are probed too
 _PROBE_TIMEOUT = 3.0
 _DISCOVER_EVERY = 5.0
+_FULL_PATIENCE = 2.0  # how long a node in use may have no room for a probe
 
 
 class Nodes:
@@ -48,6 +49,7 @@ class Nodes:
         self._monitor: asyncio.Task[None] | None = None
         self._suspect = asyncio.Event()
         self._first_probe = 0
+        self._full_since: dict[Address, float] = {}  # when it began to refuse probes
         self._leaderless: set[Address] = set()  # by their answers to the last probe
         self.outage: redis.RedisError | None = None  # why the last probes found no node that can serve
         self._discovered_at = -math.inf
@@ -281,7 +283,18 @@ class Nodes:
 
     async def _choose(self, preferred: Address) -> Address:
         """Returns another node only if that one can serve and the preferred one cannot."""
-        address = await self._first(self._probe, [preferred, *self._discovered, *self.config.seeds])
+
+        async def probe(address: Address) -> None:
+            try:
+                await self._probe(address)
+                self._full_since.pop(address, None)
+            except redis.ConnectionError as error:  # a renewal may be using the probes' connection
+                if address != preferred or not is_full(error):
+                    raise
+                if time.monotonic() - self._full_since.setdefault(address, time.monotonic()) > _FULL_PATIENCE:
+                    raise
+
+        address = await self._first(probe, [preferred, *self._discovered, *self.config.seeds])
         if address != preferred and preferred in self._leaderless:  # it may hear of a new leader after the others
             await asyncio.sleep(_PROBE_EVERY / 2)
             with contextlib.suppress(redis.RedisError, TimeoutError):
