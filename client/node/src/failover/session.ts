@@ -213,7 +213,8 @@ export class Session implements Dependent {
     this.owesAcknowledgement ||= request.wrap && (this.sent.length > 1 || !isTiny(reply));
     request.inFlight = false;
     if (reply instanceof Error) {
-      if (request.block && codeOf(reply) !== "CLUSTERDOWN") request.since = Math.max(request.since, this.progressAt);
+      const waitedAsAsked = request.block > 0 && !["BUSY", "CLUSTERDOWN"].includes(codeOf(reply));
+      if (waitedAsAsked) request.since = Math.max(request.since, this.progressAt);
       // A server without ONCE has left the transaction open.
       if (request.options.queued && reply.message.startsWith("ERR unknown command")) request.connection?.close();
       request.fail(reply);
