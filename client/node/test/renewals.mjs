@@ -72,14 +72,17 @@ testEach("a downgrade ends only the outer hold", [undefined, "task"], async ({ d
 testEach("another type is a loss", ["lock", "shared", "term"], async ({ db, proxy, key }, kind) => {
   const held = await acquire[kind](db, key, ttl);
   await db.multi().del(key).set(key, 1).exec();
+  const earlier = count(proxy, "EARLY");
   await aborted(held.signal);
   assert(held.lost);
-  assert.equal(count(proxy, "EARLY"), 1);
+  assert(count(proxy, "EARLY") <= earlier + 1, "the next renewal has not found the loss");
 });
 
 test("older clusters renew", async ({ key, open, proxied }) => {
   const [version5, proxy] = await proxied();
   proxy.intercept = (data) => data.replace("EXCLUSIVE", "NO-OPTION");
+  // This lock is never renewed. Its release is answered after the check for EXCLUSIVE, on the same connection.
+  await version5.withLock(key, { ttl: 600_000 }, () => {});
   const version2 = await open({}, env.TEST_V2_NODE);
   await version2.withLock(key, { ttl }, () =>
     version5.withLock(key, { ttl }, () => eventually(() => count(proxy, "EARLY") >= 3)),

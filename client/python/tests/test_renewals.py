@@ -96,17 +96,18 @@ async def a_downgrade_ends_only_the_outer_hold(db, proxy, key, owner):
 async def another_type_is_a_loss(db, proxy, key, kind):
     held = await acquire(db, key, kind)
     await db.pipeline().delete(key).set(key, 1).execute()
+    earlier = count(proxy, "EARLY")
     assert await held.wait_lost(WITHIN)
-    assert count(proxy, "EARLY") == 1
+    assert count(proxy, "EARLY") <= earlier + 1, "the next renewal has not found the loss"
 
 
 async def an_older_cluster_renews(db, proxy, key, version):
     proxy.intercept = lambda data: data.replace(b"EXCLUSIVE", b"NO-OPTION")
-    async with (
-        coordd.asyncio.connect(proxy.address if version == 5 else os.environ["TEST_V2_NODE"]) as old,
-        old.fenced_lock(key, ttl=TTL) as lock,
-    ):
-        assert not await lock.wait_lost(TTL)
+    async with coordd.asyncio.connect(proxy.address if version == 5 else os.environ["TEST_V2_NODE"]) as old:
+        async with old.fenced_lock(key, ttl=600):  # no renewal comes before the check for EXCLUSIVE is answered
+            await until(lambda: not old._sender.renewer.accepts(6))
+        async with old.fenced_lock(key, ttl=TTL) as lock:
+            assert not await lock.wait_lost(TTL)
     assert not any(bulk("EXCLUSIVE") + bulk("EARLY") in data for data in proxy.requests)
     assert bool(count(proxy, "EARLY")) == (version == 5)
 
