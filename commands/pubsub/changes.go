@@ -12,10 +12,10 @@ const (
 	electionWait = 2 * time.Second        // it has no leader
 )
 
-// change has a client join or leave topics. Unless the client is deferred, it returns when
+// leaveTopics unsubscribes a client. Unless the client is deferred, it returns when
 // that has taken effect.
-func (h *Hub) change(p *place, c *commands.Client, s *subscriber, k kind, names []string, joins bool) {
-	h.beginChange(p, c, s, k, names, joins)
+func (h *Hub) leaveTopics(p *place, c *commands.Client, s *subscriber, k kind, names []string) {
+	h.beginChange(p, c, s, k, names, false)
 	if !s.deferred {
 		h.finish(s)
 	}

@@ -203,7 +203,7 @@ func (h *Hub) Leave(c *commands.Client, ended bool) {
 	for k, topics := range s.topics {
 		names := slices.Collect(maps.Keys(topics))
 		if !ended {
-			h.change(p, c, s, kind(k), names, false)
+			h.leaveTopics(p, c, s, kind(k), names)
 			continue
 		}
 		for _, text := range names {

@@ -12,7 +12,7 @@ const (
 	exemptPrice = 1 << 10
 )
 
-// topicPrice is the memory of a topic in one part, whoever subscribes to it.
+// topicPrice is the memory of a topic in one group, however many clients subscribe to it.
 func topicPrice(name string) int { return 512 + 2*len(name) }
 
 // subscriptionPrice is the memory that each subscriber of a topic adds.

@@ -63,3 +63,27 @@ func TestOneCommandRestoresAllSubscriptions(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestRemainingSubscriptionsSurviveShrinking(t *testing.T) {
+	r := newRig(t, 1, 1)
+	staying, leaving := r.dial(0, resp.RESP2), r.dial(0, resp.RESP2)
+	r.do(staying, "SUBSCRIBE", "kept")
+	r.do(staying, "PSUBSCRIBE", "k*")
+	many := []string{"SUBSCRIBE"}
+	for i := range 2000 {
+		many = append(many, fmt.Sprint("channel", i))
+	}
+	r.do(leaving, many...)
+	r.do(leaving, "UNSUBSCRIBE")
+	r.received(staying)
+	r.do(leaving, "PUBLISH", "kept", "news")
+	if got := r.received(staying); len(got) != 2 {
+		t.Errorf("got %q, want the message for the channel and the pattern", got)
+	}
+	p := r.node(0).hub.place.Load().part(0)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.peak > len(many)/4 {
+		t.Errorf("the maps keep space for %d topics", p.peak)
+	}
+}

@@ -102,7 +102,7 @@ func (h *Hub) unsubscribe(k kind) func(*commands.Client, []string) resp.Reply {
 		if len(names) == 0 {
 			replies = append(replies, resp.Push(resp.Bulk(left[k]), resp.Null, resp.Int(s.count(k))))
 		}
-		h.change(p, c, s, k, gone, false)
+		h.leaveTopics(p, c, s, k, gone)
 		s.show(c, s.topics)
 		return resp.Several(replies...)
 	}

@@ -44,7 +44,7 @@ func TestChangeHistoryDisplacesNoData(t *testing.T) {
 				}
 				current.cursor = page.Elems[0].Str
 			}
-			time.Sleep(pressureTime)
+			time.Sleep(pressureTime) // gives eviction time to act
 			return lagging
 		}
 		for i, policy := range []string{"allkeys-lru", "noeviction"} {

@@ -34,8 +34,11 @@ func (n *node) fullWithin(d time.Duration) error {
 // dial opens the connections of the client's own pools.
 func (r *redirects) dial(ctx context.Context) (net.Conn, error) {
 	current := r.monitor.current()
+	if current.fullWithin(fullFor) == nil {
+		return r.monitor.dial(ctx)
+	}
 	others := slices.DeleteFunc(slices.Clone(*r.monitor.addrs.Load()), func(addr string) bool { return addr == current.addr })
-	if current.fullWithin(fullFor) != nil && len(others) > 0 {
+	if len(others) > 0 {
 		if c, err := r.target(others[rand.IntN(len(others))]).dialOverflow(ctx); err == nil {
 			return c, nil
 		}
