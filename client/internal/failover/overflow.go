@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,8 +18,8 @@ import (
 const (
 	// fullFor is how long a node counts as full after it has refused a connection.
 	fullFor = time.Second
-	// overflowIdle is how long an unused connection occupies another node.
-	overflowIdle = 15 * time.Second
+	// avoidFor is how long a node that has failed comes last among the others.
+	avoidFor = 30 * time.Second
 )
 
 var errFull = errors.New("max number of clients reached")
@@ -37,13 +38,37 @@ func (r *redirects) dial(ctx context.Context) (net.Conn, error) {
 	if current.fullWithin(fullFor) == nil {
 		return r.monitor.dial(ctx)
 	}
-	others := slices.DeleteFunc(slices.Clone(*r.monitor.addrs.Load()), func(addr string) bool { return addr == current.addr })
-	if len(others) > 0 {
-		if c, err := r.target(others[rand.IntN(len(others))]).dialOverflow(ctx); err == nil {
+	for _, other := range r.others(current.addr) {
+		if c, err := other.dialOverflow(ctx); err == nil {
 			return c, nil
 		}
 	}
 	return r.monitor.dial(ctx)
+}
+
+// others returns all nodes but one. Those that have failed or were full come last, the latest at the end.
+// The rest are in random order.
+func (r *redirects) others(except string) (others []*target) {
+	addrs, sinceFailure := *r.monitor.addrs.Load(), map[*target]time.Duration{}
+	for _, i := range rand.Perm(len(addrs)) {
+		if addrs[i] != except {
+			t := r.target(addrs[i])
+			others, sinceFailure[t] = append(others, t), t.sinceFailure()
+		}
+	}
+	slices.SortStableFunc(others, func(a, b *target) int { return cmp.Compare(sinceFailure[b], sinceFailure[a]) })
+	return others
+}
+
+// sinceFailure returns how long ago the target has failed or was full, or at most avoidFor.
+func (t *target) sinceFailure() time.Duration {
+	since := avoidFor
+	for _, at := range []*time.Time{t.failedAt.Load(), t.current().fullAt.Load()} {
+		if at != nil {
+			since = min(since, time.Since(*at))
+		}
+	}
+	return since
 }
 
 // dialOverflow returns a connection that has the target probed until it is closed.
@@ -53,28 +78,15 @@ func (t *target) dialOverflow(ctx context.Context) (net.Conn, error) {
 	c, err := t.current().connect(ctx, t.monitor.cfg, t.addr)
 	if err != nil {
 		done()
+		t.failedAt.Store(new(time.Now()))
 		return nil, err
 	}
-	return newOverflowConn(c.(*conn), done), nil
+	return &overflowConn{c.(*conn), done}, nil
 }
 
-// overflowConn closes itself when nothing has read from it for overflowIdle.
 type overflowConn struct {
 	*conn
 	done func()
-	idle *time.Timer
-}
-
-func newOverflowConn(c *conn, done func()) *overflowConn {
-	o := &overflowConn{conn: c, done: done}
-	o.idle = time.AfterFunc(overflowIdle, func() { _ = o.Close() }) // its pool finds it closed, and dials again
-	return o
-}
-
-func (c *overflowConn) Read(b []byte) (int, error) {
-	c.idle.Stop()
-	defer c.idle.Reset(overflowIdle)
-	return c.conn.Read(b)
 }
 
 func (c *overflowConn) Close() error {

@@ -11,23 +11,33 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-func TestOverflowConnectionClosesOnlyWhenIdle(t *testing.T) {
+func TestOverflowAvoidsAFailedNodeForSomeTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		own, server := net.Pipe()
-		dial := func(context.Context, string) (net.Conn, error) { return own, nil }
-		other := &target{monitor: &Monitor{cfg: Config{Dial: dial}}, node: &node{ctx: t.Context()}}
-		c, err := other.dialOverflow(t.Context())
-		if err != nil {
-			t.Fatal(err)
+		dials := map[string]int{}
+		dial := func(_ context.Context, addr string) (net.Conn, error) {
+			dials[addr]++
+			if addr != "healthy" {
+				return nil, io.EOF
+			}
+			own, _ := net.Pipe()
+			return own, nil
 		}
-		time.AfterFunc(time.Hour, func() { _, _ = io.WriteString(server, "+OK\r\n") })
-		if _, err := c.Read(make([]byte, 16)); err != nil {
-			t.Fatalf("a blocked command has failed: %v", err)
-		}
-		answered := time.Now()
-		_, _ = io.ReadAll(server)
-		if idle := time.Since(answered); idle != overflowIdle || other.waiting.Load() != 0 {
-			t.Errorf("closed after %v, and %d connections have the node probed", idle, other.waiting.Load())
+		m := &Monitor{cfg: Config{Dial: dial}, ctx: t.Context(), node: &node{addr: "full", ctx: t.Context()}}
+		m.addrs.Store(&[]string{"full", "dead", "healthy"})
+		r := &redirects{monitor: m, targets: map[string]*target{}}
+		for round := 1; round <= 2; round++ {
+			m.node.fullAt.Store(new(time.Now()))
+			for range 64 {
+				c, err := r.dial(t.Context())
+				if err != nil {
+					t.Fatal(err)
+				}
+				c.Close()
+			}
+			if dials["dead"] != round {
+				t.Errorf("dials after round %d: %v", round, dials)
+			}
+			time.Sleep(avoidFor + probeInterval/2) // it ends between two probes
 		}
 	})
 }
@@ -48,6 +58,9 @@ func TestAFullTargetIsNotLeft(t *testing.T) {
 			time.Sleep(2 * maxProbeTimeout) // for some probes
 			if cause := context.Cause(used.ctx); (cause != nil) != wantLeft {
 				t.Errorf("after the greeting %q, the reason to leave is %v", greeting, cause)
+			}
+			if avoided := other.sinceFailure() < avoidFor; avoided != wantLeft {
+				t.Errorf("after the greeting %q, it is avoided: %v", greeting, avoided)
 			}
 		})
 	}

@@ -23,6 +23,8 @@ type target struct {
 	byMode  pools
 	waiting atomic.Int32
 
+	failedAt atomic.Pointer[time.Time] // when a dial or probe last did
+
 	mu   sync.Mutex // guards node
 	node *node
 }
@@ -70,6 +72,7 @@ func (t *target) watch() {
 		defer cancel()
 		began := time.Now()
 		if err := p.serves(ctx); err != nil && !errors.Is(err, errFull) {
+			t.failedAt.Store(new(time.Now()))
 			t.current().leave(fmt.Errorf("%w: %v", errLeft, p.explain(ctx, err)))
 		}
 		timeout = min(max(time.Since(began)*3/2, 2*minProbeTimeout), maxProbeTimeout)

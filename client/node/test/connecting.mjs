@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { createRequire } from "node:module";
 import { inspect, promisify } from "node:util";
 import * as coordd from "coordd";
-import { assert, env, eventually, nodes, once, test, tls } from "./support.mjs";
+import { assert, env, eventually, nodes, once, sleep, test, tls } from "./support.mjs";
 
 test("import and require give the same exports", () => {
   for (const [name, value] of Object.entries(createRequire(import.meta.url)("coordd")))
@@ -101,4 +101,17 @@ test("quit and disconnect let the process exit", async ({ key }) => {
     });`;
   const output = await promisify(execFile)(process.execPath, ["-e", program], { timeout: 25_000 });
   assert.deepEqual({ ...output }, { stdout: "closed\nclosed\n", stderr: "" });
+});
+
+test("beside a full node, the one that failed last is the last choice", async () => {
+  const { Nodes } = await import(new URL("failover/nodes.js", import.meta.resolve("coordd")));
+  const known = new Nodes({ nodes: ["full", "dead", "frozen"] }, () => {});
+  const choose = () => known.overflow("full", new Error("ERR max number of clients reached"));
+  const choices = () => [...new Set(Array.from({ length: 64 }, choose))].sort();
+  assert.deepEqual(choices(), ["dead", "frozen"]);
+  known.overflow("dead", new Error("ECONNREFUSED"));
+  assert.deepEqual(choices(), ["frozen"]);
+  await sleep(5); // so that the failures have different times
+  known.leave("frozen");
+  assert.deepEqual(choices(), ["dead"]);
 });

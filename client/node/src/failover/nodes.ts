@@ -11,6 +11,7 @@ const SUSPECT_AFTER = 400; // then the other nodes are probed too
 const TARGET_TIMEOUT = 1000; // for a node that MOVED has named
 const PROBE_TIMEOUT = 3000;
 const DISCOVER_EVERY = 5000;
+const AVOID_FOR = 30_000; // a node that has failed is the last choice beside a full one
 
 const isFull = (failure: Error) => failure.message.includes("max number of clients");
 
@@ -38,6 +39,7 @@ export class Nodes {
   private discoverAfter = PROBE_EVERY / 2;
   private firstProbe = 0;
   private readonly leaderless = new Set<string>();
+  private readonly failedAt = new Map<string, number>();
   private monitoring = false;
   private checking = false;
 
@@ -54,13 +56,18 @@ export class Nodes {
   }
 
   /**
-   * Returns another node for a connection that found the current one full.
+   * Notes that a connection has failed. If it found the current node full, returns another one for it.
    * The client keeps its other connections: the others may have no room for them, and its locks would be lost.
    */
   overflow(address: string, failure: Error): string | undefined {
+    const time = now();
+    this.failedAt.set(address, time);
     if (address !== this.current || !isFull(failure)) return undefined;
+    const sinceFailure = (other: string) => Math.min(time - (this.failedAt.get(other) ?? -Infinity), AVOID_FOR);
     const others = this.known.slice(1);
-    return others.at(Math.floor(Math.random() * others.length));
+    const longest = Math.max(...others.map(sinceFailure));
+    const best = others.filter((other) => sinceFailure(other) === longest);
+    return best.at(Math.floor(Math.random() * best.length));
   }
 
   /** Moves to the first seed that answers. */
@@ -88,6 +95,7 @@ export class Nodes {
   }
 
   leave(address: string): void {
+    this.failedAt.set(address, now());
     for (const dependent of this.dependents) dependent.leave(address);
   }
 
