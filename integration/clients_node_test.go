@@ -127,7 +127,7 @@ func TestNodePackage(t *testing.T) {
 	}
 	for name, dir := range map[string]string{"newest": app, "oldest": unpackNodePackage(t, nodePackage, "ioredis5")} {
 		t.Run(name, func(t *testing.T) {
-			for _, program := range []string{"test/all.mjs", "test/transcripts.mjs"} {
+			for _, program := range []string{"test/all.mjs", "test/clock.mjs", "test/transcripts.mjs"} {
 				t.Log(mustRun(t, cluster.Spec{Path: node, Args: []string{"--expose-gc", "--test-reporter=spec", program}, Dir: dir, Env: env}))
 			}
 		})

@@ -1,9 +1,8 @@
 import { LostError } from "coordd";
-import { aborted, assert, env, eventually, sleep, test } from "./support.mjs";
+import { aborted, acquire, assert, count, env, eventually, sleep, test } from "./support.mjs";
 
 const ttl = 4000;
 const longTTL = 7500; // where only a quarter of it is left for a busy machine
-const count = (proxy, word) => proxy.seen.split(`\n${word}\r`).length - 1;
 
 /** Declares a test whose variants wait side by side, each with its own client, proxy and key. */
 function testEach(name, variants, body) {
@@ -16,30 +15,7 @@ function testEach(name, variants, body) {
   });
 }
 
-const acquire = {
-  lock: (db, key, ttl) => db.fencedLock(key, { ttl }),
-  shared: (db, key, ttl) => db.fencedLock(key, { ttl, shared: true }),
-  term: (db, key, ttl) => db.election(key, { ttl }).campaign(),
-  lease: (db, key, ttl) => db.lease({ ttl }),
-  async item(db, key, ttl) {
-    const queue = db.queue(key, { ttl });
-    await queue.push("a");
-    return new Promise((resolve) => queue.work((item) => new Promise(() => resolve(item))));
-  },
-};
 const kinds = Object.keys(acquire);
-
-testEach("a reply counts after the next renewal was sent", kinds, async ({ db, proxy, key }, kind) => {
-  proxy.intercept = async (data) => {
-    if (!data.includes("EARLY")) return data;
-    if (count(proxy, "EARLY") > 1) return "";
-    await eventually(() => count(proxy, "EARLY") > 1);
-    return data;
-  };
-  const held = await acquire[kind](db, key, longTTL);
-  await eventually(() => held.lost || count(proxy, "EARLY") >= 3);
-  assert(!held.lost, kind);
-});
 
 testEach("a grant is confirmed until a reply is in time", kinds, async ({ db, proxy, key }, kind) => {
   let requests = 0;

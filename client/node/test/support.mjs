@@ -47,10 +47,28 @@ export async function eventually(check) {
 
 export const aborted = async (signal) => signal.aborted || once(signal, "abort");
 
+/** How often clients have sent an argument through a proxy. */
+export const count = (proxy, word) => proxy.seen.split(`\n${word}\r`).length - 1;
+
+/** Ways to get each kind of hold. */
+export const acquire = {
+  lock: (db, key, ttl) => db.fencedLock(key, { ttl }),
+  shared: (db, key, ttl) => db.fencedLock(key, { ttl, shared: true }),
+  term: (db, key, ttl) => db.election(key, { ttl }).campaign(),
+  lease: (db, key, ttl) => db.lease({ ttl }),
+  async item(db, key, ttl) {
+    const queue = db.queue(key, { ttl });
+    await queue.push("a");
+    return new Promise((resolve) => queue.work((item) => new Promise(() => resolve(item))));
+  },
+};
+
 /** The only way to the cluster for its client: it makes the commands for discovery fail. */
 class FaultyProxy {
   /** All that clients have sent. */
   seen = "";
+  /** All that the node has sent. */
+  replies = "";
   down = false;
   hidesNodes = true;
   /** May change what a client has sent, or delay it and all that follows on its connection. */
@@ -108,6 +126,7 @@ class FaultyProxy {
       written = written.then(async () => node.write(await this.intercept(data), "latin1"));
     });
     node.on("data", (data) => {
+      this.replies += data;
       if (losing) client.destroy();
       else client.write(error ? data.replace(/ERR unknown command.*/, error) : data, "latin1");
     });
