@@ -48,10 +48,9 @@ testEach("a downgrade ends only the outer hold", [undefined, "task"], async ({ d
 testEach("another type is a loss", ["lock", "shared", "term"], async ({ db, proxy, key }, kind) => {
   const held = await acquire[kind](db, key, ttl);
   await db.multi().del(key).set(key, 1).exec();
-  const earlier = count(proxy, "EARLY");
   await aborted(held.signal);
   assert(held.lost);
-  assert(count(proxy, "EARLY") <= earlier + 1, "the next renewal has not found the loss");
+  assert.equal(count(proxy, "EARLY"), 1);
 });
 
 test("older clusters renew", async ({ key, open, proxied }) => {

@@ -96,9 +96,8 @@ async def a_downgrade_ends_only_the_outer_hold(db, proxy, key, owner):
 async def another_type_is_a_loss(db, proxy, key, kind):
     held = await acquire(db, key, kind)
     await db.pipeline().delete(key).set(key, 1).execute()
-    earlier = count(proxy, "EARLY")
     assert await held.wait_lost(WITHIN)
-    assert count(proxy, "EARLY") <= earlier + 1, "the next renewal has not found the loss"
+    assert count(proxy, "EARLY") == 1
 
 
 async def an_older_cluster_renews(db, proxy, key, version):
