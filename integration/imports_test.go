@@ -91,7 +91,7 @@ func ownImport(from, to string, test bool) string {
 	if (to == "internal/slots" || to == "internal/budget") && (a == "store" || a == "ring" || within(a, "commands")) {
 		return ""
 	}
-	if (to == "internal/wait" || to == "internal/varint" || to == "internal/renewal") && (a == "raftfsm" || within(a, "commands")) {
+	if (to == "internal/wait" || to == "internal/varint" || to == "internal/renewal" || to == "internal/submit") && (a == "raftfsm" || within(a, "commands")) {
 		return ""
 	}
 	if to == "internal/longlock" && (a == "raftfsm" || a == "resp" || within(a, "commands")) {

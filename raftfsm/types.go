@@ -74,4 +74,4 @@ func Readers(ctx context.Context, n int) context.Context { return readindex.With
 // Renewal marks the context of a small proposal that keeps a lock or lease alive. From feature
 // version 3 on it overtakes this node's other proposals, and it gets its log time within 20 ms of
 // reaching the leader, however busy the state machine is.
-func Renewal(ctx context.Context) context.Context { return proposal.WithRenewal(ctx) }
+func Renewal(ctx context.Context) context.Context { return route.WithRenewal(ctx) }

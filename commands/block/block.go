@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/submit"
 	"coordd/resp"
 )
 
@@ -193,10 +194,7 @@ func (b *Blocker) BlockAcross(c *commands.Client, group, db int, spec *commands.
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), b.node.RequestTimeout)
 	defer cancel()
-	if b.node.Renewal != nil && mayRenew(spec, signed) {
-		ctx = b.node.Renewal(ctx)
-	}
-	w, reply, err := b.enroll(ctx, g, db, signed, queued)
+	w, reply, err := b.enroll(ctx, g, db, signed, submit.Options{Renewal: mayRenew(spec, signed)}, queued)
 	if w == nil {
 		return reply, err
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/submit"
 	"coordd/resp"
 )
 
@@ -67,10 +68,12 @@ func (b *Blocker) addClient(g *group, db int, args []string) *local {
 }
 
 // enroll makes the first attempt. If that yields nothing, it returns the waiting client.
-func (b *Blocker) enroll(ctx context.Context, g *group, db int, args []string, queued func()) (*local, resp.Reply, error) {
+func (b *Blocker) enroll(ctx context.Context, g *group, db int, args []string, options submit.Options, queued func()) (*local, resp.Reply, error) {
 	w := b.addClient(g, db, args)
 	var reply resp.Reply
-	replies, err := g.ProposeNotify(ctx, [][]byte{b.command(waitName, w)}, queued)
+	future := g.log.Submit(ctx, [][]byte{b.command(waitName, w)}, options)
+	queued()
+	replies, err := future.Wait()
 	if err == nil {
 		reply = parseReply(string(replies[0]))
 	}

@@ -9,6 +9,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
 )
@@ -17,6 +18,7 @@ import (
 // node's clients, so that however many they are, one proposal is under way.
 type group struct {
 	shard.Group
+	log  submit.Log
 	b    *Blocker
 	v2   atomic.Bool // see hasV2
 	wake wait.Signal // there is something to tell
@@ -86,6 +88,7 @@ func (b *Blocker) addGroups(count int) {
 	started := b.knownGroups() != nil
 	for i := len(b.knownGroups()); i < count; i++ {
 		g := &group{Group: b.node.Cluster.Group(i), b: b, wake: wait.NewSignal()}
+		g.log = submit.Adapt(g.Group, submit.Marks{Renewal: b.node.Renewal})
 		g.news = news{arrived: true, compare: started || g.Engine() == nil}
 		g.poke()
 		groups := append(slices.Clone(b.knownGroups()), g)

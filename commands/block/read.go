@@ -3,11 +3,11 @@ package block
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -108,7 +108,9 @@ func (g *group) logPosition(r *reader, args []string, queued func()) (resolved [
 	ctx, cancel := context.WithTimeout(context.Background(), positionTimeout)
 	defer cancel()
 	cmd := commands.EncodeCommand(nil, r.db, append(g.b.words(positionName, r.id.number), args...))
-	replies, err := g.ProposeNotify(ctx, [][]byte{cmd}, queued)
+	future := g.log.Submit(ctx, [][]byte{cmd}, submit.Options{})
+	queued()
+	replies, err := future.Wait()
 	if err != nil {
 		return args, false
 	}
@@ -136,15 +138,8 @@ func (g *group) flushReaders(rs *readers) {
 	if !rs.unflushed.Swap(false) {
 		return
 	}
-	cmd, queued := commands.EncodeCommand(nil, 0, g.b.words(positionName, g.b.nextID().number)), make(chan struct{})
-	go func() {
-		notify := sync.OnceFunc(func() { close(queued) })
-		defer notify()
-		ctx, cancel := context.WithTimeout(g.b.ctx, positionTimeout)
-		defer cancel()
-		_, _ = g.ProposeNotify(ctx, [][]byte{cmd}, notify) // after an error they start with their first read
-	}()
-	<-queued
+	cmd := commands.EncodeCommand(nil, 0, g.b.words(positionName, g.b.nextID().number))
+	submit.Post(g.b.ctx, g.log, positionTimeout, [][]byte{cmd}, submit.Options{}) // after an error they start with their first read
 }
 
 // positioned is the effect that starts a reader at its place in the log.

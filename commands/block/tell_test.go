@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/submit"
 	"coordd/resp"
 )
 
@@ -160,7 +161,7 @@ func stoppedGroup() *group {
 // Nobody is enrolled again who leaves in the same breath.
 func TestLeavingIsNotEnrolledAgain(t *testing.T) {
 	g := stoppedGroup()
-	w, _, err := g.b.enroll(context.Background(), g, 0, []string{"BLPOP", "k", "0"}, func() {})
+	w, _, err := g.b.enroll(context.Background(), g, 0, []string{"BLPOP", "k", "0"}, submit.Options{}, func() {})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
 )
@@ -64,7 +65,7 @@ func (a *attempt) renew() {
 	}
 	a.mu.Unlock()
 	for group := range members(groups) {
-		a.post(group, commands.EncodeCommand(nil, 0, []string{renewName, a.terms.ID}), true)
+		a.post(group, commands.EncodeCommand(nil, 0, []string{renewName, a.terms.ID}), submit.Options{Renewal: true})
 	}
 	if a.abandon != nil && !a.haveLeaders(groups) {
 		a.abandon()
@@ -97,7 +98,7 @@ func (a *attempt) end() (dropped bool) {
 	a.Coordinator.mu.Unlock()
 	groups := a.disown()
 	for group := range members(groups) {
-		a.post(group, dropCommand(a.terms.ID), false)
+		a.post(group, dropCommand(a.terms.ID), submit.Options{})
 	}
 	return groups != 0
 }

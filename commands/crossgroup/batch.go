@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/submit"
 	"coordd/resp"
 )
 
@@ -183,7 +184,7 @@ func (b *batch) reserve(ctx context.Context) {
 		b.shares[s.group] = nil
 		b.current.setEntered(func(set commands.GroupSet) commands.GroupSet { return set &^ (1 << s.group) })
 		if errs[i] != nil {
-			b.post(s.group, dropCommand(s.ID), false)
+			b.post(s.group, dropCommand(s.ID), submit.Options{})
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/renewal"
+	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -92,7 +93,7 @@ func (c *Coordinator) announceIfSlow() (stop func()) {
 			args = notice.Pause()
 		}
 		for group := range c.cfg.Cluster.Map().Groups {
-			go c.post(group, commands.EncodeCommand(nil, 0, args), true) // ends with its timeout
+			go c.post(group, commands.EncodeCommand(nil, 0, args), submit.Options{Renewal: true}) // ends with its timeout
 		}
 	})
 	stall.Begin()

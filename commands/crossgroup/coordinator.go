@@ -15,6 +15,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"
@@ -145,19 +146,9 @@ func (c *Coordinator) send(ctx context.Context, group int, args ...string) (resp
 
 // post proposes a command that recovery makes up for if it is lost. It returns once later proposals
 // of this node would follow it.
-func (c *Coordinator) post(group int, cmd []byte, urgent bool) {
-	queued := make(chan struct{})
-	notify := sync.OnceFunc(func() { close(queued) })
-	go func() { // ends with its timeout
-		defer notify()
-		ctx, cancel := context.WithTimeout(context.Background(), c.cfg.RequestTimeout)
-		defer cancel()
-		if urgent && c.cfg.Renewal != nil {
-			ctx = c.cfg.Renewal(ctx)
-		}
-		_, _ = c.cfg.Cluster.Group(group).ProposeNotify(ctx, [][]byte{cmd}, notify)
-	}()
-	<-queued
+func (c *Coordinator) post(group int, cmd []byte, options submit.Options) {
+	log := submit.Adapt(c.cfg.Cluster.Group(group), submit.Marks{Renewal: c.cfg.Renewal})
+	submit.Post(context.Background(), log, c.cfg.RequestTimeout, [][]byte{cmd}, options)
 }
 
 func dropCommand(ids ...string) []byte {

@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/resputil"
+	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
@@ -38,7 +39,7 @@ func (c *Coordinator) Recover(ctx context.Context) {
 	wait.EveryTick(ctx, scanInterval, func() {
 		for group := range c.cfg.Cluster.Map().Groups {
 			if ids := c.takeFinished(group); ids != nil {
-				settling.Go(func() { c.post(group, dropCommand(ids...), false) })
+				settling.Go(func() { c.post(group, dropCommand(ids...), submit.Options{}) })
 			}
 			before, e := seen[group], c.cfg.Cluster.Group(group).Engine()
 			if delete(seen, group); e == nil || !c.cfg.Leads(group) {

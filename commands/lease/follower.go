@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"
@@ -162,9 +163,7 @@ func (f *Follower) release(ctx context.Context, g shard.Group, ids []string) boo
 	if e == nil {
 		return false
 	}
-	if f.cfg.Renewal != nil {
-		ctx = f.cfg.Renewal(ctx)
-	}
+	log := submit.Adapt(g, submit.Marks{Renewal: f.cfg.Renewal})
 	for batch := range slices.Chunk(ids, batchLeases) {
 		var present []string
 		for _, id := range peek(e, append([]string{presentName}, batch...)...).Elems {
@@ -174,8 +173,9 @@ func (f *Follower) release(ctx context.Context, g shard.Group, ids []string) boo
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, f.cfg.RequestTimeout)
-		err := release(ctx, g, present)
-		if cancel(); err != nil {
+		_, err := log.Submit(ctx, releaseCommand(present), submit.Options{Renewal: true}).Wait()
+		cancel()
+		if err != nil {
 			return false
 		}
 	}

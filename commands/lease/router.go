@@ -135,8 +135,12 @@ func view(ctx context.Context, g shard.Group, args ...string) (resp.Reply, error
 }
 
 func release(ctx context.Context, g shard.Group, ids []string) error {
-	_, err := g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, append([]string{releaseName}, ids...))})
+	_, err := g.Propose(ctx, releaseCommand(ids))
 	return err
+}
+
+func releaseCommand(ids []string) [][]byte {
+	return [][]byte{commands.EncodeCommand(nil, 0, append([]string{releaseName}, ids...))}
 }
 
 // peek reads a local replica without making sure that it is current.

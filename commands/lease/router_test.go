@@ -48,6 +48,11 @@ func (g scheduledGroup) View(ctx context.Context, cmds [][]byte) ([]resp.Reply, 
 	return g.Group.View(ctx, cmds)
 }
 
+func (g scheduledGroup) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
+	defer queued()
+	return g.Propose(ctx, cmds)
+}
+
 func (g scheduledGroup) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 	defer g.turn()()
 	return g.Group.Propose(ctx, cmds)

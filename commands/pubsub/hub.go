@@ -2,7 +2,6 @@ package pubsub
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"log/slog"
 	"maps"
@@ -15,12 +14,6 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 )
-
-// Log is the log of one group of keys, as in shard.Group.
-type Log interface {
-	Propose(ctx context.Context, cmds [][]byte) (replies [][]byte, err error)
-	ReadIndex(ctx context.Context) (nowMillis int64, err error)
-}
 
 // Config is what a Hub needs.
 type Config struct {

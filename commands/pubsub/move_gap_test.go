@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
 )
 
@@ -106,7 +107,7 @@ func TestDisconnectIsLoggedWithItsCause(t *testing.T) {
 
 // unreadableLog fails ReadIndex at once while down is set.
 type unreadableLog struct {
-	Log
+	shard.Group
 	down *atomic.Bool
 }
 
@@ -114,14 +115,14 @@ func (l unreadableLog) ReadIndex(ctx context.Context) (int64, error) {
 	if l.down.Load() {
 		return 0, errors.New("no quorum")
 	}
-	return l.Log.ReadIndex(ctx)
+	return l.Group.ReadIndex(ctx)
 }
 
 func TestSkippedReleaseIsNoticedAfterAFailedRead(t *testing.T) {
 	withMoveRig(t, 2, func(r *moveRig) {
 		var down atomic.Bool
 		p := r.hub.place.Load()
-		p.log = func(group int) Log { return unreadableLog{r.link.Group(group), &down} }
+		p.group = func(group int) shard.Group { return unreadableLog{r.link.Group(group), &down} }
 		down.Store(true)
 		time.AfterFunc(moveTimeout/2, func() { down.Store(false) })
 		if !p.part(1).awaitRelease(p.part(0), 1) {

@@ -22,7 +22,7 @@ type place struct {
 	slotMap   func() *shard.Map
 	slotOf    func(channel string) uint16
 	hasLeader func(group int) bool // may be nil
-	log       func(group int) Log
+	group     func(index int) shard.Group
 	ctx       context.Context // ends with Hub.Close
 	end       context.CancelFunc
 
@@ -48,7 +48,7 @@ func newPlace(h *Hub, c Cluster) *place {
 	p.ctx, p.end = context.WithCancel(context.Background())
 	if c.Cluster != nil {
 		p.slotMap, p.slotOf = c.Cluster.Map, ring.SlotOf
-		p.log = func(group int) Log { return c.Cluster.Group(group) }
+		p.group = c.Cluster.Group
 	} else {
 		p.useFixedGroups(c.Logs, c.Owner)
 	}
@@ -64,19 +64,6 @@ func newPlace(h *Hub, c Cluster) *place {
 	return p
 }
 
-// useFixedGroups lets one slot stand for all channels of a group, since owner need not
-// follow the hash slots.
-func (p *place) useFixedGroups(logs []Log, owner func(channel string) int) {
-	m := &shard.Map{Ring: ring.New(max(len(logs), 1)), Groups: len(logs)}
-	slot := map[int]uint16{}
-	for s := range uint16(ring.Slots) {
-		slot[m.Owner(s)] = s
-	}
-	p.slotMap = func() *shard.Map { return m }
-	p.slotOf = func(channel string) uint16 { return slot[owner(channel)] }
-	p.log = func(group int) Log { return logs[group] }
-}
-
 // parts returns the parts of all groups. Appending to the result copies it.
 func (p *place) parts() []*part { return slices.Clip(*p.groups.Load()) }
 
@@ -89,7 +76,7 @@ func (p *place) part(group int) *part {
 }
 
 // awaitLog returns a group's log once the map has that group.
-func (p *place) awaitLog(ctx context.Context, group int) (Log, error) {
+func (p *place) awaitLog(ctx context.Context, group int) (shard.Group, error) {
 	for m := p.slotMap(); group >= m.Groups; m = p.slotMap() {
 		select {
 		case <-m.Replaced:
@@ -97,7 +84,7 @@ func (p *place) awaitLog(ctx context.Context, group int) (Log, error) {
 			return nil, ctx.Err()
 		}
 	}
-	return p.log(group), nil
+	return p.group(group), nil
 }
 
 // followMap adds the parts of new groups, until the hub is closed.

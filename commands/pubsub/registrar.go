@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/submit"
 )
 
 // registrar tells one group how many subscribers this node has. It tells of
@@ -115,10 +116,18 @@ func (p *part) flush() {
 // submit returns when a registration is queued. If it then fails, its topics become dirty
 // again. submitMu is held.
 func (p *part) submit(batch uint64, args []string, names []topicName) {
-	queued, done := make(chan struct{}), make(chan struct{})
+	ctx, cancel := context.WithTimeout(p.ctx, p.hub.cfg.RequestTimeout)
+	g, cmds := p.place.group(p.group), [][]byte{commands.EncodeCommand(nil, 0, args)}
+	future := submit.Adapt(g, submit.Marks{}).Submit(ctx, cmds, submit.Options{})
+	done := make(chan struct{})
 	p.inFlight[done] = struct{}{}
 	go func() { // ends after the request timeout, or with close
-		if !p.propose(args, sync.OnceFunc(func() { close(queued) })) {
+		defer cancel()
+		_, err := future.Wait()
+		p.down.Store(err != nil) // before the read index, which takes long if this node lags
+		if err == nil {
+			_, _ = g.ReadIndex(ctx) // without it, this node applies the entry a little later
+		} else {
 			select {
 			case <-time.After(retryAfter):
 				p.untold(batch, names)
@@ -130,7 +139,6 @@ func (p *part) submit(batch uint64, args []string, names []topicName) {
 		defer p.submitMu.Unlock()
 		delete(p.inFlight, done)
 	}()
-	<-queued
 }
 
 // untold takes back that a failed registration has told of topics.
@@ -205,34 +213,6 @@ func (t *topic) count() int {
 		return 0
 	}
 	return len(t.clients) + t.joining - t.leaving
-}
-
-// notifyingLog is a Log that reports when a proposal has its position. With any other Log,
-// a registration counts as queued once it has committed.
-type notifyingLog interface {
-	ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error)
-}
-
-// propose commits a registration and tells whether that was done. On this node
-// it takes effect when its entry is applied here, which the read index hastens.
-// It calls queued at least once.
-func (p *part) propose(args []string, queued func()) bool {
-	ctx, cancel := context.WithTimeout(p.ctx, p.hub.cfg.RequestTimeout)
-	defer cancel()
-	log, cmds := p.place.log(p.group), [][]byte{commands.EncodeCommand(nil, 0, args)}
-	var err error
-	if notifying, ok := log.(notifyingLog); ok {
-		_, err = notifying.ProposeNotify(ctx, cmds, queued)
-	} else {
-		_, err = log.Propose(ctx, cmds)
-	}
-	p.down.Store(err != nil) // before the read index, which takes long if this node lags
-	queued()
-	if err != nil {
-		return false
-	}
-	_, _ = log.ReadIndex(ctx) // without it the entry comes a little later
-	return true
 }
 
 // counted carries out the changes that a registration told of, where the group accepted it.

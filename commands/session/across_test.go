@@ -119,6 +119,11 @@ func (g observedGroup) observe(proposal string) {
 	}
 }
 
+func (g observedGroup) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
+	defer queued()
+	return g.Propose(ctx, cmds)
+}
+
 func (g observedGroup) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 	g.observe(string(cmds[0]))
 	return g.Group.Propose(ctx, cmds)

@@ -11,6 +11,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/scripts"
+	"coordd/internal/submit"
 	"coordd/ring"
 )
 
@@ -23,6 +24,7 @@ type backend struct {
 	readOnly timeouts                            // the same after READONLY
 	bulk     [ring.MaxGroups]*semaphore.Weighted // see bulkBytes
 	scripts  scripts.Copier
+	marks    submit.Marks
 
 	versionKnown atomic.Bool
 	raised       [ring.MaxGroups]groupVersion
@@ -35,6 +37,7 @@ func newBackend(node *Node, routes *routing.Node) *backend {
 	b := &backend{
 		node:     node,
 		routes:   routes,
+		marks:    submit.Marks{Renewal: node.Replication.Renewal, ClosedLoop: node.Replication.Looping},
 		requests: timeouts{after: node.RequestTimeout, looping: node.Replication.Looping},
 		reads:    timeouts{after: min(firstReadAttempt, node.RequestTimeout), looping: node.Replication.Looping},
 		readOnly: timeouts{after: min(commands.StaleAfter, node.RequestTimeout), looping: node.Replication.Looping},
@@ -43,6 +46,10 @@ func newBackend(node *Node, routes *routing.Node) *backend {
 		b.bulk[g] = semaphore.NewWeighted(bulkInFlight)
 	}
 	return b
+}
+
+func (b *backend) log(group int) submit.Log {
+	return submit.Adapt(b.routes.Cluster.Group(group), b.marks)
 }
 
 // catchUp waits for this node to apply the writes that it has acknowledged, for commands that

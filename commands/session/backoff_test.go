@@ -89,6 +89,11 @@ type steppingGroup struct {
 	rig *movingRig
 }
 
+func (g steppingGroup) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
+	defer queued()
+	return g.Propose(ctx, cmds)
+}
+
 func (g steppingGroup) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 	g.rig.step(false)
 	return g.Group.Propose(ctx, cmds)

@@ -1,11 +1,9 @@
 package session
 
 import (
-	"context"
 	"strings"
 
 	"coordd/commands"
-	"coordd/internal/renewal"
 	"coordd/store"
 )
 
@@ -44,15 +42,4 @@ func commandOf(request []string) (head, args []string, early bool) {
 	request, early = cutEarly(request)
 	head, args = commands.CutOnce(request)
 	return head, args, early
-}
-
-// laneOf marks the context of a segment's proposal.
-func (b *backend) laneOf(s *segment) context.Context {
-	switch {
-	case s.class() != commands.RenewalBatch:
-		return s.ctx
-	case s.early:
-		return renewal.Early(b.node.Replication.Renewal(s.ctx), true)
-	}
-	return b.node.Replication.Renewal(s.ctx)
 }

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"context"
 	"fmt"
 	"math"
 	"runtime/debug"
@@ -10,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/session/internal/output"
 	"coordd/commands/shard"
+	"coordd/internal/submit"
 )
 
 // jointRequest is one proposal, or one read confirmation, for the segments of many sessions.
@@ -148,7 +148,7 @@ func (j *jointRequest) propose(g shard.Group) {
 	for _, m := range j.members {
 		cmds = append(cmds, m.s.exec.encodeProposal(g, m.segment)...)
 	}
-	replies, err := j.commit(j.h.backend.laneOf(j.members[0].segment), g, cmds)
+	replies, err := j.submit(cmds).Wait()
 	for _, m := range j.members {
 		n := min(m.logCommands(), len(replies))
 		m.s.exec.accept(m.segment, replies[:n], err)
@@ -156,17 +156,19 @@ func (j *jointRequest) propose(g shard.Group) {
 	}
 }
 
-// commit proposes the members' commands. Once they are queued, other connections may follow them.
-func (j *jointRequest) commit(ctx context.Context, g shard.Group, cmds [][]byte) ([][]byte, error) {
-	if !j.ordered {
-		return g.Propose(ctx, cmds)
+// submit queues the members' commands. Other connections may then follow them.
+func (j *jointRequest) submit(cmds [][]byte) submit.Future {
+	if j.ordered {
+		j.h.order.Flush()
 	}
-	j.h.order.Flush()
-	return g.ProposeNotify(ctx, cmds, func() {
+	first := j.members[0]
+	future := j.h.backend.log(j.group).Submit(first.ctx, cmds, first.options(j.looping))
+	if j.ordered {
 		for _, m := range j.members {
 			m.s.turn.Pass(math.MaxUint64)
 		}
-	})
+	}
+	return future
 }
 
 // confirm makes the first, short attempt at a read confirmation. If that fails, each member

@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/renewal"
+	"coordd/internal/submit"
 	"coordd/store"
 )
 
@@ -54,13 +55,7 @@ func (x *executor) reportLateRenewals(ops []op, waited time.Duration) {
 			}
 		}
 	}
-	lane := x.node.Replication.Renewal(context.Background())
-	for group, cmds := range byGroup {
-		g := x.router.Cluster.Group(group)
-		go func() { // ends with its timeout
-			ctx, cancel := context.WithTimeout(lane, renewal.Timeout)
-			defer cancel()
-			_, _ = g.Propose(ctx, cmds) // if it fails, the TTLs count from the requests
-		}()
+	for group, cmds := range byGroup { // if this fails, the TTLs count from the requests
+		submit.Post(context.Background(), x.backend.log(group), renewal.Timeout, cmds, submit.Options{Renewal: true})
 	}
 }

@@ -24,7 +24,9 @@ const overtaken = "TRYAGAIN the slot moved while the pipeline was running; this 
 func (x *executor) propose(s *segment) {
 	g := x.router.Cluster.Group(s.group)
 	cmds := x.encodeProposal(g, s)
-	replies, err := x.turn.Propose(x.backend.laneOf(s), g, cmds)
+	future := x.backend.log(s.group).Submit(s.ctx, cmds, s.options(x.loop.on()))
+	x.turn.ProposalQueued()
+	replies, err := future.Wait()
 	x.accept(s, replies, err)
 }
 

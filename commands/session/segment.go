@@ -6,6 +6,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/internal/runaway"
+	"coordd/internal/submit"
 )
 
 // renewalBytes limits a segment that goes ahead of others because it renews a lock or lease.
@@ -110,4 +111,10 @@ func (s *segment) reset() {
 	clear(s.logged)
 	clear(s.wires)
 	*s = segment{ops: trimmed(s.ops), logged: trimmed(s.logged), wires: trimmed(s.wires)}
+}
+
+// options says how the log schedules the segment's proposal.
+func (s *segment) options(closedLoop bool) submit.Options {
+	renewal := s.class() == commands.RenewalBatch
+	return submit.Options{Renewal: renewal, Early: renewal && s.early, ClosedLoop: closedLoop}
 }

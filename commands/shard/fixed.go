@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 
 	"coordd/commands"
+	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -50,9 +51,6 @@ type (
 	indexReader interface {
 		ReadIndex(context.Context) (int64, error)
 	}
-	notifier interface {
-		ProposeNotify(context.Context, [][]byte, func()) ([][]byte, error)
-	}
 )
 
 // Local returns a Group that this node always hosts. To serve reads, log must also have
@@ -69,7 +67,7 @@ func (l *local) Engine() *commands.Engine { return l.engine }
 func (l *local) WantTouched() func()      { return func() {} }
 
 func (l *local) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	if log, ok := l.Log.(notifier); ok {
+	if log, ok := l.Log.(submit.Notifier); ok {
 		return log.ProposeNotify(ctx, cmds, queued)
 	}
 	if queued != nil {

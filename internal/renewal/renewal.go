@@ -1,12 +1,11 @@
 // Package renewal has what the layers of a node share to keep locks and leases through a slow command.
 //
 // While a group applies one, their expiry waits in all groups (Stall). Clients would still give up
-// by their own clocks, so a renewal may ask to be confirmed once it is committed (Early). Between long
-// commands, a group leaves time to replace dead holders (Gate).
+// by their own clocks, so a renewal may ask to be confirmed once it is committed (submit.Options.Early).
+// Between long commands, a group leaves time to replace dead holders (Gate).
 package renewal
 
 import (
-	"context"
 	"errors"
 	"time"
 )
@@ -34,13 +33,3 @@ func IsCommitted(wire []byte) bool { return string(wire) == CommittedWire }
 
 // ErrCommitted ends an early proposal that is committed, but waits for a slow command.
 var ErrCommitted = errors.New("the renewal is committed, but has not been applied yet")
-
-type earlyKey struct{}
-
-// Early sets whether a proposal in the lane for renewals may end with ErrCommitted.
-func Early(ctx context.Context, early bool) context.Context {
-	return context.WithValue(ctx, earlyKey{}, early)
-}
-
-// IsEarly returns what Early has set.
-func IsEarly(ctx context.Context) bool { return ctx.Value(earlyKey{}) == true }

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"coordd/internal/submit"
 	"coordd/internal/varint"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/replica/replicatest"
@@ -43,8 +44,9 @@ func TestRenewalsShareTheLaneBeforeFeatureVersion3(t *testing.T) {
 		s := NewSender(SenderConfig{NodeID: "n", Start: 1, RenewalLane: func() bool { return known }, Recheck: func() {}})
 		sink := &recorder{}
 		s.lead(sink)
-		ctx, cancel := context.WithCancel(WithRenewal(t.Context()))
-		_, _ = s.Propose(ctx, oneCmd("k x"), cancel)
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		_, _ = s.Submit(ctx, oneCmd("k x"), submit.Options{Renewal: true}).Wait()
 		if _, own := NodeOf(sink.last(t).Origin); own != known {
 			t.Errorf("the lane is known: %v, and used: %v", known, own)
 		}

@@ -1,4 +1,4 @@
-// Package proposal is the write path of a group, from Propose on any node to a log entry.
+// Package proposal is the write path of a group, from Submit on any node to a log entry.
 //
 // On every node a Sender numbers the commands, keeps them in an outbox until they are answered,
 // and streams them to the leader. After a leader change it resends all that is unanswered; package
@@ -14,7 +14,8 @@ import (
 	"time"
 
 	"coordd/internal/renewal"
-	"coordd/raftfsm/internal/batching"
+	"coordd/internal/submit"
+	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
@@ -72,64 +73,71 @@ type slot struct {
 	committed bool // the leader has said so, and owes nothing more until a slow command ends
 }
 
-// call is one proposal.
+// call is one proposal. It implements submit.Future.
 type call struct {
-	replies   [][]byte
-	left      int
-	pushed    bool          // some sink got it, so it may be applied
-	done      chan struct{} // closed when left is 0, or with the outbox
-	committed chan struct{} // closed when all its commands are; nil unless it is an early renewal
+	outbox    *outbox
+	ctx       context.Context
+	first     uint64           // sequence number
+	late      <-chan time.Time // a command that is sent after that would probably time out; may be nil
+	done      chan struct{}    // closed when left is 0, or with the outbox
+	committed wait.Signal      // all its commands are; nil unless it is an early renewal
+
+	// Guarded by outbox.mu.
+	replies [][]byte
+	left    int
+	pushed  bool // some sink got it, so it may be applied
 }
 
 func newOutbox(origin string, start uint64) *outbox {
 	return &outbox{origin: origin, start: start, base: 1}
 }
 
-// propose sends cmds, whose bytes it keeps, and waits for their replies. It calls queued, unless
-// that is nil, once they are numbered.
-func (o *outbox) propose(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
+// Submit implements submit.Log. An early renewal may end with renewal.ErrCommitted.
+func (o *outbox) Submit(ctx context.Context, cmds [][]byte, options submit.Options) submit.Future {
 	if exceeds(cmds, entry.MaxCommandBytes) {
-		return nil, ErrTooLarge
+		return submit.Failed(ErrTooLarge)
 	}
-	c := &call{replies: make([][]byte, len(cmds)), left: len(cmds), done: make(chan struct{})}
-	if renewal.IsEarly(ctx) {
-		c.committed = make(chan struct{})
+	c := &call{outbox: o, ctx: ctx, replies: make([][]byte, len(cmds)), left: len(cmds), done: make(chan struct{})}
+	if options.Early {
+		c.committed = wait.NewSignal()
 	}
-	committed := c.committed
-	closedLoop := batching.ClosedLoopCount(ctx, len(cmds))
+	closedLoop := 0
+	if options.ClosedLoop {
+		closedLoop = len(cmds)
+	}
 	o.mu.Lock()
+	defer o.mu.Unlock()
 	if o.closed {
-		o.mu.Unlock()
-		return nil, cluster.ErrUnavailable
+		return submit.Failed(cluster.ErrUnavailable)
 	}
-	first := o.base + uint64(len(o.slots))
+	c.first = o.base + uint64(len(o.slots))
 	for i, cmd := range cmds {
 		o.slots = append(o.slots, slot{call: c, at: int32(i), cmd: cmd})
 	}
 	o.send(cmds, closedLoop)
-	var late <-chan time.Time // a command that is sent after that would probably time out
 	if end, ok := ctx.Deadline(); ok && !c.pushed {
-		late = time.After(time.Until(end) / 4 * 3)
+		c.late = time.After(time.Until(end) / 4 * 3)
 	}
-	o.mu.Unlock()
-	if queued != nil {
-		queued()
-	}
+	return c
+}
+
+// Wait implements submit.Future.
+func (c *call) Wait() ([][]byte, error) {
 	for {
 		select {
 		case <-c.done:
 			if c.left == 0 {
 				return c.replies, nil
 			}
-		case <-committed:
+		case <-c.committed:
 			return nil, renewal.ErrCommitted
-		case <-late:
-			if late = nil; !o.throttled(c) {
+		case <-c.late:
+			if !c.outbox.throttled(c) {
 				continue
 			}
-		case <-ctx.Done():
+		case <-c.ctx.Done():
 		}
-		return o.abandon(c, first)
+		return c.outbox.abandon(c)
 	}
 }
 
@@ -145,14 +153,14 @@ func (o *outbox) throttled(c *call) bool {
 }
 
 // abandon empties a call's commands, so that a resend cannot apply them long after the client has gone.
-func (o *outbox) abandon(c *call, first uint64) ([][]byte, error) {
+func (o *outbox) abandon(c *call) ([][]byte, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if c.left == 0 {
 		return c.replies, nil
 	}
 	for i := range c.replies {
-		if at := int64(first) + int64(i) - int64(o.base); at >= 0 && o.slots[at].call == c {
+		if at := int64(c.first) + int64(i) - int64(o.base); at >= 0 && o.slots[at].call == c {
 			o.slots[at].cmd, o.slots[at].call = nil, nil
 		}
 	}
@@ -289,8 +297,7 @@ func (o *outbox) commit(start, next uint64) {
 		o.inFlight -= int(s.inFlight)
 		s.inFlight, s.committed = 0, true
 		if c := s.call; c != nil && c.committed != nil && int(s.at) == len(c.replies)-1 {
-			close(c.committed)
-			c.committed = nil
+			c.committed.Notify()
 		}
 	}
 	o.send(nil, 0)

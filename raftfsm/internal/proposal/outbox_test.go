@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"coordd/internal/submit"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
 )
@@ -44,7 +45,7 @@ func TestOutboxSendsTheUnansweredToTheNextLeader(t *testing.T) {
 		results := make(chan string, 3)
 		for _, cmd := range []string{"a", "b", "c"} {
 			go func() {
-				replies, err := o.propose(t.Context(), oneCmd(cmd), nil)
+				replies, err := o.Submit(t.Context(), oneCmd(cmd), submit.Options{}).Wait()
 				if err != nil {
 					results <- err.Error()
 					return
@@ -75,7 +76,7 @@ func TestOutboxTellsUnknownFromUnavailable(t *testing.T) {
 		o := newOutbox("n", 1)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := o.propose(ctx, oneCmd("a"), nil); !errors.Is(err, cluster.ErrUnavailable) {
+		if _, err := o.Submit(ctx, oneCmd("a"), submit.Options{}).Wait(); !errors.Is(err, cluster.ErrUnavailable) {
 			t.Fatalf("no leader at all: %v", err)
 		}
 		sink := &recorder{}
@@ -85,7 +86,7 @@ func TestOutboxTellsUnknownFromUnavailable(t *testing.T) {
 		}
 		ctx, cancel = context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := o.propose(ctx, oneCmd("b"), nil); !errors.Is(err, cluster.ErrUnknownOutcome) {
+		if _, err := o.Submit(ctx, oneCmd("b"), submit.Options{}).Wait(); !errors.Is(err, cluster.ErrUnknownOutcome) {
 			t.Fatalf("pushed and not answered: %v", err)
 		}
 	})
@@ -96,7 +97,7 @@ func TestOutboxRefusesWhatFitsNoEntry(t *testing.T) {
 	o, sink := newOutbox("n", 1), &recorder{}
 	o.retarget(sink)
 	small, large := []byte("a"), make([]byte, entry.MaxCommandBytes+1)
-	if _, err := o.propose(t.Context(), [][]byte{small, large}, nil); !errors.Is(err, ErrTooLarge) {
+	if _, err := o.Submit(t.Context(), [][]byte{small, large}, submit.Options{}).Wait(); !errors.Is(err, ErrTooLarge) {
 		t.Fatal(err)
 	}
 	if len(sink.got) != 0 || len(o.slots) != 0 {
@@ -114,7 +115,7 @@ func TestOutboxAsksAgainForWhatASnapshotHid(t *testing.T) {
 		done := make(chan error, 2)
 		for _, cmd := range []string{"a", "b"} {
 			go func() {
-				_, err := o.propose(t.Context(), oneCmd(cmd), nil)
+				_, err := o.Submit(t.Context(), oneCmd(cmd), submit.Options{}).Wait()
 				done <- err
 			}()
 			synctest.Wait()
@@ -145,7 +146,7 @@ func TestOutboxHoldsBackWhatTheLeaderCannotCommitSoon(t *testing.T) {
 		for i := range calls {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Duration(i+1)*time.Second)
 			defer cancel()
-			go func() { _, errs[i] = o.propose(ctx, [][]byte{make([]byte, each)}, nil) }()
+			go func() { _, errs[i] = o.Submit(ctx, [][]byte{make([]byte, each)}, submit.Options{}).Wait() }()
 			synctest.Wait()
 		}
 		if s := sink.last(t); s.Next() != 5 {
@@ -181,7 +182,7 @@ func TestOutboxLeavesABusyLeaderAlone(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		ask := func(cmd string) {
-			go o.propose(ctx, oneCmd(cmd), nil)
+			go func() { o.Submit(ctx, oneCmd(cmd), submit.Options{}).Wait() }()
 			synctest.Wait()
 		}
 		ask("long")
@@ -210,7 +211,7 @@ func TestOutboxAcknowledgesLargeRepliesAtOnce(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			o, sink := newOutbox("n", 1), &recorder{}
 			o.retarget(sink)
-			go o.propose(t.Context(), oneCmd("get"), nil)
+			go func() { o.Submit(t.Context(), oneCmd("get"), submit.Options{}).Wait() }()
 			synctest.Wait()
 			o.resolve(1, 1, [][]byte{make([]byte, size)})
 			if acked := sink.last(t).Acked == 2; acked != wantAck {
@@ -232,7 +233,7 @@ func TestOutboxSendsAfterRepliesInAnyOrder(t *testing.T) {
 				o, sink := newOutbox("n", 1), &recorder{}
 				o.retarget(sink)
 				propose := func() {
-					go o.propose(t.Context(), oneCmd("command"), nil)
+					go func() { o.Submit(t.Context(), oneCmd("command"), submit.Options{}).Wait() }()
 					synctest.Wait()
 				}
 				for range order {

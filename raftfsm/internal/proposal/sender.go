@@ -8,18 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"coordd/internal/submit"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/rpc"
 	"coordd/raftfsm/peer"
 )
-
-type renewalKey struct{}
-
-// WithRenewal marks the context of a small proposal that keeps a lock or lease alive.
-func WithRenewal(ctx context.Context) context.Context {
-	return context.WithValue(ctx, renewalKey{}, true)
-}
 
 const (
 	renewalSuffix = "/r"            // follows the node ID in the origin of renewals
@@ -63,17 +57,18 @@ func NewSender(cfg SenderConfig) *Sender {
 	return s
 }
 
-// Propose returns the replies of cmds once they are applied. It calls queued, unless that is nil,
-// before it starts to wait.
-func (s *Sender) Propose(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	if ctx.Value(renewalKey{}) == nil || exceeds(cmds, renewalBytes) || !s.renewing.Load() && !s.cfg.RenewalLane() {
-		return s.commands.outbox.propose(ctx, cmds, queued)
+// Submit implements submit.Log.
+func (s *Sender) Submit(ctx context.Context, cmds [][]byte, options submit.Options) submit.Future {
+	if !options.Renewal || exceeds(cmds, renewalBytes) || !s.hasRenewalLane() {
+		return s.commands.outbox.Submit(ctx, cmds, options)
 	}
 	if !s.renewing.Swap(true) {
 		s.cfg.Recheck()
 	}
-	return s.renewals.outbox.propose(ctx, cmds, queued)
+	return s.renewals.outbox.Submit(ctx, cmds, options)
 }
+
+func (s *Sender) hasRenewalLane() bool { return s.renewing.Load() || s.cfg.RenewalLane() }
 
 // Follow connects to the group's leader, unless that is the zero Member or this node.
 func (s *Sender) Follow(leader cluster.Member) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/submit"
 	"coordd/internal/testhook"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
@@ -67,17 +68,12 @@ func (r *Route) recheck() {
 	}
 }
 
-// Propose is Group.Propose.
-func (r *Route) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
-	return r.ProposeNotify(ctx, cmds, nil)
-}
-
-// ProposeNotify is Group.ProposeNotify.
-func (r *Route) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
+// Submit queues commands for the group's leader. It implements submit.Log.
+func (r *Route) Submit(ctx context.Context, cmds [][]byte, options submit.Options) submit.Future {
 	if trace := r.table.cfg.Trace; trace != nil {
 		trace(testhook.Proposed, r.ID, cmds)
 	}
-	return r.sender.Propose(ctx, cmds, queued)
+	return r.sender.Submit(ctx, cmds, options)
 }
 
 // Ready reports whether commands would reach a leader now.

@@ -149,7 +149,7 @@ func (n *Node) transactionConfig() crossgroup.Config {
 		Cluster: n.raft.Cluster, Table: n.commandTable, Budget: n.budget.Bytes, MaxStep: maxCommand + 1<<20,
 		HasLeader:      shards.ByIndex(func(id int) bool { return n.raft.HasLeader(id) }),
 		Leads:          shards.ByIndex(func(id int) bool { return n.raft.Leads(id) }),
-		RequestTimeout: n.settings.RequestTimeout, Unavailable: raftfsm.ErrUnavailable, Renewal: raftfsm.Renewal,
+		RequestTimeout: n.settings.RequestTimeout, Unavailable: raftfsm.ErrUnavailable,
 		FeatureVersion: func() int { return n.raft.RegistryFeatureVersion() },
 		ScriptOrigin:   shard.RelayPrefix + n.observed.Origin(),
 		Evaluated: func(e *commands.Effects) {

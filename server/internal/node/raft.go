@@ -119,7 +119,7 @@ func (n *Node) metaChanged(name, value string) {
 // buildEffects connects the consumers of effects.
 func (n *Node) buildEffects() {
 	n.leases = lease.NewFollower(lease.FollowerConfig{
-		Cluster: n.raft.Cluster, RequestTimeout: n.settings.RequestTimeout, Renewal: raftfsm.Renewal,
+		Cluster: n.raft.Cluster, RequestTimeout: n.settings.RequestTimeout,
 		Term: shards.ByIndex(func(id int) uint64 {
 			if r, ok := n.raft.Replica(id); ok && !n.topology.IsIdle(id) { // an idle group has no attachments
 				return r.Raft.LeaderTerm()

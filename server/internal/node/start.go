@@ -141,7 +141,6 @@ func (s *startup) startComponents() (err error) {
 		Cluster:        groups,
 		RequestTimeout: s.settings.RequestTimeout,
 		Unavailable:    raftfsm.ErrUnavailable,
-		Renewal:        raftfsm.Renewal,
 	})
 	s.startEviction()
 	if warning := s.status.Warning(); warning != "" {

@@ -8,13 +8,15 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/longlock"
-	"coordd/internal/renewal"
+	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 )
 
 // retryPause separates attempts while a replica opens or closes.
 const retryPause = 2 * time.Millisecond
+
+var _ submit.Log = (*group)(nil)
 
 // group implements shard.Group.
 type group struct {
@@ -54,15 +56,20 @@ func (g *group) local() (*replica, *raftfsm.Group) {
 	return nil, nil
 }
 
+func (g *group) Submit(ctx context.Context, cmds [][]byte, options submit.Options) submit.Future {
+	future := g.route().Submit(ctx, cmds, options)
+	if !options.Early {
+		return future
+	}
+	return submit.Func(func() ([][]byte, error) { return g.awaitEarly(ctx, cmds, future) })
+}
+
 func (g *group) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
-	return g.ProposeNotify(ctx, cmds, nil)
+	return g.Submit(ctx, cmds, submit.Options{}).Wait()
 }
 
 func (g *group) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	if renewal.IsEarly(ctx) {
-		return g.proposeEarly(ctx, cmds, queued)
-	}
-	return g.route().ProposeNotify(ctx, cmds, queued)
+	return submit.Notify(ctx, g, cmds, submit.Options{}, queued)
 }
 
 func (g *group) Engine() *commands.Engine {

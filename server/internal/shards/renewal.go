@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/renewal"
+	"coordd/internal/submit"
 	"coordd/internal/varint"
 	"coordd/raftfsm"
 	"coordd/store"
@@ -31,17 +32,13 @@ func (c *Cluster) announceStall(stalled int, notice renewal.Notice) {
 		if pauses && id == stalled { // it takes the stall for an outage
 			continue
 		}
-		go func() { // ends with its timeout
-			ctx, cancel := context.WithTimeout(context.Background(), renewal.Timeout)
-			defer cancel()
-			_, _ = c.Shard(id).Propose(raftfsm.Renewal(ctx), cmds) // the next one follows soon
-		}()
+		submit.Post(context.Background(), raft.Route(uint32(id)), renewal.Timeout, cmds, submit.Options{Renewal: true})
 	}
 }
 
-// proposeEarly is ProposeNotify for early renewals.
-func (g *group) proposeEarly(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	replies, err := g.route().ProposeNotify(ctx, cmds, queued)
+// awaitEarly returns the replies to early renewals.
+func (g *group) awaitEarly(ctx context.Context, cmds [][]byte, future submit.Future) ([][]byte, error) {
+	replies, err := future.Wait()
 	// The entries before a committed renewal may take its slot away, and then only apply can tell.
 	if err == renewal.ErrCommitted && g.cluster.cfg.KeepsSlots(ctx, g.id) {
 		if replies, err := g.earlyReplies(ctx, cmds); err == nil {
@@ -49,7 +46,7 @@ func (g *group) proposeEarly(ctx context.Context, cmds [][]byte, queued func()) 
 		}
 	}
 	if err == renewal.ErrCommitted {
-		replies, err = g.route().ProposeNotify(renewal.Early(ctx, false), cmds, nil)
+		replies, err = g.route().Submit(ctx, cmds, submit.Options{Renewal: true}).Wait()
 	}
 	if err != nil || !slices.ContainsFunc(replies, renewal.IsCommitted) {
 		return replies, err

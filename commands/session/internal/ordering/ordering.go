@@ -13,7 +13,6 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/session/internal/txn"
-	"coordd/commands/shard"
 	"coordd/commands/trait"
 	"coordd/internal/arrival"
 )
@@ -170,15 +169,8 @@ func (t *Turn) PassWhenQueued(last uint64, proposals int) {
 	t.unqueued.Store(int32(proposals))
 }
 
-// Propose makes one of those proposals. It is safe for concurrent use.
-func (t *Turn) Propose(ctx context.Context, g shard.Group, cmds [][]byte) ([][]byte, error) {
-	if t.unqueued.Load() <= 0 {
-		return g.Propose(ctx, cmds)
-	}
-	return g.ProposeNotify(ctx, cmds, t.ProposalQueued)
-}
-
-// ProposalQueued reports that other connections need no longer wait for one of the proposals.
+// ProposalQueued reports that other connections need no longer wait for one of those proposals. It is
+// safe for concurrent use.
 func (t *Turn) ProposalQueued() {
 	if t.unqueued.Add(-1) == 0 {
 		t.Queued()

@@ -1,0 +1,69 @@
+package submit
+
+import (
+	"context"
+	"sync"
+)
+
+// Notifier is a log in the released API, such as shard.Group, to which no method can be added.
+type Notifier interface {
+	ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) (replies [][]byte, err error)
+}
+
+// Marks pass Options to a Notifier, which takes them in its context. Each may be nil.
+type Marks struct {
+	Renewal, ClosedLoop func(context.Context) context.Context
+}
+
+// Adapt returns log itself if it is a Log, as the server's groups are, and otherwise an adapter.
+func Adapt(log Notifier, marks Marks) Log {
+	if native, ok := log.(Log); ok {
+		return native
+	}
+	return adapter{log, marks}
+}
+
+type adapter struct {
+	log   Notifier
+	marks Marks
+}
+
+// Submit implements Log. Wait raises a panic of the log again.
+func (a adapter) Submit(ctx context.Context, cmds [][]byte, options Options) Future {
+	if options.Renewal && a.marks.Renewal != nil {
+		ctx = a.marks.Renewal(ctx)
+	}
+	if options.ClosedLoop && a.marks.ClosedLoop != nil {
+		ctx = a.marks.ClosedLoop(ctx)
+	}
+	var (
+		replies [][]byte
+		err     error
+		fault   any
+	)
+	queued, done := make(chan struct{}), make(chan struct{})
+	notify := sync.OnceFunc(func() { close(queued) })
+	go func() { // ends with ctx
+		defer close(done)
+		defer notify()
+		defer func() { fault = recover() }()
+		replies, err = a.log.ProposeNotify(ctx, cmds, notify)
+	}()
+	<-queued
+	return Func(func() ([][]byte, error) {
+		<-done
+		if fault != nil {
+			panic(fault)
+		}
+		return replies, err
+	})
+}
+
+// Notify implements Notifier on a Log. queued may be nil.
+func Notify(ctx context.Context, log Log, cmds [][]byte, options Options, queued func()) ([][]byte, error) {
+	future := log.Submit(ctx, cmds, options)
+	if _, refused := future.(failed); !refused && queued != nil {
+		queued()
+	}
+	return future.Wait()
+}
