@@ -1,5 +1,7 @@
 package store
 
+import "coordd/store/internal/trie"
+
 // A creations has 64 pages of 256 places: 128 kB when all are in use. Of a
 // thousand keys made between WATCH and EXEC, one shares the place of a watched
 // key with a probability of 6 %.
@@ -37,6 +39,27 @@ func (s *Store) remade(db *database, pos, change uint64) {
 		s.made.set(&s.mine, bucket(db.number, pos), change)
 		if s.slots.served != nil {
 			s.slots.created.set(&s.mineBySlot, uint64(slotAt(pos)), change)
+		}
+	}
+}
+
+// noteSwapped notes that the keys of two databases were made in them, since a second swap or a deletion
+// may remove them again. Many keys would fill most places anyway, so they are not visited.
+func (tx *Tx) noteSwapped(other *Tx) {
+	change := tx.nextVersion()
+	keys := trie.Len(&tx.db.keys) + trie.Len(&other.db.keys)
+	switch {
+	case tx.FeatureVersion() < FeatureV6:
+		tx.s.remadeAll(change)
+	case tx.db.number >= Databases: // its keys cannot be watched
+	case keys > creationBuckets:
+		tx.s.remadeAll(change)
+	default:
+		for _, db := range []*database{tx.db, other.db} {
+			trie.Ascend(&db.keys, 0, func(pos uint64, _ *entry) bool {
+				tx.s.remade(db, pos, change)
+				return true
+			})
 		}
 	}
 }

@@ -104,3 +104,20 @@ func TestBadCreationsAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestSwapKeepsTheVersionOfAKeyInNeitherDatabase(t *testing.T) {
+	for feature, changes := range map[int]bool{FeatureV5: true, FeatureV6: false} {
+		s := New(testSlot)
+		s.SetFeatureVersion(feature)
+		tx := s.Begin(1, 10)
+		tx.Set("ours", "v")
+		tx.On(5).Set("theirs", "v")
+		tx.Done()
+		versions := func() [3]uint64 { return [...]uint64{tx.Version("k"), tx.On(5).Version("k"), tx.On(7).Version("ours")} }
+		before := versions()
+		tx.Swap(tx.On(5))
+		if after := versions(); (after != before) != changes {
+			t.Errorf("feature version %d: %x after %x", feature, after, before)
+		}
+	}
+}

@@ -52,7 +52,11 @@ func quit(c *commands.Client, _ []string) resp.Reply {
 }
 
 func (a *admin) reset(c *commands.Client, _ []string) resp.Reply {
+	skipped := c.State().Quiet == commands.QuietForOne
 	c.Reset(a.Users.Open())
+	if skipped { // CLIENT REPLY SKIP applies to RESET too
+		c.Change(func(s *commands.ClientState) { s.Quiet = commands.QuietForOne })
+	}
 	a.Users.Enter(c)
 	return resp.Simple("RESET")
 }

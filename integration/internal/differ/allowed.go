@@ -27,7 +27,6 @@ func allowances() []allowance {
 		{"last-digit-of-distance", lastDigit},
 		{"unsaid-changes", unsaidChanges},
 		{"unchanging-writes", unchangingWrites},
-		{"swapping-changes-all", swappingChanges},
 		{"second-store", secondStore},
 		{"index-of-32-bits", shortIndex},
 		{"no-negative-zero", noNegativeZero},
@@ -61,7 +60,6 @@ type history struct {
 	halfAdded bool // PFADD has found that a value is damaged
 	unsaid    bool // something may have been changed that Redis does not tell WATCH
 	unchanged bool // something may have been left as it was that Redis tells WATCH of
-	swapped   bool // there was a SWAPDB
 	claimed   bool // there was an XCLAIM or XAUTOCLAIM for a consumer that nobody had made
 }
 
@@ -163,10 +161,6 @@ func idBelowDeleted(_ history, args []string, redis, coordd Node) bool {
 
 func staleErrno(_ history, args []string, redis, _ Node) bool {
 	return strings.HasPrefix(name(args), "sort") && strings.HasPrefix(redis.Text, "ERR One or more scores can't be converted into double")
-}
-
-func swappingChanges(h history, args []string, redis, coordd Node) bool {
-	return h.swapped && name(args) == "exec" && coordd.Null && !redis.Null
 }
 
 // consumerMade lets anything be told of the consumers of streams.

@@ -157,7 +157,6 @@ func (c *comparer) follow(args []string, redis []byte) (queued [][]string) {
 	c.unsaid = c.unsaid || slices.ContainsFunc(args, func(arg string) bool { return unsaidWords[strings.ToLower(arg)] })
 	c.unchanged = c.unchanged || slices.ContainsFunc(args, func(arg string) bool { return unchangingWords[strings.ToLower(arg)] })
 	c.foreseen = c.foreseen || addsMany(args) || addsMany(forwards(args))
-	c.swapped = c.swapped || name(args) == "swapdb"
 	c.claimed = c.claimed || claimsForStranger(args) || claimsForStranger(forwards(args))
 	c.halfAdded = c.halfAdded || bytes.Contains(redis, []byte("Corrupted HLL"))
 	c.sorted = c.sorted || strings.HasPrefix(name(args), "sort") || strings.HasPrefix(name(forwards(args)), "sort")
