@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/internal/once"
 	"coordd/internal/resputil"
 	"coordd/resp"
@@ -27,16 +28,16 @@ func (u *Users) specs() []commands.Spec {
 	return []commands.Spec{
 		{Name: "acl", Arity: -2, Since: "6.0.0", Summary: "Manages users and their permissions."},
 		{Name: "acl|cat", Arity: -2, Flags: local, Since: "6.0.0", Syntax: "[category]", Summary: "Lists the categories of commands, or the commands of one.", Conn: u.cat},
-		{Name: "acl|deluser", Arity: -3, Flags: hidden, Since: "6.0.0", Syntax: "username [username ...]", Summary: "Deletes users and closes their connections.", Conn: u.delUser},
+		{Name: "acl|deluser", Arity: -3, Flags: hidden, Traits: trait.NeedsQuorum, Since: "6.0.0", Syntax: "username [username ...]", Summary: "Deletes users and closes their connections.", Conn: u.delUser},
 		{Name: "acl|dryrun", Arity: -4, Flags: hidden, Since: "7.0.0", Syntax: "username command [arg [arg ...]]", Summary: "Checks whether a user may run a command.", Conn: u.dryRun},
 		{Name: "acl|genpass", Arity: -2, Flags: local, Since: "6.0.0", Syntax: "[bits]", Summary: "Generates a random password.", Conn: genPass},
 		{Name: "acl|getuser", Arity: 3, Flags: hidden, Since: "6.0.0", Syntax: "username", Summary: "Describes a user.", Conn: u.getUser},
 		{Name: "acl|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "6.0.0", Summary: "Lists the subcommands.", Conn: u.help},
 		{Name: "acl|list", Arity: 2, Flags: hidden, Since: "6.0.0", Summary: "Lists the users with their rules.", Conn: u.list},
-		{Name: "acl|load", Arity: 2, Flags: hidden, Since: "6.0.0", Summary: "Replaces the users of the cluster by those in this node's aclfile.", Conn: u.load},
+		{Name: "acl|load", Arity: 2, Flags: hidden, Traits: trait.NeedsQuorum, Since: "6.0.0", Summary: "Replaces the users of the cluster by those in this node's aclfile.", Conn: u.load},
 		{Name: "acl|log", Arity: -2, Flags: hidden, Since: "6.0.0", Syntax: "[count | RESET]", Summary: "Lists this node's recent ACL denials.", Conn: u.showLog},
 		{Name: "acl|save", Arity: 2, Flags: hidden, Since: "6.0.0", Summary: "Writes the users into this node's aclfile.", Conn: u.save},
-		{Name: "acl|setuser", Arity: -3, Flags: hidden, Since: "6.0.0", Syntax: "username [rule [rule ...]]", Summary: "Creates a user or changes its rules.", Conn: u.setUser},
+		{Name: "acl|setuser", Arity: -3, Flags: hidden, Traits: trait.NeedsQuorum, Since: "6.0.0", Syntax: "username [rule [rule ...]]", Summary: "Creates a user or changes its rules.", Conn: u.setUser},
 		{Name: "acl|users", Arity: 2, Flags: hidden, Since: "6.0.0", Summary: "Lists the names of the users.", Conn: u.names},
 		{Name: "acl|whoami", Arity: 2, Flags: local, Since: "6.0.0", Summary: "Returns the name of the connection's user.", Conn: whoAmI},
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
@@ -15,7 +16,7 @@ import (
 // debug is one row, as in Redis: its words are no subcommands.
 func (a *admin) debug() []commands.Spec {
 	return []commands.Spec{
-		{Name: "debug", Arity: -2, Flags: hidden, Since: "1.0.0", Syntax: "word [arg [arg ...]]", Summary: "Subcommands for testing clients, behind enable-debug-command.", Conn: a.debugCommand},
+		{Name: "debug", Arity: -2, Flags: hidden, Traits: trait.NeedsQuorum, Since: "1.0.0", Syntax: "word [arg [arg ...]]", Summary: "Subcommands for testing clients, behind enable-debug-command.", Conn: a.debugCommand},
 	}
 }
 

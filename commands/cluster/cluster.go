@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -100,9 +101,9 @@ func (c *cluster) offered() []commands.Spec {
 		{Name: "asking", Arity: 1, Flags: commands.Fast, Categories: []string{"connection"}, Since: "3.0.0", Summary: "Has no effect, because slots move without ASK redirects.", Conn: asking},
 		{Name: "cluster", Arity: -2, Since: "3.0.0", Summary: "Inspects and manages nodes and slots in the manner of Redis Cluster."},
 		{Name: "cluster|count-failure-reports", Arity: 3, Flags: hidden | commands.NonDeterministic, Since: "3.0.0", Syntax: "node-id", Summary: "Counts the other nodes that report a node as failed: always 0, since nodes do not vote on that.", Conn: c.failureReports},
-		{Name: "cluster|countkeysinslot", Arity: 3, Flags: stale, Since: "3.0.0", Syntax: "slot", Summary: "Counts the keys of a slot in the connection's database.", Conn: c.countKeys},
-		{Name: "cluster|forget", Arity: 3, Flags: hidden, Since: "3.0.0", Syntax: "node-id", Summary: "Removes a node from the cluster permanently.", Conn: c.forget},
-		{Name: "cluster|getkeysinslot", Arity: 4, Flags: varying, Since: "3.0.0", Syntax: "slot count", Summary: "Lists some keys of a slot in the connection's database.", Conn: c.getKeys},
+		{Name: "cluster|countkeysinslot", Arity: 3, Flags: stale, Traits: trait.NeedsQuorum, Since: "3.0.0", Syntax: "slot", Summary: "Counts the keys of a slot in the connection's database.", Conn: c.countKeys},
+		{Name: "cluster|forget", Arity: 3, Flags: hidden, Traits: trait.NeedsQuorum, Since: "3.0.0", Syntax: "node-id", Summary: "Removes a node from the cluster permanently.", Conn: c.forget},
+		{Name: "cluster|getkeysinslot", Arity: 4, Flags: varying, Traits: trait.NeedsQuorum, Since: "3.0.0", Syntax: "slot count", Summary: "Lists some keys of a slot in the connection's database.", Conn: c.getKeys},
 		{Name: "cluster|help", Arity: 2, Flags: stale | commands.Loading, Since: "5.0.0", Summary: "Lists the subcommands.", Conn: c.help},
 		{Name: "cluster|info", Arity: 2, Flags: varying, Since: "3.0.0", Summary: "Returns the state of the cluster.", Conn: c.info},
 		{Name: "cluster|keyslot", Arity: 3, Flags: stale, Since: "3.0.0", Syntax: "key", Summary: "Returns the slot of a key.", Conn: keySlot},

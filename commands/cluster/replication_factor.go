@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 )
 
@@ -19,7 +20,7 @@ func (c *cluster) placement() []commands.Spec {
 		return nil
 	}
 	return []commands.Spec{{
-		Name: "cluster|replication-factor", Arity: -2, Flags: hidden | commands.NoScript | commands.SinceV2, Since: "coordd", Syntax: "[count | ALL]",
+		Name: "cluster|replication-factor", Arity: -2, Flags: hidden | commands.NoScript | commands.SinceV2, Traits: trait.NeedsQuorum, Since: "coordd", Syntax: "[count | ALL]",
 		Summary: "Sets or returns the number of nodes that hold each group; 0 means all. Replicas move in the background.", Conn: c.replicationFactor,
 	}}
 }

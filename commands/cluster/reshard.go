@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/ring"
@@ -28,7 +29,7 @@ func (c *cluster) resharding() []commands.Spec {
 		return nil
 	}
 	return []commands.Spec{{
-		Name: "cluster|reshard", Arity: -3, Flags: hidden | commands.NoScript | commands.SinceV2, Since: "coordd", Syntax: "<" + reshardSyntax + ">",
+		Name: "cluster|reshard", Arity: -3, Flags: hidden | commands.NoScript | commands.SinceV2, Traits: trait.NeedsQuorum, Since: "coordd", Syntax: "<" + reshardSyntax + ">",
 		Summary: "Previews, starts, cancels or reports a change of the number of groups, as JSON.", Conn: c.reshard,
 	}}
 }

@@ -71,7 +71,7 @@ func (w *words) config() []commands.Spec {
 		{Name: "config|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "5.0.0", Summary: "Lists the subcommands.", Conn: w.help},
 		{Name: "config|resetstat", Arity: 2, Flags: hidden, Traits: trait.ShowsApplied, Since: "2.0.0", Summary: "Resets this node's statistics.", Conn: w.resetStat},
 		{Name: "config|rewrite", Arity: 2, Flags: hidden, Since: "2.8.0", Summary: "Saves the settings that were changed on this node to its config file.", Conn: w.rewrite},
-		{Name: "config|set", Arity: -4, Flags: hidden, Since: "2.0.0", Syntax: "parameter value [parameter value ...]", Summary: "Changes settings atomically.", Conn: w.set},
+		{Name: "config|set", Arity: -4, Flags: hidden, Traits: trait.NeedsQuorum, Since: "2.0.0", Syntax: "parameter value [parameter value ...]", Summary: "Changes settings atomically.", Conn: w.set},
 	}
 }
 

@@ -46,14 +46,15 @@ func Commands(cfg Config) commands.Group {
 		},
 		{
 			Name: "lease|renew", Arity: 3, Flags: commands.Write | commands.Fast | byID, Traits: trait.Lease | trait.Renews, Keys: id, Data: h.renew,
-			Syntax: "id [EARLY]", Summary: "Restarts the TTL of a lease and returns it.",
+			EarlySince: func([]string) int { return store.FeatureV5 },
+			Syntax:     "id [EARLY]", Summary: "Restarts the TTL of a lease and returns it.",
 		},
 		{
 			Name: "lease|revoke", Arity: 3, Flags: commands.Write | byID, Traits: trait.Lease | trait.FollowsLease, Keys: id, Data: h.revoke,
 			Syntax: "id", Summary: "Ends a lease and all that is attached to it.",
 		},
 		{
-			Name: "lease|info", Arity: 3, Flags: commands.Read | commands.NonDeterministic | byID, Traits: trait.Lease | trait.FollowsLease, Keys: id, Data: h.info,
+			Name: "lease|info", Arity: 3, Flags: commands.Read | commands.NonDeterministic | byID, Traits: trait.Lease | trait.FollowsLease | trait.UsesAttachments, Keys: id, Data: h.info,
 			Syntax: "id", Summary: "Returns a lease's name, user, time left and attachments.",
 		},
 		{

@@ -2,6 +2,7 @@ package observe
 
 import (
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 )
 
@@ -21,7 +22,7 @@ func (r *Recorder) Groups() []commands.Group {
 		{Name: "latency|history", Arity: 3, Flags: varied, Since: "2.8.13", Syntax: "event", Summary: "Returns the recorded latency samples of an event.", Conn: r.latencyHistory},
 		{Name: "latency|latest", Arity: 2, Flags: varied, Since: "2.8.13", Summary: "Returns the latest sample of every event.", Conn: r.latencyLatest},
 		{Name: "latency|reset", Arity: -2, Flags: hidden, Since: "2.8.13", Syntax: "[event [event ...]]", Summary: "Deletes the samples of events.", Conn: r.latencyReset},
-		{Name: "monitor", Arity: 1, Flags: hidden, Since: "1.0.0", Summary: "Streams every command that this node's clients send.", Conn: r.monitor},
+		{Name: "monitor", Arity: 1, Flags: hidden, Traits: trait.NeedsQuorum, Since: "1.0.0", Summary: "Streams every command that this node's clients send.", Conn: r.monitor},
 		{Name: "slowlog", Arity: -2, Since: "2.2.12", Summary: "Inspects the slow log."},
 		{Name: "slowlog|get", Arity: -2, Flags: log | commands.NonDeterministic, Since: "2.2.12", Syntax: "[count]", Summary: "Returns the latest entries of the slow log.", Conn: r.slowGet},
 		{Name: "slowlog|help", Arity: 2, Flags: always, Since: "6.2.0", Summary: "Lists the subcommands.", Conn: r.help("slowlog")},

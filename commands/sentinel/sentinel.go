@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -55,7 +56,7 @@ func (s *sentinel) offered() []commands.Spec {
 	return []commands.Spec{
 		{Name: "sentinel", Arity: -2, Flags: admin, Since: "2.8.4", Summary: "Reports the master and its replicas in the manner of Redis Sentinel."},
 		{Name: "sentinel|ckquorum", Arity: 3, Flags: admin, Since: "2.8.4", Syntax: "master-name", Summary: "Checks whether enough nodes are reachable to elect a leader.", Conn: s.named(s.ckQuorum)},
-		{Name: "sentinel|failover", Arity: 3, Flags: admin, Since: "2.8.4", Syntax: "master-name", Summary: "Makes another node the master.", Conn: s.named(s.failover)},
+		{Name: "sentinel|failover", Arity: 3, Flags: admin, Traits: trait.NeedsQuorum, Since: "2.8.4", Syntax: "master-name", Summary: "Makes another node the master.", Conn: s.named(s.failover)},
 		{Name: "sentinel|get-master-addr-by-name", Arity: 3, Flags: admin, Since: "2.8.4", Syntax: "master-name", Summary: "Returns host and port of the master.", Conn: s.masterAddr},
 		{Name: "sentinel|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "6.2.0", Summary: "Lists the subcommands.", Conn: s.help},
 		{Name: "sentinel|info-cache", Arity: -3, Flags: admin, Since: "3.2.0", Syntax: "master-name [master-name ...]", Summary: "Returns the INFO of this node only.", Conn: s.infoCache},

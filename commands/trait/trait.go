@@ -71,4 +71,13 @@ const (
 	Streaming // keeps the elements that it reads only in a reply builder, or charges for them itself
 
 	NamesZone // may name a time zone, which is resolved before it is logged
+
+	// The keys of a blocking command.
+	MovesElement // it waits on the first; the second is the destination
+	CountsKeys   // their number precedes them
+	ReadsStreams // an ID for each follows them
+
+	InspectsKey     // reports how a key is stored or used, which a copy of it does not show
+	UsesAttachments // shows or copies those attachments to leases that its user may see
+	NeedsQuorum     // a local command that commits a change, or confirms a read
 )

@@ -32,6 +32,9 @@ type Spec struct {
 	// trait.CheapWrite. All other commands are assumed to be so.
 	Unbounded func(args []string) bool
 
+	// EarlySince, if set, returns the feature version from which the option EARLY may follow args, or 0.
+	EarlySince func(args []string) int
+
 	// KeyMode is what the command does with its keys, as Redis's key flags. ACL key permissions
 	// derive from it. The default is "RW access update" for a Write, and otherwise "RO access".
 	KeyMode string

@@ -15,6 +15,7 @@ import (
 	"coordd/commands/acl"
 	"coordd/commands/admin"
 	"coordd/commands/crossgroup"
+	"coordd/commands/trait"
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/server/internal/frozen"
@@ -113,13 +114,13 @@ func (s *Service) writeBackup(w io.Writer) error {
 func (s *Service) Specs() commands.Group {
 	const flags = commands.Exports | commands.SinceV2 | commands.Admin | commands.NoScript | commands.NoMulti
 	return commands.Group{Name: "server", Specs: []commands.Spec{{
-		Name: "dumpall", Arity: 2, Flags: flags, Since: "coordd", Conn: s.dumpAll,
+		Name: "dumpall", Arity: 2, Flags: flags, Traits: trait.NeedsQuorum, Since: "coordd", Conn: s.dumpAll,
 		Syntax: "STREAM", Summary: "Streams a backup of the whole cluster, for coordd backup.",
 	}, {
 		Name: "replconf", Arity: -1, Flags: flags, Since: "3.0.0", Conn: replconf,
 		Syntax: "[option value [option value ...]]", Summary: "Sets the options of the next SYNC.",
 	}, {
-		Name: "sync", Arity: 1, Flags: flags, Since: "1.0.0", Conn: s.sendRDB,
+		Name: "sync", Arity: 1, Flags: flags, Traits: trait.NeedsQuorum, Since: "1.0.0", Conn: s.sendRDB,
 		Summary: "Sends the data of the whole cluster as an RDB file.",
 	}}}
 }

@@ -22,8 +22,9 @@ var Specs = []core.Spec{
 	},
 	{
 		Name: "extend", Arity: 5, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: extend,
-		Syntax:  "list ticket PX ms [EARLY]",
-		Summary: "Resets the timeout of a reservation.",
+		EarlySince: func([]string) int { return store.FeatureV5 },
+		Syntax:     "list ticket PX ms [EARLY]",
+		Summary:    "Resets the timeout of a reservation.",
 	},
 	{
 		Name: "nack", Arity: -3, Flags: core.Write | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: nack,

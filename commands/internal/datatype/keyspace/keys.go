@@ -11,7 +11,7 @@ import (
 // GenericGroup holds the commands on keys of any type.
 var GenericGroup = core.Group{Name: "generic", Specs: []core.Spec{
 	{
-		Name: "copy", Arity: -3, Flags: core.Write | core.DenyOOM, Traits: trait.AddsData, Keys: core.TwoKeys, Since: "6.2.0", Data: copyKey,
+		Name: "copy", Arity: -3, Flags: core.Write | core.DenyOOM, Traits: trait.AddsData | trait.UsesAttachments, Keys: core.TwoKeys, Since: "6.2.0", Data: copyKey,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyRead), core.KeyAt(2, core.KeyOverwrite)},
 		Syntax:    "source destination [DB destination-db] [REPLACE]",
 		Summary:   "Copies a key.",
@@ -57,7 +57,7 @@ var GenericGroup = core.Group{Name: "generic", Specs: []core.Spec{
 		Summary: "Moves a key to another database.",
 	},
 	{
-		Name: "object", Arity: -2, Since: "2.2.3",
+		Name: "object", Arity: -2, Traits: trait.InspectsKey, Since: "2.2.3",
 		Summary: "Inspects how a value is stored.",
 	},
 	{

@@ -32,8 +32,9 @@ var MemberExpirySpecs = []core.Spec{
 	},
 	{
 		Name: "pexpiremember", Arity: 4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: pexpireMember,
-		Syntax:  "key member milliseconds [LEASE id [EARLY]]",
-		Summary: "Sets or renews the TTL of a set, sorted set or hash member in milliseconds.",
+		EarlySince: earlyWithLease,
+		Syntax:     "key member milliseconds [LEASE id [EARLY]]",
+		Summary:    "Sets or renews the TTL of a set, sorted set or hash member in milliseconds.",
 	},
 	{
 		Name: "pexpirememberat", Arity: 4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: pexpireMemberAt,
@@ -82,6 +83,14 @@ func expireMember(tx *store.Tx, args []string) resp.Reply {
 }
 
 var errLeaseOption = resp.Error("ERR LEASE takes the ID of a lease, or 0 for none")
+
+// earlyWithLease allows EARLY after the option LEASE.
+func earlyWithLease(args []string) int {
+	if len(args) > 4 && handler.IsKeyword(args[4], "LEASE") {
+		return store.FeatureV6
+	}
+	return 0
+}
 
 // pexpireMember with LEASE changes only a member of that lease, so a late heartbeat spares a successor.
 func pexpireMember(tx *store.Tx, args []string) resp.Reply {

@@ -31,7 +31,7 @@ var ServerGroup = core.Group{Name: "server", Specs: []core.Spec{
 		Summary: "Reports memory usage.",
 	},
 	{
-		Name: "memory|usage", Arity: -3, Flags: core.Read, Keys: core.SecondKey, KeyMode: core.KeyInspect, Categories: []string{}, Since: "4.0.0", Data: memoryUsage,
+		Name: "memory|usage", Arity: -3, Flags: core.Read, Traits: trait.InspectsKey, Keys: core.SecondKey, KeyMode: core.KeyInspect, Categories: []string{}, Since: "4.0.0", Data: memoryUsage,
 		Syntax:  "key [SAMPLES count]",
 		Summary: "Estimates the memory of a key in bytes.",
 	},

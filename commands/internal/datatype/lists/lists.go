@@ -12,13 +12,13 @@ import (
 // Group holds the commands on lists.
 var Group = core.Group{Name: "list", Specs: []core.Spec{
 	{
-		Name: "blmove", Arity: 6, Flags: core.Write | core.DenyOOM | core.Blocking, Traits: trait.CheapWrite | trait.AwaitsData, Keys: core.TwoKeys, Since: "6.2.0", Data: blmove,
+		Name: "blmove", Arity: 6, Flags: core.Write | core.DenyOOM | core.Blocking, Traits: trait.CheapWrite | trait.AwaitsData | trait.MovesElement, Keys: core.TwoKeys, Since: "6.2.0", Data: blmove,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyPop), core.KeyAt(2, core.KeyInsert)},
 		Syntax:    "source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout",
 		Summary:   "Moves an element between lists; blocks while the source is empty.",
 	},
 	{
-		Name: "blmpop", Arity: -5, Flags: core.Write | core.Blocking | core.Movable, Traits: trait.AwaitsData, Keys: core.Keys{Find: handler.CountedKeys(2)}, Since: "7.0.0", Data: blmpop,
+		Name: "blmpop", Arity: -5, Flags: core.Write | core.Blocking | core.Movable, Traits: trait.AwaitsData | trait.CountsKeys, Keys: core.Keys{Find: handler.CountedKeys(2)}, Since: "7.0.0", Data: blmpop,
 		KeyLayout: []core.KeySpec{core.KeyCountAt(2, core.KeyPop)},
 		Syntax:    "timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
 		Summary:   "Pops elements from the first non-empty list; blocks while all are empty.",
@@ -34,7 +34,7 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 		Summary: "Pops the tail of the first non-empty list; blocks while all are empty.",
 	},
 	{
-		Name: "brpoplpush", Arity: 4, Flags: core.Write | core.DenyOOM | core.Blocking, Traits: trait.CheapWrite | trait.AwaitsData, Keys: core.TwoKeys, Since: "2.2.0", Data: brpoplpush,
+		Name: "brpoplpush", Arity: 4, Flags: core.Write | core.DenyOOM | core.Blocking, Traits: trait.CheapWrite | trait.AwaitsData | trait.MovesElement, Keys: core.TwoKeys, Since: "2.2.0", Data: brpoplpush,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyPop), core.KeyAt(2, core.KeyInsert)},
 		Syntax:    "source destination timeout",
 		Summary:   "Moves the tail of one list to the head of another; blocks while the source is empty.",

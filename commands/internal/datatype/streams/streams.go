@@ -92,7 +92,7 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Sets a group's last delivered ID.",
 	},
 	{
-		Name: "xinfo", Arity: -2, Since: "5.0.0",
+		Name: "xinfo", Arity: -2, Traits: trait.InspectsKey, Since: "5.0.0",
 		Summary: "Inspects streams and consumer groups.",
 	},
 	{
@@ -135,13 +135,13 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Returns the entries in a range of IDs.",
 	},
 	{
-		Name: "xread", Arity: -4, Flags: core.Read | core.Blocking | core.Movable, Traits: trait.Streaming | trait.AwaitsData, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xread,
+		Name: "xread", Arity: -4, Flags: core.Read | core.Blocking | core.Movable, Traits: trait.Streaming | trait.AwaitsData | trait.ReadsStreams, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xread,
 		KeyLayout: []core.KeySpec{{Flags: core.KeyRead, Index: 1, Keyword: "STREAMS", Last: -1, Step: 1, Limit: 2}},
 		Syntax:    "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
 		Summary:   "Reads the entries after the given IDs from streams; can block.",
 	},
 	{
-		Name: "xreadgroup", Arity: -7, Flags: core.Write | core.Blocking | core.Movable, Traits: trait.Streaming | trait.Delivers | trait.AwaitsData, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xreadGroup,
+		Name: "xreadgroup", Arity: -7, Flags: core.Write | core.Blocking | core.Movable, Traits: trait.Streaming | trait.Delivers | trait.AwaitsData | trait.ReadsStreams, Keys: core.Keys{Find: xreadKeys}, Since: "5.0.0", Data: xreadGroup,
 		KeyLayout: []core.KeySpec{{Flags: core.KeyRead, Index: 4, Keyword: "STREAMS", Last: -1, Step: 1, Limit: 2}},
 		Syntax:    "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]",
 		Summary:   "Reads new or pending entries as a consumer in a group; can block.",

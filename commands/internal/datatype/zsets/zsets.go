@@ -13,7 +13,7 @@ import (
 // Group holds the commands on sorted sets.
 var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 	{
-		Name: "bzmpop", Arity: -5, Flags: core.Write | core.Blocking | core.Movable, Traits: trait.AwaitsData, Keys: core.Keys{Find: handler.CountedKeys(2)}, Since: "7.0.0", Data: bzmpop,
+		Name: "bzmpop", Arity: -5, Flags: core.Write | core.Blocking | core.Movable, Traits: trait.AwaitsData | trait.CountsKeys, Keys: core.Keys{Find: handler.CountedKeys(2)}, Since: "7.0.0", Data: bzmpop,
 		KeyLayout: []core.KeySpec{core.KeyCountAt(2, core.KeyPop)},
 		Syntax:    "timeout numkeys key [key ...] <MIN | MAX> [COUNT count]",
 		Summary:   "Pops the lowest or highest members from the first non-empty sorted set; blocks while all are empty.",
