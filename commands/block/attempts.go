@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// attempts has the latest attempt at each ONCE request among the displaced clients of this node. One
+// attempts has the latest attempt at each ONCE request among the acrossWaits of this node. One
 // at another node may get the result, so each is woken when its request has a reply.
 type attempts struct {
 	latest sync.Map // commands.LoggedOnce.ID to *watcher

@@ -11,15 +11,15 @@ import (
 func (g *group) requestCompare() {
 	g.b.clientsMu.Lock()
 	defer g.b.clientsMu.Unlock()
-	g.news.compare = true
-	g.poke()
+	g.outgoing.compare = true
+	g.wake.Notify()
 }
 
 func (g *group) takeCompare() bool {
 	g.b.clientsMu.Lock()
 	defer g.b.clientsMu.Unlock()
-	asked := g.news.compare
-	g.news.compare = false
+	asked := g.outgoing.compare
+	g.outgoing.compare = false
 	return asked
 }
 
@@ -29,7 +29,7 @@ func (g *group) compare() {
 	b := g.b
 	state, err := g.readState()
 	if err != nil || state.IsError() {
-		time.AfterFunc(proposeAgain, g.requestCompare)
+		time.AfterFunc(retryDelay, g.requestCompare)
 		return
 	}
 	index, serves, records := uint64(state.Elems[0].Int), parseSlots(state.Elems[1]), state.Elems[3:]
@@ -39,7 +39,7 @@ func (g *group) compare() {
 	}
 	b.clientsMu.Lock()
 	defer b.clientsMu.Unlock()
-	g.news.arrived = g.news.arrived || state.Elems[2].Int > 0
+	g.outgoing.restarted = g.outgoing.restarted || state.Elems[2].Int > 0
 	for _, w := range b.clients {
 		outcome, known := found[w.number]
 		switch {
@@ -47,19 +47,19 @@ func (g *group) compare() {
 		case known && outcome.Kind == resp.BulkKind:
 			b.serve(w, parseReply(outcome.Str))
 		case known:
-			g.ask(w, index)
+			g.claim(w, index)
 		case serves == nil && w.group != g, serves != nil && !serves.Has(w.slot):
 		case w.inQueue:
 			b.send(w, rejoinRequest)
 		default:
-			w.doubt = true
+			w.missing = true
 		}
 	}
 }
 
 // readState runs stateOf on a state that is not behind the effects received.
 func (g *group) readState() (resp.Reply, error) {
-	args := g.b.words(stateOf.Name)
+	args := g.b.logArgs(stateOf.Name)
 	if engine := g.Engine(); engine != nil {
 		return engine.View(0, 0, 0, &stateOf, args), nil
 	}

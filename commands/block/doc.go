@@ -1,90 +1,75 @@
-// Package block carries out the commands that wait (BLPOP ... XREAD BLOCK): first
-// come, first served over all nodes, nothing taken for a client that has gone,
-// nothing lost when a leader or a node is.
+// Package block runs the commands that wait, such as BLPOP, XREAD BLOCK, LOCK and RESERVE. Clients are served
+// in arrival order over all nodes. Nothing is popped for one that has disconnected, and nothing is lost
+// with a leader or a node.
 //
-// Reading order: waiter.go and queue.go (the replicated state), serve.go, escrow.go
-// and undo.go (who gets what), rows.go (the words of the log), then the side of the node:
-// block.go and clients.go (a client that waits), tell.go (what a node tells the log),
-// outlet.go (what the log tells a node), read.go (waiting without a queue).
+// # The wait loop
 //
-// # The queue is in the log
+// [Blocker.Wait] makes a first attempt, which also resolves XREAD's "$". One loop (wait.go) then owns the
+// timeout and the final reply. It sleeps, and asks the client's strategy for an [Outcome]:
 //
-// The first attempt rides the log as coordd.wait. If there is nothing, or
-// somebody has come earlier for what there is, the client gets a place in the
-// queue of each of its keys, in the hidden database store.Waiting. So order is
-// the log's, leaders may change, and no node's memory matters.
+//	logWait      in the replicated queues of one group             wait_log.go
+//	replicaWait  XREAD, on this node's replica                     wait_replica.go
+//	acrossWait   on keys that are in several groups, or moving     wait_across.go
 //
-// A command that can never be served by what serves another (BLPOP and BZPOPMIN,
-// readers in two groups of a stream) waits in another queue of the same key: its
-// class. So a queue whose first has got nothing has nothing for anybody in it.
+// Served and Failed end the wait. Empty continues it, unless it has timed out or was interrupted. Moved
+// switches to acrossWait, and from there back to logWait once a group serves all the keys.
 //
-// # Escrow
+// # A BLPOP
 //
-// After each command, transaction or script that gives a key data (Engine.Wake), the
-// commands of its waiters run in order, as in Redis. Their replies go into escrow,
-// each with an undo record, and the effect ready asks their nodes whether the clients
-// are still connected. A node answers coordd.claim, and the effect served delivers.
+// Its node's side is in wait.go, wait_log.go and requests.go.
 //
-// The escrows of a key are delivered in order. If a client has gone, its command and
-// all undelivered ones that depend on it are reverted, newest first, and the remaining
-// waiters run again. So elements keep their order, and a chain of BLMOVEs unwinds.
+//  1. logWait.start proposes coordd.wait. If there is nothing, or only what an earlier client will get, apply
+//     gives the client a record with a place in the queue of each key, in the hidden database store.Waiting.
+//  2. After each command, transaction or script that gives a key data, apply runs the commands of its waiters
+//     in order, as Redis does. Their replies go into escrow, each with an undo record. The effect ready
+//     asks their nodes whether the clients are still connected.
+//  3. The node proposes coordd.claim, and the effect served delivers the reply.
+//  4. The record keeps the reply until the node acknowledges it with coordd.heard.
 //
-// For feature version 1, see serve_v1.go.
+// A timeout or CLIENT UNBLOCK is coordd.late. A null reply must be true, so while something is in escrow for
+// earlier clients, this one goes on waiting until they have claimed it or were removed.
 //
-// # In turn
+// A closed connection is coordd.unwait. It reverts the client's command even after step 3, so a node
+// delivers no reply once it has decided to send it. If the command cannot be reverted, unwait returns its reply.
 //
-// LOCK is another case (commands.Turns): what is given to a client that has gone
-// comes back by itself, when the lease ends. So nobody is asked: the first in the
-// queue is served within the entry in which its attempt succeeds, then the next, and
-// nobody behind a first whose attempt fails. The command itself says where in the
-// queue a newcomer stands, and may refuse it.
+// # Failover
 //
-// # Going away
+// The record is replicated, so a new leader has it. The node repeats each later request until it commits
+// (group.commit), and all are idempotent. Effects can be lost, because a node that installs a snapshot skips
+// entries. The node then compares its clients with the records (compare.go): it claims for those that are
+// waiting, delivers the replies that it finds, and enrolls the missing ones again.
 //
-// A closed connection is coordd.unwait. It reverts the client's command even after
-// delivery, so a node hands over no reply once it has decided to send it. If the
-// command cannot be reverted, unwait answers what the client was served.
+// A node that dies leaves its clients in the queues. coordd.forget removes them, at the node's next start
+// or when a leader finds it silent. If it is alive after all, its clients enroll again and lose only their places.
 //
-// A timeout or CLIENT UNBLOCK is coordd.late.
-// It says that there was nothing, which must be true: while
-// something is kept for clients before this one, it is not known yet for whom it
-// is, and the client goes on waiting until they have answered or were forgotten.
+// # Slot moves
 //
-// A node that dies leaves its clients in the queue. coordd.forget takes them
-// out: the node itself says it at its next start, or a leader says it of a node
-// that has been silent. That one may be alive: its clients then enroll
-// again, which costs them their places and nothing else.
+// A record, with its escrow, reply and undo, moves with the slot of its first key (move.go). Client numbers
+// are unique within a node, so effects count from any group, in any order. Only the group that serves the slot
+// can say that a client has no record. A request that reaches another is parked, and sent again
+// (Blocker.reroute). A node compares after every move, as after a snapshot.
 //
-// # Nothing is lost
+// If a move separates a client's keys, its record ends with commands.WrongGroup, which is Moved. Its node then
+// watches the keys, wakes its clients in their order, and runs the command on one key at a time or as a
+// transaction across groups. No client is served from a held key (holds.go).
 //
-// Proposals are applied exactly once and in order (raftfsm), so a claim or an
-// enrollment may meet any failover. Effects are not: a node that installs a
-// snapshot skips entries and their effects. So a served reply is kept in the
-// state until its node says coordd.heard, and after a snapshot a node compares:
-// whom it finds waiting it claims, whose reply it finds it answers, who is
-// missing it enrolls again. Enrolling twice is the same as once.
+// # The replicated side
 //
-// For a client that repeats its command with ONCE, see once.go.
+// The state is in waiter.go and queue.go, the log commands in rows.go, and serving in serve.go, escrow.go and
+// undo.go. See once.go for ONCE, and serve_v1.go for feature version 1.
 //
-// # Not in the queue
+// Commands that cannot get the same data, such as BLPOP and BZPOPMIN, wait in different queues of a key: their
+// classes. So if the first client of a queue gets nothing, neither would the others.
 //
-// XREAD takes nothing, so any number may be served and none has a place: it
-// waits on its node, which reads for it after each command that touches one of its
-// keys (readers.go). Its start goes through the log (coordd.position) only for "$", or
-// when its node proposes a push before its first read has finished. A node without a
-// replica enrolls the reader in the log instead (read_queue.go).
+// The escrows of a key are delivered in order. If a client has disconnected, its command and all undelivered
+// ones that depend on it are reverted, newest first, and the remaining waiters run again. So elements keep
+// their order, and a chain of BLMOVEs unwinds.
 //
-// # Resharding
+// LOCK needs no escrow (commands.Turns), because a lock that goes to a disconnected client expires. The first
+// waiter is served within the entry in which its attempt succeeds, then the next, up to one that fails. The
+// command decides a new waiter's place, and may refuse it.
 //
-// A client's record (its place, escrow, kept reply and undo) moves with the slot of its
-// first key (move.go). Client numbers are unique within a node, so effects count from any
-// group, in any order. Only the group that serves the slot can say that a client has no
-// record; a request that reaches another is parked and sent again. A node compares after
-// every move, as after a snapshot (compare.go).
-//
-// # Keys in several groups
-//
-// Such a client has no place in the log, and loses it when a move separates its keys. Its node
-// watches the keys, wakes its clients in their order, and runs the command on one key at a time
-// or as a transaction across groups (displaced.go). Nobody is served from a held key (holds.go).
+// XREAD takes nothing, so it has a record only if its node lacks a replica or it has moved (read_queue.go).
+// Otherwise it uses the log only for "$", or when its node proposes a push before its first read has
+// finished (position.go).
 package block

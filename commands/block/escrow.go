@@ -37,7 +37,7 @@ func (s *serving) runWaiter(w *waiter) bool {
 	tx, args, qs := s.root.On(w.db), commands.DecodeRequest(w.args).Leased, queuesOf(s.table, w.db, w.args)
 	var finish func(resp.Reply) *undo
 	if commands.RunRead(tx, func() resp.Reply { finish = prepareUndo(tx, args, qs); return resp.OK }).IsError() {
-		s.serve(w, displaced()) // sent again, it needs no undo
+		s.serve(w, commands.WrongGroup()) // sent again, it needs no undo
 		return true
 	}
 	reply, got := s.attempt(w)

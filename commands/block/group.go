@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"coordd/commands"
 	"coordd/commands/shard"
@@ -14,36 +13,19 @@ import (
 	"coordd/resp"
 )
 
-// group is this node's side of one group. One goroutine tells its log about the
-// node's clients, so that however many they are, one proposal is under way.
+// group is this node's side of one group.
 type group struct {
 	shard.Group
-	log  submit.Log
-	b    *Blocker
-	v2   atomic.Bool // see hasV2
-	wake wait.Signal // there is something to tell
-	news news        // guarded by the Blocker's clientsMu
+	log      submit.Log
+	b        *Blocker
+	v2       atomic.Bool // see hasV2
+	wake     wait.Signal // run has work
+	outgoing outgoing    // guarded by the Blocker's clientsMu
 
 	replica   atomic.Pointer[replica] // nil if this node has none
 	replicaMu sync.Mutex              // held to change replica
 	flushMu   sync.Mutex              // held until the proposal of flushReaders is queued
 }
-
-// news is what the log has yet to be told.
-type news struct {
-	arrived  bool              // earlier starts of this node may have records
-	compare  bool              // records may have changed without an effect
-	claims   map[uint64]uint64 // by client number, the entry in which it was asked last
-	requests [requestKinds][]*local
-}
-
-// Acknowledgements can wait: they only free memory.
-const (
-	heardAtOnce = 256
-	heardAfter  = time.Second
-)
-
-func (g *group) poke() { g.wake.Notify() }
 
 // query runs a read-only command linearizably.
 func (g *group) query(db int, args []string) (resp.Reply, error) {
@@ -89,8 +71,8 @@ func (b *Blocker) addGroups(count int) {
 	for i := len(b.knownGroups()); i < count; i++ {
 		g := &group{Group: b.node.Cluster.Group(i), b: b, wake: wait.NewSignal()}
 		g.log = submit.Adapt(g.Group, submit.Marks{Renewal: b.node.Renewal})
-		g.news = news{arrived: true, compare: started || g.Engine() == nil}
-		g.poke()
+		g.outgoing = outgoing{restarted: true, compare: started || g.Engine() == nil}
+		g.wake.Notify()
 		groups := append(slices.Clone(b.knownGroups()), g)
 		b.groups.Store(&groups)
 		if b.ctx.Err() == nil {

@@ -20,11 +20,11 @@ const (
 )
 
 // pollIdleEntries polls for a client that enrolled in initial, if its command has CLAIM,
-// until stop is called.
-func (b *Blocker) pollIdleEntries(initial *group, w *local, spec *commands.Spec) (stop func()) {
+// until stop is called. Otherwise it returns nil.
+func (b *Blocker) pollIdleEntries(initial *group, w *enrollment, spec *commands.Spec) (stop func()) {
 	args := commands.DecodeRequest(w.args).Leased
 	if commands.ClaimProbe(spec, args) == nil {
-		return func() {}
+		return nil
 	}
 	// The goroutine may outlive the buffer that args point into.
 	p := &claimPoll{w: w, probe: parseRecord(encodeRecord(probeCommand(args)))}
@@ -35,7 +35,7 @@ func (b *Blocker) pollIdleEntries(initial *group, w *local, spec *commands.Spec)
 
 // claimPoll is the polling state of one client.
 type claimPoll struct {
-	w       *local
+	w       *enrollment
 	probe   []string
 	logTime int64
 	readAt  time.Time
@@ -60,7 +60,7 @@ func (p *claimPoll) poll(g *group) {
 		found = engine.View(p.logTime+time.Since(p.readAt).Milliseconds(), 0, p.w.db, b.table().Lookup(probeName), p.probe)
 	}
 	if found.Int != 0 {
-		g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, p.w.db, b.words(retryName, p.w.number))})
+		g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, p.w.db, b.logArgs(retryName, p.w.number))})
 	}
 }
 

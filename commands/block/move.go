@@ -145,7 +145,7 @@ func (s *serving) displaceSeparated(all []*record, moving *slots.Set) bool {
 	s.revoke(places)
 	for _, place := range places {
 		if w := s.waiting(place); w != nil {
-			s.serve(w, displaced())
+			s.serve(w, commands.WrongGroup())
 		}
 	}
 	s.run()

@@ -193,7 +193,7 @@ func (n *rigNode) blockAcross(line string) *rigClient {
 	return n.blockWith(line, func([]string, bool) (resp.Reply, error) { return resp.Error("TRANSACTION"), nil })
 }
 
-func (n *rigNode) blockWith(line string, try tryFunc) *rigClient {
+func (n *rigNode) blockWith(line string, try func([]string, bool) (resp.Reply, error)) *rigClient {
 	defer synctest.Wait()
 	n.clients++
 	connected, disconnect := context.WithCancel(context.Background())

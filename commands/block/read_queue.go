@@ -18,7 +18,7 @@ func (s *serving) waitToRead(w *waiter) resp.Reply {
 	if reply, got := s.attempt(w); got {
 		return reply
 	}
-	w.args = pinned(s.root.On(w.db), s.table.Lookup(w.args[0]), w.args)
+	w.args = resolveIn(s.root.On(w.db), s.table.Lookup(w.args[0]), w.args)
 	s.enter(w) // only LOCK refuses
 	return resp.Reply{Kind: enrolled.Kind, Elems: []resp.Reply{resp.Bulk(encodeRecord(w.args))}}
 }
@@ -28,7 +28,7 @@ func (s *serving) waitToRead(w *waiter) resp.Reply {
 func readFor(tx *store.Tx, spec *commands.Spec, args []string) resp.Reply {
 	reply := commands.RunRead(tx, func() resp.Reply { return commands.RunUntracked(spec, tx, args) })
 	if commands.ExceededRequestLimit(reply) {
-		return displaced()
+		return commands.WrongGroup()
 	}
 	return reply
 }
@@ -41,12 +41,12 @@ func (s *serving) settleReaders(q queue) {
 	var wire []byte
 	for _, w := range all {
 		reply := readFor(s.root.On(w.db), s.table.Lookup(w.args[0]), w.args)
-		if isNothing(reply) || reply.IsError() && !isDisplaced(reply) {
+		if isNothing(reply) || reply.IsError() && !commands.IsWrongGroup(reply) {
 			continue
 		}
 		s.leave(w)
 		if wire = reply.Append(wire[:0], resp.Wire); len(wire) > maxKeptRead {
-			s.tell(w, displaced())
+			s.tell(w, commands.WrongGroup())
 		} else {
 			s.tellWire(w, string(wire))
 		}

@@ -23,13 +23,13 @@ type reader struct {
 	keys  []string
 	spec  *commands.Spec
 	again func()        // tells client-side caching that the reply is current
-	done  chan struct{} // closed when reply may be used
+	done  chan struct{} // closed when outcome may be used
 
 	// Guarded by readers.mu.
 	args     []string // with "$" resolved; nil until the starting position is known
-	found    bool     // reply is set
+	found    bool     // outcome is set
 	outdated bool     // a key has changed since
-	reply    resp.Reply
+	outcome  Outcome
 }
 
 // readers are this node's readers in one group. It implements commands.Watcher.
@@ -166,10 +166,10 @@ func (rs *readers) read(view *store.Tx, r *reader) {
 	}
 	if !commands.Serves(view, r.spec, r.args) {
 		r.displace()
-	} else if reply := rs.replyOf(view, r); isDisplaced(reply) {
+	} else if reply := rs.replyOf(view, r); commands.IsWrongGroup(reply) {
 		r.displace()
 	} else if !isNothing(reply) && !reply.IsError() {
-		r.found, r.reply = true, reply
+		r.found, r.outcome = true, servedWith(reply)
 		rs.found, rs.previous = append(rs.found, r), r
 	}
 }
@@ -178,15 +178,24 @@ func (rs *readers) read(view *store.Tx, r *reader) {
 // readers of one stream usually have; mu is held.
 func (rs *readers) replyOf(view *store.Tx, r *reader) resp.Reply {
 	if p := rs.previous; p != nil && p.db == r.db && slices.Equal(p.args, r.args) {
-		return p.reply
+		return p.outcome.Reply
 	}
 	return readFor(view.On(r.db), r.spec, r.args)
 }
 
 // displace wakes a reader that this replica cannot serve any more.
 func (r *reader) displace() {
-	r.found, r.reply = true, displaced()
+	r.found, r.outcome = true, Outcome{State: Moved}
 	close(r.done)
+}
+
+// displace wakes a reader, unless it has a reply.
+func (rs *readers) displace(r *reader) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if !r.found {
+		r.displace()
+	}
 }
 
 // displaceAll wakes every reader, because the replica has closed.

@@ -21,7 +21,7 @@ func (b *Blocker) ReplicaChanged(group int) {
 		if local := groups[group].replica.Load(); local != nil {
 			local.retired.Store(true)
 		}
-		groups[group].poke()
+		groups[group].wake.Notify()
 	}
 }
 

@@ -160,7 +160,7 @@ func (b *Blocker) rejoin(tx *store.Tx, args []string) resp.Reply {
 
 // reenter queues a client that is already blocked, or gives it the reply that ends its wait.
 func (s *serving) reenter(w *waiter) (queued bool) {
-	reply, done := displaced(), true
+	reply, done := commands.WrongGroup(), true
 	if s.servesKeys(w) {
 		reply, done = s.supersede(w)
 	}

@@ -103,7 +103,7 @@ func (s *serving) attempt(w *waiter) (reply resp.Reply, got bool) {
 		return resp.Null, false
 	}
 	if shared && commands.ExceededRequestLimit(reply) { // the waiters of an entry share the limits, so it may fit in the next
-		return displaced(), true
+		return commands.WrongGroup(), true
 	}
 	return reply, !isNothing(reply)
 }

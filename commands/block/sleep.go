@@ -11,19 +11,28 @@ import (
 // ends at the deadline, unless that is zero, or as CLIENT UNBLOCK, a change of ACL rules or the end of
 // the connection would end a blocking read, with the same error replies.
 func (b *Blocker) Sleep(c *commands.Client, spec *commands.Spec, args []string, deadline time.Time, news <-chan struct{}, gone func() <-chan struct{}) (woken bool, refusal resp.Reply) {
-	var limit time.Duration
-	now := time.Now()
-	if !deadline.IsZero() {
-		limit = max(deadline.Sub(now), 1)
+	waiting := &client{Request: Request{Client: c, DB: c.State().DB, Spec: spec, Args: args, Gone: gone}, b: b}
+	waiting.current = signalWait{waiting, news}
+	o := waiting.run(deadline)
+	if o.Reply.IsError() {
+		return false, o.Reply
 	}
-	s := b.fallAsleep(c, spec, args, limit, now)
-	defer b.wakeUp(c, s)
-	why := s.sleep(news, gone)
-	if why == answered {
-		return true, refusal
+	return o.State == Served, resp.Reply{}
+}
+
+// signalWait is the strategy of Sleep.
+type signalWait struct {
+	*client
+	signal <-chan struct{}
+}
+
+func (w signalWait) start() Outcome           { return Outcome{State: Empty} }
+func (w signalWait) changed() <-chan struct{} { return w.signal }
+func (w signalWait) stop()                    {}
+
+func (w signalWait) check() Outcome {
+	if w.sleeper.ended != notEnded {
+		return Outcome{State: Empty}
 	}
-	if reply := b.nothing(s, why); reply.IsError() {
-		refusal = reply
-	}
-	return false, refusal
+	return Outcome{State: Served}
 }

@@ -7,122 +7,129 @@ import (
 	"coordd/commands"
 )
 
-// sleeper is a client that waits, as its own node sees it.
+// sleeper is a blocked client, with everything besides a result that can end its wait.
 type sleeper struct {
-	alarm   <-chan time.Time // nil: never
-	timer   *time.Timer
-	unblock chan cause // capacity 1: CLIENT UNBLOCK, or a change of rules
-	closed  <-chan struct{}
-	dropped <-chan struct{}
+	b       *Blocker
 	client  *commands.Client
+	gone    func() <-chan struct{}
+	timeout <-chan time.Time // nil without one
+	unblock chan cause       // capacity 1: CLIENT UNBLOCK, or a change of ACL rules
+	ended   cause            // belongs to the client's goroutine
 
-	spec    *commands.Spec // what it waits with
+	spec    *commands.Spec
 	args    []string
 	leaseDo []string // the LEASE DO around args, or nil
 	db      int
 	refusal string // written before forbidden is sent
 
-	try   tryFunc // may be nil
-	again func()  // see session.Waiters; may be nil
-
 	awake  chan struct{} // closed when the client is no longer blocked
 	served bool          // written before awake is closed
 }
 
-// cause is why a client no longer sleeps.
+// cause is why a wait ends without a result.
 type cause int
 
 const (
-	answered cause = iota
+	notEnded cause = iota
 	timedOut
 	unblocked
 	unblockedWithError
 	forbidden
-	left // the client, or the node
+	left // the client has disconnected, or the node is stopping
 )
 
-// fallAsleep shows a client as waiting. limit counts from began; 0 is for ever.
-func (b *Blocker) fallAsleep(c *commands.Client, spec *commands.Spec, signed []string, limit time.Duration, began time.Time) *sleeper {
-	s := &sleeper{unblock: make(chan cause, 1), awake: make(chan struct{}), closed: b.closed, dropped: b.dropped, client: c, spec: spec, db: c.State().DB}
-	request := commands.DecodeRequest(signed)
-	if s.args = request.Leased; request.Lease != "" {
+// addSleeper shows a client as blocked.
+func (b *Blocker) addSleeper(r *Request, deadline time.Time) *sleeper {
+	c, request := r.Client, commands.DecodeRequest(r.Args)
+	s := &sleeper{
+		b: b, client: c, gone: r.Gone, spec: r.Spec, args: request.Leased, db: r.DB,
+		unblock: make(chan cause, 1), awake: make(chan struct{}),
+	}
+	if request.Lease != "" {
 		s.leaseDo = request.Command
 	}
-	if limit > 0 {
-		s.setAlarm(limit - time.Since(began))
+	if !deadline.IsZero() {
+		s.timeout = time.After(time.Until(deadline))
 	}
 	b.mu.Lock()
 	b.sleeping[c.ID()] = s
 	b.mu.Unlock()
 	c.Change(func(state *commands.ClientState) { state.Blocked = true })
-	b.Reconsider(c) // the rules may have changed since it was let in
+	b.Reconsider(c) // the rules may have changed since its admission
 	b.checkAdmission(s)
 	return s
 }
 
-func (s *sleeper) setAlarm(after time.Duration) {
-	s.timer = time.NewTimer(after)
-	s.alarm = s.timer.C
-}
-
-func (b *Blocker) wakeUp(c *commands.Client, s *sleeper) {
-	if s.timer != nil {
-		s.timer.Stop()
-	}
-	c.Change(func(state *commands.ClientState) { state.Blocked = false })
+func (b *Blocker) removeSleeper(s *sleeper, served bool) {
+	s.client.Change(func(state *commands.ClientState) { state.Blocked = false })
 	b.mu.Lock()
-	delete(b.sleeping, c.ID())
+	delete(b.sleeping, s.client.ID())
 	b.mu.Unlock()
+	s.served = served
 	close(s.awake)
 }
 
-// sleep waits until there is news, or for another end of waiting.
-func (s *sleeper) sleep(news <-chan struct{}, gone func() <-chan struct{}) cause {
+// sleep returns when changed is ready, or the wait has ended.
+func (s *sleeper) sleep(changed <-chan struct{}) {
+	if s.ended == notEnded {
+		s.ended = s.await(changed, s.timeout)
+	}
+}
+
+// await returns the first cause that occurs, or notEnded if changed is ready before.
+func (s *sleeper) await(changed <-chan struct{}, timeout <-chan time.Time) cause {
 	select {
-	case <-news:
-		return answered
-	case why := <-s.unblock:
-		return why
-	default: // to ask for gone costs a goroutine
+	case <-changed:
+		return notEnded
+	default: // calling gone costs a goroutine
 	}
 	select {
-	case <-news:
-		return answered
-	case <-s.alarm:
+	case <-changed:
+		return notEnded
+	case <-timeout:
 		return timedOut
 	case why := <-s.unblock:
 		return why
-	case <-gone():
+	case <-s.gone():
 		return left
-	case <-s.closed:
+	case <-s.b.closed:
 		return left
-	case <-s.dropped:
+	case <-s.b.dropped:
 		s.client.Kill()
 		return left
 	}
 }
 
-// interrupted is sleep without waiting. It returns answered if nothing has ended the wait.
-func (s *sleeper) interrupted(gone func() <-chan struct{}) cause {
+// poll ends the wait if a cause has occurred, which sleep misses while the keys change all the time.
+func (s *sleeper) poll() {
 	select {
-	case <-s.closed:
-		return left
-	case <-s.dropped:
-		s.client.Kill()
-		return left
-	case <-gone():
-		return left
-	case why := <-s.unblock:
-		return why
+	case <-s.timeout:
+		s.end(timedOut)
 	default:
 	}
 	select {
-	case <-s.alarm:
-		return timedOut
+	case why := <-s.unblock:
+		s.end(why)
+	case <-s.gone():
+		s.end(left)
+	case <-s.b.closed:
+		s.end(left)
+	case <-s.b.dropped:
+		s.client.Kill()
+		s.end(left)
 	default:
-		return answered
 	}
 }
+
+// end records a cause. Any other replaces a timeout, and left replaces all.
+func (s *sleeper) end(why cause) {
+	if s.mayServe() || why == left {
+		s.ended = why
+	}
+}
+
+// mayServe reports whether the command may still run. After its timeout it gets a last attempt.
+func (s *sleeper) mayServe() bool { return s.ended == notEnded || s.ended == timedOut }
 
 // Blocked counts the clients of this node that wait.
 func (b *Blocker) Blocked() int {
@@ -131,8 +138,8 @@ func (b *Blocker) Blocked() int {
 	return len(b.sleeping)
 }
 
-// Unblock ends the waiting of a client as if its time were over, or with an
-// error, and tells whether it was waiting. It returns once the log has removed the
+// Unblock ends the wait of a client as a timeout would, or with an
+// error, and reports whether it was blocked. It returns once the log has removed the
 // client, so that a later push is not popped for it, or after the request timeout.
 func (b *Blocker) Unblock(client uint64, withError bool) bool {
 	why := unblocked
@@ -141,7 +148,7 @@ func (b *Blocker) Unblock(client uint64, withError bool) bool {
 	}
 	b.mu.Lock()
 	s := b.sleeping[client]
-	waiting := s != nil && s.end(why)
+	waiting := s != nil && s.interrupt(why)
 	b.mu.Unlock()
 	if !waiting {
 		return false
@@ -154,8 +161,7 @@ func (b *Blocker) Unblock(client uint64, withError bool) bool {
 	}
 }
 
-// Reconsider ends the waiting of a client that may not do any more what it waits
-// with, and returns why.
+// Reconsider ends the wait of a client whose ACL rules no longer allow its command, and returns why.
 func (b *Blocker) Reconsider(c *commands.Client) (why commands.Denial, denied bool) {
 	judge := c.Judge()
 	if judge == nil {
@@ -177,7 +183,7 @@ func (b *Blocker) Reconsider(c *commands.Client) (why commands.Denial, denied bo
 		return why, false
 	}
 	s.refusal = why.Error(judge.Name())
-	return why, s.end(forbidden)
+	return why, s.interrupt(forbidden)
 }
 
 // AwaitDenied returns once the clients that Reconsider has denied can no longer be served, or
@@ -199,8 +205,8 @@ func (b *Blocker) AwaitDenied(ctx context.Context) {
 	}
 }
 
-// end has the client wake up, unless somebody was quicker. The Blocker's mu is held.
-func (s *sleeper) end(why cause) bool {
+// interrupt ends the wait from another goroutine, and reports whether it was the first to. Blocker.mu is held.
+func (s *sleeper) interrupt(why cause) bool {
 	select {
 	case s.unblock <- why:
 		return true

@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/ring"
@@ -59,4 +60,15 @@ func parseSlots(reply resp.Reply) *slots.Set {
 		panic("block: corrupt slot set: " + err.Error())
 	}
 	return &set
+}
+
+// groupOf returns the group that owns all keys of a command, or nil.
+func (b *Blocker) groupOf(m *shard.Map, args []string) *group {
+	owner := m.Owner(homeSlot(b.table(), args))
+	for slot := range keySlots(b.table(), args) {
+		if m.Owner(slot) != owner {
+			return nil
+		}
+	}
+	return b.group(owner)
 }

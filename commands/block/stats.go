@@ -1,6 +1,9 @@
 package block
 
-import "coordd/store"
+import (
+	"coordd/commands/trait"
+	"coordd/store"
+)
 
 // BlockingKeys counts the keys that this node's clients are blocked on, and those among
 // them whose deletion unblocks a client.
@@ -12,7 +15,7 @@ func (b *Blocker) BlockingKeys() (total, onDeletion int) {
 		for _, q := range queuesOf(b.table(), s.db, s.args) {
 			key := store.DBKey{DB: q.db, Key: q.key}
 			all[key] = true
-			if s.spec.Name == "xreadgroup" {
+			if s.spec.Is(trait.Delivers) {
 				streams[key] = true
 			}
 		}

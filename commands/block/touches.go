@@ -11,7 +11,7 @@ import (
 	"coordd/store"
 )
 
-// touches wakes displaced clients when their keys change in any group. Of those that pop from a key it
+// touches wakes the clients in an acrossWait when their keys change in any group. Of those that pop from a key it
 // wakes the one that came first, and the next when that one stops waiting.
 type touches struct {
 	count atomic.Int64 // of clients
@@ -20,7 +20,7 @@ type touches struct {
 	byKey map[keyRef]map[string]*list.List // of *watcher, by class
 }
 
-// watcher is a displaced client in the queues of its node.
+// watcher is such a client in the queues of its node.
 type watcher struct {
 	queues  []queue
 	changed wait.Signal

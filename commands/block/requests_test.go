@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/submit"
 	"coordd/resp"
 )
 
@@ -161,13 +160,11 @@ func stoppedGroup() *group {
 // Nobody is enrolled again who leaves in the same breath.
 func TestLeavingIsNotEnrolledAgain(t *testing.T) {
 	g := stoppedGroup()
-	w, _, err := g.b.enroll(context.Background(), g, 0, []string{"BLPOP", "k", "0"}, submit.Options{}, func() {})
-	if err != nil {
-		t.Fatal(err)
-	}
+	w := g.b.addClient(g, 0, []string{"BLPOP", "k", "0"})
+	g.b.enrollmentAnswered(w, enrolled)
 	g.compare()
 	g.b.leave(w)
-	r := g.report()
+	r := g.takeProposal()
 	for _, cmd := range r.cmds {
 		if _, args, _ := commands.DecodeCommand(cmd); args[0] == rejoinName {
 			t.Errorf("told %q", args)
@@ -182,7 +179,7 @@ func TestLeavingIsNotEnrolledAgain(t *testing.T) {
 func TestReportKeepsPendingCompare(t *testing.T) {
 	g := stoppedGroup()
 	g.requestCompare()
-	if g.report(); !g.takeCompare() {
+	if g.takeProposal(); !g.takeCompare() {
 		t.Error("the waiters would never be compared with the snapshot")
 	}
 }

@@ -1,0 +1,42 @@
+package block
+
+import (
+	"coordd/commands"
+	"coordd/internal/once"
+)
+
+// Observe takes the effects of a group, counted from 0. It does not block.
+func (b *Blocker) Observe(group int, done *commands.Effects) {
+	groups := b.knownGroups()
+	if group >= len(groups) {
+		return // see addGroups
+	}
+	g, replaced := groups[group], done.Restored
+	for _, effect := range done.Emitted {
+		switch effect := effect.(type) {
+		case ready:
+			g.claimConnected(effect.ids, done.Index)
+		case served:
+			b.deliver(effect)
+		case absent:
+			if effect.origin == b.node.ID {
+				g.requestCompare()
+			}
+		case once.Replied:
+			b.attempts.wake(effect.ID)
+		case commands.SlotsChanged:
+			replaced = true
+		}
+	}
+	if replaced {
+		g.requestCompare()
+		b.touches.wakeAll()
+	}
+	b.touches.wake(done.Touched)
+	if local := g.replica.Load(); local != nil {
+		if replaced {
+			local.Engine.Inspect(0, local.readers.readAll)
+		}
+		local.readers.finishEntry(done)
+	}
+}

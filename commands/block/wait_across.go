@@ -1,0 +1,314 @@
+package block
+
+import (
+	"context"
+	"time"
+
+	"coordd/commands"
+	"coordd/commands/shard"
+	"coordd/commands/trait"
+	"coordd/internal/wait"
+	"coordd/resp"
+	"coordd/ring"
+	"coordd/store"
+)
+
+// acrossWait watches a client's keys from its own node, because they are in several groups or are moving.
+// It runs the command on one key at a time, so it cannot get two results. That keeps the escrow, and does not
+// make the consumers of a queue take turns. A transaction runs what must see all keys at once.
+type acrossWait struct {
+	*client
+	watcher *watcher
+	touched map[*group]func() // releases WantTouched
+	request string            // the ID of its ONCE request if it may run transactions, or ""
+
+	first bool        // the command has not run yet
+	last  bool        // it has had its attempt after the timeout
+	poll  bool        // the next attempt must not wait for a key to change
+	timer *time.Timer // for that
+}
+
+// watchKeys begins or resumes the client's acrossWait.
+func (c *client) watchKeys() *acrossWait {
+	resumes := c.across != nil
+	if !resumes {
+		c.across = newAcrossWait(c)
+	}
+	w := c.across
+	c.b.touches.watch(w.watcher)
+	if resumes && c.writes() { // a group has just refused it; for reads see maxKeptRead
+		w.timer.Reset(rerouteAfter)
+	} else {
+		w.watcher.changed.Notify()
+	}
+	return w
+}
+
+func newAcrossWait(c *client) *acrossWait {
+	w := &acrossWait{client: c, touched: map[*group]func(){}}
+	w.watcher = &watcher{queues: queuesOf(c.b.table(), c.DB, c.Args), changed: wait.NewSignal()}
+	w.timer = time.AfterFunc(rerouteAfter, w.watcher.changed.Notify)
+	if once := commands.DecodeRequest(c.Args).Once; once != "" && c.Transact != nil {
+		w.request = commands.DecodeOnce(once).ID()
+		c.b.attempts.begin(w.request, w.watcher)
+	}
+	return w
+}
+
+// start leaves the command to the first check, since a pop from one key needs the sleeper.
+func (w *acrossWait) start() Outcome {
+	if refusal := w.checkOptions(); refusal.IsError() {
+		return servedWith(refusal)
+	}
+	if !w.writes() {
+		resolved, err := resolve(w.Spec, w.Args, w.lastID)
+		if err != nil {
+			return failedWith(err)
+		}
+		w.Args = resolved
+	}
+	w.first = true
+	w.Queued()
+	return Outcome{State: Empty}
+}
+
+// checkOptions returns the error of a pop with bad options, which would otherwise wait for its keys
+// before it ran. On an empty keyspace a pop has no other errors.
+func (w *acrossWait) checkOptions() resp.Reply {
+	if !w.Spec.Is(trait.CountsKeys | trait.MovesElement) {
+		return resp.Reply{}
+	}
+	run := commands.ScratchRun{Call: commands.Call{Args: w.command()}}
+	reply, _, _ := w.b.table().RunScratch(store.NewScratch(ring.SlotOf, func(store.Need) {}), run, func(*store.Tx) {})
+	return reply
+}
+
+func (w *acrossWait) lastID(key string) (string, error) {
+	top, err := w.Transact([]string{"XREVRANGE", key, "+", "-", "COUNT", "1"}, false)
+	if err != nil || len(top.Elems) == 0 {
+		return "0-0", err
+	}
+	return top.Elems[0].Elems[0].Str, nil
+}
+
+func (w *acrossWait) changed() <-chan struct{} { return w.watcher.changed }
+
+func (w *acrossWait) check() Outcome {
+	w.timer.Stop()
+	if !w.first {
+		w.sleeper.poll()
+	}
+	if w.last || !w.sleeper.mayServe() {
+		return Outcome{State: Empty}
+	}
+	if w.request != "" && !w.b.attempts.isLatest(w.request, w.watcher) {
+		return servedWith(errSuperseded)
+	}
+	w.last = w.sleeper.ended == timedOut
+	var o Outcome
+	if g := w.soleGroup(); g != nil && !w.first {
+		o = w.tryGroup(g)
+	} else {
+		o = w.tryKeys(w.b.node.Cluster.Map())
+	}
+	w.first = false
+	if w.poll {
+		w.timer.Reset(rerouteAfter)
+	}
+	return o
+}
+
+// tryGroup returns Moved once a group serves all the keys, so that the client waits in its log.
+func (w *acrossWait) tryGroup(g *group) Outcome {
+	w.releaseTouched()
+	w.poll = true
+	switch state, reply := w.probeKeys(g, w.Args); {
+	case state == keyReady && !w.writes():
+		return servedWith(reply)
+	case (state == keyUnknown || state == keyHeld) && !w.last:
+		return Outcome{State: Empty}
+	}
+	return Outcome{State: Moved}
+}
+
+// tryKeys makes an attempt at keys in several groups.
+func (w *acrossWait) tryKeys(m *shard.Map) Outcome {
+	w.poll = commands.ClaimProbe(w.Spec, w.command()) != nil
+	parts := splitByKey(w.Spec, w.Args)
+	for _, part := range parts {
+		w.wantTouched(w.home(m, part))
+	}
+	w.Reread()
+	if w.startsWithTransaction(m) {
+		return w.transact(w.Args, w.last)
+	}
+	for from := 0; from < len(parts) && w.sleeper.mayServe(); {
+		at, state, reply := w.find(m, parts, from)
+		if state == keyEmpty {
+			break
+		}
+		if state == keyReady && !w.writes() {
+			return servedWith(reply)
+		}
+		g := w.b.groupOf(m, parts[at])
+		if w.Transact != nil && (g == nil || w.needsAllKeys(state)) {
+			return w.transact(w.Args, w.last)
+		}
+		if o := w.pop(g, parts[at], state); o.State == Served || o.State == Failed {
+			return o
+		}
+		from = at + 1
+	}
+	if w.request != "" && !w.first && w.requestState(m) == requestTaken { // another attempt may have the reply
+		return w.transact(w.Args, false)
+	}
+	return Outcome{State: Empty}
+}
+
+// startsWithTransaction reports whether the attempt must run on all keys, whatever they have.
+func (w *acrossWait) startsWithTransaction(m *shard.Map) bool {
+	switch {
+	case w.first && w.Spec.Is(trait.ReadsStreams): // it replies with the entries of all
+		return true
+	case w.request == "":
+		return false
+	case w.last: // ONCE records the timeout
+		return true
+	}
+	return w.first && w.requestState(m) != requestNew
+}
+
+// needsAllKeys reports whether the command cannot run on just a key that is in some state.
+func (w *acrossWait) needsAllKeys(state keyState) bool {
+	if w.request == "" {
+		return state == keyWrongType || state == keyHeld
+	}
+	return state == keyWrongType || w.Spec.Is(trait.ReadsStreams)
+}
+
+// pop runs the command on one key. g is nil if that takes several groups.
+func (w *acrossWait) pop(g *group, part []string, state keyState) Outcome {
+	switch {
+	case w.request != "":
+		return w.transact(part, false)
+	case state == keyHeld:
+		return Outcome{State: Empty}
+	case g == nil: // BLMOVE, for a client that sees Redis Cluster
+		return servedWith(resp.Error("CROSSSLOT Keys in request don't hash to the same slot"))
+	}
+	attempt := w.rejoin(g, part)
+	defer attempt.stop()
+	w.b.timeOut(attempt.enrollment)
+	w.sleeper.sleep(attempt.changed())
+	return attempt.check()
+}
+
+// find returns the first of parts, from one on, whose key has something or is held, or else keyEmpty. In the
+// first attempt that includes a key of another type. A pop looks at the earlier keys again after it has found
+// one, so that it does not prefer a later key to one that was filled before, or by the same transaction.
+func (w *acrossWait) find(m *shard.Map, parts [][]string, from int) (at int, state keyState, reply resp.Reply) {
+	at, state, reply = w.scan(m, parts, from)
+	hasReply := state == keyReady && !w.writes()
+	if state == keyEmpty || hasReply {
+		return at, state, reply
+	}
+	if earlier, state, reply := w.scan(m, parts[:at], from); state != keyEmpty {
+		return earlier, state, reply
+	}
+	return at, state, reply
+}
+
+// scan is one pass of find.
+func (w *acrossWait) scan(m *shard.Map, parts [][]string, from int) (int, keyState, resp.Reply) {
+	for i := from; i < len(parts); i++ {
+		state, reply := w.probeKeys(w.home(m, parts[i]), parts[i])
+		if state == keyUnknown || state == keyHeld {
+			w.poll = true
+		}
+		fails := state == keyWrongType && w.first
+		if state == keyReady || state == keyHeld || fails {
+			return i, state, reply
+		}
+	}
+	return 0, keyEmpty, resp.Reply{}
+}
+
+// requestState is the state of a ONCE request.
+type requestState uint8
+
+const (
+	requestNew     requestState = iota
+	requestTaken                // it has a record, or another attempt is under way
+	requestUnknown              // its group cannot answer
+)
+
+func (w *acrossWait) requestState(m *shard.Map) requestState {
+	once := commands.DecodeRequest(w.Args).Once
+	reply, err := w.b.group(m.Owner(commands.DecodeOnce(once).Slot)).query(0, []string{untriedName, once})
+	switch {
+	case err != nil:
+		w.poll = true
+		return requestUnknown
+	case reply.Int == 1:
+		return requestNew
+	}
+	return requestTaken
+}
+
+// transact runs the command, or its form for one key, as a transaction.
+func (w *acrossWait) transact(args []string, last bool) Outcome {
+	reply, err := w.Transact(commands.DecodeRequest(args).Leased, last)
+	switch {
+	case err != nil:
+		return failedWith(err)
+	case isNothing(reply) || commands.IsWrongGroup(reply):
+		return Outcome{State: Empty}
+	}
+	return servedWith(reply)
+}
+
+func (w *acrossWait) home(m *shard.Map, args []string) *group {
+	return w.b.group(m.Owner(homeSlot(w.b.table(), args)))
+}
+
+// confirmTouchedWithin bounds the wait for a group in wantTouched, so that one that is down does not
+// delay a client by a further request timeout.
+const confirmTouchedWithin = time.Second
+
+// wantTouched makes a group report the keys that change from now on. Until it has confirmed that, the
+// client polls.
+func (w *acrossWait) wantTouched(g *group) {
+	if w.touched[g] != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(w.b.ctx, confirmTouchedWithin)
+	defer cancel()
+	release := g.WantTouched()
+	if _, err := g.ReadIndex(ctx); err != nil {
+		release()
+		w.poll = true
+		return
+	}
+	w.touched[g] = release
+}
+
+func (w *acrossWait) releaseTouched() {
+	for _, release := range w.touched {
+		release()
+	}
+	clear(w.touched)
+}
+
+// stop also precedes a wait in the log, for which the clients behind this one must not wait.
+func (w *acrossWait) stop() {
+	w.timer.Stop()
+	w.releaseTouched()
+	w.b.touches.stop(w.watcher)
+}
+
+// close follows the client's last stop.
+func (w *acrossWait) close() {
+	if w.request != "" {
+		w.b.attempts.end(w.request, w.watcher)
+	}
+}
