@@ -17,8 +17,9 @@ const (
 
 // combiner is group commit for transactions. Members that share a name with a running transaction wait for
 // it, and then run as the next one. So a longer queue makes a larger transaction, never more of them.
+// That includes names that a transaction finds only as it runs (claim).
 type combiner struct {
-	// run ends each member, or returns it for the next transaction. It never returns all of them.
+	// run ends each member, or returns it for the next transaction. It returns all of them only after claim has failed.
 	run         func([]*member) (again []*member)
 	names       func(*member) []string
 	maxCommands int           // like maxBatchBytes
@@ -32,6 +33,7 @@ type combiner struct {
 type followers struct {
 	waiting []*member
 	names   []string // of that transaction
+	yields  bool     // claim has failed
 }
 
 // do returns when m has ended.
@@ -46,13 +48,49 @@ func (c *combiner) do(m *member) {
 func (c *combiner) add(m *member) (run func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, name := range c.names(m) {
-		if f := c.running[name]; f != nil {
-			f.waiting = append(f.waiting, m)
-			return nil
-		}
+	if c.follow(m) {
+		return nil
 	}
 	return c.begin([]*member{m})
+}
+
+// follow has members wait for a transaction that has a name of the first, if there is one. c.mu is held.
+func (c *combiner) follow(members ...*member) bool {
+	for _, name := range c.names(members[0]) {
+		if f := c.running[name]; f != nil {
+			f.waiting = append(f.waiting, members...)
+			return true
+		}
+	}
+	return false
+}
+
+// claim adds keys or channels that were not declared to the transaction that m is the first member of. It reports
+// false if another one has any of them, and the members should follow that. A member yields only once.
+func (c *combiner) claim(m *member, names []string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, name := range names {
+		if c.take(m.followers, name) || m.yielded {
+			continue
+		}
+		m.keys = append(m.keys, name)
+		m.yielded = true
+		m.followers.yields = true
+		return false
+	}
+	return true
+}
+
+// take gives a transaction a name, unless another has it. c.mu is held.
+func (c *combiner) take(f *followers, name string) bool {
+	if other := c.running[name]; other != nil {
+		return other == f
+	}
+	name = strings.Clone(name)
+	c.running[name] = f
+	f.names = append(f.names, name)
+	return true
 }
 
 // begin makes a transaction of the first members. c.mu is held.
@@ -61,13 +99,11 @@ func (c *combiner) begin(all []*member) (run func()) {
 	for commands, bytes := 0, 0; n < len(all) && commands < c.maxCommands && bytes < maxBatchBytes; n++ {
 		commands, bytes = commands+len(all[n].calls), bytes+all[n].bytes
 		for _, name := range c.names(all[n]) {
-			if c.running[name] == nil {
-				name = strings.Clone(name)
-				c.running[name], f.names = f, append(f.names, name)
-			}
+			c.take(f, name)
 		}
 	}
 	f.waiting = all[n:]
+	all[0].followers = f
 	return func() {
 		if c.maxWait > 0 {
 			defer time.AfterFunc(c.maxWait, func() { c.advance(f, nil) }).Stop()
@@ -94,7 +130,12 @@ func (c *combiner) advance(f *followers, again []*member) {
 		m.end(nil, ErrHeld)
 		return true
 	})
-	if *f = (followers{}); len(next) > 0 {
+	yields := f.yields
+	*f = followers{}
+	switch {
+	case len(next) == 0:
+	case yields && c.follow(next...):
+	default:
 		go c.begin(next)() // ends with its timeouts
 	}
 }

@@ -15,7 +15,7 @@
 // starvation. Without probes the decider holds and decides in one step, so two groups take three log
 // entries. With more holds, all are first tried at once.
 //
-// The coordinator renews its records. A leader that sees one unchanged for two seconds asks the
+// The coordinator renews its records. Once one has been unchanged for two seconds, the leader asks the
 // decider for the outcome, and completes the transaction or drops the record. A decider without an
 // outcome raises its epoch, and refuses to decide under an earlier one. So an abort needs no record,
 // and safety depends on no clock.

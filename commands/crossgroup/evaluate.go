@@ -128,6 +128,16 @@ func (e *evaluation) restart(keepTime bool) {
 // complete reports whether there is a copy for every need.
 func (e *evaluation) complete() bool { return len(e.copies) == len(e.needs) }
 
+// missingNames returns the keys and channels that have no copy yet.
+func (e *evaluation) missingNames() (names []string) {
+	for _, n := range e.needs[len(e.copies):] {
+		if hasSlot(n) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
 func hasSlot(n store.Need) bool {
 	return n.Kind == store.NeedsKey || n.Kind == store.NeedsChannel || n.Kind == store.NeedsLease
 }

@@ -63,6 +63,10 @@ type member struct {
 	keys            []string     // of all calls
 	bytes           int
 
+	// For combiner.claim.
+	followers *followers // of the transaction that it is the first member of
+	yielded   bool
+
 	groups  commands.GroupSet
 	replies []resp.Reply
 	err     error // without replies, nothing was changed
@@ -128,6 +132,9 @@ func (c *Coordinator) evaluateAll(all []*member) (again []*member) {
 		t.busy = 1 << c.cfg.Cluster.Map().Owner(ring.SlotOf(common[0]))
 	}
 	refusal, err := e.run(ctx)
+	if err == errYielded {
+		return all
+	}
 	if refusal.IsError() { // only a transaction can have such a command, and it runs alone
 		err = ErrBusy
 	}

@@ -16,14 +16,14 @@ import (
 	"coordd/store"
 )
 
-// A record is abandoned once a leader has seen it unchanged in abandonedAfter scans. Counting scans
-// rather than time allows for a leader that was stalled itself.
+// A record is abandoned once a replica has seen it unchanged in abandonedAfter scans. Counting scans
+// rather than time allows for a node that was stalled itself.
 const (
 	scanInterval   = 250 * time.Millisecond
 	abandonedAfter = 8
 )
 
-// sighting is a record as a leader has last seen it.
+// sighting is a record as a replica has last seen it.
 type sighting struct {
 	version   uint64
 	scans     int
@@ -33,37 +33,75 @@ type sighting struct {
 
 // Recover settles abandoned transactions in the groups that this node leads, until ctx ends.
 func (c *Coordinator) Recover(ctx context.Context) {
-	var settling sync.WaitGroup
-	defer settling.Wait()
-	seen := map[int]map[string]*sighting{}
+	var running sync.WaitGroup
+	defer running.Wait()
+	var scanners []*scanner
 	wait.EveryTick(ctx, scanInterval, func() {
-		for group := range c.cfg.Cluster.Map().Groups {
+		for len(scanners) < c.cfg.Cluster.Map().Groups {
+			scanners = append(scanners, &scanner{Coordinator: c, group: len(scanners), running: &running})
+		}
+		for group, s := range scanners {
 			if ids := c.takeFinished(group); ids != nil {
-				settling.Go(func() { c.post(group, dropCommand(ids...), submit.Options{}) })
+				running.Go(func() { c.post(group, dropCommand(ids...), submit.Options{}) })
 			}
-			before, e := seen[group], c.cfg.Cluster.Group(group).Engine()
-			if delete(seen, group); e == nil || !c.cfg.Leads(group) {
-				continue
+			switch {
+			case c.cfg.Leads(group):
+				s.scan(ctx)
+			case len(scanners) > 1 && c.cfg.HasLeader(group): // without one, no coordinator can renew
+				running.Go(func() { s.scan(ctx) }) // a slow command there must not delay the other groups
 			}
-			seen[group] = map[string]*sighting{}
-			for _, r := range recordsIn(e) {
-				s := before[r.ID]
-				if s == nil || s.version != r.Version {
-					s = &sighting{version: r.Version}
-				}
-				seen[group][r.ID], s.scans = s, s.scans+1
-				// A coordinator that is only slow asks for its replies until its request times out.
-				keep := time.Duration(s.scans)*scanInterval <= c.cfg.RequestTimeout
-				if s.scans > abandonedAfter && !(keep && s.completed.Load()) && !s.settling.Swap(true) {
-					settling.Go(func() {
-						defer s.settling.Store(false)
-						first := c.recoverRecord(ctx, group, r, keep) && !s.completed.Swap(true)
-						if first && (r.Phase != applied || r.Decider == group) { // not for kept replies
-							c.recovered.Add(1)
-						}
-					})
-				}
-			}
+		}
+	})
+}
+
+// scanner finds the abandoned records of one group. Followers count too, so that a new leader need not start over.
+type scanner struct {
+	*Coordinator
+	group   int
+	running *sync.WaitGroup
+
+	scanning sync.Mutex // guards seen
+	seen     map[string]*sighting
+}
+
+func (s *scanner) scan(ctx context.Context) {
+	if !s.scanning.TryLock() {
+		return
+	}
+	defer s.scanning.Unlock()
+	before := s.seen
+	s.seen = map[string]*sighting{}
+	e := s.cfg.Cluster.Group(s.group).Engine()
+	if e == nil {
+		return
+	}
+	for _, r := range recordsIn(e) {
+		seen := before[r.ID]
+		if seen == nil || seen.version != r.Version {
+			seen = &sighting{version: r.Version}
+		}
+		seen.scans++
+		s.seen[r.ID] = seen
+		if seen.scans > abandonedAfter && s.cfg.Leads(s.group) {
+			s.startSettling(ctx, r, seen)
+		}
+	}
+}
+
+func (s *scanner) startSettling(ctx context.Context, r *record, seen *sighting) {
+	// A coordinator that is only slow asks for its replies until its request times out.
+	keep := time.Duration(seen.scans)*scanInterval <= s.cfg.RequestTimeout
+	if keep && seen.completed.Load() {
+		return
+	}
+	if seen.settling.Swap(true) {
+		return
+	}
+	s.running.Go(func() {
+		defer seen.settling.Store(false)
+		first := s.recoverRecord(ctx, s.group, r, keep) && !seen.completed.Swap(true)
+		if first && (r.Phase != applied || r.Decider == s.group) { // not for kept replies
+			s.recovered.Add(1)
 		}
 	})
 }

@@ -2,6 +2,7 @@ package crossgroup
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -20,6 +21,9 @@ const (
 	maxSharedTime     = 50 * time.Millisecond // of a round
 	maxSharedBytes    = 1 << 20               // of its replies and changes
 )
+
+// errYielded ends a shared transaction that has reached a key or channel of another on its node.
+var errYielded = errors.New("crossgroup: the members follow another transaction")
 
 // evaluator is the builder that runs commands one after another on the same copies of their keys. Each is written
 // back by itself, so it has its own events and revision.
@@ -203,6 +207,9 @@ func (e *evaluator) runRounds(ctx context.Context, p *plan, probes []ref, first 
 			return nil
 		case enough && len(e.commands) > 1, round > MaxRounds && time.Since(began) > e.cfg.RequestTimeout*3/4:
 			return errTooManyRounds
+		}
+		if e.shared && !e.optional && !e.evaluations.claim(e.commands[0].of, e.missingNames()) {
+			return errYielded
 		}
 		if probes, probed, err = e.extend(ctx, p); err != nil {
 			return err
