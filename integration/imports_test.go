@@ -46,7 +46,7 @@ var mayImport = map[string][]string{
 	"ring":             nil,
 	"raftfsm":          {"resp/lobby"},
 	"commands":         {"resp", "store"},
-	"commands/session": {"commands", "commands/crossgroup", "commands/shard", "resp", "ring", "internal"},
+	"commands/session": {"commands", "commands/block", "commands/crossgroup", "commands/shard", "resp", "ring", "internal"},
 	"client":           nil,
 	"internal":         {"resp"},
 	"examples":         {"client", "server"},

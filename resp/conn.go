@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Conn is one client's connection, as its Session sees it. All methods are
+// Conn is one client's connection, as its Session sees it. Unless they say otherwise, its methods are
 // safe from any goroutine, also after the connection has ended.
 type Conn struct {
 	id      uint64

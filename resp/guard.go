@@ -15,6 +15,7 @@ type guard struct {
 	src    source
 	socket *polledSource // src, if an event loop can watch it
 	scan   scanner
+	mark   inputMark
 
 	lent     bool     // ready may point into the source's buffer
 	held     segments // bytes of a command that is not whole
@@ -121,7 +122,7 @@ func (g *guard) receive() ([]byte, error) {
 			return nil, err
 		}
 	}
-	piece := g.conn.piece()
+	piece := g.mark.limit(g.conn.piece())
 	b, err, ahead := g.conn.watch.collect(piece)
 	if ahead {
 		g.conn.server.budget.ahead.Add(-int64(len(b)))
@@ -130,6 +131,7 @@ func (g *guard) receive() ([]byte, error) {
 		g.lent = true
 		g.conn.server.stat.bytesIn.Add(uint64(len(b)))
 	}
+	g.mark.advance(len(b))
 	return b, err
 }
 
@@ -144,6 +146,7 @@ func (g *guard) skipRead() error {
 
 // readNow is receive without waiting. It returns nothing if there is no input.
 func (g *guard) readNow() ([]byte, error) {
+	g.mark = inputMark{} // all that was read ahead has been served
 	b, err := g.socket.readNow(g.conn.readLimit())
 	if len(b) > 0 {
 		g.lent = true

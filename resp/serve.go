@@ -39,6 +39,7 @@ func (c *Conn) begin() {
 }
 
 func (c *Conn) serve() {
+	c.extendMark()
 	switch {
 	case c.Draining(): // the reply might not get out, so the commands must not run
 	case len(c.pipeline.cmds) == 0:

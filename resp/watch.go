@@ -137,6 +137,13 @@ func (w *watch) aheadSize() int {
 	return len(w.ahead)
 }
 
+// progress returns aheadSize, whether reading ahead goes on, and whether the input has ended.
+func (w *watch) progress() (size int, reading, ended bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.ahead), w.reading, w.err != nil
+}
+
 func (w *watch) busy() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -11,9 +11,9 @@ import (
 const sharedReplies = 1 << 20
 
 // runAtomically runs an op as a transaction across groups.
-func (x *executor) runAtomically(s *segment) {
+func (x *executor) runAtomically(s *segment) outcome {
 	o := s.ops[0]
-	request := o.has().options
+	request := o.extra().options
 	request.Call, request.Home = commands.Call{DB: x.state.DB, Args: x.withMetadata(nil, s.group, s.ops)[0]}, s.group
 	if tracker := x.reads.Scripts(); tracker != nil {
 		request.ScriptReads = tracker.ScriptRead
@@ -22,15 +22,15 @@ func (x *executor) runAtomically(s *segment) {
 		request.Events, request.Messages = x.node.PubSub.EventsEnabled(), x.beginMessages
 	}
 	result, err := x.node.Transactions.Run(s.ctx, request)
-	if s.groups = result.Groups; err != nil {
-		o.fail(err)
-	} else {
-		o.answer(result.Reply)
+	if err != nil {
+		return stopAfter(0, failedWith(err))
 	}
+	o.view = result.Reply
+	return outcome{answered: 1, groups: result.Groups}
 }
 
 // runPipeline runs the first ops of a segment in one transaction, each as if it were sent alone.
-func (x *executor) runPipeline(s *segment, evaluate bool) {
+func (x *executor) runPipeline(s *segment, evaluate bool) outcome {
 	p := crossgroup.Pipeline{Commands: make([]crossgroup.Command, len(s.ops)), Evaluate: evaluate}
 	for i, o := range s.ops {
 		s.logged = x.withMetadata(s.logged, o.group(), s.ops[i:i+1])
@@ -41,24 +41,20 @@ func (x *executor) runPipeline(s *segment, evaluate bool) {
 	}
 	result, err := x.node.Transactions.RunPipeline(s.ctx, p)
 	replies := result.Reply.Elems
-	switch s.groups = result.Groups; {
+	switch {
 	case len(replies) == 0 && evaluate: // the cause may be any of them, and it may have waited for long
-		for _, o := range s.ops {
-			o.stop = &stop{alone: true}
-		}
+		return stopAll(len(s.ops), &stop{reason: mustRunAlone})
 	case len(replies) == 0:
-		s.ops[0].stop = &stop{alone: true}
-	case err == nil:
-		x.answerAll(s.ops, replies)
-	default:
-		for _, o := range s.ops[:len(replies)] {
-			o.fail(err)
-		}
+		return stopAfter(0, &stop{reason: mustRunAlone})
+	case err != nil:
+		return stopAll(len(replies), failedWith(err))
 	}
+	x.setResults(s.ops, replies)
+	return outcome{answered: len(replies), groups: result.Groups}
 }
 
 // readAcross runs the first reads of a segment as one transaction that holds nothing.
-func (x *executor) readAcross(s *segment) {
+func (x *executor) readAcross(s *segment) outcome {
 	var work commands.Transaction
 	for _, o := range s.ops {
 		work.Calls = append(work.Calls, commands.Call{DB: x.state.DB, Args: o.call.args})
@@ -70,8 +66,9 @@ func (x *executor) readAcross(s *segment) {
 	if at := slices.IndexFunc(replies, commands.IsLimitError); at >= 0 {
 		replies = replies[:at]
 	}
-	x.answerAll(s.ops, replies)
+	x.setResults(s.ops, replies)
 	if len(replies) < len(s.ops) {
-		s.ops[len(replies)].stop = &stop{alone: true}
+		return stopAfter(len(replies), &stop{reason: mustRunAlone})
 	}
+	return outcome{answered: len(replies)}
 }

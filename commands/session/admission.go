@@ -210,9 +210,10 @@ func (a *admission) enabled(spec *commands.Spec, _ []string) string {
 	if spec.FeatureVersion() == store.FeatureV1 || spec.Flags&commands.Exports != 0 || operator {
 		return ""
 	}
-	switch err := a.node.Replication.RequireFeatureVersion(spec.FeatureVersion()); {
+	switch err := a.requireVersion(spec.FeatureVersion()); {
 	case err == nil:
 	case errors.Is(err, a.node.Unavailable): // a restarted node needs a leader to learn the version
+		a.outage.add(commands.AllGroups, a.node.Unavailable)
 		return NoLeader(a.node.RequestTimeout)
 	default:
 		return "ERR '" + spec.Name + "' " + err.Error()
@@ -221,4 +222,12 @@ func (a *admission) enabled(spec *commands.Spec, _ []string) string {
 		a.featureVersion.Store(v) // a lost update is repeated by the next command
 	}
 	return ""
+}
+
+// requireVersion does not wait for a leader again during an outage.
+func (a *admission) requireVersion(version int) error {
+	if a.outage.err != nil && a.node.Replication.FeatureVersion() < version {
+		return a.node.Unavailable
+	}
+	return a.node.Replication.RequireFeatureVersion(version)
 }

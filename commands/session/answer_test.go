@@ -10,6 +10,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/session/internal/failure"
 	"coordd/commands/session/internal/output"
+	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -177,8 +178,8 @@ func TestStalledClientGivesUpReplyMemory(t *testing.T) {
 		if other.expect(t, "STRLEN big", ":300000|"); time.Since(began) > 0 {
 			t.Error("a small read has waited")
 		}
-		if got := other.serve("GET big"); got != bigReply || !isClosed(killed) {
-			t.Errorf("got %.40q; the stalled client was disconnected: %v", got, isClosed(killed))
+		if got := other.serve("GET big"); got != bigReply || !wait.IsClosed(killed) {
+			t.Errorf("got %.40q; the stalled client was disconnected: %v", got, wait.IsClosed(killed))
 		}
 	})
 }

@@ -3,7 +3,6 @@ package session
 import (
 	"math/rand/v2"
 	"strconv"
-	"strings"
 	"time"
 
 	"coordd/commands"
@@ -91,9 +90,16 @@ func (c *connection) needsRules(spec *commands.Spec, args []string) bool {
 	if !spec.Is(trait.Lease) && (spec.Is(trait.Listing) || c.node.Table.RunsProgram(spec, args)) {
 		return true
 	}
-	inner := commands.DecodeRequest(args).Inner[0]
-	return (spec.Name == "lease|info" || strings.EqualFold(inner, "copy") || strings.EqualFold(inner, "lock") && c.node.blocks(spec, args)) &&
-		c.node.Replication.FeatureVersion() >= store.FeatureV5
+	inner := c.node.Table.Lookup(commands.DecodeRequest(args).Inner[0])
+	switch {
+	case c.node.Replication.FeatureVersion() < store.FeatureV5:
+		return false
+	case isLock(inner):
+		return c.node.blocks(spec, args)
+	case spec.Is(trait.UsesAttachments):
+		return true
+	}
+	return inner != nil && inner.Is(trait.UsesAttachments)
 }
 
 // recheckChannels ends a connection that lost the permission for a channel while it was

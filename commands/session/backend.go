@@ -20,8 +20,7 @@ type backend struct {
 	node     *Node
 	routes   *routing.Node
 	requests timeouts                            // the request timeout
-	reads    timeouts                            // the first attempt at a read confirmation
-	readOnly timeouts                            // the same after READONLY
+	readOnly timeouts                            // the wait for a leader after READONLY
 	bulk     [ring.MaxGroups]*semaphore.Weighted // see bulkBytes
 	scripts  scripts.Copier
 	marks    submit.Marks
@@ -39,7 +38,6 @@ func newBackend(node *Node, routes *routing.Node) *backend {
 		routes:   routes,
 		marks:    submit.Marks{Renewal: node.Replication.Renewal, ClosedLoop: node.Replication.Looping},
 		requests: timeouts{after: node.RequestTimeout, looping: node.Replication.Looping},
-		reads:    timeouts{after: min(firstReadAttempt, node.RequestTimeout), looping: node.Replication.Looping},
 		readOnly: timeouts{after: min(commands.StaleAfter, node.RequestTimeout), looping: node.Replication.Looping},
 	}
 	for g := range b.bulk {
@@ -71,18 +69,6 @@ func (b *backend) catchUp() {
 	b.caughtUp.Store(acknowledged) // a lost update only costs another wait
 }
 
-// firstReadAttempt is how long a read waits before the session checks that its client is still
-// connected, which costs a goroutine. The read then starts over, so this exceeds any ordinary round trip.
-const firstReadAttempt = 500 * time.Millisecond
-
-// firstRead returns the context for the first attempt at a read confirmation. After READONLY it is the only one.
-func (b *backend) firstRead(readOnly, looping bool) context.Context {
-	if readOnly {
-		return b.readOnly.begin(time.Now(), looping)
-	}
-	return b.reads.begin(time.Now(), looping)
-}
-
 // timeouts makes contexts with a fixed timeout. Requests that begin at about the same time share
 // one, because a timer costs as much as a read.
 type timeouts struct {
@@ -99,7 +85,7 @@ type sharedContext struct {
 // earlyFraction is the inverse of the part of its timeout by which a context may end early.
 const earlyFraction = 16
 
-// begin returns the context for a request. looping marks it as that of a closed-loop client.
+// begin returns the context for a request. looping marks its reads as those of a closed-loop client.
 func (t *timeouts) begin(now time.Time, looping bool) context.Context {
 	s := t.current.Load()
 	if s == nil || now.After(s.until) {

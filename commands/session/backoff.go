@@ -8,7 +8,6 @@ import (
 	"coordd/commands"
 	"coordd/commands/crossgroup"
 	"coordd/commands/session/internal/failure"
-	"coordd/resp"
 )
 
 // backoff is the wait between the attempts at one command. Together they take one request timeout at most.
@@ -20,20 +19,20 @@ type backoff struct {
 	place   crossgroup.Place // keeps transactions off them until leave
 }
 
-// await prepares another attempt after a group has refused a command or, without a refusal, deferred it.
+// await prepares another attempt after a group has refused a command or deferred it.
 // The router then has the newest layout. leave must follow that attempt.
-func (b *backoff) await(x *executor, group int, refusal resp.Reply) (err error) {
+func (b *backoff) await(x *executor, group int, why *stop) (err error) {
 	if b.since.IsZero() {
 		b.since = time.Now()
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), b.since.Add(x.node.RequestTimeout))
 	defer cancel()
-	_, spans := commands.SpansFailure(refusal)
-	switch name, held := commands.HeldName(refusal); {
-	case held:
+	switch {
+	case why.reason == held:
+		name, _ := commands.HeldName(why.reply)
 		err = b.awaitKey(ctx, x, group, name)
-	case spans:
-	case refusal.IsError():
+	case why.reason == spans:
+	case why.reason == moved:
 		err = b.awaitMap(ctx, x)
 	case ctx.Err() != nil:
 		err = x.node.Unavailable

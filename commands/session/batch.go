@@ -37,8 +37,8 @@ func (b *batch) Add(session resp.Session, cmds []resp.Command) bool {
 	s.beginPipeline(p)
 	for i := range cmds {
 		s.advance(p)
-		head, args, early := commandOf(cmds[i].Args)
-		p.early = early
+		head, args, earlySince := commandOf(b.h.node.Table, cmds[i].Args)
+		p.earlySince = earlySince
 		_, refusal := s.admission.admit(b.specs[i], args)
 		s.dispatch(p, head, b.specs[i], args, refusal)
 	}
@@ -54,7 +54,8 @@ func (b *batch) Add(session resp.Session, cmds []resp.Command) bool {
 			group: seg.group, writes: seg.writes, renewal: seg.class() == commands.RenewalBatch, early: seg.early,
 			looping: s.exec.loop.on(), ordered: ordered, readOnly: s.state.ReadOnly && !seg.writes,
 		})
-		seg.joint, j.members = true, append(j.members, member{s, seg})
+		seg.joint = true
+		j.members = append(j.members, member{s, seg})
 	}
 	return true
 }
@@ -113,7 +114,7 @@ func (b *batch) resolve(cmds []resp.Command) bool {
 	b.specs = b.specs[:0]
 	slow, writes := false, false
 	for i := range cmds {
-		head, args, _ := commandOf(cmds[i].Args)
+		head, args, _ := commandOf(b.h.node.Table, cmds[i].Args)
 		spec, _ := b.h.node.Table.Resolve(args)
 		if spec == nil || head != nil && (b.h.featureVersion.Load() < store.FeatureV3 || isAcknowledgement(cmds[i].Args)) {
 			return false

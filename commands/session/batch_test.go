@@ -141,7 +141,7 @@ func TestBatchDoesNotWaitForAnotherGroup(t *testing.T) {
 		if took := time.Since(began); took != r.node.RequestTimeout {
 			t.Errorf("the read failed after %v, want %v", took, r.node.RequestTimeout)
 		}
-		expectResults(t, clients[:1], "-"+failure.UnknownOutcome+"|:1|")
+		expectResults(t, clients[:1], "resumed -"+failure.UnknownOutcome+"|:1|")
 	})
 }
 

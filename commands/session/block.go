@@ -4,9 +4,11 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/block"
 	"coordd/commands/crossgroup"
 	"coordd/commands/session/internal/output"
 	"coordd/commands/trait"
+	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -45,18 +47,23 @@ func (s *Session) block(p *pipeline, spec *commands.Spec, args []string) {
 	s.wire.ReleaseInput()
 	b.again = s.reads.AnnounceBlocking()
 	o := p.next()
-	reply, failed := p.replyTo(o), o.err != nil
 	defer p.reset()
-	left := b.waited && isClosed(s.wire.Gone())
-	if left {
-		s.end() // its next commands may depend on what it waited for
+	if b.waited || !spec.Is(trait.ChangeFeed) {
+		p.stats.SkipWait()
 	}
-	p.stats.SkipWait()
 	p.stats.Note(spec, args)
-	if left && (failed || reply.IsError() && s.wire.Draining()) {
-		return // as in Redis, a client that stops waiting gets no reply
+	if b.waited && wait.IsClosed(s.wire.Gone()) {
+		s.end() // its next commands may depend on what it waited for
+		stopping := s.wire.Draining() && o.reply().IsError()
+		if o.err != nil || stopping {
+			return // as in Redis, a client that stops waiting gets no reply
+		}
 	}
-	p.out.WriteView(spec, reply)
+	if o.wire != nil {
+		p.out.WriteWire(spec, o.wire)
+	} else {
+		p.out.WriteView(spec, p.replyTo(o))
+	}
 	if s.state.Told() {
 		p.out.Follow(s.number)
 	}
@@ -66,7 +73,7 @@ func (s *Session) block(p *pipeline, spec *commands.Spec, args []string) {
 type blocked struct {
 	*executor
 	*op
-	again  func()           // see Waiters
+	again  func()           // block.Request.Reread
 	place  crossgroup.Place // from the backoff
 	waited bool             // a client that was answered at once may only have closed its sending side
 }
@@ -77,7 +84,7 @@ func (b *blocked) gone() <-chan struct{} {
 }
 
 // attempt is the runner of a blocking command.
-func (b *blocked) attempt(s *segment) {
+func (b *blocked) attempt(s *segment) outcome {
 	if b.op != nil {
 		b.again()
 	}
@@ -86,35 +93,62 @@ func (b *blocked) attempt(s *segment) {
 	if b.writes() {
 		run = b.write
 	}
-	switch reply, err := run(); {
-	case err != nil:
-		b.fail(err)
-	case commands.IsWrongGroup(reply):
-		b.refuse(reply)
+	var result outcome
+	switch o := run(b.request()); o.State {
+	case block.Failed:
+		result = stopAfter(0, failedWith(o.Err))
+	case block.Moved:
+		result = stopAfter(0, refusedBy(o.Reply))
 	default:
-		b.answer(reply)
-	}
-	if b.waited {
-		s.queue.backoff.reset()
-	}
-	if !b.last().waits {
+		b.view = o.Reply
 		b.router.Refresh() // the keys may have moved meanwhile
-		s.groups = b.declaredGroups(b.op)
+		result = outcome{answered: 1, groups: b.declaredGroups(b.op)}
 	}
+	result.waited = b.waited
+	return result
 }
 
-func (b *blocked) write() (reply resp.Reply, err error) {
-	waiting, _ := b.node.blockingPart(b.spec, b.args)
-	short := b.node.Memory.Shortage(b.group())
-	switch {
-	case short.RefuseNewState().IsError() && waiting.Is(trait.Acquires) && b.node.Memory.LogsShortages():
-		return b.tryDuring(short) // it either renews a lock or fails
-	case short&commands.HeadroomFull != 0 && waiting.Is(trait.Delivers) && b.node.Replication.FeatureVersion() >= store.FeatureV4:
-		if reply, err = b.tryDuring(short); err != nil || reply.Kind != resp.NullArrayKind {
-			return reply, err
+// request returns the op for package block. Other connections continue once it is queued.
+func (b *blocked) request() *block.Request {
+	spec, _ := b.node.blockingPart(b.spec, b.args)
+	place := b.place
+	r := &block.Request{
+		Client: b.client, Group: b.group(), DB: b.state.DB, Spec: spec, Args: b.withAuthor(b.op),
+		Gone: b.gone, Reread: b.again,
+		Queued: func() {
+			b.turn.Release()
+			place.Leave()
+		},
+	}
+	if b.mayCross() && b.node.Transactions.Enabled() {
+		r.Transact = b.tryAcross
+	}
+	return r
+}
+
+func (b *blocked) write(r *block.Request) block.Outcome {
+	switch short := b.node.Memory.Shortage(b.group()); {
+	case short.RefuseNewState().IsError() && r.Spec.Is(trait.Acquires) && b.node.Memory.LogsShortages():
+		return blockOutcome(b.tryDuring(short)) // it either renews a lock or fails
+	case short&commands.HeadroomFull != 0 && r.Spec.Is(trait.Delivers) && b.node.Replication.FeatureVersion() >= store.FeatureV4:
+		if o := blockOutcome(b.tryDuring(short)); o.State != block.Empty {
+			return o
 		}
 	}
-	return b.wait(waiting, b.gone)
+	return b.node.wait(r)
+}
+
+// blockOutcome classifies the reply to a blocking command.
+func blockOutcome(reply resp.Reply, err error) block.Outcome {
+	switch {
+	case err != nil:
+		return block.Outcome{State: block.Failed, Err: err}
+	case commands.IsWrongGroup(reply):
+		return block.Outcome{State: block.Moved, Reply: reply}
+	case reply.Kind == resp.NullArrayKind:
+		return block.Outcome{State: block.Empty, Reply: reply}
+	}
+	return block.Outcome{State: block.Served, Reply: reply}
 }
 
 // tryDuring runs the command once, under a shortage. A waiter cannot carry one, since it may outlast it.
@@ -132,44 +166,34 @@ func (b *blocked) tryDuring(short commands.Shortage) (reply resp.Reply, err erro
 }
 
 // readWithinMemory drops a large reply for which the node has no memory, and reads again when it has.
-func (b *blocked) readWithinMemory() (resp.Reply, error) {
-	reply, err := b.wait(b.spec, b.gone)
-	memory, _ := output.Measure(&reply)
-	if slices.Contains(b.args, "$") || memory < largeReply || b.replies.Try(memory) { // a second "$" would skip entries
-		return reply, err
+func (b *blocked) readWithinMemory(r *block.Request) block.Outcome {
+	o := b.node.wait(r)
+	memory, _ := output.Measure(&o.Reply)
+	if memory < largeReply || r.StartsAtEnd() || b.replies.Try(memory) {
+		return o
 	}
+	o = block.Outcome{State: block.Served, Reply: resp.Error(noReplyMemory)}
 	if !b.replies.Wait(b.requestContext(), memory) {
-		return resp.Error(noReplyMemory), nil
+		return o
 	}
 	b.again()
-	return b.wait(b.spec, func() <-chan struct{} { // the entries were deleted meanwhile
+	r.Gone = func() <-chan struct{} { // the entries were deleted meanwhile
 		b.replies.Release(b.replies.Held())
 		return b.gone()
-	})
-}
-
-// wait passes the command to Node.Waiters, and lets other connections continue once it is queued.
-func (b *blocked) wait(spec *commands.Spec, gone func() <-chan struct{}) (resp.Reply, error) {
-	place := b.place
-	queued := func() { // may be called from any goroutine, and more than once
-		b.turn.Release()
-		place.Leave()
 	}
-	if b.mayCross() && b.node.Transactions.Enabled() {
-		return b.node.Waiters.BlockAcross(b.client, b.group(), b.state.DB, spec, b.withAuthor(b.op), gone, b.again, queued, b.tryAcross)
-	}
-	return b.node.Waiters.BlockNotify(b.client, b.group(), b.state.DB, spec, b.withAuthor(b.op), gone, b.again, queued)
+	return b.node.wait(r)
 }
 
 // tryAcross runs the command once, as a transaction across groups. ONCE records a null reply only if it is the last.
 func (b *blocked) tryAcross(args []string, last bool) (resp.Reply, error) {
 	b.router.Refresh()
-	q, preferred := queue{x: b.executor}, b.keysBefore(args)
+	q, preferred := queue{x: b.executor, outage: new(outage)}, b.keysBefore(args)
 	o := q.add()
 	*o = op{number: b.number, spec: b.spec, args: b.args, rules: b.rules, once: b.once, call: newCall(b.spec, args)}
 	o.extras = &extras{derived: true, spans: true, options: crossgroup.Request{SkipNull: !last, Preferred: preferred}}
 	b.executor.route(o)
-	if q.next(); preferred != nil && o.err == crossgroup.ErrBusy {
+	q.next()
+	if preferred != nil && o.err == crossgroup.ErrBusy {
 		return b.tryAcross(b.args, last)
 	}
 	return o.reply(), o.err
@@ -190,37 +214,13 @@ func (b *blocked) keysBefore(part []string) (keys []string) {
 	return keys
 }
 
-// changes runs CHANGES, which may wait.
-func (s *Session) changes(p *pipeline, spec *commands.Spec, args []string) {
-	s.execute(p)
-	s.beforeWait(p)
-	s.wire.ReleaseInput()
-	s.turn.Release()
-	s.client.Running(spec)
-	b := &blocked{executor: &s.exec}
-	wire, err := s.node.Changes.Changes(s.client, s.state.DB, spec, args, b.requestContext, b.gone)
-	if b.waited {
-		if p.stats.SkipWait(); isClosed(s.wire.Gone()) {
-			if s.end(); s.wire.Draining() {
-				return // clients reconnect by themselves, but would report an error
-			}
-		}
+// readChanges is the runner of CHANGES.
+func (b *blocked) readChanges(o *op) outcome {
+	b.turn.Release()
+	wire, err := b.node.Changes.Changes(b.client, b.state.DB, o.spec, o.args, b.requestContext, b.gone)
+	if err != nil {
+		return stopAfter(0, failedWith(err))
 	}
-	if p.stats.Note(spec, args); err != nil {
-		p.out.Write(spec, s.node.failures().Reply(err, false))
-	} else {
-		p.out.WriteWire(spec, wire)
-	}
-	if p.report(); p.out.Buffered() >= output.SendAt {
-		p.out.Send()
-	}
-}
-
-func isClosed(ch <-chan struct{}) bool {
-	select {
-	case <-ch:
-		return true
-	default:
-		return false
-	}
+	o.wire = wire
+	return outcome{answered: 1}
 }

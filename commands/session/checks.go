@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -31,176 +32,279 @@ const (
 	scriptsBusy   = "BUSY the script was held back behind others that exceeded script-max-steps or script-max-memory; nothing was changed"
 )
 
-// checks are the rules that every segment meets, whichever runner it has. Admission has seen each command once,
-// but a queue can wait for long.
+// checks are the rules that a segment meets before its runner. Admission has seen each command once,
+// but a queue can wait for long. A check may wait, obtain something for the segment, or encode an op again.
 type checks struct {
 	*executor
 	*segment
 }
 
-// before runs the checks that precede a runner, and reports whether any ops are left for it. A check may
-// wait, cut the segment, or answer its first op. after must follow in any case.
-func (c checks) before() bool {
-	for _, check := range [...]func(checks){
-		checks.featureVersion, checks.leases, checks.eviction, checks.memory, checks.runaways,
-		checks.replica, checks.storedScripts, checks.logCapacity, checks.permissions,
+// verdict is the result of a check. The zero value proceeds.
+type verdict struct {
+	action action
+	at     int   // of cut
+	stop   *stop // of fail
+}
+
+type action uint8
+
+const (
+	proceed    action = iota
+	cut               // the ops from a position on, which is not 0, are left for a later attempt
+	wouldBlock        // a joint segment is left to its connection's goroutine
+	fail              // the first op stops, and none runs
+)
+
+// stopAt stops an op. Unless it is the first, the earlier ones run before it is checked again.
+func stopAt(position int, why *stop) verdict {
+	if position > 0 {
+		return verdict{action: cut, at: position}
+	}
+	return verdict{action: fail, stop: why}
+}
+
+// outcome is that of a segment which does not proceed.
+func (v verdict) outcome() outcome {
+	if v.action == fail {
+		return stopAfter(0, v.stop)
+	}
+	return outcome{}
+}
+
+// before runs the checks that precede a runner, and cuts the segment as they say. after must follow in any case.
+func (c checks) before() verdict {
+	for _, check := range [...]func(checks) verdict{
+		checks.clusterVersion, checks.groupVersions, checks.leases, checks.eviction, checks.memory,
+		checks.runawayAlone, checks.runawayTurn, checks.replica, checks.storedScripts, checks.logCapacity,
+		checks.permissions, checks.timeout,
 	} {
-		if check(c); len(c.ops) == 0 {
-			return false
+		switch v := check(c); {
+		case v.action == proceed:
+		case v.action != cut:
+			return v
+		case c.joint: // it runs whole or not at all
+			return verdict{action: wouldBlock}
+		default:
+			c.ops = c.ops[:v.at]
 		}
 	}
-	if c.ctx.Err() != nil && !c.confirmed {
-		c.fail(c.node.Unavailable)
-		return false
-	}
 	c.reads.Announce()
-	return true
+	return verdict{}
 }
+
+// await is the verdict of a check that has to wait. It fails if wait does.
+func (c checks) await(wait func() error) verdict {
+	if c.joint {
+		return verdict{action: wouldBlock}
+	}
+	if wait() != nil {
+		return c.unavailable()
+	}
+	return verdict{}
+}
+
+func (c checks) unavailable() verdict { return stopAt(0, failedWith(c.node.Unavailable)) }
 
 func (c checks) runner() runner    { return c.queue.plan.runner }
 func (c checks) home() shard.Group { return c.router.Cluster.Group(c.group) }
 
-// featureVersion waits until the node knows how to encode a write, and until the groups know the commands.
-// They are raised one by one.
-func (c checks) featureVersion() {
-	if c.writes && !c.backend.knowsVersion() && c.mayWait() && c.backend.awaitVersion() != nil {
-		c.fail(c.node.Unavailable)
-		return
+// clusterVersion waits until the node knows how to encode a write.
+func (c checks) clusterVersion() verdict {
+	if !c.writes || c.backend.knowsVersion() {
+		return verdict{}
 	}
-	if c.early { // asking a stalled group would take too long; see accept
-		return
+	return c.await(c.backend.awaitVersion)
+}
+
+// groupVersions waits until the groups know the commands. They are raised one by one.
+func (c checks) groupVersions() verdict {
+	newest := c.newestCommand()
+	if newest == nil || c.early { // asking a stalled group would take too long; see notEarly
+		return verdict{}
 	}
-	newest := c.newest
-	if (newest == nil || newest.FeatureVersion() < store.FeatureV3) && slices.ContainsFunc(c.ops, func(o *op) bool { return o.once != nil }) {
-		newest = c.node.Table.Lookup("once")
-	}
-	for rest := c.groups; rest != 0 && newest != nil && len(c.ops) > 0; rest &= rest - 1 {
-		g := c.router.Cluster.Group(routing.Lowest(rest))
-		if raised := &c.backend.raised[routing.Lowest(rest)]; !raised.has(g, newest) && c.mayWait() && !raised.await(c.ctx, g, newest) {
-			c.fail(c.node.Unavailable)
+	for rest := c.groups; rest != 0; rest &= rest - 1 {
+		group := routing.Lowest(rest)
+		g, raised := c.router.Cluster.Group(group), &c.backend.raised[group]
+		if raised.has(g, newest) {
+			continue
+		}
+		if v := c.await(func() error { return raised.await(c.ctx, g, newest) }); v.action != proceed {
+			return v
 		}
 	}
+	return verdict{}
+}
+
+// newestCommand returns the command, or ONCE, that needs the highest feature version. It may be nil.
+func (c checks) newestCommand() *commands.Spec {
+	olderThanOnce := c.newest == nil || c.newest.FeatureVersion() < store.FeatureV3
+	if olderThanOnce && slices.ContainsFunc(c.ops, func(o *op) bool { return o.once != nil }) {
+		return c.node.Table.Lookup("once")
+	}
+	return c.newest
 }
 
 // leases confirms the leases of LEASE DO in their own groups.
-func (c checks) leases() {
-	for i := 0; i < len(c.ops) && c.traits&trait.LeaseDo != 0; i++ {
-		o := c.ops[i]
+func (c checks) leases() verdict {
+	if c.traits&trait.LeaseDo == 0 {
+		return verdict{}
+	}
+	for i, o := range c.ops {
 		if o.leased || isRefusal(o.call.spec) || !c.needsLease(o.spec, o.args) {
 			continue
 		}
 		refusal, err := c.confirmLease(o.rules, o.args)
-		switch {
-		case err == nil && !refusal.IsError():
-			o.leased, c.ctx = true, c.requestContext()
-			c.encode(o)
-		case i > 0:
-			c.cut(i)
-		case err != nil:
-			c.fail(c.node.Unavailable)
-		default:
-			c.reject(o, refusal.Str)
-			c.cut(0)
+		if err != nil {
+			return stopAt(i, failedWith(c.node.Unavailable))
 		}
+		if refusal.IsError() {
+			return stopAt(i, rejectedWith(refusal.Str))
+		}
+		o.leased = true
+		c.encode(o)
+		c.ctx = c.requestContext()
 	}
+	return verdict{}
 }
 
 // eviction applies backpressure to ops that may grow the data while eviction is behind. Large
 // ones wait longer, because eviction queues behind such writes and a few would double the data.
-func (c checks) eviction() {
+func (c checks) eviction() verdict {
 	mayGrow := func(o *op) bool {
 		return o.spec.Flags&commands.Internal != 0 || c.node.Table.RunsProgram(o.spec, o.args) || c.node.Table.Grows(o.spec, o.args)
 	}
 	e := c.node.Evictor
-	if !c.writes || !e.Behind() || !slices.ContainsFunc(c.ops, mayGrow) || !c.mayWait() {
-		return
+	if !c.writes || !e.Behind() || !slices.ContainsFunc(c.ops, mayGrow) {
+		return verdict{}
 	}
-	began := time.Now()
-	e.Throttle()
-	for c.bytes >= bulkBytes && e.Behind() && time.Since(began) < c.node.RequestTimeout/2 {
+	return c.await(func() error {
+		began := time.Now()
 		e.Throttle()
-	}
-	c.ctx = c.requestContext()
+		for c.bytes >= bulkBytes && e.Behind() && time.Since(began) < c.node.RequestTimeout/2 {
+			e.Throttle()
+		}
+		c.ctx = c.requestContext()
+		return nil
+	})
 }
 
-// memory stops at the first op that may add data to a group that is full. A command with a wrapper is left to apply.
-func (c checks) memory() {
+// memory stops at the first op that may add data to a group that is full.
+func (c checks) memory() verdict {
 	var checked commands.GroupSet
 	for i := 0; i < len(c.ops) && c.writes && checked != c.groups; i++ {
 		o := c.ops[i]
-		if !c.node.Table.Grows(o.call.spec, o.call.args) && (o.call.spec.Name != commands.ExecName || !o.any(c.growsUnwrapped)) {
+		if !c.grows(o) {
 			continue
 		}
 		for rest := o.groups &^ checked; rest != 0; rest &= rest - 1 {
 			if refusal := c.node.growthRefusal(routing.Lowest(rest)); refusal != "" {
-				if i == 0 {
-					c.reject(o, refusal)
-				}
-				c.cut(i)
-				return
+				return stopAt(i, rejectedWith(refusal))
 			}
 		}
 		checked |= o.groups
 	}
+	return verdict{}
 }
 
-func (c checks) growsUnwrapped(spec *commands.Spec, args []string) bool {
-	return !spec.Is(trait.Lease) && c.node.Table.Grows(spec, args)
+// grows reports whether an op may add data. A command with a wrapper is left to apply.
+func (c checks) grows(o *op) bool {
+	if c.node.Table.Grows(o.call.spec, o.call.args) {
+		return true
+	}
+	return o.call.spec.Name == commands.ExecName && o.any(func(spec *commands.Spec, args []string) bool {
+		return !spec.Is(trait.Lease) && c.node.Table.Grows(spec, args)
+	})
 }
 
-// runaways registers the scripts for SCRIPT KILL. One that is held back as a runaway runs alone, once it is its turn.
-func (c checks) runaways() {
+// runawayAlone registers the scripts for SCRIPT KILL, and has one that is held back as a runaway run alone.
+func (c checks) runawayAlone() verdict {
 	if !c.scripts {
-		return
+		return verdict{}
 	}
 	q := c.queue
 	c.request = c.node.Runaways.Begin(&c.runaway, max(1, q.scripts), q.ops[len(q.ops)-1].number)
-	held := slices.IndexFunc(c.ops, func(o *op) bool { return o.call.script > 0 && c.node.Runaways.Holds(&c.runaway, o.call.scriptName()) })
-	if held < 0 {
-		return
+	if at := slices.IndexFunc(c.ops, c.isHeldBack); at >= 0 {
+		return verdict{action: cut, at: max(1, at)}
 	}
-	if c.cut(max(1, held)); held > 0 || !c.mayWait() {
-		return
-	}
+	return verdict{}
+}
+
+func (c checks) isHeldBack(o *op) bool {
+	return o.call.script > 0 && c.node.Runaways.Holds(&c.runaway, o.call.scriptName())
+}
+
+// runawayTurn waits until such a script may run. runawayAlone has taken it out of a joint request.
+func (c checks) runawayTurn() verdict {
 	o := c.ops[0]
+	if c.joint || !c.isHeldBack(o) {
+		return verdict{}
+	}
 	c.turn.ProposalQueued() // other connections must not wait for this one
 	switch err := c.request.AwaitTurn(c.ctx, o.call.scriptName(), o.number); {
-	case err == nil:
-		c.ctx = c.requestContext()
-		return
 	case errors.Is(err, runaway.ErrKilled):
-		o.answer(resp.Error(scriptKilled))
-	default:
-		o.answer(resp.Error(scriptsBusy))
+		return stopAt(0, deniedWith(scriptKilled))
+	case err != nil:
+		return stopAt(0, deniedWith(scriptsBusy))
 	}
-	c.cut(0)
+	c.ctx = c.requestContext()
+	return verdict{}
 }
 
 // replica makes the local replica recent enough to read from, or to tell a write whether its group can refuse it.
-func (c checks) replica() {
-	g, last := c.home(), c.ops[0].last()
-	var err error
-	switch {
-	case c.runner() > orderedReads, c.confirmed:
+func (c checks) replica() verdict {
+	switch earlier := c.ops[0].lastStop().confirmation; {
+	case !c.runner().perGroup(), c.confirmed():
 	case c.writes:
-		if c.mayImitateRefusal(c.segment) && c.mayWait() { // or else the replica is only replaying its log
-			_, err = g.ReadIndex(c.ctx)
+		if c.mayImitateRefusal(c.segment) { // or else the replica is only replaying its log
+			return c.await(c.catchUp)
 		}
-	case last.through >= c.ops[len(c.ops)-1].number:
-		c.now, c.stale, c.confirmed = last.now, last.stale, true
-	case (g.Engine() != nil || c.reads.Active()) && c.mayWait():
-		c.now, c.stale, err = c.confirmRead(c.ctx, g, last.asked)
-		c.confirmed = err == nil
+	case earlier.through >= c.lastNumber():
+		c.confirmation = earlier
+	case c.home().Engine() != nil || c.reads.Active():
+		return c.await(c.confirmRead)
 	}
-	if err != nil {
-		c.fail(c.node.Unavailable)
+	return verdict{}
+}
+
+func (c checks) catchUp() error {
+	_, err := c.home().ReadIndex(c.ctx)
+	return err
+}
+
+// confirmRead waits until the local replica is recent enough for the client. It goes on waiting at the end of
+// the input, since a client that has closed its sending side still wants its replies.
+func (c checks) confirmRead() error {
+	g := c.home()
+	confirm := func(ctx context.Context) error {
+		now, err := g.Read(ctx)
+		if err == nil {
+			c.confirmation = confirmation{through: c.lastNumber(), now: now}
+		}
+		return err
 	}
+	if c.state.ReadOnly {
+		tried := c.ops[0].lastStop().reason == unconfirmed
+		if !tried && confirm(c.backend.readOnly.begin(time.Now(), c.loop.on())) == nil {
+			return nil
+		}
+		if shard.Loaded(g) { // a stale value, as from a Redis replica
+			c.confirmation = confirmation{through: c.lastNumber(), now: g.Now(), stale: true}
+			return nil
+		}
+	}
+	if c.caller == nil {
+		return confirm(c.ctx)
+	}
+	ctx, cancel := context.WithCancel(c.ctx)
+	defer cancel()
+	defer context.AfterFunc(c.caller, cancel)()
+	return confirm(ctx)
 }
 
 // storedScripts gives the group those scripts that the ops run by digest and only other groups have.
-func (c checks) storedScripts() {
+func (c checks) storedScripts() verdict {
 	if !c.scripts || c.router.Sole {
-		return
+		return verdict{}
 	}
 	var digests []string
 	for _, o := range c.ops {
@@ -208,54 +312,66 @@ func (c checks) storedScripts() {
 			digests = scripts.AppendDigests(digests, c.node.Table, o.call.args)
 		}
 	}
-	if c.joint && c.backend.scripts.Checked(c.group, digests) || len(digests) == 0 || !c.mayWait() {
-		return
+	if len(digests) == 0 {
+		return verdict{}
+	}
+	if c.joint && c.backend.scripts.Checked(c.group, digests) {
+		return verdict{}
 	}
 	var known func(digest string) bool
-	if e := c.home().Engine(); e != nil && c.confirmed {
+	if e := c.home().Engine(); e != nil && c.confirmed() {
 		spec := c.node.Table.Lookup(commands.ScriptKnownName)
-		known = func(digest string) bool { return e.View(c.now, 0, 0, spec, []string{spec.Name, digest}).Int == 1 }
+		known = func(digest string) bool {
+			return e.View(c.confirmation.now, 0, 0, spec, []string{spec.Name, digest}).Int == 1
+		}
 	}
-	if c.backend.scripts.Provide(c.ctx, c.router, c.group, digests, known) != nil {
-		c.fail(c.node.Unavailable)
-	}
+	return c.await(func() error { return c.backend.scripts.Provide(c.ctx, c.router, c.group, digests, known) })
 }
 
 // logCapacity waits until the group's log has room for a large proposal.
-func (c checks) logCapacity() {
+func (c checks) logCapacity() verdict {
 	size, bulk := int64(min(c.bytes, bulkInFlight)), c.backend.bulk[c.group]
-	switch {
-	case !c.writes || size < bulkBytes || c.runner() != byGroup:
-	case bulk.TryAcquire(size), c.mayWait() && bulk.Acquire(c.ctx, size) == nil:
-		c.bulk = size
-	case !c.joint:
-		c.fail(c.node.Unavailable)
+	if !c.writes || size < bulkBytes || c.runner() != byGroup {
+		return verdict{}
 	}
+	if !bulk.TryAcquire(size) {
+		if v := c.await(func() error { return bulk.Acquire(c.ctx, size) }); v.action != proceed {
+			return v
+		}
+	}
+	c.bulk = size
+	return verdict{}
 }
 
 // permissions stops at the first op that the current ACL rules forbid. A node that was paused or partitioned may not
 // know them yet. So a write waits until it does, which a linearizable read implies anyway.
-func (c checks) permissions() {
+func (c checks) permissions() verdict {
 	if c.usesLog() && c.node.Users.Confirm(c.ctx, c.group) != nil {
-		c.fail(c.node.Unavailable)
-		return
+		return c.unavailable()
 	}
 	rules := c.client.Judge()
 	for i, o := range c.ops {
-		if o.rules == rules || o.has().acknowledges {
+		if o.rules == rules || o.extra().acknowledges {
 			continue
 		}
-		if !allows(rules, o) || o.has().derived && o.spec.Is(trait.Listing) {
-			if i == 0 {
-				o.answer(resp.Error(failure.RulesChanged))
-			}
-			c.cut(i)
-			return
+		carriesOldRules := o.extra().derived && o.spec.Is(trait.Listing)
+		if carriesOldRules || !allows(rules, o) {
+			return stopAt(i, deniedWith(failure.RulesChanged))
 		}
-		if o.rules = rules; !o.has().derived && !isRefusal(o.call.spec) {
+		o.rules = rules
+		if !o.extra().derived && !isRefusal(o.call.spec) {
 			c.encode(o) // a script carries the rules
 		}
 	}
+	return verdict{}
+}
+
+// timeout fails a segment whose time is up, unless it needs nothing more from its group.
+func (c checks) timeout() verdict {
+	if c.ctx.Err() != nil && !c.confirmed() {
+		return c.unavailable()
+	}
+	return verdict{}
 }
 
 // usesLog reports whether the ops are proposed. So is a blocking read on a node without a replica.
@@ -263,20 +379,17 @@ func (c checks) usesLog() bool {
 	if c.writes || c.runner() == atomically {
 		return true
 	}
-	return c.ops[0].has().blocked != nil && c.home().Engine() == nil
+	return c.ops[0].extra().blocked != nil && c.home().Engine() == nil
 }
 
 // after ends what before has begun, and returns what the replies must wait for. It does not block.
-func (c checks) after() (e effects) {
+func (c checks) after(result *outcome) effects {
 	if c.bulk > 0 {
 		c.backend.bulk[c.group].Release(c.bulk)
 	}
-	for _, o := range c.ops {
-		if !o.answered || o.err != nil {
-			break
-		}
-		e.groups = c.groups
-		if !c.writes && !c.confirmed {
+	succeeded := c.ops[:result.succeeded()]
+	for _, o := range succeeded {
+		if !c.writes && !result.local {
 			c.authorizeRead(o)
 		}
 		switch {
@@ -290,44 +403,24 @@ func (c checks) after() (e effects) {
 	if c.request != nil {
 		c.request.End()
 	}
-	if e.groups == 0 || !c.writes && c.runner() <= orderedReads { // a read has waited for what it saw
+	plainRead := !c.writes && c.runner().perGroup() // it has waited for what it saw
+	if len(succeeded) == 0 || plainRead {
 		return effects{}
 	}
 	// The MONITOR lines of a script's calls must precede those of the connection's next request.
-	e.messages = c.state.Told() || c.scripts && c.node.Observer.Monitor() != nil
-	e.wrote, e.grew, e.wait = c.writes, c.grew && c.class() != commands.RenewalBatch, c.pushWait()
-	return e
+	monitored := c.scripts && c.node.Observer.Monitor() != nil
+	return effects{
+		groups:   cmp.Or(result.groups, c.groups),
+		wrote:    c.writes,
+		grew:     result.grew && c.class() != commands.RenewalBatch,
+		messages: c.state.Told() || monitored,
+		wait:     c.pushWait(),
+	}
 }
 
 // authorizeRead withholds the reply to a read that has brought this node's ACL rules up to date, if they forbid it.
 func (c checks) authorizeRead(o *op) {
 	if rules := c.client.Judge(); o.rules != rules && (!allows(rules, o) || o.call.script > 0 || o.spec.Is(trait.Listing)) {
-		o.answer(resp.Error(failure.RulesChanged))
+		o.view = resp.Error(failure.RulesChanged)
 	}
-}
-
-// confirmRead returns the log time once this node's replica is recent enough for the client to read.
-// After a short first attempt, which asked skips, it also ends if the client disconnects.
-func (x *executor) confirmRead(ctx context.Context, g shard.Group, asked bool) (nowMillis int64, stale bool, err error) {
-	if !asked {
-		if now, err := g.Read(x.backend.firstRead(x.state.ReadOnly, x.loop.on())); err == nil {
-			return now, false, nil
-		}
-	}
-	if x.state.ReadOnly && shard.Loaded(g) { // a stale value, as from a Redis replica
-		return g.Now(), true, nil
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	go func() { // ends with ctx
-		select {
-		case <-x.wire.Gone():
-			if !x.wire.Draining() {
-				cancel()
-			}
-		case <-ctx.Done():
-		}
-	}()
-	nowMillis, err = g.Read(ctx)
-	return nowMillis, false, err
 }

@@ -9,11 +9,11 @@ import (
 )
 
 func TestOnlyALockUnderALeaseIsARenewal(t *testing.T) {
-	table := commands.NewTable(lease.Commands(lease.Config{}))
+	table := commands.NewTable(append(commands.DataGroups(), lease.Commands(lease.Config{}))...)
 	for line, want := range map[string]bool{"LEASE DO 1 lock l me 1000": true, "LEASE DO 1 SET lock v": false} {
 		args := strings.Fields(line)
 		spec, _ := table.Resolve(args)
-		if got := classOf(spec, args) == commands.RenewalBatch; got != want {
+		if got := renewalOf(table, spec, args) != noRenewal; got != want {
 			t.Errorf("%s: renewal is %v, want %v", line, got, want)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/block"
 	"coordd/commands/crossgroup"
 	"coordd/commands/session/internal/failure"
 	"coordd/commands/shard"
@@ -424,6 +425,17 @@ func (a coordinatorAdapter) Await(ctx context.Context, since time.Time, groups c
 		return crossgroup.Place{}, failure.ErrMoving
 	}
 	return crossgroup.Place{}, nil
+}
+
+// wait is block.Blocker.Wait, which the released interface Waiters cannot gain.
+func (n *Node) wait(r *block.Request) block.Outcome {
+	if b, ok := n.Waiters.(*block.Blocker); ok {
+		return b.Wait(*r)
+	}
+	if r.Transact != nil {
+		return blockOutcome(n.Waiters.BlockAcross(r.Client, r.Group, r.DB, r.Spec, r.Args, r.Gone, r.Reread, r.Queued, r.Transact))
+	}
+	return blockOutcome(n.Waiters.BlockNotify(r.Client, r.Group, r.DB, r.Spec, r.Args, r.Gone, r.Reread, r.Queued))
 }
 
 type blockerAdapter struct{ b Blocker } // b may be nil

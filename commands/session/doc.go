@@ -9,12 +9,13 @@
 //  2. It becomes an op in the connection's queue (op.go, queue.go), with its groups (route.go).
 //  3. A plan (plan.go) cuts the first ops into segments and picks a runner. It is a pure function of
 //     the ops, the layout and the feature version.
-//  4. Each segment passes the checks (checks.go), which may wait, shorten it or answer its first op.
-//  5. The runner answers a prefix of the segment. The other ops have not run, and stay in the queue.
+//  4. Each segment passes the checks (checks.go), which return proceed, cut, would block or fail.
+//  5. The runner returns how many of its ops it has answered, and why it stopped (outcome.go).
 //  6. The replies wait for the pushes that must precede them (effects.go).
+//  7. The queue records the outcome. The ops that have not run stay in it.
 //
-// After a moved slot or a held key, the queue waits (backoff.go) and plans again. After a timeout it
-// fails the ops that were already waiting, so that none runs ahead. The runners are:
+// After a moved slot or a held key, the queue waits (backoff.go) and plans again. After a timeout in any
+// step, the commands that have already arrived fail too, so that none runs ahead (outage.go). The runners are:
 //
 //	byGroup            one proposal or read in each group      propose.go, read.go
 //	orderedReads       the same, for reads in several groups   ordered_reads.go
@@ -23,6 +24,7 @@
 //	batched, evaluated many ops in one such transaction        across.go
 //	scatter            a part in each group, not atomic        scatter.go
 //	blocking           an op that may wait for data            block.go
+//	changeFeed         CHANGES, which has its own checks       block.go
 //
 // An event loop of package resp takes the same steps for many connections at once (batch.go), and
 // joins their segments into one proposal or read confirmation per group (joint.go). A segment that
@@ -36,7 +38,7 @@
 // Each command gets one reply, in pipeline order. Commands on one group run in that order. So do those
 // on different groups with Coordinator.PipelineOrder; otherwise they run in parallel, and a slot that moves
 // counts as a different group.
-// A write that was proposed continues if its client disconnects; a read does not.
+// The end of the input stops only a command that has blocked, since the client may still be reading.
 //
 // A message does not overtake the reply to its SUBSCRIBE. The pushes that a client's own command
 // causes follow its reply, and those that others caused earlier precede it. An invalidation is

@@ -3,7 +3,6 @@ package session
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"coordd/commands"
@@ -34,12 +33,12 @@ const (
 const briefPushTimeout = 50 * time.Millisecond
 
 func (s *segment) pushWait() pushWait {
-	isLock := func(o *op) bool { return strings.EqualFold(commands.DecodeRequest(o.call.args).Inner[0], "lock") }
+	mayAcquire := func(o *op) bool { return o.renewal == renewsOrAcquires }
 	switch {
 	case s.early:
 	case s.class() != commands.RenewalBatch:
 		return fullPushWait
-	case s.classes != 1<<commands.RenewalBatch || slices.ContainsFunc(s.ops, isLock):
+	case s.classes != 1<<commands.RenewalBatch || slices.ContainsFunc(s.ops, mayAcquire):
 		return briefPushWait
 	}
 	return noPushWait

@@ -39,43 +39,45 @@ func (x *executor) requestContext() context.Context {
 	return x.backend.requests.begin(time.Now(), x.loop.on())
 }
 
-// run executes a queue's plan.
-func (x *executor) run(q *queue) {
-	switch p := &q.plan; {
-	case p.runner == scatter: // its parts have segments of their own
-		x.scatter(&p.segments[0])
+// run executes a plan, and gives each segment its outcome.
+func (x *executor) run(p *plan) {
+	switch s := &p.segments[0]; {
+	case p.runner == scatter: // its parts pass the checks
+		s.outcome = x.scatter(s)
+	case p.runner == changeFeed: // it confirms its groups and authorizes each event itself
+		s.outcome = s.ops[0].extras.blocked.readChanges(s.ops[0])
 	case len(p.segments) == 1:
-		x.runSegment(&p.segments[0])
+		s.outcome = x.runSegment(s)
 	default:
 		x.runInParallel(p.segments)
 	}
-	x.dropUnorderedReads(&q.plan)
 }
 
-func (x *executor) runSegment(s *segment) {
+// runSegment takes a segment through the checks and its runner.
+func (x *executor) runSegment(s *segment) (result outcome) {
 	c := checks{x, s}
 	defer func() {
-		c.after().await(x.backend)
+		c.after(&result).await(x.backend)
 		if !s.writes || c.runner() == atomically {
 			x.reads.AwaitMoves()
 		}
 	}()
-	if !c.before() {
-		return
+	if v := c.before(); v.action != proceed {
+		return v.outcome()
 	}
 	switch runner := c.runner(); {
 	case runner == blocking && !isRefusal(s.ops[0].call.spec):
-		s.ops[0].extras.blocked.attempt(s)
+		return s.ops[0].extras.blocked.attempt(s)
 	case runner == atomically:
-		x.runAtomically(s)
+		return x.runAtomically(s)
 	case runner == batched, runner == evaluated:
-		x.runPipeline(s, runner == evaluated)
+		return x.runPipeline(s, runner == evaluated)
 	case runner == remoteReads:
-		x.readAcross(s)
+		return x.readAcross(s)
 	case s.writes:
-		x.propose(s)
+		return x.propose(s)
 	default:
-		x.read(s)
+		return x.read(s)
 	}
 }
 
@@ -93,7 +95,7 @@ func (x *executor) runInParallel(segments []segment) {
 	var groups sync.WaitGroup
 	faults := make(chan any, len(segments))
 	for i := range segments {
-		s, first := &segments[i], segments[i].ops[0]
+		s := &segments[i]
 		s.ctx = ctx
 		groups.Go(func() {
 			defer func() {
@@ -101,8 +103,8 @@ func (x *executor) runInParallel(segments []segment) {
 					faults <- fault
 				}
 			}()
-			x.runSegment(s)
-			if first.err == nil {
+			s.outcome = x.runSegment(s)
+			if !s.outcome.failed() {
 				answered()
 			}
 		})

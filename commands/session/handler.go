@@ -98,7 +98,10 @@ func (h *Handler) open(w wire, client *commands.Client) *Session {
 	node := &h.node
 	node.Clients.add(client)
 	node.Users.Enter(client) // it is registered by now, so no change of users misses it
-	s := &Session{h: h, connection: connection{node, w, client, client.State(), h.replies.Open(client.Kill), false}}
+	s := &Session{h: h}
+	s.connection = connection{
+		node: node, wire: w, client: client, state: client.State(), replies: h.replies.Open(client.Kill), outage: outage{input: w},
+	}
 	s.router = routing.Router{Node: &h.routes, Layout: h.routes.Current(), Scope: client.Scope(), State: &s.state}
 	s.tx = txn.State{Budget: w, Watchers: &h.watchers, Client: client, ClientState: &s.state}
 	s.reads = caching.Reads{Tracker: node.Tracker, Cluster: node.Replication, Client: client, State: &s.state}

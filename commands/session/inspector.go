@@ -71,7 +71,9 @@ func (i *Inspector) Open(ctx context.Context, remote string, db int) (*Inspectio
 		s.Proto, s.DB, s.ReadOnly, s.NoTouch = resp.RESP3, db, true, true
 	})
 	i.active.Add(1)
-	return &Inspection{owner: i, session: h.open(w, client), wire: w}, nil
+	s := h.open(w, client)
+	s.caller = w.ctx
+	return &Inspection{owner: i, session: s, wire: w}, nil
 }
 
 // RequireLeader undoes READONLY: without a leader, reads fail rather than show the local replica.
@@ -147,3 +149,5 @@ func (*replyBuffer) Retain(int) bool         { return true }
 func (*replyBuffer) ReleaseInput()           {}
 
 func (*replyBuffer) WriteInParts(_ int, write func()) { write() }
+func (*replyBuffer) MarkInput()                       {}
+func (*replyBuffer) InputMarked() bool                { return false }

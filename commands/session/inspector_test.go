@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 func TestInspectionObeysProtectedModeAndKill(t *testing.T) {
@@ -27,4 +29,22 @@ func TestInspectionObeysProtectedModeAndKill(t *testing.T) {
 	if s.Close(); inspector.Active() != 0 {
 		t.Errorf("%d sessions remain", inspector.Active())
 	}
+}
+
+func TestInspectionStopsReadingWithItsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, began := newRig(t, 1), time.Now()
+		r.logs[0].Hang = true
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		s, err := r.handler.Inspector().Open(ctx, "127.0.0.1:4711", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		s.RequireLeader()
+		if _, err := s.Do("GET", "k"); err == nil || time.Since(began) != time.Second {
+			t.Errorf("got error %v after %v", err, time.Since(began))
+		}
+	})
 }

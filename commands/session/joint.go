@@ -5,6 +5,7 @@ import (
 	"math"
 	"runtime/debug"
 	"sync/atomic"
+	"time"
 
 	"coordd/commands"
 	"coordd/commands/session/internal/output"
@@ -64,11 +65,11 @@ func (j *jointRequest) run() {
 		confine(j.members, func() { j.confirm(g) })
 	}
 	for i, m := range j.members {
-		if m.confirmed {
+		if m.confirmed() {
 			if i%commands.WarmAtOnce == 0 {
 				prefetchAcross(g.Engine(), j.members[i:])
 			}
-			confine(j.members[i:i+1], func() { m.s.exec.runSegment(m.segment) })
+			confine(j.members[i:i+1], func() { m.outcome = m.s.exec.runSegment(m.segment) })
 		}
 		j.release(m)
 	}
@@ -116,17 +117,23 @@ func confine(members []member, f func()) {
 
 // selectWriters runs the checks, and releases the members that cannot be proposed now.
 func (j *jointRequest) selectWriters() {
-	_ = j.h.backend.awaitVersion() // or else each member finds that out
+	versionErr := j.h.backend.awaitVersion()
 	ready := j.members[:0]
 	for i, m := range j.members {
-		stays := false
-		confine(j.members[i:i+1], func() { stays = (!j.ordered || m.s.turn.Ready()) && m.checks().before() })
-		if stays {
+		v := verdict{action: wouldBlock}
+		confine(j.members[i:i+1], func() {
+			if versionErr != nil {
+				v = m.checks().unavailable()
+			} else if !j.ordered || m.s.turn.Ready() {
+				v = m.checks().before()
+			}
+		})
+		if v.action == proceed {
 			ready = append(ready, m)
 			continue
 		}
-		m.cut(0)
-		m.checks().after()
+		m.outcome = v.outcome()
+		m.checks().after(&m.outcome)
 		j.release(m)
 	}
 	j.members = ready
@@ -140,7 +147,7 @@ func (j *jointRequest) propose(g shard.Group) {
 	var all effects
 	defer func() {
 		for _, m := range j.members {
-			all.add(m.checks().after())
+			all.add(m.checks().after(&m.outcome))
 		}
 		all.await(j.h.backend)
 	}()
@@ -151,7 +158,7 @@ func (j *jointRequest) propose(g shard.Group) {
 	replies, err := j.submit(cmds).Wait()
 	for _, m := range j.members {
 		n := min(m.logCommands(), len(replies))
-		m.s.exec.accept(m.segment, replies[:n], err)
+		m.outcome = m.s.exec.accept(m.segment, replies[:n], err)
 		replies = replies[n:]
 	}
 }
@@ -171,18 +178,26 @@ func (j *jointRequest) submit(cmds [][]byte) submit.Future {
 	return future
 }
 
-// confirm makes the first, short attempt at a read confirmation. If that fails, each member
-// goes on waiting by itself, since it depends on the client for how long.
+// confirm makes the local replica recent enough for the members. After READONLY it gives up soon, and
+// each goes on by itself.
 func (j *jointRequest) confirm(g shard.Group) {
-	ctx := j.h.backend.firstRead(j.readOnly, j.looping)
+	ctx := j.members[0].ctx
+	if j.readOnly {
+		ctx = j.h.backend.readOnly.begin(time.Now(), j.looping)
+	}
 	if j.looping && len(j.members) > 1 {
 		ctx = j.h.node.Replication.Readers(ctx, len(j.members))
 	}
 	now, err := g.Read(ctx)
 	confirmed := err == nil && g.Engine() != nil
 	for _, m := range j.members {
-		if m.now, m.confirmed = now, confirmed; !confirmed {
-			m.ops[0].stop = &stop{asked: true}
+		switch {
+		case confirmed:
+			m.confirmation = confirmation{through: m.lastNumber(), now: now}
+		case err != nil && !j.readOnly:
+			m.outcome = m.checks().unavailable().outcome()
+		default:
+			m.outcome = stopAfter(0, &stop{reason: unconfirmed})
 		}
 	}
 }
@@ -201,13 +216,14 @@ func (s *Session) complete() (ended bool) {
 	return true
 }
 
-// answerNow ends the pipeline, unless work is left or the replies are long.
+// answerNow ends the pipeline, unless work is left, an op has failed, or the replies are long.
 func (s *Session) answerNow(p *pipeline) (ended bool) {
-	s.exec.dropUnorderedReads(&p.plan)
+	p.record()
 	size := 0
 	for i := range p.ops {
 		o := &p.ops[i]
-		if size += len(o.wire) + o.view.Size(); !o.answered || size >= output.SendAt {
+		size += len(o.wire) + o.view.Size()
+		if !o.answered || o.err != nil || size >= output.SendAt {
 			return false
 		}
 	}

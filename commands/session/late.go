@@ -17,9 +17,8 @@ const lateReply = time.Second
 
 // successfulRenewals returns 1 if an answered op is such a renewal and has succeeded. For a transaction it
 // returns such a bit for each command.
-func (o *op) successfulRenewals() (bits uint32) {
-	renews := o.spec != nil && (isRenewal(o.spec, o.args) || o.isRenewingTransaction())
-	if !renews || o.early || o.err != nil || o.has().blocked != nil {
+func (o *op) successfulRenewals(table *commands.Table) (bits uint32) {
+	if !o.renews() || o.early || o.err != nil || o.extra().blocked != nil {
 		return 0
 	}
 	reply := o.reply()
@@ -27,7 +26,7 @@ func (o *op) successfulRenewals() (bits uint32) {
 		return 1
 	}
 	for i, q := range o.queued() {
-		if i < len(reply.Elems) && reply.Elems[i].Int > 0 && isRenewal(q.Spec, q.Args) {
+		if i < len(reply.Elems) && reply.Elems[i].Int > 0 && renewalOf(table, q.Spec, q.Args) != noRenewal {
 			bits |= 1 << i
 		}
 	}

@@ -29,6 +29,7 @@ func (s *Session) lease(p *pipeline, spec *commands.Spec, args []string) {
 		default:
 			info, err := s.node.Leases.CompleteInfo(s.exec.requestContext(), args[2], reply)
 			if err != nil {
+				p.fail(0, err)
 				return s.node.failures().Reply(err, false)
 			}
 			reply = info
@@ -58,5 +59,8 @@ func (x *executor) needsLease(spec *commands.Spec, args []string) bool {
 
 // confirmLease returns the error reply of a LEASE DO that must not be proposed.
 func (x *executor) confirmLease(rules commands.Judge, args []string) (refusal resp.Reply, err error) {
+	if x.outage.covers(1 << x.router.GroupOfKey(args[2])) {
+		return refusal, x.outage.err
+	}
 	return x.node.Leases.Confirm(x.requestContext(), args[2], x.node.Table.NewLeaseUser(x.state.User, rules))
 }

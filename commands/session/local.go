@@ -1,7 +1,10 @@
 package session
 
 import (
+	"time"
+
 	"coordd/commands"
+	"coordd/commands/session/internal/failure"
 	"coordd/commands/session/internal/txn"
 	"coordd/commands/trait"
 	"coordd/resp"
@@ -24,6 +27,9 @@ func (s *Session) answerLocal(p *pipeline, spec *commands.Spec, args []string) {
 // local calls the handler of a local command.
 func (s *Session) local(spec *commands.Spec, args []string) resp.Reply {
 	s.client.Running(spec)
+	if s.outage.err != nil && spec.Is(trait.NeedsQuorum|trait.Subscribes) {
+		return s.node.failures().Reply(s.outage.err, false)
+	}
 	if spec.Is(trait.Resets) {
 		s.tx.End()
 		s.leave(false) // first, so that the last messages are in the old protocol
@@ -34,8 +40,22 @@ func (s *Session) local(spec *commands.Spec, args []string) resp.Reply {
 			s.node.PubSub.Delivered()
 		}
 	}
-	reply := spec.Conn(s.client, args)
-	s.refresh()
+	defer s.refresh()
+	if spec.Is(trait.NeedsQuorum) {
+		return s.callWithQuorum(spec, args)
+	}
+	return spec.Conn(s.client, args)
+}
+
+// callWithQuorum begins an outage if a handler fails for lack of a quorum. Some can only answer ERR, but
+// all have waited for the request timeout by then.
+func (c *connection) callWithQuorum(spec *commands.Spec, args []string) resp.Reply {
+	began := time.Now()
+	reply := spec.Conn(c.client, args)
+	timedOut := reply.IsError() && time.Since(began) >= c.node.RequestTimeout
+	if timedOut || failure.IsOutage(reply) {
+		c.outage.add(commands.AllGroups, c.node.Unavailable)
+	}
 	return reply
 }
 

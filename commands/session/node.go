@@ -160,7 +160,8 @@ type Caching interface {
 	Leave(c *commands.Client)
 }
 
-// Waiters runs the commands that wait for keys, such as BLPOP. *block.Blocker implements it.
+// Waiters runs the commands that wait for keys, such as BLPOP. *block.Blocker implements it, and its
+// Wait then replaces BlockNotify and BlockAcross.
 type Waiters interface {
 	// Blocks reports whether a command may wait. XREAD does only with BLOCK.
 	Blocks(spec *commands.Spec, args []string) bool

@@ -15,23 +15,28 @@ import (
 // op is a command in a queue.
 type op struct {
 	// As it was admitted.
-	number uint64
-	spec   *commands.Spec // nil if it was refused or queued; the log command for EXEC
-	args   []string
-	rules  commands.Judge   // that have allowed it
-	once   *onceRequest     // may be nil
-	tx     *txn.Transaction // of EXEC
-	leased bool             // its leases are confirmed
-	slow   bool             // a read that must not go through the log
-	early  bool             // see early.go
-	extras *extras          // may be nil
+	number  uint64
+	spec    *commands.Spec // nil if it was refused or queued; the log command for EXEC
+	args    []string
+	rules   commands.Judge   // that have allowed it
+	once    *onceRequest     // may be nil
+	tx      *txn.Transaction // of EXEC
+	leased  bool             // its leases are confirmed
+	slow    bool             // a read that must not go through the log
+	early   bool             // see early.go
+	renewal renewalKind
+	extras  *extras // may be nil
 
 	// Where it runs. Both change with the layout.
 	route  route
 	groups commands.GroupSet // of its declared keys
 	call   call
 
-	stop *stop // may be nil
+	// How far it has come. Only its queue changes these.
+	answered bool
+	err      error // of its groups; it replaces the result
+	stop     *stop // of the last attempt; may be nil
+
 	result
 }
 
@@ -68,35 +73,16 @@ func newCall(spec *commands.Spec, args []string) call {
 	return call{spec, args, commands.ScriptPosition(spec, args), size(args)}
 }
 
-// stop says why an attempt has ended at an op without answering it.
-type stop struct {
-	waits   bool       // the backoff must precede the next attempt
-	refusal resp.Reply // of its group: a slot has moved, a key is held, or a script needs other groups
-	alone   bool       // it cannot run together with the ops of other groups
-
-	deferrals int // how often apply has put it off
-	window    int // the most ops in the next proposal; 0: all
-	memory    int // the bytes of reply memory that it needs
-
-	asked   bool   // the first attempt at a read confirmation has failed
-	through uint64 // the reads up to this number are confirmed
-	now     int64  // the log time of that
-	stale   bool   // see segment.stale
-}
-
-// result is the answer to an op.
+// result is the reply to an op. It is valid once the op is answered.
 type result struct {
-	answered bool
-	renewed  uint32 // successfulRenewals, once the reply has been written
-	wire     []byte // the reply from a log, or else nil
-	view     resp.Reply
-	err      error // of its groups; it replaces the reply
-	held     int   // bytes of the node's reply memory, until the reply is written
+	wire    []byte // the reply from a log, or else nil
+	view    resp.Reply
+	held    int    // bytes of the node's reply memory, until the reply is written
+	renewed uint32 // successfulRenewals, once the reply has been written
 }
 
 func (o *op) answer(reply resp.Reply) { o.answered, o.view = true, reply }
 func (o *op) fail(err error)          { o.answered, o.err = true, err }
-func (o *op) refuse(by resp.Reply)    { o.stop = &stop{waits: true, refusal: by} }
 
 // reply returns the reply of an op that has not failed.
 func (o *op) reply() resp.Reply {
@@ -106,16 +92,16 @@ func (o *op) reply() resp.Reply {
 	return parseLogReply(o.wire)
 }
 
-// has returns the extras for reading.
-func (o *op) has() *extras {
+// extra returns the extras for reading.
+func (o *op) extra() *extras {
 	if o.extras == nil {
 		return &noExtras
 	}
 	return o.extras
 }
 
-// last returns the stop for reading.
-func (o *op) last() *stop {
+// lastStop returns the stop for reading.
+func (o *op) lastStop() *stop {
 	if o.stop == nil {
 		return &noStop
 	}
@@ -161,38 +147,6 @@ func (c *call) scriptName() string {
 		names = append(names, rest[0])
 	}
 	return strings.Join(names, "\n")
-}
-
-// maxRenewalQueue is the number of bits in result.renewed.
-const maxRenewalQueue = 32
-
-// isRenewingTransaction reports a short transaction in one group that has a renewal and only fast commands.
-func (o *op) isRenewingTransaction() bool {
-	isOther := func(spec *commands.Spec, args []string) bool {
-		return spec.Data == nil || classOf(spec, args) == commands.SlowBatch
-	}
-	return o.tx != nil && o.route == inGroup && len(o.tx.Queue) <= maxRenewalQueue && o.any(isRenewal) && !o.any(isOther)
-}
-
-// class is classOf, except that such a transaction does not take turns with slow commands. It keeps its
-// place among other writes.
-func (o *op) class() commands.BatchClass {
-	if o.isRenewingTransaction() {
-		return commands.FastBatch
-	}
-	return classOf(o.spec, o.args)
-}
-
-func isRenewal(spec *commands.Spec, args []string) bool {
-	return classOf(spec, args) == commands.RenewalBatch
-}
-
-// classOf counts a LOCK under a lease as a renewal, like any other LOCK.
-func classOf(spec *commands.Spec, args []string) commands.BatchClass {
-	if spec.Is(trait.LeaseDo) && len(args) > 3 && strings.EqualFold(args[3], "lock") {
-		return commands.RenewalBatch
-	}
-	return commands.ClassOf(spec)
 }
 
 // isSlowRead reports whether a command is a read that takes long or returns many values. In the

@@ -19,11 +19,9 @@ func (x *executor) markReplicas(p *plan) bool {
 	return true
 }
 
-// dropUnorderedReads follows the segments of any plan.
-func (x *executor) dropUnorderedReads(p *plan) {
-	if p.runner != orderedReads {
-		return
-	}
+// dropUnorderedReads takes back the outcomes that do not hold.
+func (q *queue) dropUnorderedReads() {
+	x, p := q.x, &q.plan
 	last := uint64(math.MaxUint64) // the number of the last op whose outcome holds
 	for i := range p.segments {
 		s := &p.segments[i]
@@ -39,9 +37,10 @@ func (x *executor) dropUnorderedReads(p *plan) {
 		for _, o := range p.segments[i].ops[:p.segments[i].planned] {
 			if o.number > last {
 				x.replies.Release(o.held)
-				o.result, o.stop = result{}, nil
+				o.answered, o.err, o.stop = false, nil, nil
+				o.result = result{}
 			} else if o.stop != nil {
-				o.stop.through = 0 // it follows what was read elsewhere
+				o.stop.confirmation = confirmation{} // it follows what was read elsewhere
 			}
 		}
 	}

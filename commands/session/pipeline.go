@@ -8,7 +8,6 @@ import (
 	"coordd/commands/session/internal/stats"
 	"coordd/commands/trait"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // maxOps is how many commands a queue takes before it is executed, which bounds the memory of a connection.
@@ -23,7 +22,7 @@ type pipeline struct {
 
 	number       uint64       // of the command that is being added
 	once         *onceRequest // of that command, or nil
-	early        bool         // that command has the option EARLY
+	earlySince   int          // of that command; see cutEarly
 	writes, slow bool         // the queue has a write, or a slow read
 }
 
@@ -58,7 +57,8 @@ func (s *Session) newOp(p *pipeline, spec *commands.Spec, args []string) *op {
 	p.writes, p.slow = p.writes || writes, p.slow || slow
 	o := p.newOp(spec, args)
 	o.rules, o.slow = s.auth.judge, slow
-	o.early = p.early && s.node.Replication.FeatureVersion() >= max(earlySince(args), store.FeatureV5)
+	o.renewal = renewalOf(s.node.Table, spec, args)
+	o.early = p.earlySince > 0 && s.node.Replication.FeatureVersion() >= p.earlySince
 	return o
 }
 
@@ -127,7 +127,7 @@ func (s *Session) reply(p *pipeline, o *op) {
 	if o.counted() {
 		p.stats.Count(o.spec)
 	}
-	if finish := o.has().finish; o.wire == nil || finish != nil {
+	if finish := o.extra().finish; o.wire == nil || finish != nil {
 		reply := p.replyTo(o)
 		if finish != nil {
 			reply = finish(reply, o.err)
@@ -141,6 +141,6 @@ func (s *Session) reply(p *pipeline, o *op) {
 		}
 	}
 	s.replies.Release(o.held)
-	o.renewed = o.successfulRenewals()
+	o.renewed = o.successfulRenewals(s.node.Table)
 	o.wire, o.view = nil, resp.Reply{}
 }

@@ -17,40 +17,24 @@ const (
 	evaluated                  // the same on copies of their keys, which scripts need
 	scatter                    // an op of which each group answers a part
 	blocking                   // an op that may wait for data
+	changeFeed                 // CHANGES, which may wait too
 )
 
-const (
-	// segmentBytes of arguments end a segment, so that it fills one log entry.
-	segmentBytes = 1 << 20
+// perGroup reports whether each segment is a plain request to one group.
+func (r runner) perGroup() bool { return r == byGroup || r == orderedReads }
 
-	// The ops of several groups that run together weigh at most sharedWeight. Apply cannot interrupt
-	// them, so an op that may be slow or have a large reply counts for more.
-	sharedWeight = 1024
-	heavyOp      = 8
+// segmentBytes of arguments end a segment, so that it fills one log entry.
+const segmentBytes = 1 << 20
 
-	// The round trips that a transaction must save.
-	batchedTrips   = 4
-	evaluatedTrips = 8
-)
+// maxScattered bounds the ops of a scatter, each of which has a part for every group.
+const maxScattered = 256
 
 // mode is what a plan depends on besides the ops.
 type mode struct {
 	ordered bool              // the ops of different groups take effect in order
-	shares  sharing           // which of them may run together
+	shares  opKinds           // which of them may run together
 	failed  commands.GroupSet // get no segment
 }
-
-// sharing is what an op needs in order to run together with those of other groups. Each level includes the lower ones.
-type sharing uint8
-
-const (
-	noSharing   sharing = iota
-	plainReads          // use just the keys that they name, and need no metadata of their own
-	plainWrites         // likewise
-	wrappedOps          // ONCE and transactions
-	scriptOps
-	neverShared
-)
 
 // plan is one attempt at the first ops of a queue. It follows from them and the mode alone.
 type plan struct {
@@ -64,11 +48,14 @@ type plan struct {
 func (p *plan) make(ops []op, m mode) {
 	head := &ops[0]
 	together, n := byGroup, 0
-	if m.shares != noSharing && (m.ordered || head.route == acrossGroups) && !head.last().alone {
+	savesTrips := m.ordered || head.route == acrossGroups
+	if savesTrips && m.shares != 0 && head.lastStop().reason != mustRunAlone {
 		together, n = shareable(ops, m)
 	}
 	switch {
-	case head.has().blocked != nil:
+	case head.spec.Is(trait.ChangeFeed):
+		p.whole(changeFeed, ops[:1])
+	case head.extra().blocked != nil:
 		p.whole(blocking, ops[:1])
 	case head.early:
 		for n = 1; n < len(ops) && ops[n].early; {
@@ -77,7 +64,7 @@ func (p *plan) make(ops []op, m mode) {
 		p.split(ops[:n], m.failed, false)
 		p.complete = p.complete && n == len(ops)
 	case head.route == scattered:
-		for n = 1; n < len(ops) && head.has().acknowledges && ops[n].has().acknowledges; {
+		for n = 1; n < min(len(ops), maxScattered) && head.scattersWith(&ops[n]); {
 			n++
 		}
 		p.whole(scatter, ops[:n])
@@ -121,7 +108,7 @@ func (p *plan) split(ops []op, closed commands.GroupSet, oneGroup bool) {
 			p.complete = false
 			return
 		}
-		if closed&o.groups == 0 && !o.last().waits {
+		if closed&o.groups == 0 && !o.lastStop().waits() {
 			if s == nil || s.groups != o.groups {
 				s = p.segmentOf(o.group())
 			}
@@ -166,78 +153,4 @@ func (p *plan) reset() {
 		p.segments[i].reset()
 	}
 	*p = plan{segments: p.segments[:0]}
-}
-
-// shareable returns the cheapest runner that saves enough round trips by running the first n ops together, or byGroup.
-func shareable(ops []op, m mode) (_ runner, n int) {
-	var (
-		most                 sharing // that the ops so far need
-		trips, weight, bytes int     // trips that they would take one by one, beyond the first
-		writes, inPlace      bool
-		last                 *op
-	)
-	best := func() runner {
-		switch {
-		case most == plainReads && trips > 0:
-			return orderedReads
-		case writes && most < scriptOps && trips >= batchedTrips:
-			return batched
-		case writes && most == scriptOps && trips >= evaluatedTrips:
-			return evaluated
-		}
-		return byGroup
-	}
-	for ; n < len(ops); n++ {
-		o := &ops[n]
-		if o.answered && o.groups == 0 { // a refusal, or QUEUED
-			continue
-		}
-		needs := o.sharing()
-		if needs > m.shares || o.groups&m.failed != 0 || best() != byGroup && needs > most && (needs == scriptOps || needs == wrappedOps && !writes) {
-			break
-		}
-		weight, bytes = weight+max(1, len(o.queued())), bytes+o.call.size
-		if !o.writes() || commands.ClassOf(o.call.spec) == commands.SlowBatch {
-			weight += heavyOp - 1
-		}
-		inPlace = inPlace || m.shares == scriptOps && o.any(needsItsGroup)
-		if weight > sharedWeight || bytes > segmentBytes || inPlace && max(most, needs) == scriptOps {
-			break
-		}
-		switch {
-		case last != nil && o.route == acrossGroups:
-			trips += evaluatedTrips
-		case last != nil && m.ordered && o.groups != last.groups:
-			trips++
-		}
-		most, writes, last = max(most, needs), writes || o.writes(), o
-	}
-	return best(), n
-}
-
-func (o *op) sharing() sharing {
-	switch {
-	case o.answered, o.early, o.last().waits, o.route == scattered, o.route == acrossGroups && o.call.script == 0, isRefusal(o.call.spec):
-		return neverShared
-	case o.tx != nil && (len(o.tx.Watched) > 0 || len(o.tx.Queue) == 0 || o.tx.Mixed()), o.any(reachesOtherKeys):
-		return neverShared
-	case o.call.script > 0:
-		return scriptOps
-	case o.once != nil || o.tx != nil:
-		return wrappedOps
-	case o.writes():
-		return plainWrites
-	}
-	return plainReads
-}
-
-// reachesOtherKeys reports whether a command has no keys, or depends on more than them although it is no script.
-func reachesOtherKeys(spec *commands.Spec, args []string) bool {
-	return spec.Flags&(commands.Internal|commands.AllShards) != 0 || spec.Is(trait.Lease) || !hasKeys(spec, args) ||
-		commands.SortPatterns(spec, args) != nil
-}
-
-// needsItsGroup reports whether a command should not run on copies: it renews a lock, or inspects a key as OBJECT does.
-func needsItsGroup(spec *commands.Spec, _ []string) bool {
-	return spec.Is(trait.Renews) || spec.Flags&commands.Write == 0 && spec.Keys.First == 2
 }

@@ -42,7 +42,7 @@ func TestPlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ordered, unordered, table := mode{ordered: true, shares: scriptOps}, mode{shares: scriptOps}, commands.NewTable(append(commands.DataGroups(), scripts...)...)
+	ordered, unordered, table := mode{ordered: true, shares: allKinds}, mode{shares: allKinds}, commands.NewTable(append(commands.DataGroups(), scripts...)...)
 	for _, c := range []struct {
 		ops    string
 		mode   mode
@@ -68,7 +68,7 @@ func TestPlan(t *testing.T) {
 		{"eval0 eval1*4", ordered, byGroup, "[1]"},
 		{"eval0 set1*5", ordered, evaluated, "[10]"},
 		{"eval0 set1*5 lock0", ordered, evaluated, "[10]"},
-		{"eval0 set1*5", mode{ordered: true, shares: wrappedOps}, byGroup, "[1]"},
+		{"eval0 set1*5", mode{ordered: true, shares: allKinds &^ scriptOps}, byGroup, "[1]"},
 		{"eval01*2", unordered, evaluated, "[2]"},
 		{"eval01", ordered, atomically, "[1]"},
 		{"mset01*9", ordered, atomically, "[1]"},

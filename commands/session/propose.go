@@ -21,13 +21,13 @@ const minWindow = 16
 const overtaken = "TRYAGAIN the slot moved while the pipeline was running; this command was not run"
 
 // propose commits a segment in its group. It keeps waiting if the client disconnects.
-func (x *executor) propose(s *segment) {
+func (x *executor) propose(s *segment) outcome {
 	g := x.router.Cluster.Group(s.group)
 	cmds := x.encodeProposal(g, s)
 	future := x.backend.log(s.group).Submit(s.ctx, cmds, s.options(x.loop.on()))
 	x.turn.ProposalQueued()
 	replies, err := future.Wait()
-	x.accept(s, replies, err)
+	return x.accept(s, replies, err)
 }
 
 // mayImitateRefusal reports whether a reply that looks like a refusal would be a script's own.
@@ -46,7 +46,7 @@ func (x *executor) encodeProposal(g shard.Group, s *segment) [][]byte {
 	if !s.batch {
 		return x.encodeWithOrigin(g, s.logged)
 	}
-	header := commands.BatchHeader{Class: s.class(), Deferrals: s.ops[0].last().deferrals, Budget: x.node.Memory.Budget()}
+	header := commands.BatchHeader{Class: s.class(), Deferrals: s.ops[0].lastStop().deferrals, Budget: x.node.Memory.Budget()}
 	if first := slices.IndexFunc(s.ops, x.mayPublish); first >= 0 {
 		s.logged[first], header.WantsIndex = x.messages.Tag(s.group, s.logged[first]), true
 	}
@@ -79,87 +79,102 @@ func (s *segment) logCommands() int {
 
 // accept takes the log's answer to a segment. It does not block. Only a refusal proves that a write was
 // not applied, so nothing else is ever sent again.
-func (x *executor) accept(s *segment, replies [][]byte, err error) {
+func (x *executor) accept(s *segment, replies [][]byte, err error) (result outcome) {
 	if err != nil {
-		for _, o := range s.ops {
-			o.fail(err)
-		}
-		return
+		return stopAll(len(s.ops), failedWith(err))
 	}
 	if len(replies) != s.logCommands() {
 		panic(fmt.Sprintf("session: %d replies of the log to %d commands", len(replies), s.logCommands()))
 	}
+	var batch commands.BatchOutcome
 	if s.batch {
-		replies = x.acceptBatch(s, replies[0])
+		batch, replies = x.cutBatch(s, replies[0])
 	}
-	refused := false
+	result.answered, result.grew = len(replies), batch&commands.GrewData != 0
 	for i, wire := range replies {
-		const counts = commands.MultiShard | commands.AggSum
-		switch o := s.ops[i]; {
-		case wire[0] == '-' && !s.v1 && commands.IsWrongGroupWire(wire):
-			o.refuse(parseLogReply(wire))
-		case s.early && renewal.IsCommitted(wire) && x.router.Cluster.Map() != x.router.Map: // its slot may have moved
-			o.refuse(commands.WrongGroup())
-		case s.early && bytes.HasPrefix(wire, []byte("-ERR unknown command")): // asking for the group's version could stall
-			o.early, o.stop = false, &stop{}
-		case wire[0] == '-' && commands.IsUnconfirmedLeaseWire(wire) && commands.DecodeRequest(o.call.args).LeaseUser != nil:
-			o.refuse(commands.WrongGroup()) // the layout had one group
-		case resp.Kind(wire[0]) == resp.ArrayKind && o.call.spec.Flags&counts == counts && !s.queue.parts: // see commands.SlotsName
-			o.extras = &extras{partial: new(parseLogReply(wire))}
-			x.route(o)
-		default:
-			o.answered, o.wire = true, wire
-			continue
+		if why := x.stopOf(s, s.ops[i], wire); why != nil {
+			result.stops = append(result.stops, stopped{i, i + 1, why})
+		} else {
+			s.ops[i].wire = wire
 		}
-		refused = refused || i < len(replies)-1
 	}
-	if refused && !s.queue.parts {
-		failOvertaken(s.ops[:len(replies)])
+	if result.succeeded() < len(replies)-1 && !s.queue.parts {
+		denyOvertaken(s.ops[:len(replies)], result.stops)
 	}
+	if len(replies) < len(s.ops) {
+		result.stops = append(result.stops, restOfBatch(s.ops, len(replies), batch))
+	}
+	return result
 }
 
-// acceptBatch returns the replies in that to a batch, of which apply may have run only the first commands.
-func (x *executor) acceptBatch(s *segment, reply []byte) [][]byte {
-	var outcome commands.BatchOutcome
-	outcome, s.wires = commands.CutBatchReplies(s.wires[:0], reply)
-	ran, rest := s.ops[:len(s.wires)], s.ops[len(s.wires):]
+// stopOf returns nil if a reply of the log is the op's result.
+func (x *executor) stopOf(s *segment, o *op, wire []byte) *stop {
+	const counts = commands.MultiShard | commands.AggSum
+	switch kind := resp.Kind(wire[0]); {
+	case s.early && renewal.IsCommitted(wire) && x.router.Cluster.Map() != x.router.Map: // its slot may have moved
+		return refusedBy(commands.WrongGroup())
+	case kind == resp.ArrayKind && o.call.spec.Flags&counts == counts && !s.queue.parts: // see commands.SlotsName
+		return &stop{reason: partial, reply: parseLogReply(wire)}
+	case kind != resp.ErrorKind:
+	case !s.v1 && commands.IsWrongGroupWire(wire):
+		return refusedBy(parseLogReply(wire))
+	case s.early && isUnknownToGroup(wire):
+		return &stop{reason: notEarly}
+	case commands.IsUnconfirmedLeaseWire(wire) && commands.DecodeRequest(o.call.args).LeaseUser != nil:
+		return refusedBy(commands.WrongGroup()) // the layout had one group
+	}
+	return nil
+}
+
+// cutBatch returns the replies in that to a batch, of which apply may have run only the first commands.
+func (x *executor) cutBatch(s *segment, reply []byte) (batch commands.BatchOutcome, replies [][]byte) {
+	batch, s.wires = commands.CutBatchReplies(s.wires[:0], reply)
+	ran := s.ops[:len(s.wires)]
 	if index := commands.BatchIndex(reply); index != 0 && slices.ContainsFunc(ran, x.mayPublish) {
 		x.messages.Applied(s.group, index)
 	}
-	s.grew = outcome&commands.GrewData != 0
 	if len(ran) > 0 {
 		x.hold(ran[len(ran)-1], len(reply))
 	}
-	switch {
-	case len(rest) == 0:
-	case outcome&commands.StoppedAtRead != 0:
-		for i := 0; i < len(rest) && !rest[i].writes(); i++ {
-			rest[i].slow = true
-		}
-	case len(ran) > 0:
-		rest[0].stop = &stop{window: max(minWindow, 2*len(ran))}
-	default:
-		rest[0].stop = &stop{waits: true, deferrals: rest[0].last().deferrals + 1, window: rest[0].last().window}
-	}
-	return s.wires
+	return batch, s.wires
 }
 
-// failOvertaken fails each refused op after which its group ran another on one of the same slots, since a
+// restOfBatch says why apply has run only some of the ops.
+func restOfBatch(ops []*op, ran int, batch commands.BatchOutcome) stopped {
+	switch {
+	case batch&commands.StoppedAtRead != 0:
+		end := ran
+		for end < len(ops) && !ops[end].writes() {
+			end++
+		}
+		return stopped{ran, end, &stop{reason: tooSlow}}
+	case ran > 0:
+		return stopped{ran, ran + 1, &stop{reason: yielded, window: max(minWindow, 2*ran)}}
+	}
+	last := ops[0].lastStop()
+	return stopped{0, 1, &stop{reason: deferred, deferrals: last.deferrals + 1, window: last.window}}
+}
+
+// denyOvertaken replaces the stop of each op after which its group ran another on one of the same slots, since a
 // retry would reverse their order. A batch ends at most refusals, but single log commands do not.
-func failOvertaken(ops []*op) {
+func denyOvertaken(ops []*op, stops []stopped) {
 	var ran slots.Set // by later ops
-	for _, o := range slices.Backward(ops) {
+	end := len(ops)
+	for i, s := range slices.Backward(stops) {
+		for _, later := range ops[s.to:end] {
+			ran = ran.Union(later.slots())
+		}
+		end = s.from
+		o := ops[s.from]
 		switch used := o.slots(); {
-		case o.answered:
-			ran = ran.Union(used)
-		case o.has().partial != nil:
-			covered, _ := fanout.Unwrap(*o.extras.partial)
+		case s.reason == partial:
+			covered, _ := fanout.Unwrap(s.reply)
 			ran = ran.Union(used.Intersect(covered))
 		case used.Intersect(ran).Len() == 0:
 		case used.Len() > 1 && o.once == nil:
-			o.answer(resp.Error(crossSlot))
+			stops[i].stop = deniedWith(crossSlot)
 		default:
-			o.answer(resp.Error(overtaken))
+			stops[i].stop = deniedWith(overtaken)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -24,14 +23,13 @@ type queue struct {
 	plan    plan
 	ctx     context.Context // of the attempts since the last reply or backoff; may be nil
 	backoff backoff
-	outage
+	outage  *outage
 }
 
-// outage is the first failure of a pipeline. The later commands that need one of its groups were already
-// waiting, so they share its timeout, and must not run ahead of it.
-type outage struct {
-	failure error
-	failed  commands.GroupSet
+// begin prepares an empty queue for the commands of a connection.
+func (q *queue) begin(x *executor) {
+	q.x, q.outage = x, &x.outage
+	q.gone, q.ctx = false, nil
 }
 
 // add returns a new op at the end. It is valid until the next call.
@@ -50,7 +48,11 @@ func (q *queue) next() *op {
 		q.fail(o.groups, o.err)
 	}
 	q.backoff.reset()
-	q.head, q.scripts, q.ctx = q.head+1, q.scripts-min(o.call.script, 1), nil
+	q.ctx = nil
+	q.head++
+	if o.call.script > 0 {
+		q.scripts--
+	}
 	return o
 }
 
@@ -58,13 +60,13 @@ func (q *queue) next() *op {
 func (q *queue) step(head *op) {
 	x := q.x
 	switch {
-	case (q.failed == commands.AllGroups || q.failed&head.groups != 0) && head.has().partial == nil:
-		head.fail(q.failure)
-	case q.gone && !slices.ContainsFunc(q.ops[q.head:], func(o op) bool { return !o.answered && o.writes() }):
+	case q.outage.covers(head.groups) && head.extra().partial == nil:
+		head.fail(q.outage.err)
+	case q.gone && !q.hasWritesLeft():
 		head.fail(x.node.Unavailable)
-	case q.parts && head.last().refusal.IsError():
-		head.answer(head.stop.refusal)
-	case head.last().waits:
+	case q.parts && head.lastStop().refused():
+		head.answer(head.stop.reply)
+	case head.lastStop().waits():
 		q.retry(head)
 	case head.route == acrossGroups && !x.node.Transactions.Enabled():
 		if err := x.backend.awaitVersion(); err != nil {
@@ -76,15 +78,81 @@ func (q *queue) step(head *op) {
 		if !q.parts {
 			x.turn.PassWhenQueued(q.ops[len(q.ops)-1].number, q.plan.lastProposals())
 		}
-		x.run(q)
+		x.run(&q.plan)
+		q.record()
 		q.backoff.leave()
 	}
+}
+
+func (q *queue) hasWritesLeft() bool {
+	return slices.ContainsFunc(q.ops[q.head:], func(o op) bool { return !o.answered && o.writes() })
+}
+
+// record takes the outcomes of the plan's segments. Except after a scatter, it does not block.
+func (q *queue) record() {
+	for i := range q.plan.segments {
+		s := &q.plan.segments[i]
+		for _, o := range s.ops[:s.outcome.answered] {
+			o.answered = true
+		}
+		for _, stopped := range s.outcome.stops {
+			for _, o := range s.ops[stopped.from:stopped.to] {
+				q.recordStop(o, stopped.stop)
+			}
+		}
+		if s.outcome.waited {
+			q.backoff.reset()
+		}
+		q.recordParts(&s.outcome)
+	}
+	if q.plan.runner == orderedReads {
+		q.dropUnorderedReads()
+	}
+}
+
+func (q *queue) recordStop(o *op, why *stop) {
+	o.answered, o.stop = false, why
+	switch why.reason {
+	case tooSlow:
+		o.slow = true
+	case notEarly:
+		o.early = false
+	case partial:
+		o.extras = &extras{partial: &why.reply}
+		q.x.route(o)
+	case denied:
+		o.answer(why.reply)
+	case rejected:
+		q.reject(o, why.reply.Str)
+	case failed:
+		o.fail(why.err)
+	}
+}
+
+// recordParts takes what the parts of a command have found out about the cluster.
+func (q *queue) recordParts(found *outcome) {
+	if found.rerouted {
+		q.reroute()
+	}
+	if found.outage != nil {
+		q.fail(found.outage.groups, found.outage.err)
+	}
+}
+
+// reject answers an op with an error. Under ONCE that goes through the log, because an earlier attempt may have run.
+func (q *queue) reject(o *op, text string) {
+	if o.once == nil {
+		o.answer(resp.Error(text))
+		return
+	}
+	o.call, o.stop = newCall(refusalCommand(q.x.node.Table, text)), nil
+	q.x.route(o)
 }
 
 // prepare plans the next attempt.
 func (q *queue) prepare() {
 	x, ops := q.x, q.ops[q.head:]
-	m := mode{failed: q.failed}
+	m := mode{failed: q.outage.groups}
 	if len(ops) > 1 && !q.parts && !x.router.Sole {
 		m.ordered, m.shares = x.keepsOrder(), x.sharing()
 	}
@@ -103,18 +171,21 @@ func (q *queue) prepare() {
 // retry waits until the head op may run again, and routes all ops by the newest layout.
 func (q *queue) retry(head *op) {
 	x, last := q.x, head.stop
-	if err := q.backoff.await(x, head.group(), last.refusal); err != nil {
+	if err := q.backoff.await(x, head.group(), last); err != nil {
 		head.fail(err)
 		return
 	}
-	head.stop, q.ctx = &stop{alone: true, deferrals: last.deferrals, window: last.window}, nil
-	failure, spans := commands.SpansFailure(last.refusal)
+	q.ctx = nil
 	switch {
-	case spans && x.mayCrossWith(head):
-		head.extras = new(*head.has())
-		head.extras.spans, head.stop = true, nil
-	case spans:
-		x.reject(head, failure)
+	case last.reason != spans:
+		head.stop = &stop{reason: mustRunAlone, deferrals: last.deferrals, window: last.window}
+	case x.mayCrossWith(head):
+		head.extras = new(*head.extra())
+		head.extras.spans = true
+		head.stop = nil
+	default:
+		text, _ := commands.SpansFailure(last.reply)
+		q.reject(head, text)
 	}
 	q.reroute()
 }
@@ -126,11 +197,11 @@ func (q *queue) reroute() {
 		if o.answered || q.parts {
 			continue
 		}
-		if o.last().waits {
+		if o.lastStop().waits() {
 			o.stop = nil
 		}
 		if !q.x.route(o) {
-			q.x.reject(o, crossSlot)
+			q.reject(o, crossSlot)
 		}
 	}
 }
@@ -148,7 +219,7 @@ func (q *queue) fail(groups commands.GroupSet, err error) {
 			groups |= 1 << group
 		}
 	}
-	q.failure, q.failed = cmp.Or(q.failure, err), q.failed|groups
+	q.outage.add(groups, err)
 }
 
 // replyTo returns what a client is told about an op that has been answered.

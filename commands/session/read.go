@@ -15,36 +15,38 @@ import (
 
 // read answers a segment from this node's replica, or without one from another node. The reads after a
 // refused one are left with it, so that they are not older.
-func (x *executor) read(s *segment) {
-	g, first := x.router.Cluster.Group(s.group), s.ops[0]
-	if memory := first.last().memory; memory > 0 {
-		if !x.replies.Wait(x.requestContext(), memory) {
-			first.answer(resp.Error(noReplyMemory))
-			return
+func (x *executor) read(s *segment) outcome {
+	if last := s.ops[0].lastStop(); last.reason == needsMemory {
+		if !x.replies.Wait(x.requestContext(), last.memory) {
+			return stopAfter(0, deniedWith(noReplyMemory))
 		}
-		defer x.replies.Release(memory)
+		defer x.replies.Release(last.memory)
 	}
-	if e := g.Engine(); e != nil && s.confirmed {
-		x.readLocal(e, s)
-		return
+	g := x.router.Cluster.Group(s.group)
+	if e := g.Engine(); e != nil && s.confirmed() {
+		result := x.readLocal(e, s)
+		result.local = true
+		if x.state.Tracking.On {
+			e.Settle() // what led to these values is invalidated before they are sent
+		}
+		return result
 	}
-	s.confirmed = false
 	views, err := x.readRemote(g, s)
 	if err != nil {
-		first.fail(err)
-		return
+		return stopAfter(0, failedWith(err))
 	}
 	if at := slices.IndexFunc(views, commands.IsWrongGroup); at >= 0 {
-		s.ops[at].refuse(views[at])
-		views = views[:at]
+		x.setResults(s.ops, views[:at])
+		return stopAfter(at, refusedBy(views[at]))
 	}
-	x.answerAll(s.ops, views)
+	x.setResults(s.ops, views)
+	return outcome{answered: len(views)}
 }
 
-// answerAll gives the first ops their replies, which came from other nodes.
-func (x *executor) answerAll(ops []*op, replies []resp.Reply) {
+// setResults gives the first ops their replies, which came from other nodes.
+func (x *executor) setResults(ops []*op, replies []resp.Reply) {
 	for i, reply := range replies {
-		ops[i].answer(reply)
+		ops[i].view = reply
 	}
 	if n := len(replies); n > 0 {
 		memory, _ := output.Measure(&resp.Reply{Elems: replies})
@@ -53,66 +55,65 @@ func (x *executor) answerAll(ops []*op, replies []resp.Reply) {
 }
 
 // readLocal runs reads until their replies are large. It drops one for which the node has no memory.
-func (x *executor) readLocal(e *commands.Engine, s *segment) {
+func (x *executor) readLocal(e *commands.Engine, s *segment) outcome {
 	views := x.viewsOf(e, s)
 	defer views.Unlock()
-	n := 0
-	next := stop{through: s.ops[len(s.ops)-1].number, now: s.now, stale: s.stale}
-	for total := 0; n < len(s.ops) && total < largeReply; n++ {
-		o, spec := s.ops[n], s.ops[n].call.spec
+	total := 0
+	for n, o := range s.ops {
+		if total >= largeReply {
+			return stopAfter(n, &stop{reason: yielded, confirmation: s.confirmation})
+		}
 		if n%commands.WarmAtOnce == 0 && n+1 < len(s.ops) {
 			views.Unlock()
 			prefetch(e, x.state.DB, s.ops[n:])
 		}
-		if x.state.NoTouch {
-			spec = commands.WithoutTouch(spec)
-		}
-		if o.call.script > 0 && x.reads.Scripts() != nil {
-			spec = commands.WithScriptReads(spec, x.client.Author(o.number), x.reads.Scripts().ScriptRead)
-		}
-		reply := views.Run(rand.Uint64(), spec, o.call.args)
-		if views.Err() != nil {
-			next = stop{asked: true} // it starts over, since the leader or the replica may be gone
-			if s.ctx.Err() != nil && !x.state.ReadOnly {
-				o.fail(x.node.Unavailable)
-			}
-			break
-		}
-		if s.joint && commands.ExceededRequestLimit(reply) {
-			break // the connection's goroutine repeats it
-		}
-		if commands.IsWrongGroup(reply) && e.FeatureVersion() >= store.FeatureV2 {
-			o.refuse(reply)
-			break
+		reply := views.Run(rand.Uint64(), x.viewSpec(o), o.call.args)
+		switch {
+		case views.Err() != nil && s.ctx.Err() != nil && !x.state.ReadOnly:
+			return stopAfter(n, failedWith(x.node.Unavailable))
+		case views.Err() != nil: // the leader or the replica may be gone
+			return stopAfter(n, &stop{reason: unconfirmed})
+		case s.joint && commands.ExceededRequestLimit(reply): // the connection's goroutine repeats it
+			return stopAfter(n, &stop{reason: yielded, confirmation: s.confirmation})
+		case commands.IsWrongGroup(reply) && e.FeatureVersion() >= store.FeatureV2:
+			return stopAfter(n, refusedBy(reply))
 		}
 		memory, _ := output.Measure(&reply)
-		if memory >= largeReply && !x.replies.Try(memory) {
-			next.memory = memory
-			break
-		} else if memory >= largeReply {
+		if memory >= largeReply {
+			if !x.replies.Try(memory) {
+				return stopAfter(n, &stop{reason: needsMemory, memory: memory, confirmation: s.confirmation})
+			}
 			o.held = memory
 		}
-		o.answer(reply)
-		if total += memory; o.call.script > 0 && commands.ExceededScriptLimit(reply) {
+		o.view = reply
+		total += memory
+		if o.call.script > 0 && commands.ExceededScriptLimit(reply) {
 			total = largeReply // the next one is held back
 		}
 	}
-	if n < len(s.ops) && !s.ops[n].last().waits {
-		s.ops[n].stop = new(next)
+	return outcome{answered: len(s.ops)}
+}
+
+// viewSpec returns the command of a local read, with the connection's options.
+func (x *executor) viewSpec(o *op) *commands.Spec {
+	spec := o.call.spec
+	if x.state.NoTouch {
+		spec = commands.WithoutTouch(spec)
 	}
-	if views.Unlock(); x.state.Tracking.On {
-		e.Settle() // what led to these values is invalidated before they are sent
+	if o.call.script > 0 && x.reads.Scripts() != nil {
+		spec = commands.WithScriptReads(spec, x.client.Author(o.number), x.reads.Scripts().ScriptRead)
 	}
+	return spec
 }
 
 func (x *executor) viewsOf(e *commands.Engine, s *segment) commands.Views {
-	views := e.Views(s.now, x.state.DB)
+	views := e.Views(s.confirmation.now, x.state.DB)
 	views.EncodeFor(x.state.Proto)
 	if s.joint {
 		views.KeepBrief()
 	}
 	switch {
-	case s.stale:
+	case s.confirmation.stale:
 	case x.state.ReadOnly:
 		views.Confirmed(x.backend.readOnly.begin(time.Now(), false))
 	default:

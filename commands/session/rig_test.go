@@ -51,6 +51,8 @@ func (w *memoryWire) SetSubscriber(bool)               {}
 func (w *memoryWire) SetListener(b bool)               { w.listens = b }
 func (w *memoryWire) Draining() bool                   { return false }
 func (w *memoryWire) Gone() <-chan struct{}            { return w.gone }
+func (w *memoryWire) MarkInput()                       {}
+func (w *memoryWire) InputMarked() bool                { return false }
 func (w *memoryWire) Retain(int) bool                  { return true }
 func (w *memoryWire) ReleaseInput()                    {}
 

@@ -4,7 +4,6 @@ import (
 	"coordd/commands"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/trait"
-	"coordd/resp"
 	"coordd/store"
 )
 
@@ -13,11 +12,14 @@ const crossSlot = routing.CrossSlot
 // route decides by the router's layout where an op runs. It reports false if its keys must be in one
 // group and are not.
 func (x *executor) route(o *op) bool {
-	r, has := x.router, o.has()
+	r, has := x.router, o.extra()
 	group, one := routing.NoGroup, false
 	switch {
 	case has.acknowledges, has.partial != nil:
 		o.route, o.groups = scattered, 0
+		return true
+	case o.spec.Is(trait.ChangeFeed):
+		o.route, o.groups = scattered, r.Active
 		return true
 	case isRefusal(o.call.spec):
 		group, one = r.Owner(o.once.Slot), true
@@ -81,16 +83,6 @@ func (x *executor) encode(o *op) {
 	o.call = newCall(o.spec, o.args)
 }
 
-// reject answers an op with an error. Under ONCE that goes through the log, because an earlier attempt may have run.
-func (x *executor) reject(o *op, text string) {
-	if o.once == nil {
-		o.answer(resp.Error(text))
-		return
-	}
-	o.call, o.stop = newCall(refusalCommand(x.node.Table, text)), nil
-	x.route(o)
-}
-
 // mayCross reports whether the connection's commands may be atomic over several groups. A client that sees
 // Redis Cluster gets its CROSSSLOT instead. While the feature version is not known, an op that is routed
 // across groups waits for it, and is then routed again.
@@ -108,16 +100,16 @@ func iterates(spec *commands.Spec, _ []string) bool { return spec.Is(trait.Scan 
 func (x *executor) keepsOrder() bool { return x.node.Transactions.PipelineOrder() && x.mayCross() }
 
 // sharing returns which ops of different groups the connection may run together.
-func (x *executor) sharing() sharing {
+func (x *executor) sharing() opKinds {
 	switch {
 	case x.state.Told() || !x.node.Transactions.Enabled(): // pushes follow single commands
-		return noSharing
+		return 0
 	case x.node.Replication.FeatureVersion() < store.FeatureV4:
 		return plainReads
 	case x.state.NoTouch || x.node.Memory.Shortage(routing.NoGroup) != 0: // copies do not carry these
-		return wrappedOps
+		return allKinds &^ scriptOps
 	}
-	return scriptOps
+	return allKinds
 }
 
 // isStrict reports whether the client sees Redis Cluster.

@@ -4,30 +4,48 @@ import (
 	"math"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/failure"
 	"coordd/commands/session/internal/fanout"
 	"coordd/commands/trait"
 	"coordd/resp"
 )
 
-// scatter answers an op of which each group has a part, or adjacent acknowledgements.
-func (x *executor) scatter(s *segment) {
-	o := s.ops[0]
+// scatter answers an op of which each group has a part, or several for which scattersWith holds.
+func (x *executor) scatter(s *segment) outcome {
+	o, answered := s.ops[0], 1
 	parts := newParts(s.queue, o)
-	defer parts.end()
+	defer parts.wait.reset()
 	switch {
-	case o.has().acknowledges:
+	case o.extra().acknowledges:
 		parts.acknowledge(s.ops)
+		answered = len(s.ops)
 	case o.spec.Is(trait.ReadsSubscribers) && x.client.Scope() != nil:
-		o.answer(x.node.PubSub.LocalReply(o.spec, o.args))
+		o.view = x.node.PubSub.LocalReply(o.spec, o.args)
+	case len(s.ops) > 1:
+		answered = parts.runAll(s.ops)
 	default:
-		o.answer(x.fanout.Run(parts, o.spec, o.args, o.has().partial))
+		o.view = x.fanout.Run(parts, o.spec, o.args, o.extra().partial)
 	}
+	result := parts.findings()
+	result.answered = answered
+	lastReply := s.ops[answered-1].view
+	if o.spec.Is(trait.BestEffort) && !failure.IsOutage(lastReply) {
+		result.outage = nil
+	}
+	return result
+}
+
+// scattersWith reports whether a later op can share the log entries of o. Both must be safe to repeat.
+func (o *op) scattersWith(later *op) bool {
+	if o.extra().acknowledges {
+		return later.extra().acknowledges
+	}
+	return o.spec.Is(trait.BestEffort) && later.spec == o.spec && later.route == scattered && later.rules == o.rules
 }
 
 // parts runs the parts of one command through a queue of their own. It implements fanout.Sender.
 type parts struct {
 	queue
-	parent    *queue
 	of        *op
 	wait      backoff
 	confirmed map[int]*stop // by group: each replica is confirmed only once for a layout
@@ -36,7 +54,8 @@ type parts struct {
 var derived = extras{derived: true}
 
 func newParts(parent *queue, of *op) *parts {
-	return &parts{queue: queue{x: parent.x, parts: true, outage: parent.outage}, parent: parent, of: of, confirmed: map[int]*stop{}}
+	own := &outage{err: parent.outage.err, groups: parent.outage.groups}
+	return &parts{queue: queue{x: parent.x, parts: true, outage: own}, of: of, confirmed: map[int]*stop{}}
 }
 
 // Send implements fanout.Sender.
@@ -49,11 +68,12 @@ func (p *parts) Send(calls ...fanout.Call) []fanout.Result {
 	results := make([]fanout.Result, len(calls))
 	for i := range results {
 		o := p.next()
-		results[i], p.of.held = fanout.Result{Reply: o.reply(), Err: o.err}, p.of.held+o.held
+		results[i] = fanout.Result{Reply: o.reply(), Err: o.err}
+		p.of.held += o.held
 	}
 	for _, s := range p.plan.segments {
-		if s.confirmed {
-			p.confirmed[s.group] = &stop{through: math.MaxUint64, now: s.now}
+		if s.outcome.local {
+			p.confirmed[s.group] = &stop{confirmation: confirmation{through: math.MaxUint64, now: s.confirmation.now}}
 		}
 	}
 	p.reset()
@@ -71,7 +91,7 @@ func (p *parts) addPart(of *op, c fanout.Call) *op {
 // Await implements fanout.Sender.
 func (p *parts) Await(group int, refusal resp.Reply) error {
 	clear(p.confirmed)
-	err := p.wait.await(p.x, group, refusal)
+	err := p.wait.await(p.x, group, refusedBy(refusal))
 	if err != nil {
 		p.fail(1<<group, err)
 	}
@@ -84,15 +104,26 @@ func (p *parts) AsUser(spec *commands.Spec, args []string) (*commands.Spec, []st
 	return p.x.wrap(p.of, spec, args, true)
 }
 
-// end passes an outage on, and has the later ops follow the layout that the parts have found.
-func (p *parts) end() {
-	if !p.wait.since.IsZero() {
-		p.parent.reroute()
+// findings returns what the later commands must know: a newer layout, or an outage.
+func (p *parts) findings() outcome {
+	found := outcome{rerouted: !p.wait.since.IsZero()}
+	if p.outage.err != nil {
+		found.outage = p.outage
 	}
-	p.wait.reset()
-	if p.failure != nil && !p.of.spec.Is(trait.BestEffort) {
-		p.parent.fail(p.failed, p.failure)
+	return found
+}
+
+// runAll gives the first ops their results, and returns how many those are.
+func (p *parts) runAll(ops []*op) int {
+	calls := make([][]string, len(ops))
+	for i, o := range ops {
+		calls[i] = o.args
 	}
+	replies := p.x.fanout.RunAll(p, p.of.spec, calls)
+	for i, reply := range replies {
+		ops[i].view = reply
+	}
+	return len(replies)
 }
 
 // acknowledge sends each group the acknowledgements of ONCE. A group that misses one because its slots are
@@ -100,7 +131,7 @@ func (p *parts) end() {
 func (p *parts) acknowledge(ops []*op) {
 	spec, args := refusalCommand(p.x.node.Table, commands.StaleOnce)
 	for _, o := range ops {
-		o.answer(resp.Error(commands.StaleOnce))
+		o.view = resp.Error(commands.StaleOnce)
 		for group, owned := range p.x.router.Owned {
 			for slot := range owned.Ranges() { // any of its slots will do
 				part := p.addPart(o, fanout.Call{Group: group, Spec: spec, Args: args})

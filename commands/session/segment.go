@@ -14,14 +14,14 @@ const renewalBytes = 16 << 10
 
 // segment is the ops that one runner gets at a time. Those of one plan may run concurrently.
 type segment struct {
-	queue *queue
+	queue *queue // only for reading
 	ctx   context.Context
 	joint bool // it shares a goroutine with other connections, and must not wait for its own sake
 
 	ops     []*op
 	planned int               // how many ops there were before the checks
 	group   int               // of the first op
-	groups  commands.GroupSet // of all; a runner adds those that it finds
+	groups  commands.GroupSet // of all
 
 	early bool // like all its ops
 
@@ -32,68 +32,63 @@ type segment struct {
 	newest                *commands.Spec
 	bytes                 int
 
-	// Set by the checks.
-	confirmed bool             // the local replica is recent enough
-	now       int64            // its log time
-	stale     bool             // no leader has confirmed it, which READONLY permits
-	request   *runaway.Request // nil without scripts
-	bulk      int64            // see bulkBytes
+	mark commands.ReadMark // see markReplicas
 
-	// Set by the runner.
-	mark   commands.ReadMark // see markReplicas
-	batch  bool              // the proposal is one log command
-	v1     bool              // the group refuses nothing, but a script can imitate a refusal
-	grew   bool              // the data, by much
-	logged [][]string        // reused by encode
-	wires  [][]byte          // reused by accept
+	// What the checks have obtained for this attempt.
+	confirmation confirmation     // zero without one
+	request      *runaway.Request // nil without scripts
+	bulk         int64            // see bulkBytes
+
+	// How it was proposed.
+	batch  bool       // as one log command
+	v1     bool       // the group refuses nothing, but a script can imitate a refusal
+	logged [][]string // reused by encodeProposal
+	wires  [][]byte   // reused by accept
+
+	outcome outcome // for queue.record
 }
+
+func (s *segment) confirmed() bool { return s.confirmation.through != 0 }
+
+// lastNumber returns the number of the last op.
+func (s *segment) lastNumber() uint64 { return s.ops[len(s.ops)-1].number }
 
 // fits reports whether a group can take an op in the same request. Cheap reads go through the log
 // with writes, so that they see them without another round trip.
 func (s *segment) fits(o *op) bool {
-	if len(s.ops) > 0 && s.ops[0].early {
-		return o.early && s.bytes+o.call.size <= renewalBytes
+	bytes := s.bytes + o.call.size
+	switch {
+	case len(s.ops) == 0:
+		return true
+	case s.ops[0].early:
+		return o.early && bytes <= renewalBytes
+	case s.slow && o.writes(), s.writes && o.slow:
+		return false
 	}
-	return len(s.ops) == 0 ||
-		len(s.ops) != s.ops[0].last().window && s.bytes+o.call.size <= segmentBytes && !(s.slow && o.writes()) && !(s.writes && o.slow)
+	return len(s.ops) != s.ops[0].lastStop().window && bytes <= segmentBytes
 }
 
 func (s *segment) add(o *op) {
-	s.ops, s.planned, s.groups, s.bytes = append(s.ops, o), s.planned+1, s.groups|o.groups, s.bytes+o.call.size
+	s.ops = append(s.ops, o)
+	s.planned++
+	s.groups |= o.groups
+	s.bytes += o.call.size
 	s.early = s.ops[0].early && o.early
-	s.writes, s.slow, s.scripts = s.writes || o.writes(), s.slow || o.slow, s.scripts || o.call.script > 0
-	if n := len(s.ops); n > 1 && o.spec == s.ops[n-2].spec && o.tx == nil && !o.spec.Is(trait.LeaseDo) {
+	s.writes = s.writes || o.writes()
+	s.slow = s.slow || o.slow
+	s.scripts = s.scripts || o.call.script > 0
+	repeats := len(s.ops) > 1 && o.spec == s.ops[len(s.ops)-2].spec
+	if repeats && o.tx == nil && !o.spec.Is(trait.LeaseDo) {
 		return
 	}
-	s.traits, s.classes = s.traits|o.spec.Traits, s.classes|1<<o.class()
+	s.traits |= o.spec.Traits
+	s.classes |= 1 << o.class()
 	o.any(func(spec *commands.Spec, _ []string) bool {
 		if spec.Data != nil && (s.newest == nil || spec.FeatureVersion() > s.newest.FeatureVersion()) {
 			s.newest = spec
 		}
 		return false
 	})
-}
-
-// cut leaves the ops from a position on for a later attempt. A joint segment runs whole or not at all.
-func (s *segment) cut(at int) {
-	if s.joint {
-		at = 0
-	}
-	s.ops = s.ops[:at]
-}
-
-// mayWait reports whether the segment has the connection's goroutine. If not, it is left to that.
-func (s *segment) mayWait() bool {
-	if s.joint {
-		s.cut(0)
-	}
-	return !s.joint
-}
-
-// fail ends a segment of which nothing has run.
-func (s *segment) fail(err error) {
-	s.ops[0].fail(err)
-	s.cut(0)
 }
 
 func (s *segment) class() commands.BatchClass {

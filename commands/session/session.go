@@ -1,6 +1,7 @@
 package session
 
 import (
+	"context"
 	"time"
 
 	"coordd/commands"
@@ -18,6 +19,7 @@ import (
 type wire interface {
 	output.Conn
 	txn.Budget
+	markedInput
 	CloseAfterFlush()
 	SetAuthenticated(bool)
 	SetSubscriber(bool)
@@ -34,8 +36,10 @@ type connection struct {
 	client  *commands.Client
 	state   commands.ClientState // the client's, as of the last local command
 	replies *replymem.Account    // the memory of its large replies
+	outage  outage
 
-	inProcess bool // see inProcessAddr
+	caller    context.Context // of an Inspection, whose reads end with it; otherwise nil
+	inProcess bool            // see inProcessAddr
 }
 
 func (c *connection) redirects() bool { return c.node.Redirects && !c.inProcess }
@@ -65,14 +69,15 @@ func (s *Session) Serve(cmds []resp.Command) {
 	p := s.h.pipelines.Get().(*pipeline)
 	p.specs = p.specs[:0]
 	for i := range cmds {
-		_, args, _ := commandOf(cmds[i].Args)
+		_, args, _ := commandOf(s.node.Table, cmds[i].Args)
 		spec, _ := s.node.Table.Resolve(args)
 		p.specs = append(p.specs, spec)
 	}
 	anonymous := !s.awaitTurn(p.specs, cmds)
 	s.beginPipeline(p)
 	for i := range cmds {
-		if s.take(p, p.specs[i], cmds[i].Args); s.state.Closing {
+		s.take(p, p.specs[i], cmds[i].Args)
+		if s.state.Closing {
 			break
 		}
 		if anonymous && s.state.Authenticated {
@@ -143,7 +148,8 @@ func (s *Session) beginPipeline(p *pipeline) {
 	now := time.Now()
 	s.client.Seen(now)
 	s.exec.loop.request(now)
-	p.x, p.outage, p.gone, p.ctx = &s.exec, outage{}, false, nil
+	s.outage.expire()
+	p.begin(&s.exec)
 	p.stats.Begin(s.node.Observer, s.client, now)
 	p.out.Begin(output.Target{Conn: s.wire, Client: s.client, State: &s.state, Memory: s.replies, Errors: &p.stats})
 }
@@ -153,10 +159,12 @@ func (s *Session) endPipeline(p *pipeline) {
 	if p.stats.HasNotes() {
 		p.report()
 	}
-	if s.sendAll(p); s.state.Closing {
+	s.sendAll(p)
+	if s.state.Closing {
 		s.turn.Closing()
 	}
-	if s.turn.End(); s.state.Closing {
+	s.turn.End()
+	if s.state.Closing {
 		s.wire.CloseAfterFlush()
 	}
 	s.h.commands.Add(p.out.Served)
@@ -175,7 +183,7 @@ func (s *Session) sendAll(p *pipeline) {
 // advance prepares the pipeline for the next command.
 func (s *Session) advance(p *pipeline) {
 	s.number++
-	p.number, p.once, p.early = s.number, nil, false
+	p.number, p.once, p.earlySince = s.number, nil, 0
 	if len(p.ops) >= maxOps { // refusals count, too
 		s.execute(p)
 	}
@@ -194,11 +202,12 @@ func (s *Session) take(p *pipeline, resolved *commands.Spec, args []string) {
 		s.enqueue(p, o)
 		return
 	}
-	head, args, early := commandOf(args)
-	p.early = early
+	head, args, earlySince := commandOf(s.node.Table, args)
+	p.earlySince = earlySince
 	spec, refusal := s.admission.admit(resolved, args)
 	if s.interruptsSubscribing(spec) || head != nil && len(s.subscribing) > 0 {
-		if s.sendAll(p); s.state.Closing {
+		s.sendAll(p)
+		if s.state.Closing {
 			return
 		}
 	}
@@ -232,9 +241,10 @@ func (s *Session) dispatch(p *pipeline, head []string, spec *commands.Spec, args
 	if s.reads.Active() {
 		s.reads.Add(s.number, spec, args, s.tx.Queue)
 	}
-	switch s.monitor(spec, args); {
+	s.monitor(spec, args)
+	switch {
 	case spec.Is(trait.ChangeFeed):
-		s.changes(p, spec, args)
+		s.block(p, spec, args)
 	case spec.Is(trait.Lease):
 		s.lease(p, spec, args)
 	case spec.Flags&commands.InSession != 0:
@@ -254,7 +264,8 @@ func (s *Session) dispatch(p *pipeline, head []string, spec *commands.Spec, args
 
 // reject answers a command that will not run.
 func (s *Session) reject(p *pipeline, args []string, text string) {
-	if p.stats.Rejected(s.node.Table, args); p.once == nil {
+	p.stats.Rejected(s.node.Table, args)
+	if p.once == nil {
 		p.refuse(text)
 		return
 	}

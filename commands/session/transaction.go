@@ -56,15 +56,19 @@ func (s *Session) watch(p *pipeline, spec *commands.Spec, args []string) resp.Re
 	}
 	s.execute(p)
 	parts := newParts(&p.queue, &op{number: p.number, spec: spec, args: args, rules: s.auth.judge})
-	defer parts.end()
-	return s.tx.Watch(args[1:], func(key string) resp.Reply { return s.exec.fanout.ReadKey(parts, commands.KeyVersion, key) })
+	defer parts.wait.reset()
+	reply := s.tx.Watch(args[1:], func(key string) resp.Reply { return s.exec.fanout.ReadKey(parts, commands.KeyVersion, key) })
+	p.recordParts(new(parts.findings()))
+	return reply
 }
 
 // queue takes a command for EXEC.
 func (s *Session) queue(p *pipeline, spec *commands.Spec, args []string) {
 	spans := !s.router.Sole && routing.SpansGroups(spec)
-	if spans && !s.isStrict() {
-		_ = s.h.backend.awaitVersion() // or else EXEC fails
+	if spans && !s.isStrict() && s.outage.err == nil {
+		if err := s.h.backend.awaitVersion(); err != nil {
+			p.fail(commands.AllGroups, err) // which EXEC reports
+		}
 	}
 	switch refusal := s.tx.Reserve(args, size(args), s.node.MaxCommand); {
 	case refusal != "":
@@ -94,7 +98,7 @@ func (s *Session) execTransaction(p *pipeline, exec *commands.Spec) resp.Reply {
 		}
 		switch refusal, err := s.exec.confirmLease(s.auth.judge, q.Args); {
 		case err != nil:
-			p.fail(0, err)
+			p.fail(1<<s.router.GroupOfKey(q.Args[2]), err)
 			return s.node.failures().Reply(err, false)
 		case refusal.IsError():
 			q.Denied = refusal.Str
@@ -111,6 +115,7 @@ func (s *Session) execTransaction(p *pipeline, exec *commands.Spec) resp.Reply {
 	}
 	o := s.newOp(p, s.node.Table.Lookup(t.Name()), nil)
 	o.tx, o.leased = &t, s.router.Groups > 1
+	o.renewal = renewalOfTransaction(s.node.Table, o)
 	if !s.enqueue(p, o) {
 		return resp.Error(crossSlot)
 	}

@@ -37,22 +37,26 @@ func (v *groupVersion) has(g shard.Group, spec *commands.Spec) bool {
 	return e != nil && needs <= e.FeatureVersion()
 }
 
-// await reports whether the group gets to know a command before ctx ends. Without a replica it proposes the command's
+// await returns once the group knows a command, or ctx ends. Without a replica it proposes the command's
 // bare name, which every release refuses for its missing arguments once it does.
-func (v *groupVersion) await(ctx context.Context, g shard.Group, spec *commands.Spec) bool {
+func (v *groupVersion) await(ctx context.Context, g shard.Group, spec *commands.Spec) error {
 	const poll = 20 * time.Millisecond
 	name := strings.Split(spec.Name, "|")
 	for !v.has(g, spec) && max(spec.Arity, -spec.Arity) > len(name) {
 		if g.Engine() == nil {
 			replies, err := g.Propose(ctx, encode(0, [][]string{name}))
-			if err == nil && !bytes.HasPrefix(replies[0], []byte("-ERR unknown ")) {
+			if err == nil && !isUnknownToGroup(replies[0]) {
 				v.reached.Store(int64(spec.FeatureVersion())) // a lost update only costs another proposal
 				break
 			}
 		}
 		if !wait.Sleep(ctx, poll) {
-			return false
+			return ctx.Err()
 		}
 	}
-	return true
+	return nil
 }
+
+// isUnknownToGroup reports whether a reply of a log says that its feature version lacks the command.
+// Released nodes have no other way to say so.
+func isUnknownToGroup(wire []byte) bool { return bytes.HasPrefix(wire, []byte("-ERR unknown ")) }

@@ -20,7 +20,6 @@ import (
 // These begin the lines by which a history reports to its parent.
 const (
 	failurePrefix = "failure: "
-	knownPrefix   = "known failure: "
 	missedPrefix  = "not hit: "
 )
 

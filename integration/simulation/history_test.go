@@ -65,8 +65,7 @@ type history struct {
 	mu             sync.Mutex // guards all below, and the state of the members
 	clusterID      string
 	failures       []string
-	actions        []string // all that have been planned, and those of this episode also with "during-"
-	clientFailures int      // how many of the clients' failures were found before stopped was set
+	clientFailures int // how many of the clients' failures were found before stopped was set
 	featureVersion int
 	replicaCount   int
 	wrongClocks    bool     // in this episode
@@ -152,7 +151,7 @@ func (h *history) startClients() {
 	// Most crews have clients for each node, and each replica spends CPU time on their writes.
 	w.ThinkTime = time.Duration(len(h.all)*max(3, cmp.Or(h.replicas, h.nodes))) * 20 * time.Millisecond
 	w.CheckWith(h.sim.Outside)
-	w.FilterFaults(h.isNew)
+	w.OnFault(h.logFailure)
 	w.ForShards()
 	if w.PerNode = 0; h.has("keys") || h.has("deadlines") {
 		w.PerNode = 3
@@ -232,19 +231,7 @@ func (h *history) planEpisode() (plan episodePlan) {
 		add(slices.Concat(faults(), operations()))
 	}
 	h.sim.Logf("episode: %v", planned)
-	h.noteActions(planned)
 	return plan
-}
-
-// noteActions records the actions of an episode, as circumstances of the known failures.
-func (h *history) noteActions(names []string) {
-	for _, name := range names {
-		during := "during-" + name
-		h.locked(func() { h.actions = append(h.actions, name, during) })
-		h.atEnd(func() {
-			h.locked(func() { h.actions = slices.DeleteFunc(h.actions, func(a string) bool { return a == during }) })
-		})
-	}
 }
 
 // runEpisode starts each action of the plan after a random delay, and the others at once.
@@ -271,24 +258,15 @@ func (h *history) runEpisode(plan episodePlan, atOnce ...func()) {
 	}
 }
 
-// isNew logs the report of a checker, and reports whether it is none of the known failures.
-func (h *history) isNew(report string) bool {
-	var known string
-	h.locked(func() { known = knownAs(report, slices.Concat(h.text, h.actions)) })
-	if known != "" {
-		fmt.Printf("%s%s: %.300s\n", knownPrefix, known, report)
-		return false
-	}
-	h.sim.Logf("FAILURE: %.300s", report)
-	return true
-}
+func (h *history) logFailure(report string) { h.sim.Logf("FAILURE: %.300s", report) }
 
 // fail records a broken guarantee.
 func (h *history) fail(format string, args ...any) {
 	report := fmt.Sprintf(format, args...)
-	if h.stopped.Load() || !h.isNew(report) {
+	if h.stopped.Load() {
 		return
 	}
+	h.logFailure(report)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.failures = append(h.failures, report)

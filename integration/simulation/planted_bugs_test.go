@@ -160,8 +160,8 @@ var plantedBugs = []plantedBug{
 	}},
 	// A queued command runs after its permission was revoked.
 	{"no-second-acl-check", byHistories("groups=1 workloads=revocations episodes=1"), []build.Edit{
-		{File: "commands/session/checks.go", Old: "if o.rules == rules || o.has().acknowledges {",
-			New: "if PLANTED || o.rules == rules || o.has().acknowledges {"},
+		{File: "commands/session/checks.go", Old: "if o.rules == rules || o.extra().acknowledges {",
+			New: "if PLANTED || o.rules == rules || o.extra().acknowledges {"},
 	}},
 	// Later commands of a pipeline run although an earlier one failed.
 	{"pipeline-continues", byHistories("groups=1 workloads=jobs actions=outage episodes=6"), []build.Edit{
@@ -169,8 +169,8 @@ var plantedBugs = []plantedBug{
 	}},
 	// A queued transaction adds data to a group that has become full.
 	{"exec-skips-memory-check", byTest("commands/session", "TestMemoryIsCheckedWithinAPipeline"), []build.Edit{
-		{File: "commands/session/checks.go", Old: "(o.call.spec.Name != commands.ExecName ||",
-			New: "(PLANTED || o.call.spec.Name != commands.ExecName ||"},
+		{File: "commands/session/checks.go", Old: "return o.call.spec.Name == commands.ExecName &&",
+			New: "return !PLANTED && o.call.spec.Name == commands.ExecName &&"},
 	}},
 	// An element popped for a BRPOP client that has gone returns to the wrong end.
 	{"brpop-undone-at-head", byTest("commands/block", "TestEscrowOfEveryCommand"), []build.Edit{

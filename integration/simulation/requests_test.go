@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testhook"
 )
 
 // writingPipelines returns, for each runner of package session, a pipeline that it takes in a cluster of three
@@ -158,5 +159,26 @@ func TestRepeatedPopAcrossGroupsGetsTheJob(t *testing.T) {
 			repeat.receive("[... job]")
 			expect(t, c.Nodes[2], "LLEN "+low, ":0")
 		}
+	})
+}
+
+func TestRecoveryOutlastsLeaderChanges(t *testing.T) {
+	simulate(t, 3, "--groups 3", func(t *testing.T, c *sim.Cluster) {
+		keys := keysOfGroups(3)
+		_, victim, survivor := roles(t, c)
+		conn := connect(t, victim)
+		time.AfterFunc(settleTime, func() { _ = conn.Send("MSET", keys[0], "1", keys[1], "1") })
+		_, fired := c.Aim([]string{"coordd.txn-decide"}, testhook.Proposed, time.Second, func(hit sim.Hit) bool {
+			return hit.Proposer.SetPaused(true) == nil
+		})
+		if !fired {
+			t.Fatal("the transaction has not reached its decision")
+		}
+		victim.Kill(t)
+		defer callEvery(t, 700*time.Millisecond, func(int) error {
+			_, err := survivor.Try("SENTINEL", "FAILOVER", "mymaster")
+			return err
+		})()
+		requireDuration(t, 2*time.Second, 3*time.Second, func() { expect(t, survivor, "INCR "+keys[0], ":1") })
 	})
 }

@@ -54,9 +54,9 @@ type book struct {
 	refused   atomic.Int64  // operations that were refused because of a fault
 	undecided atomic.Int64  // histories that could not be judged in time
 
-	run         func(check func())       // see Workload.CheckWith
-	counts      func(report string) bool // see Workload.FilterFaults
-	concurrency int                      // operations in flight at which clients prefer another key; 0 for no limit
+	run         func(check func())  // see Workload.CheckWith
+	found       func(report string) // see Workload.OnFault
+	concurrency int                 // operations in flight at which clients prefer another key; 0 for no limit
 
 	mu     sync.Mutex
 	tracks []*track // those worked on now
@@ -72,7 +72,7 @@ func newBook(artifacts func() string, kinds []Kind) *book {
 	b := &book{
 		artifacts: artifacts,
 		run:       func(check func()) { check() },
-		counts:    func(string) bool { return true },
+		found:     func(string) {},
 		judged:    map[string]int{},
 		full:      make(chan *track, 1024),
 	}
@@ -153,9 +153,7 @@ func (b *book) enter(tr *track, op *porcupine.Operation) bool {
 // fault notes a broken promise.
 func (b *book) fault(format string, args ...any) {
 	report := fmt.Sprintf(format, args...)
-	if !b.counts(report) {
-		return
-	}
+	b.found(report)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.faults = append(b.faults, report)

@@ -89,8 +89,8 @@ func (w *Workload) ForShards() { w.PerNode, w.book.concurrency = clientsPerNode/
 // limit would never pass, so it has to be called elsewhere.
 func (w *Workload) CheckWith(run func(check func())) { w.book.run = run }
 
-// FilterFaults shows each fault to counts as it is found. Those for which it returns false are dropped.
-func (w *Workload) FilterFaults(counts func(report string) bool) { w.book.counts = counts }
+// OnFault passes each fault to found at once.
+func (w *Workload) OnFault(found func(report string)) { w.book.found = found }
 
 // Begin has the clients begin, once.
 func (w *Workload) Begin() {

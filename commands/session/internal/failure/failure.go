@@ -8,6 +8,7 @@ package failure
 import (
 	"errors"
 	"strconv"
+	"strings"
 	"time"
 
 	"coordd/commands/crossgroup"
@@ -56,4 +57,13 @@ func (c Classifier) Reply(err error, write bool) resp.Reply {
 		return resp.Error(UnknownOutcome)
 	}
 	return resp.Error(NoLeader(c.Timeout))
+}
+
+// IsOutage reports whether a reply that the node has made itself has the error code of a failure.
+func IsOutage(reply resp.Reply) bool {
+	if !reply.IsError() {
+		return false
+	}
+	code, _, _ := strings.Cut(reply.Str, " ")
+	return code == "CLUSTERDOWN" || code == "UNKNOWN"
 }

@@ -17,7 +17,7 @@ import (
 
 // Sender runs the parts of one command.
 type Sender interface {
-	// Send runs calls of different groups in parallel.
+	// Send runs the calls of each group in order, and the groups in parallel.
 	Send(calls ...Call) []Result
 	// Await waits until a part that a group has refused may be sent again. The layout may change.
 	Await(group int, refusal resp.Reply) error

@@ -153,21 +153,13 @@ func (c command) divide(p part) (ran part, rest []int) {
 // Changes to scripts and functions work the same way: a group that gets its first slots
 // inherits them from the previous owner, so groups without slots are never needed.
 func (c command) bySlot() (done []part) {
-	groups := c.Covered(c.spec)
-	if c.spec.Is(trait.BestEffort) && c.spec.Flags&commands.Read != 0 {
-		groups = cmp.Or(c.WithLeader(groups&c.Active), groups)
-	}
-	for left := c.SlotsOf(groups); ; {
+	for left := c.scope(); ; {
 		// The new owner of a slot may have had the change already, and then rejects it.
 		calls, repeated := c.slotCalls(left), len(done) > 0 && c.spec.Is(trait.ReplacesScripts)
 		var refused part
 		for i, result := range c.Send(calls...) {
-			p := part{Result: result, group: calls[i].Group}
-			sent := left.Intersect(c.Owned[p.group])
-			covered := sent
-			if p.Err == nil && (calls[i].Spec != c.spec || p.Reply.IsError()) {
-				covered, p.Reply = Unwrap(p.Reply)
-			}
+			sent := left.Intersect(c.Owned[calls[i].Group])
+			p, covered := c.partOf(calls[i], result, sent)
 			if left = left.Minus(sent.Intersect(covered)); sent.Minus(covered).Len() > 0 {
 				refused = p
 			}
@@ -182,6 +174,50 @@ func (c command) bySlot() (done []part) {
 			return append(done, part{Result: Result{Err: err}})
 		}
 	}
+}
+
+// scope returns the slots that the command must cover.
+func (c command) scope() slots.Set {
+	groups := c.Covered(c.spec)
+	if c.spec.Is(trait.BestEffort) && c.spec.Flags&commands.Read != 0 {
+		groups = cmp.Or(c.WithLeader(groups&c.Active), groups)
+	}
+	return c.SlotsOf(groups)
+}
+
+// partOf unwraps the result of a call on some slots, and returns those for which it is final.
+func (c command) partOf(call Call, result Result, sent slots.Set) (p part, covered slots.Set) {
+	p, covered = part{Result: result, group: call.Group}, sent
+	if p.Err == nil && (call.Spec != c.spec || p.Reply.IsError()) {
+		covered, p.Reply = Unwrap(p.Reply)
+	}
+	return p, covered
+}
+
+// RunAll is Run for several calls of a trait.BestEffort command, which each group gets together. It returns
+// the replies to the first of them, at least one. The others may have run in some groups, and must be repeated.
+func (p *Planner) RunAll(s Sender, spec *commands.Spec, all [][]string) (replies []resp.Reply) {
+	c := command{p, s, spec, nil}
+	scope := c.scope()
+	var calls []Call
+	for _, c.args = range all {
+		calls = append(calls, c.slotCalls(scope)...)
+	}
+	groups := len(calls) / len(all)
+	var done []part
+	for i, result := range c.Send(calls...) {
+		sent := scope.Intersect(c.Owned[calls[i].Group])
+		ran, covered := c.partOf(calls[i], result, sent)
+		if sent.Minus(covered).Len() > 0 { // a slot is moving
+			return append(replies, p.Run(s, spec, all[len(replies)], nil))
+		}
+		done = append(done, ran)
+		if len(done) == groups {
+			replies = append(replies, c.mergeSlots(done))
+			done = nil
+		}
+	}
+	return replies
 }
 
 func (c command) slotCalls(left slots.Set) (calls []Call) {

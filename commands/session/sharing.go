@@ -1,0 +1,146 @@
+package session
+
+import (
+	"coordd/commands"
+	"coordd/commands/trait"
+)
+
+// Ops of several groups can share their round trips. This file decides which do, and with which runner.
+
+const (
+	// They weigh at most sharedWeight. Apply cannot interrupt them, so an op that may be slow or
+	// have a large reply counts for more.
+	sharedWeight = 1024
+	heavyOp      = 8
+
+	// The round trips that a transaction must save.
+	batchedTrips   = 4
+	evaluatedTrips = 8
+)
+
+// opKinds is a set of the kinds of ops that can share.
+type opKinds uint8
+
+const (
+	plainReads  opKinds = 1 << iota // use just the keys that they name, and need no metadata of their own
+	plainWrites                     // likewise
+	wrappedOps                      // ONCE and transactions
+	scriptOps
+
+	allKinds = plainReads | plainWrites | wrappedOps | scriptOps
+)
+
+// shareable returns the cheapest runner that saves enough round trips by running the first n ops together, or byGroup.
+func shareable(ops []op, m mode) (_ runner, n int) {
+	var run sharedRun
+	for ; n < len(ops); n++ {
+		o := &ops[n]
+		if o.answered && o.groups == 0 { // a refusal, or QUEUED
+			continue
+		}
+		kind := o.kind()
+		if kind&m.shares == 0 || o.groups&m.failed != 0 || run.isSpoiledBy(kind) {
+			break
+		}
+		longer := run.with(o, kind, m)
+		if !longer.fits() {
+			break
+		}
+		run = longer
+	}
+	return run.runner(), n
+}
+
+// sharedRun sums up adjacent ops.
+type sharedRun struct {
+	kinds         opKinds
+	writes        bool
+	inPlace       bool // one should not run on copies
+	weight, bytes int
+	trips         int // that they would take one by one, beyond the first
+	last          *op
+}
+
+func (r sharedRun) with(o *op, kind opKinds, m mode) sharedRun {
+	r.kinds |= kind
+	r.writes = r.writes || o.writes()
+	if m.shares&scriptOps != 0 && o.any(needsItsGroup) {
+		r.inPlace = true
+	}
+	r.bytes += o.call.size
+	r.weight += max(1, len(o.queued()))
+	if !o.writes() || commands.ClassOf(o.call.spec) == commands.SlowBatch {
+		r.weight += heavyOp - 1
+	}
+	switch {
+	case r.last == nil:
+	case o.route == acrossGroups:
+		r.trips += evaluatedTrips
+	case m.ordered && o.groups != r.last.groups:
+		r.trips++
+	}
+	r.last = o
+	return r
+}
+
+func (r sharedRun) needsCopies() bool { return r.kinds&scriptOps != 0 }
+
+func (r sharedRun) fits() bool {
+	if r.inPlace && r.needsCopies() {
+		return false
+	}
+	return r.weight <= sharedWeight && r.bytes <= segmentBytes
+}
+
+func (r sharedRun) runner() runner {
+	switch {
+	case r.kinds == plainReads && r.trips > 0:
+		return orderedReads
+	case r.writes && !r.needsCopies() && r.trips >= batchedTrips:
+		return batched
+	case r.writes && r.trips >= evaluatedTrips:
+		return evaluated
+	}
+	return byGroup
+}
+
+// isSpoiledBy reports whether the run pays as it is, and an op of some kind would need a costlier runner.
+func (r sharedRun) isSpoiledBy(kind opKinds) bool {
+	switch r.runner() {
+	case orderedReads:
+		return kind == wrappedOps || kind == scriptOps
+	case batched:
+		return kind == scriptOps
+	}
+	return false
+}
+
+// kind returns 0 for an op that cannot share.
+func (o *op) kind() opKinds {
+	switch {
+	case o.answered, o.early, o.lastStop().waits(), isRefusal(o.call.spec):
+		return 0
+	case o.route == scattered, o.route == acrossGroups && o.call.script == 0, o.any(reachesOtherKeys):
+		return 0
+	case o.tx != nil && (len(o.tx.Watched) > 0 || len(o.tx.Queue) == 0 || o.tx.Mixed()):
+		return 0
+	case o.call.script > 0:
+		return scriptOps
+	case o.once != nil || o.tx != nil:
+		return wrappedOps
+	case o.writes():
+		return plainWrites
+	}
+	return plainReads
+}
+
+// reachesOtherKeys reports whether a command has no keys, or depends on more than them although it is no script.
+func reachesOtherKeys(spec *commands.Spec, args []string) bool {
+	return spec.Flags&(commands.Internal|commands.AllShards) != 0 || spec.Is(trait.Lease) || !hasKeys(spec, args) ||
+		commands.SortPatterns(spec, args) != nil
+}
+
+// needsItsGroup reports whether a command should not run on copies.
+func needsItsGroup(spec *commands.Spec, _ []string) bool {
+	return spec.Is(trait.Renews | trait.InspectsKey)
+}
