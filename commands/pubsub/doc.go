@@ -31,12 +31,21 @@
 // waits for it, so the queue is bounded by work alone: when it is full, applying
 // waits, as Redis publishes before it goes on.
 //
-// A connection that changes groups tags its command with its earlier ones
-// (shard.MessageOrder), and each node holds the messages back until it has
-// delivered those (sequencer.go).
+// # Ordering
 //
-// When a slot moves, its counts move inside the logs (slot_state.go), and each node
-// moves its subscribers between the same two entries (move.go).
+// Five mechanisms order messages. Each backs one promise:
+//
+//   - On one node, a PUBLISH reaches every SUBSCRIBE that arrived before it, even one that has no reply yet.
+//     Package arrival orders the connections, and Hub.Flush queues the registrations first (order.go).
+//   - A subscriber gets its confirmation, and then exactly the messages that follow its subscription. Delivery
+//     begins at the registration's log entry (registrar.go), and commands.Client.Hold keeps it behind the reply.
+//   - In a transaction, a PUBLISH counts and reaches an earlier SUBSCRIBE. Hub.Ahead logs that subscription at
+//     its position (ahead.go).
+//   - The messages of one connection keep their order across groups. It tags a command with its earlier ones
+//     (shard.MessageOrder), and each node holds messages back until it has delivered those (sequencer.go,
+//     and overtake.go for cycles among transactions).
+//   - The messages of a channel keep their order through a slot move, and none is lost or repeated. Its counts
+//     move inside the logs (slot_state.go), and each node moves its subscribers between the same two entries (move.go).
 //
 // Reading order: hub.go, place.go, words.go, changes.go, part.go, registrar.go, fanout.go
 // for a node, and ahead.go for SUBSCRIBE in a transaction;
