@@ -205,3 +205,28 @@ func TestUndoDoesNotRepeatStatistics(t *testing.T) {
 		t.Errorf("%d hits, want 4", got)
 	}
 }
+
+// Apply defers the batches of an entry that has had its share of work.
+func TestRefusedScriptsShareAnEntry(t *testing.T) {
+	const script = "redis.call('INCR', KEYS[1]) for i = 1, ARGV[1] do end redis.call('GET', 'b')"
+	for _, c := range []struct{ feature, loops, want int }{
+		{store.FeatureV5, 0, 1},
+		{store.FeatureV6, 0, 50},
+		{store.FeatureV6, 60_000_000, 1},
+	} {
+		r := newRig(t)
+		r.groups = 2
+		r.Engine.SetFeatureVersion(c.feature)
+		header := commands.BatchHeader{Budget: commands.MaxBudget}
+		batch := commands.EncodeCommand(header.Append(nil), 0, []string{"EVAL", script, "1", "a", fmt.Sprint(c.loops)})
+		refused := 0
+		for _, reply := range r.Engine.Apply(r.Logs[0].Index+1, r.Now().UnixMilli(), slices.Repeat([][]byte{batch}, 50)) {
+			if _, ran := commands.CutBatchReplies(nil, reply); len(ran) == 1 && commands.IsWrongGroupWire(ran[0]) {
+				refused++
+			}
+		}
+		if refused != c.want {
+			t.Errorf("%+v: the entry refused %d scripts", c, refused)
+		}
+	}
+}

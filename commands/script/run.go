@@ -140,6 +140,9 @@ func (r *run) with(f func(m *lua.Machine) lua.Value) resp.Reply {
 	reply := commands.RunUndoable(r.tx, func() (resp.Reply, bool) {
 		reply, undo := r.attempt(f)
 		kept = !undo
+		if undo {
+			reply.Int = int64(r.workIfUndone()) // only the reply reaches a pass that skips the script
+		}
 		return reply, undo
 	})
 	if kept {
@@ -147,14 +150,27 @@ func (r *run) with(f func(m *lua.Machine) lua.Value) resp.Reply {
 	}
 	// Only some replicas run a script that is undone in the pass that counts.
 	cost, called := r.tx.Cost(), r.account.close(kept)
-	if cost.Work = before.Work + r.limits.Steps; kept {
+	if kept {
 		cost.Work = before.Work + max(r.used.Steps, called)
+	} else {
+		cost.Work = before.Work + int(reply.Int)
+		reply.Int = 0
 	}
 	if kept && cost.Budget > 0 { // what the script has removed again does not count
 		cost.Grown = before.Grown + max(r.stored, 0)
 	}
 	r.release()
 	return reply
+}
+
+// workIfUndone returns the steps by which an undone script makes others yield. A refusal is ordinary, and at
+// the price of the limit an entry would defer all scripts behind it.
+func (r *run) workIfUndone() int {
+	const undoSteps = 500_000
+	if !r.refused.IsError() || r.tx.FeatureVersion() < store.FeatureV6 {
+		return r.limits.Steps
+	}
+	return undoSteps + max(r.used.Steps, r.tx.Account().Steps)
 }
 
 func (r *run) attempt(f func(m *lua.Machine) lua.Value) (reply resp.Reply, undo bool) {
