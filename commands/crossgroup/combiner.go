@@ -51,7 +51,7 @@ func (c *combiner) add(m *member) (run func()) {
 	if c.follow(m) {
 		return nil
 	}
-	return c.begin([]*member{m})
+	return c.begin([]*member{m}, 1)
 }
 
 // follow has members wait for a transaction that has a name of the first, if there is one. c.mu is held.
@@ -93,11 +93,15 @@ func (c *combiner) take(f *followers, name string) bool {
 	return true
 }
 
-// begin makes a transaction of the first members. c.mu is held.
-func (c *combiner) begin(all []*member) (run func()) {
+// begin makes a transaction of the first members. Those that have yielded have few keys in common, which are
+// held in vain if the transaction ends early. So it ends with the last of a window of them. c.mu is held.
+func (c *combiner) begin(all []*member, window int) (run func()) {
 	f, n := &followers{}, 0
-	for commands, bytes := 0, 0; n < len(all) && commands < c.maxCommands && bytes < maxBatchBytes; n++ {
+	for commands, bytes := 0, 0; n < len(all) && window > 0 && commands < c.maxCommands && bytes < maxBatchBytes; n++ {
 		commands, bytes = commands+len(all[n].calls), bytes+all[n].bytes
+		if all[n].yielded {
+			window--
+		}
 		for _, name := range c.names(all[n]) {
 			c.take(f, name)
 		}
@@ -106,18 +110,18 @@ func (c *combiner) begin(all []*member) (run func()) {
 	all[0].followers = f
 	return func() {
 		if c.maxWait > 0 {
-			defer time.AfterFunc(c.maxWait, func() { c.advance(f, nil) }).Stop()
+			defer time.AfterFunc(c.maxWait, func() { c.advance(f, nil, 0) }).Stop()
 		}
 		again := c.run(all[:n:n])
 		if n-len(again) > 1 && n == len(all) {
 			time.Sleep(gatherTime)
 		}
-		c.advance(f, again)
+		c.advance(f, again, n-len(again))
 	}
 }
 
-// advance starts the next transaction, of again and the followers.
-func (c *combiner) advance(f *followers, again []*member) {
+// advance starts the next transaction, of again and the followers. The last one has ended some members.
+func (c *combiner) advance(f *followers, again []*member, ended int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, name := range f.names {
@@ -136,6 +140,6 @@ func (c *combiner) advance(f *followers, again []*member) {
 	case len(next) == 0:
 	case yields && c.follow(next...):
 	default:
-		go c.begin(next)() // ends with its timeouts
+		go c.begin(next, max(1, 2*ended))() // ends with its timeouts
 	}
 }

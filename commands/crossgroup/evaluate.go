@@ -249,6 +249,11 @@ func (e *evaluation) runNext(run commands.ScratchRun) (r result) {
 	return r
 }
 
+// hasWaiters reports whether clients are blocked on the key.
+func (s *stateCopy) hasWaiters() bool {
+	return slices.ContainsFunc(s.Hidden, func(h hiddenState) bool { return h.Name == commands.WaitersState })
+}
+
 // changes describes what writeBack has added.
 type changes struct {
 	bytes int
@@ -286,7 +291,7 @@ func (e *evaluation) writeBack(p *plan, r result, events bool) (c changes, err e
 		changed.Hidden = slices.DeleteFunc(slices.Clone(hidden), func(h hiddenState) bool { return slices.Contains(s.written, h) })
 		if changed.Key != "" || len(changed.Hidden) > 0 {
 			s.written, s.patched = hidden, true
-			if slices.ContainsFunc(s.Hidden, func(h hiddenState) bool { return h.Name == commands.WaitersState }) {
+			if s.hasWaiters() {
 				_, onlyRead := r.scratch.Patch(s.DB, s.Name, touched[store.DBKey{DB: s.DB, Key: s.Name}], 0)
 				c.wakes = c.wakes || !onlyRead || len(changed.Hidden) > 0
 			}

@@ -9,6 +9,7 @@ import (
 	"coordd/commands/shard"
 	"coordd/resp"
 	"coordd/ring"
+	"coordd/store"
 )
 
 // Pipeline is commands of one connection that must take effect in order, each as if it were sent alone.
@@ -66,6 +67,7 @@ type member struct {
 	// For combiner.claim.
 	followers *followers // of the transaction that it is the first member of
 	yielded   bool
+	reached   []store.Need // by its only command, before it yielded
 
 	groups  commands.GroupSet
 	replies []resp.Reply
@@ -133,6 +135,9 @@ func (c *Coordinator) evaluateAll(all []*member) (again []*member) {
 	}
 	refusal, err := e.run(ctx)
 	if err == errYielded {
+		if len(all) == 1 && len(all[0].calls) == 1 {
+			all[0].reached = slices.DeleteFunc(e.needs, func(n store.Need) bool { return !hasSlot(n) })
+		}
 		return all
 	}
 	if refusal.IsError() { // only a transaction can have such a command, and it runs alone

@@ -21,6 +21,9 @@ import (
 const (
 	scanInterval   = 250 * time.Millisecond
 	abandonedAfter = 8
+	// followerScans is the most that a follower counts. A frozen leader may have held renewals up, and the
+	// rest gives them time to arrive.
+	followerScans = 6
 )
 
 // sighting is a record as a replica has last seen it.
@@ -75,14 +78,17 @@ func (s *scanner) scan(ctx context.Context) {
 	if e == nil {
 		return
 	}
+	leads := s.cfg.Leads(s.group)
 	for _, r := range recordsIn(e) {
 		seen := before[r.ID]
 		if seen == nil || seen.version != r.Version {
 			seen = &sighting{version: r.Version}
 		}
-		seen.scans++
+		if leads || seen.scans < followerScans {
+			seen.scans++
+		}
 		s.seen[r.ID] = seen
-		if seen.scans > abandonedAfter && s.cfg.Leads(s.group) {
+		if seen.scans > abandonedAfter && leads {
 			s.startSettling(ctx, r, seen)
 		}
 	}

@@ -31,6 +31,7 @@ type evaluator struct {
 	*transaction
 	*evaluation
 	commands []*evaluatedCommand
+	began    time.Time
 	ran      int  // of them in the last round, with all their keys
 	optional bool // they could each run in one group, and so do not wait for keys
 	limit    int  // of the copies, and its share of copyMemory
@@ -68,6 +69,7 @@ func (t *transaction) asOneCommand() *evaluatedCommand {
 // run evaluates the first commands. One that meets a limit may not be to blame, so half of them are left out
 // until it is alone.
 func (e *evaluator) run(ctx context.Context) (reply resp.Reply, err error) {
+	e.began = time.Now()
 	defer e.reserve(ctx, 0)
 	for limit := min(smallCopies*len(e.commands), maxSharedBytes); ; {
 		if refusal := e.declare(); refusal.IsError() {
@@ -87,22 +89,32 @@ func (e *evaluator) run(ctx context.Context) (reply resp.Reply, err error) {
 	}
 }
 
-// declare starts the evaluation with the keys that the commands name. It ends before one that cannot run on copies.
+// declare starts the evaluation with the keys that the commands are known to need. It ends before one that
+// cannot run on copies.
 func (e *evaluator) declare() (refusal resp.Reply) {
 	e.evaluation = newEvaluation(e.transaction.table)
 	for i, c := range e.commands {
-		for _, inner := range c.inner {
-			if i > 0 && len(e.needs)+len(inner.keys) > manyKeys {
-				refusal = resp.Error(errOverLimit.Error())
-			} else {
-				refusal = e.add(inner, c.Group)
-			}
-			if refusal.IsError() && i > 0 {
-				e.commands = e.commands[:i]
-				return e.declare()
-			} else if refusal.IsError() {
-				return refusal
-			}
+		refusal = e.declareCommand(c)
+		if i > 0 && (refusal.IsError() || len(e.needs) > manyKeys) {
+			e.commands = e.commands[:i]
+			return e.declare()
+		}
+		if refusal.IsError() {
+			break
+		}
+	}
+	return refusal
+}
+
+func (e *evaluator) declareCommand(c *evaluatedCommand) (refusal resp.Reply) {
+	for _, inner := range c.inner {
+		if refusal = e.add(inner, c.Group); refusal.IsError() {
+			return refusal
+		}
+	}
+	if e.shared {
+		for _, n := range c.of.reached {
+			e.need(n)
 		}
 	}
 	return refusal
@@ -202,19 +214,34 @@ func (e *evaluator) runRounds(ctx context.Context, p *plan, probes []ref, first 
 		if err = e.runRound(ctx, p, probes, probed, first); err != nil {
 			return err
 		}
-		switch enough := round >= maxSharedRounds || len(e.needs) > manyKeys; {
-		case e.ran > 0 && (e.complete() || enough):
-			return nil
-		case enough && len(e.commands) > 1, round > MaxRounds && time.Since(began) > e.cfg.RequestTimeout*3/4:
-			return errTooManyRounds
+		missing, tooMany := e.missingNames(), len(e.needs) > manyKeys
+		tooLong := round >= maxSharedRounds && time.Since(e.began) > maxLocalWait
+		var groups commands.GroupSet
+		for _, name := range missing {
+			groups |= 1 << p.groupOf(name)
 		}
-		if e.shared && !e.optional && !e.evaluations.claim(e.commands[0].of, e.missingNames()) {
+		switch down := !e.haveLeaders(groups); {
+		case e.ran > 0 && (e.complete() || round >= maxSharedRounds || tooMany || down):
+			return nil
+		case down:
+			e.groups |= groups
+			return errNoLeader
+		case len(e.commands) > 1 && (tooMany || tooLong):
+			return errTooManyRounds
+		case round > MaxRounds && time.Since(began) > e.cfg.RequestTimeout*3/4:
+			return errTooManyRounds
+		case e.mayYield() && !e.evaluations.claim(e.commands[0].of, missing):
 			return errYielded
 		}
 		if probes, probed, err = e.extend(ctx, p); err != nil {
 			return err
 		}
 	}
+}
+
+// mayYield reports whether the commands would gain from another's transaction. One that wakes a blocked client ends it.
+func (e *evaluator) mayYield() bool {
+	return e.shared && !e.optional && !slices.ContainsFunc(e.copies, (*stateCopy).hasWaiters)
 }
 
 // extend holds and copies the further keys that a round has reached.

@@ -168,7 +168,7 @@ func TestRecoveryOutlastsLeaderChanges(t *testing.T) {
 		_, victim, survivor := roles(t, c)
 		conn := connect(t, victim)
 		time.AfterFunc(settleTime, func() { _ = conn.Send("MSET", keys[0], "1", keys[1], "1") })
-		_, fired := c.Aim([]string{"coordd.txn-decide"}, testhook.Proposed, time.Second, func(hit sim.Hit) bool {
+		_, fired := c.Aim([]string{"coordd.txn-decide"}, testhook.Committed, time.Second, func(hit sim.Hit) bool {
 			return hit.Proposer.SetPaused(true) == nil
 		})
 		if !fired {
@@ -179,6 +179,6 @@ func TestRecoveryOutlastsLeaderChanges(t *testing.T) {
 			_, err := survivor.Try("SENTINEL", "FAILOVER", "mymaster")
 			return err
 		})()
-		requireDuration(t, 2*time.Second, 3*time.Second, func() { expect(t, survivor, "INCR "+keys[0], ":1") })
+		requireDuration(t, 2*time.Second, 3*time.Second, func() { expect(t, survivor, "INCR "+keys[0], ":2") })
 	})
 }

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"coordd/integration/internal/sim"
 	"coordd/internal/testhook"
+	"coordd/internal/testrig/cluster"
 )
 
 // countProposals returns how often a log command is proposed during f.
@@ -64,10 +66,14 @@ func TestScriptsShareTransactionsByWhatTheyReach(t *testing.T) {
 		"KeyInScript":     `EVAL "redis.call('INCR','@c') return redis.call('INCR',KEYS[1])" 1 @a@i`,
 		"DistinctScripts": `EVAL "redis.call('SET','@c',@i) return redis.call('INCR',KEYS[1])" 1 @a@i`,
 		"DeclaredAcross":  `EVAL "redis.call('GET','@c') return redis.call('INCR',KEYS[1])" 2 @a@i @b@i`,
+		"ManyRounds":      `EVAL "for i=1,20 do local _ = redis.call('GET','@c'..i)+0 end return redis.call('INCR',KEYS[1])" 1 @a@i`,
 		"EitherOrder":     `EVAL "redis.call('INCR','@c'..@i%2) redis.call('INCR','@c'..(1-@i%2)) return redis.call('INCR',KEYS[1])" 1 @a@i`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 3, "--groups 3", func(t *testing.T, c *sim.Cluster) {
+				for i := range 21 {
+					c.Nodes[0].Do(t, "SET", fmt.Sprint(tags[2], i), "1")
+				}
 				for _, m := range c.Machines() {
 					m.SetSyncTime(5 * time.Millisecond)
 				}
@@ -89,4 +95,31 @@ func TestScriptsShareTransactionsByWhatTheyReach(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestScriptForAFailedGroupDelaysNoOthersOnItsChannel(t *testing.T) {
+	simulate(t, 3, "--groups 3 --replicas 1", func(t *testing.T, c *sim.Cluster) {
+		const script = `EVAL "redis.call('INCR',ARGV[1]) return redis.call('PUBLISH',ARGV[2],1)" 1 `
+		tags, n := keysOfGroups(3), nodeWithoutReplica(t, c)
+		for i, host := range n.WaitLayout(t, cluster.Layout{Nodes: 3, Replicas: 1}).Nodes {
+			if slices.Contains(host.Hosts, 1) {
+				c.Nodes[i].Kill(t)
+			}
+		}
+		time.Sleep(failoverTime) // for the others to notice
+		var healthy []*testConn
+		for i := range 20 {
+			own := fmt.Sprint(tags[1], i)
+			if i%5 == 0 {
+				connect(t, n).send(script + own + " " + tags[0] + " " + tags[2])
+			} else {
+				healthy = append(healthy, connect(t, n).send(script+own+" "+own+" "+tags[2]))
+			}
+		}
+		requireDuration(t, 0, 200*time.Millisecond, func() {
+			for _, conn := range healthy {
+				conn.receive(":0")
+			}
+		})
+	})
 }
