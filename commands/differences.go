@@ -101,6 +101,7 @@ var Differences = []Difference{
 	{"wait", "returns at once, counts all other voters, and like WAITAOF is not in the ACL category @blocking", "a write is on disk on a majority before it is acknowledged, and any future leader sends it to the rest", ""},
 	{"waitaof", "returns at once, because acknowledged writes are already on disk; it is not allowed in scripts", "a write is acknowledged only when a majority has synced it", ""},
 	{"watch", "SWAPDB counts as creating the keys of both databases, so with thousands of them it is likely to modify a watched key that is missing", "missing keys share 16,384 versions", ""},
+	{"watch", "two SWAPDBs that undo each other do not modify a watched key that exists", "WATCH follows the key's contents", ""},
 	{"watch", "XGROUP DESTROY and PFDEBUG TODENSE modify a watched key, unlike in Redis; other consumer group operations do not", "WATCH follows the key's contents", "unsaid-changes"},
 	{"watch", "a write that changes nothing does not modify a watched key, unlike in Redis: for example LTRIM that keeps everything, or EXPIREAT with the current expiry", "WATCH follows the key's contents", "unchanging-writes"},
 	{"zincrby", "a score is never -0, also for ZADD INCR", "Redis first returns -0, then 0 or -0 depending on the encoding", "no-negative-zero"},

@@ -12,7 +12,7 @@ const (
 	markBurst  = 32 << 10
 	burstPolls = 100
 	// These bound the mark of a client that never stops sending.
-	maxMarkPolls = 500
+	maxMarkTime  = time.Second
 	maxMarkBytes = 32 << 20
 )
 
@@ -35,7 +35,7 @@ func (c *Conn) MarkInput() { c.markUpTo(c.watch.aheadSize() + maxMarkBytes) }
 func (c *Conn) InputMarked() bool { return c.guard.mark.covers }
 
 func (c *Conn) markUpTo(limit int) {
-	counted := c.watch.aheadSize()
+	began, counted := time.Now(), c.watch.aheadSize()
 	c.Gone() // reads ahead
 	size, reading, ended := c.watch.progress()
 	for poll, last := 0, markPolls; reading && size < limit && poll < last; poll++ {
@@ -43,7 +43,10 @@ func (c *Conn) markUpTo(limit int) {
 		size, reading, ended = c.watch.progress()
 		if size-counted >= markBurst {
 			counted = size
-			last = min(poll+burstPolls, maxMarkPolls)
+			last = poll + burstPolls
+		}
+		if poll >= markPolls && time.Since(began) >= maxMarkTime {
+			break
 		}
 	}
 	c.guard.mark = inputMark{covers: true, ahead: size}

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"io"
 	"sync"
 	"time"
 )
@@ -38,6 +39,20 @@ func (c *Conn) Gone() <-chan struct{} {
 		go c.readAhead()
 	}
 	return c.gone
+}
+
+// Abandoned reports, once Gone is closed, whether a reply is no longer worth waiting for. A client that has
+// closed only its sending side looks like one that has disconnected. So the end of the input counts only
+// while the server has three quarters of Limits.MaxClients.
+func (c *Conn) Abandoned() bool {
+	c.watch.mu.Lock()
+	err := c.watch.err
+	c.watch.mu.Unlock()
+	if err == io.EOF && !c.dead.Load() {
+		most := int64(c.server.limits.Load().MaxClients)
+		return c.server.stat.connections.Load() >= most-most/4
+	}
+	return err != nil || c.dead.Load()
 }
 
 // readAhead reads until the connection ends, Serve has ended, or it is enough.

@@ -201,9 +201,12 @@ func (n *rigNode) blockWith(line string, try func([]string, bool) (resp.Reply, e
 	spec, args := fieldsOf(n.blocker, line)
 	group := n.Map().Owner(homeSlot(n.blocker.table(), args))
 	go func() {
-		reply, err := n.blocker.BlockAcross(commands.NewClient(commands.ClientConfig{ID: c.id}), group, 0, spec, args, connected.Done, func() {}, func() {}, try)
-		text := flat(reply)
-		if err != nil {
+		o := n.blocker.Wait(Request{
+			Client: commands.NewClient(commands.ClientConfig{ID: c.id}), Group: group, Spec: spec, Args: args,
+			Gone: connected.Done, Queued: func() {}, Reread: func() {}, Transact: try,
+		})
+		text := flat(o.Reply)
+		if o.State == Failed {
 			text = "failed"
 		}
 		c.reply.Store(&text)

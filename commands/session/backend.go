@@ -20,7 +20,8 @@ type backend struct {
 	node     *Node
 	routes   *routing.Node
 	requests timeouts                            // the request timeout
-	readOnly timeouts                            // the wait for a leader after READONLY
+	reads    timeouts                            // the first attempt at a read confirmation
+	readOnly timeouts                            // the same after READONLY
 	bulk     [ring.MaxGroups]*semaphore.Weighted // see bulkBytes
 	scripts  scripts.Copier
 	marks    submit.Marks
@@ -38,6 +39,7 @@ func newBackend(node *Node, routes *routing.Node) *backend {
 		routes:   routes,
 		marks:    submit.Marks{Renewal: node.Replication.Renewal, ClosedLoop: node.Replication.Looping},
 		requests: timeouts{after: node.RequestTimeout, looping: node.Replication.Looping},
+		reads:    timeouts{after: min(firstReadAttempt, node.RequestTimeout), looping: node.Replication.Looping},
 		readOnly: timeouts{after: min(commands.StaleAfter, node.RequestTimeout), looping: node.Replication.Looping},
 	}
 	for g := range b.bulk {
@@ -67,6 +69,18 @@ func (b *backend) catchUp() {
 	}
 	reads.Wait()
 	b.caughtUp.Store(acknowledged) // a lost update only costs another wait
+}
+
+// firstReadAttempt is how long a read waits before the session checks that its client is still
+// connected, which costs a goroutine. The read then starts over, so this exceeds any ordinary round trip.
+const firstReadAttempt = 500 * time.Millisecond
+
+// firstRead returns the context for the first attempt at a read confirmation. After READONLY it is the only one.
+func (b *backend) firstRead(readOnly, looping bool) context.Context {
+	if readOnly {
+		return b.readOnly.begin(time.Now(), looping)
+	}
+	return b.reads.begin(time.Now(), looping)
 }
 
 // timeouts makes contexts with a fixed timeout. Requests that begin at about the same time share

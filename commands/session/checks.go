@@ -14,6 +14,7 @@ import (
 	"coordd/commands/shard"
 	"coordd/commands/trait"
 	"coordd/internal/runaway"
+	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -271,8 +272,8 @@ func (c checks) catchUp() error {
 	return err
 }
 
-// confirmRead waits until the local replica is recent enough for the client. It goes on waiting at the end of
-// the input, since a client that has closed its sending side still wants its replies.
+// confirmRead waits until the local replica is recent enough for the client. After a short first attempt, it
+// also ends if the client has abandoned the connection.
 func (c checks) confirmRead() error {
 	g := c.home()
 	confirm := func(ctx context.Context) error {
@@ -282,23 +283,32 @@ func (c checks) confirmRead() error {
 		}
 		return err
 	}
-	if c.state.ReadOnly {
-		tried := c.ops[0].lastStop().reason == unconfirmed
-		if !tried && confirm(c.backend.readOnly.begin(time.Now(), c.loop.on())) == nil {
-			return nil
-		}
-		if shard.Loaded(g) { // a stale value, as from a Redis replica
-			c.confirmation = confirmation{through: c.lastNumber(), now: g.Now(), stale: true}
-			return nil
-		}
+	tried := c.ops[0].lastStop().reason == unconfirmed
+	if !tried && confirm(c.backend.firstRead(c.state.ReadOnly, c.loop.on())) == nil {
+		return nil
 	}
-	if c.caller == nil {
-		return confirm(c.ctx)
+	if c.state.ReadOnly && shard.Loaded(g) { // a stale value, as from a Redis replica
+		c.confirmation = confirmation{through: c.lastNumber(), now: g.Now(), stale: true}
+		return nil
 	}
 	ctx, cancel := context.WithCancel(c.ctx)
 	defer cancel()
-	defer context.AfterFunc(c.caller, cancel)()
+	go func() {
+		defer cancel()
+		awaitAbandoned(ctx, c.wire)
+	}()
 	return confirm(ctx)
+}
+
+// awaitAbandoned also returns when ctx ends.
+func awaitAbandoned(ctx context.Context, w wire) {
+	const poll = 100 * time.Millisecond
+	select {
+	case <-w.Gone():
+		for !w.Abandoned() && wait.Sleep(ctx, poll) {
+		}
+	case <-ctx.Done():
+	}
 }
 
 // storedScripts gives the group those scripts that the ops run by digest and only other groups have.

@@ -38,7 +38,8 @@
 // Each command gets one reply, in pipeline order. Commands on one group run in that order. So do those
 // on different groups with Coordinator.PipelineOrder; otherwise they run in parallel, and a slot that moves
 // counts as a different group.
-// The end of the input stops only a command that has blocked, since the client may still be reading.
+// The end of the input stops a command that has blocked. Others go on, since the client may still be reading;
+// a read ends once resp.Conn.Abandoned holds.
 //
 // A message does not overtake the reply to its SUBSCRIBE. The pushes that a client's own command
 // causes follow its reply, and those that others caused earlier precede it. An invalidation is

@@ -27,7 +27,7 @@ func (s *Session) export(p *pipeline, spec *commands.Spec, args []string) {
 		return
 	}
 	s.sendAll(p)
-	p.out.Write(spec, s.local(spec, args))
+	p.out.Write(spec, s.localUnlessFailed(spec, args))
 	p.report()
 }
 

@@ -84,7 +84,8 @@ func TestStaleReads(t *testing.T) {
 	})
 }
 
-// Requests end in time, also after the end of the input; the clock is synctest's.
+// Requests end in time, and reads end when their client goes; the clock is
+// synctest's.
 func TestTimeouts(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -94,7 +95,8 @@ func TestTimeouts(t *testing.T) {
 	}{
 		{"read", "GET a", 0, 10 * time.Second},
 		{"write", "SET a 1", 0, 10 * time.Second},
-		{"read after the end of the input", "GET a", 3 * time.Second, 10 * time.Second},
+		{"read without its client", "GET a", 3 * time.Second, 3 * time.Second},
+		{"read whose client goes at once", "GET a", time.Millisecond, firstReadAttempt},
 		{"write without its client", "SET a 1", 3 * time.Second, 10 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {

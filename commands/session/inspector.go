@@ -71,9 +71,7 @@ func (i *Inspector) Open(ctx context.Context, remote string, db int) (*Inspectio
 		s.Proto, s.DB, s.ReadOnly, s.NoTouch = resp.RESP3, db, true, true
 	})
 	i.active.Add(1)
-	s := h.open(w, client)
-	s.caller = w.ctx
-	return &Inspection{owner: i, session: s, wire: w}, nil
+	return &Inspection{owner: i, session: h.open(w, client), wire: w}, nil
 }
 
 // RequireLeader undoes READONLY: without a leader, reads fail rather than show the local replica.
@@ -141,6 +139,7 @@ func (w *replyBuffer) Write(p []byte) {
 func (w *replyBuffer) Flush() error          { return w.ctx.Err() }
 func (w *replyBuffer) CloseAfterFlush()      { w.cancel() }
 func (w *replyBuffer) Gone() <-chan struct{} { return w.ctx.Done() }
+func (w *replyBuffer) Abandoned() bool       { return w.ctx.Err() != nil }
 func (*replyBuffer) Draining() bool          { return false }
 func (*replyBuffer) SetAuthenticated(bool)   {}
 func (*replyBuffer) SetSubscriber(bool)      {}

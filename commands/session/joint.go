@@ -5,7 +5,6 @@ import (
 	"math"
 	"runtime/debug"
 	"sync/atomic"
-	"time"
 
 	"coordd/commands"
 	"coordd/commands/session/internal/output"
@@ -178,25 +177,19 @@ func (j *jointRequest) submit(cmds [][]byte) submit.Future {
 	return future
 }
 
-// confirm makes the local replica recent enough for the members. After READONLY it gives up soon, and
-// each goes on by itself.
+// confirm makes the first, short attempt at a read confirmation. If that fails, each member
+// goes on waiting by itself, since it depends on the client for how long.
 func (j *jointRequest) confirm(g shard.Group) {
-	ctx := j.members[0].ctx
-	if j.readOnly {
-		ctx = j.h.backend.readOnly.begin(time.Now(), j.looping)
-	}
+	ctx := j.h.backend.firstRead(j.readOnly, j.looping)
 	if j.looping && len(j.members) > 1 {
 		ctx = j.h.node.Replication.Readers(ctx, len(j.members))
 	}
 	now, err := g.Read(ctx)
 	confirmed := err == nil && g.Engine() != nil
 	for _, m := range j.members {
-		switch {
-		case confirmed:
+		if confirmed {
 			m.confirmation = confirmation{through: m.lastNumber(), now: now}
-		case err != nil && !j.readOnly:
-			m.outcome = m.checks().unavailable().outcome()
-		default:
+		} else {
 			m.outcome = stopAfter(0, &stop{reason: unconfirmed})
 		}
 	}

@@ -14,7 +14,7 @@ import (
 func (s *Session) answerLocal(p *pipeline, spec *commands.Spec, args []string) {
 	s.execute(p)
 	p.stats.Note(spec, args)
-	p.out.Write(spec, s.local(spec, args))
+	p.out.Write(spec, s.localUnlessFailed(spec, args))
 	if spec.Flags&commands.PubSub != 0 {
 		s.recheckChannels(s.auth.judge, spec, args)
 		s.sendAll(p) // messages wait until it is confirmed
@@ -24,12 +24,17 @@ func (s *Session) answerLocal(p *pipeline, spec *commands.Spec, args []string) {
 	}
 }
 
+// localUnlessFailed is local outside a transaction, which an outage has either stopped or spared as a whole.
+func (s *Session) localUnlessFailed(spec *commands.Spec, args []string) resp.Reply {
+	if spec.Is(trait.NeedsQuorum|trait.Subscribes) && s.outage.coversAll(s.router.Active) {
+		return s.node.failures().Reply(s.outage.err, false)
+	}
+	return s.local(spec, args)
+}
+
 // local calls the handler of a local command.
 func (s *Session) local(spec *commands.Spec, args []string) resp.Reply {
 	s.client.Running(spec)
-	if s.outage.err != nil && spec.Is(trait.NeedsQuorum|trait.Subscribes) {
-		return s.node.failures().Reply(s.outage.err, false)
-	}
 	if spec.Is(trait.Resets) {
 		s.tx.End()
 		s.leave(false) // first, so that the last messages are in the old protocol
@@ -42,19 +47,19 @@ func (s *Session) local(spec *commands.Spec, args []string) resp.Reply {
 	}
 	defer s.refresh()
 	if spec.Is(trait.NeedsQuorum) {
-		return s.callWithQuorum(spec, args)
+		return s.exec.callWithQuorum(spec, args)
 	}
 	return spec.Conn(s.client, args)
 }
 
 // callWithQuorum begins an outage if a handler fails for lack of a quorum. Some can only answer ERR, but
 // all have waited for the request timeout by then.
-func (c *connection) callWithQuorum(spec *commands.Spec, args []string) resp.Reply {
+func (x *executor) callWithQuorum(spec *commands.Spec, args []string) resp.Reply {
 	began := time.Now()
-	reply := spec.Conn(c.client, args)
-	timedOut := reply.IsError() && time.Since(began) >= c.node.RequestTimeout
+	reply := spec.Conn(x.client, args)
+	timedOut := reply.IsError() && time.Since(began) >= x.node.RequestTimeout
 	if timedOut || failure.IsOutage(reply) {
-		c.outage.add(commands.AllGroups, c.node.Unavailable)
+		x.outage.add(x.stoppedByFailure(), x.node.Unavailable)
 	}
 	return reply
 }
@@ -86,7 +91,7 @@ func (s *Session) subscribe(p *pipeline, spec *commands.Spec, args []string) {
 	s.node.PubSub.Defer(s.client)
 	s.subscribing = append(s.subscribing, txn.Command{Spec: spec, Args: args, Judge: s.auth.judge})
 	p.stats.Note(spec, args)
-	p.out.Write(spec, s.local(spec, args))
+	p.out.Write(spec, s.localUnlessFailed(spec, args))
 	p.report()
 }
 

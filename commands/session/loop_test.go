@@ -35,7 +35,8 @@ func TestLoopingClients(t *testing.T) {
 			log := &heedfulLog{Log: r.logs[0]}
 			r.setLog(0, log)
 			mark := func(ctx context.Context) context.Context { return context.WithValue(ctx, marked{}, true) }
-			r.handler.backend.requests.looping, r.handler.backend.marks.ClosedLoop = mark, mark
+			r.handler.backend.requests.looping, r.handler.backend.reads.looping = mark, mark
+			r.handler.backend.marks.ClosedLoop = mark
 			for _, pause := range []time.Duration{0, 0, 0, loopGap, 0, 0, loopGap + 1, 0} {
 				time.Sleep(pause)
 				r.serve(cmd)

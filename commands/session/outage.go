@@ -7,7 +7,7 @@ import (
 )
 
 // outage is the failure of a command for lack of a quorum. The later commands that had arrived by then must not
-// run ahead of it, and have waited as long. So those that need one of its groups fail at once.
+// run ahead of it, so those that need one of its groups fail at once.
 type outage struct {
 	err    error // nil if there is none
 	groups commands.GroupSet
@@ -35,9 +35,29 @@ func (o *outage) covers(groups commands.GroupSet) bool {
 	return o.groups == commands.AllGroups || o.groups&groups != 0
 }
 
+// coversAll reports whether none of the groups is left.
+func (o *outage) coversAll(groups commands.GroupSet) bool { return groups&^o.groups == 0 }
+
 // expire ends the outage if the commands that are being served have arrived after it.
 func (o *outage) expire() {
 	if o.err != nil && !o.input.InputMarked() {
 		o.err, o.groups = nil, 0
 	}
+}
+
+// stoppedByFailure returns the groups that any failure stops. On an ordered connection those are all.
+func (x *executor) stoppedByFailure() commands.GroupSet {
+	if x.keepsOrder() {
+		return commands.AllGroups
+	}
+	return x.leaderless()
+}
+
+func (x *executor) leaderless() (groups commands.GroupSet) {
+	for group := range x.router.Owned {
+		if !x.node.Replication.HasLeader(group) {
+			groups |= 1 << group
+		}
+	}
+	return groups
 }

@@ -206,20 +206,16 @@ func (q *queue) reroute() {
 	}
 }
 
-// fail records that groups have failed, and so have all that lack a leader. On an ordered connection nothing more runs.
+// fail records that groups have failed.
 func (q *queue) fail(groups commands.GroupSet, err error) {
 	if q.x.node.failures().Unknown(err) {
 		err = q.x.node.Unavailable // the later ops have not run
 	}
-	if !q.parts && q.x.keepsOrder() {
-		groups = commands.AllGroups
+	if q.parts {
+		q.outage.add(groups|q.x.leaderless(), err)
+	} else {
+		q.outage.add(groups|q.x.stoppedByFailure(), err)
 	}
-	for group := range q.x.router.Owned {
-		if !q.x.node.Replication.HasLeader(group) {
-			groups |= 1 << group
-		}
-	}
-	q.outage.add(groups, err)
 }
 
 // replyTo returns what a client is told about an op that has been answered.

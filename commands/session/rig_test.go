@@ -10,6 +10,7 @@ import (
 	"coordd/commands/internal/testnode"
 	"coordd/commands/shard"
 	"coordd/commands/trait"
+	"coordd/internal/wait"
 	"coordd/resp"
 )
 
@@ -53,6 +54,7 @@ func (w *memoryWire) Draining() bool                   { return false }
 func (w *memoryWire) Gone() <-chan struct{}            { return w.gone }
 func (w *memoryWire) MarkInput()                       {}
 func (w *memoryWire) InputMarked() bool                { return false }
+func (w *memoryWire) Abandoned() bool                  { return wait.IsClosed(w.gone) }
 func (w *memoryWire) Retain(int) bool                  { return true }
 func (w *memoryWire) ReleaseInput()                    {}
 

@@ -20,6 +20,9 @@ func (x *executor) route(o *op) bool {
 		return true
 	case o.spec.Is(trait.ChangeFeed):
 		o.route, o.groups = scattered, r.Active
+		if hasKeys(o.spec, o.args) {
+			o.groups = x.declaredGroups(o)
+		}
 		return true
 	case isRefusal(o.call.spec):
 		group, one = r.Owner(o.once.Slot), true

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"context"
 	"time"
 
 	"coordd/commands"
@@ -26,6 +25,7 @@ type wire interface {
 	SetListener(bool)
 	ReleaseInput()
 	Gone() <-chan struct{}
+	Abandoned() bool
 	Draining() bool
 }
 
@@ -38,8 +38,7 @@ type connection struct {
 	replies *replymem.Account    // the memory of its large replies
 	outage  outage
 
-	caller    context.Context // of an Inspection, whose reads end with it; otherwise nil
-	inProcess bool            // see inProcessAddr
+	inProcess bool // see inProcessAddr
 }
 
 func (c *connection) redirects() bool { return c.node.Redirects && !c.inProcess }

@@ -96,33 +96,6 @@ func TestLimitsBeforeAuthentication(t *testing.T) {
 	}
 }
 
-// The connection of a read whose client has gone ends with the request timeout.
-func TestGoneClientIsNoticed(t *testing.T) {
-	r := newRig(t, 1)
-	r.handler.backend.requests.after = time.Second
-	r.logs[0].Hang = true
-	c := r.dial(t)
-	if err := c.Send("GET", "a"); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.Flush(); err != nil {
-		t.Fatal(err)
-	}
-	r.awaitClients(t, 2)
-	c.Close()
-	r.awaitClients(t, 1)
-}
-
-// awaitClients waits until so many connections are registered.
-func (r *rig) awaitClients(t *testing.T, n int) {
-	t.Helper()
-	for begin := time.Now(); len(r.node.Clients.All()) != n; time.Sleep(time.Millisecond) {
-		if time.Since(begin) > time.Minute {
-			t.Fatalf("%d connections are registered, want %d", len(r.node.Clients.All()), n)
-		}
-	}
-}
-
 // What still comes for a client that says RESET is in the protocol that it speaks
 // until then.
 func TestResetLeavesFirst(t *testing.T) {

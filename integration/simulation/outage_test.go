@@ -9,6 +9,7 @@ import (
 
 	"coordd/integration/internal/sim"
 	"coordd/internal/testrig/cluster"
+	"coordd/ring"
 )
 
 // outageTime outlasts one request timeout of eachLayout, but not two.
@@ -203,4 +204,34 @@ func TestHalfClosedClientOutlastsAPause(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAbandonedReadsFreeTheirConnections(t *testing.T) {
+	simulate(t, 3, "--maxclients 40", func(t *testing.T, c *sim.Cluster) {
+		n, restore := c.Nodes[0], loseQuorum(t, c)
+		killed := connect(t, n)
+		id := killed.id()
+		killed.send("HGETALL h", "INCR n").requireSilence(time.Second)
+		expect(t, n, fmt.Sprint("CLIENT KILL ID ", id), ":1")
+		for range 50 {
+			conn := connect(t, n)
+			conn.send("GET k").requireSilence(100 * time.Millisecond)
+			conn.Close()
+		}
+		restore()
+		expect(t, n, "GET n", "nil")
+	})
+}
+
+func TestUnorderedOutageSparesHealthyGroups(t *testing.T) {
+	simulateSpread(t, "--pipeline-order no --request-timeout 2s", func(t *testing.T, first, second, _ *cluster.Node) {
+		second.Kill(t)
+		time.Sleep(failoverTime) // group 0 may have lost its leader
+		slot := ring.SlotOf(twoGroupKeys.Replace("@b"))
+		for _, failing := range []string{"SET @b 1", "CHANGES KEY @b FROM 0", fmt.Sprint("CLUSTER COUNTKEYSINSLOT ", slot)} {
+			pipeline := twoGroupKeys.Replace(failing + "; CHANGES KEY @a FROM 0; SET @a 1; MULTI; SET @a 2; ACL SETUSER u; EXEC; SUBSCRIBE @a")
+			conn := connect(t, first).send(strings.Split(pipeline, "; ")...)
+			conn.receive("-CLUSTERDOWN...", "[...]", "OK", "OK", "QUEUED", "QUEUED", "[OK OK]", "[subscribe ...")
+		}
+	})
 }
