@@ -208,13 +208,15 @@ func TestUndoDoesNotRepeatStatistics(t *testing.T) {
 
 // Apply defers the batches of an entry that has had its share of work.
 func TestRefusedScriptsShareAnEntry(t *testing.T) {
-	const script = "redis.call('INCR', KEYS[1]) for i = 1, ARGV[1] do end redis.call('GET', 'b')"
-	for _, c := range []struct{ feature, loops, want int }{
-		{store.FeatureV5, 0, 1},
-		{store.FeatureV6, 0, 50},
-		{store.FeatureV6, 60_000_000, 1},
+	const script = "redis.call('LREM', KEYS[1], 0, 'x') for i = 1, ARGV[1] do end redis.call('GET', 'b')"
+	for _, c := range []struct{ feature, loops, removed, want int }{
+		{store.FeatureV5, 0, 1, 1},
+		{store.FeatureV6, 0, 1, 50},
+		{store.FeatureV6, 60_000_000, 1, 1},
+		{store.FeatureV6, 0, 60_000, 1},
 	} {
 		r := newRig(t)
+		r.do(append([]string{"RPUSH", "a"}, slices.Repeat([]string{"x"}, c.removed)...)...)
 		r.groups = 2
 		r.Engine.SetFeatureVersion(c.feature)
 		header := commands.BatchHeader{Budget: commands.MaxBudget}

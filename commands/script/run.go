@@ -166,11 +166,16 @@ func (r *run) with(f func(m *lua.Machine) lua.Value) resp.Reply {
 // workIfUndone returns the steps by which an undone script makes others yield. A refusal is ordinary, and at
 // the price of the limit an entry would defer all scripts behind it.
 func (r *run) workIfUndone() int {
-	const undoSteps = 500_000
+	const (
+		undoSteps = 500_000
+		// Removals are refunded because they cannot be repeated, but after an undo they can.
+		removalSteps = 1000
+	)
 	if !r.refused.IsError() || r.tx.FeatureVersion() < store.FeatureV6 {
 		return r.limits.Steps
 	}
-	return undoSteps + max(r.used.Steps, r.tx.Account().Steps)
+	account := r.tx.Account()
+	return undoSteps + max(r.used.Steps, account.Steps) + removalSteps*account.Refunds.Removed
 }
 
 func (r *run) attempt(f func(m *lua.Machine) lua.Value) (reply resp.Reply, undo bool) {
