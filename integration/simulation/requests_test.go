@@ -168,17 +168,17 @@ func TestRecoveryOutlastsLeaderChanges(t *testing.T) {
 		_, victim, survivor := roles(t, c)
 		conn := connect(t, victim)
 		time.AfterFunc(settleTime, func() { _ = conn.Send("MSET", keys[0], "1", keys[1], "1") })
-		_, fired := c.Aim([]string{"coordd.txn-decide"}, testhook.Committed, time.Second, func(hit sim.Hit) bool {
+		_, fired := c.Aim([]string{"coordd.txn-hold"}, testhook.Committed, time.Second, func(hit sim.Hit) bool {
 			return hit.Proposer.SetPaused(true) == nil
 		})
 		if !fired {
-			t.Fatal("the transaction has not reached its decision")
+			t.Fatal("the transaction holds nothing")
 		}
 		victim.Kill(t)
 		defer callEvery(t, 700*time.Millisecond, func(int) error {
 			_, err := survivor.Try("SENTINEL", "FAILOVER", "mymaster")
 			return err
 		})()
-		requireDuration(t, 2*time.Second, 3*time.Second, func() { expect(t, survivor, "INCR "+keys[0], ":2") })
+		requireDuration(t, 2*time.Second, 3*time.Second, func() { expect(t, survivor, "INCR "+keys[0], ":1") })
 	})
 }
