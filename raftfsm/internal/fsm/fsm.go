@@ -53,10 +53,11 @@ type FSM struct {
 	hashes    hashChain
 	applied   index
 
-	logTime    atomic.Int64 // ms
-	feature    atomic.Int64
-	wallOffset atomic.Int64 // wall time minus log time (ms)
-	skipped    atomic.Int64 // see Skipped
+	logTime     atomic.Int64 // ms
+	machineTime atomic.Int64 // logTime, once the machine has applied that entry
+	feature     atomic.Int64
+	wallOffset  atomic.Int64 // wall time minus log time (ms)
+	skipped     atomic.Int64 // see Skipped
 
 	entries, bytes, work atomic.Int64 // see Backlog
 	stateBytes, unsaved  atomic.Int64
@@ -86,6 +87,7 @@ func (f *FSM) Seed(index uint64, featureVersion int, logTime, wallOffset int64) 
 	f.raiseFeatureVersion(int64(featureVersion))
 	f.wallOffset.Store(wallOffset)
 	f.setLogTime(logTime)
+	f.machineTime.Store(logTime)
 	f.applied.set(index)
 }
 
@@ -140,7 +142,7 @@ func (f *FSM) Due(now int64) bool {
 // ReadNeedsTick reports whether a read at a log time must wait for another entry. From feature version 5 it
 // is enough that the log has reached that time: the machine then knows what is due, and its reads wait for that alone.
 func (f *FSM) ReadNeedsTick(now int64) bool {
-	return f.Due(now) && (f.FeatureVersion() < entry.FeatureV5 || f.LogTime() < now)
+	return f.Due(now) && (f.FeatureVersion() < entry.FeatureV5 || f.machineTime.Load() < now)
 }
 
 // Apply applies committed entries. It also takes configuration changes, so that the applied
@@ -204,6 +206,7 @@ func (f *FSM) applyEntry(stub *raft.Log) error {
 	f.reached(testhook.Committed, fresh)
 	f.trace.begin(l.Index)
 	replies := f.Machine.Apply(l.Index, f.LogTime()+f.Skipped(), fresh)
+	f.machineTime.Store(f.LogTime())
 	f.reached(testhook.Applied, fresh)
 	f.hashes.link(l, replies)
 	if e.Kind == entry.Checkpoint {

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"pgregory.net/rapid"
 
+	"coordd/internal/testhook"
 	"coordd/internal/varint"
 	"coordd/raftfsm/internal/entry"
 )
@@ -160,5 +161,24 @@ func TestASnapshotSaysHowLongItsHeaderIs(t *testing.T) {
 	}
 	if size, err := headerSize(1 << 32); err == nil {
 		t.Errorf("4 GiB are said to be %x", size)
+	}
+}
+
+// backlogged is a machine that always has something due.
+type backlogged struct{ *applier }
+
+func (backlogged) NextDeadline() int64 { return 1 }
+
+func TestReadWaitsUntilTheMachineHasTheTime(t *testing.T) {
+	f := NewOffline(1, backlogged{newApplier()})
+	f.Seed(1, entry.FeatureV5, 10, 0)
+	var waits []bool
+	f.hooks.Trace = func(testhook.Stage, uint32, [][]byte) { waits = append(waits, f.ReadNeedsTick(20)) }
+	tick := entry.Entry{Kind: entry.Tick, Now: 20}
+	if err := f.Apply([]*raft.Log{{Index: 2, Data: tick.Encode()}}); err != nil {
+		t.Fatal(err)
+	}
+	if !slices.Equal(waits, []bool{true, false}) {
+		t.Errorf("a read waits before and after the machine's Apply: %v, want only before", waits)
 	}
 }

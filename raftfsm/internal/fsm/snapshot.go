@@ -148,6 +148,7 @@ func (f *FSM) Restore(src io.ReadCloser) error {
 	f.wallOffset.Store(h.wallOffset)
 	f.skipped.Store(h.skipped)
 	f.setLogTime(h.logTime)
+	f.machineTime.Store(h.logTime)
 	f.hashes.add(h.chain, true)
 	f.applied.set(h.applied)
 	f.hooks.Restored(h.windows)
