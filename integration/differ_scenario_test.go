@@ -53,6 +53,7 @@ var fixedScenario = differ.Scenario{
 	{Conn: 3, Pipeline: "MSET a1 v a2 v b1 v"},
 	{Conn: 2, Pipeline: "CLIENT UNPAUSE"},
 	{Conn: 2, Pipeline: "CLIENT REPLY SKIP ; RESET ; ECHO a ; CLIENT REPLY OFF ; RESET ; ECHO b"},
+	{Conn: 0, Pipeline: "CLIENT TRACKING OFF"}, // unlike in Redis, SWAPDB invalidates caches
 	{Conn: 2, Pipeline: "SELECT 1 ; SET other v ; WATCH absent ; SWAPDB 1 2 ; MULTI ; EXEC"},
 	{Conn: 2, Pipeline: "WATCH other ; SWAPDB 1 2 ; SWAPDB 1 2 ; MULTI ; EXEC"},
 }
