@@ -2,7 +2,8 @@ package submit
 
 import (
 	"context"
-	"sync"
+
+	"coordd/internal/wait"
 )
 
 // Notifier is a log in the released API, such as shard.Group, to which no method can be added.
@@ -36,27 +37,36 @@ func (a adapter) Submit(ctx context.Context, cmds [][]byte, options Options) Fut
 	if options.ClosedLoop && a.marks.ClosedLoop != nil {
 		ctx = a.marks.ClosedLoop(ctx)
 	}
-	var (
-		replies [][]byte
-		err     error
-		fault   any
-	)
-	queued, done := make(chan struct{}), make(chan struct{})
-	notify := sync.OnceFunc(func() { close(queued) })
-	go func() { // ends with ctx
-		defer close(done)
-		defer notify()
-		defer func() { fault = recover() }()
-		replies, err = a.log.ProposeNotify(ctx, cmds, notify)
-	}()
-	<-queued
-	return Func(func() ([][]byte, error) {
-		<-done
-		if fault != nil {
-			panic(fault)
-		}
-		return replies, err
-	})
+	c := &adaptedCall{queued: wait.NewSignal(), done: make(chan struct{})}
+	go c.propose(ctx, a.log, cmds) // ends with ctx
+	select {
+	case <-c.queued:
+	case <-c.done:
+	}
+	return c
+}
+
+// adaptedCall is the Future of an adapter.
+type adaptedCall struct {
+	queued  wait.Signal
+	done    chan struct{} // closed when the rest is set
+	replies [][]byte
+	err     error
+	fault   any
+}
+
+func (c *adaptedCall) propose(ctx context.Context, log Notifier, cmds [][]byte) {
+	defer close(c.done)
+	defer func() { c.fault = recover() }()
+	c.replies, c.err = log.ProposeNotify(ctx, cmds, c.queued.Notify)
+}
+
+func (c *adaptedCall) Wait() ([][]byte, error) {
+	<-c.done
+	if c.fault != nil {
+		panic(c.fault)
+	}
+	return c.replies, c.err
 }
 
 // Notify implements Notifier on a Log. queued may be nil.
