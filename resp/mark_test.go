@@ -51,7 +51,7 @@ func TestMarkCoversWhatWasSentBeforeTheReplies(t *testing.T) {
 					conn.Write(AppendCommand(nil, "MARK"))
 					for range c.commands {
 						conn.Write(AppendCommand(nil, "SET", strings.Repeat("x", c.size)))
-						time.Sleep(c.gap)
+						time.Sleep(c.gap) // simulates the pace of the client
 					}
 				})
 				for i := range 1 + c.commands {
@@ -86,7 +86,7 @@ func TestMarkEndsWhileAClientKeepsSending(t *testing.T) {
 				defer conn.Close()
 				sending.Go(func() {
 					_, err := conn.Write(AppendCommand(nil, "MARK"))
-					for set := AppendCommand(nil, "SET", strings.Repeat("x", c.size)); err == nil; time.Sleep(c.gap) {
+					for set := AppendCommand(nil, "SET", strings.Repeat("x", c.size)); err == nil; time.Sleep(c.gap) { // simulates its pace
 						_, err = conn.Write(set)
 					}
 				})

@@ -94,7 +94,7 @@ func (c *combiner) take(f *followers, name string) bool {
 }
 
 // begin makes a transaction of the first members. Those that have yielded have few keys in common, which are
-// held in vain if the transaction ends early. So it ends with the last of a window of them. c.mu is held.
+// held needlessly if the transaction ends early. So it ends with the last of a window of them. c.mu is held.
 func (c *combiner) begin(all []*member, window int) (run func()) {
 	f, n := &followers{}, 0
 	for commands, bytes := 0, 0; n < len(all) && window > 0 && commands < c.maxCommands && bytes < maxBatchBytes; n++ {

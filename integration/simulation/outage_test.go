@@ -92,7 +92,7 @@ func sweepOutage(t *testing.T, c *sim.Cluster, restart bool) {
 			conns = append(conns, connect(t, n).send(strings.Split(first+call+"; SET last 1", "; ")...))
 		}
 	}
-	time.Sleep(outageTime)
+	time.Sleep(outageTime) // all replies must have arrived by then
 	for _, conn := range conns {
 		if err := conn.receiveFailure(); err != nil {
 			t.Errorf("%s: %v", conn.sent, err)
