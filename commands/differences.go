@@ -29,7 +29,7 @@ var Differences = []Difference{
 	{"client|tracking", "the invalidation of a key that a woken BLMOVE changes may precede the reply to the push that woke it", "it is sent before either client is answered", ""},
 	{"client|tracking", "with BCAST, invalidations for a client's own writes follow each reply; Redis batches them until the end of the pipeline", "the cache would be stale until then", ""},
 	{"client|tracking", "with several Raft groups, BCAST may split the keys of one command over several invalidations, and FLUSHDB and FLUSHALL send a null invalidation for each group", "each group invalidates its own keys as it changes them", ""},
-	{"client|tracking", "may send extra invalidations: for a key read and written in one transaction or script, and a duplicate while a value is in flight", "an extra invalidation is harmless, a missing one is not", ""},
+	{"client|tracking", "may send extra invalidations: for SWAPDB, for a key read and written in one transaction or script, and a duplicate while a value is in flight", "an extra invalidation is harmless, a missing one is not", ""},
 	{"client|tracking", "a REDIRECT target receives invalidations for its own writes before the reply, unless it tracks or subscribes", "only such clients tag their writes in the log", ""},
 	{"command|docs", "summaries, argument names and HELP texts are coordd's own", "they describe what coordd does", ""},
 	{"command|getkeys", "also returns the second key when GEORADIUS or GEORADIUSBYMEMBER has STORE twice", "that key is written, so ACL checks need it; Redis returns only the first", "second-store"},

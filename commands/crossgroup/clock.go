@@ -93,7 +93,7 @@ func (c *Coordinator) announceIfSlow() (stop func()) {
 			args = notice.Pause()
 		}
 		for group := range c.cfg.Cluster.Map().Groups {
-			go c.post(group, commands.EncodeCommand(nil, 0, args), submit.Options{Renewal: true}) // ends with its timeout
+			c.post(group, commands.EncodeCommand(nil, 0, args), submit.Options{Renewal: true})
 		}
 	})
 	stall.Begin()

@@ -45,7 +45,7 @@ func (c *Coordinator) Recover(ctx context.Context) {
 		}
 		for group, s := range scanners {
 			if ids := c.takeFinished(group); ids != nil {
-				running.Go(func() { c.post(group, dropCommand(ids...), submit.Options{}) })
+				c.post(group, dropCommand(ids...), submit.Options{})
 			}
 			switch {
 			case c.cfg.Leads(group):
