@@ -83,7 +83,6 @@ func showGoRedisTransaction(ctx context.Context, nodes []string) error {
 	if err := client.Set(ctx, "go:n", 21, 0).Err(); err != nil {
 		return err
 	}
-	// doc: go-redis-transaction
 	err := client.Watch(ctx, func(tx *redis.Tx) error {
 		n, err := tx.Get(ctx, "go:n").Int()
 		if err != nil {
@@ -94,7 +93,6 @@ func showGoRedisTransaction(ctx context.Context, nodes []string) error {
 		})
 		return err // redis.TxFailedErr: another client changed the key, try again
 	}, "go:n")
-	// end
 	return errors.Join(err, expected(client.Get(ctx, "go:n").Val(), "42"))
 }
 
@@ -104,13 +102,11 @@ func showGoRedisScript(ctx context.Context, nodes []string) error {
 	if err := client.Set(ctx, "go:stock", 10, 0).Err(); err != nil {
 		return err
 	}
-	// doc: go-redis-script
 	take := redis.NewScript(`
 		local n = tonumber(redis.call('GET', KEYS[1]) or '0')
 		if n < tonumber(ARGV[1]) then return redis.error_reply('only ' .. n .. ' left') end
 		return redis.call('DECRBY', KEYS[1], ARGV[1])`)
 	left, err := take.Run(ctx, client, []string{"go:stock"}, 3).Int()
-	// end
 	return errors.Join(err, expected(fmt.Sprint(left), "7"))
 }
 
@@ -119,7 +115,6 @@ func showGoRedisPubSub(ctx context.Context, nodes []string) error {
 	defer client.Close()
 	other := redis.NewClient(&redis.Options{Addr: nodes[1]})
 	defer other.Close()
-	// doc: go-redis-pubsub
 	news := client.Subscribe(ctx, "go:news")
 	defer news.Close()
 	if _, err := news.Receive(ctx); err != nil { // from here on nothing is missed
@@ -130,7 +125,6 @@ func showGoRedisPubSub(ctx context.Context, nodes []string) error {
 		return err
 	}
 	message, err := news.ReceiveMessage(ctx)
-	// end
 	if err != nil {
 		return err
 	}

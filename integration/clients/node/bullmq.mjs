@@ -4,13 +4,11 @@ import { assert, eventually, killLeader, main, nodes } from './rig.mjs'
 const connection = { host: nodes[0].host, port: nodes[0].port, maxRetriesPerRequest: null }
 
 async function quickstart () {
-  // doc: bullmq
   const queue = new Queue('mails', { connection })
   const worker = new Worker('mails', async (job) => `sent to ${job.data.to}`, { connection })
   const done = new Promise((resolve) => worker.once('completed', (job, result) => resolve(result)))
   await queue.add('welcome', { to: 'ann@example.com' })
   console.log(await done)
-  // end
   assert.equal(await done, 'sent to ann@example.com')
   await worker.close()
   await queue.close()

@@ -3,12 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import Redis from 'ioredis'
 import { assert, eventually, main, nodes } from './rig.mjs'
 
-// doc: temporary-js
 const temporary = (error) =>
   error.name === 'MaxRetriesPerRequestError' || /^(CLUSTERDOWN|UNKNOWN|UNBLOCKED)/.test(error.message)
-// end
 
-// doc: register-js
 // Keeps address in the pool until the AbortSignal fires.
 async function register (redis, pool, address, signal, ttlMs = 10000) {
   let lease = null
@@ -30,9 +27,7 @@ async function register (redis, pool, address, signal, ttlMs = 10000) {
   }
   if (lease !== null) await redis.call('LEASE', 'REVOKE', lease)
 }
-// end
 
-// doc: follow-js
 // Yields the members of the pool, at the start and after each change.
 // It blocks its connection, so pass redis.duplicate().
 async function * follow (redis, pool) {
@@ -56,7 +51,6 @@ async function * follow (redis, pool) {
     if (synced && events.length > 0) yield [...members]
   }
 }
-// end
 
 // Fails its next calls with the messages in faults.
 function faulty (redis) {
@@ -76,9 +70,7 @@ async function discovery () {
   server.faults.push('CLUSTERDOWN no leader')
   const registered = register(server, pool, 'a:80', stop.signal, 3000)
   assert.deepEqual(await next(), ['a:80'])
-  // doc: pick-js
   const address = await redis.call('PICK', pool) // null if no member is in rotation
-  // end
   assert.equal(address, 'a:80')
 
   const [, [lease]] = await redis.call('LEASE', 'LIST', 0, 'COUNT', 1000)

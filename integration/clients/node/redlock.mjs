@@ -3,7 +3,6 @@ import Redlock from 'redlock'
 import { assert, main, nodes } from './rig.mjs'
 
 async function mutualExclusion () {
-  // doc: redlock
   const redlock = new Redlock([new Redis(nodes[0])], { retryCount: 200, retryDelay: 10 })
   const lock = await redlock.lock('locks:account', 5000)
   try {
@@ -11,7 +10,6 @@ async function mutualExclusion () {
   } finally {
     await lock.unlock()
   }
-  // end
   const clients = nodes.map((node) => new Redis(node))
   const locks = clients.map((client) => new Redlock([client], { retryCount: 1000, retryDelay: 5, retryJitter: 5 }))
   let inside = 0

@@ -6,11 +6,9 @@ import { io as connect } from 'socket.io-client'
 import { addrs, assert, eventually, main } from './rig.mjs'
 
 async function server (addr) {
-  // doc: socketio
   const pubClient = await createClient({ url: `redis://${addr}` }).connect()
   const subClient = await pubClient.duplicate().connect()
   const io = new Server({ adapter: createAdapter(pubClient, subClient) })
-  // end
   const http = createServer()
   io.attach(http)
   await new Promise((resolve) => http.listen(0, '127.0.0.1', resolve))

@@ -12,10 +12,8 @@ FIRST, SECOND, _ = CLIENTS
 
 
 def lock():
-    # doc: redis-py-lock
     with FIRST.lock("py:lock", timeout=10, blocking_timeout=5):
         print("alone")
-    # end
     held = FIRST.lock("py:lock", timeout=10)
     other = SECOND.lock("py:lock", timeout=10, blocking=False)
     require(held.acquire(), "acquire")
@@ -34,7 +32,6 @@ def lock():
 
 
 def transactions():
-    # doc: redis-py-transaction
     def double(pipe):
         value = int(pipe.get("py:n"))
         pipe.multi()
@@ -43,7 +40,6 @@ def transactions():
     FIRST.set("py:n", 21)
     FIRST.transaction(double, "py:n")
     print(FIRST.get("py:n"))
-    # end
     require(SECOND.get("py:n") == "42", "the doubled value")
     with FIRST.pipeline() as pipe:
         pipe.watch("py:n")
@@ -80,7 +76,6 @@ def increments():
 
 
 def scripts():
-    # doc: redis-py-script
     take = FIRST.register_script(
         """
         local n = tonumber(redis.call('GET', KEYS[1]) or '0')
@@ -90,21 +85,18 @@ def scripts():
     )
     FIRST.set("py:stock", 10)
     print(take(keys=["py:stock"], args=[3]))
-    # end
     require(SECOND.get("py:stock") == "7", "the stock")
     raises(redis.ResponseError, "an error of the script", take, keys=["py:stock"], args=[8])
     require(take(keys=["py:stock"], args=[7], client=SECOND) == 0, "EVALSHA on another node")
 
 
 def pubsub():
-    # doc: redis-py-pubsub
     p = FIRST.pubsub(ignore_subscribe_messages=True)
     p.subscribe("py:news")
     p.get_message(timeout=20)  # takes the confirmation: from here on nothing is missed
     receivers = SECOND.publish("py:news", "hello")
     message = p.get_message(timeout=20)
     print(receivers, message["data"])
-    # end
     p.psubscribe("py:new?")
     seen = set()
 

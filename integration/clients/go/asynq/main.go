@@ -23,7 +23,6 @@ import (
 const tasks = 3_000
 
 func quickstart(ctx context.Context) error {
-	// doc: asynq
 	conn := asynq.RedisClientOpt{Addr: rig.Addrs[0]}
 	done := make(chan string, 1)
 	server := asynq.NewServer(conn, asynq.Config{Concurrency: 2, LogLevel: asynq.FatalLevel})
@@ -41,7 +40,6 @@ func quickstart(ctx context.Context) error {
 		return err
 	}
 	fmt.Println(<-done)
-	// end
 	return nil
 }
 

@@ -15,7 +15,6 @@ import (
 )
 
 func obtain(ctx context.Context) error {
-	// doc: redislock
 	client := redis.NewClient(&redis.Options{Addr: rig.Addrs[0]})
 	locker := redislock.New(client)
 	lock, err := locker.Obtain(ctx, "rl:account", 10*time.Second, nil)
@@ -24,7 +23,6 @@ func obtain(ctx context.Context) error {
 	}
 	defer lock.Release(ctx)
 	fmt.Println("alone")
-	// end
 	other := redislock.New(redis.NewClient(&redis.Options{Addr: rig.Addrs[1]}))
 	if _, err := other.Obtain(ctx, "rl:account", time.Second, nil); !errors.Is(err, redislock.ErrNotObtained) {
 		return fmt.Errorf("a second holder: %v", err)

@@ -18,7 +18,6 @@ import (
 )
 
 func exclusion(ctx context.Context) error {
-	// doc: redsync
 	client := redis.NewClient(&redis.Options{Addr: rig.Addrs[0]})
 	locks := redsync.New(goredis.NewPool(client))
 	mutex := locks.NewMutex("rs:account", redsync.WithExpiry(10*time.Second))
@@ -29,7 +28,6 @@ func exclusion(ctx context.Context) error {
 	if _, err := mutex.UnlockContext(ctx); err != nil {
 		return err
 	}
-	// end
 	var inside, entered atomic.Int32
 	const workers, turns = 9, 5
 	done := make(chan error, workers)
