@@ -97,10 +97,10 @@ func ownImport(from, to string, test bool) string {
 	if to == "internal/longlock" && (a == "raftfsm" || a == "resp" || within(a, "commands")) {
 		return ""
 	}
-	if a == "raftfsm" && (to == "internal/testhook" || to == "internal/simnet" && (test || strings.HasSuffix(from, "test"))) {
+	if a == "raftfsm" && (to == "internal/testhook" || to == "internal/portkind" || to == "internal/simnet" && (test || strings.HasSuffix(from, "test"))) {
 		return ""
 	}
-	if (to == "internal/resputil" || to == "internal/once" || to == "internal/defaultuser") && within(a, "commands") {
+	if (to == "internal/resputil" || to == "internal/usage" || to == "internal/once" || to == "internal/defaultuser") && within(a, "commands") {
 		return ""
 	}
 	if to == "internal/varint" && a == "store" || to == "internal/atomicfile" && a == "raftfsm" {

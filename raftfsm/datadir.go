@@ -39,6 +39,16 @@ func Founded(dir string) (groups int, err error) {
 	return d.Node.AllGroups(), err
 }
 
+// Founders returns how many nodes bootstrapped the cluster of a data directory. It is 0 if the node joined
+// later, or if the directory cannot be read.
+func Founders(dir string) int {
+	file, err := storage.ReadNodeFile(dir)
+	if err != nil {
+		return 0
+	}
+	return len(file.Voters)
+}
+
 // Check verifies all checksums in a data directory, that its files agree, and that its log can be
 // replayed. It changes nothing. An error means that the directory could not be examined at all.
 func Check(dir string, newMachine NewMachine) ([]Finding, error) {

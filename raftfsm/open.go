@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -226,7 +227,7 @@ func (n *Node) wireMembership() {
 	cfg := &n.cfg
 	n.bootstrap = bootstrap.New(bootstrap.Config{
 		Dir: n.dir, Self: n.self, Zone: cfg.Zone, Groups: cfg.Groups, Expect: cfg.BootstrapExpect, Join: cfg.Join, Repair: cfg.SelfRepair,
-		Peers: n.peers, Applied: n.monitor.Witness.Applied, Log: cfg.Log,
+		Peers: n.peers, Connect: n.dialer.Link.Connect, Applied: n.monitor.Witness.Applied, Log: cfg.Log,
 		FixedAddr: cfg.FixedPeerAddr, Alone: func() bool { return len(n.routes.Nodes()) <= 1 }, Fatal: n.fatal,
 	}, n.server)
 	n.view = &membership.View{
@@ -272,6 +273,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	file := n.dir.File()
+	if n.cfg.Groups > file.AllGroups() {
+		n.cfg.Log.Warn("the groups setting applies only to a new cluster; to change this one, run coordd cluster reshard --groups " + strconv.Itoa(n.cfg.Groups))
+	}
 	n.peers.Redial() // as a member from here on
 	if err := readindex.AwaitLeases(ctx, n.dir, n.cfg.lease()); err != nil {
 		return err

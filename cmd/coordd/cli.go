@@ -186,7 +186,7 @@ func noSubcommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	return usagef(cmd, "unknown command %q%s", args[0], suggest(cmd, args[0]))
+	return usagef(cmd, "unknown command %q%s", args[0], suggestCommand(cmd, args[0]))
 }
 
 func noArguments(cmd *cobra.Command, args []string) error {
@@ -201,19 +201,7 @@ func flagError(cmd *cobra.Command, err error) error {
 	if !ok {
 		return usagef(cmd, "%v", err)
 	}
-	// cobra only suggests commands, so present the flags to it as commands.
-	var flags cobra.Command
-	cmd.Flags().VisitAll(func(f *pflag.Flag) { flags.AddCommand(&cobra.Command{Use: "--" + f.Name, RunE: noArguments}) })
-	return usagef(cmd, "%v%s", err, suggest(&flags, "--"+unknown.GetSpecifiedName()))
-}
-
-// suggest names the subcommands of cmd that resemble typed.
-func suggest(cmd *cobra.Command, typed string) string {
-	cmd.SuggestionsMinimumDistance = 2
-	if similar := cmd.SuggestionsFor(typed); len(similar) > 0 {
-		return " (did you mean " + strings.Join(similar, " or ") + "?)"
-	}
-	return ""
+	return usagef(cmd, "%v%s", err, suggestFlag(cmd, unknown.GetSpecifiedName()))
 }
 
 // usagef returns a one-line usageError that points to the help of cmd.

@@ -60,8 +60,8 @@ func output(t *testing.T, args ...string) string {
 func TestHelpVersionAndCompletion(t *testing.T) {
 	for want, lines := range map[string][]string{
 		"coordd " + standalone.Version() + " (go": {"version", "version --short", "--version", "-version"},
-		"COORDD_ADDR":         {"help serve", "--help", "-help", "-h", "--h", "serve -groups 3 -help --bogus"},
-		"coordd help serve":   {"help"},
+		"COORDD_ADDR":         {"help serve", "serve -groups 3 -help --bogus"},
+		"coordd help serve":   {"help", "--help", "-help", "-h", "--h"},
 		"--nodes N":           {"help local", "local -help"},
 		"Usage:":              {"help help", "help version", "check x -help", "recover -h"},
 		"__complete":          {"completion bash", "completion zsh", "completion fish"},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/portkind"
 	"coordd/internal/statefulset"
 	"coordd/internal/wait"
 )
@@ -31,10 +33,23 @@ func healthCommand() *cobra.Command {
 		Use: "health URL", Short: "Check one node through its HTTP port", Long: healthHelp, Args: oneURL,
 		Example: "  coordd health http://127.0.0.1:9379/readyz",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			_, err := getProbe(cmd.Context(), args[0])
+			status, err := getProbe(cmd.Context(), args[0])
+			if status == 0 {
+				return cmp.Or(wrongPort(cmd.Context(), args[0]), err)
+			}
 			return err
 		},
 	}
+}
+
+// wrongPort returns an error if a valid URL names another port of a node than its HTTP port.
+func wrongPort(ctx context.Context, probeURL string) error {
+	u, _ := url.Parse(probeURL)
+	kind := portkind.Identify(ctx, new(net.Dialer).DialContext, u.Host)
+	if kind == portkind.Unknown || kind == portkind.HTTP {
+		return nil
+	}
+	return fmt.Errorf("%s is %s, but this command needs the HTTP port, which the node's http-addr sets", u.Host, kind)
 }
 
 func oneURL(cmd *cobra.Command, args []string) error {

@@ -40,7 +40,8 @@ const localHelp = `Run a cluster on this machine, one process per node, until Ct
 
 Once every node responds, a table of the nodes, a command to try and the line
 "ready" are printed to standard output. If a node exits, the others keep running.
-Running the command again on the same directory resumes the cluster.
+Running the command again on the same directory resumes the cluster, with the
+nodes and groups that it has.
 
 The nodes' warnings and errors go to standard error. For their whole logs, add
 "-- --log-level info", or "-- --logfile node.log" for a file in each data directory.
@@ -89,7 +90,7 @@ kept in memory. The largest are listed before you confirm.
 A directory written by a newer version of coordd needs that version or later.`
 
 // helpWithSettings extends cobra's help to list the settings by section, with their
-// environment variables. "coordd help" leaves them out.
+// environment variables. Only the help of serve has them.
 func helpWithSettings(defaultHelp func(*cobra.Command, []string)) func(*cobra.Command, []string) {
 	return func(cmd *cobra.Command, args []string) {
 		if cmd.HasParent() && cmd.Name() != "serve" {
@@ -100,7 +101,7 @@ func helpWithSettings(defaultHelp func(*cobra.Command, []string)) func(*cobra.Co
 			cmd.Flags().Lookup(s.Name).Hidden = true
 		}
 		defaultHelp(cmd, args)
-		if cmd.HasParent() || cmd.Flags().Changed("help") {
+		if cmd.HasParent() {
 			printSettings(cmd)
 		}
 	}

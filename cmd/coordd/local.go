@@ -18,6 +18,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"coordd/cmd/coordd/internal/remote"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/server/standalone"
@@ -33,6 +34,8 @@ type localOptions struct {
 	tls       bool
 	password  bool     // clients need one
 	extra     []string // settings for every node, as flags of coordd serve
+
+	wantedGroups int // the value of --groups if it was given, or 0
 
 	httpPort int // first one to try; 0: no HTTP
 
@@ -74,10 +77,10 @@ func localCommand() *cobra.Command {
 	}
 	// Numbers are strings here because pflag would read a leading zero as octal.
 	flags := cmd.Flags()
-	flags.String("nodes", "3", "run `N` nodes, 1 to 9")
+	flags.String("nodes", "3", "run `N` nodes, 1 to 9; without it, an existing cluster keeps its size")
 	flags.String("groups", "1", "shard a new cluster over `N` Raft groups, 1 to 64")
 	flags.String("replicas", "all", "keep each group of a new cluster on `N` nodes")
-	flags.String("port", "7001", "first client `PORT` on 127.0.0.1; peer ports are 10000 higher")
+	flags.String("port", remote.LocalPort, "first client `PORT` on 127.0.0.1; peer ports are 10000 higher")
 	flags.String("http-port", "9379", "serve dashboards and metrics on free ports from `PORT` on; 0 for none")
 	flags.String("dir", "./coordd-local", "keep the nodes' data directories in `DIR`")
 	flags.String("log-format", "text", "write all output in `FORMAT`, text or json")
@@ -108,9 +111,6 @@ func parseLocal(cmd *cobra.Command) (localOptions, error) {
 	if err != nil {
 		return o, err
 	}
-	if o.port+o.nodes-1 > maxPort {
-		return o, usageError{fmt.Errorf("--port: %d is too high for %d nodes and their peer ports", o.port, o.nodes)}
-	}
 	for _, name := range []string{"log-format", "replicas"} {
 		if cmd.Flags().Changed(name) {
 			o.extra = append([]string{"--" + name, value(name)}, o.extra...)
@@ -118,6 +118,15 @@ func parseLocal(cmd *cobra.Command) (localOptions, error) {
 	}
 	extra, err := parseServeFlags(o.extra)
 	o.ephemeral = strings.EqualFold(flagOrEnv(extra, "ephemeral"), "yes")
+	if !cmd.Flags().Changed("nodes") {
+		o.nodes = cmp.Or(o.existingNodes(), o.nodes)
+	}
+	if cmd.Flags().Changed("groups") {
+		o.wantedGroups = o.groups
+	}
+	if o.port+o.nodes-1 > maxPort {
+		return o, usageError{fmt.Errorf("--port: %d is too high for %d nodes and their peer ports", o.port, o.nodes)}
+	}
 	if !configuresLogging(extra) {
 		o.extra = append([]string{"--log-level", "warn"}, o.extra...)
 	}
@@ -246,6 +255,9 @@ func (o localOptions) supervise(ctx context.Context, cfg *standalone.Config, nod
 	if err != nil {
 		return err
 	}
+	if resumed {
+		o.noteGroups(ctx, watch, nodes[firstRunning(roles)], out)
+	}
 	urls := dashboardURLs(nodes, cfg.Get("http-tls") == "yes")
 	if out.json {
 		o.logReady(stdout, nodes, roles, urls)
@@ -293,6 +305,9 @@ func (o localOptions) sampleCommand(roles []string) string {
 	if o.password {
 		command += " --askpass"
 	}
-	running := slices.IndexFunc(roles, func(role string) bool { return role != roleEnded })
-	return fmt.Sprintf("%s -p %d SET greeting hello", command, o.port+max(running, 0))
+	return fmt.Sprintf("%s -p %d SET greeting hello", command, o.port+firstRunning(roles))
+}
+
+func firstRunning(roles []string) int {
+	return max(0, slices.IndexFunc(roles, func(role string) bool { return role != roleEnded }))
 }

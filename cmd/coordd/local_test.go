@@ -384,7 +384,7 @@ func TestLocalContinuesOnItsFolder(t *testing.T) {
 		t.Fatal(err)
 	}
 	fewer := startLocal(t, "plain", 1, func(o *localOptions) { o.dir = first.options.dir })
-	want := first.options.dir + " holds 3 nodes, so --nodes must not be 1; use another --dir for a new cluster"
+	want := first.options.dir + " holds 3 nodes: leave out --nodes to resume them, or use another --dir for a new cluster of 1"
 	if err := fewer.wait(t); err == nil || err.Error() != want {
 		t.Errorf("error is %v", err)
 	}
@@ -513,7 +513,7 @@ func TestLocalRefusesToStart(t *testing.T) {
 		{[]string{"--nodes", "10"}, `--nodes: "10" is not an integer from 1 to 9`, true},
 		{[]string{"--groups", "65"}, `--groups: "65" is not an integer from 1 to 64`, true},
 		{[]string{"--port", "55534"}, "--port: 55534 is too high for 3 nodes and their peer ports", true},
-		{[]string{"--reads", "lease"}, "unknown flag: --reads; see coordd help local", true},
+		{[]string{"--reads", "lease"}, "unknown flag: --reads (settings go after --, as in coordd local -- --reads VALUE); see coordd help local", true},
 		{[]string{"--tls=maybe"}, `invalid argument "maybe" for "--tls" flag: strconv.ParseBool: parsing "maybe": invalid syntax; see coordd help local`, true},
 		{[]string{"node"}, `unexpected argument "node"; see coordd help local`, true},
 		{[]string{"--", "--addr", "a:1"}, "--addr: coordd local sets this for each node; see coordd help local", true},

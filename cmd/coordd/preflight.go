@@ -5,10 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"strings"
 	"syscall"
-
-	"coordd/raftfsm"
 )
 
 // preflight checks the ports and creates the data directories before any node starts.
@@ -38,41 +35,6 @@ func (o localOptions) durable(nodes []localNode) []localNode {
 		return nil
 	}
 	return nodes
-}
-
-// existingGroups returns the group count of the cluster in the data directories, or 0 if
-// there is none.
-func existingGroups(nodes []localNode) (groups int, err error) {
-	for _, n := range nodes {
-		found, err := raftfsm.Founded(n.dir)
-		if errors.As(err, new(*raftfsm.DamageError)) { // that node reports it, and the others can start
-			continue
-		}
-		if err != nil {
-			return 0, err
-		}
-		groups = max(groups, found)
-	}
-	return groups, nil
-}
-
-// checkComplete refuses to run fewer nodes than the directory holds, as they might not
-// reach a quorum.
-func (o localOptions) checkComplete() error {
-	entries, err := os.ReadDir(o.dir)
-	if err != nil {
-		return nil // not there yet, or checkWritable tells why not
-	}
-	present := 0
-	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), nodePrefix) {
-			present++
-		}
-	}
-	if present > o.nodes && !o.ephemeral {
-		return fmt.Errorf("%s holds %d nodes, so --nodes must not be %d; use another --dir for a new cluster", o.dir, present, o.nodes)
-	}
-	return nil
 }
 
 func checkFree(addr string) error {

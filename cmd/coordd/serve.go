@@ -21,7 +21,7 @@ import (
 func serveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "serve [CONFIG-FILE] [-] [--SETTING VALUE ...]", Short: "Run a node (the default command)", Args: cobra.ArbitraryArgs, RunE: runServe,
-		DisableFlagsInUseLine: true,
+		DisableFlagsInUseLine: true, SuggestFor: []string{"start", "run"},
 	}
 	addSettingFlags(cmd)
 	for _, name := range standalone.RedisDirectives() {

@@ -46,7 +46,7 @@ func statusCommand() *cobra.Command {
 func runStatus(ctx context.Context, opts *remote.Options, stdout io.Writer) error {
 	conn, err := opts.Dial(ctx)
 	if errors.Is(err, syscall.ECONNREFUSED) {
-		return fmt.Errorf("%w (the node is not running, or is still waiting to form or join a cluster)", err)
+		return fmt.Errorf("the node is not running, or is still waiting to form or join a cluster: %w", err)
 	}
 	if err != nil {
 		return err

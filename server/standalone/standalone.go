@@ -39,6 +39,9 @@ type Setting = settings.Description
 // Settings lists all settings, grouped by section.
 func Settings() []Setting { return settings.Describe() }
 
+// IsCommand reports whether nodes serve a command. A subcommand's name is "container|sub".
+func IsCommand(name string) bool { return node.IsCommand(name) }
+
 // RedisDirectives lists the Redis and Valkey directives that Load knows besides Settings.
 func RedisDirectives() []string { return settings.RedisDirectives() }
 

@@ -40,6 +40,7 @@ type Config struct {
 	Join    []string
 	Repair  bool
 	Peers   rpc.Client
+	Connect peer.DialFunc                     // for the probes of a portCheck
 	Applied func(id string) map[uint32]uint64 // what another node is known to have applied
 	Log     *slog.Logger
 
@@ -154,6 +155,8 @@ func (b *Bootstrap) Enter(ctx context.Context) error {
 	}
 	defer context.AfterFunc(ctx, b.cfg.Peers.Redial)() // interrupts a request to join
 	progress := newWaitLog(time.Now())
+	ports := newPortCheck(ctx, b.cfg.Connect)
+	defer ports.stop()
 	for round := 0; ; round++ {
 		_, addrs := b.discovered()
 		hellos, obstacles := b.greet(addrs)
@@ -162,6 +165,7 @@ func (b *Bootstrap) Enter(ctx context.Context) error {
 		}
 		hold := b.hold(round, obstacles)
 		b.noteHold(hold)
+		ports.explain(obstacles)
 		if err := b.attempt(hellos, obstacles, hold == ""); err != nil || b.clusterID() != "" {
 			return err
 		}

@@ -37,6 +37,16 @@ func offlineEngines() (engines offline.Engines, err error) {
 	return offline.Engines{Table: n.table, New: func(group, groups int) *commands.Engine { return n.newEngine(n.newStore(group, groups)) }}, nil
 }
 
+// IsCommand reports whether clients can send a command or "container|sub".
+func IsCommand(name string) bool {
+	engines, err := offlineEngines()
+	if err != nil {
+		return false
+	}
+	spec := engines.Table.Lookup(name)
+	return spec != nil && spec.Flags&commands.Internal == 0
+}
+
 // Check verifies the data directory of a stopped node.
 func Check(dir string) ([]raftfsm.Finding, error) {
 	engines, err := offlineEngines()

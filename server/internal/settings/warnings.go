@@ -20,6 +20,7 @@ var (
 // meant. It never logs a value.
 func (s Settings) Warn(log *slog.Logger, values Values, environ []string) {
 	s.warnAboutEnvironment(log, values, environ)
+	s.warnAboutPorts(log, values)
 	if names := values.ignored(declaredRows()); len(names) > 0 {
 		log.Info("ignoring Redis settings that have no effect in coordd; every write is persisted and replicated through Raft", "settings", strings.Join(names, " "))
 	}

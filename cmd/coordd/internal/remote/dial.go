@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"syscall"
 	"time"
 
 	"coordd/resp"
@@ -36,7 +37,11 @@ func (o *Options) DialRedis(ctx context.Context) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return dialFirst(ctx, endpoints)
+	c, err := dialFirst(ctx, endpoints)
+	if errors.Is(err, syscall.ECONNREFUSED) && o.usesDefaultAddr() {
+		err = fmt.Errorf("%w; for coordd local, use coordd %s --addr %s:%s", err, o.command, defaultHost, LocalPort)
+	}
+	return c, err
 }
 
 // DialOther is DialRedis for servers that were discovered. It logs in to the first of addrs
@@ -99,14 +104,14 @@ func (e endpoint) dial(ctx context.Context) (*Conn, error) {
 		return nil, interrupted(ctx)
 	}
 	if err != nil {
-		return nil, err
+		return nil, e.explainPort(ctx, err)
 	}
 	c := &Conn{Client: resp.NewClient(nc), Addr: e.addr, endpoint: e, others: map[string]*Conn{}}
 	c.Timeout = e.timeout
 	c.closeWith(ctx)
 	if err := c.login(); err != nil {
 		c.Close()
-		return nil, e.withTLSHint(err)
+		return nil, e.explainPort(ctx, e.withTLSHint(err))
 	}
 	return c, nil
 }

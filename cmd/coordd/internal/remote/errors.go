@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"coordd/internal/portkind"
 	"coordd/resp"
 )
 
@@ -134,6 +135,24 @@ func (e endpoint) withTLSHint(err error) error {
 		return fmt.Errorf("%w (check that this is the client port; a TLS port needs --tls or rediss://)", err)
 	case e.tls != nil && (closedByPeer(err) || strings.Contains(err.Error(), "tls: ")):
 		return fmt.Errorf("%w (%s)", err, clientCertHint)
+	}
+	return err
+}
+
+// explainPort names the kind of port if a connection or login has failed because of it.
+func (e endpoint) explainPort(ctx context.Context, err error) error {
+	if Code(err) != "" || errors.Is(err, syscall.ECONNREFUSED) {
+		return err
+	}
+	switch kind := portkind.Identify(ctx, new(net.Dialer).DialContext, e.addr); kind {
+	case portkind.Peer:
+		return fmt.Errorf("%s is %s, but this command needs the client port, by default 10000 lower", e.addr, kind)
+	case portkind.HTTP, portkind.DNS:
+		return fmt.Errorf("%s is %s, but this command needs the client port, by default %s: %w", e.addr, kind, defaultPort, err)
+	case portkind.TLSClient:
+		if e.tls == nil {
+			return fmt.Errorf("%s is %s, which needs --tls or rediss://", e.addr, kind)
+		}
 	}
 	return err
 }

@@ -27,6 +27,9 @@ const (
 	defaultTimeout = 30 * time.Second
 )
 
+// LocalPort is the default client port of the first node of coordd local.
+const LocalPort = "7001"
+
 // ErrInvalid matches errors about the options themselves.
 var ErrInvalid = errors.New("invalid connection options")
 
@@ -47,12 +50,14 @@ type Options struct {
 	// another server, such as the source of an import.
 	envAddr, envPassword string
 
+	command    string // the subcommand that has these flags
 	host, port string // redis-cli's -h and -p
 	ownLogin   bool   // see WithLogin
 }
 
 // AddFlags binds o to the shared flags and environment variables.
 func (o *Options) AddFlags(flags *pflag.FlagSet) {
+	o.command = flags.Name()
 	o.envAddr = os.Getenv("COORDD_ADDR")
 	o.envPassword = cmp.Or(os.Getenv("COORDD_PASSWORD"), os.Getenv("REDISCLI_AUTH"))
 	flags.StringVar(&o.Addr, "addr", "", "a node as `HOST:PORT` or a redis:// or rediss:// URL; a comma-separated list is tried in order (default $COORDD_ADDR or 127.0.0.1:6379)")
@@ -106,6 +111,8 @@ func (o *Options) addrList() (string, error) {
 	}
 	return net.JoinHostPort(cmp.Or(o.host, defaultHost), cmp.Or(o.port, defaultPort)), nil
 }
+
+func (o *Options) usesDefaultAddr() bool { return cmp.Or(o.Addr, o.envAddr, o.host, o.port) == "" }
 
 // WithLogin returns o with other credentials, which also replace those in its URLs.
 func (o Options) WithLogin(user, passwordFile string) *Options {
