@@ -112,6 +112,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		func() { // no node can return to release 0.1.0 from feature version 2
 			n.env.EnableJournal(n.ctx, func() bool { return len(n.routes.Locals()) > 2 && n.FeatureVersion() >= entry.FeatureV2 })
 		},
+		func() { n.env.UpgradeStable(n.ctx, n.RegistryFeatureVersion) },
 		func() { n.drain.Enforce(n.ctx, &n.activity, n.leaderships) },
 		func() {
 			// A single node has nobody to hand over to.

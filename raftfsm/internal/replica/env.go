@@ -90,7 +90,7 @@ func (e *Env) Close() (err error) {
 }
 
 const (
-	journalPoll  = 100 * time.Millisecond
+	formatPoll   = 100 * time.Millisecond
 	journalRetry = time.Minute
 )
 
@@ -101,7 +101,7 @@ func (e *Env) EnableJournal(ctx context.Context, useful func() bool) {
 	if e.Dir.InMemory() {
 		return
 	}
-	e.Activity.Poll(ctx, journalPoll, nil, func() bool {
+	e.Activity.Poll(ctx, formatPoll, nil, func() bool {
 		if !useful() {
 			return true
 		}
@@ -111,6 +111,15 @@ func (e *Env) EnableJournal(ctx context.Context, useful func() bool) {
 		}
 		return err != nil && wait.Sleep(ctx, journalRetry)
 	})
+}
+
+// UpgradeStable converts the stable store once group 0 is at feature version 6. Older releases read that
+// group's log first, and refuse the directory for its version. It returns then, or when ctx ends.
+func (e *Env) UpgradeStable(ctx context.Context, registryVersion func() int) {
+	e.Activity.Poll(ctx, formatPoll, nil, func() bool { return registryVersion() < entry.FeatureV6 })
+	if ctx.Err() == nil {
+		e.Stable.Upgrade(&e.Descriptors, e.Fatal)
+	}
 }
 
 func (e *Env) openStorage(id uint32, mustExist bool) (*storage.Log, *storage.SnapshotStore, error) {

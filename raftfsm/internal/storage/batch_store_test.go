@@ -1,60 +1,50 @@
 package storage
 
 import (
-	"path/filepath"
 	"sync"
 	"testing"
-	"time"
 
-	"go.etcd.io/bbolt"
+	"coordd/internal/testwait"
 )
 
-func TestWaitingVotesShareOneCommit(t *testing.T) {
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	const writers = 64
-	path := filepath.Join(t.TempDir(), "stable.db")
-	s, err := openBatchStore(path)
-	check(err)
-	slow, err := s.db.Begin(true)
-	check(err)
-	var writes sync.WaitGroup
-	for i := range byte(writers) {
-		writes.Go(func() {
-			if err := s.Set(map[string][]byte{string([]byte{i}): {i}}); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	for queued := false; !queued; time.Sleep(time.Millisecond) {
-		s.mu.Lock()
-		queued = s.next != nil && len(s.next.values) == writers
-		s.mu.Unlock()
-	}
-	before := slow.ID()
-	check(slow.Commit())
-	writes.Wait()
-	check(s.db.View(func(tx *bbolt.Tx) error {
-		if commits := tx.ID() - before; commits != 1 {
-			t.Errorf("%d commits, want 1", commits)
-		}
-		return nil
-	}))
-	check(s.Close())
-	if s.Set(map[string][]byte{"k": {1}}) == nil {
-		t.Error("a write after Close succeeded")
-	}
+type countingStore struct {
+	valueStore
+	commits int
+}
 
-	plain, err := openBolt(path, bbolt.Options{})
-	check(err)
-	defer plain.Close()
-	for i := range byte(writers) {
-		if got, err := plain.Get([]byte{i}); len(got) != 1 || got[0] != i {
-			t.Errorf("raft-boltdb reads %v, %v for key %d", got, err, i)
+func (s *countingStore) Set(values map[string][]byte) error {
+	s.commits++
+	return s.valueStore.Set(values)
+}
+
+func TestWaitingVotesShareOneCommit(t *testing.T) {
+	const writers = 64
+	for _, upgraded := range []bool{false, true} {
+		db := openTestStable(t, t.TempDir())
+		if upgraded {
+			db.Upgrade(nil, func(err error) { t.Error(err) })
+		}
+		s, counted := db.store.(*batchStore), &countingStore{valueStore: db.file}
+		s.valueStore = counted
+		s.committing.Lock() // as during a slow commit
+		var writes sync.WaitGroup
+		for group := range uint32(writers) {
+			writes.Go(func() { castVote(t, db, group, 7) })
+		}
+		testwait.Until(t, "all votes are queued", func() bool {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			return s.next != nil && len(s.next.values) == 3*writers
+		})
+		s.committing.Unlock()
+		writes.Wait()
+		if counted.commits != 1 {
+			t.Errorf("upgraded=%v: %d commits, want 1", upgraded, counted.commits)
+		}
+		requireVotes(t, db, writers, 7)
+		closeStable(t, db)
+		if s.Set(map[string][]byte{"k": {1}}) == nil {
+			t.Errorf("upgraded=%v: a write after Close succeeded", upgraded)
 		}
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	boltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
 // An ephemeral node uses the same Dir, Log, SnapshotStore and StableDB as any other, on the
@@ -57,10 +56,7 @@ type memoryValues struct {
 func (m *memoryValues) Get(key []byte) ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if value, ok := m.values[string(key)]; ok {
-		return value, nil
-	}
-	return nil, boltdb.ErrKeyNotFound
+	return m.values[string(key)], nil
 }
 
 func (m *memoryValues) Set(values map[string][]byte) error {

@@ -3,21 +3,21 @@ package storage
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 
 	"github.com/cespare/xxhash/v2"
-	boltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
 // StablePath returns the stable store's file in a data directory.
 func StablePath(dir string) string { return filepath.Join(dir, "stable", "stable.db") }
 
-// valueStore is the backend of a StableDB. See batchStore for the contract.
+// valueStore is the backend of a StableDB.
 type valueStore interface {
+	// Get returns nil for a missing key.
 	Get(key []byte) ([]byte, error)
+	// Set stores values by key, atomically, and returns once they are durable.
 	Set(values map[string][]byte) error
 	Close() error
 }
@@ -26,6 +26,7 @@ type valueStore interface {
 // because a forgotten vote can elect two leaders.
 type StableDB struct {
 	store valueStore
+	file  *stableFile // behind store; nil in memory
 	path  string
 }
 
@@ -40,12 +41,13 @@ func OpenStable(dir string, mustExist bool) (*StableDB, error) {
 	}
 	db := &StableDB{path: path}
 	err := CatchPanic(path, func() (err error) {
-		db.store, err = openBatchStore(path)
+		db.file, err = openStableFile(path)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
+	db.store = &batchStore{valueStore: db.file}
 	return db, nil
 }
 
@@ -102,14 +104,22 @@ func (s Stable) write(values map[string][]byte) error {
 	if s.BeforeWrite != nil {
 		s.BeforeWrite()
 	}
-	defer startWatchdog(realTimer, nil, func() {
-		s.fatal(fmt.Errorf("writing a term or vote to %s has hung for %v: the disk is not responding", s.path, stallLimit))
-	}).stop()
+	defer watchVoteWrite(s.path, nil, s.fatal).stop()
 	if err := s.store.Set(records); err != nil {
-		s.fatal(fmt.Errorf("term or vote could not be written to %s: %w", s.path, ExplainDiskFull(s.path, err)))
+		s.fatal(voteFailure(s.path, err))
 		return err
 	}
 	return nil
+}
+
+func watchVoteWrite(path string, descriptors *Descriptors, fatal func(error)) *watchdog {
+	return startWatchdog(realTimer, descriptors, func() {
+		fatal(fmt.Errorf("writing a term or vote to %s has hung for %v: the disk is not responding", path, stallLimit))
+	})
+}
+
+func voteFailure(path string, err error) error {
+	return fmt.Errorf("term or vote could not be written to %s: %w", path, ExplainDiskFull(path, err))
 }
 
 func stableSum(key, v []byte) uint64 {
@@ -129,10 +139,7 @@ func (s Stable) SetUint64(k []byte, v uint64) error {
 func (s Stable) Get(k []byte) ([]byte, error) {
 	key := s.key(k)
 	b, err := s.store.Get(key)
-	if errors.Is(err, boltdb.ErrKeyNotFound) {
-		return nil, nil
-	}
-	if err != nil {
+	if err != nil || b == nil {
 		return nil, err
 	}
 	at := len(b) - 8
