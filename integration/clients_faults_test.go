@@ -44,6 +44,10 @@ func TestClientsSurviveFaults(t *testing.T) {
 		"freeze":     func(t *testing.T, r faultRig) { r.victim.Pause(t) },
 		"partition":  func(_ *testing.T, r faultRig) { r.isolate(r.victim) },
 		"lost reply": func(_ *testing.T, r faultRig) { r.proxy.closeMuted() },
+		"partition with report-role master": func(t *testing.T, r faultRig) {
+			r.victim.Do(t, "CONFIG", "SET", "report-role", "master")
+			r.isolate(r.victim)
+		},
 		"restart": func(t *testing.T, r faultRig) {
 			r.KillAll(t)
 			r.StartAll(t)

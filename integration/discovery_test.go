@@ -25,14 +25,14 @@ func dnsAddr(t *testing.T, n *cluster.Node) string {
 
 // writeExample copies a file that the guide shows into dir, and replaces each of the old texts.
 func writeExample(t *testing.T, dir, name string, oldNew ...string) {
-	text := monitoringFile(t, "examples/discovery/"+name)
+	text := monitoringFile(t, name)
 	for pair := range slices.Chunk(oldNew, 2) {
 		if !strings.Contains(text, pair[0]) {
 			t.Fatalf("%s has no %q", name, pair[0])
 		}
 		text = strings.Replace(text, pair[0], pair[1], 1)
 	}
-	if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, filepath.Base(name)), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -157,7 +157,7 @@ func TestDNSWithHAProxy(t *testing.T) {
 	for i, n := range c.Nodes {
 		replace = append(replace, fmt.Sprintf("10.0.0.%d:8653", i+1), dnsAddr(t, n))
 	}
-	writeExample(t, dir, "haproxy.cfg", replace...)
+	writeExample(t, dir, "examples/discovery/haproxy.cfg", replace...)
 	cluster.Spawn(t, cluster.Spec{Name: "haproxy", Path: cluster.Require(t, "haproxy", "haproxy"), Dir: dir, Args: []string{"-db", "-f", "haproxy.cfg"}}, filepath.Join(dir, "log"))
 	expect := func(what string, within time.Duration, want map[string]int) {
 		t.Helper()
@@ -205,7 +205,7 @@ func TestPrometheusDiscoversPools(t *testing.T) {
 	node.Do(t, "ZADD", "svc:api", "0", startBackend(t, "answer 1\n"))
 	agent := startShell(t, node, "register", "svc:web", startBackend(t, "answer 2\n"))
 	agent.await("registered")
-	writeExample(t, dir, "prometheus.yml", "10.0.0.1:9379", httpAddr, "10s", "200ms", "scrape_configs:", "global: {scrape_interval: 500ms}\nscrape_configs:")
+	writeExample(t, dir, "examples/discovery/prometheus.yml", "10.0.0.1:9379", httpAddr, "10s", "200ms", "scrape_configs:", "global: {scrape_interval: 500ms}\nscrape_configs:")
 	hasData := runPrometheus(t, dir, "prometheus.yml")
 	await := func(query string) { cluster.Poll(t, time.Minute, query, func() error { return hasData(query) }) }
 	await(`answer{job="api"} == 1`)

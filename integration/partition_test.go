@@ -14,6 +14,14 @@ import (
 // startBehindProxies starts three nodes. isolate cuts one off from the others, but not from its clients.
 func startBehindProxies(t *testing.T, args ...string) (c *cluster.Cluster, isolate func(*cluster.Node)) {
 	t.Helper()
+	c, isolate = newBehindProxies(t, args...)
+	c.StartAll(t)
+	waitKnown(t, c, 1)
+	return c, isolate
+}
+
+// newBehindProxies is the same without starting the nodes.
+func newBehindProxies(t *testing.T, args ...string) (c *cluster.Cluster, isolate func(*cluster.Node)) {
 	var sockets cluster.Sockets
 	proxies := network.New(func(conn net.Conn) (int, bool) {
 		var pids []int
@@ -27,8 +35,6 @@ func startBehindProxies(t *testing.T, args ...string) (c *cluster.Cluster, isola
 		Binary: binary(t), Args: args,
 		Via: func(node int, peerAddr string) string { return proxies.Proxy(t, node, peerAddr) },
 	})
-	c.StartAll(t)
-	waitKnown(t, c, 1)
 	return c, func(n *cluster.Node) {
 		at := slices.Index(c.Nodes, n)
 		proxies.Cut(func(from, to int) bool { return from == at || to == at }, false)

@@ -39,3 +39,15 @@ func TestClusterEnabledNo(t *testing.T) {
 	}
 	must(t, connect(t, redis.Options{Addr: srv.Addr(), ClientName: commands.ToolClientName}).ClusterNodes(t.Context()).Err())
 }
+
+func TestReportRoleSparesClusterPorts(t *testing.T) {
+	c := servertest.StartCluster(t, 3, servertest.WithSetting("report-role", "master"), servertest.WithSetting("groups", "2"))
+	var ordinary, clusterPorts string
+	for _, n := range c.Nodes {
+		ordinary += connect(t, redis.Options{Addr: n.Server().Addr()}).Info(t.Context(), "replication").Val()
+		clusterPorts += connect(t, redis.Options{Addr: n.Server().ClusterAddr()}).Info(t.Context(), "replication").Val()
+	}
+	if strings.Count(ordinary, "role:master") != 3 || !strings.Contains(clusterPorts, "role:slave") {
+		t.Errorf("the ordinary ports report\n%s\nand the cluster ports\n%s", ordinary, clusterPorts)
+	}
+}

@@ -63,6 +63,8 @@ type Config struct {
 	Scoped ScopedView
 	// Standalone, which may be nil, reports whether a client is to see a Redis without cluster support.
 	Standalone func(*commands.Client) bool
+	// ReportsMaster, which may be nil, says whether connections without a scope see a master even on a follower.
+	ReportsMaster func() bool
 	// RemoteClients, if not nil, returns the lines that other nodes add to CLIENT LIST
 	// with these arguments. It may wait for them.
 	RemoteClients func(filter []string) string

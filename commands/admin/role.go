@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"strconv"
 	"strings"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/internal/resputil"
+	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -47,6 +49,9 @@ func (a *admin) time(*commands.Client, []string) resp.Reply {
 // role answers in the form for a master on the leader of the first group of
 // keys, and in that for a replica elsewhere.
 func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
+	if a.reportsMaster(c) {
+		a.awaitLeader()
+	}
 	st := a.statusFor(c)
 	offset := int64(st.Offset)
 	if !st.Leads {
@@ -66,6 +71,20 @@ func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
 			resp.Bulk(host), resp.Bulk(strconv.Itoa(port)), resp.Bulk(strconv.FormatUint(r.Offset, 10))))
 	}
 	return resp.Array(resp.Bulk("master"), resp.Int(offset), resp.Array(replicas...))
+}
+
+// awaitLeader delays ROLE on a node that cannot serve. The client packages of all releases leave such a node
+// if ROLE shows a link that is down, which a master's reply cannot, or if it takes more than 400 ms.
+func (a *admin) awaitLeader() {
+	const limit, poll = time.Second, 20 * time.Millisecond
+	connected := func() bool {
+		st := a.Cluster.Status(false)
+		following := st.LeaderAddr != "" && !st.LeaderLink.Syncing
+		return st.Leads || following
+	}
+	if !connected() {
+		wait.Until(context.Background(), limit, poll, connected)
+	}
 }
 
 // wait answers at once. A write is answered when a majority of the voters has

@@ -14,7 +14,13 @@ func (a *admin) statusFor(c *commands.Client) Status {
 	if a.Scoped != nil && c.Scope() != nil {
 		return a.Scoped.Status(c.TLS())
 	}
-	return a.Cluster.Status(c.TLS())
+	status := a.Cluster.Status(c.TLS())
+	status.Leads = status.Leads || a.reportsMaster(c)
+	return status
+}
+
+func (a *admin) reportsMaster(c *commands.Client) bool {
+	return a.ReportsMaster != nil && a.ReportsMaster() && c.Scope() == nil
 }
 
 // KeyCounts describes the keys of each database.

@@ -67,6 +67,9 @@ var declared = [...][]Setting{
 				"in parallel, which is faster and is what cluster ports always do."},
 		{"client-list-scope", "node", oneOf("node", "cluster"), Local,
 			"Connections that CLIENT LIST shows: this node's, or those of all reachable nodes, which BullMQ needs to find its workers."},
+		{"report-role", "actual", oneOf("actual", "master"), Local,
+			"Role in INFO, ROLE and HELLO, except on cluster ports. With master every node reports that role, for clients that reach all " +
+				"nodes through one address and refuse a replica."},
 	},
 	Disk: {
 		{"disk-reserve", "0", memory(0, maxLong), Local,

@@ -250,6 +250,20 @@ func TestChartOptions(t *testing.T) {
 	})
 }
 
+func TestChartForOneAddress(t *testing.T) {
+	requireTool(t, "helm")
+	t.Parallel()
+	plain, one := render(t, ""), render(t, "oneAddress=true")
+	for _, flag := range []string{"--report-role=master", "--cluster-enabled=no"} {
+		if slices.Contains(plain.Args, flag) || !slices.Contains(one.Args, flag) {
+			t.Errorf("%s must come with oneAddress only: %q, %q", flag, plain.Args, one.Args)
+		}
+	}
+	if path := one.Readiness.Get.Path; path != "/readyz" {
+		t.Errorf("the Service chooses its pods by %s", path)
+	}
+}
+
 func TestChartRejectsBadValues(t *testing.T) {
 	requireTool(t, "helm")
 	for name, value := range map[string]string{"replicaCount": "0", "groups": "many", "selfrepair": "false", "dns": "true"} {

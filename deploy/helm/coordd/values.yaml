@@ -21,6 +21,9 @@ selfRepair: true
 # How long a deleted pod keeps running while another is down and the quorum needs it.
 terminationGracePeriodSeconds: 3600
 clusterDomain: cluster.local
+# Makes the Service look like one standalone Redis: every pod calls itself a master, and hides Redis Cluster.
+# Set it for clients that refuse a replica, such as Valkey GLIDE. The Service uses only pods that pass /readyz.
+oneAddress: false
 
 auth:
   # A Secret with the keys "password" and "cluster-secret". If empty, the chart generates one.

@@ -66,8 +66,9 @@ func (n *Node) adminConfig() admin.Config {
 		Cluster: n.status, Scoped: status.Scoped{Reporter: n.status}, Standalone: topology.StandaloneClients(&n.settings),
 		Keys: n.keyspace.LocalKeys, Keyspace: n.keyspace.Counts, Read: n.keyspace.ReadKey,
 		Node: n.nodeInfo, Stats: n.counters.Info, CachedBytes: n.cachedBytes, SharedProcess: n.opts.GC == nil, Save: n.saveAll, Stop: n.shutDown,
-		SetSampler:   func(sample func(admin.Node)) { n.sampleInfo = sample },
-		DebugCommand: func() string { return n.live.Get("enable-debug-command") },
+		SetSampler:    func(sample func(admin.Node)) { n.sampleInfo = sample },
+		ReportsMaster: func() bool { return n.live.Get("report-role") == "master" },
+		DebugCommand:  func() string { return n.live.Get("enable-debug-command") },
 	}
 	if n.testClock != nil {
 		cfg.FastForward = func(ms int64) error { return n.testClock.FastForward(ms, n.settings.RequestTimeout) }

@@ -83,6 +83,10 @@ spec:
             - --dns-addr=0.0.0.0:8653
             - {{ print "--dns-prefix=" (.Values.dns.prefix | default "svc:") | quote }}
             {{- end }}
+            {{- if .Values.oneAddress }}
+            - --report-role=master
+            - --cluster-enabled=no
+            {{- end }}
             {{- with .Values.replicasPerGroup }}
             - --replicas={{ . }}
             {{- end }}
