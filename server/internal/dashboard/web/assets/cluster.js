@@ -43,13 +43,25 @@ function storageTiles(nodes) {
   ];
 }
 
+/**
+ * Names groups, as in "group 1, registry" or "groups 2, 5".
+ * @param {number[]} ids
+ */
+function groupList(ids) {
+  const data = ids.filter((id) => id !== 0);
+  const names = [];
+  if (data.length > 0) names.push(`${data.length === 1 ? "group" : "groups"} ${data.join(", ")}`);
+  if (ids.includes(0)) names.push("registry");
+  return names.join(", ") || "–";
+}
+
 /** @type {(report: ClusterReport) => Column<ClusterNode>[]} */
 const nodeColumns = (report) => [
   { title: "Address", cell: (n) => [n.addr || "unknown", " ", small(n.id === report.reported_by ? "this node" : "")] },
   { title: "State", cell: (n) => [n.up ? badge("up", "good") : badge("down", "bad"), " ", n.drained ? badge("drained", "warn") : ""] },
   { title: "Role", cell: (n) => badge(n.role, n.role === "leader" ? "accent" : "") },
-  { title: "Leads groups", cell: (n) => n.leads.join(", ") || "–" },
-  { title: "Hosts groups", cell: (n) => n.hosts.join(", ") || "–" },
+  { title: "Leads", cell: (n) => groupList(n.leads) },
+  { title: "Hosts", cell: (n) => groupList(n.hosts) },
   { title: "Zone", cell: (n) => n.zone ?? "–" },
   { title: "ID", cell: (n) => el("span", { title: n.id }, n.id.slice(0, 8)) },
   { title: "Version", cell: (n) => n.version ?? "–" },
@@ -62,7 +74,7 @@ const nodeColumns = (report) => [
 function groupName(group) {
   const swatch = el("span", { class: "swatch" });
   swatch.style.setProperty("--tone", group.id === 0 ? "var(--line)" : groupColour(group));
-  return [swatch, `${group.id} `, small(group.id === 0 ? "node registry" : "")];
+  return [swatch, groupList([group.id]), " ", small(group.id === 0 ? "group 0" : "")];
 }
 
 /** @type {(group: RaftGroup, nodes: ClusterNode[]) => Content[]} */
