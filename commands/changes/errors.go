@@ -3,7 +3,6 @@ package changes
 import "coordd/resp"
 
 var (
-	errSyntax      = resp.Error("ERR syntax error: use CHANGES KEY key | PREFIX prefix FROM cursor [COUNT count] [BLOCK ms]")
 	errLongKey     = resp.Error("ERR a watched key or prefix is limited to 4096 bytes")
 	errCount       = resp.Error("ERR COUNT must be a positive integer")
 	errBlock       = resp.Error("ERR BLOCK must be a number of milliseconds, or 0 for no timeout")

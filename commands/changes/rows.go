@@ -5,6 +5,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/usage"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -15,6 +16,8 @@ const (
 	readName   = "coordd.changes-read"   // see readPage
 	limitsName = "coordd.changes-limits" // see Limits
 )
+
+var changesUsage = usage.Command{Name: "changes", Syntax: "KEY key | PREFIX prefix FROM cursor [COUNT count] [BLOCK ms]"}
 
 var readSpec = commands.Spec{
 	Name: readName, Arity: 5, Flags: commands.Read | commands.Internal | commands.SinceV2, Since: "coordd", Data: readPage,
@@ -32,7 +35,7 @@ func Commands() commands.Group {
 				Name: "changes", Arity: -5, Traits: trait.ChangeFeed | trait.Keyless, Keys: commands.Keys{Find: keyOf}, Since: "coordd",
 				Flags: commands.Read | commands.Blocking | commands.Movable | commands.InSession | commands.NoScript | commands.NoMulti |
 					commands.NonDeterministic | commands.SinceV2,
-				Syntax:  "KEY key | PREFIX prefix FROM cursor [COUNT count] [BLOCK ms]",
+				Syntax:  changesUsage.Syntax,
 				Summary: "Returns the changes of a key or prefix after a cursor, once and in order. FROM 0 starts with the current state, and FROM $ now.",
 			},
 			{Name: watchName, Arity: 2, Flags: internal, Since: "coordd", Data: watch, Summary: "Records the changes of a key or prefix."},

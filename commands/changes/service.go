@@ -67,7 +67,7 @@ func parseRequest(db int, args []string) (r request, refusal resp.Reply) {
 	r.watch = store.Watch{DB: db, Prefix: strings.EqualFold(args[1], "PREFIX"), Key: args[2]}
 	switch {
 	case !r.watch.Prefix && !strings.EqualFold(args[1], "KEY"), !strings.EqualFold(args[3], "FROM"), len(args)%2 == 0:
-		return r, errSyntax
+		return r, changesUsage.SyntaxError(args)
 	case len(r.watch.Key) > maxKeyBytes:
 		return r, errLongKey
 	}
@@ -87,7 +87,7 @@ func parseRequest(db int, args []string) (r request, refusal resp.Reply) {
 				r.deadline = time.Now().Add(time.Duration(n) * time.Millisecond)
 			}
 		default:
-			return r, errSyntax
+			return r, changesUsage.SyntaxError(args)
 		}
 	}
 	r.count = cmp.Or(r.count, defaultCount)

@@ -9,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/internal/resputil"
+	"coordd/internal/usage"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -21,7 +22,7 @@ type Resharder interface {
 	Status() (any, error)
 }
 
-const reshardSyntax = "PLAN groups | START groups | CANCEL | STATUS"
+var reshardUsage = usage.Command{Name: "cluster|reshard", Syntax: "<PLAN groups | START groups | CANCEL | STATUS>"}
 
 // resharding returns the commands that need Config.Resharder.
 func (c *cluster) resharding() []commands.Spec {
@@ -29,7 +30,7 @@ func (c *cluster) resharding() []commands.Spec {
 		return nil
 	}
 	return []commands.Spec{{
-		Name: "cluster|reshard", Arity: -3, Flags: hidden | commands.NoScript | commands.SinceV2, Traits: trait.NeedsQuorum, Since: "coordd", Syntax: "<" + reshardSyntax + ">",
+		Name: "cluster|reshard", Arity: -3, Flags: hidden | commands.NoScript | commands.SinceV2, Traits: trait.NeedsQuorum, Since: "coordd", Syntax: reshardUsage.Syntax,
 		Summary: "Previews, starts, cancels or reports a change of the number of groups, as JSON.", Conn: c.reshard,
 	}}
 }
@@ -45,7 +46,7 @@ func (c *cluster) reshard(_ *commands.Client, args []string) resp.Reply {
 	case action == "start" && len(args) == 4:
 		return withGroups(args[3], c.Resharder.Start)
 	}
-	return resp.Error("ERR syntax error: expected " + reshardSyntax)
+	return reshardUsage.SyntaxError(args)
 }
 
 func withGroups(arg string, act func(groups int) (any, error)) resp.Reply {

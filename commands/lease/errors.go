@@ -1,6 +1,12 @@
 package lease
 
-import "coordd/resp"
+import (
+	"strings"
+
+	"coordd/internal/usage"
+	"coordd/resp"
+	"coordd/store"
+)
 
 var (
 	errID       = resp.Error("NOLEASE invalid lease ID: use the number that LEASE GRANT returned")
@@ -16,7 +22,14 @@ func errNoLease(id string) resp.Reply {
 	return resp.Error("NOLEASE lease " + id + " has ended or never existed")
 }
 
-func errSyntax(usage string) resp.Reply { return resp.Error("ERR syntax error: use LEASE " + usage) }
+// errSyntax is the reply to invalid options of a subcommand.
+func (h *handlers) errSyntax(tx *store.Tx, args []string) resp.Reply {
+	spec := h.Table().LookupSub("lease", args[1])
+	if tx.FeatureVersion() < store.FeatureV6 {
+		return resp.Error("ERR syntax error: use LEASE " + strings.ToUpper(args[1]) + " " + spec.Syntax)
+	}
+	return usage.Command{Name: spec.Name, Syntax: spec.Syntax}.SyntaxError(args)
+}
 
 func errNotAttachable(command string) resp.Reply {
 	return resp.Error("ERR LEASE DO cannot run '" + command + "': use SET, SADD, ZADD, HSET, LOCK, RESERVE or PICK")

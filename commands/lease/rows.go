@@ -115,7 +115,7 @@ func (h *handlers) grant(tx *store.Tx, args []string) resp.Reply {
 	switch options := args[3:]; {
 	case len(options) == 0:
 	case len(options) != 2 || !strings.EqualFold(options[0], "NAME"):
-		return errSyntax("GRANT ttl-ms [NAME text]")
+		return h.errSyntax(tx, args)
 	case len(options[1]) > maxNameBytes:
 		return errName
 	default:
@@ -196,7 +196,7 @@ func (h *handlers) list(tx *store.Tx, args []string) resp.Reply {
 	count := int64(defaultCount)
 	if options := args[3:]; len(options) > 0 {
 		if len(options) != 2 || !strings.EqualFold(options[0], "COUNT") {
-			return errSyntax("LIST cursor [COUNT count]")
+			return h.errSyntax(tx, args)
 		}
 		if count, _ = commands.ParseInt(options[1]); count <= 0 {
 			return errCount

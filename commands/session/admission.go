@@ -214,7 +214,7 @@ func (a *admission) enabled(spec *commands.Spec, _ []string) string {
 	case err == nil:
 	case errors.Is(err, a.node.Unavailable): // a restarted node needs a leader to learn the version
 		a.outage.add(commands.AllGroups, a.node.Unavailable)
-		return NoLeader(a.node.RequestTimeout)
+		return a.node.failures().NoLeader()
 	default:
 		return "ERR '" + spec.Name + "' " + err.Error()
 	}

@@ -144,3 +144,8 @@ func (h *Handler) CountUndeclared(example [2]string) { h.crossSlot.Undeclared(ex
 
 // NoLeader returns the error text for a request that no leader accepted within the timeout.
 func NoLeader(waited time.Duration) string { return failure.NoLeader(waited) }
+
+// NoLeaderOrQuorum is NoLeader that says so if the quorum is lost.
+func NoLeaderOrQuorum(waited time.Duration, q Quorum) string {
+	return failure.Classifier{Timeout: waited, Quorum: q}.NoLeader()
+}

@@ -16,7 +16,7 @@ import (
 	"coordd/resp"
 )
 
-// Node is the rest of the server as its sessions see it. All fields but Runaways are required, and
+// Node is the rest of the server as its sessions see it. All fields but Runaways and Quorum are required, and
 // all methods must be safe for concurrent use. Group indexes refer to Cluster.
 type Node struct {
 	Table    *commands.Table
@@ -26,6 +26,7 @@ type Node struct {
 
 	Cluster     shard.Cluster
 	Replication Replication
+	Quorum      Quorum
 	Topology    Topology
 	Users       Access
 	Memory      Memory
@@ -54,7 +55,9 @@ type Node struct {
 
 func (n *Node) validate() error {
 	for field, v := range reflect.ValueOf(*n).Fields() {
-		if v.Kind() != reflect.Bool && v.IsZero() || v.CanInt() && v.Int() < 0 {
+		optional := v.Kind() == reflect.Bool || field.Name == "Quorum"
+		missing, negative := v.IsZero() && !optional, v.CanInt() && v.Int() < 0
+		if missing || negative {
 			return fmt.Errorf("session: Node.%s is missing or invalid", field.Name)
 		}
 	}
@@ -80,6 +83,12 @@ type Replication interface {
 	Readers(ctx context.Context, n int) context.Context
 	// Renewal marks the context of a proposal that renews a lock or lease.
 	Renewal(ctx context.Context) context.Context
+}
+
+// Quorum explains the failures of requests.
+type Quorum interface {
+	// LostQuorum returns a clause for an error reply if the node knows that a group has no quorum, or else "".
+	LostQuorum() string
 }
 
 // Topology is the cluster as Redis Cluster clients see it.
@@ -257,5 +266,5 @@ type Invalidations interface {
 }
 
 func (n *Node) failures() failure.Classifier {
-	return failure.Classifier{Unavailable: n.Unavailable, Timeout: n.RequestTimeout}
+	return failure.Classifier{Unavailable: n.Unavailable, Timeout: n.RequestTimeout, Quorum: n.Quorum}
 }

@@ -78,8 +78,8 @@ func Printable(word string) string {
 	return "'" + resputil.OneLine(word[:min(len(word), Shown)]) + "'"
 }
 
-// Option is the reply to an unexpected argument of one of coordd's own commands. It
-// extends Redis's syntax error with the cause.
+// Option is the reply to an unexpected argument of one of coordd's own commands. From
+// feature version 6 on, handler.WithUsage replaces it.
 func Option(name, word string) resp.Reply {
 	return resp.Error("ERR syntax error at " + Printable(word) + ": no option of " + name + ", given twice, or without its value; COMMAND DOCS " + name + " shows the form")
 }

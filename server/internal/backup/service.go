@@ -16,7 +16,7 @@ import (
 	"coordd/commands/admin"
 	"coordd/commands/crossgroup"
 	"coordd/commands/trait"
-	"coordd/internal/resputil"
+	"coordd/internal/usage"
 	"coordd/resp"
 	"coordd/server/internal/frozen"
 	"coordd/server/internal/settings"
@@ -110,12 +110,14 @@ func (s *Service) writeBackup(w io.Writer) error {
 	})
 }
 
+var dumpAllUsage = usage.Command{Name: "dumpall", Syntax: "STREAM"}
+
 // Specs returns DUMPALL, and the part of Redis's replication protocol that redis-cli --rdb uses.
 func (s *Service) Specs() commands.Group {
 	const flags = commands.Exports | commands.SinceV2 | commands.Admin | commands.NoScript | commands.NoMulti
 	return commands.Group{Name: "server", Specs: []commands.Spec{{
 		Name: "dumpall", Arity: 2, Flags: flags, Traits: trait.NeedsQuorum, Since: "coordd", Conn: s.dumpAll,
-		Syntax: "STREAM", Summary: "Streams a backup of the whole cluster, for coordd backup.",
+		Syntax: dumpAllUsage.Syntax, Summary: "Streams a backup of the whole cluster, for coordd backup.",
 	}, {
 		Name: "replconf", Arity: -1, Flags: flags, Since: "3.0.0", Conn: replconf,
 		Syntax: "[option value [option value ...]]", Summary: "Sets the options of the next SYNC.",
@@ -128,7 +130,7 @@ func (s *Service) Specs() commands.Group {
 // dumpAll sends a backup file as any number of bulk strings, followed by OK or an error.
 func (s *Service) dumpAll(c *commands.Client, args []string) resp.Reply {
 	if !strings.EqualFold(args[1], "stream") {
-		return resputil.ErrSyntax
+		return dumpAllUsage.SyntaxError(args)
 	}
 	began := time.Now()
 	if refusal := s.Authorize(c, args); refusal.IsError() {

@@ -18,7 +18,7 @@ func (n *Node) sessionNode() session.Node {
 	return session.Node{
 		Table: n.table, Clients: n.clients, Pauses: n.pauses, Runaways: n.runaways,
 
-		Cluster: n.raft.Cluster, Replication: &sessionReplication{n.raft, version3}, Topology: n.topology,
+		Cluster: n.raft.Cluster, Replication: &sessionReplication{n.raft, version3}, Quorum: n.raft, Topology: n.topology,
 		Users: &sessionAccess{n.users, n}, Memory: sessionMemory{n},
 
 		Transactions: &sessionCoordinator{n.transactions, version3, n}, Evictor: n.evictor, PubSub: n.hub, Tracker: n.tracker,

@@ -12,15 +12,12 @@ import (
 	"coordd/server/internal/shards"
 )
 
-// normalSilence is the time between two probes of a healthy node, with a margin.
-const normalSilence = 1500 * time.Millisecond
-
 // Liveness classifies a node by how long it has been silent. One that has left is down: nobody probes
 // it, but an idle group may still have it as a voter.
 func (v *View) Liveness(id string) placement.Health {
 	isServer := func(s raftfsm.Server) bool { return s.ID == id }
 	switch silent, timeout := v.Raft.Silent(id), v.Settings.DeadNodeTimeout; {
-	case timeout > 0 && silent > timeout+normalSilence:
+	case timeout > 0 && silent > timeout+shards.NormalSilence:
 		return placement.Dead
 	case silent > ring.DownAfter, slices.Contains(v.Raft.Removed(), id) && !slices.ContainsFunc(v.Raft.Servers(shards.Registry), isServer):
 		return placement.Down

@@ -13,7 +13,12 @@ func errFenced(token, newest uint64, name string) resp.Reply {
 	return resp.Error(fmt.Sprintf("FENCED token %d is older than %d, the newest seen for %s", token, newest, errs.Printable(name)))
 }
 
-// errFencedUnknown is the same for a name of which no token is known.
+// errNoLock is the reply for a name that has neither a holder nor a record.
+func errNoLock(token uint64, name string) resp.Reply {
+	return resp.Error(fmt.Sprintf("FENCED token %d does not hold the lock %s, which has expired or does not exist", token, errs.Printable(name)))
+}
+
+// errFencedUnknown is the reply for a name without a record, up to feature version 5.
 func errFencedUnknown(token uint64, name string) resp.Reply {
 	return resp.Error(fmt.Sprintf("FENCED token %d does not hold the lock %s now, and nobody can tell who has held it since", token, errs.Printable(name)))
 }

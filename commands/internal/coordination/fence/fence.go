@@ -26,8 +26,10 @@ func Check(tx *store.Tx, name string, token uint64) (refusal resp.Reply) {
 	case token < newest && (exclusive || !holds):
 		return errFenced(token, newest, name)
 	case holds:
-	case recorded == 0:
+	case recorded == 0 && tx.FeatureVersion() < store.FeatureV6:
 		return errFencedUnknown(token, name)
+	case newest == 0:
+		return errNoLock(token, name)
 	case token > newest || exclusive:
 		return errFencedForeign(token, name)
 	}

@@ -12,7 +12,7 @@ import (
 
 // Specs are the lock commands. LOCK is not DenyOOM, because a holder must be
 // able to renew when memory is short.
-var Specs = []core.Spec{
+var Specs = handler.WithUsage([]core.Spec{
 	{
 		Name: "lock", Arity: -4, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.Acquires | trait.Renews, EarlySince: earlySince, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: lock,
 		Syntax:  "name owner ttl-ms [WAIT ms] [SHARED | PERMITS n] [TOKEN token [EXCLUSIVE] [EARLY | DETACH]]",
@@ -33,7 +33,7 @@ var Specs = []core.Spec{
 		Syntax:  "name owner [TOKEN token]",
 		Summary: "Releases a lock.",
 	},
-}
+}, tokenConflicts...)
 
 // lock grants or renews a lock. Each grant has a larger token than all earlier ones,
 // so a service can reject an expired holder. New requests do not overtake waiters,
@@ -45,6 +45,9 @@ func lock(tx *store.Tx, args []string) resp.Reply {
 		return renew(tx, args)
 	}
 	r, refusal := parseLock(args, tx.Now())
+	if r.modeTwice && tx.FeatureVersion() >= store.FeatureV6 {
+		return errs.Syntax
+	}
 	if refusal.IsError() {
 		return refusal
 	}

@@ -17,6 +17,7 @@ type lockRequest struct {
 	ttlMillis   int64
 	mode        store.LockMode
 	permits     uint64 // maximum number of holders in mode Permits, otherwise 0
+	modeTwice   bool   // SHARED or PERMITS was repeated
 	waits       bool
 	waitMillis  int64 // 0: forever
 }
@@ -66,6 +67,7 @@ func parseLock(args []string, now int64) (r lockRequest, refusal resp.Reply) {
 
 func (r *lockRequest) setMode(m store.LockMode) (refusal resp.Reply) {
 	if r.mode != store.Exclusive {
+		r.modeTwice = r.mode == m
 		return errLockMode
 	}
 	r.mode = m

@@ -3,13 +3,14 @@ package pick
 import (
 	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/core"
+	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // Specs are the load-balancing commands.
-var Specs = []core.Spec{
+var Specs = handler.WithUsage([]core.Spec{
 	{
 		Name: "pick", Arity: -2, Flags: core.Write | core.NonDeterministic | core.MayRead, Keys: core.OneKey, Categories: []string{"set", "sortedset"}, OnlyReads: isReadOnly, Since: "coordd", Data: pick,
 		Syntax:  "pool [RR | RANDOM | LEAST [PX ms] | HASH subject [BOUND percent [PX ms]]] [COUNT n] [EXCLUDE n member [member ...]]",
@@ -35,7 +36,7 @@ var Specs = []core.Spec{
 		Syntax:  "cursor [MATCH pattern] [COUNT count] [INCLUDE prefix]",
 		Summary: "Iterates over the sets and sorted sets that are used as pools.",
 	},
-}
+})
 
 // chooser chooses a member. out, if not nil, marks the excluded ones; at least one
 // is eligible.

@@ -14,11 +14,11 @@ import (
 )
 
 // Specs are the queue commands.
-var Specs = []core.Spec{
+var Specs = handler.WithUsage([]core.Spec{
 	{
 		Name: "ack", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: ack,
-		Syntax:  "list ticket [ticket ...]",
-		Summary: "Acknowledges reserved items and removes them permanently.",
+		Syntax:  "list ticket [ticket ...] [FORCE]",
+		Summary: "Acknowledges reserved items and removes them permanently. FORCE also removes items that NACK has delayed.",
 	},
 	{
 		Name: "extend", Arity: 5, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: extend,
@@ -53,7 +53,7 @@ var Specs = []core.Spec{
 	},
 	{
 		Name: "schedule", Arity: -5, Flags: core.Write | core.Fast | core.DenyOOM | core.SinceV3, Traits: trait.AddsData | trait.NamesZone, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: schedule,
-		Syntax:  "list item <DELAY ms | AT unix-time-milliseconds | CRON expression [TZ zone]> [EVERY ms] [ID id] [SKIPIFPENDING]",
+		Syntax:  scheduleUsage.Syntax,
 		Summary: "Pushes an item to a list later, once or repeatedly.",
 	},
 	{
@@ -70,7 +70,7 @@ var Specs = []core.Spec{
 		Name: PauseRepeatsName, Arity: 2, Flags: core.Write | core.Internal | core.SinceV3, Since: "coordd", Data: pauseRepeats,
 		Summary: "Pauses or resumes the repeating items of a group.",
 	},
-}
+})
 
 // reservation holds the arguments of RESERVE.
 type reservation struct {
@@ -191,6 +191,11 @@ func markBatched(tx *store.Tx, r reservation, ticket string) {
 
 // reservedItem looks up a ticket. If it has expired, ok is false and items is nil.
 func reservedItem(tx *store.Tx, list, ticket string) (items *store.Hash, i item, ok bool) {
+	return hiddenItem(tx, list, ticket, false)
+}
+
+// hiddenItem is reservedItem that can also find a delayed item.
+func hiddenItem(tx *store.Tx, list, ticket string, orDelayed bool) (items *store.Hash, i item, ok bool) {
 	found, err := tx.Reserved().Hash(itemsPrefix + list)
 	if err != nil || found == nil {
 		return nil, i, false
@@ -199,7 +204,7 @@ func reservedItem(tx *store.Tx, list, ticket string) (items *store.Hash, i item,
 	if !ok {
 		return nil, i, false
 	}
-	if i = parseItem(text); i.delayed {
+	if i = parseItem(text); i.delayed && !orDelayed {
 		return nil, i, false
 	}
 	items, _ = tx.Reserved().MakeHash(itemsPrefix + list)
@@ -212,16 +217,22 @@ func isTicket(arg string) bool {
 	return ok && n > 0
 }
 
-// ack replies with the number of tickets that were still valid.
+// ack replies with the number of items that it has removed. A delayed one needs FORCE, so that a
+// worker which acknowledges after its own NACK does not lose it.
 func ack(tx *store.Tx, args []string) resp.Reply {
-	for _, ticket := range args[2:] {
+	tickets, last := args[2:], args[len(args)-1]
+	force := len(tickets) > 1 && handler.IsKeyword(last, "FORCE") && tx.FeatureVersion() >= store.FeatureV6
+	if force {
+		tickets = tickets[:len(tickets)-1]
+	}
+	for _, ticket := range tickets {
 		if !isTicket(ticket) {
 			return errs.Ticket
 		}
 	}
 	done := int64(0)
-	for _, ticket := range args[2:] {
-		if items, _, ok := reservedItem(tx, args[1], ticket); ok {
+	for _, ticket := range tickets {
+		if items, _, ok := hiddenItem(tx, args[1], ticket, force); ok {
 			items.Remove(ticket)
 			done++
 		}

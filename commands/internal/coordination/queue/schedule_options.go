@@ -7,9 +7,15 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/internal/resputil"
+	"coordd/internal/usage"
 	"coordd/resp"
 	"coordd/store"
 )
+
+var scheduleUsage = usage.Command{
+	Name:   "schedule",
+	Syntax: "list item <DELAY ms | AT unix-time-milliseconds | CRON expression [TZ zone]> [EVERY ms] [ID id] [SKIPIFPENDING]",
+}
 
 // scheduleHead is the number of arguments before the options of SCHEDULE.
 const scheduleHead = 3
@@ -21,10 +27,25 @@ type scheduling struct {
 	clock store.Clock
 	delay int64 // ms; negative if AT is in the past
 	id    string
+
+	version int // the feature version
+}
+
+// errTime is the reply if the time of the first push is missing, or is given twice.
+func (o *scheduling) errTime() resp.Reply {
+	const text = "ERR exactly one of DELAY, AT and CRON must be given"
+	switch {
+	case o.version < store.FeatureV6:
+		return errScheduleTimeV5
+	case o.every != 0 && !o.timed:
+		return scheduleUsage.Error(text + ": EVERY needs DELAY or AT for its first push")
+	}
+	return scheduleUsage.Error(text)
 }
 
 func parseSchedule(tx *store.Tx, args []string) (o scheduling, refusal resp.Reply) {
 	o.value = args[2]
+	o.version = tx.FeatureVersion()
 	v4 := tx.FeatureVersion() >= store.FeatureV4
 	for options := args[scheduleHead:]; len(options) > 0; options = options[1:] {
 		name := options[0]
@@ -77,7 +98,7 @@ func (o *scheduling) set(name, value string, now int64) (refusal resp.Reply) {
 			return errScheduleAt
 		}
 	case handler.IsKeyword(name, "DELAY"), handler.IsKeyword(name, "AT"):
-		return errScheduleTime
+		return o.errTime()
 	case handler.IsKeyword(name, "EVERY") && o.every == 0:
 		if o.every = n; !ok || n <= 0 || n > maxScheduleMillis {
 			return errScheduleEvery
@@ -100,7 +121,7 @@ func (o *scheduling) complete(now int64) (refusal resp.Reply) {
 	case !cron && o.zone != "":
 		return errZoneAlone
 	case !cron && !o.timed:
-		return errScheduleTime
+		return o.errTime()
 	case o.skipIfPending && !o.repeats():
 		return errSkipAlone
 	case cron && len(o.value) > maxRepeatedBytes:

@@ -7,6 +7,7 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
+	"coordd/internal/usage"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -22,7 +23,7 @@ import (
 var MemberExpirySpecs = []core.Spec{
 	{
 		Name: "expiremember", Arity: -4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: expireMember,
-		Syntax:  "key member delay [S | MS]",
+		Syntax:  expireMemberUsage.Syntax,
 		Summary: "Sets or renews the TTL of a set, sorted set or hash member, in seconds by default.",
 	},
 	{
@@ -69,6 +70,8 @@ func memberAt(tx *store.Tx, key, m string, changing bool) (c handler.ExpiringMem
 	return of, refusal
 }
 
+var expireMemberUsage = usage.Command{Name: "expiremember", Syntax: "key member delay [S | MS]"}
+
 func expireMember(tx *store.Tx, args []string) resp.Reply {
 	unit := int64(1000)
 	switch {
@@ -77,6 +80,9 @@ func expireMember(tx *store.Tx, args []string) resp.Reply {
 	case len(args) == 5 && handler.IsKeyword(args[4], "MS"):
 		unit = 1
 	case len(args) == 5 && !handler.IsKeyword(args[4], "S"):
+		if tx.FeatureVersion() >= store.FeatureV6 {
+			return expireMemberUsage.Error(errUnit.Str)
+		}
 		return errUnit
 	}
 	return setMemberDeadline(tx, args, tx.Now(), unit)

@@ -6,6 +6,7 @@
 package failure
 
 import (
+	"cmp"
 	"errors"
 	"strconv"
 	"strings"
@@ -28,15 +29,30 @@ const (
 )
 
 // NoLeader returns the error text for a request that no leader accepted within the timeout.
-func NoLeader(timeout time.Duration) string {
-	seconds := strconv.FormatFloat(timeout.Seconds(), 'f', -1, 64)
-	return "CLUSTERDOWN no leader accepted the request within " + seconds + " s: it is unreachable or overloaded; nothing was changed"
-}
+func NoLeader(timeout time.Duration) string { return Classifier{Timeout: timeout}.NoLeader() }
+
+// Quorum is session.Quorum.
+type Quorum interface{ LostQuorum() string }
 
 // Classifier interprets the errors of a node's groups.
 type Classifier struct {
 	Unavailable error         // the error by which a log reports that nothing was changed
 	Timeout     time.Duration // of a request
+	Quorum      Quorum        // may be nil
+}
+
+// NoLeader is the function of that name, with the cause if it is known. Clients match the first three words.
+func (c Classifier) NoLeader() string {
+	seconds := strconv.FormatFloat(c.Timeout.Seconds(), 'f', -1, 64)
+	cause := cmp.Or(c.lostQuorum(), "it is unreachable or overloaded")
+	return "CLUSTERDOWN no leader accepted the request within " + seconds + " s: " + cause + "; nothing was changed"
+}
+
+func (c Classifier) lostQuorum() string {
+	if c.Quorum == nil {
+		return ""
+	}
+	return c.Quorum.LostQuorum()
 }
 
 // Unknown reports whether a write that failed with err may have been applied.
@@ -54,9 +70,12 @@ func (c Classifier) Reply(err error, write bool) resp.Reply {
 	case isReply(err):
 		return resp.Error(err.Error())
 	case write && c.Unknown(err):
+		if lost := c.lostQuorum(); lost != "" {
+			return resp.Error(UnknownOutcome + "; " + lost)
+		}
 		return resp.Error(UnknownOutcome)
 	}
-	return resp.Error(NoLeader(c.Timeout))
+	return resp.Error(c.NoLeader())
 }
 
 // IsOutage reports whether a reply that the node has made itself has the error code of a failure.

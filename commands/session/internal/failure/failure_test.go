@@ -9,7 +9,7 @@ import (
 
 func TestOnlyAWriteThatMayHaveRunIsUnknown(t *testing.T) {
 	unavailable, lost := errors.New("unavailable"), errors.New("lost")
-	c := Classifier{unavailable, time.Second}
+	c := Classifier{Unavailable: unavailable, Timeout: time.Second}
 	for _, test := range []struct {
 		err   error
 		write bool

@@ -1,0 +1,99 @@
+// Package usage explains the syntax errors of coordd's own commands, from their syntax in the command table.
+// It accepts nothing: a command's parser has refused the arguments before.
+//
+// Apply returns these replies, and scripts can store them. So changing them needs a feature version.
+package usage
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"coordd/internal/resputil"
+	"coordd/resp"
+)
+
+// maxShown limits the bytes of an argument that an error repeats.
+const maxShown = 128
+
+// Command is a row of the command table.
+type Command struct {
+	Name   string // "container|sub" for a subcommand
+	Syntax string
+	// Conflicts are options that exclude each other, although Syntax does not show them as alternatives.
+	Conflicts []Conflict
+}
+
+// Conflict is a pair of options.
+type Conflict [2]string
+
+// Error returns an error reply that ends with the command's syntax.
+func (c Command) Error(text string) resp.Reply {
+	name := strings.ToUpper(strings.ReplaceAll(c.Name, "|", " "))
+	return resp.Error(text + "; usage: " + name + " " + c.Syntax)
+}
+
+// SyntaxError returns the reply to a call whose options are invalid. args begins with the command's name.
+func (c Command) SyntaxError(args []string) resp.Reply {
+	g := parse(c.Syntax)
+	g.conflicts = append(g.conflicts, c.Conflicts...)
+	first := 1 + strings.Count(c.Name, "|") + g.operands
+	arg, cause := g.firstMistake(args[min(first, len(args)):])
+	shown := resputil.OneLine(arg[:min(len(arg), maxShown)])
+	return c.Error("ERR syntax error at '" + shown + "': " + cause)
+}
+
+// firstMistake takes the arguments after the operands.
+func (g *grammar) firstMistake(args []string) (arg, cause string) {
+	var given []*option
+	for len(args) > 0 {
+		arg, args = args[0], args[1:]
+		o := g.find(arg)
+		if o == nil {
+			return arg, notAnOption(arg)
+		}
+		if cause := g.mistakeIn(o, args, given); cause != "" {
+			return arg, cause
+		}
+		given = append(given, o)
+		args = args[o.length(args):]
+	}
+	for i, o := range given {
+		if o.parent != nil && !slices.Contains(given[:i], o.parent) {
+			return o.name, o.name + " needs " + o.parent.name + " before it"
+		}
+	}
+	return arg, "the option is not allowed here"
+}
+
+func notAnOption(arg string) string {
+	if _, err := strconv.ParseInt(arg, 10, 64); err == nil {
+		return "unexpected number without an option before it"
+	}
+	return "unknown option"
+}
+
+// mistakeIn returns "" if an option, with the arguments after it, may follow the given ones.
+func (g *grammar) mistakeIn(o *option, rest []string, given []*option) string {
+	for _, earlier := range given {
+		if earlier == o {
+			return o.name + " is given twice"
+		}
+		if g.conflict(earlier.name, o.name) {
+			return o.name + " cannot be combined with " + earlier.name
+		}
+	}
+	switch {
+	case o.hasValue && len(rest) == 0:
+		return o.name + " needs a value"
+	case o.name == "COUNT" && count(rest[0]) == 0:
+		return "COUNT must be a positive integer"
+	}
+	return ""
+}
+
+// count returns 0 for anything but a positive integer.
+func count(arg string) int {
+	n, _ := strconv.Atoi(arg)
+	return max(n, 0)
+}
