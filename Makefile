@@ -262,32 +262,32 @@ REDIS8_FLAG = $(shell server='$(CACHE_DIR)/redis-8.8/bin/redis-server'; [ ! -x "
 
 # Every target below but bench-python and bench-micro passes BENCH to the runner. BENCH=-short checks that it works.
 
-### bench       benchmark against Redis, etcd and uhaha; writes bench/RESULTS.md (about 20 minutes; needs Node.js; BENCH="-run script")
+### bench       benchmark against Redis, etcd and uhaha; updates bench/RESULTS.md (about 20 minutes; needs Node.js; BENCH="-run script")
 bench: redis etcd integration/clients/node/node_modules/.package-lock.json
 	@go run ./bench compare $(REDIS8_FLAG) $(BENCH)
 
-### bench-quick print the summary of the main benchmark from one round (about 2 minutes)
+### bench-quick print the first table of the main benchmark from one round (about 2 minutes)
 bench-quick: redis integration/clients/node/node_modules/.package-lock.json
 	@go run ./bench compare -quick $(BENCH)
 
-### bench-scale measure scaling; writes bench/SCALE-RESULTS.md (about 10 minutes; SCALE=clients,values,keys,groups,nodes,blocked)
-### bench-slow  measure with 2 ms fsync and 1 ms between nodes, beside etcd; writes bench/SLOW-RESULTS.md (about 2 minutes; BENCH=-quick)
-### bench-failover time the loss of a leader, beside etcd; writes bench/FAILOVER.md (about 7 minutes; BENCH=-quick)
-### bench-fewclients measure GET and SET with few clients, beside Redis 8.8; writes bench/FEW-CLIENTS.md (about 3 minutes; BENCH="-before BINARY")
-### bench-roundtrips measure latency in round trips between nodes, beside etcd; writes bench/ROUND-TRIPS.md (about 2 minutes; BENCH="-before BINARY")
-### bench-idle  measure idle CPU time and wake-ups, beside etcd and Redis; writes bench/IDLE.md (about 3 minutes; BENCH="-before BINARY")
-### bench-latency time how soon an idle cluster wakes a waiting client; writes bench/LATENCY.md (about 4 minutes; BENCH="-before BINARY")
-### bench-scaleout compare nine nodes with three under CPU quotas, beside Redis Cluster; writes bench/SCALEOUT.md (about 9 minutes; needs root; BENCH="-before BINARY")
-### bench-isolation make one client's mistakes beside a lock holder, on coordd and Redis (about 13 minutes; ISOLATION="-run script")
+### bench-scale measure scaling; updates bench/SCALING.md (about 10 minutes; SCALE=clients,values,keys,groups,nodes,blocked)
+### bench-slow  measure with 2 ms fsync and 1 ms between nodes, beside etcd; updates bench/RESULTS.md (about 2 minutes; BENCH=-quick)
+### bench-failover time the loss of a leader, beside etcd; updates bench/RESULTS.md (about 7 minutes; BENCH=-quick)
+### bench-fewclients measure GET and SET with few clients, beside Redis 8.8; updates bench/RESULTS.md (about 3 minutes; BENCH="-before BINARY")
+### bench-roundtrips measure latency in round trips between nodes, beside etcd; updates bench/RESULTS.md (about 2 minutes; BENCH="-before BINARY")
+### bench-idle  measure idle CPU time and wake-ups, beside etcd and Redis; updates bench/SCALING.md (about 3 minutes; BENCH="-before BINARY")
+### bench-latency time how soon an idle cluster wakes a waiting client; updates bench/RESULTS.md (about 4 minutes; BENCH="-before BINARY")
+### bench-scaleout compare nine nodes with three under CPU quotas, beside Redis Cluster; updates bench/SCALING.md (about 9 minutes; needs root; BENCH="-before BINARY")
+### bench-isolation make one client's mistakes beside a lock holder, on coordd and Redis; updates bench/COSTS.md (about 13 minutes; ISOLATION="-run script")
 ### bench-backup time backup and restore beside Redis 8.8's save and load
 ### bench-reshard measure placement and resharding beside Redis Cluster (about 9 minutes; RESHARD="-run move,redis")
-### bench-watch measure leases and CHANGES beside etcd (about 7 minutes; WATCH="-run latency,events")
-### bench-once  measure the cost of ONCE beside a script on Redis (about 12 minutes; ONCE="-soak 0")
+### bench-watch measure leases and CHANGES beside etcd; updates bench/RESULTS.md (about 7 minutes; WATCH="-run latency,events")
+### bench-once  measure the cost of ONCE beside a script on Redis; updates bench/COSTS.md (about 12 minutes; ONCE="-soak 0")
 ### bench-renewal measure lock renewals beside another build (about 2 minutes; RENEWAL="-before BINARY")
 ### bench-crossgroup measure commands across groups, beside one group and Redis (about 12 minutes; CROSSGROUP="-run multi" or "-before BINARY")
 ### bench-schedule measure SCHEDULE beside a polled sorted set on Redis (about 2 minutes; SCHEDULE="-run burst")
 ### bench-throttle measure CL.THROTTLE beside a script on coordd and Redis (about 1 minute)
-### bench-reads measure reads of whole collections beside Redis (about 3 minutes; READS="-run LRANGE")
+### bench-reads measure reads of whole collections beside Redis; updates bench/COSTS.md (about 3 minutes; READS="-run LRANGE")
 ### bench-dns   measure DNS answers beside GET and dnsmasq (about 1 minute; DNS="-rounds 9")
 ### bench-miniredis measure the test mode beside miniredis (about 2 minutes)
 # A suite also takes flags from the variable with its name in capitals.
@@ -302,7 +302,7 @@ $(addprefix bench-,slow failover idle watch roundtrips): etcd
 bench-crossgroup: integration/clients/node/node_modules/.package-lock.json
 bench-dns: dns-tools
 
-### bench-costs print command complexity, memory per key and cache hit rates beside Redis 8.8
+### bench-costs print command complexity, memory per key and cache hit rates beside Redis 8.8; updates the last in bench/COSTS.md
 bench-costs: REDIS = $(CACHE_DIR)/redis-8.8/bin/redis-server
 bench-costs: redis
 	@go run ./bench complexity -redis "$(REDIS)" $(BENCH)

@@ -1,5 +1,4 @@
 // Package watch measures coordd's leases and change feed beside etcd's, on three nodes each.
-// bench/WATCH.md describes the method.
 package watch
 
 import (
@@ -21,18 +20,38 @@ const (
 	requestTimeout = 30 * time.Second // of one request or batch
 )
 
+const method = `Each measurement starts a new three-node cluster, and only one is under load at a time. Both systems have default settings. One
+program drives both, through go-redis and etcd's clientv3, with 64-byte values. Writers and lease holders use 50 connections to
+the leader. Watchers are spread evenly over the nodes, starting with a follower, and each has its own connection; etcd could also
+carry many on one. A coordd watcher repeats CHANGES PREFIX with BLOCK. A measurement fails unless every watcher gets all events.
+
+- **Latency** runs from sending a write until a watcher has it: 1,000 writes at 200/s to one watcher, and 150 at 10/s to 1,000
+  watchers of one prefix, after a warm-up. With one watcher, a single pause of the machine can decide the p99.
+- **Events:** 20,000 writes in a closed loop. The time runs from the first write to the last delivery, so slow writes lower the rate.
+- **Failover:** each lease has one key. Renewals are spread evenly, 16,667/s on schedule, in pipelines to coordd and on keep-alive
+  streams to etcd. The leader is killed 3 s after the last grant, and keys are counted 20 s later.
+- **Expiry** runs from the common deadline until a watcher has seen every key removed, beside 5,000 leases that stay. It fails after
+  two minutes, or if a request is refused. etcd's TTLs are rounded down to whole seconds. Meanwhile, for at least 1 s, an open loop
+  sends 500 reads/s and 500 writes/s to all nodes, and counts latency from the scheduled time.
+- **SET** of 100,000 random keys uses bare connections. Clusters with and without watchers take turns of %s, and rates are
+  medians of %s. Each watcher is blocked on its own key or prefix. The open file limit must be above 10,000.`
+
 // Suite returns the benchmark. -rounds and -turn apply to the SET rows.
 func Suite() runner.Suite {
-	return runner.Suite{Name: "watch", About: "leases and CHANGES, beside etcd", Rounds: 30, Turn: 600 * time.Millisecond, Run: func(b *runner.B) {
-		logging.Disable()
-		b.Text("etcd %s, 3 nodes each, %d CPUs, %s/%s.", b.EtcdVersion(), runtime.NumCPU(), runtime.GOOS, runtime.GOARCH)
-		b.Table(3, "work | coordd | compared with")
-		b.Run("latency", latency)
-		b.Run("events", events)
-		b.Run("failover", failover)
-		b.Run("expiry", expiry)
-		b.Run("set", set)
-	}}
+	return runner.Suite{Name: "watch", About: "leases and CHANGES, beside etcd", Page: runner.ResultsPage,
+		Rounds: 30, Turn: 600 * time.Millisecond, Run: run}
+}
+
+func run(b *runner.B) {
+	logging.Disable()
+	b.Section("Leases and watches", b.EtcdVersion())
+	b.Text(method, b.Turn, runner.Count(b.Rule.Min, "round"))
+	b.Table(3, "work | coordd | compared with")
+	b.Run("latency", latency)
+	b.Run("events", events)
+	b.Run("failover", failover)
+	b.Run("expiry", expiry)
+	b.Run("set", set)
 }
 
 // target is a running cluster of coordd or etcd.

@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,39 +13,45 @@ import (
 	"coordd/bench/internal/stats"
 )
 
-// Machine prints the table of the hardware and the programs' versions. moreRedis are further
-// binaries of Redis; "" is none.
-func (b *B) Machine(moreRedis ...string) {
+// Machine prints the section that describes the machine.
+func (b *B) Machine() {
 	dir, err := filepath.EvalSymlinks(b.TempDir())
 	b.Check(err)
 	filesystem := parseFilesystem(readFile("/proc/self/mountinfo"), dir)
 	if filesystem == "tmpfs" {
 		filesystem += " (in memory: nothing here was written to a disk)"
 	}
-	var redis []string
-	for _, binary := range append([]string{b.Redis}, moreRedis...) {
-		if binary != "" {
-			redis = append(redis, find(` v=(\S+)`, b.output(binary, "--version")))
-		}
-	}
 	kilobytes, _ := strconv.ParseFloat(find(`MemTotal:\s+(\d+)`, readFile("/proc/meminfo")), 64) // 0 if unknown
 	syncs, err := TimeSyncs(dir, b.Size(300))
 	b.Check(err)
+	b.Text("## Machine\n\nThe main benchmark ran on this machine. A section that names another CPU ran on another one.")
 	b.Table(2, "machine |")
-	b.Row("CPU | %s, %s", find(`model name\s*: (.*)`, readFile("/proc/cpuinfo")), Count(runtime.NumCPU(), "core"))
+	b.Row("CPU | %s", describeCPU())
 	b.Row("memory | %.1f GB", kilobytes/(1<<20))
 	b.Row("kernel | %s", find(`(.+)`, readFile("/proc/sys/kernel/osrelease")))
 	b.Row("file system of the data | %s", filesystem)
 	b.Row("fdatasync of 512 bytes | median %.0f us, p99 %.0f us", 1000*syncs.Percentile(50), 1000*syncs.Percentile(99))
-	b.Row("coordd | %s", cmp.Or(b.label, b.commit()))
-	b.Row("Redis | %s", strings.Join(redis, " and "))
-	b.Row("etcd | %s", b.EtcdVersion())
-	b.Row("uhaha | %s", find(`tidwall/uhaha (v\S+)`, readFile(filepath.Join(b.Root, "bench", "uhaha", "go.mod"))))
 	b.Row("Go | %s", runtime.Version())
 }
 
-// EtcdVersion returns that of the etcd on the PATH.
-func (b *B) EtcdVersion() string { return find(`etcd Version: (\S+)`, b.output("etcd", "--version")) }
+func describeCPU() string {
+	return find(`model name\s*: (.*)`, readFile("/proc/cpuinfo")) + ", " + Count(runtime.NumCPU(), "core")
+}
+
+// RedisVersion returns the name and version of a binary of redis-server.
+func (b *B) RedisVersion(binary string) string {
+	return "Redis " + find(` v=(\S+)`, b.output(binary, "--version"))
+}
+
+// EtcdVersion returns the name and version of the etcd on the PATH.
+func (b *B) EtcdVersion() string {
+	return "etcd " + find(`etcd Version: (\S+)`, b.output("etcd", "--version"))
+}
+
+// UhahaVersion returns the name and version of the uhaha that bench/uhaha pins.
+func (b *B) UhahaVersion() string {
+	return "uhaha " + find(`tidwall/uhaha (v\S+)`, readFile(filepath.Join(b.Root, "bench", "uhaha", "go.mod")))
+}
 
 // TimeSyncs times, in ms, the fdatasync after each of n appends of 512 bytes. That is the least
 // that a durable log waits for.

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"time"
 
 	"coordd/bench/internal/stats"
@@ -30,6 +31,7 @@ type Options struct {
 	dir     string         // has the temporary directories
 	out     string         // the page to write; "": none
 	label   string         // the binary of -coordd, if that is set
+	command string         // repeats this run
 	limit   time.Duration
 }
 
@@ -52,7 +54,7 @@ func (s Suite) parseFlags(root string, args []string, usage io.Writer) (Options,
 	flags.DurationVar(&o.Turn, "turn", cmp.Or(s.Turn, 1500*time.Millisecond), "length of one load on one system")
 	flags.DurationVar(&o.limit, "limit", time.Hour, "limit of the whole run")
 	flags.StringVar(&o.dir, "dir", filepath.Join(root, "bench", "tmp"), "`directory` for the servers' data, on the disk to be measured")
-	flags.StringVar(&o.out, "out", "", "`file` that gets a copy of the output, or - for none (default: the suite's page, after a full run of this tree)")
+	flags.StringVar(&o.out, "out", "", "`file` that gets the output, or - for none (default: the suite's page, after a full run of this tree)")
 	flags.Func("coordd", "the coordd `binary` to measure (default: built from this tree)", BinaryFlag(&o.Coordd))
 	flags.Func("redis", "the redis-server `binary` (default: on the PATH)", BinaryFlag(&o.Redis))
 	if s.Before {
@@ -71,10 +73,31 @@ func (s Suite) parseFlags(root string, args []string, usage io.Writer) (Options,
 		return o, errors.New("-rounds, -within, -turn and -limit must be positive")
 	}
 	o.Rule.Within, o.label = *within/100, o.Coordd
+	o.command = s.makeCommand(flags, o.pattern)
 	o.shorten(flags)
 	o.choosePage(s)
 	o.dir, err = filepath.Abs(o.dir)
 	return o, err
+}
+
+// makeCommand returns the make target with the flags that were given. It leaves out paths, which
+// mean nothing on another machine.
+func (s Suite) makeCommand(flags *flag.FlagSet, pattern *regexp.Regexp) string {
+	var given []string
+	flags.Visit(func(f *flag.Flag) {
+		value := f.Value.String() // empty for -run and for binaries
+		if value != "" && f.Name != "dir" && f.Name != "out" {
+			given = append(given, "-"+f.Name+"="+value)
+		}
+	})
+	if pattern != nil {
+		given = append(given, "-run='"+pattern.String()+"'")
+	}
+	command := "make " + cmp.Or(s.Target, "bench-"+s.Name)
+	if len(given) > 0 {
+		command += ` BENCH="` + strings.Join(given, " ") + `"`
+	}
+	return command
 }
 
 // shorten applies -quick and -short to the flags that were not given.

@@ -1,13 +1,11 @@
 package runner
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 )
 
 // chartsDir is the directory of the charts, relative to the page.
@@ -22,11 +20,6 @@ func (b *B) print(newBlock bool, line string) {
 	}
 	fmt.Println(line)
 	fmt.Fprintln(&b.page, line)
-}
-
-// Title begins a page that a make target writes.
-func (b *B) Title(title, target string) {
-	b.Text("# %s\n\nMeasured by `make %s` on %s.", title, target, time.Now().Format(time.DateOnly))
 }
 
 // Text prints a heading or a paragraph.
@@ -61,14 +54,14 @@ func Count(n int, thing string) string {
 	return fmt.Sprintf("%d %ss", n, thing)
 }
 
-// writePage saves the output and its charts. With sections, a run with -run keeps the rest of the old page.
-func (b *B) writePage(sections bool) (err error) {
+// writePage saves the output and its charts. A shared page keeps its other sections.
+func (b *B) writePage(shared bool) (err error) {
 	if b.out == "" {
 		return nil
 	}
 	page, dir := b.page.String(), filepath.Join(filepath.Dir(b.out), chartsDir)
-	if old := readFile(b.out); sections && b.pattern != nil && old != "" {
-		page = mergeSections(old, page, fmt.Sprintf("Measured separately on %s, on coordd %s.", time.Now().Format(time.DateOnly), cmp.Or(b.label, b.commit())))
+	if shared {
+		page = mergeSections(readFile(b.out), page)
 	}
 	for file, svg := range b.charts {
 		err = errors.Join(err, os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, file), svg, 0o644))

@@ -25,8 +25,9 @@ type Suite struct {
 	Run   func(*B)
 	Flags func(*flag.FlagSet) // defines its own flags; may be nil
 
-	Page     string // the file in bench/ that a full run replaces; "": it only prints
-	Sections bool   // a run with -run replaces only its own sections of the page
+	Page     string // the file in bench/ in which a full run replaces its sections; "": it only prints
+	Sections bool   // -run selects whole sections, so such a run replaces them too
+	Target   string // of make; "": "bench-" and the name
 
 	Rounds, MaxRounds int           // defaults of the flags; 0: 5 and 10
 	Turn              time.Duration // default of the flag; 0: 1.5 s
@@ -86,12 +87,12 @@ func (s Suite) run(ctx context.Context, options Options) error {
 	case completed && b.pattern != nil && !b.matched:
 		return fmt.Errorf("-run selects nothing; the names are:\n  %s", strings.Join(b.offered, "\n  "))
 	case len(failures) == 0:
-		return b.writePage(s.Sections)
+		return b.writePage(s.Page != "")
 	}
-	b.Text("## Failed\n\n- %s", strings.Join(failures, "\n- "))
+	b.Text("### Failed\n\n- %s", strings.Join(failures, "\n- "))
 	err := errors.New("a measurement failed")
 	if completed && b.pattern == nil {
-		err = errors.Join(err, b.writePage(false))
+		err = errors.Join(err, b.writePage(s.Page != ""))
 	}
 	return err
 }

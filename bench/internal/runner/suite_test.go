@@ -64,7 +64,7 @@ func TestAFailedPartDoesNotEndTheRun(t *testing.T) {
 		})
 		b.Run("good", func(b *B) { b.Row("good | %.1f", math.NaN()) })
 	})
-	if want := "| name | figure |\n| --- | ---: |\n| good | - |\n\n## Failed\n\n- bad: refused\n"; page != want || err == nil {
+	if want := "| name | figure |\n| --- | ---: |\n| good | - |\n\n### Failed\n\n- bad: refused\n"; page != want || err == nil {
 		t.Errorf("error %v, and the page\n%s\nwant\n%s", err, page, want)
 	}
 }

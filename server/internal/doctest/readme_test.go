@@ -22,13 +22,13 @@ coordd's rate divided by Redis's in the same [run](bench/RESULTS.md).
 | operation | per second | to Redis %s | to Redis %s |
 | --- | ---: | ---: | ---: |
 %s
-Median [failover](bench/FAILOVER.md) takes %g s after a crash, and %g s if the leader freezes. On one node, a million small
+Median [failover](bench/RESULTS.md#failover) takes %g s after a crash, and %g s if the leader freezes. On one node, a million small
 strings take %s bytes of resident memory each, against %s in Redis %[2]s.
 `
 
 // TestReadmeFigures checks that the README's figures and versions are those of the result pages.
 func TestReadmeFigures(t *testing.T) {
-	results, failover := readResults(t, "bench/RESULTS.md"), readResults(t, "bench/FAILOVER.md")
+	results := readResults(t, "bench/RESULTS.md")
 	var table strings.Builder
 	for _, row := range []struct{ label, work string }{
 		{"SET", "3 nodes: SET -P 1"},
@@ -40,11 +40,11 @@ func TestReadmeFigures(t *testing.T) {
 		fmt.Fprintf(&table, "| %s | %s | %.2f | %.2f |\n", row.label, formatRate(results.number(row.work, "coordd, 3 nodes", "per second")),
 			results.number(row.work, "Redis, 2 replicas", "rate ratio"), results.number(row.work, "Redis 8, 2 replicas", "rate ratio"))
 	}
-	median := func(fault string) float64 { return failover.number("coordd, 1 group", fault, "median, s") }
+	median := func(fault string) float64 { return results.number("coordd, 1 group", fault, "median, s") }
 	bytesPerKey := func(system string) string {
 		return results.match(`(?s)\| bytes per key \|.*?\n\| ` + system + ` \| (\d+)`)[1]
 	}
-	cores, versions := results.match(`\| CPU \|.* (\d+) cores`), results.match(`\| Redis \| (\d+\.\d+)\S* and (\d+\.\d+)`)
+	cores, versions := results.match(`\| CPU \|.* (\d+) cores`), results.match(`; Redis (\d+\.\d+)\S*; Redis (\d+\.\d+)`)
 	want := fmt.Sprintf(readmeFigures, cores[1], versions[1], versions[2], &table,
 		median("kill -9"), median("SIGSTOP"), bytesPerKey("coordd, 1 node"), bytesPerKey("Redis"))
 	Block(t, readme, want, *update)

@@ -15,6 +15,13 @@ import (
 	"coordd/bench/internal/system"
 )
 
+const onceMethod = `Each of 50 clients has its own session, increments the same counter at the leader of three nodes, and acknowledges its previous
+pipeline. Turns of %s with and without ONCE alternate, and figures are medians of %s. Redis is one server with
+` + "`appendfsync always`" + `; its script keeps a key for each request.
+
+Every replica spends more CPU time on the record than on the INCR. Without pipelining, system calls hide most of that. In a
+pipeline, apply is the limit. A whole transaction needs only one record.`
+
 // dedupScript is the usual recipe on Redis: a key for each request, kept for five minutes.
 var dedupScript = load.NewScript(`local r = redis.call('GET', KEYS[2])
 if not r then r = redis.call('INCR', KEYS[1]) redis.call('SET', KEYS[2], r, 'EX', 300) end
@@ -51,6 +58,7 @@ func (command increment) work(depth int) load.Work {
 func Once() runner.Suite {
 	var soak time.Duration
 	return runner.Suite{Name: "once", About: "the cost of ONCE, beside a script on Redis", Rounds: 7, Turn: 2 * time.Second,
+		Page: runner.CostsPage, Sections: true,
 		Flags: func(flags *flag.FlagSet) {
 			flags.DurationVar(&soak, "soak", 10*time.Minute, "length of the memory run; 0 skips it")
 		},
@@ -66,6 +74,8 @@ func Once() runner.Suite {
 func onceRates(b *runner.B, coordd *system.System) {
 	redis := system.Redis(0).Start(b)
 	redis.Nodes[0].Do(dedupScript.Load()...)
+	b.Section("ONCE", b.RedisVersion(b.Redis))
+	b.Text(onceMethod, b.Turn, runner.Count(b.Rule.Min, "round"))
 	b.Table(1, "server | pipeline | INCR per second | exactly once | ratio | lowest and highest ratio")
 	for _, server := range []struct {
 		name  string
@@ -84,6 +94,8 @@ func onceRates(b *runner.B, coordd *system.System) {
 // onceMemory prints the largest resident size of any node in each tenth of a run.
 func onceMemory(b *runner.B, sys *system.System, length time.Duration) {
 	const parts = 10
+	b.Section("Memory with ONCE")
+	b.Text("Acknowledged records are freed, so pipelined writes with ONCE need no more memory over time.")
 	b.Table(0, "after | writes, millions | largest node, MB")
 	writes := 0
 	for part := 1; part <= parts; part++ {

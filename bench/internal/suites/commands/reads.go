@@ -22,10 +22,15 @@ var collectionReads = []struct {
 	{"ZRANGE k 0 -1 WITHSCORES", "ZADD k # member:#", 100, 4},
 }
 
+const readsMethod = `redis-benchmark's 50 clients read at the leader of three nodes, and at the master of Redis, in turns of %s. Parsing the
+replies takes redis-benchmark most of one core with either server.`
+
 // Reads returns the benchmark of reads of whole collections, by redis-benchmark at the leader.
 func Reads() runner.Suite {
-	return runner.Suite{Name: "reads", About: "reads of whole collections, beside Redis", Run: func(b *runner.B) {
+	return runner.Suite{Name: "reads", About: "reads of whole collections, beside Redis", Page: runner.CostsPage, Run: func(b *runner.B) {
 		coordd, redis := system.Coordd(3).Start(b), system.Redis(2).Start(b)
+		b.Section("Collection reads", b.RedisVersion(b.Redis))
+		b.Text(readsMethod, b.Turn)
 		b.Table(1, "read | elements | pipeline depth | coordd per second | Redis per second | ratio")
 		for _, r := range collectionReads {
 			b.Run(r.read, func(b *runner.B) {

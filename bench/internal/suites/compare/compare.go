@@ -21,7 +21,8 @@ import (
 func Suite() runner.Suite {
 	var redis8Binary string
 	var budget time.Duration
-	return runner.Suite{Name: "compare", About: "the main benchmark, beside Redis, etcd and uhaha", Page: "RESULTS.md",
+	return runner.Suite{Name: "compare", About: "the main benchmark, beside Redis, etcd and uhaha",
+		Page: runner.ResultsPage, Target: "bench",
 		MaxRounds: 60, Turn: 1200 * time.Millisecond, Before: true,
 		Flags: func(flags *flag.FlagSet) {
 			flags.Func("redis8", "the redis-server `binary` of Redis 8 (default: it is left out)", runner.BinaryFlag(&redis8Binary))
@@ -71,18 +72,12 @@ func (r *result) rounds() int { return len(r.samples[0]) }
 
 // ratio compares the first contender with another.
 func (r *result) ratio(m metric, other int) stats.Ratio {
-	own := stats.Of(r.samples[0], m.value)
-	if m.own && !r.contenders[other].before {
-		return stats.Estimate(own)
-	}
-	return own.Over(stats.Of(r.samples[other], m.value))
+	return stats.Of(r.samples[0], m).Over(stats.Of(r.samples[other], m))
 }
 
 func (r *result) decidingRatios() (all []stats.Ratio) {
-	for _, m := range r.deciding {
-		for other := 1; other < len(r.contenders); other++ {
-			all = append(all, r.ratio(m, other))
-		}
+	for other := 1; other < len(r.contenders); other++ {
+		all = append(all, r.ratio(r.deciding, other))
 	}
 	return all
 }

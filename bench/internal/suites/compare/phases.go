@@ -33,7 +33,7 @@ func manyKeys(b *runner.B) {
 			return time.Since(began).Seconds()
 		})
 	}
-	b.Text(`## %d small strings
+	b.Text(`### %d small strings
 
 Keys and values of 16 bytes, set one by one. Memory is RSS growth shortly after the last write. The server's own
 count is in parentheses; coordd's includes uncollected garbage. Restart time runs from process start, after a clean
@@ -48,7 +48,7 @@ shutdown, until all keys are served. Redis loads its AOF, with default rewrite s
 func snapshotsUnderLoad(b *runner.B) {
 	keys, length, sys := b.Size(million), b.Span(8*time.Second), system.Coordd(3, system.NoSnapshots...).Start(b)
 	load.Fill(b, sys.Leader().Addr, keys, load.SetKey)
-	b.Text(`## 50 clients while snapshots are taken
+	b.Text(`### 50 clients while snapshots are taken
 
 SET at the leader of three nodes that hold %d keys, for %s; alternately without snapshots and with
 continuous snapshots on all three. Latency in ms.`, keys, length)
@@ -72,7 +72,7 @@ func snapshotPauses(b *runner.B) {
 	const membersEach = 1000
 	size, writes := b.Size(million), b.Size(20_000)
 	often := []string{"--snapshot-entries", "2000", "--snapshot-bytes", "16gb"} // a snapshot takes about as long as these writes
-	b.Text("## Writes while a snapshot is taken\n\nOne client, one small SET after another on one node, %d of them, beside a large state.", writes)
+	b.Text("### Writes while a snapshot is taken\n\nOne client, one small SET after another on one node, %d of them, beside a large state.", writes)
 	b.Table(6, "state | snapshots meanwhile | p50 | p99 | p99.9 | longest")
 	for _, state := range []struct {
 		name     string

@@ -13,9 +13,9 @@ import (
 )
 
 // Profile returns the suite that writes the CPU profile for profile-guided optimization. It has the
-// loads of the summary on a single node; what replication adds is mostly spent in the kernel.
+// loads of the primary rows on a single node; what replication adds is mostly spent in the kernel.
 func Profile() runner.Suite {
-	return runner.Suite{Name: "pgo", About: "refresh cmd/coordd/default.pgo from the loads of compare's summary", Run: profile}
+	return runner.Suite{Name: "pgo", About: "refresh cmd/coordd/default.pgo from the loads of compare's primary rows", Run: profile}
 }
 
 func profile(b *runner.B) {

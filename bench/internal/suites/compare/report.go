@@ -21,7 +21,7 @@ taken within a round, and have their 95%% interval in parentheses. A row is repe
 or it runs out of rounds or time; %s marks a wider one. Rates move by tens of per cent between machines and between rows,
 so compare only ratios.`
 
-const primaryNotes = `## Commands and scripts
+const primaryNotes = `### Commands and scripts
 
 CPU time is per operation, summed over all nodes until they are idle again. It includes snapshots and Redis's forked AOF
 rewrites. The part of the node that receives the load is in parentheses. RSS is the peak of the largest node. The ratios
@@ -32,7 +32,7 @@ divide the row's first system by the one on their line.
 - BullMQ's operation is a job, from ` + "`add`" + ` until it is completed. One Node.js process has 50 producers and a worker with
   a concurrency of 50. Latency includes the wait in the queue.`
 
-const secondaryNotes = `## Other systems and coordination commands
+const secondaryNotes = `### Other systems and coordination commands
 
 These rows get less time, so their intervals are wider. All systems have three nodes.
 
@@ -47,10 +47,13 @@ func report(b *runner.B, results []*result, redis8Binary string) {
 	where := func(primary bool) []*result {
 		return slices.DeleteFunc(slices.Clone(results), func(r *result) bool { return r.primary != primary })
 	}
-	b.Title("Benchmark results", "bench")
+	peers := []string{b.RedisVersion(b.Redis)}
+	if redis8Binary != "" {
+		peers = append(peers, b.RedisVersion(redis8Binary))
+	}
+	b.Machine()
+	b.Section("Main benchmark", append(peers, b.EtcdVersion(), b.UhahaVersion())...)
 	b.Text(method, load.Clients, load.Keyspace, load.ShortestTurn(b.Turn), 100*b.Rule.Within, stats.WideMark)
-	printSummary(b, where(true))
-	b.Machine(redis8Binary)
 	for _, depth := range depths {
 		if bars := rateChart(results, depth); len(bars.Groups) > 0 {
 			b.Chart(fmt.Sprintf("throughput-p%d.svg", depth), bars.Title, bars.SVG())
@@ -58,36 +61,6 @@ func report(b *runner.B, results []*result, redis8Binary string) {
 	}
 	printRows(b, primaryNotes, where(true))
 	printRows(b, secondaryNotes, where(false))
-}
-
-// printSummary shows the deciding ratios of the primary rows, and the memory of one.
-func printSummary(b *runner.B, results []*result) {
-	if len(results) == 0 {
-		return
-	}
-	ifBefore := func(cell string) string {
-		if b.Before == "" {
-			return ""
-		}
-		return " | " + cell
-	}
-	b.Text("## Summary\n\nThe [profiles](NOTES.md#profiles) show where the time goes.")
-	b.Table(2, "work | figure | coordd"+ifBefore("to before")+" | rounds")
-	for _, r := range results {
-		for _, m := range r.deciding {
-			name := m.name
-			if !m.own {
-				name += ", to " + r.contenders[1].Name
-			}
-			b.Row("%s | %s | %s%s | %d", r.name, name, r.ratio(m, 1).Format(b.Rule.Within),
-				ifBefore(r.ratio(m, len(r.contenders)-1).Format(b.Rule.Within)), r.rounds())
-		}
-	}
-	if i := slices.IndexFunc(results, func(r *result) bool { return r.name == memoryRow }); i >= 0 {
-		peak := results[i].peakMB
-		b.Row("%s | peak RSS of a node, MB (Redis: %.0f) | %.0f%s | %d", memoryRow, peak[1], peak[0],
-			ifBefore(fmt.Sprintf("%.2f", peak[0]/peak[len(peak)-1])), results[i].rounds())
-	}
 }
 
 // printRows prints a table with a line for each contender.
@@ -110,7 +83,7 @@ func printRows(b *runner.B, notes string, results []*result) {
 				asked = fmt.Sprintf(" (%.1f)", micros)
 			}
 			b.Row("%s | %s | %.0f | %.2f, %.2f | %.1f%s | %.0f | %s", work, c.Name, mean(load.Rate), mean(load.P50), mean(load.P99),
-				mean(cpu.value), asked, r.peakMB[i], ratios)
+				mean(cpu), asked, r.peakMB[i], ratios)
 		}
 	}
 	b.Text("coordd's clusters of one group held %s during these rows.", runner.Count(elections, "election"))

@@ -45,20 +45,11 @@ func requireOnPage(t *testing.T, before string, lines ...string) {
 
 func TestReport(t *testing.T) {
 	requireOnPage(t, "",
-		"| work | figure | coordd | rounds |\n| --- | --- | ---: | ---: |\n",
-		"| 1 node: HSET -P 16 | CPU time, to Redis | 1.10 (0.33 to 3.69) † | 2 |\n",
-		"| 3 nodes: SET -P 1 | rate, to Redis, 2 replicas | 0.50 (0.50 to 0.50) | 2 |\n",
-		"| 3 nodes: SET -P 1 | p99 to p50 | 3.00 (3.00 to 3.00) | 2 |\n",
-		"| 3 nodes: SET -P 16 | peak RSS of a node, MB (Redis: 100) | 50 | 2 |\n",
 		"| LOCK and UNLOCK (2 rounds) | coordd, 3 nodes | 1000 | 2.00, 6.00 | 11.0 (4.0) | 50 | | |\n",
 		"|  | etcd, 3 nodes | 3000 | 2.00, 8.00 | 10.0 | 150 | 0.33 (0.33 to 0.33) | 1.10 (0.33 to 3.69) † |\n",
 		"held 1 election during")
 }
 
-func TestSummaryComparesWithBefore(t *testing.T) {
-	requireOnPage(t, "old",
-		"| work | figure | coordd | to before | rounds |\n| --- | --- | ---: | ---: | ---: |\n",
-		"| 3 nodes: GET -P 1 | rate, to Redis, 2 replicas | 0.50 (0.50 to 0.50) | 0.33 (0.33 to 0.33) | 2 |\n",
-		"| p99 to p50 | 3.00 (3.00 to 3.00) | 0.75 (0.75 to 0.75) | 2 |\n",
-		"(Redis: 100) | 50 | 0.33 | 2 |\n")
+func TestReportComparesWithBefore(t *testing.T) {
+	requireOnPage(t, "old", "|  | coordd, 1 node, before | 3000 | 2.00, 8.00 | 10.0 | 150 | 0.33 (0.33 to 0.33) | 1.10 (0.33 to 3.69) † |\n")
 }

@@ -14,7 +14,6 @@ type contender struct {
 	system.Setup
 	driver   driver
 	follower bool // the load goes to a follower
-	before   bool // it runs the binary of -before
 }
 
 // on gives all systems the same load.
@@ -26,24 +25,17 @@ func on(d driver, setups ...system.Setup) (all []contender) {
 }
 
 // metric is a figure of one turn, by which systems are compared.
-type metric struct {
-	name  string
-	value func(load.Sample) float64
-	own   bool // it is a ratio in itself, and so is compared only with -before
-}
+type metric = func(load.Sample) float64
 
-var (
-	rate = metric{name: "rate", value: load.Rate}
-	cpu  = metric{name: "CPU time", value: func(s load.Sample) float64 { return s.Cost.Total }}
-	tail = metric{name: "p99 to p50", value: func(s load.Sample) float64 { return s.P99 / s.P50 }, own: true}
-)
+func rate(s load.Sample) float64 { return s.PerSecond }
+func cpu(s load.Sample) float64  { return s.Cost.Total }
 
 // row is one comparison: of its first contender, which is coordd, with each of the others.
 type row struct {
 	name       string
-	deciding   []metric // rounds are added until their ratios are precise
+	deciding   metric // rounds are added until its ratios are precise
 	contenders []contender
-	primary    bool // it is in the summary, and gets more time
+	primary    bool // it is in the first table, and gets more time
 }
 
 // weight is the row's share of the time.
@@ -54,9 +46,6 @@ func (r row) weight() int {
 	return len(r.contenders)
 }
 
-// memoryRow is the row whose peak RSS is in the summary.
-const memoryRow = "3 nodes: SET -P 16"
-
 var (
 	depths        = []int{1, 16}
 	coordd, redis = system.Coordd(3), system.Redis(2)
@@ -64,7 +53,7 @@ var (
 )
 
 func primaryRows() (all []row) {
-	add := func(size string, d driver, setups []system.Setup, deciding ...metric) {
+	add := func(size string, d driver, setups []system.Setup, deciding metric) {
 		all = append(all, row{name: size + ": " + d.name, deciding: deciding, contenders: on(d, setups...), primary: true})
 	}
 	for _, w := range []workload{lock, hset, set} {
@@ -74,7 +63,7 @@ func primaryRows() (all []row) {
 	for _, w := range []workload{lock, limiter, job, set, hset, get} {
 		add("3 nodes", w.at(16), replicated, rate)
 	}
-	add("3 nodes", set.at(1), replicated, rate, tail)
+	add("3 nodes", set.at(1), replicated, rate)
 	add("3 nodes", get.at(1), replicated, rate)
 	add("16 groups", set.at(1), []system.Setup{coordd.Sharded(16, 0).Named("coordd, 16 groups"), coordd.Named("coordd, 1 group")}, rate)
 	add("3 nodes", bullMQ, replicated, rate)
@@ -83,7 +72,7 @@ func primaryRows() (all []row) {
 
 func secondaryRows() (all []row) {
 	add := func(name string, contenders ...[]contender) {
-		all = append(all, row{name: name, deciding: []metric{rate}, contenders: slices.Concat(contenders...)})
+		all = append(all, row{name: name, deciding: rate, contenders: slices.Concat(contenders...)})
 	}
 	throughFollower := func(d driver) []contender {
 		return []contender{{Setup: coordd.Named("coordd, through a follower"), driver: d, follower: true}}
@@ -117,7 +106,7 @@ func chosenRows(b *runner.B, hasRedis8 bool) (chosen []row) {
 		}
 		if b.Before != "" {
 			first := r.contenders[0]
-			r.contenders = append(r.contenders, contender{Setup: first.Before(b), driver: first.driver, before: true})
+			r.contenders = append(r.contenders, contender{Setup: first.Before(b), driver: first.driver})
 		}
 		chosen = append(chosen, r)
 	}

@@ -19,21 +19,30 @@ const (
 	zipfExponent = 0.99
 )
 
+const cacheMethod = `A follower of three nodes and one Redis get the same %d cache-aside requests. They follow a Zipf distribution
+(exponent %g) over %d keys, and the first half is warm-up.`
+
 // Cache returns the benchmark of hit rates on a Zipf workload, with the same number of resident keys.
 // coordd is three nodes, used through a follower.
 func Cache() runner.Suite {
-	return runner.Suite{Name: "cache", About: "hit rates of the eviction policies, beside Redis", Run: func(b *runner.B) {
-		follower, redis := system.Coordd(3).Start(b).ByRole()[1], system.RedisInMemory().Start(b).Nodes[0]
-		keys, resident := 200_000, 20_000 // the limit must be well above an empty server's memory, also with -short
-		b.Table(1, "policy | coordd hit rate | Redis hit rate | coordd keys | Redis keys")
-		for _, policy := range []string{"allkeys-lru", "allkeys-lfu", "allkeys-random"} {
-			b.Run(policy, func(b *runner.B) {
-				ours, theirs := newCache(b, follower, policy, resident), newCache(b, redis, policy, resident)
-				requestZipf(keys, b.Size(600_000)/batchSize, ours, theirs)
-				b.Row("%s | %.1f%% | %.1f%% | %d | %d", policy, ours.hitRate(), theirs.hitRate(), ours.resident/ours.batches, theirs.resident/theirs.batches)
-			})
-		}
-	}}
+	return runner.Suite{Name: "cache", About: "hit rates of the eviction policies, beside Redis",
+		Page: runner.CostsPage, Target: "bench-costs", Run: hitRates}
+}
+
+func hitRates(b *runner.B) {
+	follower, redis := system.Coordd(3).Start(b).ByRole()[1], system.RedisInMemory().Start(b).Nodes[0]
+	keys, resident := 200_000, 20_000 // the limit must be well above an empty server's memory, also with -short
+	requests := b.Size(600_000)
+	b.Section("Cache hit rate", b.RedisVersion(b.Redis))
+	b.Text(cacheMethod, requests, zipfExponent, keys)
+	b.Table(1, "policy | coordd hit rate | Redis hit rate | coordd keys | Redis keys")
+	for _, policy := range []string{"allkeys-lru", "allkeys-lfu", "allkeys-random"} {
+		b.Run(policy, func(b *runner.B) {
+			ours, theirs := newCache(b, follower, policy, resident), newCache(b, redis, policy, resident)
+			requestZipf(keys, requests/batchSize, ours, theirs)
+			b.Row("%s | %.1f%% | %.1f%% | %d | %d", policy, ours.hitRate(), theirs.hitRate(), ours.resident/ours.batches, theirs.resident/theirs.batches)
+		})
+	}
 }
 
 // requestZipf sends the same requests to all caches in lockstep, since LRU clocks make the hit rate

@@ -25,13 +25,12 @@ its request every %v, because etcd drops those that it has forwarded to the old 
 
 // Suite returns the benchmark. A round is a trial of each fault.
 func Suite() runner.Suite {
-	return runner.Suite{Name: "failover", About: "the pause after the loss of a leader, beside etcd", Page: "FAILOVER.md", Rounds: 30, Before: true, Run: run}
+	return runner.Suite{Name: "failover", About: "the pause after the loss of a leader, beside etcd", Page: runner.ResultsPage, Rounds: 30, Before: true, Run: run}
 }
 
 func run(b *runner.B) {
-	b.Title("Failover", "bench-failover")
+	b.Section("Failover", b.EtcdVersion())
 	b.Text(method, etcdRetry)
-	b.Machine()
 	b.Table(2, "system | fault | trials | median, s | p95, s | longest, s")
 	setups := system.Coordd(3).Sharded(1, 0).Named("coordd, 1 group").AndBefore(b)
 	for _, setup := range append(setups, system.Coordd(3).Sharded(16, 0).Named("coordd, 16 groups"), system.Etcd()) {

@@ -69,7 +69,7 @@ func Rates() runner.Suite {
 	return runner.Suite{
 		Name:   "fewclients",
 		About:  "GET and SET with few clients, also while keys expire, beside Redis",
-		Page:   "FEW-CLIENTS.md",
+		Page:   runner.ResultsPage,
 		Rounds: 8,
 		Turn:   600 * time.Millisecond,
 		Before: true,
@@ -82,10 +82,9 @@ func runRates(b *runner.B) {
 	if len(chosen) == 0 {
 		return
 	}
-	b.Title("Speed with few clients", "bench-fewclients")
+	b.Section("Few clients", b.RedisVersion(b.Redis))
 	b.Text(ratesMethod, b.Size(load.Keyspace), rateExpiries, load.ShortestTurn(b.Turn),
 		runner.Count(b.Rule.Min, "round"), stats.WideMark, 100*b.Rule.Within)
-	b.Machine()
 
 	clusters := startFilled(b, system.Coordd(3).AndBefore(b)...)
 	coordd := []contender{
@@ -103,7 +102,7 @@ func runRates(b *runner.B) {
 	}
 
 	measured := measureRates(b, cells)
-	measured.printBesideRedis(b, chosen, coordd, redis.builds[0])
+	measured.printBesideRedis(b, chosen, coordd, variants, redis)
 	if comparesExpiry {
 		measured.printCostOfExpiry(b, slices.Concat(coordd, variants, []contender{redis}))
 	}
@@ -187,33 +186,36 @@ func (r rates) ratio(b *runner.B, of, to cell) string {
 	return r[of].Over(r[to]).Format(b.Rule.Within)
 }
 
-func (r rates) printBesideRedis(b *runner.B, chosen []workload, coordd []contender, redis target) {
-	b.Text("## Rates")
-	b.Table(2, "work | at | coordd per second | Redis per second | to Redis"+ifBefore(b, "before, to Redis | to before"))
+// printBesideRedis gives the variants, which ran only some workloads, no ratio.
+func (r rates) printBesideRedis(b *runner.B, chosen []workload, coordd, variants []contender, redis contender) {
+	b.Table(2, "work | at | per second | to Redis"+ifBefore(b, "before, to Redis | to before"))
 	for _, w := range chosen {
-		base := cell{w, redis}
+		base := cell{w, redis.builds[0]}
 		for _, c := range coordd {
 			own := cell{w, c.builds[0]}
-			figures := fmt.Sprintf("%.0f | %.0f | %s", r[own].Mean(), r[base].Mean(), r.ratio(b, own, base))
+			figures := fmt.Sprintf("%.0f | %s", r[own].Mean(), r.ratio(b, own, base))
 			if b.Before != "" {
 				before := cell{w, c.builds[1]}
 				figures += " | " + r.ratio(b, before, base) + " | " + r.ratio(b, own, before)
 			}
 			b.Row("%s | %s | %s", w.name, c.name, figures)
 		}
+		for _, c := range append(slices.Clone(variants), redis) {
+			if rounds, measured := r[cell{w, c.builds[0]}]; measured {
+				b.Row("%s | %s | %.0f | -%s", w.name, c.name, rounds.Mean(), ifBefore(b, "- | -"))
+			}
+		}
 	}
 }
 
 func (r rates) printCostOfExpiry(b *runner.B, contenders []contender) {
-	b.Text("## The cost of expiry\n\nThe rate of GET with eight clients beside expiry, divided by the rate alone.")
-	b.Table(1, "at | alone, per second | beside expiry, per second | ratio"+ifBefore(b, "ratio before"))
+	b.Text("### The cost of expiry\n\nThe rate of GET with eight clients beside expiry, divided by the rate alone.")
+	b.Table(1, "at | ratio"+ifBefore(b, "ratio before"))
 	for _, c := range contenders {
 		ratios := [2]string{"-", "-"}
 		for i, t := range c.builds {
 			ratios[i] = r.ratio(b, cell{getBesideExpiry, t}, cell{getAlone, t})
 		}
-		alone := r[cell{getAlone, c.builds[0]}].Mean()
-		beside := r[cell{getBesideExpiry, c.builds[0]}].Mean()
-		b.Row("%s | %.0f | %.0f | %s%s", c.name, alone, beside, ratios[0], ifBefore(b, ratios[1]))
+		b.Row("%s | %s%s", c.name, ratios[0], ifBefore(b, ratios[1]))
 	}
 }

@@ -30,7 +30,7 @@ taken over %s, in which the systems take turns of %s.
   the waiting client has its reply.
 - etcd gets linearizable GETs, and PUT in place of SET, from its own Go client.`
 
-const leastPossible = `## The least possible
+const leastPossible = `### The least possible
 
 - **A read takes one round trip at any node.** Unless it trusts clocks, a node must hear from a majority after the read has
   arrived, or it could miss a write of a newer leader. Of three voters, the leader and one follower are a majority, whichever asks.
@@ -107,7 +107,7 @@ func RoundTrips() runner.Suite {
 	return runner.Suite{
 		Name:   "roundtrips",
 		About:  "latency in round trips between nodes, beside the least possible and etcd",
-		Page:   "ROUND-TRIPS.md",
+		Page:   runner.ResultsPage,
 		Rounds: 2,
 		Before: true,
 		Run:    t.run,
@@ -116,9 +116,8 @@ func RoundTrips() runner.Suite {
 }
 
 func (t *trips) run(b *runner.B) {
-	b.Title("Round trips", "bench-roundtrips")
+	b.Section("Round trips", b.EtcdVersion())
 	b.Text(tripsMethod, roundTrip, runner.Count(b.Rule.Min, "round"), b.Turn, longestPause, tripExpiries)
-	b.Machine()
 	t.start(b)
 	columns := "operation | at | least possible"
 	for _, sys := range t.systems {

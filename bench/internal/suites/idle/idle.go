@@ -18,7 +18,7 @@ voluntary context switch of any thread. Figures are medians of %s of %s, with th
 
 // Cost returns the benchmark of the CPU time and the wake-ups of idle systems.
 func Cost() runner.Suite {
-	return runner.Suite{Name: "idle", About: "CPU time and wake-ups of idle systems, beside etcd and Redis", Page: "IDLE.md",
+	return runner.Suite{Name: "idle", About: "CPU time and wake-ups of idle systems, beside etcd and Redis", Page: runner.ScalingPage,
 		Rounds: 3, Turn: 5 * time.Second, Before: true, Run: cost}
 }
 
@@ -32,9 +32,8 @@ func cost(b *runner.B) {
 	} {
 		setups = append(setups, setup.AndBefore(b)...)
 	}
-	b.Title("Idle cost", "bench-idle")
+	b.Section("Idle cost", b.RedisVersion(b.Redis), b.EtcdVersion())
 	b.Text(costMethod, b.Span(settleTime), runner.Count(b.Rule.Min, "round"), b.Turn)
-	b.Machine()
 	b.Table(1, "system | CPU, % of one core | wake-ups a second | CPU per node, % | wake-ups a second per node")
 	for _, setup := range append(setups, system.Etcd(), system.Redis(2)) {
 		b.Run(setup.Name, func(b *runner.B) {

@@ -38,13 +38,12 @@ var waiters = []waiter{
 // Latency returns the benchmark of the delay until a waiting client is woken.
 func Latency() runner.Suite {
 	return runner.Suite{Name: "latency", About: "how soon an idle cluster wakes subscribers, lock waiters, blocked pops and watches",
-		Page: "LATENCY.md", Before: true, Run: latency}
+		Page: runner.ResultsPage, Before: true, Run: latency}
 }
 
 func latency(b *runner.B) {
-	b.Title("Wake-up latency", "bench-latency")
+	b.Section("Wake-up latency")
 	b.Text(latencyMethod, blockTime, b.Size(samples), pauseEvery, pause)
-	b.Machine()
 	b.Table(3, fmt.Sprintf("waiter | at | system | p50 | p99 | p99.9 | maximum | samples above %d ms", lateMillis))
 	for _, w := range waiters {
 		for i, role := range []string{"leader", "follower"} {

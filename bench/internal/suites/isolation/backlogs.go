@@ -31,6 +31,12 @@ func backlogs() []mistake {
 			o.send(command("EVAL", "for i = 0, 999999 do local k = 'key:' .. i redis.call('EXISTS', k) redis.call('DEL', k, k .. ':logs') end", "0"))
 		}},
 		expiring("a million keys expire at once", func(i int, at string) []string { return []string{"SET", fmt.Sprint("key:", i), "1", "PXAT", at} }),
+	}
+}
+
+// backlogsWithoutRedis use features that Redis 7.2 lacks.
+func backlogsWithoutRedis() []mistake {
+	return []mistake{
 		expiring("a million fields expire at once", func(i int, at string) []string {
 			return []string{"HSETEX", "hash", "PXAT", at, "FIELDS", "1", strconv.Itoa(i), "1"}
 		}),

@@ -15,17 +15,39 @@ import (
 	"coordd/bench/internal/system"
 )
 
-// Suite returns the benchmark. -short makes only the first mistake that is selected.
+const method = `Each mistake is made on a follower of three nodes, and on Redis with ` + "`appendonly yes`" + ` if it has the commands. A process that
+exceeds the cap, which follows the [sizing rule](../docs/operations/ISOLATION.md#memory-sizing), is killed. A bystander renews a
+3 s lock on the leader and a 3 s lease on that follower every second; on Redis both are keys with a TTL. Its latency includes an
+unrelated GET at the follower, 20 times a second. Harm is a killed process, an election, or a renewal that is lost or refused.
+
+Peak is the largest RSS of one process. "No reply" means that a connection ended or was silent for 20 s. The nodes share the
+cores, so a write that all three execute takes longer than on separate machines.`
+
+const fullCacheMethod = `These use ` + "`allkeys-lru`" + `, under which Redis evicts the bystander's keys. The first is ordinary work: the whole cache is
+replaced, and the run fails if coordd refuses anything.`
+
+// Suite returns the benchmark. -short makes only the first selected mistake of each section.
 func Suite() runner.Suite {
-	return runner.Suite{Name: "isolation", About: "one client's mistakes beside a lock holder, on coordd and Redis", Run: run}
+	return runner.Suite{Name: "isolation", About: "one client's mistakes beside a lock holder, on coordd and Redis", Page: runner.CostsPage, Run: run}
 }
 
 func run(b *runner.B) {
+	runSection(b, "Isolation", method, mistakes())
+	runSection(b, "Isolation beside a full cache", fullCacheMethod, manyClients())
+}
+
+func runSection(b *runner.B, title, text string, all []mistake) {
+	chosen := slices.DeleteFunc(all, func(m mistake) bool { return !b.Selects(m.name) })
+	if len(chosen) == 0 {
+		return
+	}
+	if b.Short {
+		chosen = chosen[:1]
+	}
+	b.Section(title, b.RedisVersion(b.Redis))
+	b.Text("%s", text)
 	b.Table(7, "mistake | maxmemory, cap (MB) | system | peak MB | bystander's worst latency, s | harm | the offender gets")
-	for _, m := range mistakes() {
-		if !b.Selects(m.name) {
-			continue
-		}
+	for _, m := range chosen {
 		limit := fmt.Sprint(m.maxMemory, "mb")
 		b.Part(m.name, func(b *runner.B) {
 			cells, harm := measure(b, m, system.Coordd(3, "--maxmemory", limit, "--http-addr", "127.0.0.1:0"))
@@ -34,14 +56,18 @@ func run(b *runner.B) {
 				b.Errorf("%s", harm)
 			}
 		})
+		if !m.worksOnRedis() {
+			continue
+		}
 		b.Part(m.name+", on Redis", func(b *runner.B) {
 			cells, _ := measure(b, m, system.Redis(0, "--maxmemory", limit, "--appendfsync", "everysec"))
 			b.Row("| | Redis | %s", cells)
 		})
-		if b.Short {
-			return
-		}
 	}
+}
+
+func (m mistake) worksOnRedis() bool {
+	return !slices.ContainsFunc(backlogsWithoutRedis(), func(other mistake) bool { return other.name == m.name })
 }
 
 // capMB is the memory that docs/operations/ISOLATION.md asks for.

@@ -40,7 +40,7 @@ func storeKeys(o *offender) {
 func clients(n int, p pipeline) []pipeline { return slices.Repeat([]pipeline{p}, n) }
 
 func mistakes() []mistake {
-	return slices.Concat(largeReplies(), fanOut(), largeWrites(), hiddenGrowth(), slowCommands(), slowTransactions(), keptByTheNode(), manyClients(), backlogs())
+	return slices.Concat(largeReplies(), fanOut(), largeWrites(), hiddenGrowth(), slowCommands(), slowTransactions(), keptByTheNode(), backlogs(), backlogsWithoutRedis())
 }
 
 func largeReplies() []mistake {

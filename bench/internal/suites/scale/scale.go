@@ -32,19 +32,16 @@ var allSeries = []struct {
 // Suite returns the benchmark.
 func Suite() runner.Suite {
 	return runner.Suite{Name: "scale", About: "cost by clients, size of values, keys, groups, nodes and blocked clients",
-		Page: "SCALE-RESULTS.md", Sections: true, Turn: 2 * time.Second, Run: run}
+		Page: runner.ScalingPage, Sections: true, Turn: 2 * time.Second, Run: run}
 }
 
 func run(b *runner.B) {
-	b.Title("Scaling results", "bench-scale")
-	b.Text("All servers and the load share one machine, and unless noted the load generator is bench's own and every point\n"+
-		"is measured once, for %s: trust trends over several points, not single steps.", b.Turn)
-	b.Machine()
 	for _, each := range allSeries {
 		b.Run(each.name, func(b *runner.B) {
 			s := &series{B: b}
 			each.measure(s)
-			b.Text("## %s\n\n%s", each.title, each.text)
+			b.Section(each.title)
+			b.Text("%s", each.text)
 			s.printTable()
 			if s.summary != nil {
 				s.summary()

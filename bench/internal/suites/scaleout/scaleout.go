@@ -70,7 +70,7 @@ type product struct {
 // Suite returns the benchmark.
 func Suite() runner.Suite {
 	return runner.Suite{Name: "scaleout", About: "nine nodes against three under equal CPU quotas, beside Redis Cluster; needs root",
-		Page: "SCALEOUT.md", Rounds: 3, Turn: 2500 * time.Millisecond, Before: true, Run: run}
+		Page: runner.ScalingPage, Rounds: 3, Turn: 2500 * time.Millisecond, Before: true, Run: run}
 }
 
 func run(b *runner.B) {
@@ -79,9 +79,8 @@ func run(b *runner.B) {
 	trial, err := controller.newCgroup(coresEach) // so that missing permission shows at once
 	b.Check(err)
 	b.Check(trial.remove())
-	b.Title("Scale-out", "bench-scaleout")
+	b.Section("Scale-out", b.RedisVersion(b.Redis))
 	b.Text(method, coresEach, quotaPeriod/1000, clients, b.Size(keys), b.Turn, runner.Count(b.Rule.Min, "round"))
-	b.Machine()
 	b.Table(4, "system | load | clients | work | 3 nodes, per second | 9 nodes, per second | multiple | 3 nodes, quota used | 9 nodes, quota used")
 	var products []product
 	for _, small := range system.Coordd(3, "--heartbeat-timeout", "3s", "--election-timeout", "3s").Named("coordd").AndBefore(b) {

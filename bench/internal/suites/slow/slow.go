@@ -44,7 +44,7 @@ type benchmark struct {
 // Suite returns the benchmark.
 func Suite() runner.Suite {
 	s := &benchmark{}
-	return runner.Suite{Name: "slow", About: "SET with slow disks and links, beside etcd", Page: "SLOW-RESULTS.md",
+	return runner.Suite{Name: "slow", About: "SET with slow disks and links, beside etcd", Page: runner.ResultsPage,
 		Rounds: 9, Turn: 1200 * time.Millisecond, Before: true, Run: s.run,
 		Flags: func(flags *flag.FlagSet) {
 			flags.DurationVar(&s.fsync, "fsync", 2*time.Millisecond, "time of one fsync")
@@ -80,14 +80,13 @@ func (s *benchmark) loops(b *runner.B) (all []loop) {
 
 func (s *benchmark) run(b *runner.B) {
 	loops := s.loops(b)
-	b.Title("Results with slow disks and links", "bench-slow")
+	b.Section("Slow disks and links", b.EtcdVersion())
 	b.Text(method, s.fsync, s.rtt, b.Turn, runner.Count(b.Rule.Min, "round"))
-	b.Machine()
 	s.start(b)
 	var idle delays
 	s.probe(b, 5*idleProbes, &idle)
 	b.Text("The delays, timed on the idle machine: fdatasync %s ms, round trip %s ms (p50, p99).", p50AndP99(idle.syncs), p50AndP99(idle.trips))
-	b.Text("## SET\n\nTimes are p50, p99 in ms. The last two columns are the delays as timed during the load; they grow when the cores\n"+
+	b.Text("Times are p50, p99 in ms. The last two columns are the delays as timed during the load; they grow when the cores\n"+
 		"are busy. The open loop has random arrivals over %d connections, and counts latency from the scheduled time.", openLoopClients)
 	b.Table(2, "load | system | per second | latency | fdatasync | round trip")
 	samples := make([][][]load.Sample, len(loops)) // by loop, system and round
@@ -95,7 +94,6 @@ func (s *benchmark) run(b *runner.B) {
 		b.Run(l.name, func(b *runner.B) { samples[i] = s.measure(b, l) })
 	}
 	if len(s.systems) > 1 {
-		b.Text("## Ratios")
 		b.Table(2, "load | "+s.systems[0].Name+", to | rate | p50 | p99")
 	}
 	for other := 1; other < len(s.systems); other++ {
