@@ -272,7 +272,7 @@ bench-quick: redis integration/clients/node/node_modules/.package-lock.json
 
 ### bench-scale measure scaling; updates bench/SCALING.md (about 10 minutes; SCALE=clients,values,keys,groups,nodes,blocked)
 ### bench-slow  measure with 2 ms fsync and 1 ms between nodes, beside etcd; updates bench/RESULTS.md (about 2 minutes; BENCH=-quick)
-### bench-failover time the loss of a leader, beside etcd; updates bench/RESULTS.md (about 7 minutes; BENCH=-quick)
+### bench-failover time the loss of a leader, beside etcd and Redis Sentinel; updates bench/RESULTS.md (about 6 minutes; BENCH=-quick)
 ### bench-fewclients measure GET and SET with few clients, beside Redis 8.8; updates bench/RESULTS.md (about 3 minutes; BENCH="-before BINARY")
 ### bench-roundtrips measure latency in round trips between nodes, beside etcd; updates bench/RESULTS.md (about 2 minutes; BENCH="-before BINARY")
 ### bench-idle  measure idle CPU time and wake-ups, beside etcd and Redis; updates bench/SCALING.md (about 3 minutes; BENCH="-before BINARY")
@@ -297,7 +297,7 @@ $(BENCHMARKS): bench-%:
 bench-scale: SUITE_FLAGS = $(addprefix -run ,$(filter-out all,$(SCALE)))
 bench-backup: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" $(BACKUP)
 bench-fewclients: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" $(FEWCLIENTS)
-$(addprefix bench-,scale idle scaleout isolation backup reshard once crossgroup schedule throttle reads fewclients): redis
+$(addprefix bench-,scale failover idle scaleout isolation backup reshard once crossgroup schedule throttle reads fewclients): redis
 $(addprefix bench-,slow failover idle watch roundtrips): etcd
 bench-crossgroup: integration/clients/node/node_modules/.package-lock.json
 bench-dns: dns-tools
