@@ -26,7 +26,7 @@ func Suite() runner.Suite {
 		MaxRounds: 60, Turn: 1200 * time.Millisecond, Before: true,
 		Flags: func(flags *flag.FlagSet) {
 			flags.Func("redis8", "the redis-server `binary` of Redis 8 (default: it is left out)", runner.BinaryFlag(&redis8Binary))
-			flags.DurationVar(&budget, "budget", 16*time.Minute, "time for all rows; one that has used its share stops after the minimum rounds")
+			flags.DurationVar(&budget, "budget", 16*time.Minute, "time for all rows; one that has used its share stops after the minimum rounds, or twice as many for the README")
 		},
 		Run: func(b *runner.B) {
 			rows := chosenRows(b, redis8Binary != "")
@@ -46,7 +46,7 @@ func provide(b *runner.B, rows []row, redis8Binary string) {
 	for _, r := range rows {
 		for i := range r.contenders {
 			switch c := &r.contenders[i]; {
-			case c.Name == redis8.Name:
+			case c.needsRedis8():
 				c.Binary = redis8Binary
 			case c.Kind == system.KindUhaha:
 				c.Setup = system.Uhaha(b)
@@ -101,7 +101,7 @@ func measureRows(b *runner.B, rows []row, budget time.Duration) (results []*resu
 }
 
 // measure runs the row on new processes, so that no data, timer or background work of another row is
-// charged to it. After the deadline it adds only the minimum rounds.
+// charged to it. After the deadline it adds only the minimum rounds, times the row's effort.
 func (r *result) measure(b *runner.B, deadline time.Time) {
 	var systems, steady []*system.System // the latter have no reason to hold an election
 	var turns []func() load.Sample
@@ -115,7 +115,8 @@ func (r *result) measure(b *runner.B, deadline time.Time) {
 	}
 	runner.Repeat(turns, func(rounds int, samples [][]load.Sample) bool {
 		r.samples = samples
-		return b.Rule.Done(rounds, r.decidingRatios()) || rounds >= b.Rule.Min && time.Now().After(deadline)
+		outOfTime := rounds >= r.effort()*b.Rule.Min && time.Now().After(deadline)
+		return outOfTime || b.Rule.Done(rounds, r.decidingRatios())
 	})
 	for _, sys := range systems {
 		r.peakMB = append(r.peakMB, slices.Max(stats.Of(sys.Nodes, (*system.Node).PeakMB)))

@@ -76,16 +76,35 @@ func etcdJob(job string, clients int) driver {
 func timed(clients int, work load.Work, prepare ...[]string) driver {
 	return driver{prepare: prepare, open: func(b *runner.B, _, addr string) load.Generator {
 		return func(_ int, length time.Duration) load.Sample {
-			s := work.Run(b, []string{addr}, clients, load.For(length))
-			// Once other writes stop, Redis takes up to a second to answer WAITAOF. That tail is not counted.
-			s.PerSecond = float64(s.Operations) / length.Seconds()
-			return s
+			return work.Run(b, []string{addr}, clients, load.For(length))
 		}
 	}}
 }
 
-// setAndWaitAOF ends each pipeline with WAITAOF 1 1, which returns when the master and one replica
-// have synced it. That is the closest that Redis comes to coordd's durability.
+// waitAOF returns when the master and one replica have synced the connection's writes. That is the
+// closest that Redis comes to coordd's durability. Without a timeout, it replies only on success.
+var waitAOF = []string{"WAITAOF", "1", "1", "0"}
+
+// withPrompts adds a client whose WAIT makes Redis ask its replicas for their offsets. Without it,
+// Redis stalls for up to a second whenever all clients of a closed loop are in WAITAOF.
+func (d driver) withPrompts() driver {
+	open := d.open
+	d.open = func(b *runner.B, program, addr string) load.Generator {
+		generate := open(b, program, addr)
+		c := load.Dial(b, addr)
+		return func(operations int, length time.Duration) (s load.Sample) {
+			loading := load.While(b, func() { s = generate(operations, length) })
+			for loading(0) {
+				c.Exchange([]string{"SET", "prompt", "1"}, []string{"WAIT", "1", "0"})
+				time.Sleep(10 * time.Millisecond)
+			}
+			return s
+		}
+	}
+	return d
+}
+
+// setAndWaitAOF ends each pipeline with WAITAOF.
 func setAndWaitAOF(depth int) load.Work {
 	return load.Work{Depth: depth, Open: func(c *load.Conn, _ int) load.Op {
 		return func(n int) {
@@ -93,7 +112,7 @@ func setAndWaitAOF(depth int) load.Work {
 			for i := range depth {
 				commands = append(commands, load.SetKey((n*depth+i)%load.Keyspace))
 			}
-			c.Exchange(append(commands, []string{"WAITAOF", "1", "1", "0"})...) // without a timeout, it replies only on success
+			c.Exchange(append(commands, waitAOF)...)
 		}
 	}}
 }
@@ -126,6 +145,14 @@ var (
 			}
 		},
 		release: func(name, owner string) []string { return unlockScript.Call("1", name, owner) },
+	}
+	// A lost release only makes the lock last until its TTL, so it does not wait.
+	durableLock = lockRecipe{
+		prepare: polledLock.prepare,
+		acquire: func(c *load.Conn, name, owner string) {
+			c.Exchange([]string{"SET", name, owner, "NX", "PX", "30000"}, waitAOF)
+		},
+		release: polledLock.release,
 	}
 	tokenLock = lockRecipe{
 		prepare: [][]string{{"RPUSH", handoffKey, "token"}},

@@ -34,11 +34,13 @@ divide the row's first system by the one on their line.
 
 const secondaryNotes = `### Other systems and coordination commands
 
-These rows get less time, so their intervals are wider. All systems have three nodes.
+All systems have three nodes.
 
 - WAITAOF: Redis gets ` + "`WAITAOF 1 1 0`" + ` in the same write as each command or pipeline. Both systems then acknowledge only
-  what two nodes have on disk, though a Redis failover can still lose it.
+  what two nodes have on disk, though a Redis failover can still lose it. A lock waits when it is taken, not when released.
+  One more client sends WAIT every 10 ms, or Redis would stall for up to a second whenever all clients wait.
 - etcd has its default settings and its own Go client, with a connection per client. Its lock is ` + "`concurrency.Mutex`" + `.
+  That gRPC client takes more of the shared cores than the others do. The linearizable GETs read one key.
 - Redis does PICK by a script with INCR and LINDEX, and LOCK and UNLOCK by SET NX PX and a compare-and-delete script.
 - Lock handoff: 100 clients contend for one lock. Latency runs from a release until the next client learns of its grant,
   and the rate is the inverse of the mean. A BLPOP token is lost if its holder dies.`

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,8 +39,17 @@ func requireOnPage(t *testing.T, before string, lines ...string) {
 			t.Errorf("the page lacks %q", want)
 		}
 	}
-	if failures != "" || strings.Contains(page, "%!") || strings.Contains(page, "WAITAOF: SET") {
+	if failures != "" || strings.Contains(page, "%!") || strings.Contains(page, durableRedis.Name) {
 		t.Errorf("the page shows a bad format or a row that needs Redis 8; failures: %s", failures)
+	}
+}
+
+func TestReadmeRowsExist(t *testing.T) {
+	rows := slices.Concat(primaryRows(), secondaryRows())
+	for _, name := range readmeRows {
+		if !slices.ContainsFunc(rows, func(r row) bool { return r.name == name }) {
+			t.Errorf("there is no row %q", name)
+		}
 	}
 }
 

@@ -1,7 +1,6 @@
 package compare
 
 import (
-	"fmt"
 	"slices"
 
 	"coordd/bench/internal/load"
@@ -35,22 +34,35 @@ type row struct {
 	name       string
 	deciding   metric // rounds are added until its ratios are precise
 	contenders []contender
-	primary    bool // it is in the first table, and gets more time
+	primary    bool // it is in the first table
+}
+
+// readmeRows are those from which the README takes its figures.
+var readmeRows = []string{
+	"3 nodes: SET -P 1", "3 nodes: SET -P 16", "3 nodes: GET -P 1", "3 nodes: GET -P 16", "3 nodes: lock script -P 16",
+	"durable: SET -P 1", "durable: SET -P 16", "linearizable: GET -P 1", "LOCK and UNLOCK",
+}
+
+// effort multiplies the row's time, and the rounds that it may still take when that is over.
+func (r row) effort() int {
+	if slices.Contains(readmeRows, r.name) {
+		return 2
+	}
+	return 1
 }
 
 // weight is the row's share of the time.
-func (r row) weight() int {
-	if r.primary {
-		return 3 * len(r.contenders)
-	}
-	return len(r.contenders)
-}
+func (r row) weight() int { return r.effort() * len(r.contenders) }
 
 var (
 	depths        = []int{1, 16}
 	coordd, redis = system.Coordd(3), system.Redis(2)
-	redis8        = redis.Named("Redis 8, 2 replicas") // provide sets its binary
+	redis8        = redis.Named("Redis 8, 2 replicas")
+	durableRedis  = redis.Named("Redis 8, WAITAOF")
 )
+
+// needsRedis8 reports whether the contender runs the binary of -redis8.
+func (c contender) needsRedis8() bool { return c.Name == redis8.Name || c.Name == durableRedis.Name }
 
 func primaryRows() (all []row) {
 	add := func(size string, d driver, setups []system.Setup, deciding metric) {
@@ -81,13 +93,23 @@ func secondaryRows() (all []row) {
 	leaseReads := system.Coordd(3, "--reads", "lease").Named("coordd, --reads lease")
 	add("others: SET -P 16", on(set.at(16), coordd), throughFollower(set.at(16)), on(set.at(16), uhaha))
 	add("others: GET -P 16", on(get.at(16), coordd), throughFollower(get.at(16)), on(get.at(16), leaseReads))
-	for _, depth := range depths {
-		add(fmt.Sprintf("WAITAOF: SET -P %d", depth),
-			on(timed(load.Clients, load.Set(depth, load.Keyspace)), coordd), on(timed(load.Clients, setAndWaitAOF(depth)), redis8))
-	}
+	add("durable: SET -P 1",
+		on(timed(load.Clients, load.Set(1, load.Keyspace)), coordd),
+		on(timed(load.Clients, setAndWaitAOF(1)).withPrompts(), durableRedis),
+		on(etcdJob("set", load.Clients), etcd))
+	add("durable: SET -P 16",
+		on(timed(load.Clients, load.Set(16, load.Keyspace)), coordd),
+		on(timed(load.Clients, setAndWaitAOF(16)).withPrompts(), durableRedis))
+	add("linearizable: GET -P 1",
+		on(timed(load.Clients, load.Get(1, 1), load.SetKey(0)), coordd),
+		on(etcdJob("get", load.Clients), etcd))
 	add("one client: SET", on(timed(1, load.Set(1, load.Keyspace)), coordd, redis), on(etcdJob("set", 1), etcd))
 	add("PICK", on(pick.at(1), coordd), on(roundRobin.at(1), redis))
-	add("LOCK and UNLOCK", on(nativeLock.uncontended(), coordd), on(polledLock.uncontended(), redis, redis8), on(etcdJob("lock", load.Clients), etcd))
+	add("LOCK and UNLOCK",
+		on(nativeLock.uncontended(), coordd),
+		on(polledLock.uncontended(), redis, redis8),
+		on(durableLock.uncontended().withPrompts(), durableRedis),
+		on(etcdJob("lock", load.Clients), etcd))
 	add("lock handoff",
 		on(waitingLock.handoff(), coordd),
 		on(polledLock.handoff(), redis.Named("Redis, polled every 5 ms")),
@@ -100,7 +122,7 @@ func secondaryRows() (all []row) {
 // Primary rows are last, so that they get the time that the others leave. -quick has only those.
 func chosenRows(b *runner.B, hasRedis8 bool) (chosen []row) {
 	for _, r := range slices.Concat(secondaryRows(), primaryRows()) {
-		r.contenders = slices.DeleteFunc(r.contenders, func(c contender) bool { return c.Name == redis8.Name && !hasRedis8 })
+		r.contenders = slices.DeleteFunc(r.contenders, func(c contender) bool { return c.needsRedis8() && !hasRedis8 })
 		if len(r.contenders) < 2 || !b.Selects(r.name) || b.Quick && !b.Filtered() && !r.primary {
 			continue
 		}
