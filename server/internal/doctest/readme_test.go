@@ -16,38 +16,71 @@ const (
 	readme = root + "README.md"
 )
 
-const readmeFigures = `Three nodes and 50 clients share %s cores. Redis has ` + "`appendfsync always`" + ` and two asynchronous replicas. Ratios are
-coordd's rate divided by Redis's in the same [run](bench/RESULTS.md).
+const readmeRates = `Three nodes and 50 clients share %s cores. Ratios divide coordd's rate by the other's in the same
+[run](bench/RESULTS.md#main-benchmark). Redis has ` + "`appendfsync always`" + ` and two asynchronous replicas, so it can lose writes. With WAITAOF,
+writes wait for a replica's disk; reads are unchanged.
 
-| operation | per second | to Redis %s | to Redis %s |
-| --- | ---: | ---: | ---: |
-%s
-Median [failover](bench/RESULTS.md#failover) takes %g s after a crash, and %g s if the leader freezes. On one node, a million small
-strings take %s bytes of resident memory each, against %s in Redis %[2]s.
+| operation | per second | to Redis %s | to Redis %s | to %[3]s with WAITAOF | to etcd %s |
+|---|--:|--:|--:|--:|--:|
 `
 
-// TestReadmeFigures checks that the README's figures and versions are those of the result pages.
+const readmeFailover = `
+Median [failover](bench/RESULTS.md#failover) after a crash/freeze: coordd %s, etcd %s, Redis Sentinel
+(` + "`down-after-milliseconds %s`" + `) %s.
+`
+
+const readmeMemory = `
+A million small strings take %s resident bytes each, against %s in Redis %s.
+`
+
+// TestReadmeFigures checks that the README's figures and versions are those of the result page.
 func TestReadmeFigures(t *testing.T) {
 	results := readResults(t, "bench/RESULTS.md")
-	var table strings.Builder
-	for _, row := range []struct{ label, work string }{
-		{"SET", "3 nodes: SET -P 1"},
-		{"SET, pipelined", "3 nodes: SET -P 16"},
-		{"GET, pipelined", "3 nodes: GET -P 16"},
-		{"Lua lock script, pipelined", "3 nodes: lock script -P 16"},
-		{"LOCK and UNLOCK", "LOCK and UNLOCK"},
-	} {
-		fmt.Fprintf(&table, "| %s | %s | %.2f | %.2f |\n", row.label, formatRate(results.number(row.work, "coordd, 3 nodes", "per second")),
-			results.number(row.work, "Redis, 2 replicas", "rate ratio"), results.number(row.work, "Redis 8, 2 replicas", "rate ratio"))
+	cores := results.match(`\| CPU \|.* (\d+) cores`)[1]
+	versions := results.match(`## Main benchmark\s+.*; Redis (\d+\.\d+)\S*; Redis (\d+\.\d+)\S*; etcd (\d+\.\d+)`)
+	downAfter := results.match(`down-after-milliseconds (\d+)`)[1]
+	pauses := func(system string) string {
+		return fmt.Sprintf("%.2f/%.2f s", results.number(system, "kill -9", "median, s"), results.number(system, "SIGSTOP", "median, s"))
 	}
-	median := func(fault string) float64 { return results.number("coordd, 1 group", fault, "median, s") }
 	bytesPerKey := func(system string) string {
 		return results.match(`(?s)\| bytes per key \|.*?\n\| ` + system + ` \| (\d+)`)[1]
 	}
-	cores, versions := results.match(`\| CPU \|.* (\d+) cores`), results.match(`; Redis (\d+\.\d+)\S*; Redis (\d+\.\d+)`)
-	want := fmt.Sprintf(readmeFigures, cores[1], versions[1], versions[2], &table,
-		median("kill -9"), median("SIGSTOP"), bytesPerKey("coordd, 1 node"), bytesPerKey("Redis"))
+	want := fmt.Sprintf(readmeRates, cores, versions[1], versions[2], versions[3]) + rateRows(results)
+	want += fmt.Sprintf(readmeFailover, pauses("coordd, 1 group"), pauses("etcd, 3 nodes"), downAfter, pauses("Redis Sentinel"))
+	want += fmt.Sprintf(readmeMemory, bytesPerKey("coordd, 1 node"), bytesPerKey("Redis"), versions[1])
 	Block(t, readme, want, *update)
+}
+
+// rateRows copies each ratio from a row in which coordd took turns with that system.
+func rateRows(results resultPage) string {
+	ratio := func(work, system string) string {
+		if work == "" {
+			return "-"
+		}
+		return fmt.Sprintf("%.2f", results.number(work, system, "rate ratio"))
+	}
+	var table strings.Builder
+	for _, row := range []struct{ label, redis, waitAOF, etcd string }{
+		{"SET", "3 nodes: SET -P 1", "durable: SET -P 1", "durable: SET -P 1"},
+		{"SET, pipelined", "3 nodes: SET -P 16", "durable: SET -P 16", ""},
+		{"GET", "3 nodes: GET -P 1", "", "linearizable: GET -P 1"},
+		{"GET, pipelined", "3 nodes: GET -P 16", "", ""},
+		{"Lua lock script, pipelined", "3 nodes: lock script -P 16", "", ""},
+		{"LOCK and UNLOCK", "LOCK and UNLOCK", "LOCK and UNLOCK", "LOCK and UNLOCK"},
+	} {
+		fmt.Fprintf(&table, "| %s | %s | %s | %s | %s | %s |\n", row.label,
+			formatRate(results.number(row.redis, "coordd, 3 nodes", "per second")),
+			ratio(row.redis, "Redis, 2 replicas"), ratio(row.redis, "Redis 8, 2 replicas"),
+			ratio(row.waitAOF, "Redis 8, WAITAOF"), ratio(row.etcd, "etcd, 3 nodes"))
+	}
+	return table.String()
+}
+
+func TestReadmeIsShort(t *testing.T) {
+	const limit = 800
+	if words := len(strings.Fields(read(t, readme))); words >= limit {
+		t.Errorf("README.md has %d words; keep it under %d, and move details to the manual", words, limit)
+	}
 }
 
 // A measurement outside the generated block would not follow the result pages.
