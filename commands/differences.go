@@ -81,7 +81,7 @@ var Differences = []Difference{
 	{"replconf", "only sets options for SYNC; the handshake of a replica is refused", whyRaft, ""},
 	{"restore", "rejects duplicate fields; Redis does so only with sanitize-dump-payload", "corrupt values are never loaded", ""},
 	{"restore", "rejects a tiny compressed payload that expands to millions of identical elements", "a few bytes must not exhaust the memory of all nodes", ""},
-	{"role", "reports master on the leader of the first Raft group and slave on other nodes, which still accept writes; with report-role master it reports master everywhere", "Redis has one master; coordd has a leader for each group", ""},
+	{"role", "reports master on the leader of the first Raft group and slave on other nodes, which still accept writes; with report-role master it reports master on every node that has a leader", "Redis has one master; coordd has a leader for each group", ""},
 	{"save", "snapshots every Raft group on this node, in coordd's format, without blocking other clients", "snapshots are written from a frozen view", ""},
 	{"scan", "the cursor is a position in the order of the keys", "the server keeps no scan state, and every key present throughout is returned", ""},
 	{"scan", "the cursors -1 and the empty string are accepted, and leading spaces are not, as in Redis 7.2; the same applies to HSCAN, SSCAN and ZSCAN", "programs that send them keep working", ""},

@@ -37,8 +37,8 @@ func TestFenceModel(t *testing.T) {
 				newest, want := max(seen[name], locks[name].token), "OK"
 				if token < newest {
 					want = fmt.Sprintf("FENCED token %d is older than %d, the newest seen for '%s'", token, newest, name)
-				} else if newest == 0 {
-					want = fmt.Sprintf("FENCED token %d does not hold the lock '%s', which has expired or does not exist", token, name)
+				} else if seen[name] == 0 && token != locks[name].token {
+					want = fmt.Sprintf("FENCED token %d does not hold the lock '%s': it has expired or does not exist", token, name)
 				} else if token != latest[name] {
 					want = fmt.Sprintf("FENCED token %d was not granted for the lock '%s'", token, name)
 				}

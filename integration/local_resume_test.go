@@ -37,11 +37,13 @@ func TestLocalResumesItsNodes(t *testing.T) {
 	if nodes, _ := runLocal(t, dir, port, ""); nodes != 5 {
 		t.Errorf("%d of 5 nodes were resumed", nodes)
 	}
-	if err := os.Rename(filepath.Join(dir, "node-5"), filepath.Join(dir, "node-5.old")); err != nil {
-		t.Fatal(err)
+	for _, node := range []string{"node-4", "node-5"} {
+		if err := os.Rename(filepath.Join(dir, node), filepath.Join(dir, node+".old")); err != nil {
+			t.Fatal(err)
+		}
 	}
-	if nodes, _ := runLocal(t, dir, port, "-- --self-repair yes"); nodes != 5 {
-		t.Errorf("%d nodes run after one of 5 has lost its directory", nodes)
+	if nodes, _ := runLocal(t, dir, port, ""); nodes != 3 {
+		t.Errorf("%d nodes run after two of 5 were moved away", nodes)
 	}
 }
 

@@ -28,8 +28,8 @@ func TestWrongKindOfPortIsNamed(t *testing.T) {
 		var notPeers, messages []string
 		for kind, addr := range addrs {
 			if kind != "a client port" {
-				requireComplaint(t, "status --timeout 1s --addr "+addr, addr+" is "+kind, "client port")
-				requireComplaint(t, "lock --timeout 1s --addr "+addr+" name -- true", addr+" is "+kind, "client port")
+				requireComplaint(t, "status --addr "+addr, addr+" is "+kind, "client port")
+				requireComplaint(t, "lock --addr "+addr+" name -- true", addr+" is "+kind, "client port")
 			}
 			if kind != "an HTTP port" {
 				requireComplaint(t, "health http://"+addr+"/readyz", addr+" is "+kind, "needs the HTTP port")

@@ -69,7 +69,7 @@ func checkDirectory(stdout io.Writer, dir string, asJSON bool) error {
 	startable := err == nil && raftfsm.Startable(findings)
 	switch {
 	case err != nil:
-		err = withNodeDirectory(err, "check", dir)
+		err = withNodeDirectory(err, dir)
 		if _, missing := os.Lstat(dir); errors.Is(missing, os.ErrNotExist) {
 			err = fmt.Errorf("%w or backup: no such file or directory", err)
 		}

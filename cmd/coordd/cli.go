@@ -193,7 +193,7 @@ func noArguments(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	return usagef(cmd, "unexpected argument %q", args[0])
+	return usagef(cmd, "unexpected argument %q%s", args[0], suggestArgument(cmd, args[0]))
 }
 
 func flagError(cmd *cobra.Command, err error) error {

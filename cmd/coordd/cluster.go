@@ -84,6 +84,9 @@ func (a nodeAction) run(cmd *cobra.Command, opts *remote.Options, node string) e
 		id, err = conn.Call("CLUSTER", a.name, leaving)
 	}
 	progress.Clear()
+	if id.Str == "ERR Unknown node "+node {
+		err = fmt.Errorf("%w (give the ID or the client address that coordd status shows)", err)
+	}
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", a.doing, remote.Printable(node), err)
 	}

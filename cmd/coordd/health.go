@@ -34,7 +34,7 @@ func healthCommand() *cobra.Command {
 		Example: "  coordd health http://127.0.0.1:9379/readyz",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			status, err := getProbe(cmd.Context(), args[0])
-			if status == 0 {
+			if status == 0 && portkind.MayExplain(err) {
 				return cmp.Or(wrongPort(cmd.Context(), args[0]), err)
 			}
 			return err
@@ -58,7 +58,7 @@ func oneURL(cmd *cobra.Command, args []string) error {
 			return nil
 		}
 	}
-	return usagef(cmd, "expected one http or https URL")
+	return usagef(cmd, "expected one http or https URL, such as http://127.0.0.1:9379/readyz")
 }
 
 // getProbe returns the HTTP status, or 0 without an answer. Any but 200 comes with an error.

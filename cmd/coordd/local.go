@@ -119,7 +119,7 @@ func parseLocal(cmd *cobra.Command) (localOptions, error) {
 	extra, err := parseServeFlags(o.extra)
 	o.ephemeral = strings.EqualFold(flagOrEnv(extra, "ephemeral"), "yes")
 	if !cmd.Flags().Changed("nodes") {
-		o.nodes = cmp.Or(o.existingNodes(), o.nodes)
+		o.nodes = o.resumedNodes()
 	}
 	if cmd.Flags().Changed("groups") {
 		o.wantedGroups = o.groups
@@ -132,6 +132,9 @@ func parseLocal(cmd *cobra.Command) (localOptions, error) {
 	}
 	for _, name := range ownSettings {
 		if _, given := extra[name]; given {
+			if cmd.Flag(name) != nil {
+				return o, usagef(cmd, "--%s: coordd local sets this for each node, so give it before --", name)
+			}
 			return o, usagef(cmd, "--%s: coordd local sets this for each node", name)
 		}
 	}

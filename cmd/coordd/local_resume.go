@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,13 +40,18 @@ func (o localOptions) nodeDirectories() map[int]string {
 	return dirs
 }
 
-// existingNodes returns the size of the cluster in the directory, or 0 if there is none. A founder counts even
-// if its data directory has been deleted, so that it is replaced.
-func (o localOptions) existingNodes() (nodes int) {
+// resumedNodes returns how many nodes to run without --nodes. That is less than the default only for a cluster
+// that was founded with fewer, so that a deleted or restored directory still gets its three nodes.
+func (o localOptions) resumedNodes() int {
+	last, founders := 0, 0
 	for number, dir := range o.nodeDirectories() {
-		nodes = max(nodes, number, raftfsm.Founders(dir))
+		last = max(last, number)
+		founders = max(founders, raftfsm.Founders(dir))
 	}
-	return nodes
+	if founders > 0 && founders < o.nodes {
+		return max(last, founders)
+	}
+	return max(last, o.nodes)
 }
 
 // checkComplete refuses to run fewer nodes than the directory holds, as they might not reach a quorum.
@@ -65,13 +69,15 @@ func (o localOptions) noteGroups(ctx context.Context, watch clusterWatch, node l
 		return
 	}
 	info, _ := watch.ask(ctx, node.clientAddr) // the password may have been changed
-	groups := cmp.Or(remote.ParseInfo(info)["raft_groups"], strconv.Itoa(o.groups))
-	if groups == strconv.Itoa(o.wantedGroups) {
+	if remote.ParseInfo(info)["raft_groups"] == strconv.Itoa(o.wantedGroups) {
 		return
 	}
 	command := fmt.Sprintf("coordd cluster reshard --groups %d --addr %s", o.wantedGroups, node.clientAddr)
 	if o.tls {
 		command += " --cacert " + o.certificate().file
 	}
-	out.line("coordd", fmt.Sprintf("--groups applies only to a new cluster, and this one keeps its %s; to change that, run: %s", groups, command))
+	if o.password || info == "" {
+		command += " --password PASSWORD"
+	}
+	out.line("coordd", "--groups applies only to a new cluster; to change this one, run: "+command)
 }

@@ -53,7 +53,7 @@ func recoverCommand() *cobra.Command {
 		if err == nil {
 			cmd.Printf("recovered; the old files are in %s\nnext: coordd serve --dir %s, with the addresses of this node and without --join and --bootstrap-expect\n", backup, args[0])
 		}
-		return withNodeDirectory(err, "recover", args[0])
+		return withNodeDirectory(err, args[0])
 	}
 	return cmd
 }

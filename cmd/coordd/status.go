@@ -169,6 +169,8 @@ func printStatus(stdout io.Writer, r health.Report) error {
 		}
 		row(g.ID, slots, leader, g.Term, g.Commit, fmt.Sprintf("%d/%d", g.HealthyVoters, g.Voters), g.FailureTolerance, votersText(r, g))
 	}
+	row()
+	row("LEADS and HOSTS are group IDs; group 0 is the registry.")
 	return w.Flush()
 }
 

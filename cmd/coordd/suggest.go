@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -31,6 +32,9 @@ func similar(cmd *cobra.Command, typed string) []string {
 
 // suggestCommand is for a subcommand that cmd lacks. It may be at another level, or a command for redis-cli.
 func suggestCommand(cmd *cobra.Command, typed string) string {
+	if typed == "join" || typed == "add" {
+		return " (start the new node with coordd serve --join)"
+	}
 	if other := findBelow(cmd.Root(), typed); other != nil && other != cmd {
 		return didYouMean(other.CommandPath())
 	}
@@ -52,6 +56,22 @@ func findBelow(cmd *cobra.Command, name string) *cobra.Command {
 		}
 	}
 	return nil
+}
+
+// suggestArgument is for an argument of a subcommand that takes none.
+func suggestArgument(cmd *cobra.Command, arg string) string {
+	_, notNumber := strconv.Atoi(arg)
+	switch other := findBelow(cmd.Root(), arg); {
+	case other != nil && cmd.Name() == "local":
+		return didYouMean(other.CommandPath())
+	case notNumber == nil && cmd.Name() == "local":
+		return didYouMean("--nodes " + arg)
+	case notNumber == nil && cmd.Name() == "reshard":
+		return didYouMean("--groups " + arg)
+	case connects(cmd) && strings.Contains(arg, ":"):
+		return " (an address goes after --addr)"
+	}
+	return ""
 }
 
 // suggestFlag is for a flag that cmd lacks.
@@ -83,14 +103,15 @@ func suggestLocalSetting(name string) string {
 }
 
 // withNodeDirectory extends an error about a directory that has data directories inside, as that of coordd local does.
-func withNodeDirectory(err error, command, dir string) error {
+// A recovery begins with a check too, to find the newest.
+func withNodeDirectory(err error, dir string) error {
 	if err == nil || isDataDirectory(dir) {
 		return err
 	}
 	entries, _ := os.ReadDir(dir) // err says why not
 	for _, entry := range entries {
 		if inside := filepath.Join(dir, entry.Name()); isDataDirectory(inside) {
-			return fmt.Errorf("%w%s", err, didYouMean("coordd "+command+" "+remote.Printable(inside)))
+			return fmt.Errorf("%w%s", err, didYouMean("coordd check "+remote.Printable(inside)))
 		}
 	}
 	return err

@@ -32,7 +32,14 @@ func TestErrorsNameTheCommandThatWasMeant(t *testing.T) {
 		"local --password hunter2":      "coordd local -- --requirepass VALUE",
 		"local --addr a:1":              "--port",
 		"check coordd-local":            "did you mean coordd check coordd-local/node-1?",
-		"recover coordd-local":          "did you mean coordd recover coordd-local/node-1?",
+		"recover coordd-local":          "did you mean coordd check coordd-local/node-1?",
+		"cluster add a:1":               "coordd serve --join",
+		"local 5":                       "did you mean --nodes 5?",
+		"local status":                  "did you mean coordd status?",
+		"local -- --groups 3":           "give it before --",
+		"cluster reshard 3":             "did you mean --groups 3?",
+		"status a:1":                    "goes after --addr",
+		"status --addr http://a:1/":     "names an HTTP port",
 	}
 	for _, s := range standalone.Settings() {
 		if localCommand().Flag(s.Name) == nil && !slices.Contains(ownSettings, s.Name) {

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"context"
 	"strconv"
 	"strings"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/internal/resputil"
-	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -49,8 +47,8 @@ func (a *admin) time(*commands.Client, []string) resp.Reply {
 // role answers in the form for a master on the leader of the first group of
 // keys, and in that for a replica elsewhere.
 func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
-	if a.reportsMaster(c) {
-		a.awaitLeader()
+	if a.reportsMaster(c) && !a.hasLeader() {
+		return errNoRole
 	}
 	st := a.statusFor(c)
 	offset := int64(st.Offset)
@@ -73,18 +71,14 @@ func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
 	return resp.Array(resp.Bulk("master"), resp.Int(offset), resp.Array(replicas...))
 }
 
-// awaitLeader delays ROLE on a node that cannot serve. The client packages of all releases leave such a node
-// if ROLE shows a link that is down, which a master's reply cannot, or if it takes more than 400 ms.
-func (a *admin) awaitLeader() {
-	const limit, poll = time.Second, 20 * time.Millisecond
-	connected := func() bool {
-		st := a.Cluster.Status(false)
-		following := st.LeaderAddr != "" && !st.LeaderLink.Syncing
-		return st.Leads || following
-	}
-	if !connected() {
-		wait.Until(context.Background(), limit, poll, connected)
-	}
+// errNoRole replaces a master's reply, which cannot show that the link to the leader is down. The client
+// packages of all releases would otherwise stay with a node that is cut off.
+var errNoRole = resp.Error("CLUSTERDOWN no leader is in contact with this node, or it is still catching up")
+
+func (a *admin) hasLeader() bool {
+	st := a.Cluster.Status(false)
+	following := st.LeaderAddr != "" && !st.LeaderLink.Syncing
+	return st.Leads || following
 }
 
 // wait answers at once. A write is answered when a majority of the voters has

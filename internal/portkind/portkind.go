@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -31,6 +32,14 @@ type DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error
 
 // probeTimeout limits each of the three probes.
 const probeTimeout = 400 * time.Millisecond
+
+// MayExplain reports whether the failure of a client is worth the probes. After a timeout they would
+// only add their own.
+func MayExplain(err error) bool {
+	failure, ok := errors.AsType[net.Error](err)
+	timedOut := ok && failure.Timeout()
+	return !timedOut && !errors.Is(err, syscall.ECONNREFUSED)
+}
 
 // Identify returns the kind of the port at addr.
 func Identify(ctx context.Context, dial DialFunc, addr string) Kind {

@@ -43,27 +43,28 @@ func (c Command) SyntaxError(args []string) resp.Reply {
 	return c.Error("ERR syntax error at '" + shown + "': " + cause)
 }
 
-// firstMistake takes the arguments after the operands.
+// firstMistake takes the arguments after the operands. Combinations come last, because some parsers
+// accept more of them than their syntax shows.
 func (g *grammar) firstMistake(args []string) (arg, cause string) {
 	var given []*option
 	for len(args) > 0 {
 		arg, args = args[0], args[1:]
 		o := g.find(arg)
-		if o == nil {
+		switch {
+		case o == nil:
 			return arg, notAnOption(arg)
-		}
-		if cause := g.mistakeIn(o, args, given); cause != "" {
-			return arg, cause
+		case o.hasValue && len(args) == 0:
+			return arg, o.name + " needs a value"
+		case o.name == "COUNT" && count(args[0]) == 0:
+			return arg, "COUNT must be a positive integer"
 		}
 		given = append(given, o)
 		args = args[o.length(args):]
 	}
-	for i, o := range given {
-		if o.parent != nil && !slices.Contains(given[:i], o.parent) {
-			return o.name, o.name + " needs " + o.parent.name + " before it"
-		}
+	if o, cause := g.badCombination(given); o != nil {
+		return o.name, cause
 	}
-	return arg, "the option is not allowed here"
+	return arg, "the option is out of order, or not allowed here"
 }
 
 func notAnOption(arg string) string {
@@ -73,23 +74,24 @@ func notAnOption(arg string) string {
 	return "unknown option"
 }
 
-// mistakeIn returns "" if an option, with the arguments after it, may follow the given ones.
-func (g *grammar) mistakeIn(o *option, rest []string, given []*option) string {
-	for _, earlier := range given {
-		if earlier == o {
-			return o.name + " is given twice"
-		}
-		if g.conflict(earlier.name, o.name) {
-			return o.name + " cannot be combined with " + earlier.name
+// badCombination returns nil if each option may follow the earlier ones.
+func (g *grammar) badCombination(given []*option) (_ *option, cause string) {
+	for i, o := range given {
+		for _, earlier := range given[:i] {
+			if earlier == o {
+				return o, o.name + " is given twice"
+			}
+			if g.conflict(earlier.name, o.name) {
+				return o, o.name + " cannot be combined with " + earlier.name
+			}
 		}
 	}
-	switch {
-	case o.hasValue && len(rest) == 0:
-		return o.name + " needs a value"
-	case o.name == "COUNT" && count(rest[0]) == 0:
-		return "COUNT must be a positive integer"
+	for i, o := range given {
+		if o.parent != nil && !slices.Contains(given[:i], o.parent) {
+			return o, o.name + " is valid only after " + o.parent.name
+		}
 	}
-	return ""
+	return nil, ""
 }
 
 // count returns 0 for anything but a positive integer.

@@ -155,7 +155,7 @@ func (b *Bootstrap) Enter(ctx context.Context) error {
 	}
 	defer context.AfterFunc(ctx, b.cfg.Peers.Redial)() // interrupts a request to join
 	progress := newWaitLog(time.Now())
-	ports := newPortCheck(ctx, b.cfg.Connect)
+	ports := newPortCheck(ctx, b.cfg.Connect, b.cfg.Log)
 	defer ports.stop()
 	for round := 0; ; round++ {
 		_, addrs := b.discovered()

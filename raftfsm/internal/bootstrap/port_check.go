@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"sync"
 
@@ -17,14 +18,15 @@ type portCheck struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	connect peer.DialFunc
+	log     *slog.Logger
 	probes  sync.WaitGroup
 
-	mu    sync.Mutex // guards kinds
-	kinds map[string]portkind.Kind
+	mu     sync.Mutex       // guards probed
+	probed map[string]error // nil unless the address is known to be wrong
 }
 
-func newPortCheck(ctx context.Context, connect peer.DialFunc) *portCheck {
-	c := &portCheck{connect: connect, kinds: map[string]portkind.Kind{}}
+func newPortCheck(ctx context.Context, connect peer.DialFunc, log *slog.Logger) *portCheck {
+	c := &portCheck{connect: connect, log: log, probed: map[string]error{}}
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	return c
 }
@@ -35,23 +37,28 @@ func (c *portCheck) explain(silent map[string]error) {
 	defer c.mu.Unlock()
 	for addr, err := range silent {
 		failed, isNetwork := errors.AsType[*net.OpError](err)
-		switch kind, probed := c.kinds[addr]; {
+		switch wrong, probed := c.probed[addr]; {
 		case isNetwork && failed.Op == "dial":
-			delete(c.kinds, addr)
+			delete(c.probed, addr)
 		case !probed:
-			c.kinds[addr] = portkind.Unknown
+			c.probed[addr] = nil
 			c.probes.Go(func() { c.probe(addr) })
-		case kind != portkind.Unknown && kind != portkind.Peer:
-			silent[addr] = fmt.Errorf("this is %s, but join needs the peer port, by default the client port plus 10000", kind)
+		case wrong != nil:
+			silent[addr] = wrong
 		}
 	}
 }
 
 func (c *portCheck) probe(addr string) {
 	kind := portkind.Identify(c.ctx, c.connect, addr)
+	if kind == portkind.Unknown || kind == portkind.Peer {
+		return
+	}
+	wrong := fmt.Errorf("this is %s, but join needs the peer port, by default the client port plus 10000", kind)
+	c.log.Warn(addr + ": " + wrong.Error())
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.kinds[addr] = kind
+	c.probed[addr] = wrong
 }
 
 func (c *portCheck) stop() {

@@ -29,16 +29,31 @@ func compatibilityText(t *commands.Table) string {
 	w.WriteString("\n\nError messages match those of Redis. " +
 		"[DIFFERENCES.md](DIFFERENCES.md) covers the differences that apply to all commands.\n")
 	for _, group := range groups(all) {
-		fmt.Fprintf(&w, "\n## %s\n\n| command | supported | notes |\n|---|---|---|\n", group)
-		for _, c := range all {
-			if c.group == group {
-				s, note := b.judge(c.name)
-				fmt.Fprintf(&w, "| %s | %s | %s |\n", shown(c.name), statusWords[s], cell(note))
-			}
-		}
+		b.writeGroup(&w, group)
 	}
 	b.writeOwn(&w)
 	return w.String()
+}
+
+// writeGroup lists the commands without a note, and has a row for each of the others.
+func (b *book) writeGroup(w *strings.Builder, group string) {
+	var same, rows []string
+	for _, c := range ofRedis() {
+		switch s, note := b.judge(c.name); {
+		case c.group != group:
+		case s == offered && note == "":
+			same = append(same, shown(c.name))
+		default:
+			rows = append(rows, fmt.Sprintf("| %s | %s | %s |\n", shown(c.name), statusWords[s], cell(note)))
+		}
+	}
+	fmt.Fprintf(w, "\n## %s\n", group)
+	if len(same) > 0 {
+		fmt.Fprintf(w, "\nAs in Redis: %s.\n", strings.Join(same, ", "))
+	}
+	if len(rows) > 0 {
+		w.WriteString("\n| command | supported | notes |\n|---|---|---|\n" + strings.Join(rows, ""))
+	}
 }
 
 var statusWords = map[support]string{offered: "yes", differs: "differs", refused: "no", missing: "not yet"}

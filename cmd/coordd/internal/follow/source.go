@@ -2,6 +2,7 @@ package follow
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 
@@ -32,6 +33,9 @@ func (s Source) dial(ctx context.Context) (*remote.Conn, error) {
 	}
 	defer c.Close()
 	r, err := c.Call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", s.Master)
+	if errors.Is(err, remote.ErrUnknownCommand) {
+		return nil, fmt.Errorf("%s is not a Sentinel: give Sentinel's port, by default 26379, or leave out --from-master", c.Addr)
+	}
 	if err != nil {
 		return nil, err
 	}

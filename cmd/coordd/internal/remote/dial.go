@@ -39,7 +39,7 @@ func (o *Options) DialRedis(ctx context.Context) (*Conn, error) {
 	}
 	c, err := dialFirst(ctx, endpoints)
 	if errors.Is(err, syscall.ECONNREFUSED) && o.usesDefaultAddr() {
-		err = fmt.Errorf("%w; for coordd local, use coordd %s --addr %s:%s", err, o.command, defaultHost, LocalPort)
+		err = fmt.Errorf("%w; to reach coordd local, add its address, as in coordd status --addr %s:%s", err, defaultHost, LocalPort)
 	}
 	return c, err
 }

@@ -141,14 +141,17 @@ func (e endpoint) withTLSHint(err error) error {
 
 // explainPort names the kind of port if a connection or login has failed because of it.
 func (e endpoint) explainPort(ctx context.Context, err error) error {
-	if Code(err) != "" || errors.Is(err, syscall.ECONNREFUSED) {
+	if Code(err) != "" || !portkind.MayExplain(err) {
 		return err
 	}
 	switch kind := portkind.Identify(ctx, new(net.Dialer).DialContext, e.addr); kind {
 	case portkind.Peer:
 		return fmt.Errorf("%s is %s, but this command needs the client port, by default 10000 lower", e.addr, kind)
 	case portkind.HTTP, portkind.DNS:
-		return fmt.Errorf("%s is %s, but this command needs the client port, by default %s: %w", e.addr, kind, defaultPort, err)
+		if kind == portkind.HTTP && !errors.Is(err, resp.ErrMalformed) { // a TLS error, which the client port may repeat
+			return fmt.Errorf("%s is %s, but this command needs the client port; also, %w", e.addr, kind, err)
+		}
+		return fmt.Errorf("%s is %s, which does not speak the Redis protocol; this command needs the client port, by default %s", e.addr, kind, defaultPort)
 	case portkind.TLSClient:
 		if e.tls == nil {
 			return fmt.Errorf("%s is %s, which needs --tls or rediss://", e.addr, kind)

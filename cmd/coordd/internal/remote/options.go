@@ -50,14 +50,12 @@ type Options struct {
 	// another server, such as the source of an import.
 	envAddr, envPassword string
 
-	command    string // the subcommand that has these flags
 	host, port string // redis-cli's -h and -p
 	ownLogin   bool   // see WithLogin
 }
 
 // AddFlags binds o to the shared flags and environment variables.
 func (o *Options) AddFlags(flags *pflag.FlagSet) {
-	o.command = flags.Name()
 	o.envAddr = os.Getenv("COORDD_ADDR")
 	o.envPassword = cmp.Or(os.Getenv("COORDD_PASSWORD"), os.Getenv("REDISCLI_AUTH"))
 	flags.StringVar(&o.Addr, "addr", "", "a node as `HOST:PORT` or a redis:// or rediss:// URL; a comma-separated list is tried in order (default $COORDD_ADDR or 127.0.0.1:6379)")
@@ -187,6 +185,9 @@ func parseAddr(text string) (*url.URL, error) {
 		text = "redis://" + text
 	}
 	u, err := url.Parse(text)
+	if err == nil && strings.HasPrefix(u.Scheme, "http") {
+		return nil, errors.New("the URL names an HTTP port; it must have the form HOST:PORT, with the client port")
+	}
 	if err != nil || strings.Trim(u.Host, "0123456789") == "" || u.Scheme != "redis" && u.Scheme != "rediss" {
 		return nil, fmt.Errorf("%s must have the form HOST:PORT or redis[s]://[USER:PASSWORD@]HOST:PORT", what)
 	}

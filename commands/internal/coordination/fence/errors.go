@@ -13,9 +13,9 @@ func errFenced(token, newest uint64, name string) resp.Reply {
 	return resp.Error(fmt.Sprintf("FENCED token %d is older than %d, the newest seen for %s", token, newest, errs.Printable(name)))
 }
 
-// errNoLock is the reply for a name that has neither a holder nor a record.
-func errNoLock(token uint64, name string) resp.Reply {
-	return resp.Error(fmt.Sprintf("FENCED token %d does not hold the lock %s, which has expired or does not exist", token, errs.Printable(name)))
+// errNotHeld is the reply for a token that holds nothing, under a name without a record.
+func errNotHeld(token uint64, name string) resp.Reply {
+	return resp.Error(fmt.Sprintf("FENCED token %d does not hold the lock %s: it has expired or does not exist", token, errs.Printable(name)))
 }
 
 // errFencedUnknown is the reply for a name without a record, up to feature version 5.

@@ -28,8 +28,8 @@ func Check(tx *store.Tx, name string, token uint64) (refusal resp.Reply) {
 	case holds:
 	case recorded == 0 && tx.FeatureVersion() < store.FeatureV6:
 		return errFencedUnknown(token, name)
-	case newest == 0:
-		return errNoLock(token, name)
+	case recorded == 0:
+		return errNotHeld(token, name)
 	case token > newest || exclusive:
 		return errFencedForeign(token, name)
 	}
