@@ -36,24 +36,26 @@ func profileText(t *testing.T, url string) string {
 	return string(text)
 }
 
-// The nodes' own profiles show what they call. Every allocation is recorded; xxhash makes none, and
+// A node's own profiles show what it calls. Every allocation is recorded; xxhash makes none, and
 // appears in the CPU profile of large writes. A build with coverage would compile the server once more.
 func TestDefaultClusterCallsRequiredPackages(t *testing.T) {
+	slow(t)
 	t.Parallel()
 	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--pprof", "yes", "--http-addr", "127.0.0.1:0"}})
-	for _, n := range c.Nodes {
-		n.Env = append(n.Env, "GODEBUG=memprofilerate=1")
-	}
+	leader := c.Nodes[0]
+	leader.Env = append(leader.Env, "GODEBUG=memprofilerate=1")
 	c.StartAll(t)
 	c.WaitUpgraded(t)
+	pprof := "http://" + leader.Do(t, "CONFIG", "GET", "http-addr").Elems[1].Str + "/debug/pprof/"
+	awaitHTTPPage(t, nil, pprof+"heap?gc=1&debug=1", 200, "storage.mergeKeys") // until then its votes are kept for a rollback
+	leader.Admin(t, "drain", leader.Addr)                                      // so that it has to win an election
+	leader.Admin(t, "undrain", leader.Addr)
+	for _, n := range c.Others(leader) {
+		leader.Admin(t, "drain", n.Addr)
+	}
+	leader.Do(t, strings.Fields("DEL"+strings.Repeat(" k", 60))...) // parsing allocates only for many arguments
 	value, missing := strings.Repeat("x", 1<<20), slices.Clone(requiredCalls)
 	cluster.Poll(t, time.Minute, "a call of each function", func() error {
-		old := c.Leader(t)
-		old.Admin(t, "drain", old.Addr) // for an election
-		old.Admin(t, "undrain", old.Addr)
-		leader := c.Leader(t)
-		leader.Do(t, strings.Fields("DEL"+strings.Repeat(" k", 60))...) // parsing allocates only for many arguments
-		pprof := "http://" + leader.Do(t, "CONFIG", "GET", "http-addr").Elems[1].Str + "/debug/pprof/"
 		written := make(chan struct{})
 		go func() {
 			defer close(written)

@@ -18,6 +18,8 @@ var confBucket = []byte("conf")
 
 // stableFile is a valueStore on a file of either format.
 type stableFile struct {
+	location location // of a keyedStore
+
 	mu    sync.RWMutex // guards store
 	store valueStore   // a keyedStore or a *recordStore
 }
@@ -33,11 +35,15 @@ func openStableFile(path string) (*stableFile, error) {
 	if err := records.Close(); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	found, err := locate(path)
+	if err != nil {
+		return nil, err
+	}
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{Timeout: time.Second})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return &stableFile{store: keyedStore{db}}, nil
+	return &stableFile{location: found, store: keyedStore{db}}, nil
 }
 
 func (f *stableFile) Get(key []byte) ([]byte, error) {
@@ -62,7 +68,7 @@ func (f *stableFile) Close() error {
 // groups may be running. fatal is called when it fails or hangs; the store is then unusable.
 func (db *StableDB) Upgrade(descriptors *Descriptors, fatal func(error)) {
 	f := db.file
-	if f == nil || !Exists(db.path) { // a node that has lost its directory cannot reopen the file
+	if f == nil || f.location.check() != nil { // a node that has lost its directory cannot reopen the file
 		return
 	}
 	f.mu.Lock()

@@ -94,17 +94,23 @@ func TestVotesSurviveTheUpgrade(t *testing.T) {
 	}
 }
 
-func TestUpgradeDoesNotReplaceALostFile(t *testing.T) {
-	dir := t.TempDir()
-	db := openTestStable(t, dir)
-	if err := os.Remove(db.path); err != nil {
-		t.Fatal(err)
-	}
-	db.Upgrade(nil, func(err error) { t.Error(err) })
-	castVote(t, db, 0, 3)
-	requireVotes(t, db, 1, 3)
-	if Exists(db.path) {
-		t.Error("the next start would find a file without the votes")
+// The node stays up for a backup, and goes on voting in the file that it has open.
+func TestUpgradeSparesALostFile(t *testing.T) {
+	for _, replaced := range []bool{false, true} {
+		dir := t.TempDir()
+		db := openTestStable(t, dir)
+		if err := os.Remove(db.path); err != nil {
+			t.Fatal(err)
+		}
+		if replaced {
+			closeStable(t, openTestStable(t, dir))
+		}
+		db.Upgrade(nil, func(err error) { t.Error(err) })
+		castVote(t, db, 0, 3)
+		requireVotes(t, db, 1, 3)
+		if Exists(db.path) != replaced {
+			t.Error("the next start would find a file without the votes")
+		}
 	}
 }
 

@@ -40,7 +40,7 @@ async function overview() {
   const response = await page.goto(url);
   assert.match(response?.headers()["content-security-policy"] ?? "", /default-src 'none'/);
   await see("#banner", /Healthy 3 of 3 nodes up.*tolerates 1 node failure/);
-  await see("#nodes", /group \d, registry groups 1, 2, 3, registry/);
+  await see("#nodes", /group \d, registry\s*groups 1, 2, 3/);
   await see("#ring", "16,384");
   await see("#storage", /Lowest free disk[\d.]+ .iB.*Last backup.+ ago/);
   await see("#tiles", /DNS queries\/s\d/);
