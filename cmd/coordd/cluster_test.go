@@ -32,7 +32,7 @@ func TestClusterDrain(t *testing.T) {
 		awaitClusterOutput(t, "NOPERM", a, action.name, a.Addr(), "--user", "app", "--password", "-pw")
 	}
 	awaitClusterOutput(t, "takes one NODE", a, "drain")
-	awaitClusterOutput(t, "Unknown node nobody", a, "drain", "nobody")
+	awaitClusterOutput(t, "Unknown node nobody (give the ID or the client address", a, "drain", "nobody")
 	awaitClusterOutput(t, a.Server().ID()+" is drained", b, "drain", a.Addr())
 	testwait.Until(t, "the other node leads", b.Server().IsLeader)
 	awaitClusterOutput(t, "last eligible node", a, "drain", b.Server().PeerAddr())

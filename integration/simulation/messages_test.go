@@ -116,6 +116,20 @@ func TestFailuresNameALostQuorum(t *testing.T) {
 	})
 }
 
+func TestIgnoredGroupsSettingIsLogged(t *testing.T) {
+	simulate(t, 1, "", func(t *testing.T, c *sim.Cluster) {
+		n := c.Nodes[0]
+		for _, flags := range [][]string{nil, {"--groups", "3"}} {
+			n.Args = append(n.Args, flags...)
+			n.Restart(t)
+			n.WaitReady(t)
+			if advised := strings.Contains(n.Log(), "run coordd cluster reshard"); advised != (flags != nil) {
+				t.Errorf("flags %q: advice to reshard is %v", flags, advised)
+			}
+		}
+	})
+}
+
 func TestEveryListedQueueItemCanBeRemoved(t *testing.T) {
 	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
 		conn := connect(t, c.Nodes[0])

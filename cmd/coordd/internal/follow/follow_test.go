@@ -175,6 +175,7 @@ func TestSourceFailover(t *testing.T) {
 	}
 	sentinel := startRedis(t, config, "--sentinel")
 	start(t, sentinel.addr, target.addr).wantError("--from-master")
+	start(t, master.addr, target.addr, func(c *Config) { c.Source.Master = "m" }).wantError("is not a Sentinel")
 	j := start(t, sentinel.addr, target.addr, func(c *Config) { c.Source.Master = "m" }).following()
 
 	sentinel.do("SENTINEL REMOVE m; SENTINEL MONITOR m " + hostPort + " 1") // rediscovers the replicas

@@ -38,10 +38,14 @@ func (o *Options) DialRedis(ctx context.Context) (*Conn, error) {
 		return nil, err
 	}
 	c, err := dialFirst(ctx, endpoints)
+	return c, o.withLocalHint(err)
+}
+
+func (o *Options) withLocalHint(err error) error {
 	if errors.Is(err, syscall.ECONNREFUSED) && o.usesDefaultAddr() {
-		err = fmt.Errorf("%w; to reach coordd local, add its address, as in coordd status --addr %s:%s", err, defaultHost, LocalPort)
+		return fmt.Errorf("%w; to reach coordd local, add its address, as in coordd status --addr %s:%s", err, defaultHost, LocalPort)
 	}
-	return c, err
+	return err
 }
 
 // DialOther is DialRedis for servers that were discovered. It logs in to the first of addrs

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http/httptest"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -101,6 +102,25 @@ func TestDialNamesTheCause(t *testing.T) {
 	go cancel()
 	if _, err := conn.Call("BLPOP", "never", "0"); !errors.Is(err, context.Canceled) {
 		t.Errorf("after cancel: %v", err)
+	}
+}
+
+// It does not dial, because the default port may belong to another program.
+func TestOnlyARefusedDefaultAddressSuggestsLocal(t *testing.T) {
+	for _, c := range []struct {
+		args string
+		err  error
+		want bool
+	}{
+		{"", syscall.ECONNREFUSED, true},
+		{"", syscall.ETIMEDOUT, false},
+		{"--addr a:1", syscall.ECONNREFUSED, false},
+		{"-p 7002", syscall.ECONNREFUSED, false},
+	} {
+		err := parse(t, c.args).withLocalHint(c.err)
+		if !errors.Is(err, c.err) || strings.Contains(err.Error(), "--addr 127.0.0.1:7001") != c.want {
+			t.Errorf("%+v: got %v", c, err)
+		}
 	}
 }
 
