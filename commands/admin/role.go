@@ -47,12 +47,12 @@ func (a *admin) time(*commands.Client, []string) resp.Reply {
 // role answers in the form for a master on the leader of the first group of
 // keys, and in that for a replica elsewhere.
 func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
-	if a.reportsMaster(c) && !a.hasLeader() {
+	st, asMaster := a.actualStatus(c), a.reportsMaster(c)
+	if asMaster && !st.hasLeader() {
 		return errNoRole
 	}
-	st := a.statusFor(c)
 	offset := int64(st.Offset)
-	if !st.Leads {
+	if !st.Leads && !asMaster {
 		link := "connected"
 		if st.LeaderAddr == "" {
 			link = "connect"
@@ -75,8 +75,7 @@ func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
 // packages of all releases would otherwise stay with a node that is cut off.
 var errNoRole = resp.Error("CLUSTERDOWN no leader is in contact with this node, or it is still catching up")
 
-func (a *admin) hasLeader() bool {
-	st := a.Cluster.Status(false)
+func (st Status) hasLeader() bool {
 	following := st.LeaderAddr != "" && !st.LeaderLink.Syncing
 	return st.Leads || following
 }

@@ -10,11 +10,16 @@ type ScopedView interface {
 
 func (a *admin) standalone(c *commands.Client) bool { return a.Standalone != nil && a.Standalone(c) }
 
-func (a *admin) statusFor(c *commands.Client) Status {
+func (a *admin) actualStatus(c *commands.Client) Status {
 	if a.Scoped != nil && c.Scope() != nil {
 		return a.Scoped.Status(c.TLS())
 	}
-	status := a.Cluster.Status(c.TLS())
+	return a.Cluster.Status(c.TLS())
+}
+
+// statusFor applies the setting report-role.
+func (a *admin) statusFor(c *commands.Client) Status {
+	status := a.actualStatus(c)
 	status.Leads = status.Leads || a.reportsMaster(c)
 	return status
 }
