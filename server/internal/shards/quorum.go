@@ -18,6 +18,7 @@ func (r *Raft) LostQuorum() string {
 	return r.lostQuorumOf(Registry)
 }
 
+// lostQuorumOf only words an error. Unlike topology.View.LacksQuorum, it does not wait for ring.DownAfter.
 func (r *Raft) lostQuorumOf(id int) string {
 	if r.HasLeader(id) {
 		return ""
