@@ -100,7 +100,8 @@ func ownImport(from, to string, test bool) string {
 	if a == "raftfsm" && (to == "internal/testhook" || to == "internal/portkind" || to == "internal/simnet" && (test || strings.HasSuffix(from, "test"))) {
 		return ""
 	}
-	if (to == "internal/resputil" || to == "internal/usage" || to == "internal/once" || to == "internal/defaultuser") && within(a, "commands") {
+	forCommands := []string{"internal/resputil", "internal/syntax", "internal/usage", "internal/once", "internal/defaultuser"}
+	if slices.Contains(forCommands, to) && within(a, "commands") {
 		return ""
 	}
 	if to == "internal/varint" && a == "store" || to == "internal/atomicfile" && a == "raftfsm" {

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"coordd/commands"
+	"coordd/internal/syntax"
 	"coordd/resp"
 )
 
@@ -14,9 +15,9 @@ func doc(t *commands.Table, s *commands.Spec) resp.Reply {
 		resp.Bulk("group"), resp.Bulk(t.GroupOf(s)),
 	}
 	if s.Syntax != "" {
-		list := parseSyntax(s.Syntax)
-		if list[0].kind == "string" && s.Keys.First == 1 && s.Flags&commands.NotKeys == 0 {
-			list[0].kind = "key" // that of a lock is called its name
+		list := syntax.Parse(s.Syntax)
+		if list[0].Kind == "string" && s.Keys.First == 1 && s.Flags&commands.NotKeys == 0 {
+			list[0].Kind = "key" // that of a lock is called its name
 		}
 		d = append(d, resp.Bulk("arguments"), arguments(list))
 	}
@@ -31,25 +32,25 @@ func doc(t *commands.Table, s *commands.Spec) resp.Reply {
 }
 
 // arguments renders a list of arguments as COMMAND DOCS does.
-func arguments(list []argument) resp.Reply {
+func arguments(list []syntax.Argument) resp.Reply {
 	out := make([]resp.Reply, len(list))
 	for i, a := range list {
-		m := []resp.Reply{resp.Bulk("name"), resp.Bulk(a.name), resp.Bulk("type"), resp.Bulk(a.kind)}
-		if a.token != "" {
-			m = append(m, resp.Bulk("token"), resp.Bulk(a.token))
+		m := []resp.Reply{resp.Bulk("name"), resp.Bulk(a.Name), resp.Bulk("type"), resp.Bulk(a.Kind)}
+		if a.Token != "" {
+			m = append(m, resp.Bulk("token"), resp.Bulk(a.Token))
 		}
 		var flags []string
-		if a.optional {
+		if a.Optional {
 			flags = append(flags, "optional")
 		}
-		if a.multiple {
+		if a.Multiple {
 			flags = append(flags, "multiple")
 		}
 		if flags != nil {
 			m = append(m, resp.Bulk("flags"), resp.Set(simples(flags)...))
 		}
-		if a.parts != nil {
-			m = append(m, resp.Bulk("arguments"), arguments(a.parts))
+		if a.Parts != nil {
+			m = append(m, resp.Bulk("arguments"), arguments(a.Parts))
 		}
 		out[i] = resp.Map(m...)
 	}

@@ -17,7 +17,7 @@ const (
 	limitsName = "coordd.changes-limits" // see Limits
 )
 
-var changesUsage = usage.Command{Name: "changes", Syntax: "KEY key | PREFIX prefix FROM cursor [COUNT count] [BLOCK ms]"}
+var changesUsage = usage.New("changes", "<KEY key | PREFIX prefix> FROM cursor [COUNT count] [BLOCK ms]")
 
 var readSpec = commands.Spec{
 	Name: readName, Arity: 5, Flags: commands.Read | commands.Internal | commands.SinceV2, Since: "coordd", Data: readPage,

@@ -22,7 +22,7 @@ type Resharder interface {
 	Status() (any, error)
 }
 
-var reshardUsage = usage.Command{Name: "cluster|reshard", Syntax: "<PLAN groups | START groups | CANCEL | STATUS>"}
+var reshardUsage = usage.New("cluster|reshard", "<PLAN groups | START groups | CANCEL | STATUS>")
 
 // resharding returns the commands that need Config.Resharder.
 func (c *cluster) resharding() []commands.Spec {

@@ -22,13 +22,17 @@ func errNoLease(id string) resp.Reply {
 	return resp.Error("NOLEASE lease " + id + " has ended or never existed")
 }
 
+var (
+	grantUsage = usage.New("lease|grant", "ttl-ms [NAME text]")
+	listUsage  = usage.New("lease|list", "cursor [COUNT count]")
+)
+
 // errSyntax is the reply to invalid options of a subcommand.
-func (h *handlers) errSyntax(tx *store.Tx, args []string) resp.Reply {
-	spec := h.Table().LookupSub("lease", args[1])
+func errSyntax(tx *store.Tx, command *usage.Command, args []string) resp.Reply {
 	if tx.FeatureVersion() < store.FeatureV6 {
-		return resp.Error("ERR syntax error: use LEASE " + strings.ToUpper(args[1]) + " " + spec.Syntax)
+		return resp.Error("ERR syntax error: use LEASE " + strings.ToUpper(args[1]) + " " + command.Syntax)
 	}
-	return usage.Command{Name: spec.Name, Syntax: spec.Syntax}.SyntaxError(args)
+	return command.SyntaxError(args)
 }
 
 func errNotAttachable(command string) resp.Reply {

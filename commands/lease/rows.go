@@ -42,7 +42,7 @@ func Commands(cfg Config) commands.Group {
 		{Name: "lease", Arity: -2, Flags: commands.SinceV2, Summary: "Keeps keys, members, locks and reservations alive with one renewal."},
 		{
 			Name: "lease|grant", Arity: -3, Flags: commands.Write | commands.Fast | direct, Traits: trait.Lease | trait.GrantsLease | trait.Keyless, Data: h.grant,
-			Syntax: "ttl-ms [NAME text]", Summary: "Creates a lease and returns its ID.",
+			Syntax: grantUsage.Syntax, Summary: "Creates a lease and returns its ID.",
 		},
 		{
 			Name: "lease|renew", Arity: 3, Flags: commands.Write | commands.Fast | byID, Traits: trait.Lease | trait.Renews, Keys: id, Data: h.renew,
@@ -59,7 +59,7 @@ func Commands(cfg Config) commands.Group {
 		},
 		{
 			Name: "lease|list", Arity: -3, Flags: commands.Read | commands.NonDeterministic | direct, Traits: trait.Listing | trait.Lease | trait.Keyless, Data: h.list,
-			Syntax: "cursor [COUNT count]", Summary: "Iterates over the leases.",
+			Syntax: listUsage.Syntax, Summary: "Iterates over the leases.",
 		},
 		{
 			Name: "lease|do", Arity: -5, Flags: commands.Write | commands.Movable | commands.SinceV2, Traits: trait.LeaseDo | trait.Lease, Keys: keysOfDo, Data: h.do,
@@ -115,7 +115,7 @@ func (h *handlers) grant(tx *store.Tx, args []string) resp.Reply {
 	switch options := args[3:]; {
 	case len(options) == 0:
 	case len(options) != 2 || !strings.EqualFold(options[0], "NAME"):
-		return h.errSyntax(tx, args)
+		return errSyntax(tx, grantUsage, args)
 	case len(options[1]) > maxNameBytes:
 		return errName
 	default:
@@ -196,7 +196,7 @@ func (h *handlers) list(tx *store.Tx, args []string) resp.Reply {
 	count := int64(defaultCount)
 	if options := args[3:]; len(options) > 0 {
 		if len(options) != 2 || !strings.EqualFold(options[0], "COUNT") {
-			return h.errSyntax(tx, args)
+			return errSyntax(tx, listUsage, args)
 		}
 		if count, _ = commands.ParseInt(options[1]); count <= 0 {
 			return errCount

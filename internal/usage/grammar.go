@@ -3,6 +3,8 @@ package usage
 import (
 	"slices"
 	"strings"
+
+	"coordd/internal/syntax"
 )
 
 // grammar is what a line of syntax says about a command's options.
@@ -31,47 +33,49 @@ func (o *option) length(rest []string) int {
 	return 0
 }
 
-// bracket is the state of parse within [ ] or < >, or outside all.
-type bracket struct {
-	parent       *option
-	last         *option  // of the current alternative, or nil
-	alternatives []string // the first option of each
-}
-
-// parse takes a syntax in the notation of Redis's documentation.
-func parse(syntax string) *grammar {
-	g, open := &grammar{}, []*bracket{{}}
-	spaced := strings.NewReplacer("[", " [ ", "<", " [ ", "]", " ] ", ">", " ] ").Replace(syntax)
-	for word := range strings.FieldsSeq(spaced) {
-		switch b := open[len(open)-1]; {
-		case word == "[":
-			open = append(open, &bracket{parent: b.last})
-		case word == "]":
-			open = open[:len(open)-1]
-		case word == "|":
-			b.last = nil
-		case word[0] >= 'A' && word[0] <= 'Z':
-			g.add(b, word)
-		case len(g.options) == 0:
-			g.operands++
-		case word == "...":
-			g.options[len(g.options)-1].hasList = true
-		default:
-			g.options[len(g.options)-1].hasValue = true
+// addSequence adds arguments that follow each other. An optional one depends on the required option before it.
+func (g *grammar) addSequence(list []syntax.Argument, parent *option) {
+	var required *option
+	for _, a := range list {
+		if a.Optional {
+			g.add(a, required)
+			continue
+		}
+		g.add(a, parent)
+		if a.Token != "" {
+			required = g.find(a.Token)
 		}
 	}
-	return g
 }
 
-func (g *grammar) add(b *bracket, name string) {
-	if b.last == nil {
-		for _, other := range b.alternatives {
-			g.conflicts = append(g.conflicts, Conflict{other, name})
-		}
-		b.alternatives = append(b.alternatives, name)
+func (g *grammar) add(a syntax.Argument, parent *option) {
+	switch {
+	case a.Token != "":
+		hasList := slices.ContainsFunc(a.Parts, func(part syntax.Argument) bool { return part.Multiple })
+		g.options = append(g.options, &option{name: a.Token, parent: parent, hasValue: a.Kind != "pure-token", hasList: hasList})
+	case a.Kind == "oneof":
+		g.addAlternatives(a.Parts, parent)
+	case a.Kind == "block":
+		g.addSequence(a.Parts, parent)
+	case len(g.options) == 0:
+		g.operands++
 	}
-	b.last = &option{name: name, parent: b.parent}
-	g.options = append(g.options, b.last)
+}
+
+func (g *grammar) addAlternatives(list []syntax.Argument, parent *option) {
+	for i, a := range list {
+		g.add(a, parent)
+		for _, earlier := range list[:i] {
+			g.conflicts = append(g.conflicts, Conflict{firstToken(earlier), firstToken(a)})
+		}
+	}
+}
+
+func firstToken(a syntax.Argument) string {
+	if a.Token == "" && a.Kind == "block" {
+		return firstToken(a.Parts[0])
+	}
+	return a.Token
 }
 
 // find returns nil if there is no such option. Like the parsers, it folds only ASCII letters.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"coordd/internal/resputil"
+	"coordd/internal/syntax"
 	"coordd/resp"
 )
 
@@ -18,27 +19,32 @@ const maxShown = 128
 
 // Command is a row of the command table.
 type Command struct {
-	Name   string // "container|sub" for a subcommand
-	Syntax string
-	// Conflicts are options that exclude each other, although Syntax does not show them as alternatives.
-	Conflicts []Conflict
+	Syntax  string
+	name    string
+	grammar grammar
+}
+
+// New takes the name "container|sub" for a subcommand. conflicts are options that exclude each other, although
+// the syntax does not show them as alternatives.
+func New(name, line string, conflicts ...Conflict) *Command {
+	c := &Command{Syntax: line, name: name, grammar: grammar{conflicts: slices.Clone(conflicts)}}
+	c.grammar.addSequence(syntax.Parse(line), nil)
+	return c
 }
 
 // Conflict is a pair of options.
 type Conflict [2]string
 
 // Error returns an error reply that ends with the command's syntax.
-func (c Command) Error(text string) resp.Reply {
-	name := strings.ToUpper(strings.ReplaceAll(c.Name, "|", " "))
+func (c *Command) Error(text string) resp.Reply {
+	name := strings.ToUpper(strings.ReplaceAll(c.name, "|", " "))
 	return resp.Error(text + "; usage: " + name + " " + c.Syntax)
 }
 
 // SyntaxError returns the reply to a call whose options are invalid. args begins with the command's name.
-func (c Command) SyntaxError(args []string) resp.Reply {
-	g := parse(c.Syntax)
-	g.conflicts = append(g.conflicts, c.Conflicts...)
-	first := 1 + strings.Count(c.Name, "|") + g.operands
-	arg, cause := g.firstMistake(args[min(first, len(args)):])
+func (c *Command) SyntaxError(args []string) resp.Reply {
+	first := 1 + strings.Count(c.name, "|") + c.grammar.operands
+	arg, cause := c.grammar.firstMistake(args[min(first, len(args)):])
 	shown := resputil.OneLine(arg[:min(len(arg), maxShown)])
 	return c.Error("ERR syntax error at '" + shown + "': " + cause)
 }

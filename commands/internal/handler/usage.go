@@ -14,7 +14,7 @@ import (
 // version 6 on. The commands must not run other commands.
 func WithUsage(specs []core.Spec, conflicts ...usage.Conflict) []core.Spec {
 	for i, spec := range specs {
-		command := usage.Command{Name: spec.Name, Syntax: spec.Syntax, Conflicts: conflicts}
+		command := usage.New(spec.Name, spec.Syntax, conflicts...)
 		specs[i].Data = func(tx *store.Tx, args []string) resp.Reply {
 			reply := spec.Data(tx, args)
 			isSyntaxError := reply.IsError() && strings.HasPrefix(reply.Str, errs.Syntax.Str)

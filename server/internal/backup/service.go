@@ -110,7 +110,7 @@ func (s *Service) writeBackup(w io.Writer) error {
 	})
 }
 
-var dumpAllUsage = usage.Command{Name: "dumpall", Syntax: "STREAM"}
+var dumpAllUsage = usage.New("dumpall", "STREAM")
 
 // Specs returns DUMPALL, and the part of Redis's replication protocol that redis-cli --rdb uses.
 func (s *Service) Specs() commands.Group {

@@ -28,7 +28,7 @@ var Specs = handler.WithUsage([]core.Spec{
 	},
 	{
 		Name: "pickmark", Arity: -4, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: pickMark,
-		Syntax:  "pool member DOWN [PX ms] | UP",
+		Syntax:  "pool member <DOWN [PX ms] | UP>",
 		Summary: "Marks a pool member DOWN, optionally with a timeout, or UP again.",
 	},
 	{

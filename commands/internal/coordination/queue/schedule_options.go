@@ -12,10 +12,8 @@ import (
 	"coordd/store"
 )
 
-var scheduleUsage = usage.Command{
-	Name:   "schedule",
-	Syntax: "list item <DELAY ms | AT unix-time-milliseconds | CRON expression [TZ zone]> [EVERY ms] [ID id] [SKIPIFPENDING]",
-}
+var scheduleUsage = usage.New("schedule",
+	"list item <DELAY ms | AT unix-time-milliseconds | CRON expression [TZ zone]> [EVERY ms] [ID id] [SKIPIFPENDING]")
 
 // scheduleHead is the number of arguments before the options of SCHEDULE.
 const scheduleHead = 3

@@ -70,7 +70,7 @@ func memberAt(tx *store.Tx, key, m string, changing bool) (c handler.ExpiringMem
 	return of, refusal
 }
 
-var expireMemberUsage = usage.Command{Name: "expiremember", Syntax: "key member delay [S | MS]"}
+var expireMemberUsage = usage.New("expiremember", "key member delay [S | MS]")
 
 func expireMember(tx *store.Tx, args []string) resp.Reply {
 	unit := int64(1000)

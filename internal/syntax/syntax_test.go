@@ -1,4 +1,4 @@
-package admin
+package syntax
 
 import (
 	"strings"
@@ -7,25 +7,25 @@ import (
 
 // show writes a parsed syntax in a form that tells optional (?), repeated (+),
 // alternatives (a/b) and blocks {a b} apart.
-func show(list []argument) string {
+func show(list []Argument) string {
 	texts := make([]string, len(list))
 	for i, a := range list {
-		text := a.name
+		text := a.Name
 		switch {
-		case a.kind == "pure-token":
-			text = a.token
-		case a.kind == "oneof":
-			text = "(" + strings.ReplaceAll(show(a.parts), " ; ", "/") + ")"
-		case a.kind == "block":
-			text = "{" + strings.ReplaceAll(show(a.parts), " ; ", " ") + "}"
+		case a.Kind == "pure-token":
+			text = a.Token
+		case a.Kind == "oneof":
+			text = "(" + strings.ReplaceAll(show(a.Parts), " ; ", "/") + ")"
+		case a.Kind == "block":
+			text = "{" + strings.ReplaceAll(show(a.Parts), " ; ", " ") + "}"
 		}
-		if a.token != "" && a.kind != "pure-token" {
-			text = a.token + "=" + text
+		if a.Token != "" && a.Kind != "pure-token" {
+			text = a.Token + "=" + text
 		}
-		if a.multiple {
+		if a.Multiple {
 			text += "+"
 		}
-		if a.optional {
+		if a.Optional {
 			text += "?"
 		}
 		texts[i] = text
@@ -33,7 +33,7 @@ func show(list []argument) string {
 	return strings.Join(texts, " ; ")
 }
 
-func TestParseSyntax(t *testing.T) {
+func TestParse(t *testing.T) {
 	for syntax, want := range map[string]string{
 		"":                                     "",
 		"key":                                  "key",
@@ -54,28 +54,8 @@ func TestParseSyntax(t *testing.T) {
 		"numkeys key [key ...] <LEFT|RIGHT>":   "numkeys ; key+ ; (LEFT/RIGHT)",
 		"key [member ...]":                     "key ; member+?",
 	} {
-		if got := show(parseSyntax(syntax)); got != want {
+		if got := show(Parse(syntax)); got != want {
 			t.Errorf("%q: %s, want %s", syntax, got, want)
-		}
-	}
-}
-
-// Every row's syntax is one that can be read: no word of it is lost, and
-// brackets close.
-func TestEverySyntaxParses(t *testing.T) {
-	table := newRig(t).Table
-	words := func(s string) int {
-		return len(strings.FieldsFunc(s, func(c rune) bool { return strings.ContainsRune(" []<>|.", c) }))
-	}
-	for _, s := range table.All() {
-		for _, spec := range append(table.Subs(s.Name), s) {
-			if strings.Count(spec.Syntax, "[") != strings.Count(spec.Syntax, "]") || strings.Count(spec.Syntax, "<") != strings.Count(spec.Syntax, ">") {
-				t.Errorf("%s: brackets of %q", spec.Name, spec.Syntax)
-			}
-			list := parseSyntax(spec.Syntax)
-			if (words(spec.Syntax) == 0) != (len(list) == 0) {
-				t.Errorf("%s: %q gives %s", spec.Name, spec.Syntax, show(list))
-			}
 		}
 	}
 }

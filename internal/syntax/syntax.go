@@ -1,41 +1,42 @@
-package admin
+// Package syntax parses the one-line syntax of a command, for COMMAND DOCS and for error messages.
+package syntax
 
 import (
 	"slices"
 	"strings"
 )
 
-// argument is one argument of a command, or a group of them.
-type argument struct {
-	name  string
-	token string // the word that the client writes before it, or alone
-	kind  string // "key", "pattern", "string", "integer", "double", "unix-time", "pure-token", "oneof" or "block"
+// Argument is one argument of a command, or a group of them.
+type Argument struct {
+	Name  string
+	Token string // the word that the client writes before it, or alone
+	Kind  string // "key", "pattern", "string", "integer", "double", "unix-time", "pure-token", "oneof" or "block"
 
-	optional, multiple bool
-	parts              []argument // of a oneof or a block
+	Optional, Multiple bool
+	Parts              []Argument // of a oneof or a block
 }
 
-// parseSyntax reads the Syntax of a Spec, which is written as in Redis's
+// Parse reads the Syntax of a commands.Spec, which is written as in Redis's
 // documentation: words in lower case stand for values, other words for
-// themselves; [a] may be left out; a | b, or <a | b>, is one of them; and
+// themselves; [a] may be left out; <a | b> is one of them; and
 // "a [a ...]" is one a or more.
-func parseSyntax(text string) []argument {
+func Parse(text string) []Argument {
 	spaced := strings.NewReplacer("[", " [ ", "]", " ] ", "<", " < ", ">", " > ", "|", " | ").Replace(text)
-	p := &syntaxParser{words: strings.Fields(spaced)}
+	p := &parser{words: strings.Fields(spaced)}
 	return p.sequence()
 }
 
-type syntaxParser struct{ words []string }
+type parser struct{ words []string }
 
 // next looks at the next word, "" at the end.
-func (p *syntaxParser) next() string {
+func (p *parser) next() string {
 	if len(p.words) == 0 {
 		return ""
 	}
 	return p.words[0]
 }
 
-func (p *syntaxParser) take() string {
+func (p *parser) take() string {
 	w := p.words[0]
 	p.words = p.words[1:]
 	return w
@@ -43,8 +44,8 @@ func (p *syntaxParser) take() string {
 
 // sequence reads arguments until a bracket closes, an alternative begins, or
 // the text ends.
-func (p *syntaxParser) sequence() []argument {
-	list := []argument{}
+func (p *parser) sequence() []Argument {
+	list := []Argument{}
 	for {
 		switch w := p.next(); w {
 		case "", "]", ">", "|":
@@ -52,7 +53,7 @@ func (p *syntaxParser) sequence() []argument {
 		case "...":
 			p.take()
 			if n := len(list); n > 0 {
-				list[n-1].multiple = true
+				list[n-1].Multiple = true
 			}
 		case "[":
 			p.take()
@@ -67,8 +68,8 @@ func (p *syntaxParser) sequence() []argument {
 }
 
 // alternatives reads "a | b | c" and the bracket that closes it.
-func (p *syntaxParser) alternatives() argument {
-	var choices []argument
+func (p *parser) alternatives() Argument {
+	var choices []Argument
 	for {
 		choices = append(choices, block("", p.sequence()))
 		if p.next() != "|" {
@@ -84,23 +85,23 @@ func (p *syntaxParser) alternatives() argument {
 	}
 	names := make([]string, len(choices))
 	for i, c := range choices {
-		names[i] = c.name
+		names[i] = c.Name
 	}
-	return argument{name: strings.Join(names, "-or-"), kind: "oneof", parts: choices}
+	return Argument{Name: strings.Join(names, "-or-"), Kind: "oneof", Parts: choices}
 }
 
 // word reads a value, or a token with the values that belong to it.
-func (p *syntaxParser) word() argument {
+func (p *parser) word() Argument {
 	w := p.take()
 	if isValue(w) {
-		return argument{name: w, kind: kindOf(w)}
+		return Argument{Name: w, Kind: kindOf(w)}
 	}
-	var values []argument
+	var values []Argument
 	for isValue(p.next()) {
 		v := p.take()
-		values = append(values, argument{name: v, kind: kindOf(v)})
+		values = append(values, Argument{Name: v, Kind: kindOf(v)})
 	}
-	var a argument
+	var a Argument
 	switch {
 	case len(values) > 0:
 		a = block(strings.ToLower(w), values)
@@ -108,53 +109,53 @@ func (p *syntaxParser) word() argument {
 		p.take()
 		a = p.alternatives()
 	default:
-		a = argument{name: strings.ToLower(w), kind: "pure-token"}
+		a = Argument{Name: strings.ToLower(w), Kind: "pure-token"}
 	}
-	a.token = w
+	a.Token = w
 	return a
 }
 
 // block makes one argument of several; of one it makes itself.
-func block(name string, parts []argument) argument {
+func block(name string, parts []Argument) Argument {
 	if len(parts) == 1 {
 		return parts[0]
 	}
 	if name == "" && len(parts) > 0 {
-		name = parts[0].name
+		name = parts[0].Name
 	}
-	return argument{name: name, kind: "block", parts: parts}
+	return Argument{Name: name, Kind: "block", Parts: parts}
 }
 
 // addOptional adds what stood in [ ]. If it only says that what is before it may
 // be repeated, that is marked instead.
-func addOptional(list []argument, a argument) []argument {
-	repeated := []argument{a}
-	if a.kind == "block" && a.token == "" {
-		repeated = slices.Clone(a.parts)
+func addOptional(list []Argument, a Argument) []Argument {
+	repeated := []Argument{a}
+	if a.Kind == "block" && a.Token == "" {
+		repeated = slices.Clone(a.Parts)
 	}
 	n := len(repeated)
-	if last := len(list) - 1; last >= 0 && n > 0 && repeated[n-1].multiple && list[last].kind == "block" {
+	if last := len(list) - 1; last >= 0 && n > 0 && repeated[n-1].Multiple && list[last].Kind == "block" {
 		// In "FIELDS numfields field [field ...]" the end of a block repeats.
-		if parts := list[last].parts; len(parts) > n && sameNames(parts[len(parts)-n:], repeated) {
-			list[last].parts = addOptional(parts, a)
+		if parts := list[last].Parts; len(parts) > n && sameNames(parts[len(parts)-n:], repeated) {
+			list[last].Parts = addOptional(parts, a)
 			return list
 		}
 	}
-	if n == 0 || !repeated[n-1].multiple || len(list) < n || !sameNames(list[len(list)-n:], repeated) {
-		a.optional = true
+	if n == 0 || !repeated[n-1].Multiple || len(list) < n || !sameNames(list[len(list)-n:], repeated) {
+		a.Optional = true
 		return append(list, a)
 	}
 	before := slices.Clone(list[len(list)-n:])
 	b := block("", before)
-	b.multiple = true
+	b.Multiple = true
 	return append(list[:len(list)-n], b)
 }
 
 // sameNames compares what is there with its repetition, in which a token is not
 // written again ("ID id [id ...]").
-func sameNames(before, repeated []argument) bool {
-	return slices.EqualFunc(before, repeated, func(b, r argument) bool {
-		return b.name == r.name && (r.token == "" || r.token == b.token)
+func sameNames(before, repeated []Argument) bool {
+	return slices.EqualFunc(before, repeated, func(b, r Argument) bool {
+		return b.Name == r.Name && (r.Token == "" || r.Token == b.Token)
 	})
 }
 
