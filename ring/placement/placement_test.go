@@ -139,3 +139,23 @@ func TestDegradedGroupKeepsItsLiveVoters(t *testing.T) {
 		}
 	}
 }
+
+// A leader that is not assigned hands over. A plan that followed it would chase the handovers for ever.
+func TestLeaderChangeDoesNotReverseAMove(t *testing.T) {
+	for nodes := 2; nodes <= 6; nodes++ {
+		for groups := 1; groups <= 6; groups++ {
+			for replicas := 1; replicas < nodes; replicas++ {
+				s := simulate(t, nodes, 1, groups, replicas)
+				s.step(func() bool { return false })
+				for id := range s.Groups {
+					g := &s.Groups[id]
+					for _, g.Leader = range g.Voters {
+						if next := Plan(s.Cluster)[id].Nodes; !slices.Equal(next, g.Nodes) {
+							t.Fatalf("%d nodes, %d groups: group %d, %+v, is reassigned to %v", nodes, groups, id, *g, next)
+						}
+					}
+				}
+			}
+		}
+	}
+}

@@ -41,7 +41,8 @@ func (p planner) targets() [][]string {
 					d.costs[n.ID] = p.replicaCost(g, n, d.count)
 				}
 			}
-			if id == masterGroup && p.up[g.Leader] {
+			// A leader that is no longer assigned is already handing over.
+			if id == masterGroup && p.up[g.Leader] && slices.Contains(p.expand(g.Nodes), g.Leader) {
 				d.costs[g.Leader] -= costMaster
 			}
 		}
