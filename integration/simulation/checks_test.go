@@ -91,6 +91,16 @@ func (h *history) atRest(r health.Report) error {
 			return fmt.Errorf("group %d has %d replicas, of which %d vote, instead of %d", g.ID, len(g.Replicas), g.Voters, voters)
 		}
 	}
+	return h.allAtVersion(version)
+}
+
+// allAtVersion asks every member, since each reports the feature version only of the groups that it hosts.
+func (h *history) allAtVersion(version int) error {
+	for _, m := range h.members() {
+		if active, _, err := m.node.FeatureVersion(); err != nil || active != version {
+			return fmt.Errorf("%v is at feature version %d instead of %d: %v", m, active, version, err)
+		}
+	}
 	return nil
 }
 
