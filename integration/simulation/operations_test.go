@@ -191,7 +191,7 @@ func (e *episode) leave() func() {
 		return nil
 	}
 	return func() {
-		e.add(spare, func() { e.checkLeaves(m) })
+		e.add(spare, func() { e.checkLeaves(m, false) })
 	}
 }
 
@@ -203,17 +203,31 @@ func (e *episode) leaveInOutage() func() {
 		return nil
 	}
 	e.planned = []string{"leave-in-outage"} // tells takeAway that the voters change
+	mayGiveUp := votesNowhere(nodes[0])
 	return func() {
 		var leaving sync.WaitGroup
 		defer leaving.Wait()
-		leaving.Go(func() { e.checkLeaves(nodes[0]) })
+		leaving.Go(func() { e.checkLeaves(nodes[0], mayGiveUp) })
 		time.Sleep(e.between(0, 10*time.Millisecond))
 		e.takeAway(nodes[1:], e.aroundTimeout())
 	}
 }
 
-// checkLeaves stops a node, which must exit, and only once it has left the cluster.
-func (e *episode) checkLeaves(m *member) {
+func votesNowhere(m *member) bool {
+	report, err := m.node.Report()
+	for _, g := range report.Groups {
+		for _, r := range g.Replicas {
+			if r.Node == report.ReportedBy && r.Voter {
+				return false
+			}
+		}
+	}
+	return err == nil
+}
+
+// checkLeaves stops a node, which must exit, and only once it has left the cluster. No quorum needs a node
+// without a vote, so in an outage that one may give up.
+func (e *episode) checkLeaves(m *member, mayGiveUp bool) {
 	e.sim.Logf("leave: %v", m)
 	defer e.hurt(true, m)()
 	e.markLeaving(m)
@@ -223,7 +237,9 @@ func (e *episode) checkLeaves(m *member) {
 	case m.Running():
 		e.abort("leaver: %v", err)
 	case strings.Contains(m.Log()[logged:], "without having left"):
-		e.fail("leaver: %v has exited while the cluster needs it, with the error %v", m, err)
+		if !mayGiveUp {
+			e.fail("leaver: %v has exited while the cluster needs it, with the error %v", m, err)
+		}
 		e.start(m)
 	}
 }
