@@ -100,6 +100,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	reaper := membership.Reaper{
 		Admin: n.admin, After: cfg.RemoveDeadAfter, MinLive: cmp.Or(cfg.BootstrapExpect, membership.DefaultMinLive), Survey: n.monitor.Latest,
+		Dialer: n.dialer,
 	}
 	n.env.Descriptors.Enable(n.ctx, cfg.Log)
 	if !cfg.Ephemeral {

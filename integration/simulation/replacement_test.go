@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -180,6 +181,46 @@ func TestReturningNodesAreNotRemoved(t *testing.T) {
 			time.Sleep(15 * time.Second)
 			c.Nodes[0].WaitLayout(t, cluster.Layout{Nodes: 5, Replicas: 3})
 		})
+	}
+}
+
+// A partition ends in each second around the decision, while earlier probes still wait for their timeouts.
+func TestNodeIsRemovedOnlyWhileItIsUnreachable(t *testing.T) {
+	skipIfShort(t)
+	outcomes := map[bool]int{}
+	for i := range 20 {
+		away := time.Duration(7+i%5) * time.Second
+		sim.Run(t, cluster.Options{Nodes: 4}, func(t *testing.T, c *sim.Cluster) {
+			for _, n := range c.Nodes {
+				startWith(t, n, "--remove-dead-after 6s --bootstrap-expect 3", c.Nodes)
+			}
+			awaitReady(t, c.Nodes...)
+			report := c.Nodes[0].WaitLayout(t, cluster.Layout{Nodes: 4, Replicas: 4})
+			follower := slices.IndexFunc(c.Nodes, func(n *cluster.Node) bool {
+				id := n.Do(t, "CLUSTER", "MYID").Str
+				return id != report.Groups[0].Leader && id != report.Groups[1].Leader
+			})
+			var removed atomic.Bool
+			defer c.Observe(func(s sim.Step) {
+				if s.Group == 0 && s.Is("gone/") {
+					removed.Store(true)
+				}
+			})()
+			heal := c.Cut(func(_, to *sim.Machine) bool { return to == sim.MachineOf(c.Nodes[follower]) })
+			survey := time.Now().Add(away).Truncate(time.Second)
+			time.Sleep(time.Until(survey) + 600*time.Millisecond) // probes begin and time out at whole seconds
+			heal()
+			time.Sleep(returnGrace)
+			inTime := removed.Load()
+			outcomes[inTime]++
+			time.Sleep(3 * time.Second) // until every probe has ended
+			if removed.Load() && !inTime {
+				t.Errorf("after a partition of %v, the node was removed although it was back", away)
+			}
+		})
+	}
+	if len(outcomes) != 2 {
+		t.Errorf("the partitions do not span the decision: %v", outcomes)
 	}
 }
 

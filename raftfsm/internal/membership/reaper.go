@@ -25,6 +25,7 @@ type Reaper struct {
 	After   time.Duration          // 0: never
 	MinLive int                    // members that must answer
 	Survey  func() *monitor.Survey // see monitor.Monitor.Latest
+	Dialer  rpc.Dialer
 
 	unreachable map[string]time.Duration // by node ID
 	warned      time.Time
@@ -114,12 +115,23 @@ func (r *Reaper) reap(id string) error {
 // removeIfDead asks for the node after every other check, and does not wait for a new leader, so
 // that the answer is still true when the tombstone is written.
 func (r *Reaper) removeIfDead(ctx context.Context, id string) error {
-	if r.isAlive(id) {
+	if r.isAlive(id) || r.hasJustReturned(id) {
 		return errAlive
 	}
 	ctx, cancel := context.WithTimeout(ctx, monitor.ProbeTimeout)
 	defer cancel()
 	return r.Registry.MarkRemoved(ctx, id)
+}
+
+// lastProbeTimeout is short, because a node that returns meanwhile is still removed.
+const lastProbeTimeout = 250 * time.Millisecond
+
+// hasJustReturned asks on a new connection. After an outage the shared one waits for a retransmission.
+func (r *Reaper) hasJustReturned(id string) bool {
+	client := r.Dialer.NewClient()
+	defer client.Close()
+	_, err := client.Call(r.Groups.Nodes()[id], rpc.Hello, nil, lastProbeTimeout)
+	return err == nil
 }
 
 // isAlive reports whether a node that misses the surveys is only slow, or cut off only from this one.
