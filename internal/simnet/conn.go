@@ -30,6 +30,8 @@ type stream struct {
 type packet struct {
 	data    []byte // nil is the end of the stream
 	arrives time.Time
+	// buffered means that it is in the socket's receive buffer, where no later fault of the route holds it up.
+	buffered bool
 }
 
 const packetSize = 32 << 10
@@ -52,6 +54,20 @@ func (s *stream) wake() {
 		s.notify(hangup)
 	}
 }
+
+// bufferArrived fills the receive buffer.
+func (s *stream) bufferArrived() {
+	now := time.Now()
+	for i := range s.packets {
+		p := &s.packets[i]
+		if !p.buffered && (p.arrives.After(now) || !s.route.passes(len(p.data))) {
+			return
+		}
+		p.buffered = true
+	}
+}
+
+func (s *stream) hasBuffered() bool { return len(s.packets) > 0 && s.packets[0].buffered }
 
 // Conn is one end of a connection. Only one goroutine may read at a time. Writes never block.
 type Conn struct {
@@ -81,7 +97,7 @@ func (c *Conn) send(data []byte) {
 	} else if !s.packets[n-1].arrives.After(now) {
 		s.wake()
 	}
-	s.packets, s.written, s.unread = append(s.packets, packet{data, arrives}), s.written+len(data), s.unread+len(data)
+	s.packets, s.written, s.unread = append(s.packets, packet{data: data, arrives: arrives}), s.written+len(data), s.unread+len(data)
 	if c.in.orphaned {
 		c.in.wake()
 	}
@@ -150,18 +166,19 @@ func (c *Conn) awaitInput(try func() bool) error {
 func (c *Conn) receive(b []byte) (n int, err error) {
 	c.net.mu.Lock()
 	defer c.net.mu.Unlock()
-	s, now := c.in, time.Now()
+	s := c.in
+	s.bufferArrived()
 	switch {
 	case s.closed:
 		return 0, net.ErrClosed
-	case s.silent || !s.route.passes(0):
+	case s.silent, !s.route.passes(0) && !s.hasBuffered():
 		return 0, nil
 	case s.reset, s.orphaned && !s.route.from.off && len(c.out.packets) > 0:
 		return 0, syscall.ECONNRESET
 	}
-	for n < len(b) && len(s.packets) > 0 && !s.orphaned {
+	for n < len(b) && s.hasBuffered() && !s.orphaned {
 		p := &s.packets[0]
-		if p.arrives.After(now) || !s.route.passes(len(p.data)) || p.data == nil && n > 0 {
+		if p.data == nil && n > 0 {
 			break
 		}
 		if p.data == nil {
