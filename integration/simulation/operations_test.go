@@ -226,18 +226,18 @@ func votesNowhere(m *member) bool {
 }
 
 // checkLeaves stops a node, which must exit, and only once it has left the cluster. No quorum needs a node
-// without a vote, so in an outage that one may give up.
+// without a vote, so in an outage that one may give up after the request timeout.
 func (e *episode) checkLeaves(m *member, mayGiveUp bool) {
 	e.sim.Logf("leave: %v", m)
 	defer e.hurt(true, m)()
 	e.markLeaving(m)
-	logged := len(m.Log())
+	logged, began := len(m.Log()), time.Now()
 	err := m.Stop(operationLimit)
 	switch {
 	case m.Running():
 		e.abort("leaver: %v", err)
 	case strings.Contains(m.Log()[logged:], "without having left"):
-		if !mayGiveUp {
+		if !mayGiveUp || time.Since(began) < requestTimeout {
 			e.fail("leaver: %v has exited while the cluster needs it, with the error %v", m, err)
 		}
 		e.start(m)
