@@ -280,7 +280,11 @@ func (e *episode) outageDuration() time.Duration {
 // takeAway injects one kind of fault on all nodes at once. If no group's voters change meanwhile, some may stay
 // away until the rest serves: healing all together would let them rescue a majority that is stuck.
 func (e *episode) takeAway(nodes []*member, d time.Duration) {
-	begin, heals := []nodeFault{e.kill, e.powerOff, e.pause, e.pause, e.isolate}[e.IntN(5)], make([]func(), len(nodes))
+	faults := []nodeFault{e.kill, e.powerOff, e.pause, e.pause}
+	if len(e.members()) > 1 { // a single node keeps its quorum in a partition
+		faults = append(faults, e.isolate)
+	}
+	begin, heals := faults[e.IntN(len(faults))], make([]func(), len(nodes))
 	var beginning sync.WaitGroup
 	for i, m := range nodes {
 		beginning.Go(func() { heals[i] = begin(m) })
