@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -213,16 +214,41 @@ func (h *history) rate() (answered int64) {
 
 // checkRate requires the clients to be served at half of an earlier rate again. Those of a workload
 // that sends few requests wait mostly for their own timers.
-func (h *history) checkRate(before int64) {
-	var rates []int64
-	for len(rates) < 10 && before >= 100 {
-		if rates = append(rates, h.rate()); 2*rates[len(rates)-1] >= before {
-			return
-		}
+// Commands across groups are slower, so a rate counts as collapsed only with the earlier number of groups.
+func (h *history) checkRate(before int64, groups int) {
+	if before < 100 {
+		return
 	}
-	if rates != nil {
+	rates, reached := h.awaitHalfOf(before)
+	if !reached && h.dataGroups() != groups {
+		h.sim.Logf("reshard: back to %d groups, after the rates %v", groups, rates)
+		h.insist(nil, "CLUSTER", "RESHARD", "START", strconv.Itoa(groups))
+		h.settle()
+		rates, reached = h.awaitHalfOf(before)
+	}
+	if !reached {
 		h.abort("collapsed rate: %d requests in %v before the episode, and then %v", before, rateWindow, rates)
 	}
+}
+
+func (h *history) awaitHalfOf(before int64) (rates []int64, reached bool) {
+	for range 10 {
+		rate := h.rate()
+		rates = append(rates, rate)
+		if 2*rate >= before {
+			return rates, true
+		}
+	}
+	return rates, false
+}
+
+func (h *history) dataGroups() (groups int) {
+	h.await(operationLimit, "the number of groups", func() error {
+		report, err := h.members()[0].node.Report()
+		groups = len(report.Groups) - 1
+		return err
+	})
+	return groups
 }
 
 // ballast never changes. It gives snapshots and slot moves some weight.

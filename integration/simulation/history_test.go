@@ -93,12 +93,12 @@ func (h *history) run() {
 
 func (h *history) runEpisodes() {
 	for range h.episodes {
-		rate := h.rate()
+		rate, groups := h.rate(), h.dataGroups()
 		h.runEpisode(h.planEpisode())
 		if !h.goesOn() {
 			return
 		}
-		h.checkRate(rate)
+		h.checkRate(rate, groups)
 	}
 }
 
