@@ -215,14 +215,7 @@ func (e *episode) leaveInOutage() func() {
 
 func votesNowhere(m *member) bool {
 	report, err := m.node.Report()
-	for _, g := range report.Groups {
-		for _, r := range g.Replicas {
-			if r.Node == report.ReportedBy && r.Voter {
-				return false
-			}
-		}
-	}
-	return err == nil
+	return err == nil && report.Node(report.ReportedBy).Role == "nonvoter"
 }
 
 // checkLeaves stops a node, which must exit, and only once it has left the cluster. No quorum needs a node

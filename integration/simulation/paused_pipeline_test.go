@@ -19,7 +19,7 @@ func TestPipelineInTheSocketFailsWithItsBeginning(t *testing.T) {
 		conn.send(slices.Repeat([]string{"INCR n"}, length)...)
 		time.Sleep(time.Second) // the pipeline arrives
 		n.Pause(t)
-		time.Sleep(requestTimeout)
+		time.Sleep(requestTimeout) // the first commands time out during the pause
 		heal()
 		n.Resume(t)
 		conn.receive(slices.Repeat([]string{"-CLUSTERDOWN ..."}, length)...)

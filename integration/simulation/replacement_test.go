@@ -210,7 +210,7 @@ func TestNodeIsRemovedOnlyWhileItIsUnreachable(t *testing.T) {
 			survey := time.Now().Add(away).Truncate(time.Second)
 			time.Sleep(time.Until(survey) + 600*time.Millisecond) // probes begin and time out at whole seconds
 			heal()
-			time.Sleep(returnGrace)
+			time.Sleep(returnGrace) // a decision that was under way may still take effect
 			inTime := removed.Load()
 			outcomes[inTime]++
 			time.Sleep(3 * time.Second) // until every probe has ended
