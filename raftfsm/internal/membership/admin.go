@@ -124,9 +124,9 @@ func (a *Admin) admitDrain(ctx context.Context, id string) error {
 
 // confirmLeadsNothing returns nil if every group has a working leader other than id.
 func (a *Admin) confirmLeadsNothing(ctx context.Context, id string) error {
-	for _, group := range a.Groups.Required() {
+	err := checkGroups(a.Groups.Required(), func(group uint32) error {
 		if servers := a.Groups.Servers(group); len(servers) > 0 && !cluster.HasServer(servers, id) {
-			continue
+			return nil
 		}
 		if err := a.Groups.ConfirmQuorum(ctx, group); err != nil {
 			return err
@@ -134,6 +134,10 @@ func (a *Admin) confirmLeadsNothing(ctx context.Context, id string) error {
 		if leader, _ := a.Groups.Leader(group); leader.ID == id || leader.ID == "" {
 			return fmt.Errorf("node %s is marked as drained, but has not handed over group %d yet", id, group)
 		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	return a.syncDrain(ctx)
 }

@@ -123,10 +123,8 @@ func (j *Joiner) memberAt(addr string) (id string) {
 // replace is self-repair. A node that lost its data directory has forgotten its votes and log, so
 // it joins under a new ID, once the old one is gone and every group has a quorum without it.
 func (j *Joiner) replace(ctx context.Context, old string, node cluster.Member) error {
-	for _, group := range j.Groups.Required() {
-		if j.Groups.ConfirmQuorum(ctx, group) != nil {
-			return fmt.Errorf("group %d has no quorum", group)
-		}
+	if err := j.confirmQuorums(ctx, j.Groups.Required()); err != nil {
+		return err
 	}
 	if j.isAlive(old) || j.memberAt(node.PeerAddr) != old { // only now, since the wait for a quorum can be long
 		return errors.New("it is still running, or answered a moment ago")

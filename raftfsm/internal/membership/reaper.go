@@ -97,10 +97,8 @@ func (r *Reaper) reap(id string) error {
 	}
 	ctx, cancel := context.WithTimeout(r.Context, cluster.ChangeTimeout)
 	defer cancel()
-	for _, group := range r.groupsOf(id) { // it may have the only copy of committed entries
-		if r.Groups.ConfirmQuorum(ctx, group) != nil {
-			return fmt.Errorf("group %d has no quorum", group)
-		}
+	if err := r.confirmQuorums(ctx, r.groupsOf(id)); err != nil { // it may have the only copy of committed entries
+		return err
 	}
 	switch err := r.admit(ctx, id, r.Registry.IsRemoved, r.checkRemoval, r.removeIfDead); {
 	case err == nil:
@@ -114,23 +112,32 @@ func (r *Reaper) reap(id string) error {
 
 // removeIfDead asks for the node after every other check, and does not wait for a new leader, so
 // that the answer is still true when the tombstone is written.
-func (r *Reaper) removeIfDead(ctx context.Context, id string) error {
+func (r *Reaper) removeIfDead(_ context.Context, id string) error {
 	if r.isAlive(id) || r.hasJustReturned(id) {
 		return errAlive
 	}
-	ctx, cancel := context.WithTimeout(ctx, monitor.ProbeTimeout)
+	ctx, cancel := context.WithTimeout(r.Context, monitor.ProbeTimeout) // the probes may have used up the caller's time
 	defer cancel()
 	return r.Registry.MarkRemoved(ctx, id)
 }
 
-// lastProbeTimeout is short, because a node that returns meanwhile is still removed.
-const lastProbeTimeout = 250 * time.Millisecond
+// lastConnectTimeout allows for one round trip only, because a node that returns meanwhile is still removed.
+const lastConnectTimeout = 250 * time.Millisecond
 
 // hasJustReturned asks on a new connection. After an outage the shared one waits for a retransmission.
+// The handshake takes several round trips, so it gets its time only if the port is reachable.
 func (r *Reaper) hasJustReturned(id string) bool {
+	node := r.Groups.Nodes()[id]
+	ctx, cancel := context.WithTimeout(r.Context, lastConnectTimeout)
+	defer cancel()
+	conn, err := r.Dialer.Link.Connect(ctx, "tcp", node.PeerAddr)
+	if err != nil {
+		return false
+	}
+	conn.Close()
 	client := r.Dialer.NewClient()
 	defer client.Close()
-	_, err := client.Call(r.Groups.Nodes()[id], rpc.Hello, nil, lastProbeTimeout)
+	_, err = client.Call(node, rpc.Hello, nil, monitor.ProbeTimeout)
 	return err == nil
 }
 

@@ -172,31 +172,38 @@ func (v *View) checkOtherLeader(group uint32, id string) error {
 // checkRemoval refuses a removal that would lose a quorum, or make a drained node lead. It checks
 // every group as it will be after the removals already under way.
 func (v *View) checkRemoval(id string) error {
-	for _, group := range v.Groups.Required() {
-		servers := v.Groups.Servers(group)
-		if len(servers) == 0 {
-			return fmt.Errorf("group %d: %w", group, cluster.ErrUnavailable)
-		}
-		voters := v.Registry.Staying(servers)
-		if len(voters) == 0 && !v.hasSuccessor(id) { // all voters are waiting to hand the group over
-			return errLastMember
-		}
-		err := v.checkQuorumWithout(group, id, voters)
-		if err == nil || v.canHandOver(group, id) {
-			continue
-		}
-		// Pending removals may be waiting for several dead voters to be removed, one by one.
-		if pending := len(cluster.Voters(servers)) > len(voters); !pending || len(voters) == 1 || v.responds(group, voters[cluster.Index(voters, id)]) {
-			return err
-		}
+	err := checkGroups(v.Groups.Required(), func(group uint32) error { return v.checkRemovalFrom(group, id) })
+	if err != nil {
+		return err
 	}
 	if v.Registry.IsDrained(id) || !v.Registry.AnyDrained() || !v.reaches(id) {
 		return nil
 	}
-	for _, group := range v.Groups.Required() {
+	return checkGroups(v.Groups.Required(), func(group uint32) error {
 		if err := v.checkOtherLeader(group, id); err != nil && !v.canHandOver(group, id) {
 			return err
 		}
+		return nil
+	})
+}
+
+// checkRemovalFrom refuses a removal that would lose one group's quorum.
+func (v *View) checkRemovalFrom(group uint32, id string) error {
+	servers := v.Groups.Servers(group)
+	if len(servers) == 0 {
+		return fmt.Errorf("group %d: %w", group, cluster.ErrUnavailable)
+	}
+	voters := v.Registry.Staying(servers)
+	if len(voters) == 0 && !v.hasSuccessor(id) { // all voters are waiting to hand the group over
+		return errLastMember
+	}
+	err := v.checkQuorumWithout(group, id, voters)
+	if err == nil || v.canHandOver(group, id) {
+		return nil
+	}
+	// Pending removals may be waiting for several dead voters to be removed, one by one.
+	if pending := len(cluster.Voters(servers)) > len(voters); !pending || len(voters) == 1 || v.responds(group, voters[cluster.Index(voters, id)]) {
+		return err
 	}
 	return nil
 }
@@ -215,12 +222,12 @@ func (v *View) hasSuccessor(id string) bool {
 
 // checkDrain refuses a drain unless every group has another node that could lead, or can get one.
 func (v *View) checkDrain(id string) error {
-	for _, group := range v.Groups.Required() {
+	return checkGroups(v.Groups.Required(), func(group uint32) error {
 		if err := v.checkOtherLeader(group, id); err != nil && !v.canRelocate(group, id) {
 			return err
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // canRelocate reports whether draining id leaves a placed group with only drained nodes
@@ -234,12 +241,12 @@ func (v *View) canRelocate(group uint32, id string) bool {
 
 // confirmLeft returns nil if every group has committed a configuration without a node.
 func (v *View) confirmLeft(ctx context.Context, id string) error {
-	for _, group := range v.Groups.Required() {
+	return checkGroups(v.Groups.Required(), func(group uint32) error {
 		if !v.Groups.HasLeft(ctx, group, id) {
 			return fmt.Errorf("node %s has not left group %d yet; keep it running", id, group)
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // Departed returns the removed nodes that have left the meta group, which is the last step.

@@ -16,10 +16,9 @@ func (n *Node) WaitReady(ctx context.Context) (group int, err error) {
 	if err := n.raft.ReadIndex(ctx, shards.Registry); err != nil {
 		return shards.Registry, err
 	}
-	for _, id := range n.topology.GroupsWithSlots() {
-		if err := n.raft.ReadIndex(ctx, id); err != nil {
-			return id, err
-		}
+	group, err = wait.All(n.topology.GroupsWithSlots(), func(id int) error { return n.raft.ReadIndex(ctx, id) })
+	if err != nil {
+		return group, err
 	}
 	for {
 		group, missing := n.rebalancer.MissingReplica()
