@@ -1,17 +1,15 @@
 package wait
 
-import "sync"
-
-// All calls f for all items concurrently and waits. It returns the first item of the slice that failed, and its error.
+// All calls f for all items concurrently, and returns the first item of the slice that fails, with its error.
+// Like a loop, it does not wait for the items after that one: their calls end in the background.
 func All[T any](items []T, f func(T) error) (failed T, err error) {
-	errs := make([]error, len(items))
-	var running sync.WaitGroup
+	results := make([]chan error, len(items))
 	for i, item := range items {
-		running.Go(func() { errs[i] = f(item) })
+		results[i] = make(chan error, 1)
+		go func() { results[i] <- f(item) }()
 	}
-	running.Wait()
-	for i, err := range errs {
-		if err != nil {
+	for i, result := range results {
+		if err := <-result; err != nil {
 			return items[i], err
 		}
 	}

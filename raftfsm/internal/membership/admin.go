@@ -124,6 +124,8 @@ func (a *Admin) admitDrain(ctx context.Context, id string) error {
 
 // confirmLeadsNothing returns nil if every group has a working leader other than id.
 func (a *Admin) confirmLeadsNothing(ctx context.Context, id string) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // so that unfinished checks do not pile up over retries
 	err := checkGroups(a.Groups.Required(), func(group uint32) error {
 		if servers := a.Groups.Servers(group); len(servers) > 0 && !cluster.HasServer(servers, id) {
 			return nil

@@ -241,6 +241,8 @@ func (v *View) canRelocate(group uint32, id string) bool {
 
 // confirmLeft returns nil if every group has committed a configuration without a node.
 func (v *View) confirmLeft(ctx context.Context, id string) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // so that unfinished checks do not pile up over retries
 	return checkGroups(v.Groups.Required(), func(group uint32) error {
 		if !v.Groups.HasLeft(ctx, group, id) {
 			return fmt.Errorf("node %s has not left group %d yet; keep it running", id, group)
