@@ -29,6 +29,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	defer func() {
 		if !detach() {
 			err = ctx.Err()
+			n.leaver.startInterrupted()
 		}
 		if err = cmp.Or(n.FatalError(), err); err != nil {
 			err = errors.Join(err, n.Close())
