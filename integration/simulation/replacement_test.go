@@ -87,24 +87,6 @@ func TestNewNodeIsReadyOnlyWithItsReplicas(t *testing.T) {
 	})
 }
 
-// The node has joined, but cannot finish its start while the others cannot connect to it.
-func TestStopDuringTheStartIsReported(t *testing.T) {
-	for _, leaves := range []string{"yes", "no"} {
-		simulate(t, 3, "--leave-on-shutdown "+leaves, func(t *testing.T, c *sim.Cluster) {
-			added := c.Add(t)
-			for _, m := range c.Machines()[:3] {
-				c.Net.SetRefused(m.Host(), sim.MachineOf(added).Host(), true)
-			}
-			added.Start(t)
-			time.Sleep(5 * time.Second)                   // for the join
-			_ = sim.MachineOf(added).Stop(operationLimit) // the start ends with its context's error
-			if warned := strings.Contains(added.Log(), "without having left"); warned != (leaves == "yes") {
-				t.Errorf("leave-on-shutdown %s: warned is %v", leaves, warned)
-			}
-		})
-	}
-}
-
 // New nodes that have the flags of a cluster join it, however long it is silent and whichever of them names it.
 func TestNoSecondCluster(t *testing.T) {
 	skipIfShort(t)

@@ -157,11 +157,14 @@ func (b *Bootstrap) Enter(ctx context.Context) error {
 	progress := newWaitLog(time.Now())
 	ports := newPortCheck(ctx, b.cfg.Connect, b.cfg.Log)
 	defer ports.stop()
-	for round := 0; ; round++ {
+	for round := 0; ctx.Err() == nil; round++ {
 		_, addrs := b.discovered()
 		hellos, obstacles := b.greet(addrs)
 		for _, h := range hellos {
 			b.NoteCluster(h.Cluster, "")
+		}
+		if ctx.Err() != nil { // a node that is stopping must not become a member
+			break
 		}
 		hold := b.hold(round, obstacles)
 		b.noteHold(hold)
@@ -172,10 +175,9 @@ func (b *Bootstrap) Enter(ctx context.Context) error {
 		if hold != listening && ctx.Err() == nil {
 			progress.report(b.cfg.Log, time.Now(), cmp.Or(hold, b.waitingFor(hellos)), obstacles)
 		}
-		if !wait.Sleep(ctx, helloPause) {
-			return fmt.Errorf("could not bootstrap or join a cluster through %s: %w", strings.Join(b.cfg.Join, ","), ctx.Err())
-		}
+		wait.Sleep(ctx, helloPause)
 	}
+	return fmt.Errorf("could not bootstrap or join a cluster through %s: %w", strings.Join(b.cfg.Join, ","), ctx.Err())
 }
 
 func (b *Bootstrap) adopt(f Form) error {

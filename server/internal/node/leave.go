@@ -50,18 +50,16 @@ func (l *leaver) leaveIfWanted(ctx context.Context) {
 		err = fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		l.err.Store(new(fmt.Errorf("the node has not left the cluster, which still needs its data directory: %w", err)))
 	}
-	l.warnNotLeft(err)
-}
-
-// startInterrupted is called instead of leaveIfWanted, since a node that has not started cannot hand anything over.
-func (l *leaver) startInterrupted() {
-	if l.wanted.Load() && l.raft.Node != nil {
-		l.warnNotLeft(errors.New("the node was still starting; start it again, or remove it with CLUSTER FORGET"))
-	}
-}
-
-func (l *leaver) warnNotLeft(err error) {
 	l.log.Warn("stopping without having left the cluster; keep the data directory, which the cluster still needs", "reason", err)
+}
+
+// startInterrupted is called instead of leaveIfWanted. A node that has not started cannot hand anything
+// over, and may not know whether it is a member: its join may be under way, or it may have been removed.
+func (l *leaver) startInterrupted() {
+	if l.wanted.Load() {
+		l.log.Warn("stopping without having left the cluster, because the node was still starting; " +
+			"if coordd status lists it, start it again on this data directory or remove it with CLUSTER FORGET")
+	}
 }
 
 // watch calls giveUp if the wait must end, until ctx ends. A voter waits through an outage of any length,
