@@ -63,16 +63,21 @@ func NewTable(groups ...Group) *Table {
 	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences(), t.slotsGroup(), t.onceGroup(), t.holdsGroup(), t.renewalsGroup(), limitsGroup()) {
 		t.addHooks(g)
 		for i := range g.Specs {
-			t.add(&g.Specs[i], g.Name)
+			s := &g.Specs[i]
+			if strings.Contains(s.Name, "|") { // it inherits traits below, and other tables share the row
+				own := *s
+				s = &own
+			}
+			t.add(s, g.Name)
 		}
 	}
 	for name, s := range t.byName {
 		if reason := t.fault(s); reason != "" {
 			panic(fmt.Sprintf("commands: row %q: %s", name, reason))
 		}
-		if container, _, isSub := strings.Cut(name, "|"); isSub && t.byName[container].Traits&^s.Traits != 0 {
+		if container, _, isSub := strings.Cut(name, "|"); isSub {
 			s.Traits |= t.byName[container].Traits
-		} else if !isSub && len(t.subs[name]) == 0 {
+		} else if len(t.subs[name]) == 0 {
 			t.simple[name], t.simple[strings.ToUpper(name)] = s, s
 		}
 	}
