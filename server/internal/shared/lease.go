@@ -76,11 +76,20 @@ func (l *Lease) Run(ctx context.Context) {
 	wait.EveryTick(ctx, renewInterval, func() { l.askPeers(ctx, &tasks) })
 }
 
+// sync renews the lease by the registry. A Sync that has waited for an election may not last until the
+// next tick, and is then repeated at once.
 func (l *Lease) sync(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout)
 	defer cancel()
-	if began := time.Now(); l.cfg.Sync(ctx) == nil {
+	for ctx.Err() == nil {
+		began := time.Now()
+		if l.cfg.Sync(ctx) != nil {
+			return
+		}
 		l.update(func() { l.synced.Store(&began) })
+		if time.Since(began)+renewInterval < MaxStaleness {
+			return
+		}
 	}
 }
 

@@ -155,3 +155,30 @@ func TestBriefWaitWaitsOncePerOutage(t *testing.T) {
 		}
 	})
 }
+
+// The first Sync waits for an election, and may be stale when it returns.
+func TestLeaseIsHeldRightAfterASlowSync(t *testing.T) {
+	for election := time.Duration(0); election < 2*MaxStaleness; election += 30 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(renewInterval / 2) // a node starts between two ticks
+			elected := time.Now().Add(election)
+			l := NewLease(LeaseConfig{
+				Timeout: 10 * time.Second,
+				Voters:  func(int) []string { return nil },
+				Nodes:   func() []string { return nil },
+				Sync: func(context.Context) error {
+					time.Sleep(time.Until(elected)) // there is no leader yet
+					return nil
+				},
+			})
+			go l.Run(t.Context())
+			time.Sleep(election) // until Sync returns
+			for ; time.Since(elected) < MaxStaleness; time.Sleep(10 * time.Millisecond) {
+				synctest.Wait()
+				if !l.Held(0) {
+					t.Fatalf("the lease is not held %v after an election of %v", time.Since(elected), election)
+				}
+			}
+		})
+	}
+}
