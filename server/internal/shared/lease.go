@@ -69,27 +69,22 @@ func (l *Lease) Run(ctx context.Context) {
 	defer tasks.Wait()
 	defer close(l.stopped)
 	tasks.Go(func() {
+		began := time.Now()
 		l.sync(ctx)
+		if time.Since(began) > renewInterval { // it has waited for an election, and missed a tick
+			l.sync(ctx)
+		}
 		wait.EveryTick(ctx, renewInterval, func() { l.sync(ctx) })
 	})
 	l.askPeers(ctx, &tasks)
 	wait.EveryTick(ctx, renewInterval, func() { l.askPeers(ctx, &tasks) })
 }
 
-// sync renews the lease by the registry. A Sync that has waited for an election may not last until the
-// next tick, and is then repeated at once.
 func (l *Lease) sync(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout)
 	defer cancel()
-	for ctx.Err() == nil {
-		began := time.Now()
-		if l.cfg.Sync(ctx) != nil {
-			return
-		}
+	if began := time.Now(); l.cfg.Sync(ctx) == nil {
 		l.update(func() { l.synced.Store(&began) })
-		if time.Since(began)+renewInterval < MaxStaleness {
-			return
-		}
 	}
 }
 
