@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -73,11 +74,12 @@ func TestDistantDeadNodeIsRemoved(t *testing.T) {
 			c.Nodes[3].Pause(t)
 			defer c.Nodes[3].Kill(t)
 			removes := func(n *cluster.Node) bool { return strings.Contains(n.Log(), "removing an unreachable node") }
-			for began := time.Now(); !slices.ContainsFunc(c.Nodes, removes); time.Sleep(pollInterval) {
-				if time.Since(began) > 40*time.Second {
-					t.Fatal("the frozen node was not removed")
+			cluster.Poll(t, 40*time.Second, "the removal of the frozen node", func() error {
+				if !slices.ContainsFunc(c.Nodes, removes) {
+					return errors.New("no node has logged it")
 				}
-			}
+				return nil
+			})
 		})
 	}
 }
