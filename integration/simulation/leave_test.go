@@ -169,8 +169,9 @@ func TestAbandonedLeave(t *testing.T) {
 
 func TestNodeWithoutAVoteStopsInAnOutage(t *testing.T) {
 	skipIfShort(t)
-	simulate(t, 6, "--leave-on-shutdown yes --replicas 1 --request-timeout 2s", func(t *testing.T, c *sim.Cluster) {
-		report := c.Nodes[0].WaitLayout(t, cluster.Layout{Nodes: 6, Replicas: 1})
+	// Five nodes vote in group 0, and a sixth may have group 1.
+	simulate(t, 7, "--leave-on-shutdown yes --replicas 1 --request-timeout 2s", func(t *testing.T, c *sim.Cluster) {
+		report := c.Nodes[0].WaitLayout(t, cluster.Layout{Nodes: 7, Replicas: 1})
 		i := slices.IndexFunc(c.Nodes, func(n *cluster.Node) bool { return report.Node(n.Do(t, "CLUSTER", "MYID").Str).Role == "nonvoter" })
 		if i < 0 {
 			t.Fatal("every node votes")
