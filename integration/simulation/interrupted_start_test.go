@@ -43,3 +43,22 @@ func TestStopDuringTheStart(t *testing.T) {
 		t.Error("no stop came between the join and the end of the start")
 	}
 }
+
+// A frozen node in the join list keeps a round of hellos open after the others have answered.
+func TestStoppedNodeDoesNotJoin(t *testing.T) {
+	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
+		leader, frozen, _ := roles(t, c)
+		frozen.Pause(t)
+		added := c.Add(t)
+		startWith(t, added, "", c.Nodes[:3])
+		time.Sleep(100 * time.Millisecond) // the others answer
+
+		_ = sim.MachineOf(added).Stop(operationLimit) // the start ends with its context's error
+		frozen.Resume(t)
+		time.Sleep(2 * time.Second) // a join that was sent takes effect
+		report, err := leader.Report()
+		if err != nil || len(report.Nodes) != 3 {
+			t.Fatalf("the cluster has %d nodes, want 3; status error %v", len(report.Nodes), err)
+		}
+	})
+}
