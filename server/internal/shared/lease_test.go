@@ -172,12 +172,13 @@ func TestLeaseIsHeldRightAfterASlowSync(t *testing.T) {
 				},
 			})
 			go l.Run(t.Context())
-			time.Sleep(election)                                                          // until Sync returns
-			for ; time.Since(elected) < MaxStaleness; time.Sleep(10 * time.Millisecond) { // looks for a gap between ticks
+			time.Sleep(election) // until Sync returns
+			for time.Since(elected) < MaxStaleness {
 				synctest.Wait()
 				if !l.Held(0) {
 					t.Fatalf("the lease is not held %v after an election of %v", time.Since(elected), election)
 				}
+				time.Sleep(10 * time.Millisecond) // looks for a gap between ticks
 			}
 		})
 	}
