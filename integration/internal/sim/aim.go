@@ -29,7 +29,7 @@ func (s Step) Is(name string) bool {
 	return bytes.Contains(s.Command, append([]byte{before}, name...))
 }
 
-// Observe calls f for every step until stop is called. It runs on the node's goroutine, and must not block.
+// Observe calls f for every step until stop is called. It runs on the node's goroutine, so blocking delays that step.
 func (c *Cluster) Observe(f func(Step)) (stop func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -191,7 +191,10 @@ func (k *Keeper) nextTick() int64 {
 		}
 	}
 	if r.HasLeases() {
-		return min(due, r.LogTime()+fsm.LeaseTick)
+		tick := r.LogTime() + fsm.LeaseTick
+		if due == 0 || tick < due { // the leases of slots that are moving in have no deadline here yet
+			return tick
+		}
 	}
 	return due
 }
