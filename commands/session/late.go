@@ -7,18 +7,21 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/shard"
 	"coordd/internal/renewal"
 	"coordd/internal/submit"
+	"coordd/ring"
 	"coordd/store"
 )
 
-// lateReply is the wait for a reply from which a renewal without EARLY gets that time back.
+// lateReply is the wait for a reply from which a renewal gets that time back. One with EARLY waits only
+// if it cannot be answered with COMMITTED.
 const lateReply = time.Second
 
-// successfulRenewals returns 1 if an answered op is such a renewal and has succeeded. For a transaction it
+// successfulRenewals returns 1 if an answered op is a renewal that apply has accepted. For a transaction it
 // returns such a bit for each command.
 func (o *op) successfulRenewals(table *commands.Table) (bits uint32) {
-	if !o.renews() || o.early || o.err != nil || o.extra().blocked != nil {
+	if !o.renews() || o.err != nil || o.extra().blocked != nil {
 		return 0
 	}
 	reply := o.reply()
@@ -39,22 +42,67 @@ func (x *executor) reportLateRenewals(ops []op, waited time.Duration) {
 		return
 	}
 	head := []string{renewal.LateCommand, strconv.FormatInt(waited.Milliseconds(), 10)}
-	byGroup := map[int][][]byte{}
+	reports := lateReports{backend: x.backend}
 	for i := range ops {
 		o := &ops[i]
-		report := func(args []string) {
-			byGroup[o.group()] = append(byGroup[o.group()], commands.EncodeCommand(nil, x.state.DB, slices.Concat(head, args)))
-		}
 		if o.tx == nil && o.renewed != 0 {
-			report(o.call.args)
+			reports.add(o.args[o.spec.Keys.First], x.state.DB, slices.Concat(head, o.call.args))
 		}
 		for at, q := range o.queued() {
 			if o.renewed&(1<<at) != 0 {
-				report(q.Args)
+				reports.add(q.Args[q.Spec.Keys.First], x.state.DB, slices.Concat(head, q.Args))
 			}
 		}
 	}
-	for group, cmds := range byGroup { // if this fails, the TTLs count from the requests
-		submit.Post(context.Background(), x.backend.log(group), renewal.Timeout, cmds, submit.Options{Renewal: true})
+	if len(reports.all) > 0 {
+		slots := x.backend.routes.Cluster.Map()
+		reports.post(slots)
+		go reports.followMoves(slots)
+	}
+}
+
+// lateReports delivers renewal.LateCommand. If that fails, the TTLs count from the requests.
+type lateReports struct {
+	backend *backend
+	all     []lateReport
+}
+
+type lateReport struct {
+	cmd    []byte
+	slot   uint16
+	posted commands.GroupSet
+}
+
+func (r *lateReports) add(key string, db int, args []string) {
+	r.all = append(r.all, lateReport{cmd: commands.EncodeCommand(nil, db, args), slot: ring.SlotOf(key)})
+}
+
+// post sends each report to the owner of its slot, unless that group has had it.
+func (r *lateReports) post(slots *shard.Map) {
+	byGroup := map[int][][]byte{}
+	for i := range r.all {
+		report := &r.all[i]
+		if group := slots.Owner(report.slot); !report.posted.Has(group) {
+			report.posted |= 1 << group
+			byGroup[group] = append(byGroup[group], report.cmd)
+		}
+	}
+	for group, cmds := range byGroup {
+		submit.Post(context.Background(), r.backend.log(group), renewal.Timeout, cmds, submit.Options{Renewal: true})
+	}
+}
+
+// followMoves posts again for each new map, until renewal.Timeout. The release of a slot may have waited
+// for the same slow command, and then comes before the report.
+func (r *lateReports) followMoves(slots *shard.Map) {
+	timeout := time.After(renewal.Timeout)
+	for {
+		select {
+		case <-slots.Replaced:
+			slots = r.backend.routes.Cluster.Map()
+			r.post(slots)
+		case <-timeout:
+			return
+		}
 	}
 }

@@ -20,7 +20,10 @@ func TestSlowMoveExtendsNoLock(t *testing.T) {
 				for _, groups := range []int{2, 1} {
 					requireDuration(t, ttl-time.Millisecond, ttl+settleTime, func() { // log time counts whole milliseconds
 						expect(t, c.Nodes[0], fmt.Sprint("LOCK ", key, " holder ", ttl.Milliseconds()), ":...")
-						reshardWithDelay(t, c, groups, step)
+						defer beforeMoveStep(t, c, step, func() {
+							time.Sleep(5 * time.Second) // as when the move waits for a transaction
+						})()
+						reshardTo(t, c, groups)
 						expect(t, c.Nodes[0], "LOCK "+key+" waiter 1000 WAIT 0", ":...")
 					})
 					expect(t, c.Nodes[0], "UNLOCK "+key+" waiter", ":1")
@@ -31,18 +34,19 @@ func TestSlowMoveExtendsNoLock(t *testing.T) {
 	}
 }
 
-// reshardWithDelay holds up the first proposal of a step of the move.
-func reshardWithDelay(t *testing.T, c *sim.Cluster, groups int, step string) {
-	t.Helper()
-	var delayed atomic.Bool
-	defer c.Observe(func(s sim.Step) {
-		if s.Stage == testhook.Proposed && s.Is("coordd.move") && s.Is(step) && !delayed.Swap(true) {
-			time.Sleep(5 * time.Second) // as when the move waits for a transaction
+// beforeMoveStep runs f ahead of the first proposal of a step of a move. stop fails if there was none.
+func beforeMoveStep(t *testing.T, c *sim.Cluster, step string, f func()) (stop func()) {
+	var reached atomic.Bool
+	stopObserving := c.Observe(func(s sim.Step) {
+		if s.Stage == testhook.Proposed && s.Is("coordd.move") && s.Is(step) && !reached.Swap(true) {
+			f()
 		}
-	})()
-	reshardTo(t, c, groups)
-	if !delayed.Load() {
-		t.Fatalf("the move had no step %q", step)
+	})
+	return func() {
+		stopObserving()
+		if !reached.Load() {
+			t.Errorf("the move had no step %q", step)
+		}
 	}
 }
 
@@ -64,5 +68,38 @@ func requireNoTicks(t *testing.T, c *sim.Cluster) {
 	time.Sleep(5 * time.Second) // 20 lease ticks
 	if after := applied(); before == 0 || after != before {
 		t.Errorf("the idle groups went from %d to %d entries", before, after)
+	}
+}
+
+// These holders wait for each reply, and then for a third of the TTL. Every second one sends EARLY.
+func TestLateRenewalsFollowAMove(t *testing.T) {
+	const ttl, length = 4 * time.Second, 6 * time.Second
+	for _, flags := range []string{"", "--replicas 1"} {
+		for _, step := range []string{"begin-in", "begin-out", "load", "release"} {
+			t.Run(step+flags, func(t *testing.T) {
+				simulate(t, 3, flags, func(t *testing.T, c *sim.Cluster) {
+					awaitSpreadLeaders()
+					end := time.Now().Add(2 * length)
+					holders := eachRawHold(t, c, ttl, 6, func(i int, conn *testConn, h rawHold) {
+						renew := h.renew + []string{"", " EARLY"}[i%2]
+						for time.Now().Before(end) {
+							time.Sleep(ttl / 3) // the interval of renewals
+							if reply := conn.ask(renew); !isConfirmation(reply) {
+								t.Errorf("not kept: %s got %s", renew, reply)
+								return
+							}
+						}
+						requireDuration(t, ttl-time.Second, ttl+time.Second, func() { h.awaitEnd(conn, 2*ttl) })
+					})
+					slow := connect(t, c.Nodes[1])
+					defer beforeMoveStep(t, c, step, func() {
+						slow.send(slowScript(keysOfGroups(2)[0], length))
+						time.Sleep(ttl / 2) // the renewals queue behind the script, and ahead of the step
+					})()
+					connect(t, c.Nodes[0]).send("CLUSTER RESHARD START 2")
+					holders.Wait()
+				})
+			})
+		}
 	}
 }
