@@ -12,7 +12,8 @@ import (
 // windowsKey, in Transactions, has the windows. head.windows is a copy.
 const windowsKey = "postponed"
 
-// heldWindowAge is how long (ms) an ended window is kept while keys are held, for AsOf.
+// heldWindowAge is how long (ms) an ended window is kept while keys are held, for AsOf, or while slots
+// are staged, because Activate sets the lease clock back.
 const heldWindowAge = 60_000
 
 // window is a span of the lease clock. It includes neither end.
@@ -77,7 +78,7 @@ func (s *Store) dropEndedWindows() {
 		return
 	}
 	ended := s.head.reading(LeaseClock)
-	if s.txs[0].AnyHeld() {
+	if s.txs[0].AnyHeld() || s.slots.staged != nil {
 		ended -= heldWindowAge
 	}
 	list := slices.Collect(s.head.windows.each)

@@ -92,10 +92,10 @@ func (r *lateReports) post(slots *shard.Map) {
 	}
 }
 
-// followMoves posts again for each new map, until renewal.Timeout. The release of a slot may have waited
+// followMoves posts again for each new map, for one request timeout. The release of a slot may have waited
 // for the same slow command, and then comes before the report.
 func (r *lateReports) followMoves(slots *shard.Map) {
-	timeout := time.After(renewal.Timeout)
+	timeout := time.After(r.backend.node.RequestTimeout)
 	for {
 		select {
 		case <-slots.Replaced:

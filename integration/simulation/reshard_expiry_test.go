@@ -71,35 +71,44 @@ func requireNoTicks(t *testing.T, c *sim.Cluster) {
 	}
 }
 
-// These holders wait for each reply, and then for a third of the TTL. Every second one sends EARLY.
 func TestLateRenewalsFollowAMove(t *testing.T) {
-	const ttl, length = 4 * time.Second, 6 * time.Second
 	for _, flags := range []string{"", "--replicas 1"} {
-		for _, step := range []string{"begin-in", "begin-out", "load", "release"} {
-			t.Run(step+flags, func(t *testing.T) {
+		for _, test := range []struct {
+			step  string
+			pause time.Duration // in which no group serves the slots
+		}{{"begin-in", 0}, {"begin-out", 0}, {"load", 0}, {"release", 0}, {"release", 4 * time.Second}} {
+			t.Run(fmt.Sprintf("%s %v %s", test.step, test.pause, flags), func(t *testing.T) {
 				simulate(t, 3, flags, func(t *testing.T, c *sim.Cluster) {
-					awaitSpreadLeaders()
-					end := time.Now().Add(2 * length)
-					holders := eachRawHold(t, c, ttl, 6, func(i int, conn *testConn, h rawHold) {
-						renew := h.renew + []string{"", " EARLY"}[i%2]
-						for time.Now().Before(end) {
-							time.Sleep(ttl / 3) // the interval of renewals
-							if reply := conn.ask(renew); !isConfirmation(reply) {
-								t.Errorf("not kept: %s got %s", renew, reply)
-								return
-							}
-						}
-						requireDuration(t, ttl-time.Second, ttl+time.Second, func() { h.awaitEnd(conn, 2*ttl) })
-					})
-					slow := connect(t, c.Nodes[1])
-					defer beforeMoveStep(t, c, step, func() {
-						slow.send(slowScript(keysOfGroups(2)[0], length))
-						time.Sleep(ttl / 2) // the renewals queue behind the script, and ahead of the step
-					})()
-					connect(t, c.Nodes[0]).send("CLUSTER RESHARD START 2")
-					holders.Wait()
+					defer beforeMoveStep(t, c, "activate", func() { time.Sleep(test.pause) })()
+					renewThroughSlowMove(t, c, test.step)
 				})
 			})
 		}
 	}
+}
+
+// renewThroughSlowMove runs a slow script ahead of a step. The holders wait for each reply, and then for a
+// third of the TTL. Every second one sends EARLY.
+func renewThroughSlowMove(t *testing.T, c *sim.Cluster, step string) {
+	const ttl, length = 4 * time.Second, 6 * time.Second
+	awaitSpreadLeaders()
+	end := time.Now().Add(2 * length)
+	holders := eachRawHold(t, c, ttl, 6, func(i int, conn *testConn, h rawHold) {
+		renew := h.renew + []string{"", " EARLY"}[i%2]
+		for time.Now().Before(end) {
+			time.Sleep(ttl / 3) // the interval of renewals
+			if reply := conn.ask(renew); !isConfirmation(reply) {
+				t.Errorf("not kept: %s got %s", renew, reply)
+				return
+			}
+		}
+		requireDuration(t, ttl-time.Second, ttl+time.Second, func() { h.awaitEnd(conn, 2*ttl) })
+	})
+	slow := connect(t, c.Nodes[1])
+	defer beforeMoveStep(t, c, step, func() {
+		slow.send(slowScript(keysOfGroups(2)[0], length))
+		time.Sleep(ttl / 2) // the renewals queue behind the script, and ahead of the step
+	})()
+	connect(t, c.Nodes[0]).send("CLUSTER RESHARD START 2")
+	holders.Wait()
 }
