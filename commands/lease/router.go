@@ -26,6 +26,7 @@ func (r Router) Confirm(ctx context.Context, id string, user commands.LeaseUser)
 	if !isID(id) {
 		return errID, nil
 	}
+	ctx = shard.AtLeader(ctx) // the command may be a renewal, and expiry does not wait for a slow follower
 	for {
 		m := r.Cluster.Map()
 		owner, err := view(ctx, r.Cluster.Group(m.Owner(ring.SlotOf(id))), ownerName, id)

@@ -17,9 +17,12 @@ import (
 )
 
 func (g *group) View(ctx context.Context, cmds [][]byte) (replies []resp.Reply, err error) {
-	r, now, err := g.readLocally(ctx)
-	if err != nil {
-		return nil, err
+	var r *replica
+	var now int64
+	if !shard.IsAtLeader(ctx) {
+		if r, now, err = g.readLocally(ctx); err != nil {
+			return nil, err
+		}
 	}
 	if r != nil {
 		replies, err = r.engine.ViewConfirmed(ctx, now, rand.Uint64(), cmds)
