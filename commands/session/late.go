@@ -103,6 +103,8 @@ func (r *lateReports) followMoves(slots *shard.Map) {
 			r.post(slots)
 		case <-timeout:
 			return
+		case <-r.backend.node.Stopped:
+			return
 		}
 	}
 }

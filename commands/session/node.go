@@ -16,8 +16,8 @@ import (
 	"coordd/resp"
 )
 
-// Node is the rest of the server as its sessions see it. All fields but Runaways and Quorum are required, and
-// all methods must be safe for concurrent use. Group indexes refer to Cluster.
+// Node is the rest of the server as its sessions see it. All fields but Runaways, Quorum and Stopped are
+// required, and all methods must be safe for concurrent use. Group indexes refer to Cluster.
 type Node struct {
 	Table    *commands.Table
 	Clients  *Clients
@@ -51,11 +51,13 @@ type Node struct {
 	// MaxCommand is the largest command (commands.EncodeCommand) that clients may send. The log
 	// must accept somewhat more, for the wrappers of commands.Request.
 	MaxCommand int
+	// Stopped is closed when the node stops. It ends work that outlasts a connection.
+	Stopped <-chan struct{}
 }
 
 func (n *Node) validate() error {
 	for field, v := range reflect.ValueOf(*n).Fields() {
-		optional := v.Kind() == reflect.Bool || field.Name == "Quorum"
+		optional := v.Kind() == reflect.Bool || field.Name == "Quorum" || field.Name == "Stopped"
 		missing, negative := v.IsZero() && !optional, v.CanInt() && v.Int() < 0
 		if missing || negative {
 			return fmt.Errorf("session: Node.%s is missing or invalid", field.Name)
