@@ -9,6 +9,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/renewal"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/ring"
@@ -26,7 +27,7 @@ func (r Router) Confirm(ctx context.Context, id string, user commands.LeaseUser)
 	if !isID(id) {
 		return errID, nil
 	}
-	ctx = shard.AtLeader(ctx) // the command may be a renewal, and expiry does not wait for a slow follower
+	ctx = renewal.ReadAtLeader(ctx) // the command may be a renewal
 	for {
 		m := r.Cluster.Map()
 		owner, err := view(ctx, r.Cluster.Group(m.Owner(ring.SlotOf(id))), ownerName, id)

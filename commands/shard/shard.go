@@ -88,14 +88,6 @@ func IsPartial(ctx context.Context) bool { return ctx.Value(partial{}) != nil }
 
 type partial struct{}
 
-// AtLeader marks the context of a Group.View that must not wait for this node's replica, which may lag.
-func AtLeader(ctx context.Context) context.Context { return context.WithValue(ctx, atLeader{}, true) }
-
-// IsAtLeader reports whether ctx is from AtLeader.
-func IsAtLeader(ctx context.Context) bool { return ctx.Value(atLeader{}) != nil }
-
-type atLeader struct{}
-
 // Loaded reports whether the Engine of g may answer without a leader. After a restart it is empty
 // or partial until it has caught up. A Group without a Loaded method is always loaded.
 func Loaded(g Group) bool {

@@ -79,7 +79,9 @@ func TestLateRenewalsFollowAMove(t *testing.T) {
 		}{{"begin-in", 0}, {"begin-out", 0}, {"load", 0}, {"release", 0}, {"release", 4 * time.Second}} {
 			t.Run(fmt.Sprintf("%s %v %s", test.step, test.pause, flags), func(t *testing.T) {
 				simulate(t, 3, flags, func(t *testing.T, c *sim.Cluster) {
-					defer beforeMoveStep(t, c, "activate", func() { time.Sleep(test.pause) })()
+					defer beforeMoveStep(t, c, "activate", func() {
+						time.Sleep(test.pause) // as when the destination is far away
+					})()
 					renewThroughSlowMove(t, c, test.step)
 				})
 			})

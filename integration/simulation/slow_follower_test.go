@@ -13,33 +13,37 @@ import (
 
 // Expiry waits for the leader only, so a renewal must not wait for its node's own replica.
 func TestLeasedLockIsRenewedAtASlowerFollower(t *testing.T) {
+	for _, flags := range []string{"--groups 2", "--groups 2 --replicas 1"} {
+		t.Run(flags, func(t *testing.T) { simulate(t, 3, flags, renewAtSlowerFollower) })
+	}
+}
+
+func renewAtSlowerFollower(t *testing.T, c *sim.Cluster) {
 	const length = 4 * time.Second
-	simulate(t, 3, "--groups 2", func(t *testing.T, c *sim.Cluster) {
-		awaitSpreadLeaders()
-		leader, follower, _ := roles(t, c)
-		defer c.Observe(func(s sim.Step) {
-			if s.Stage == testhook.Committed && s.Machine == sim.MachineOf(follower) && strings.Contains(string(s.Command), sim.Slow(length)) {
-				time.Sleep(length) // it takes twice as long there
-			}
-		})()
-		var holders sync.WaitGroup
-		for leaseGroup := 1; leaseGroup <= 2; leaseGroup++ {
-			conn, id := connect(t, follower), ""
-			for id == "" || ring.New(2).Owner(ring.SlotOf(id)) != leaseGroup {
-				id = conn.expect("LEASE GRANT 60000", "...").Str
-			}
-			for _, tag := range keysOfGroups(2) {
-				conn, lock := connect(t, follower), "LEASE DO "+id+" LOCK "+tag+id+" holder 3000"
-				token := conn.ask(lock)
-				holders.Go(func() {
-					time.Sleep(time.Second) // the script has begun
-					if reply := conn.ask(lock + " TOKEN " + token[1:]); !isConfirmation(reply) {
-						t.Errorf("not kept with a lease in group %d: %s got %s", leaseGroup, lock, reply)
-					}
-				})
-			}
+	awaitSpreadLeaders()
+	leader, follower, _ := roles(t, c)
+	defer c.Observe(func(s sim.Step) {
+		if s.Stage == testhook.Committed && s.Machine == sim.MachineOf(follower) && strings.Contains(string(s.Command), sim.Slow(length)) {
+			time.Sleep(length) // it takes twice as long there
 		}
-		connect(t, leader).ask(slowScript(keysOfGroups(2)[0], length))
-		holders.Wait()
-	})
+	})()
+	var holders sync.WaitGroup
+	for leaseGroup := 1; leaseGroup <= 2; leaseGroup++ {
+		conn, id := connect(t, follower), ""
+		for id == "" || ring.New(2).Owner(ring.SlotOf(id)) != leaseGroup {
+			id = conn.expect("LEASE GRANT 60000", "...").Str
+		}
+		for _, tag := range keysOfGroups(2) {
+			conn, lock := connect(t, follower), "LEASE DO "+id+" LOCK "+tag+id+" holder 3000"
+			token := conn.ask(lock)
+			holders.Go(func() {
+				time.Sleep(time.Second) // the script has begun
+				if reply := conn.ask(lock + " TOKEN " + token[1:]); !isConfirmation(reply) {
+					t.Errorf("not kept with a lease in group %d: %s got %s", leaseGroup, lock, reply)
+				}
+			})
+		}
+	}
+	connect(t, leader).ask(slowScript(keysOfGroups(2)[0], length))
+	holders.Wait()
 }

@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/renewal"
 	"coordd/internal/varint"
 	"coordd/raftfsm"
 	"coordd/resp"
@@ -19,7 +20,7 @@ import (
 func (g *group) View(ctx context.Context, cmds [][]byte) (replies []resp.Reply, err error) {
 	var r *replica
 	var now int64
-	if !shard.IsAtLeader(ctx) {
+	if !renewal.IsReadAtLeader(ctx) {
 		if r, now, err = g.readLocally(ctx); err != nil {
 			return nil, err
 		}
