@@ -27,7 +27,7 @@ func (r Router) Confirm(ctx context.Context, id string, user commands.LeaseUser)
 	if !isID(id) {
 		return errID, nil
 	}
-	ctx = renewal.ReadAtLeader(ctx) // the command may be a renewal
+	ctx = renewal.UrgentRead(ctx) // the command may be a renewal
 	for {
 		m := r.Cluster.Map()
 		owner, err := view(ctx, r.Cluster.Group(m.Owner(ring.SlotOf(id))), ownerName, id)

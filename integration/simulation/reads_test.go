@@ -142,14 +142,19 @@ func TestReadOnlyNeedsNoLeaderForADueKey(t *testing.T) {
 	})
 }
 
+// setRoundTrip delays the links among three nodes.
+func setRoundTrip(c *sim.Cluster, roundTrip time.Duration) {
+	machines := c.Machines()
+	for i, m := range machines {
+		c.Net.SetDelay(m.Host(), machines[(i+1)%len(machines)].Host(), roundTrip/2)
+	}
+	time.Sleep(time.Second) // the nodes adapt to it
+}
+
 func TestADistantReadTakesOneRoundTrip(t *testing.T) {
 	const roundTrip = 150 * time.Millisecond
 	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
-		machines := c.Machines()
-		for i, m := range machines {
-			c.Net.SetDelay(m.Host(), machines[(i+1)%len(machines)].Host(), roundTrip/2)
-		}
-		time.Sleep(time.Second)
+		setRoundTrip(c, roundTrip)
 		for _, n := range c.Nodes {
 			requireDuration(t, roundTrip, roundTrip*11/10, func() { expect(t, n, "GET key", "nil") })
 		}

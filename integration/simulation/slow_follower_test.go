@@ -47,3 +47,21 @@ func renewAtSlowerFollower(t *testing.T, c *sim.Cluster) {
 	connect(t, leader).ask(slowScript(keysOfGroups(2)[0], length))
 	holders.Wait()
 }
+
+// A replica that keeps up checks the lease itself, which saves a follower one round trip.
+func TestLeaseDoTakesAsLongAsAReadAndAWrite(t *testing.T) {
+	const roundTrip = 150 * time.Millisecond
+	simulate(t, 3, "--groups 2", func(t *testing.T, c *sim.Cluster) {
+		awaitSpreadLeaders()
+		setRoundTrip(c, roundTrip)
+		for _, n := range c.Nodes {
+			conn := connect(t, n)
+			id := conn.expect("LEASE GRANT 60000", "...").Str
+			for _, key := range keysOfGroups(2) {
+				requireDuration(t, 2*roundTrip, 3*roundTrip+roundTrip/2, func() {
+					conn.expect("LEASE DO "+id+" SET "+key+" value", "OK")
+				})
+			}
+		}
+	})
+}

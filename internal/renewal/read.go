@@ -1,14 +1,21 @@
 package renewal
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
-type readAtLeader struct{}
+// ReplicaWait is the longest that an urgent read waits for this node's replica before it goes to the leader.
+// It exceeds any ordinary round trip, and is less than a holder has left when it renews in time.
+const ReplicaWait = 500 * time.Millisecond
 
-// ReadAtLeader marks the context of a read that a renewal waits for. Expiry waits only for a group's leader,
-// so such a read must not wait for this node's replica, which may lag.
-func ReadAtLeader(ctx context.Context) context.Context {
-	return context.WithValue(ctx, readAtLeader{}, true)
+type urgentRead struct{}
+
+// UrgentRead marks the context of a read that a renewal waits for. A follower may take longer over
+// a slow command than the leader, and expiry does not wait for it.
+func UrgentRead(ctx context.Context) context.Context {
+	return context.WithValue(ctx, urgentRead{}, true)
 }
 
-// IsReadAtLeader reports whether ctx is from ReadAtLeader.
-func IsReadAtLeader(ctx context.Context) bool { return ctx.Value(readAtLeader{}) != nil }
+// IsUrgentRead reports whether ctx is from UrgentRead.
+func IsUrgentRead(ctx context.Context) bool { return ctx.Value(urgentRead{}) != nil }

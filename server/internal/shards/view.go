@@ -18,12 +18,9 @@ import (
 )
 
 func (g *group) View(ctx context.Context, cmds [][]byte) (replies []resp.Reply, err error) {
-	var r *replica
-	var now int64
-	if !renewal.IsReadAtLeader(ctx) {
-		if r, now, err = g.readLocally(ctx); err != nil {
-			return nil, err
-		}
+	r, now, err := g.replicaForView(ctx)
+	if err != nil {
+		return nil, err
 	}
 	if r != nil {
 		replies, err = r.engine.ViewConfirmed(ctx, now, rand.Uint64(), cmds)
@@ -35,6 +32,20 @@ func (g *group) View(ctx context.Context, cmds [][]byte) (replies []resp.Reply, 
 		return nil, err
 	}
 	return replies, g.cluster.cfg.AfterRead(ctx, g.id)
+}
+
+// replicaForView is readLocally, but also returns nil if the replica lags too far for an urgent read.
+func (g *group) replicaForView(ctx context.Context) (r *replica, now int64, err error) {
+	if !renewal.IsUrgentRead(ctx) {
+		return g.readLocally(ctx)
+	}
+	attempt, cancel := context.WithTimeout(ctx, renewal.ReplicaWait)
+	defer cancel()
+	r, now, err = g.readLocally(attempt)
+	if err != nil && attempt.Err() != nil && ctx.Err() == nil {
+		return nil, 0, nil
+	}
+	return r, now, err
 }
 
 // behindBacklog is the reply to a read in a tryViewCall that would have to wait for a backlog of expiry.
