@@ -175,6 +175,27 @@ func TestRole(t *testing.T) {
 	}
 }
 
+func TestRoleReportedAsMaster(t *testing.T) {
+	const master = "[master 0 []]"
+	for name, c := range map[string]struct {
+		status Status
+		want   string
+	}{
+		"leader":                   {Status{Leads: true, HasLeader: true, LeaderAddr: "a:1"}, master},
+		"follower":                 {Status{HasLeader: true, LeaderAddr: "a:1"}, master},
+		"unknown leader address":   {Status{HasLeader: true}, master},
+		"installing a snapshot":    {Status{HasLeader: true, LeaderAddr: "a:1", LeaderLink: Link{Syncing: true}}, "CLUSTERDOWN"},
+		"no leader":                {Status{}, "CLUSTERDOWN"},
+		"no leader but a stand-in": {Status{StandInAddr: "b:2"}, "CLUSTERDOWN"},
+	} {
+		r := newRig(t)
+		r.status, r.reportsMaster = c.status, true
+		if got := r.ask(t, "", "ROLE"); !strings.Contains(got, c.want) {
+			t.Errorf("%s: %s, want %s", name, got, c.want)
+		}
+	}
+}
+
 // WAIT counts the other voters, whatever is asked for.
 func TestWait(t *testing.T) {
 	r := newRig(t)

@@ -23,6 +23,8 @@ type rig struct {
 	secure  Status // for those that speak TLS
 	node    Node
 
+	reportsMaster bool // report-role master
+
 	save    func() error // what SAVE does
 	debug   string       // enable-debug-command
 	stopped int          // calls of Stop
@@ -52,6 +54,8 @@ func newRig(t testing.TB) *rig {
 		Stop:         func() { r.stopped++ },
 		DebugCommand: func() string { return r.debug },
 		Now:          r.Now,
+
+		ReportsMaster: func() bool { return r.reportsMaster },
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -48,7 +48,8 @@ func (a *admin) time(*commands.Client, []string) resp.Reply {
 // keys, and in that for a replica elsewhere.
 func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
 	st, asMaster := a.actualStatus(c), a.reportsMaster(c)
-	if asMaster && !st.hasLeader() {
+	following := st.HasLeader && !st.LeaderLink.Syncing
+	if asMaster && !st.Leads && !following {
 		return errNoRole
 	}
 	offset := int64(st.Offset)
@@ -74,11 +75,6 @@ func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
 // errNoRole replaces a master's reply, which cannot show that the link to the leader is down. The client
 // packages of all releases would otherwise stay with a node that is cut off.
 var errNoRole = resp.Error("CLUSTERDOWN no leader is in contact with this node, or it is still catching up")
-
-func (st Status) hasLeader() bool {
-	following := st.LeaderAddr != "" && !st.LeaderLink.Syncing
-	return st.Leads || following
-}
 
 // wait answers at once. A write is answered when a majority of the voters has
 // it on disk; the others get it from the leader, and from any leader to come, as

@@ -37,6 +37,8 @@ type Status struct {
 
 	// Links holds a leader's link to each of Replicas, by address.
 	Links map[string]Link
+	// HasLeader says that a leader of that group is known. Its LeaderAddr may not be yet.
+	HasLeader bool
 	// LeaderLink is a follower's link to its current or last leader.
 	LeaderLink Link
 	// Ineligible says that this node is drained or has no vote, and so will not lead.

@@ -25,6 +25,7 @@ func (r *Reporter) Status(tls bool) admin.Status {
 	first := r.groupStatus(master)
 	leader := r.Topology.ClientLeader(master)
 	out.Leads = first.Role == "leader" || leader == out.NodeID
+	out.HasLeader = leader != ""
 	out.LeaderAddr, out.StandInAddr = addrs[leader], standInAddr(t, master)
 	out.Offset = r.NodeOffset(out.NodeID)
 	for _, s := range first.Servers {
@@ -121,6 +122,7 @@ func (s Scoped) Status(tls bool) admin.Status {
 	own := s.shardOf(t, t.Self)
 	master, _ := t.Node(t.Group(own).LeaderID)
 	out.Leads, out.LeaderAddr, out.StandInAddr = master.ID == t.Self, master.ClientAddr, standInAddr(t, own)
+	out.HasLeader = t.Group(own).LeaderID != ""
 	s.setReplicas(&out, own, slices.DeleteFunc(slices.Clone(t.Nodes), func(n ring.Node) bool { return t.Group(s.shardOf(t, n.ID)).LeaderID != t.Self }))
 	return out
 }
