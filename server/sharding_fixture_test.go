@@ -94,8 +94,12 @@ func (c *placedCluster) assign(group int, nodes []int) {
 func (c *placedCluster) awaitHosts(group int, nodes []int) {
 	c.t.Helper()
 	testwait.Until(c.t, fmt.Sprint("group ", group, " to be on nodes ", nodes), func() bool {
-		misplaced := func(node int) bool { return c.hosts(node, group) != slices.Contains(nodes, node) }
-		return !slices.ContainsFunc(c.running(), misplaced) && len(c.raft(c.leaderOf(group)).Route(uint32(group)).Servers()) == len(nodes)
+		misplaced := func(node int) bool {
+			// A node without a replica learns the configuration from the leader, up to a poll later.
+			outdated := len(c.raft(node).Route(uint32(group)).Servers()) != len(nodes)
+			return outdated || c.hosts(node, group) != slices.Contains(nodes, node)
+		}
+		return !slices.ContainsFunc(c.running(), misplaced)
 	})
 }
 
