@@ -43,12 +43,15 @@ func waitForBusyLock(c keyOwner) {
 		return
 	}
 	standing := draw(c.worker, 0, 1, waiterPool, manyWaiters)
-	for i := range standing {
-		taken := fmt.Sprint(key, ":taken:", i)
-		if _, f := c.exactlyOnce([]string{"LOCK", taken, c.owner, millis(time.Hour)}); f != answered {
+	taken := numbered(key+":taken:", standing)
+	for _, name := range taken {
+		if _, f := c.exactlyOnce([]string{"LOCK", name, c.owner, millis(time.Hour)}); f != answered {
 			return
 		}
-		programs.Go(func() { _, _ = client.Acquire(ctx, db, taken, client.LockConfig{}) }) // fails with ctx
+	}
+	// Workload.Hold can begin during those requests. Waiters that had started would go on writing.
+	for _, name := range taken {
+		programs.Go(func() { _, _ = client.Acquire(ctx, db, name, client.LockConfig{}) }) // fails with ctx
 	}
 	var calmGrants atomic.Int64
 	for range rivalCount {
