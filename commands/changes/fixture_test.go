@@ -24,13 +24,12 @@ type fixture struct {
 	nodes    []*changes.Service
 	sleeps   int // how often a client was put to sleep
 	down     commands.GroupSet
-	electing bool          // groups that are down have live voters
-	timeout  time.Duration // of a request
+	electing bool // groups that are down have live voters
 }
 
 func run(t *testing.T, groups int, test func(f *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fixture{t: t, timeout: 200 * time.Millisecond}
+		f := &fixture{t: t}
 		f.table = commands.NewTable(append(commands.DataGroups(), changes.Commands(), shardtest.Commands(func() *commands.Table { return f.table }))...)
 		f.Cluster = shardtest.New(f.table, groups, nil)
 		f.addNode("cluster", 0, 1, 2, 3)
@@ -152,7 +151,7 @@ func (w *watcher) next(options ...string) (events []event, failure string) {
 
 func (w *watcher) nextAt(node int, options ...string) (events []event, failure string) {
 	timeout := func() context.Context {
-		ctx, cancel := context.WithTimeout(w.f.t.Context(), w.f.timeout)
+		ctx, cancel := context.WithTimeout(w.f.t.Context(), 200*time.Millisecond)
 		w.f.t.Cleanup(cancel)
 		return ctx
 	}

@@ -42,18 +42,13 @@ func (c cursor) withoutUnknown() *cursor {
 
 // idleState reports whether the group of a position has no slots, and whether it is also down. A
 // new cursor waits for an election: without a position in the group, it would become invalid if
-// that got slots before the cursor's next use. The wait is limited, since a group may never elect
-// a leader although the voters that this node knows are up.
+// that got slots before the cursor's next use.
 func (r *reader) idleState(part int) (idle, down bool) {
 	if r.state == nil || r.watch.Pinned() {
 		return false, false
 	}
 	s := r.state(part)
-	if s == IdleLeaderless {
-		awaitsElection := len(r.cursor.groups) == 0 && time.Now().Before(r.electionDeadline)
-		return true, !awaitsElection
-	}
-	return s != HasSlots, s == IdleLost
+	return s != HasSlots, s == IdleLost || s == IdleLeaderless && len(r.cursor.groups) > 0
 }
 
 // fetchUnlessDown is fetch, but gives up on an idle group as soon as that is known to be down.

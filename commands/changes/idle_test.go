@@ -1,9 +1,6 @@
 package changes_test
 
-import (
-	"testing"
-	"time"
-)
+import "testing"
 
 // runShrunk starts with a key that was written in group 1, which has since given all its slots
 // to group 0. Only the watcher called behind has not seen that write.
@@ -72,24 +69,4 @@ func TestOnlyANewCursorWaitsForAnIdleGroupsElection(t *testing.T) {
 		earlier.want("set " + key + " new")
 		f.watch("PREFIX", "k", "$").want("down")
 	})
-}
-
-// A node can count the wrong voters if it missed a group's last change, and live voters can fail to elect.
-func TestAnIdleGroupsElectionIsNotAwaitedWithoutEnd(t *testing.T) {
-	for from, first := range map[string]func(key string) string{
-		"$": func(string) string { return "" },
-		"0": func(key string) string { return "set " + key + " old, synced" },
-	} {
-		runShrunk(t, func(f *fixture, key string, _ *watcher, _ func()) {
-			f.timeout, f.electing, f.down = 10*time.Second, true, 1<<1
-			f.DelayReads(1, time.Hour)
-			w, began := f.watch("PREFIX", "k", from), time.Now()
-			w.want(first(key))
-			f.do("SET %s new", key)
-			w.want("set " + key + " new")
-			if took := time.Since(began).Round(time.Second); took != 5*time.Second {
-				f.t.Errorf("FROM %s: two calls took %v, want 5s", from, took)
-			}
-		})
-	}
 }

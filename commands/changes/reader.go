@@ -37,8 +37,6 @@ type reader struct {
 	found      events
 	unfinished bool  // the last read stopped before the end
 	retention  int64 // ms
-
-	electionDeadline time.Time // of a new cursor; see idleState
 }
 
 func (r *reader) recheckAfter() time.Duration {
@@ -159,7 +157,6 @@ func (r *reader) register(ctx context.Context, g shard.Group) (resp.Reply, error
 // start puts the cursor at the present. The groups are not read at one instant, so their positions count
 // only if they own all slots between them, and a second round shows that none has moved meanwhile.
 func (r *reader) start(ctx context.Context) error {
-	r.electionDeadline = time.Now().Add(ring.DownAfter)
 	var previous []page
 	for {
 		m, pages, owned := r.cluster.Map(), make([]page, r.parts()), 0

@@ -123,14 +123,16 @@ func (v *View) GroupsWithSlots() []int {
 	return owners.groups
 }
 
-// FeedState returns what the change feed needs to know of a group.
+// FeedState returns what the change feed needs to know of a group. An idle group also counts as lost
+// after a long election, since it may never get a leader although the voters that this node knows are up.
 func (v *View) FeedState(group int) changes.GroupState {
 	switch {
 	case slices.Contains(v.GroupsWithSlots(), group):
 		return changes.HasSlots
 	case v.Raft.HasLeader(group):
+		v.elections.end(group)
 		return changes.Idle
-	case v.LacksQuorum(group):
+	case v.LacksQuorum(group), v.elections.observe(group) > ring.DownAfter:
 		return changes.IdleLost
 	}
 	return changes.IdleLeaderless

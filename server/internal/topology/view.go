@@ -74,6 +74,7 @@ type View struct {
 	saved       atomic.Value                     // the []raftfsm.Member in membersFile
 	substitutes atomic.Value                     // the last ring.Topology.Substitutes
 	portHint    sync.Once
+	elections   elections // of idle groups
 
 	mu     sync.Mutex // guards all below
 	cached ring.Topology

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"coordd/commands/changes"
 	"coordd/commands/shard"
 	"coordd/raftfsm"
 	"coordd/ring"
@@ -77,3 +78,35 @@ func TestAddressesSurviveARestartWithoutQuorum(t *testing.T) {
 }
 
 func nobody(string) bool { return false }
+
+// shrunkRaft has moved all slots to group 1.
+type shrunkRaft struct{ *fakeRaft }
+
+func (shrunkRaft) Map() *shard.Map { return &shard.Map{Ring: ring.New(1), Groups: 2, Epoch: 1} }
+
+// A node counts the wrong voters if it missed a group's last change, and live voters can fail to elect a leader.
+func TestIdleGroupWithLiveVotersIsLostAfterALongElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		raft := &fakeRaft{leaders: [3]string{"a", "b"}}
+		v := &View{Raft: shrunkRaft{raft}, Settings: &settings.Settings{}}
+		for i, step := range []struct {
+			after  time.Duration
+			leader string
+			want   changes.GroupState
+		}{
+			{0, "", changes.IdleLeaderless},
+			{5 * time.Second, "", changes.IdleLeaderless},
+			{time.Millisecond, "", changes.IdleLost},
+			{time.Hour, "", changes.IdleLost},
+			{0, "b", changes.Idle},
+			{0, "", changes.IdleLeaderless},
+			{6 * time.Second, "", changes.IdleLost},
+		} {
+			time.Sleep(step.after) // simulated
+			raft.leaders[2] = step.leader
+			if got := v.FeedState(2); got != step.want {
+				t.Errorf("step %d: state %d, want %d", i, got, step.want)
+			}
+		}
+	})
+}
