@@ -47,6 +47,15 @@ func TestLocalResumesItsNodes(t *testing.T) {
 	}
 }
 
+func TestServePointsToLocalInItsDirectory(t *testing.T) {
+	t.Parallel()
+	dir, port := t.TempDir(), cluster.FreePorts(t, 1)
+	runLocal(t, dir, port, "--nodes 1")
+	args := []string{"serve", "--port", strconv.Itoa(port), "--dir", dir}
+	node := cluster.Spawn(t, cluster.Spec{Name: "coordd serve", Path: binary(t), Args: args}, filepath.Join(t.TempDir(), "log"))
+	node.AwaitOutput(t, "run: coordd local --dir "+dir)
+}
+
 func TestLocalSaysHowToReshard(t *testing.T) {
 	t.Parallel()
 	dir, port := t.TempDir(), cluster.FreePorts(t, 3)

@@ -79,7 +79,7 @@ func localCommand() *cobra.Command {
 	flags := cmd.Flags()
 	flags.String("nodes", "3", "run `N` nodes, 1 to 9; without it, an existing cluster keeps its size")
 	flags.String("groups", "1", "shard a new cluster over `N` Raft groups, 1 to 64")
-	flags.String("replicas", "all", "keep each group of a new cluster on `N` nodes")
+	flags.String("replicas", "all", "keep each group on `N` nodes, unless the cluster already has a number")
 	flags.String("port", remote.LocalPort, "first client `PORT` on 127.0.0.1; peer ports are 10000 higher")
 	flags.String("http-port", "9379", "serve dashboards and metrics on free ports from `PORT` on; 0 for none")
 	flags.String("dir", "./coordd-local", "keep the nodes' data directories in `DIR`")

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"coordd/raftfsm"
 	"coordd/server/internal/settings"
 )
 
@@ -60,9 +61,9 @@ func (n *Node) nextStep() string {
 	return fmt.Sprintf("redis-cli%s -h %s -p %s SET greeting hello", flags, host, port)
 }
 
-// warnAboutRedisFiles points out Redis's data in the data directory, which an operator who
-// replaced redis-server expects to be loaded.
-func (n *Node) warnAboutRedisFiles() {
+// warnAboutUnloadedData points out the data of Redis or of coordd local in the data directory,
+// which an operator expects to be loaded.
+func (n *Node) warnAboutUnloadedData() {
 	s := n.settings
 	if !s.Durable() {
 		return
@@ -78,6 +79,8 @@ func (n *Node) warnAboutRedisFiles() {
 			n.log.Warn(fmt.Sprintf("found a Redis RDB file, which is not loaded at startup; to import it, run: %s %s", command, path))
 		case filepath.Ext(path) == ".aof" || entry.Name() == "appendonlydir":
 			n.log.Warn(fmt.Sprintf("found Redis append-only data, which is not loaded; start Redis on it, send SAVE, then run: %s dump.rdb", command), "path", path)
+		case entry.Name() == "node-1" && raftfsm.Founders(path) > 0:
+			n.log.Warn("found the nodes of coordd local, whose data is not loaded; to resume them, stop this node and run: coordd local --dir " + s.Dir)
 		}
 	}
 }

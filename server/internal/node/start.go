@@ -95,7 +95,7 @@ func (s *startup) openRaft() (err error) {
 	}
 	s.raft.Attach(s.raft.Node)
 	s.background(s.shared.KeepSaved)
-	s.warnAboutRedisFiles()
+	s.warnAboutUnloadedData()
 	return nil
 }
 
