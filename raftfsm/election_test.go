@@ -87,10 +87,12 @@ func TestElectionsEndOnSlowDisks(t *testing.T) {
 	}{
 		"150 ms":          {[]time.Duration{150 * ms, 150 * ms}, 10 * time.Second},
 		"600 ms":          {[]time.Duration{600 * ms, 600 * ms}, 40 * time.Second},
+		"1200 ms":         {[]time.Duration{1200 * ms, 1200 * ms}, 2 * time.Minute},
 		"one slow needed": {[]time.Duration{ms, ms, 600 * ms}, 40 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 2*len(c.syncs)-1, nil, func(s *sim) {
+				time.Sleep(5 * time.Second) // so that no backoff is left from the first election
 				leader, followers := s.roles()
 				for i, d := range c.syncs {
 					followers[i].setSyncTime(d)
@@ -106,6 +108,27 @@ func TestElectionsEndOnSlowDisks(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTransfersDoNotDelayTheNextElection(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		for range 6 {
+			leader, followers := s.roles()
+			if err := leader.group(1).leadership.Transfer(followers[0].node.Load().self); err != nil {
+				s.t.Fatal(err)
+			}
+			followers[0].mustWrite("k v", time.Second)
+		}
+		for _, h := range s.hosts {
+			h.setIsolated(true)
+		}
+		time.Sleep(3 * s.hosts[0].cfg.HeartbeatTimeout) // until no node knows a leader
+		for _, h := range s.hosts {
+			if got := h.group(1).replica.Raft.ReloadableConfig(); got.HeartbeatTimeout != h.cfg.HeartbeatTimeout || got.ElectionTimeout != h.cfg.ElectionTimeout {
+				s.t.Errorf("%v has the timeouts %v and %v, although no election has failed", h, got.HeartbeatTimeout, got.ElectionTimeout)
+			}
+		}
+	})
 }
 
 func TestACrashedLeaderIsReplacedAtOnce(t *testing.T) {

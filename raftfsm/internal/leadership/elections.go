@@ -18,22 +18,24 @@ const (
 // electionBackoff lengthens the timeouts while elections keep failing, as they do when a vote
 // takes longer than a timeout. It counts terms, so pre-votes without a majority do not count.
 type electionBackoff struct {
-	term    uint64
-	changed time.Time // when term did
-	recent  int       // terms in quick succession
+	term     uint64    // 0 before the first update
+	changed  time.Time // when term did
+	attempts int       // terms begun since a leader was last known
 }
 
 // update returns by how many doublings the timeouts should now exceed the configured ones.
-func (b *electionBackoff) update(term uint64, electionTimeout time.Duration) (shift int) {
-	shift = min(max(b.recent-1, 0), maxElectionShift) // the first retry may be after a split vote
-	switch {
-	case term != b.term:
+func (b *electionBackoff) update(term uint64, hasLeader bool, electionTimeout time.Duration) (shift int) {
+	if term != b.term {
+		if b.term != 0 {
+			b.attempts++
+		}
 		b.term, b.changed = term, time.Now()
-		b.recent++
-	case time.Since(b.changed) > 4*electionTimeout<<shift:
-		b.recent = 0
 	}
-	return shift
+	// Without a quorum no term begins. A shorter limit would end the backoff during a slow election.
+	if hasLeader || time.Since(b.changed) > 4*electionTimeout<<maxElectionShift {
+		b.attempts = 0
+	}
+	return min(max(b.attempts-1, 0), maxElectionShift) // the first retry may be after a split vote
 }
 
 // Elections tunes a replica's election timeouts, and starts an election early after a crash.
@@ -54,10 +56,7 @@ func (e *Elections) Update() {
 func (e *Elections) adjustTimeouts() {
 	g := e.Group
 	heartbeat, election := g.Env.HeartbeatTimeout, g.Env.ElectionTimeout
-	shift := e.backoff.update(g.Term(), election)
-	if g.Leader().ID != "" {
-		shift = 0
-	}
+	shift := e.backoff.update(g.Term(), g.Leader().ID != "", election)
 	// Followers back off too, or one that has voted would start the next election while the
 	// candidate waits for a slower one.
 	heartbeat <<= shift
