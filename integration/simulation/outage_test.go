@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testhook"
 	"coordd/internal/testrig/cluster"
 	"coordd/ring"
 )
@@ -233,5 +234,31 @@ func TestUnorderedOutageSparesHealthyGroups(t *testing.T) {
 			conn := connect(t, first).send(strings.Split(pipeline, "; ")...)
 			conn.receive("-CLUSTERDOWN...", "[...]", "OK", "OK", "QUEUED", "QUEUED", "[OK OK]", "[subscribe ...")
 		}
+	})
+}
+
+// A pause blocks the simulated disk while timers run, so the node sees a write that hangs.
+func TestAHungWriteStopsItsNode(t *testing.T) {
+	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
+		leader, follower, _ := roles(t, c)
+		m := sim.MachineOf(leader)
+		stop := c.Observe(func(s sim.Step) {
+			if s.Machine == m && s.Stage == testhook.Proposed {
+				m.Interrupt()
+			}
+		})
+		connect(t, leader).send("SET k 1")
+		cluster.Poll(t, time.Minute, "the node to stop", func() error {
+			if err := m.Err(); err == nil || !strings.Contains(err.Error(), "the disk is not responding") {
+				return fmt.Errorf("exit: %v", err)
+			}
+			return nil
+		})
+		stop()
+		expect(t, follower, "SET k 2", "OK")
+		time.Sleep(settleTime) // for the write, which keeps the directory locked
+		leader.Start(t)
+		leader.WaitReady(t)
+		expect(t, leader, "GET k", "2")
 	})
 }

@@ -96,6 +96,7 @@ func (p *process) exit(err error) {
 		_ = os.RemoveAll(p.dir) // only to save space
 		return
 	}
+	p.setFrozen(false) // a node that stops over a hung write leaves that write behind
 	p.err.Store(&err)
 	p.machine.cluster.addLine(p.machine, p.machine.Name+": exit: "+cmp.Or(err, errors.New("ok")).Error()+"\n")
 	close(p.exited)
