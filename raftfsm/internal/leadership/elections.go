@@ -18,18 +18,16 @@ const (
 // electionBackoff lengthens the timeouts while elections keep failing, as they do when a vote
 // takes longer than a timeout. It counts terms, so pre-votes without a majority do not count.
 type electionBackoff struct {
-	term     uint64    // 0 before the first update
+	term     uint64
 	changed  time.Time // when term did
-	attempts int       // terms begun since a leader was last known
+	attempts int       // terms seen since a leader was last known
 }
 
 // update returns by how many doublings the timeouts should now exceed the configured ones.
 func (b *electionBackoff) update(term uint64, hasLeader bool, electionTimeout time.Duration) (shift int) {
 	if term != b.term {
-		if b.term != 0 {
-			b.attempts++
-		}
 		b.term, b.changed = term, time.Now()
+		b.attempts++
 	}
 	// Without a quorum no term begins. A shorter limit would end the backoff during a slow election.
 	if hasLeader || time.Since(b.changed) > 4*electionTimeout<<maxElectionShift {

@@ -22,7 +22,7 @@ func TestElectionBackoff(t *testing.T) {
 		"grows in slow elections":      failing(5 * time.Second),
 		"ends with a leader":           failing(timeout, step{0, 11, true, 0}, step{0, 11, false, 0}, step{0, 12, false, 0}),
 		"ends while no term begins":    failing(timeout, step{16 * time.Second, 11, false, 3}, step{time.Second, 11, false, 0}),
-		"ignores the term at a start":  {{0, 7, false, 0}, {timeout, 8, false, 0}, {timeout, 9, false, 1}},
+		"counts the term at a start":   {{0, 7, false, 0}, {timeout, 8, false, 1}},
 		"ignores terms with a leader":  {{0, 7, true, 0}, {0, 8, true, 0}, {0, 9, true, 0}, {0, 10, true, 0}, {timeout, 11, false, 0}},
 		"ignores successful elections": {{0, 7, true, 0}, {0, 8, false, 0}, {0, 8, true, 0}, {0, 9, false, 0}, {0, 9, true, 0}, {0, 10, false, 0}},
 	} {
