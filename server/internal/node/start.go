@@ -192,7 +192,7 @@ func (s *startup) startTasks() error {
 	}
 	s.background(
 		s.shared.Run, s.leases.Run, s.transactions.Recover, s.clientLimit.Run, s.topology.SaveMembers, s.rebalancer.FollowReplicas, s.rebalancer.Run,
-		s.maintainer.DropFailedClients, s.watchRemoval, s.backups.ExpireViews,
+		s.maintainer.DropFailedClients, s.watchRemoval, s.backups.ExpireViews, s.topology.WatchElections,
 		reshard.Driver{Cluster: s.resharder, Log: s.log, Changed: s.planChanged, Activity: s.commandsServed, Transactions: s.transactions}.Run,
 		func(ctx context.Context) { s.backups.RunSchedule(ctx, s.settings.Backups) },
 	)

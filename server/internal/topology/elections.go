@@ -1,8 +1,11 @@
 package topology
 
 import (
+	"context"
 	"sync"
 	"time"
+
+	"coordd/internal/wait"
 )
 
 // elections times how long groups have been seen without a leader. It is safe for concurrent use.
@@ -16,5 +19,13 @@ func (e *elections) observe(group int) time.Duration {
 	return time.Since(began.(time.Time))
 }
 
-// end records that a group has a leader.
-func (e *elections) end(group int) { e.began.Delete(group) }
+// watch forgets each election once it is over, whether or not anybody asks about it, until ctx ends.
+func (e *elections) watch(ctx context.Context, over func(group int) bool) {
+	wait.EveryTick(ctx, wait.Tick, func() {
+		for group := range e.began.Range {
+			if over(group.(int)) {
+				e.began.Delete(group)
+			}
+		}
+	})
+}

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -130,10 +131,15 @@ func (v *View) FeedState(group int) changes.GroupState {
 	case slices.Contains(v.GroupsWithSlots(), group):
 		return changes.HasSlots
 	case v.Raft.HasLeader(group):
-		v.elections.end(group)
 		return changes.Idle
 	case v.LacksQuorum(group), v.elections.observe(group) > ring.DownAfter:
 		return changes.IdleLost
 	}
 	return changes.IdleLeaderless
+}
+
+// WatchElections must run beside FeedState, until ctx ends. An election is over once its group has
+// a leader or lacks a quorum, so that the next one gets its full time.
+func (v *View) WatchElections(ctx context.Context) {
+	v.elections.watch(ctx, func(group int) bool { return v.Raft.HasLeader(group) || v.LacksQuorum(group) })
 }

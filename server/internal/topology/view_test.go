@@ -3,6 +3,7 @@ package topology
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -79,34 +80,48 @@ func TestAddressesSurviveARestartWithoutQuorum(t *testing.T) {
 
 func nobody(string) bool { return false }
 
-// shrunkRaft has moved all slots to group 1.
-type shrunkRaft struct{ *fakeRaft }
+// shrunkRaft has moved all slots to group 1. Its flags describe group 2.
+type shrunkRaft struct {
+	fakeRaft
+	hasLeader, lacksQuorum atomic.Bool
+}
 
-func (shrunkRaft) Map() *shard.Map { return &shard.Map{Ring: ring.New(1), Groups: 2, Epoch: 1} }
+func (*shrunkRaft) Map() *shard.Map      { return &shard.Map{Ring: ring.New(1), Groups: 2, Epoch: 1} }
+func (r *shrunkRaft) HasLeader(int) bool { return r.hasLeader.Load() }
+func (r *shrunkRaft) Silent(string) time.Duration {
+	return map[bool]time.Duration{true: time.Minute}[r.lacksQuorum.Load()]
+}
 
 // A node counts the wrong voters if it missed a group's last change, and live voters can fail to elect a leader.
-func TestIdleGroupWithLiveVotersIsLostAfterALongElection(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		raft := &fakeRaft{leaders: [3]string{"a", "b"}}
-		v := &View{Raft: shrunkRaft{raft}, Settings: &settings.Settings{}}
-		for i, step := range []struct {
-			after  time.Duration
-			leader string
-			want   changes.GroupState
-		}{
-			{0, "", changes.IdleLeaderless},
-			{5 * time.Second, "", changes.IdleLeaderless},
-			{time.Millisecond, "", changes.IdleLost},
-			{time.Hour, "", changes.IdleLost},
-			{0, "b", changes.Idle},
-			{0, "", changes.IdleLeaderless},
-			{6 * time.Second, "", changes.IdleLost},
-		} {
-			time.Sleep(step.after) // simulated
-			raft.leaders[2] = step.leader
-			if got := v.FeedState(2); got != step.want {
-				t.Errorf("step %d: state %d, want %d", i, got, step.want)
-			}
-		}
-	})
+func TestEachElectionOfAnIdleGroupGetsFiveSeconds(t *testing.T) {
+	for name, between := range map[string]func(r *shrunkRaft, on bool){
+		"a leader":      func(r *shrunkRaft, on bool) { r.hasLeader.Store(on) },
+		"a lost quorum": func(r *shrunkRaft, on bool) { r.lacksQuorum.Store(on) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				raft := &shrunkRaft{}
+				v := &View{Raft: raft, Settings: &settings.Settings{}}
+				go v.WatchElections(t.Context())
+				expect := func(after time.Duration, want changes.GroupState) {
+					t.Helper()
+					time.Sleep(after) // simulated
+					if got := v.FeedState(2); got != want {
+						t.Errorf("state %d, want %d", got, want)
+					}
+				}
+				for range 2 {
+					expect(0, changes.IdleLeaderless)
+					expect(5*time.Second, changes.IdleLeaderless)
+					expect(time.Millisecond, changes.IdleLost)
+					expect(time.Minute, changes.IdleLost)
+					between(raft, true)
+					time.Sleep(time.Second) // in which nobody asks
+					between(raft, false)
+				}
+				raft.hasLeader.Store(true)
+				expect(0, changes.Idle)
+			})
+		})
+	}
 }
