@@ -138,8 +138,11 @@ func (v *View) FeedState(group int) changes.GroupState {
 	return changes.IdleLeaderless
 }
 
-// WatchElections must run beside FeedState, until ctx ends. An election is over once its group has
-// a leader or lacks a quorum, so that the next one gets its full time.
+// WatchElections must run beside FeedState, until ctx ends. It gives each election its full time: that
+// starts anew after the group had a leader or lacked a quorum, or a group with slots had no leader.
 func (v *View) WatchElections(ctx context.Context) {
-	v.elections.watch(ctx, func(group int) bool { return v.Raft.HasLeader(group) || v.LacksQuorum(group) })
+	leaderless := func(group int) bool { return !v.Raft.HasLeader(group) }
+	v.elections.watch(ctx, func(group int) bool {
+		return v.Raft.HasLeader(group) || v.LacksQuorum(group) || slices.ContainsFunc(v.GroupsWithSlots(), leaderless)
+	})
 }

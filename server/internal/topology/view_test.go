@@ -80,14 +80,16 @@ func TestAddressesSurviveARestartWithoutQuorum(t *testing.T) {
 
 func nobody(string) bool { return false }
 
-// shrunkRaft has moved all slots to group 1. Its flags describe group 2.
+// shrunkRaft has moved all slots to group 1. hasLeader and lacksQuorum describe group 2.
 type shrunkRaft struct {
 	fakeRaft
-	hasLeader, lacksQuorum atomic.Bool
+	hasLeader, lacksQuorum, outage atomic.Bool
 }
 
-func (*shrunkRaft) Map() *shard.Map      { return &shard.Map{Ring: ring.New(1), Groups: 2, Epoch: 1} }
-func (r *shrunkRaft) HasLeader(int) bool { return r.hasLeader.Load() }
+func (*shrunkRaft) Map() *shard.Map { return &shard.Map{Ring: ring.New(1), Groups: 2, Epoch: 1} }
+func (r *shrunkRaft) HasLeader(id int) bool {
+	return !r.outage.Load() && (id != 2 || r.hasLeader.Load())
+}
 func (r *shrunkRaft) Silent(string) time.Duration {
 	return map[bool]time.Duration{true: time.Minute}[r.lacksQuorum.Load()]
 }
@@ -95,8 +97,9 @@ func (r *shrunkRaft) Silent(string) time.Duration {
 // A node counts the wrong voters if it missed a group's last change, and live voters can fail to elect a leader.
 func TestEachElectionOfAnIdleGroupGetsFiveSeconds(t *testing.T) {
 	for name, between := range map[string]func(r *shrunkRaft, on bool){
-		"a leader":      func(r *shrunkRaft, on bool) { r.hasLeader.Store(on) },
-		"a lost quorum": func(r *shrunkRaft, on bool) { r.lacksQuorum.Store(on) },
+		"a leader":       func(r *shrunkRaft, on bool) { r.hasLeader.Store(on) },
+		"a lost quorum":  func(r *shrunkRaft, on bool) { r.lacksQuorum.Store(on) },
+		"a short outage": func(r *shrunkRaft, on bool) { r.outage.Store(on) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
