@@ -23,6 +23,8 @@ type Node struct {
 	RequestTimeout time.Duration
 	// Unavailable is the error by which a Log says that nothing was changed.
 	Unavailable error
+	// IsMember, if set, reports whether a quorum confirms that the node has not been removed.
+	IsMember func(context.Context) bool
 	// Renewal, if set, marks the context of a proposal that may renew a lock.
 	Renewal func(context.Context) context.Context
 }

@@ -74,15 +74,20 @@ func (w *logWait) check() Outcome {
 		s.end(why)
 	}
 	b.leave(w.enrollment)
+	ctx, cancel := context.WithTimeout(b.ctx, b.node.RequestTimeout) // this node may be partitioned
+	defer cancel()
 	select {
 	case <-w.changed():
 	case <-b.closed:
-	case <-time.After(b.node.RequestTimeout): // this node may be partitioned
+	case <-ctx.Done():
 	}
 	switch o := w.result(); {
 	case s.ended == left:
 		return failedWith(errLeft)
 	case s.ended == timedOut && (o.State == Empty || o.State == Moved):
+		if b.node.IsMember != nil && !b.node.IsMember(ctx) { // the log drops the replies of a removed node
+			return failedWith(errLeft)
+		}
 		return failedWith(b.node.Unavailable) // the log has not confirmed that there was nothing
 	default:
 		return o

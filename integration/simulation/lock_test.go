@@ -2,12 +2,15 @@ package simulation
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"coordd/integration/internal/sim"
 	"coordd/internal/simnet"
 	"coordd/internal/testrig/cluster"
+	"coordd/resp"
 )
 
 // receiveToken reads the reply to a LOCK, which must be a token above the previous one.
@@ -150,5 +153,47 @@ func TestRenewalsDoNotStarveWrites(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// The groups drop the undelivered replies of a removed node, which can still reach them until it learns of its removal.
+func TestWaiterAtAPartitionedNodeIsNotMisled(t *testing.T) {
+	for _, flags := range []string{"", "--replicas 3"} {
+		for _, test := range []struct {
+			granted, removed bool
+			away             time.Duration
+			want             string // empty for any reply that does not deny the grant
+		}{
+			{granted: true, removed: true, away: 9 * time.Second},
+			{granted: true, removed: true, away: 14 * time.Second},
+			{granted: true, away: 14 * time.Second, want: ":..."},
+			{away: 14 * time.Second, want: "-CLUSTERDOWN..."},
+		} {
+			t.Run(fmt.Sprintf("%s %+v", flags, test), func(t *testing.T) {
+				simulate(t, 4, flags, func(t *testing.T, c *sim.Cluster) {
+					leader := c.Leader(t)
+					n := c.Nodes[(slices.Index(c.Nodes, leader)+1)%4]
+					if flags != "" {
+						n = nodeWithoutReplica(t, c)
+					}
+					id := n.Do(t, "CLUSTER", "MYID").Str
+					expect(t, leader, "LOCK l holder 600000", ":...")
+					waiter := block(t, n, "LOCK l waiter 600000 WAIT 1000")
+					time.AfterFunc(test.away, c.Isolate(sim.MachineOf(n)))
+					if test.granted {
+						expect(t, leader, "UNLOCK l holder", ":1")
+					}
+					if test.removed {
+						time.Sleep(2 * time.Second) // for any election of the registry
+						expect(t, leader, "CLUSTER FORGET "+id, "OK")
+					}
+					if test.want != "" {
+						waiter.receive(test.want)
+					} else if reply, err := waiter.Receive(); err == nil && reply.Kind != resp.IntKind && !strings.HasPrefix(reply.Str, "UNKNOWN ") {
+						t.Errorf("the waiter holds the lock, and got %s", formatReply(reply))
+					}
+				})
+			})
+		}
 	}
 }

@@ -142,6 +142,7 @@ func (s *startup) startComponents() (err error) {
 		Cluster:        groups,
 		RequestTimeout: s.settings.RequestTimeout,
 		Unavailable:    raftfsm.ErrUnavailable,
+		IsMember:       s.raft.IsMember,
 	})
 	s.startEviction()
 	if warning := s.status.Warning(); warning != "" {

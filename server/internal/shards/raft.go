@@ -3,6 +3,7 @@ package shards
 import (
 	"context"
 	"iter"
+	"slices"
 	"time"
 
 	"coordd/commands"
@@ -140,6 +141,11 @@ func (r *Raft) ReadIndex(ctx context.Context, id int) (err error) {
 		_, err = r.Shard(id).ReadIndex(ctx)
 	}
 	return err
+}
+
+// IsMember reports whether a linearizable read of the registry shows that this node has not been removed.
+func (r *Raft) IsMember(ctx context.Context) bool {
+	return r.ReadIndex(ctx, Registry) == nil && !slices.Contains(r.Removed(), r.ID())
 }
 
 // Do commits one command in a data group.
