@@ -92,7 +92,7 @@ func TestElectionsEndOnSlowDisks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 2*len(c.syncs)-1, nil, func(s *sim) {
-				time.Sleep(5 * time.Second) // so that no backoff is left from the first election
+				time.Sleep(5 * time.Second) // so that the result cannot depend on the first election
 				leader, followers := s.roles()
 				for i, d := range c.syncs {
 					followers[i].setSyncTime(d)

@@ -256,7 +256,7 @@ func TestAHungWriteStopsItsNode(t *testing.T) {
 		})
 		stop()
 		expect(t, follower, "SET k 2", "OK")
-		time.Sleep(settleTime) // for the write, which keeps the directory locked
+		settle() // for the write, which keeps the directory locked
 		leader.Start(t)
 		leader.WaitReady(t)
 		expect(t, leader, "GET k", "2")

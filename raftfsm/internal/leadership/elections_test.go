@@ -33,7 +33,7 @@ func TestElectionBackoff(t *testing.T) {
 				for i, s := range steps {
 					// A replica is polled throughout a term.
 					for waited := timeout; waited < s.after; waited += timeout {
-						time.Sleep(timeout)
+						time.Sleep(timeout) // simulated, until the next poll
 						b.update(last.term, last.hasLeader, timeout)
 					}
 					time.Sleep(min(s.after, timeout)) // the rest of s.after
