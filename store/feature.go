@@ -9,9 +9,10 @@ const (
 	FeatureV3 = 3 // release 0.3.0
 	FeatureV4 = 4 // release 0.4.0
 	FeatureV5 = 5 // release 0.5.0
-	FeatureV6 = 6
+	FeatureV6 = 6 // release 0.6.0
+	FeatureV7 = 7
 
-	LatestFeatureVersion = FeatureV6
+	LatestFeatureVersion = FeatureV7
 )
 
 // SetFeatureVersion sets the version under which later entries run. A new Store has the

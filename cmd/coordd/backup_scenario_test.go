@@ -155,3 +155,15 @@ func fillSinceV5(c backupClient) {
 func verifyFilledSinceV5(c backupClient) {
 	c.expect("*/60 22-4/3 29 2 *", "SCHEDULESCAN steps 0 SORTED")
 }
+
+// fillSinceV6 adds a member that has been renewed under its lease, which feature version 5 refuses.
+func fillSinceV6(c backupClient) {
+	lease := c.do("LEASE GRANT 3600000").Str
+	c.expect(":1", "LEASE DO "+lease+" SADD registered member")
+	c.expect(":1", "PEXPIREMEMBER registered member 3600000 LEASE "+lease)
+}
+
+// verifyFilledSinceV6 checks the state of fillSinceV6. The client must be logged in.
+func verifyFilledSinceV6(c backupClient) {
+	c.expect(":1", "SISMEMBER registered member")
+}

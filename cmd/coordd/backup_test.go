@@ -61,6 +61,7 @@ func TestBackupFixtures(t *testing.T) {
 			addr := servertest.Start(t, servertest.WithSetting("groups", "2")).Addr()
 			fillSinceV4(dialBackupClient(t, addr))
 			fillSinceV5(dialBackupClient(t, addr))
+			fillSinceV6(dialBackupClient(t, addr))
 			fillForBackup(t, addr)
 			output(t, "backup", "--addr", addr, "-a", "secret", file)
 		}
@@ -78,6 +79,9 @@ func TestBackupFixtures(t *testing.T) {
 		}
 		if version >= store.FeatureV5 {
 			verifyFilledSinceV5(c)
+		}
+		if version >= store.FeatureV6 {
+			verifyFilledSinceV6(c)
 		}
 	}
 }

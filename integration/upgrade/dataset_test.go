@@ -105,6 +105,9 @@ func (b binaries) writeDataset(t *testing.T, n *cluster.Node, name string) *data
 	if b.FeatureVersion >= store.FeatureV5 {
 		reads = append(reads, d.writeSinceV5(t, n)...)
 	}
+	if b.FeatureVersion >= store.FeatureV6 {
+		reads = append(reads, d.writeSinceV6(t, n)...)
+	}
 	for _, s := range all {
 		d.run(t, n, s.write)
 		reads = append(reads, s.read)
@@ -145,6 +148,19 @@ func (d *dataset) writeSinceV5(t *testing.T, n *cluster.Node) (reads []string) {
 	n.Do(t, "SCHEDULE", d.name+":steps", "a", "CRON", "*/60 22-4/3 29 2 *")
 	d.run(t, n, "ZADD %:ranks 1 a 2 b 3 c 4 d; ZREMRANGEBYRANK %:ranks 1 2")
 	return []string{"LOCKINFO %:renewed", "EXISTS %:released", "SCHEDULESCAN %:steps 0 SORTED", "ZRANGE %:ranks 0 -1"}
+}
+
+// writeSinceV6 is like writeSinceV5, for what feature version 5 lacks.
+func (d *dataset) writeSinceV6(t *testing.T, n *cluster.Node) (reads []string) {
+	t.Helper()
+	token := do(t, n, "LOCK %s:exclusive holder 1800000", d.name).Int
+	do(t, n, "LOCK %s:exclusive holder 3600000 TOKEN %d EXCLUSIVE EARLY", d.name, token)
+	do(t, n, "LEASE DO %s SADD %s:registered member", d.lease, d.name)
+	do(t, n, "PEXPIREMEMBER %s:registered member 3600000 LEASE %s EARLY", d.name, d.lease)
+	do(t, n, "RPUSH %s:forced job", d.name)
+	ticket := do(t, n, "RESERVE %s:forced worker PX 3600000", d.name).Elems[0].Int
+	d.run(t, n, fmt.Sprintf("NACK %%:forced %d DELAY 3600000; ACK %%:forced %[1]d FORCE", ticket))
+	return []string{"LOCKINFO %:exclusive", "SMEMBERS %:registered", "RESERVEDSCAN %:forced 0"}
 }
 
 // parse splits the text of a sample into commands and their arguments.

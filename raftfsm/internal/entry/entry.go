@@ -23,8 +23,9 @@ const (
 	FeatureV3     = 3 // release 0.3.0
 	FeatureV4     = 4 // release 0.4.0
 	FeatureV5     = 5 // release 0.5.0
-	FeatureV6     = 6
-	LatestFeature = FeatureV6
+	FeatureV6     = 6 // release 0.6.0
+	FeatureV7     = 7
+	LatestFeature = FeatureV7
 )
 
 // Limits of one entry.
