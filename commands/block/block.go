@@ -34,6 +34,7 @@ type Node struct {
 type Blocker struct {
 	table   func() *commands.Table
 	node    Node
+	limit   admitter // nil unless Node.Cluster has that method
 	closed  chan struct{}
 	dropped chan struct{} // closed by DisconnectAll
 	last    atomic.Uint64 // the last client number, which is unique across groups
@@ -69,6 +70,7 @@ func (b *Blocker) Start(n Node) {
 		n.Cluster = fixedCluster(n.Groups)
 	}
 	b.node = n
+	b.limit, _ = n.Cluster.(admitter)
 	b.addGroups(n.Cluster.Map().Groups)
 	b.running.Go(b.followMap)
 }

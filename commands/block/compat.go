@@ -72,10 +72,12 @@ func (b *Blocker) BlockAcross(c *commands.Client, group, db int, spec *commands.
 	return o.Reply, o.Err
 }
 
-// checkAdmission serves callers that limit blocked clients as release 0.5.0 documented; see Node.Cluster.
+// admitter is a cluster that limits blocked clients as release 0.5.0 documented; see Node.Cluster.
+type admitter interface{ AdmitsBlocked() bool }
+
+// checkAdmission ends the wait of a client that the cluster does not admit.
 func (b *Blocker) checkAdmission(s *sleeper) {
-	limited, ok := b.node.Cluster.(interface{ AdmitsBlocked() bool })
-	if !ok || limited.AdmitsBlocked() {
+	if b.limit.AdmitsBlocked() {
 		return
 	}
 	b.mu.Lock()

@@ -70,7 +70,7 @@ func (b *Blocker) addGroups(count int) {
 	started := b.knownGroups() != nil
 	for i := len(b.knownGroups()); i < count; i++ {
 		g := &group{Group: b.node.Cluster.Group(i), b: b, wake: wait.NewSignal()}
-		g.log = submit.Adapt(g.Group, submit.Marks{Renewal: b.node.Renewal})
+		g.log = submit.Of(g.Group, submit.Marks{Renewal: b.node.Renewal})
 		g.outgoing = outgoing{restarted: true, compare: started || g.Engine() == nil}
 		g.wake.Notify()
 		groups := append(slices.Clone(b.knownGroups()), g)

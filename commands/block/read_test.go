@@ -82,7 +82,7 @@ func TestReaderWithoutALeader(t *testing.T) {
 		c := commands.NewClient(commands.ClientConfig{ID: 1000})
 		args := strings.Fields("XREAD BLOCK 0 STREAMS s 0")
 		read := func() (resp.Reply, error) {
-			return n.blocker.Block(c, 0, 0, n.blocker.table().Lookup(args[0]), args, func() <-chan struct{} { return nil }, func() {})
+			return n.blocker.waitFor(c, n.blocker.table().Lookup(args[0]), args, nil)
 		}
 		if r, err := read(); err == nil {
 			t.Errorf("without READONLY: %v", r)

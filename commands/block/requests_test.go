@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
+	"coordd/internal/submit"
 	"coordd/resp"
 )
 
@@ -19,6 +21,11 @@ type scriptedLog struct {
 	answer func(l *scriptedLog, args []string) (resp.Reply, error)
 	mu     sync.Mutex // guards told
 	told   []string
+}
+
+// Submit leaves the answer to Wait, since a script may take its time.
+func (l *scriptedLog) Submit(ctx context.Context, cmds [][]byte, _ submit.Options) submit.Future {
+	return submit.Func(func() ([][]byte, error) { return l.Propose(ctx, cmds) })
 }
 
 func (l *scriptedLog) Propose(_ context.Context, cmds [][]byte) (replies [][]byte, err error) {
@@ -64,7 +71,7 @@ func onScript(t *testing.T, answer func(l *scriptedLog, args []string) (resp.Rep
 	synctest.Test(t, func(t *testing.T) {
 		l := &scriptedLog{answer: answer}
 		b, e := newNodeEngine()
-		b.Start(Node{ID: "n1", Start: 7, Groups: []Group{{Log: l, Engine: e}}, RequestTimeout: time.Second})
+		b.Start(Node{ID: "n1", Start: 7, Cluster: testnode.Single(l, e), RequestTimeout: time.Second})
 		defer b.Close()
 		synctest.Wait()
 		f(b, l)
@@ -74,7 +81,13 @@ func onScript(t *testing.T, answer func(l *scriptedLog, args []string) (resp.Rep
 func (b *Blocker) try(line string) (resp.Reply, error) {
 	args := strings.Fields(line)
 	c := commands.NewClient(commands.ClientConfig{ID: 1})
-	return b.Block(c, 0, 0, b.table().Lookup(args[0]), args, func() <-chan struct{} { return nil }, func() {})
+	return b.waitFor(c, b.table().Lookup(args[0]), args, nil)
+}
+
+// waitFor is Wait on database 0 of the first group, for a client that leaves when gone is closed.
+func (b *Blocker) waitFor(c *commands.Client, spec *commands.Spec, args []string, gone <-chan struct{}) (resp.Reply, error) {
+	o := b.Wait(Request{Client: c, Spec: spec, Args: args, Gone: func() <-chan struct{} { return gone }, Reread: func() {}, Queued: func() {}})
+	return o.Reply, o.Err
 }
 
 // The time is over, but the log says that it was served before: that counts.
@@ -153,7 +166,7 @@ func stoppedGroup() *group {
 	b, e := newNodeEngine()
 	b.cancel()
 	log := &scriptedLog{answer: func(_ *scriptedLog, args []string) (resp.Reply, error) { return usually(args), nil }}
-	b.Start(Node{ID: "n1", Start: 1, Groups: []Group{{Log: log, Engine: e}}})
+	b.Start(Node{ID: "n1", Start: 1, Cluster: testnode.Single(log, e)})
 	return b.group(0)
 }
 

@@ -56,7 +56,9 @@ func (b *Blocker) addSleeper(r *Request, deadline time.Time) *sleeper {
 	b.mu.Unlock()
 	c.Change(func(state *commands.ClientState) { state.Blocked = true })
 	b.Reconsider(c) // the rules may have changed since its admission
-	b.checkAdmission(s)
+	if b.limit != nil {
+		b.checkAdmission(s)
+	}
 	return s
 }
 

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
+	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -111,7 +113,7 @@ func (n *node) boot() {
 	blocker := n.blocker
 	n.engine.Observe(func(done *commands.Effects) { blocker.Observe(0, done) })
 	blocker.Start(Node{
-		ID: n.id, Start: n.start, Groups: []Group{{Log: &nodeLog{n, n.start}, Engine: n.engine}}, RequestTimeout: 5 * time.Second,
+		ID: n.id, Start: n.start, Cluster: testnode.Single(&nodeLog{n, n.start}, n.engine), RequestTimeout: 5 * time.Second,
 		Unavailable: errNowhere,
 	})
 }
@@ -123,6 +125,10 @@ type nodeLog struct {
 }
 
 func (l *nodeLog) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
+	return l.Submit(ctx, cmds, submit.Options{}).Wait()
+}
+
+func (l *nodeLog) Submit(ctx context.Context, cmds [][]byte, _ submit.Options) submit.Future {
 	p := &proposal{cmds: cmds, done: make(chan [][]byte, 1)}
 	w := l.n.w
 	w.mu.Lock()
@@ -130,6 +136,11 @@ func (l *nodeLog) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) 
 		l.n.queue = append(l.n.queue, p)
 	}
 	w.mu.Unlock()
+	return submit.Func(func() ([][]byte, error) { return l.await(ctx, p) })
+}
+
+func (l *nodeLog) await(ctx context.Context, p *proposal) ([][]byte, error) {
+	w := l.n.w
 	select {
 	case replies := <-p.done:
 		return replies, nil
@@ -315,7 +326,7 @@ func (w *world) block(n *node, line string) *blocked {
 	b := &blocked{n: n, reply: make(chan resp.Reply, 1), gone: make(chan struct{}), c: c}
 	spec := blocker.table().Lookup(args[0])
 	w.wg.Go(func() {
-		reply, err := blocker.Block(c, 0, 0, spec, args, func() <-chan struct{} { return b.gone }, func() {})
+		reply, err := blocker.waitFor(c, spec, args, b.gone)
 		if err != nil {
 			reply = resp.Error("UNKNOWN " + err.Error())
 		}

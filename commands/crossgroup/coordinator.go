@@ -147,7 +147,7 @@ func (c *Coordinator) send(ctx context.Context, group int, args ...string) (resp
 // post proposes a command that recovery makes up for if it is lost. It returns once later proposals
 // of this node would follow it.
 func (c *Coordinator) post(group int, cmd []byte, options submit.Options) {
-	log := submit.Adapt(c.cfg.Cluster.Group(group), submit.Marks{Renewal: c.cfg.Renewal})
+	log := submit.Of(c.cfg.Cluster.Group(group), submit.Marks{Renewal: c.cfg.Renewal})
 	submit.Post(context.Background(), log, c.cfg.RequestTimeout, [][]byte{cmd}, options)
 }
 

@@ -16,11 +16,13 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/block"
+	"coordd/commands/internal/testnode"
 	"coordd/commands/lease"
 	"coordd/commands/pubsub"
 	"coordd/commands/script"
 	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
+	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -312,9 +314,8 @@ func (g interceptedGroup) View(ctx context.Context, cmds [][]byte) ([]resp.Reply
 	return g.Group.View(ctx, cmds)
 }
 
-func (g interceptedGroup) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	defer queued()
-	return g.Propose(ctx, cmds)
+func (g interceptedGroup) Submit(ctx context.Context, cmds [][]byte, _ submit.Options) submit.Future {
+	return testnode.Answered(g.Propose(ctx, cmds))
 }
 
 func (n *node) runArgs(args []string, preferred ...string) string {

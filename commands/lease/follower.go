@@ -163,7 +163,7 @@ func (f *Follower) release(ctx context.Context, g shard.Group, ids []string) boo
 	if e == nil {
 		return false
 	}
-	log := submit.Adapt(g, submit.Marks{Renewal: f.cfg.Renewal})
+	log := submit.Of(g, submit.Marks{Renewal: f.cfg.Renewal})
 	for batch := range slices.Chunk(ids, batchLeases) {
 		var present []string
 		for _, id := range peek(e, append([]string{presentName}, batch...)...).Elems {

@@ -12,6 +12,7 @@ import (
 	"coordd/commands/lease"
 	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
+	"coordd/internal/submit"
 	"coordd/resp"
 )
 
@@ -48,9 +49,8 @@ func (g scheduledGroup) View(ctx context.Context, cmds [][]byte) ([]resp.Reply, 
 	return g.Group.View(ctx, cmds)
 }
 
-func (g scheduledGroup) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	defer queued()
-	return g.Propose(ctx, cmds)
+func (g scheduledGroup) Submit(ctx context.Context, cmds [][]byte, _ submit.Options) submit.Future {
+	return testnode.Answered(g.Propose(ctx, cmds))
 }
 
 func (g scheduledGroup) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {

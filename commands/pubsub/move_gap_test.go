@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
 	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
 )
@@ -107,7 +108,7 @@ func TestDisconnectIsLoggedWithItsCause(t *testing.T) {
 
 // unreadableLog fails ReadIndex at once while down is set.
 type unreadableLog struct {
-	shard.Group
+	testnode.Group
 	down *atomic.Bool
 }
 
@@ -122,7 +123,7 @@ func TestSkippedReleaseIsNoticedAfterAFailedRead(t *testing.T) {
 	withMoveRig(t, 2, func(r *moveRig) {
 		var down atomic.Bool
 		p := r.hub.place.Load()
-		p.group = func(group int) shard.Group { return unreadableLog{r.link.Group(group), &down} }
+		p.group = func(group int) shard.Group { return unreadableLog{r.link.Group(group).(testnode.Group), &down} }
 		down.Store(true)
 		time.AfterFunc(moveTimeout/2, func() { down.Store(false) })
 		if !p.part(1).awaitRelease(p.part(0), 1) {

@@ -118,7 +118,7 @@ func (p *part) flush() {
 func (p *part) submit(batch uint64, args []string, names []topicName) {
 	ctx, cancel := context.WithTimeout(p.ctx, p.hub.cfg.RequestTimeout)
 	g, cmds := p.place.group(p.group), [][]byte{commands.EncodeCommand(nil, 0, args)}
-	future := submit.Adapt(g, submit.Marks{}).Submit(ctx, cmds, submit.Options{})
+	future := submit.Of(g, submit.Marks{}).Submit(ctx, cmds, submit.Options{})
 	done := make(chan struct{})
 	p.inFlight[done] = struct{}{}
 	go func() { // ends after the request timeout, or with close

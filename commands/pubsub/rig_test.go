@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/testnode"
+	"coordd/commands/shard"
 	"coordd/internal/testwait"
 	"coordd/resp"
 	"coordd/ring"
@@ -60,10 +61,12 @@ func newRigWithin(t testing.TB, nodes, groups int, timeout time.Duration) *rig {
 		Effects: func(group, replica int, e *commands.Effects) { r.nodes[replica].hub.Effects(group, e) },
 	})
 	for i, n := range r.nodes {
-		n.cluster = Cluster{Origin: fmt.Sprint("node", i), Start: 1, Owner: r.owner}
+		var logs []shard.Group
 		for _, l := range r.Logs {
-			n.engines, n.cluster.Logs = append(n.engines, l.Replicas[i]), append(n.cluster.Logs, l)
+			n.engines = append(n.engines, l.Replicas[i])
+			logs = append(logs, testnode.Local(l, nil))
 		}
+		n.cluster = Cluster{Origin: fmt.Sprint("node", i), Start: 1, Cluster: shard.Fixed(logs, r.Owner)}
 		n.hub.Start(n.cluster)
 		t.Cleanup(func() { n.hub.Close() })
 	}

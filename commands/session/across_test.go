@@ -17,6 +17,7 @@ import (
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
+	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -76,7 +77,7 @@ func (r *crossingRig) Group(index int) shard.Group {
 
 // replayingGroup has a replica that is at feature version 1 until a read index is confirmed.
 type replayingGroup struct {
-	shard.Group
+	testnode.Group
 	rig *crossingRig
 }
 
@@ -119,9 +120,8 @@ func (g observedGroup) observe(proposal string) {
 	}
 }
 
-func (g observedGroup) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	defer queued()
-	return g.Propose(ctx, cmds)
+func (g observedGroup) Submit(ctx context.Context, cmds [][]byte, _ submit.Options) submit.Future {
+	return testnode.Answered(g.Propose(ctx, cmds))
 }
 
 func (g observedGroup) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {

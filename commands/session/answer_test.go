@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
 	"coordd/commands/session/internal/failure"
 	"coordd/commands/session/internal/output"
+	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
@@ -42,12 +44,12 @@ func (w hookedWire) Flush() error { w.waiting = 0; return w.flushed() }
 
 // hookedLog passes each proposal through a function.
 type hookedLog struct {
-	Log
+	*testnode.Log
 	propose func(ctx context.Context, cmds [][]byte) ([][]byte, error)
 }
 
-func (l hookedLog) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
-	return l.propose(ctx, cmds)
+func (l hookedLog) Submit(ctx context.Context, cmds [][]byte, _ submit.Options) submit.Future {
+	return testnode.Answered(l.propose(ctx, cmds))
 }
 
 func TestLargeReadsLeaveTheLogAndKeepTheirOrder(t *testing.T) {
@@ -136,9 +138,14 @@ func TestOnlySmallFastPipelinesAreRenewals(t *testing.T) {
 		"LOCK l me 1000\nRENAME a b": 0, strings.Repeat("LOCK l me 1000\n", 2000): 0,
 		"MULTI\nSADD s m\nEXPIREMEMBER s m 5\nEXEC": 0,
 	} {
-		r.host.Renewals.Store(0)
-		replies := r.serve(pipeline)
-		if renewals := int(r.host.Renewals.Load()); replies == "" || renewals != want {
+		r.logs[0].Options = nil
+		replies, renewals := r.serve(pipeline), 0
+		for _, options := range r.logs[0].Options {
+			if options.Renewal {
+				renewals++
+			}
+		}
+		if replies == "" || renewals != want {
 			t.Errorf("%.40q: %d renewals, want %d", pipeline, renewals, want)
 		}
 	}

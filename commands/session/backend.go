@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"coordd/commands"
+	"coordd/commands/block"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/scripts"
 	"coordd/internal/submit"
@@ -25,6 +26,7 @@ type backend struct {
 	bulk     [ring.MaxGroups]*semaphore.Weighted // see bulkBytes
 	scripts  scripts.Copier
 	marks    submit.Marks
+	wait     func(block.Request) block.Outcome // runs a blocking command
 
 	versionKnown atomic.Bool
 	raised       [ring.MaxGroups]groupVersion
@@ -42,6 +44,11 @@ func newBackend(node *Node, routes *routing.Node) *backend {
 		reads:    timeouts{after: min(firstReadAttempt, node.RequestTimeout), looping: node.Replication.Looping},
 		readOnly: timeouts{after: min(commands.StaleAfter, node.RequestTimeout), looping: node.Replication.Looping},
 	}
+	if blocker, ok := node.Waiters.(*block.Blocker); ok {
+		b.wait = blocker.Wait
+	} else {
+		b.wait = node.waitWithoutBlocker
+	}
 	for g := range b.bulk {
 		b.bulk[g] = semaphore.NewWeighted(bulkInFlight)
 	}
@@ -49,7 +56,7 @@ func newBackend(node *Node, routes *routing.Node) *backend {
 }
 
 func (b *backend) log(group int) submit.Log {
-	return submit.Adapt(b.routes.Cluster.Group(group), b.marks)
+	return submit.Of(b.routes.Cluster.Group(group), b.marks)
 }
 
 // catchUp waits for this node to apply the writes that it has acknowledged, for commands that

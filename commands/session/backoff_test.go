@@ -13,11 +13,13 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
 	"coordd/commands/session/internal/failure"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
 	"coordd/internal/slots"
+	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -89,9 +91,8 @@ type steppingGroup struct {
 	rig *movingRig
 }
 
-func (g steppingGroup) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	defer queued()
-	return g.Propose(ctx, cmds)
+func (g steppingGroup) Submit(ctx context.Context, cmds [][]byte, _ submit.Options) submit.Future {
+	return testnode.Answered(g.Propose(ctx, cmds))
 }
 
 func (g steppingGroup) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {

@@ -5,12 +5,18 @@ import (
 	"fmt"
 	"testing"
 
+	"coordd/commands/internal/testnode"
+	"coordd/internal/submit"
 	"coordd/resp"
 )
 
 // okLog answers every write with OK and carries nothing out, so that only the
 // session's own work is measured.
 type okLog struct{ replies [][]byte }
+
+func (l *okLog) Submit(ctx context.Context, cmds [][]byte, _ submit.Options) submit.Future {
+	return testnode.Answered(l.Propose(ctx, cmds))
+}
 
 func (l *okLog) Propose(_ context.Context, cmds [][]byte) ([][]byte, error) {
 	for len(l.replies) < len(cmds) {

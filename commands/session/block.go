@@ -135,7 +135,7 @@ func (b *blocked) write(r *block.Request) block.Outcome {
 			return o
 		}
 	}
-	return b.node.wait(r)
+	return b.backend.wait(*r)
 }
 
 // blockOutcome classifies the reply to a blocking command.
@@ -167,7 +167,7 @@ func (b *blocked) tryDuring(short commands.Shortage) (reply resp.Reply, err erro
 
 // readWithinMemory drops a large reply for which the node has no memory, and reads again when it has.
 func (b *blocked) readWithinMemory(r *block.Request) block.Outcome {
-	o := b.node.wait(r)
+	o := b.backend.wait(*r)
 	memory, _ := output.Measure(&o.Reply)
 	if memory < largeReply || r.StartsAtEnd() || b.replies.Try(memory) {
 		return o
@@ -181,7 +181,7 @@ func (b *blocked) readWithinMemory(r *block.Request) block.Outcome {
 		b.replies.Release(b.replies.Held())
 		return b.gone()
 	}
-	return b.node.wait(r)
+	return b.backend.wait(*r)
 }
 
 // tryAcross runs the command once, as a transaction across groups. ONCE records a null reply only if it is the last.

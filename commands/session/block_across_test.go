@@ -5,23 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
-	"coordd/resp"
+	"coordd/commands/block"
 )
-
-// staleWaiters try the form of a command for one key, as if the earlier keys had been empty.
-type staleWaiters struct {
-	Waiters
-	part []string
-}
-
-func (staleWaiters) Blocks(*commands.Spec, []string) bool { return true }
-
-func (w staleWaiters) BlockAcross(_ *commands.Client, _, _ int, _ *commands.Spec, _ []string, _ func() <-chan struct{}, _, _ func(),
-	try func([]string, bool) (resp.Reply, error),
-) (resp.Reply, error) {
-	return try(w.part, false)
-}
 
 func TestOncePopKeepsTheOrderOfItsKeys(t *testing.T) {
 	for _, c := range []struct{ push, pop, part string }{
@@ -31,7 +16,9 @@ func TestOncePopKeepsTheOrderOfItsKeys(t *testing.T) {
 	} {
 		r := newStretchRig(t)
 		keys := strings.NewReplacer("@a", keyIn(r.rig, 0, 0), "@b", keyIn(r.rig, 1, 0), "@c", keyIn(r.rig, 2, 0))
-		r.node.Waiters = staleWaiters{r.node.Waiters, strings.Fields(keys.Replace(c.part))}
+		r.setWaiter(func(request block.Request) block.Outcome { // as if the earlier keys had been empty
+			return blockOutcome(request.Transact(strings.Fields(keys.Replace(c.part)), false))
+		})
 		r.serve(keys.Replace(fmt.Sprintf(c.push+" second\n"+c.push+" first", "@c", "@b")))
 		for i, want := range []string{"first", "second"} {
 			if got := r.serve(fmt.Sprintf("ONCE s %d 0 %s", i+1, keys.Replace(c.pop))); !strings.Contains(got, want) {

@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/block"
 	"coordd/commands/session/internal/failure"
 	"coordd/commands/session/internal/routing"
 	"coordd/resp"
 	"coordd/store"
 )
 
-// testBlocker has WAITFOR wait, unless a key of it is "now".
+// testBlocker answers the commands that wait.
 type testBlocker struct {
 	t     *testing.T
 	wire  *memoryWire
@@ -20,17 +21,16 @@ type testBlocker struct {
 	waits bool // looks whether the client is there
 }
 
-func (b *testBlocker) Blocks(_ *commands.Spec, args []string) bool { return args[1] != "now" }
-
-func (b *testBlocker) Block(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again func()) (resp.Reply, error) {
+func (b *testBlocker) wait(r block.Request) block.Outcome {
+	r.Queued()
 	if b.wire.waiting != 0 {
-		b.t.Errorf("%d bytes of replies are kept back while %v waits", b.wire.waiting, args)
+		b.t.Errorf("%d bytes of replies are kept back while %v waits", b.wire.waiting, r.Args)
 	}
-	b.calls = append(b.calls, strings.Join(args, " "))
+	b.calls = append(b.calls, strings.Join(r.Args, " "))
 	if b.waits {
-		<-gone()
+		<-r.Gone()
 	}
-	return resp.Simple("waited"), b.err
+	return blockOutcome(resp.Simple("waited"), b.err)
 }
 
 var waitFor = commands.Group{Name: "list", Specs: []commands.Spec{{
@@ -41,7 +41,7 @@ var waitFor = commands.Group{Name: "list", Specs: []commands.Spec{{
 func newBlockingRig(t *testing.T, groups int) (*rig, *testBlocker) {
 	r := newRigOf(t, groups, "", waitFor)
 	b := &testBlocker{t: t, wire: r.wire}
-	r.node.Waiters = blockerAdapter{b}
+	r.setWaiter(b.wait)
 	return r, b
 }
 

@@ -7,19 +7,21 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
 	"coordd/commands/trait"
+	"coordd/internal/submit"
 	"coordd/resp"
 )
 
 // laggingLog is a follower that applies acknowledged writes only when asked to catch up.
 type laggingLog struct {
-	Log
+	*testnode.Log
 	unapplied int64
 }
 
-func (l *laggingLog) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
+func (l *laggingLog) Submit(ctx context.Context, cmds [][]byte, options submit.Options) submit.Future {
 	l.unapplied++
-	return l.Log.Propose(ctx, cmds)
+	return l.Log.Submit(ctx, cmds, options)
 }
 
 func (l *laggingLog) ReadIndex(ctx context.Context) (int64, error) {

@@ -8,22 +8,25 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/internal/testnode"
 	"coordd/commands/trait"
 	"coordd/internal/arrival"
+	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // queueingLog queues a proposal at once, and commits it when commit is closed.
 type queueingLog struct {
-	Log
+	*testnode.Log
 	commit chan struct{}
 }
 
-func (l queueingLog) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	queued()
-	<-l.commit
-	return l.Propose(ctx, cmds)
+func (l queueingLog) Submit(ctx context.Context, cmds [][]byte, options submit.Options) submit.Future {
+	return submit.Func(func() ([][]byte, error) {
+		<-l.commit
+		return l.Log.Submit(ctx, cmds, options).Wait()
+	})
 }
 
 // newGateRig has "EVAL name [key]", which answers with the name.

@@ -427,11 +427,8 @@ func (a coordinatorAdapter) Await(ctx context.Context, since time.Time, groups c
 	return crossgroup.Place{}, nil
 }
 
-// wait is block.Blocker.Wait, which the released interface Waiters cannot gain.
-func (n *Node) wait(r *block.Request) block.Outcome {
-	if b, ok := n.Waiters.(*block.Blocker); ok {
-		return b.Wait(*r)
-	}
+// waitWithoutBlocker is block.Blocker.Wait for other Waiters, since that released interface cannot gain the method.
+func (n *Node) waitWithoutBlocker(r block.Request) block.Outcome {
 	if r.Transact != nil {
 		return blockOutcome(n.Waiters.BlockAcross(r.Client, r.Group, r.DB, r.Spec, r.Args, r.Gone, r.Reread, r.Queued, r.Transact))
 	}

@@ -9,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/session/internal/caching"
 	"coordd/commands/session/internal/routing"
+	"coordd/resp"
 	"coordd/store"
 )
 
@@ -22,6 +23,15 @@ func minimalConfig(r *rig) Config {
 		cfg.Groups = append(cfg.Groups, Group{Log: log, Engine: log.Replicas[0]})
 	}
 	return cfg
+}
+
+// plainBlocker has only the methods of Blocker.
+type plainBlocker struct{}
+
+func (plainBlocker) Blocks(*commands.Spec, []string) bool { return true }
+
+func (plainBlocker) Block(*commands.Client, int, int, *commands.Spec, []string, func() <-chan struct{}, func()) (resp.Reply, error) {
+	return resp.Simple("waited"), nil
 }
 
 // The Config is checked before anything is served.
@@ -62,7 +72,7 @@ func TestConfigReachesTheSession(t *testing.T) {
 		"Abreast":               {func(c *Config) { c.Abreast = func(context.Context) error { return errLost } }, "SET a 1", noLeader},
 		"ConfirmUsers":          {func(c *Config) { c.ConfirmUsers = func(context.Context, int) error { return errLost } }, "SET a 1", noLeader},
 		"Redirect":              {func(c *Config) { c.Redirect = func(uint16, bool) string { return "h:1" } }, "GET a", "-MOVED 15495 h:1|"},
-		"Blocker":               {func(c *Config) { c.Blocker = &testBlocker{t: t, wire: &memoryWire{}} }, "WAITFOR a", "+waited|"},
+		"Blocker":               {func(c *Config) { c.Blocker = plainBlocker{} }, "WAITFOR a", "+waited|"},
 		"RequireFeatureVersion": {func(c *Config) { c.RequireFeatureVersion = func(int) error { return errUnavailable } }, "HTTL a FIELDS 1 f", noLeader},
 		"Shortage": {func(c *Config) {
 			c.Shortage, c.FeatureVersion = func(int) commands.Shortage { return commands.ReserveFull }, func() int { return store.FeatureV3 }
@@ -90,5 +100,24 @@ func TestAPlainTrackerGetsTheDeclaredKeysOfScripts(t *testing.T) {
 		if got := reads.Scripts() != nil; got != want {
 			t.Errorf("%T: scripts report their reads: %v", tracker, got)
 		}
+	}
+}
+
+func TestConfigMarksTheProposalsOfALog(t *testing.T) {
+	r := newRig(t, 1)
+	cfg, renewals := minimalConfig(r), 0
+	cfg.Renewal = func(ctx context.Context) context.Context {
+		renewals++
+		return ctx
+	}
+	h, err := New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Session = h.open(r.wire, commands.NewClient(commands.ClientConfig{Authenticated: true}))
+	r.expect(t, "SET a 1", "+OK|")
+	r.expect(t, "UNLOCK l me", ":0|")
+	if renewals != 1 {
+		t.Errorf("%d proposals were marked as renewals, want 1", renewals)
 	}
 }

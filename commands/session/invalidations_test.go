@@ -4,11 +4,13 @@ import (
 	"context"
 	"strings"
 	"testing"
+
+	"coordd/commands/internal/testnode"
 )
 
 // invalidationSpy notes what a write waits for.
 type invalidationSpy struct {
-	Log
+	*testnode.Log
 	Caching
 	active bool
 	waits  []string

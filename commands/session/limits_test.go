@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 
 	"coordd/commands"
+	"coordd/commands/block"
 	"coordd/commands/session/internal/output"
 	"coordd/commands/session/internal/txn"
 	"coordd/resp"
@@ -42,11 +43,10 @@ func TestWatchedKeysCountAgainstTheBudget(t *testing.T) {
 // largeBlocker answers every command at once with 300,000 bytes.
 type largeBlocker struct{ calls int }
 
-func (*largeBlocker) Blocks(*commands.Spec, []string) bool { return true }
-
-func (b *largeBlocker) Block(*commands.Client, int, int, *commands.Spec, []string, func() <-chan struct{}, func()) (resp.Reply, error) {
+func (b *largeBlocker) wait(r block.Request) block.Outcome {
+	r.Queued()
 	b.calls++
-	return resp.Bulk(strings.Repeat("\x00", 299999) + "x"), nil
+	return block.Outcome{State: block.Served, Reply: resp.Bulk(strings.Repeat("\x00", 299999) + "x")}
 }
 
 func TestABlockingReadWaitsForReplyMemory(t *testing.T) {
@@ -57,7 +57,7 @@ func TestABlockingReadWaitsForReplyMemory(t *testing.T) {
 	for from, reads := range map[string]int{"0": 2, "$": 1} {
 		synctest.Test(t, func(t *testing.T) {
 			r, b := newBatchRig(t, await), &largeBlocker{}
-			r.node.Waiters = blockerAdapter{b}
+			r.setWaiter(b.wait)
 			other, got := r.handler.replies.Open(nil), make(chan string)
 			other.Force(r.host.Budget())
 			go func() { got <- r.serve("AWAIT k " + from) }()

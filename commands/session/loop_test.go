@@ -6,19 +6,22 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"coordd/commands/internal/testnode"
+	"coordd/internal/submit"
 )
 
 // heedfulLog takes note of what was asked by clients in a loop.
 type heedfulLog struct {
-	Log
+	*testnode.Log
 	marks []bool
 }
 
 type marked struct{}
 
-func (l *heedfulLog) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
-	l.marks = append(l.marks, ctx.Value(marked{}) != nil)
-	return l.Log.Propose(ctx, cmds)
+func (l *heedfulLog) Submit(ctx context.Context, cmds [][]byte, options submit.Options) submit.Future {
+	l.marks = append(l.marks, options.ClosedLoop)
+	return l.Log.Submit(ctx, cmds, options)
 }
 
 func (l *heedfulLog) Read(ctx context.Context) (int64, error) {
@@ -36,7 +39,6 @@ func TestLoopingClients(t *testing.T) {
 			r.setLog(0, log)
 			mark := func(ctx context.Context) context.Context { return context.WithValue(ctx, marked{}, true) }
 			r.handler.backend.requests.looping, r.handler.backend.reads.looping = mark, mark
-			r.handler.backend.marks.ClosedLoop = mark
 			for _, pause := range []time.Duration{0, 0, 0, loopGap, 0, 0, loopGap + 1, 0} {
 				time.Sleep(pause)
 				r.serve(cmd)

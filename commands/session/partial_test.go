@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"coordd/commands/internal/testnode"
 	"coordd/commands/shard"
 	"coordd/resp"
 )
@@ -16,10 +17,12 @@ type pagedCluster struct {
 	sent  []int // the bytes that the client had been sent by then
 }
 
-func (c *pagedCluster) Group(index int) shard.Group { return pagedGroup{c.movingRig.Group(index), c} }
+func (c *pagedCluster) Group(index int) shard.Group {
+	return pagedGroup{c.movingRig.Group(index).(testnode.Group), c}
+}
 
 type pagedGroup struct {
-	shard.Group
+	testnode.Group
 	cluster *pagedCluster
 }
 

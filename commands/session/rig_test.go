@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/block"
 	"coordd/commands/internal/testnode"
 	"coordd/commands/shard"
 	"coordd/commands/trait"
@@ -106,7 +107,7 @@ func newRigOf(t testing.TB, groups int, password string, more ...commands.Group)
 	r := &rig{wire: &memoryWire{gone: make(chan struct{})}, host: host, logs: host.Logs}
 	for _, log := range r.logs {
 		log.Ahead = sinceThen
-		r.groups = append(r.groups, shard.Local(log, log.Replicas[0]))
+		r.groups = append(r.groups, testnode.Local(log, log.Replicas[0]))
 	}
 	node := new(Config).node() // every feature is off until a test replaces it
 	node.Table, node.Clients, node.Cluster = host.Table, NewClients(), shard.Fixed(r.groups, host.Owner)
@@ -122,9 +123,18 @@ func newRigOf(t testing.TB, groups int, password string, more ...commands.Group)
 }
 
 // setLog replaces the log of a group.
-func (r *rig) setLog(group int, log Log) {
-	r.groups[group] = shard.Local(log, r.logs[group].Replicas[0])
+func (r *rig) setLog(group int, log testnode.GroupLog) {
+	r.groups[group] = testnode.Local(log, r.logs[group].Replicas[0])
 }
+
+// setWaiter replaces package block. Every blocking command waits unless its first argument is "now".
+func (r *rig) setWaiter(wait func(block.Request) block.Outcome) {
+	r.node.Waiters, r.handler.backend.wait = testWaiters{r.node.Waiters}, wait
+}
+
+type testWaiters struct{ Waiters }
+
+func (testWaiters) Blocks(_ *commands.Spec, args []string) bool { return args[1] != "now" }
 
 func (r *rig) owner(key string) int { return r.router.GroupOfKey(key) }
 

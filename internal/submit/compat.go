@@ -16,14 +16,7 @@ type Marks struct {
 	Renewal, ClosedLoop func(context.Context) context.Context
 }
 
-// Adapt returns log itself if it is a Log, as the server's groups are, and otherwise an adapter.
-func Adapt(log Notifier, marks Marks) Log {
-	if native, ok := log.(Log); ok {
-		return native
-	}
-	return adapter{log, marks}
-}
-
+// adapter implements Log on a Notifier.
 type adapter struct {
 	log   Notifier
 	marks Marks
@@ -67,13 +60,4 @@ func (c *adaptedCall) Wait() ([][]byte, error) {
 		panic(c.fault)
 	}
 	return c.replies, c.err
-}
-
-// Notify implements Notifier on a Log. queued may be nil.
-func Notify(ctx context.Context, log Log, cmds [][]byte, options Options, queued func()) ([][]byte, error) {
-	future := log.Submit(ctx, cmds, options)
-	if _, refused := future.(failed); !refused && queued != nil {
-		queued()
-	}
-	return future.Wait()
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"coordd/commands"
+	"coordd/internal/submit"
 	"coordd/resp"
 )
 
@@ -21,25 +22,93 @@ var ErrLost = errors.New("leader lost")
 type Log struct {
 	sync.Mutex
 	Replicas []*commands.Engine
-	Index    uint64 // of the last entry
-	Proposed []int  // the number of commands in each proposal
-	Reads    int    // calls of ReadIndex
+	Index    uint64           // of the last entry
+	Options  []submit.Options // of each proposal
+	Proposed []int            // the number of commands in each proposal
+	Reads    int              // calls of ReadIndex
 
 	Fail       error // the result of all requests
 	FailWrites error // the result of proposals
 	Hang       bool  // requests wait until their context ends
 	Ahead      int64 // ms by which Now is ahead of log time
 
-	node *Node
+	node    *Node
+	stalled bool
+	queued  []*proposal // during a stall
 }
 
-// Propose applies cmds to all replicas.
+// proposal is commands that wait for the end of a stall.
+type proposal struct {
+	cmds    [][]byte
+	renewal bool
+	result  chan submit.Future // has room for it
+}
+
+// Propose is Submit with the default options, followed by the wait.
 func (l *Log) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
-	if l.hangs(ctx) {
-		return nil, ErrLost
-	}
+	return l.Submit(ctx, cmds, submit.Options{}).Wait()
+}
+
+// Submit implements submit.Log. It applies cmds to all replicas at once, unless the log hangs or is stalled.
+func (l *Log) Submit(ctx context.Context, cmds [][]byte, options submit.Options) submit.Future {
 	l.Lock()
 	defer l.Unlock()
+	l.Options = append(l.Options, options)
+	switch {
+	case l.Hang:
+		return submit.Func(func() ([][]byte, error) {
+			<-ctx.Done()
+			return nil, ErrLost
+		})
+	case l.stalled:
+		return l.enqueue(ctx, cmds, options)
+	}
+	return Answered(l.apply(cmds))
+}
+
+// Stall simulates a slow command that runs until resume is called. Meanwhile only early renewals are
+// answered. Then the renewals are applied, and after them the other proposals.
+func (l *Log) Stall() (resume func()) {
+	l.Lock()
+	defer l.Unlock()
+	l.stalled = true
+	return func() {
+		l.Lock()
+		defer l.Unlock()
+		for _, renewals := range []bool{true, false} {
+			for _, p := range l.queued {
+				if p.renewal == renewals {
+					p.result <- Answered(l.apply(p.cmds))
+				}
+			}
+		}
+		l.stalled, l.queued = false, nil
+	}
+}
+
+// enqueue commits a proposal during a stall. l is locked.
+func (l *Log) enqueue(ctx context.Context, cmds [][]byte, options submit.Options) submit.Future {
+	p := &proposal{cmds: cmds, renewal: options.Renewal, result: make(chan submit.Future, 1)}
+	l.queued = append(l.queued, p)
+	if options.Renewal && options.Early {
+		replies := make([][]byte, len(cmds))
+		for i, cmd := range cmds {
+			replies[i] = l.Replicas[0].EarlyReply(cmd)
+		}
+		return Answered(replies, nil)
+	}
+	return submit.Func(func() ([][]byte, error) {
+		select {
+		case result := <-p.result:
+			return result.Wait()
+		case <-ctx.Done():
+			return nil, ErrLost
+		}
+	})
+}
+
+// apply appends an entry. l is locked.
+func (l *Log) apply(cmds [][]byte) ([][]byte, error) {
 	l.Proposed = append(l.Proposed, len(cmds))
 	if err := cmp.Or(l.Fail, l.FailWrites); err != nil {
 		return nil, err

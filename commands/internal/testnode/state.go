@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"sync/atomic"
 
 	"coordd/commands"
 	"coordd/store"
@@ -17,7 +16,6 @@ type State struct {
 	Version      int   // for FeatureVersion
 	VersionError error // for RequireFeatureVersion, which appends the version
 	Batching     bool
-	Renewals     atomic.Int64             // calls of Renewal
 	Elsewhere    func(slot uint16) string // for Redirect
 
 	Password      string
@@ -58,10 +56,7 @@ func (s *State) Looping(ctx context.Context) context.Context { return ctx }
 func (s *State) Readers(ctx context.Context, _ int) context.Context { return ctx }
 
 // Renewal implements session.Replication.
-func (s *State) Renewal(ctx context.Context) context.Context {
-	s.Renewals.Add(1)
-	return ctx
-}
+func (s *State) Renewal(ctx context.Context) context.Context { return ctx }
 
 // Redirect implements session.Topology.
 func (s *State) Redirect(slot uint16, _ bool) string { return s.Elsewhere(slot) }

@@ -12,6 +12,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"
@@ -183,6 +184,12 @@ type group struct {
 	index       int
 	hosted      atomic.Bool
 	wantTouched atomic.Int32
+}
+
+// Submit applies cmds at once. No option has an effect, since there is nothing to overtake or to wait for.
+func (g *group) Submit(ctx context.Context, cmds [][]byte, _ submit.Options) submit.Future {
+	replies, err := g.Propose(ctx, cmds)
+	return submit.Func(func() ([][]byte, error) { return replies, err })
 }
 
 func (g *group) Propose(_ context.Context, cmds [][]byte) ([][]byte, error) {

@@ -97,13 +97,12 @@ func (n *LaggingNode) Group(index int) shard.Group {
 	if index >= n.Map().Groups {
 		panic("shardtest: the node's map lacks this group")
 	}
-	return laggingGroup{n.Node.Group(index), n, index}
+	return laggingGroup{&n.groups[index], n}
 }
 
 type laggingGroup struct {
-	shard.Group
-	node  *LaggingNode
-	index int
+	*group
+	node *LaggingNode
 }
 
 func (g laggingGroup) ReadIndex(ctx context.Context) (int64, error) {
@@ -117,5 +116,5 @@ func (g laggingGroup) ReadIndex(ctx context.Context) (int64, error) {
 			return 0, ctx.Err()
 		}
 	}
-	return g.Group.ReadIndex(ctx)
+	return g.group.ReadIndex(ctx)
 }
