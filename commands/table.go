@@ -26,6 +26,7 @@ type Table struct {
 	subs    map[string][]*Spec // of a container, sorted by name
 	group   map[*Spec]string
 	sorted  []*Spec            // without subcommands
+	hidden  []*Spec            // the Internal ones, in the order of their groups
 	reads   map[*Spec]*Spec    // of a row that may read: the same as a Read
 	v1      map[*Spec]*Spec    // replacements at feature version 1; see addV1
 	refused map[string]Refusal // what Refusals say, by name
@@ -111,6 +112,8 @@ func (t *Table) add(s *Spec, group string) {
 		t.subs[container] = append(t.subs[container], s)
 	} else if s.Flags&Internal == 0 {
 		t.sorted = append(t.sorted, s)
+	} else {
+		t.hidden = append(t.hidden, s)
 	}
 }
 
@@ -264,6 +267,9 @@ func (t *Table) Run(tx *store.Tx, args []string) resp.Reply {
 // All returns every command but the subcommands, sorted by name. The caller
 // must not change the slice.
 func (t *Table) All() []*Spec { return t.sorted }
+
+// Internal returns the commands that only nodes send, which All leaves out. The caller must not change the slice.
+func (t *Table) Internal() []*Spec { return t.hidden }
 
 // Subs returns the subcommands of a container (lower case), sorted by name.
 // The caller must not change the slice.

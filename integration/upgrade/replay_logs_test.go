@@ -18,23 +18,31 @@ import (
 
 var replayRounds = flag.Uint64("replay-rounds", 1, "rounds of random logs in TestReplay")
 
-// logEntry is the input of testdata/replay.
-type logEntry struct {
-	Advance int64 // ms since the previous entry
-	Args    []string
+// replayLog is the input of testdata/replay.
+type replayLog struct {
+	Groups  int  // that each apply every entry; 0 means 1
+	Raised  bool // the first half runs at the previous feature version
+	Entries []logEntry
 }
 
-// replayLogs returns the transcripts, mutations of them, the differential tester's
+type logEntry struct {
+	Advance int64 // ms since the previous entry
+	Budget  int   // unless 0, the command is in a batch with this memory budget, from feature version 3
+	// Args is a command, or a step of testdata/replay/cluster.go. "%lease" is the last lease that was granted.
+	Args []string
+}
+
+// dataLogs returns the transcripts of the data commands, mutations of them, the differential tester's
 // sequences and the workloads.
-func replayLogs(t *testing.T, root string) [][]logEntry {
+func dataLogs(t *testing.T, root string) (all []replayLog) {
 	generator, err := differ.NewGenerator(commands.DataGroups())
 	if err != nil {
 		t.Fatal(err)
 	}
-	transcripts := transcriptLogs(t, root)
+	transcripts := transcriptLogs(t, root, "commands")
 	logs := slices.Clone(transcripts)
 	for _, newer := range []string{"DELEX k", "SET k v IFEQ w", "XREADGROUP GROUP g c BLOCK 1 CLAIM 1 STREAMS x >"} {
-		logs = append(logs, []logEntry{{0, strings.Fields("LOCK l me 1000")}, {0, strings.Fields("FENCE l 1 " + newer)}})
+		logs = append(logs, []logEntry{{Args: strings.Fields("LOCK l me 1000")}, {Args: strings.Fields("FENCE l 1 " + newer)}})
 	}
 	for round := range *replayRounds {
 		rng := rand.New(rand.NewPCG(round, 0))
@@ -45,7 +53,7 @@ func replayLogs(t *testing.T, root string) [][]logEntry {
 			var entries []logEntry
 			for _, step := range generator.Sequence(round, n).Steps {
 				for _, args := range step.Commands {
-					entries = append(entries, logEntry{1, args})
+					entries = append(entries, logEntry{Advance: 1, Args: args})
 				}
 			}
 			logs = append(logs, entries)
@@ -54,10 +62,10 @@ func replayLogs(t *testing.T, root string) [][]logEntry {
 			logs = append(logs, w.log(rng, 6), w.log(rng, 135+40*int(round%4)))
 		}
 	}
-	for i := range logs {
-		logs[i] = slices.DeleteFunc(logs[i], makesHugeString)
+	for _, entries := range logs {
+		all = append(all, replayLog{Entries: slices.DeleteFunc(entries, makesHugeString)})
 	}
-	return logs
+	return all
 }
 
 // makesHugeString finds the entries that would make hashing the state slow.
@@ -69,8 +77,9 @@ func makesHugeString(e logEntry) bool {
 		})
 }
 
-func transcriptLogs(t *testing.T, root string) (logs [][]logEntry) {
-	paths, _ := filepath.Glob(filepath.Join(root, "commands/testdata/*.txt"))
+// transcriptLogs returns a log for each transcript of a package.
+func transcriptLogs(t *testing.T, root, pkg string) (logs [][]logEntry) {
+	paths, _ := filepath.Glob(filepath.Join(root, pkg, "testdata/*.txt"))
 	if len(paths) == 0 {
 		t.Fatal("no transcripts found")
 	}
@@ -83,7 +92,7 @@ func transcriptLogs(t *testing.T, root string) (logs [][]logEntry) {
 		var advance int64
 		for _, step := range file.Steps {
 			if advance += step.Advance; step.Args != nil {
-				entries, advance = append(entries, logEntry{advance, step.Args}), 0
+				entries, advance = append(entries, logEntry{Advance: advance, Args: step.Args}), 0
 			}
 		}
 		logs = append(logs, entries)
@@ -152,25 +161,27 @@ var workloads = []workload{
 
 var placeholder = regexp.MustCompile(`<(m|x?\d+)>`)
 
+// expand replaces the placeholders in a command, and splits it into arguments.
+func expand(rng *rand.Rand, command string, size int) []string {
+	return strings.Fields(placeholder.ReplaceAllStringFunc(command, func(p string) string {
+		n, _ := strconv.Atoi(strings.Trim(p, "<x>"))
+		switch p[1] {
+		case 'x':
+			return strings.Repeat(fmt.Sprint(rng.IntN(10)), 1+rng.IntN(n))
+		case 'm':
+			n = size
+		}
+		return fmt.Sprint(rng.IntN(n))
+	}))
+}
+
 func (w workload) log(rng *rand.Rand, size int) (entries []logEntry) {
-	expand := func(command string) []string {
-		return strings.Fields(placeholder.ReplaceAllStringFunc(command, func(p string) string {
-			n, _ := strconv.Atoi(strings.Trim(p, "<x>"))
-			switch p[1] {
-			case 'x':
-				return strings.Repeat(fmt.Sprint(rng.IntN(10)), 1+rng.IntN(n))
-			case 'm':
-				n = size
-			}
-			return fmt.Sprint(rng.IntN(n))
-		}))
-	}
 	for range 3 * size {
-		entries = append(entries, logEntry{0, expand(w.fill)})
+		entries = append(entries, logEntry{Args: expand(rng, w.fill, size)})
 	}
 	choices := strings.Split(w.commands, ";")
 	for range 400 {
-		entries = append(entries, logEntry{rng.Int64N(10), expand(oneOf(rng, choices))})
+		entries = append(entries, logEntry{Advance: rng.Int64N(10), Args: expand(rng, oneOf(rng, choices), size)})
 	}
 	return entries
 }

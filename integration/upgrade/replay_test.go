@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,51 +16,88 @@ import (
 	"coordd/store"
 )
 
-// TestReplay applies the same logs to several state machines, and compares the reply and
-// the state hash after every entry.
+// The files of testdata/replay that build a state machine, beside main.go.
+var (
+	dataCommands   = []string{"data_commands.go"}
+	machineOfV6    = []string{"cluster.go", "from_node.go", "node/export.go", "no_coverage.go"}
+	currentMachine = []string{"cluster.go", "from_node.go", "node/export.go", "coverage.go"}
+)
+
+// TestReplay applies the same logs to the latest release and the current code, at every feature version. After
+// each entry it compares the reply, the effects, the charged work and the state hash.
 func TestReplay(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the releases from git history")
 	}
-	source := build.Current(t)
-	current, logs := buildReplay(t, source), replayLogs(t, source.Root)
-	releases := build.Releases()
-	latest := buildReplay(t, releases[len(releases)-1].Source(t)) // has passed this test against the earlier ones
+	source, releases := build.Current(t), build.Releases()
+	logs := slices.Concat(dataLogs(t, source.Root), featureLogs(t, source.Root))
+	current := buildReplay(t, source, currentMachine)
+	latest := buildReplay(t, releases[len(releases)-1].Source(t), machineOfV6)
 	for _, release := range releases {
 		t.Run(release.Version, func(t *testing.T) {
 			t.Parallel()
 			feature := fmt.Sprint("-feature=", release.FeatureVersion)
-			reference := latest
-			if cluster.IsReleaseRun() && release.Version != releases[len(releases)-1].Version {
-				reference = buildReplay(t, release.Source(t))
-			}
-			want := replay(t, logs, reference, feature)
+			want := replay(t, logs, latest, feature)
 			compareReplays(t, logs, replay(t, logs, current, feature), want)
 			compareReplays(t, logs, replay(t, logs, current, feature, "-restore=5"), want)
 		})
 	}
-	t.Run("RestoredAtLatestVersion", func(t *testing.T) {
+	t.Run("LatestVersion", func(t *testing.T) {
 		t.Parallel()
 		feature := fmt.Sprint("-feature=", store.LatestFeatureVersion)
-		compareReplays(t, logs, replay(t, logs, current, feature, "-restore=3"), replay(t, logs, current, feature))
+		want := replay(t, logs, current, feature)
+		compareReplays(t, logs, replay(t, logs, current, feature, "-restore=3"), want)
+		if missed := want[len(want)-1]; missed != "" {
+			t.Errorf("no log has a successful call of these commands; add a transcript or a workload: %s", missed)
+		}
 	})
 }
 
-func buildReplay(t *testing.T, source build.Source) string {
+// TestReplayOfEarlierReleases compares the data commands with the releases for which the latest stands in above.
+func TestReplayOfEarlierReleases(t *testing.T) {
+	cluster.ReleaseOnly(t)
+	source, releases := build.Current(t), build.Releases()
+	logs, current := dataLogs(t, source.Root), buildReplay(t, source, dataCommands)
+	for _, release := range releases[:len(releases)-1] {
+		t.Run(release.Version, func(t *testing.T) {
+			t.Parallel()
+			feature := fmt.Sprint("-feature=", release.FeatureVersion)
+			want := replay(t, logs, buildReplay(t, release.Source(t), dataCommands), feature)
+			compareReplays(t, logs, replay(t, logs, current, feature), want)
+		})
+	}
+}
+
+// buildReplay compiles testdata/replay as a package of a source tree, where it can import internal packages.
+func buildReplay(t *testing.T, source build.Source, files []string) string {
 	t.Helper()
-	program, err := filepath.Abs("testdata/replay/main.go")
+	const pkg = "server/internal/replay"
+	patch := build.Patch{Files: map[string]string{}}
+	for _, name := range append([]string{"main.go"}, files...) {
+		text, err := os.ReadFile(filepath.Join("testdata/replay", name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		dir := pkg
+		if strings.HasPrefix(name, "node/") {
+			dir = "server/internal"
+		}
+		patch.Files[filepath.Join(dir, name)] = string(text)
+	}
+	dir := t.TempDir()
+	overlay, err := build.WriteOverlay(source.Root, dir, patch)
 	if err != nil {
 		t.Fatal(err)
 	}
-	binary := filepath.Join(t.TempDir(), "replay")
-	if err := cluster.BuildProgram(source.Root, program, binary, source.Flags...); err != nil {
+	binary := filepath.Join(dir, "replay")
+	if err := cluster.BuildProgram(source.Root, "./"+pkg, binary, append([]string{"-overlay", overlay}, source.Flags...)...); err != nil {
 		t.Fatal(err)
 	}
 	return binary
 }
 
-// replay returns one line for each entry.
-func replay(t *testing.T, logs [][]logEntry, binary string, flags ...string) []string {
+// replay returns one line for each entry, and then the commands that have never succeeded.
+func replay(t *testing.T, logs []replayLog, binary string, flags ...string) []string {
 	t.Helper()
 	var input bytes.Buffer
 	if err := gob.NewEncoder(&input).Encode(logs); err != nil {
@@ -76,15 +114,23 @@ func replay(t *testing.T, logs [][]logEntry, binary string, flags ...string) []s
 }
 
 // compareReplays reports the first difference in each log.
-func compareReplays(t *testing.T, logs [][]logEntry, got, want []string) {
+func compareReplays(t *testing.T, logs []replayLog, got, want []string) {
 	t.Helper()
-	for n, entries := range logs {
-		for i, e := range entries {
+	for n, l := range logs {
+		for i, e := range l.Entries {
 			if got[i] != want[i] {
-				t.Errorf("log %d, entry %d: %.40q\n got %s\nwant %s", n, i, e.Args, got[i], want[i])
+				from := max(0, commonPrefix(got[i], want[i])-200)
+				t.Errorf("log %d, entry %d: %.40q\n got %.600s\nwant %.600s", n, i, e.Args, got[i][from:], want[i][from:])
 				break
 			}
 		}
-		got, want = got[len(entries):], want[len(entries):]
+		got, want = got[len(l.Entries):], want[len(l.Entries):]
 	}
+}
+
+func commonPrefix(a, b string) (length int) {
+	for length < min(len(a), len(b)) && a[length] == b[length] {
+		length++
+	}
+	return length
 }
