@@ -434,17 +434,25 @@ func TestAFirstStartMayBeCutShort(t *testing.T) {
 	}
 }
 
+// resetWatermark makes group 1 one that is not known to have had entries.
+func resetWatermark(t *testing.T, dir string) {
+	t.Helper()
+	mark := []byte{7: 1, 15: 0} // version 1, index 0
+	mark = binary.BigEndian.AppendUint64(mark, xxhash.Sum64(mark))
+	if err := os.WriteFile(filepath.Join(dir, "group-1", "watermark"), mark, 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // cutShort makes a folder one whose groups have never been opened to the end,
 // and of which group 1 has got no entry.
 func cutShort(t *testing.T, dir string, terms map[uint32]uint64) {
 	t.Helper()
 	f := storage.Dir{Path: dir}
-	mark := []byte{7: 1, 15: 0} // version 1, index 0
+	resetWatermark(t, dir)
 	err := errors.Join(f.Load(), os.RemoveAll(filepath.Join(dir, "stable")))
 	if err == nil {
-		err = errors.Join(
-			f.Update(func(n *storage.NodeFile) { n.Founded = false }),
-			os.WriteFile(filepath.Join(dir, "group-1", "watermark"), binary.BigEndian.AppendUint64(mark, xxhash.Sum64(mark)), 0o600))
+		err = f.Update(func(n *storage.NodeFile) { n.Founded = false })
 	}
 	if err != nil {
 		t.Fatal(err)

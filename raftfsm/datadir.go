@@ -50,7 +50,8 @@ func Founders(dir string) int {
 }
 
 // Check verifies all checksums in a data directory, that its files agree, and that its log can be
-// replayed. It changes nothing. An error means that the directory could not be examined at all.
+// replayed. It changes nothing, and needs no write permission. An error means that the directory could not be
+// examined at all.
 func Check(dir string, newMachine NewMachine) ([]Finding, error) {
 	return offline.Check(dir, newMachine)
 }

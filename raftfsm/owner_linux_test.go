@@ -1,10 +1,12 @@
 package raftfsm
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -70,6 +72,25 @@ func TestAForeignFileIsNoDamage(t *testing.T) {
 			_ = os.Chmod(path, 0o700) // so that it can be removed
 		})
 	}
+}
+
+func TestCheckNeedsNoWritePermission(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	onEachLayout(t, func(t *testing.T, dir string) {
+		want := requireHealthy(t, dir)
+		givenAway(t, dir)
+		eachFile(t, dir, func(path string, info fs.FileInfo) error { return os.Chmod(path, info.Mode()&^0o222) })
+		defer eachFile(t, dir, func(path string, info fs.FileInfo) error { return os.Chmod(path, info.Mode()|0o200) })
+		asSomebody(func() {
+			if got, err := Check(dir, toyMachine); err != nil || !slices.Equal(got, want) {
+				t.Errorf("got %v, %v\nwant %v", got, err, want)
+			}
+			if _, err := OpenRecovery(dir, toyMachine); !errors.Is(err, fs.ErrPermission) {
+				t.Errorf("a recovery that could not commit begins with %v", err)
+			}
+		})
+	})
 }
 
 // What lies beside coordd's files, as lost+found does, may be another's.

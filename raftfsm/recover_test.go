@@ -53,10 +53,7 @@ func requireHealthy(t *testing.T, dir string) []Finding {
 func TestCheckFindsAllDamage(t *testing.T) {
 	t.Parallel()
 	onEachHarm(t, func(t *testing.T, h harm, cfg Config) {
-		findings, err := Check(cfg.Dir, toyMachine)
-		if err != nil {
-			t.Fatal(err)
-		}
+		findings := checkUnchanged(t, cfg.Dir)
 		var text strings.Builder
 		for _, f := range findings {
 			if f.Bad {

@@ -53,7 +53,8 @@ Settings after -- are passed to every node:
 
   coordd local --nodes 5 -- --reads lease`
 
-const checkHelp = `Verify the data directory of a stopped node without changing it.
+const checkHelp = `Verify the data directory of a stopped node without changing it. The directory
+may be read-only.
 
 Checks file and log entry checksums, that the log is complete, that terms and
 votes match it, and that this version can read every snapshot and entry. Then

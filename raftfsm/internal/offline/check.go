@@ -50,7 +50,7 @@ func Check(dir string, newMachine NewMachine) ([]Finding, error) {
 	return x.findings, nil
 }
 
-// inspection collects findings about a data directory, which it has locked.
+// inspection collects findings about a data directory, which it has locked for reading.
 type inspection struct {
 	dataDir  *storage.Dir
 	groups   int // data groups
@@ -60,14 +60,14 @@ type inspection struct {
 
 // inspect locks a data directory that must exist.
 func inspect(dir string) (*inspection, error) {
-	if err := storage.Accessible(dir); err != nil {
+	if err := storage.Readable(dir); err != nil {
 		return nil, err
 	}
 	if held, _ := filepath.Glob(filepath.Join(dir, "group-*")); len(held) == 0 &&
 		!storage.Exists(filepath.Join(dir, storage.NodeFileName)) && !storage.Exists(filepath.Join(dir, storage.RecoveringDir)) {
 		return nil, fmt.Errorf("%s is not a coordd data directory", dir)
 	}
-	f, err := storage.LockDir(dir)
+	f, err := storage.InspectDir(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +185,7 @@ func (x *inspection) checkGroup(id uint32, newMachine NewMachine) {
 	}
 	defer g.logs.Close()
 	x.checkSnapshots(g)
-	stable, err := storage.OpenStable(x.dataDir.Path, true)
+	stable, err := storage.InspectStable(x.dataDir.Path)
 	if err != nil {
 		x.bad(storage.StablePath(x.dataDir.Path), err)
 		return
@@ -339,7 +339,7 @@ func (r *replayed) restore(snaps *storage.SnapshotStore, index uint64) error {
 		if f.Index != index || snaps.Check(&f) != nil {
 			continue
 		}
-		_, state, err := snaps.Open(f.ID)
+		state, err := f.Open()
 		if err != nil {
 			return err
 		}

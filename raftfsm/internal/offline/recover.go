@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/storage"
@@ -26,8 +27,9 @@ type Recovery struct {
 	node       storage.NodeFile // of the new directory
 	self       cluster.Member
 
-	interrupted bool // an earlier recovery has made all of this
-	rename      func(from, to string) error
+	interrupted    bool // an earlier recovery has made all of this
+	rename         func(from, to string) error
+	lockForWriting func() error // tries once, since the state may be outdated after a failure
 }
 
 // backupPrefix starts the name of the subdirectory that keeps the old files.
@@ -35,11 +37,15 @@ const backupPrefix = "before-recovery-"
 
 // OpenRecovery implements raftfsm.OpenRecoverySkipping.
 func OpenRecovery(dir string, others []string, skips []Skip, newMachine NewMachine) (*Recovery, error) {
+	if err := storage.Accessible(dir); err != nil { // Commit would fail
+		return nil, err
+	}
 	x, err := inspect(dir)
 	if err != nil {
 		return nil, err
 	}
 	r := &Recovery{inspection: x, newMachine: newMachine, skips: skips, missing: map[uint32]error{}, rename: os.Rename}
+	r.lockForWriting = sync.OnceValue(x.dataDir.LockForWriting)
 	if err := r.gather(others); err != nil {
 		r.Close()
 		return nil, err
@@ -63,9 +69,6 @@ func (r *Recovery) Close() {
 func (r *Recovery) gather(others []string) error {
 	if storage.Exists(r.path(storage.RecoveringDir, storage.NodeFileName)) && !storage.Exists(r.path(storage.NodeFileName)) {
 		return r.finishEarlier()
-	}
-	if err := os.RemoveAll(r.path(storage.RecoveringDir)); err != nil { // one that was never complete
-		return err
 	}
 	r.checkNode()
 	if _, err := storage.ReadNodeFile(r.dataDir.Path); err != nil {
@@ -124,11 +127,7 @@ func (x *inspection) newestState(id uint32, newMachine NewMachine, skip *skipper
 	g, err := x.open(id)
 	if err != nil {
 		x.bad(dir, err)
-		snaps, err := storage.InspectSnapshots(dir)
-		if err != nil {
-			return nil, err
-		}
-		g = &openedGroup{id: id, dir: dir, snaps: snaps}
+		g = &openedGroup{id: id, dir: dir, snaps: storage.InspectSnapshots(dir)}
 	} else {
 		defer g.logs.Close()
 	}
@@ -165,7 +164,7 @@ func (x *inspection) newestState(id uint32, newMachine NewMachine, skip *skipper
 
 // lastTerm is the highest term in the stable store, as far as it can be read.
 func (r *Recovery) lastTerm() (term uint64) {
-	stable, err := storage.OpenStable(r.dataDir.Path, true)
+	stable, err := storage.InspectStable(r.dataDir.Path)
 	if err != nil {
 		r.bad(storage.StablePath(r.dataDir.Path), err)
 		return 0
@@ -196,6 +195,9 @@ func (r *Recovery) nameNode() {
 // beside durably writes the caller's own files for the new state into dir. It is not called if an
 // interrupted recovery has written them already.
 func (r *Recovery) Commit(beside func(dir string) error) (backup string, err error) {
+	if err := r.lockForWriting(); err != nil {
+		return "", err
+	}
 	if r.interrupted {
 		return r.install()
 	}
@@ -211,6 +213,9 @@ func (r *Recovery) Commit(beside func(dir string) error) (backup string, err err
 // build writes the new directory inside the old one. node.json comes last.
 func (r *Recovery) build(beside func(dir string) error) error {
 	target := storage.Dir{Path: r.path(storage.RecoveringDir)}
+	if err := os.RemoveAll(target.Path); err != nil { // of a recovery that was never installed
+		return err
+	}
 	if err := os.MkdirAll(target.Path, 0o700); err != nil {
 		return err
 	}

@@ -8,12 +8,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"sync"
 
 	"github.com/cespare/xxhash/v2"
-	"golang.org/x/sys/unix"
 )
 
 // Versions of the data directory's layout. A directory has the lowest that describes it.
@@ -74,7 +71,7 @@ type Dir struct {
 	Node NodeFile
 
 	mu   sync.RWMutex // guards Node
-	lock *os.File
+	lock *os.File     // see lock.go; nil if there is no file to lock
 
 	memoryLogs *sync.Map // by group; nil on disk
 }
@@ -99,34 +96,6 @@ func OpenDir(dir string) (*Dir, error) {
 		return nil, err
 	}
 	return d, nil
-}
-
-// LockDir locks an existing data directory until Close or process exit. It does not load
-// node.json.
-func LockDir(dir string) (*Dir, error) {
-	if err := Accessible(dir); err != nil {
-		return nil, err
-	}
-	path := filepath.Join(dir, "lock")
-	lock, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, fmt.Errorf("data directory %s is not writable: %w", dir, err)
-	}
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		pid, _ := os.ReadFile(path)
-		lock.Close()
-		return nil, fmt.Errorf("data directory %s is in use by another coordd (process %s)", dir, strings.TrimSpace(string(pid)))
-	}
-	releaseBallastIfFull(dir)
-	err = errors.Join(keepOwner(dir, "lock"), lock.Truncate(0))
-	if err == nil {
-		_, err = lock.WriteString(strconv.Itoa(os.Getpid()) + "\n")
-	}
-	if err != nil {
-		lock.Close()
-		return nil, fmt.Errorf("data directory %s is not writable: %w", dir, err)
-	}
-	return &Dir{Path: dir, lock: lock}, nil
 }
 
 // NodeFileName is the file that holds the NodeFile.
@@ -210,14 +179,6 @@ func (d *Dir) File() NodeFile {
 // GroupPath returns the directory of a group's log and snapshots.
 func (d *Dir) GroupPath(id uint32) string {
 	return filepath.Join(d.Path, fmt.Sprintf("group-%d", id))
-}
-
-// Close releases the lock.
-func (d *Dir) Close() error {
-	if d.InMemory() {
-		return nil
-	}
-	return d.lock.Close()
 }
 
 // NewID returns a random node or cluster ID in Redis Cluster's format: 40 hexadecimal digits.

@@ -18,7 +18,7 @@ import (
 type Config struct {
 	Kind      string // log backend: "wal" or "bolt"
 	MustExist bool   // missing files are damage
-	ReadOnly  bool   // crash recovery must not change the log
+	ReadOnly  bool   // no file is written or synced; it requires MustExist
 	Logger    hclog.Logger
 	Fatal     func(error) // called when a write fails or hangs, or an entry is corrupt
 
@@ -36,7 +36,12 @@ func Open(dir string, c Config) (*Log, *SnapshotStore, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	snaps, err := openSnapshots(dir, logs.mark, c.Logger)
+	var snaps *SnapshotStore
+	if c.ReadOnly {
+		snaps = InspectSnapshots(dir)
+	} else {
+		snaps, err = openSnapshots(dir, logs.mark, c.Logger)
+	}
 	if err == nil && !c.MustExist {
 		err = syncNewDirs(dir)
 	}
@@ -69,8 +74,8 @@ func openLogDir(dir string, c Config) (*Log, error) {
 	}
 	var store Backend
 	err = CatchPanic(logDir, func() error {
-		if c.ReadOnly && c.Kind == "wal" {
-			store, err = inspectWAL(logDir, c)
+		if c.ReadOnly {
+			store, err = inspectLog(logDir, c)
 		} else {
 			store, err = openLog(logDir, c)
 		}

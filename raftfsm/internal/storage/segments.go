@@ -93,6 +93,15 @@ func createUnlinked(path string) (f *os.File, err error) {
 	return f, nil
 }
 
+// OpenWriter implements types.VFS. It syncs the directory first, since a killed process may have left the name of
+// the segment in the page cache only.
+func (d *segmentDir) OpenWriter(dir, name string) (types.WritableFile, error) {
+	if err := d.handle.Sync(); err != nil {
+		return nil, err
+	}
+	return d.VFS.OpenWriter(dir, name)
+}
+
 // Delete implements types.VFS.
 func (d *segmentDir) Delete(_, name string) error {
 	if err := unix.Unlinkat(int(d.handle.Fd()), name, 0); err != nil && err != unix.ENOENT {

@@ -23,6 +23,7 @@ type SnapshotStore struct {
 	raft.SnapshotStore
 	quiet      *raft.FileSnapshotStore // the same files, without logging
 	dir        string                  // of the group; "" in memory
+	readOnly   bool                    // it is from InspectSnapshots, and has no raft.SnapshotStore
 	log        location
 	mark       *watermark
 	retention  retention
@@ -45,11 +46,6 @@ func openSnapshots(dir string, mark *watermark, logger hclog.Logger) (*SnapshotS
 		return nil, err
 	}
 	return &SnapshotStore{SnapshotStore: files, quiet: quiet, dir: dir, mark: mark, writing: map[string]bool{}}, nil
-}
-
-// InspectSnapshots opens a group's snapshots for reading, without its log.
-func InspectSnapshots(dir string) (*SnapshotStore, error) {
-	return openSnapshots(dir, nil, hclog.NewNullLogger())
 }
 
 // TakeLocal runs take, which must have raft take a snapshot and wait for it, in order

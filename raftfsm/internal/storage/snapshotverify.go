@@ -1,11 +1,14 @@
 package storage
 
 import (
+	"bufio"
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc64"
 	"io"
 	"os"
 	"path/filepath"
@@ -35,6 +38,9 @@ func (s *SnapshotStore) Scan() ([]SnapshotInfo, error) {
 		return nil, nil
 	}
 	entries, err := os.ReadDir(filepath.Join(s.dir, "snapshots"))
+	if s.readOnly && errors.Is(err, os.ErrNotExist) { // a start would create it
+		return nil, nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -61,6 +67,36 @@ func (f SnapshotInfo) MissingFiles() bool {
 // written last, and nothing relies on the snapshot before that.
 func (f SnapshotInfo) Unfinished() bool {
 	return f.MissingFiles() && !Exists(filepath.Join(f.Path, metaChecksumName))
+}
+
+// Open verifies the checksum of the snapshot's state and returns a reader of it. raft.FileSnapshotStore does the
+// same, but cannot be created without writing.
+func (f SnapshotInfo) Open() (io.ReadCloser, error) {
+	b, err := os.ReadFile(filepath.Join(f.Path, "meta.json"))
+	if err != nil {
+		return nil, err
+	}
+	var meta struct{ CRC []byte }
+	if err := json.Unmarshal(b, &meta); err != nil {
+		return nil, err
+	}
+	state, err := os.Open(filepath.Join(f.Path, "state.bin"))
+	if err != nil {
+		return nil, err
+	}
+	sum := crc64.New(crc64.MakeTable(crc64.ECMA))
+	size, err := io.Copy(sum, state)
+	if err == nil && !bytes.Equal(sum.Sum(nil), meta.CRC) {
+		err = errors.New("CRC mismatch")
+	}
+	if err != nil {
+		_ = state.Close() // it was only read
+		return nil, err
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{bufio.NewReader(io.NewSectionReader(state, 0, size)), state}, nil
 }
 
 // metaChecksumName holds the checksum of meta.json, which lists the voters and which raft does
@@ -107,7 +143,7 @@ func (s *SnapshotStore) Check(f *SnapshotInfo) error {
 		return Damaged(f.Path, "its metadata belongs to another snapshot")
 	}
 	f.SnapshotMeta = meta
-	_, r, err := s.quiet.Open(f.ID)
+	r, err := f.Open()
 	if err != nil {
 		return Damaged(f.Path, "%v", err)
 	}
@@ -153,8 +189,7 @@ func (s *SnapshotStore) verify(first uint64) (newest raft.SnapshotMeta, broken [
 			return newest, nil, err
 		}
 		if err == nil {
-			// A killed process may have left these directory entries unsynced.
-			if err := errors.Join(atomicfile.Sync(f.Path), atomicfile.Sync(filepath.Dir(f.Path))); err != nil {
+			if err := s.syncNames(f); err != nil {
 				return newest, nil, err
 			}
 			newest = f.SnapshotMeta
@@ -169,6 +204,14 @@ func (s *SnapshotStore) verify(first uint64) (newest raft.SnapshotMeta, broken [
 		return newest, nil, Damaged(filepath.Join(s.dir, "snapshots"), "the log begins with entry %d, and no snapshot covers the entries before it", first)
 	}
 	return newest, broken, nil
+}
+
+// syncNames makes the directory entries of a snapshot durable. A killed process may have left them unsynced.
+func (s *SnapshotStore) syncNames(f SnapshotInfo) error {
+	if s.readOnly {
+		return nil
+	}
+	return errors.Join(atomicfile.Sync(f.Path), atomicfile.Sync(filepath.Dir(f.Path)))
 }
 
 // cleanUp deletes partly written and partly deleted snapshots, and moves corrupt ones to the

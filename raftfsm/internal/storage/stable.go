@@ -26,7 +26,7 @@ type valueStore interface {
 // because a forgotten vote can elect two leaders.
 type StableDB struct {
 	store valueStore
-	file  *stableFile // behind store; nil in memory
+	file  *stableFile // behind store; nil in memory, and if it is only read
 	path  string
 }
 
@@ -34,7 +34,7 @@ type StableDB struct {
 func OpenStable(dir string, mustExist bool) (*StableDB, error) {
 	path := StablePath(dir)
 	if mustExist && !Exists(path) {
-		return nil, Damaged(path, "it is missing, so this node's terms and votes are lost")
+		return nil, missingStable(path)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return nil, err
@@ -49,6 +49,10 @@ func OpenStable(dir string, mustExist bool) (*StableDB, error) {
 	}
 	db.store = &batchStore{valueStore: db.file}
 	return db, nil
+}
+
+func missingStable(path string) error {
+	return Damaged(path, "it is missing, so this node's terms and votes are lost")
 }
 
 // Close implements io.Closer.

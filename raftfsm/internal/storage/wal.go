@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
-	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
@@ -21,6 +20,13 @@ import (
 
 // openWAL opens or creates a raft-wal log and recovers it from a crash.
 func openWAL(dir string, c Config) (Backend, error) {
+	// A killed process may have left its last change in the page cache only.
+	// The other bbolt files are written, and so synced, whenever they are opened.
+	if head := filepath.Join(dir, metadb.FileName); Exists(head) {
+		if err := atomicfile.Sync(head); err != nil {
+			return nil, err
+		}
+	}
 	segments, err := openSegmentDir(dir, c.Descriptors)
 	if err != nil {
 		return nil, classifyOpenError(dir, err)
@@ -34,22 +40,10 @@ func openWAL(dir string, c Config) (Backend, error) {
 	return log, nil
 }
 
-// inspectWAL opens a log for reading. It runs the same recovery as openWAL but
-// keeps the result in memory.
-func inspectWAL(dir string, c Config) (Backend, error) {
-	log, err := openWALOn(dir, dryRunFS{fs.New()}, &dryRunMeta{MetaStore: &metadb.BoltMetaDB{}}, c.Logger)
-	if err != nil {
-		return nil, err
-	}
-	return log, nil
-}
-
 func openWALOn(dir string, files types.VFS, meta types.MetaStore, logger hclog.Logger) (*walLog, error) {
 	head := filepath.Join(dir, metadb.FileName)
 	if Exists(head) {
-		// A killed process may have left its last change in the page cache only.
-		// The other bbolt files are written, and so synced, whenever they are opened.
-		if err := errors.Join(checkBolt(head), atomicfile.Sync(head)); err != nil {
+		if err := checkBolt(head); err != nil {
 			return nil, err
 		}
 	}
@@ -174,35 +168,4 @@ func (w *walLog) Close() error {
 		defer w.dir.Close()
 	}
 	return w.WAL.Close()
-}
-
-// dryRunFS neither creates nor deletes segment files.
-type dryRunFS struct{ types.VFS }
-
-// Create implements types.VFS with an empty file that rejects writes.
-func (dryRunFS) Create(string, string, uint64) (types.WritableFile, error) {
-	return os.Open(os.DevNull)
-}
-
-// Delete implements types.VFS.
-func (dryRunFS) Delete(string, string) error { return nil }
-
-// dryRunMeta keeps changes to the segment list in memory.
-type dryRunMeta struct {
-	types.MetaStore
-	committed *types.PersistentState // nil until the first change
-}
-
-// Load implements types.MetaStore.
-func (m *dryRunMeta) Load(dir string) (types.PersistentState, error) {
-	if m.committed != nil {
-		return *m.committed, nil
-	}
-	return m.MetaStore.Load(dir)
-}
-
-// CommitState implements types.MetaStore.
-func (m *dryRunMeta) CommitState(state types.PersistentState) error {
-	m.committed = &state
-	return nil
 }

@@ -66,6 +66,13 @@ func fileContents(t *testing.T, dir string) map[string][]byte {
 	return files
 }
 
+// lastSegmentFS writes to the last segment, and creates no other.
+type lastSegmentFS struct{ dryRunFS }
+
+func (f lastSegmentFS) OpenWriter(dir, name string) (types.WritableFile, error) {
+	return f.VFS.OpenWriter(dir, name)
+}
+
 func TestWALRecoversFromAnInterruptedSeal(t *testing.T) {
 	useTinySegments(t)
 	fill := func(l Backend) error { return l.StoreLogs(logsFrom(4, 2, 1024)) }
@@ -86,7 +93,7 @@ func TestWALRecoversFromAnInterruptedSeal(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
 			useWAL(t, openWAL, dir, 0, logsFrom(1, 3, 10))
-			log, err := inspectWAL(dir, Config{Logger: hclog.NewNullLogger()}) // drops the metadata change, as a crash does
+			log, err := openWALOn(dir, lastSegmentFS{dryRunFS{fs.New()}}, &dryRunMeta{}, hclog.NewNullLogger()) // drops the metadata change, as a crash does
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/raft-wal/types"
-
-	"coordd/internal/atomicfile"
 )
 
 // zeroStep is how much of a segment is zero-filled at once. Large appends would not gain from
@@ -47,7 +45,7 @@ func (z zeroFillFS) openPrefix(dir, name string, end int64) (types.WritableFile,
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(f.Sync(), atomicfile.Sync(dir)); err != nil {
+	if err := f.Sync(); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	file, err := newZeroFillFile(f)
