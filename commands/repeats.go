@@ -8,12 +8,12 @@ import (
 	"coordd/internal/renewal"
 )
 
-// These let a group's leader recognize the repeat of a long command, and defer it (renewal.Gate).
+// These let a group's leader recognize the repeat of a long command, and defer it (stall.Gate).
 
 // heaviest locates the command of a SlowBatch that has done the most work in an entry.
 type heaviest struct{ work, position, inBatch int }
 
-// Heaviest is for renewal.Timed. It must be called on the goroutine that applies.
+// Heaviest is for stall.Timed. It must be called on the goroutine that applies.
 func (e *Engine) Heaviest(cmds [][]byte) renewal.Signature {
 	h := e.applier.heaviest
 	if h.work == 0 {
@@ -24,7 +24,7 @@ func (e *Engine) Heaviest(cmds [][]byte) renewal.Signature {
 	return renewal.Signature{Name: strings.Clone(s.Name), Key: strings.Clone(s.Key)}
 }
 
-// Deferral is for renewal.Timed. A batch without its commands gets the reply of one that apply has deferred.
+// Deferral is for stall.Timed. A batch without its commands gets the reply of one that apply has deferred.
 func (*Engine) Deferral(cmd []byte, matches func(renewal.Signature) bool) []byte {
 	if header, signatures := signaturesOf(cmd); slices.ContainsFunc(signatures, matches) {
 		return header

@@ -94,6 +94,9 @@ func ownImport(from, to string, test bool) string {
 	if (to == "internal/wait" || to == "internal/varint" || to == "internal/renewal" || to == "internal/submit") && (a == "raftfsm" || within(a, "commands")) {
 		return ""
 	}
+	if to == "internal/stall" && (a == "raftfsm" || from == "commands/crossgroup") { // it has timers, so not for apply
+		return ""
+	}
 	if to == "internal/longlock" && (a == "raftfsm" || a == "resp" || within(a, "commands")) {
 		return ""
 	}

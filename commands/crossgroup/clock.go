@@ -6,6 +6,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/renewal"
+	"coordd/internal/stall"
 	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/store"
@@ -87,7 +88,7 @@ func (m machine) pause(args []string) resp.Reply {
 // announceIfSlow does for an evaluation what a group does for a slow command. A client that waits for a
 // held key may have a renewal behind it, and that may be for any group.
 func (c *Coordinator) announceIfSlow() (stop func()) {
-	stall := renewal.NewStall(func(notice renewal.Notice) {
+	timer := stall.NewTimer(func(notice stall.Notice) {
 		args := notice.Postpone()
 		if c.cfg.FeatureVersion() < store.FeatureV6 {
 			args = notice.Pause()
@@ -96,6 +97,6 @@ func (c *Coordinator) announceIfSlow() (stop func()) {
 			c.post(group, commands.EncodeCommand(nil, 0, args), submit.Options{Renewal: true})
 		}
 	})
-	stall.Begin()
-	return stall.End
+	timer.Begin()
+	return timer.End
 }

@@ -1,8 +1,7 @@
-// Package renewal has what the layers of a node share to keep locks and leases through a slow command.
+// Package renewal has the names and values that the layers of a node share to keep locks and leases through
+// a slow command. ARCHITECTURE.md follows one renewal through them.
 //
-// While a group applies one, their expiry waits in all groups (Stall). Clients would still give up
-// by their own clocks, so a renewal may ask to be confirmed once it is committed (submit.Options.Early).
-// Between long commands, a group leaves time to replace dead holders (Gate).
+// Apply imports this package, so it has no clock or goroutine. Package stall has the timers.
 package renewal
 
 import (
@@ -25,7 +24,7 @@ const (
 	PauseCommand = "coordd.txn-pause"
 )
 
-// Timeout is how long it is of any use to propose a Notice or LateCommand.
+// Timeout is how long it is of any use to propose a stall.Notice or LateCommand.
 const Timeout = time.Second
 
 // IsCommitted reports whether a reply from a log is Committed.
@@ -33,3 +32,9 @@ func IsCommitted(wire []byte) bool { return string(wire) == CommittedWire }
 
 // ErrCommitted ends an early proposal that is committed, but waits for a slow command.
 var ErrCommitted = errors.New("the renewal is committed, but has not been applied yet")
+
+// A Signature is what a command has in common with its repeats, which a stall.Gate defers.
+type Signature struct {
+	Name string // of the command; for a script its text, digest or function name
+	Key  string // the first
+}

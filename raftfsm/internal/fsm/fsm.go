@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"coordd/internal/renewal"
+	"coordd/internal/stall"
 	"coordd/internal/testhook"
 	"coordd/raftfsm/internal/clock"
 	"coordd/raftfsm/internal/entry"
@@ -199,7 +199,7 @@ func (f *FSM) applyEntry(stub *raft.Log) error {
 	if f.Filter != nil {
 		f.Filter(l.Index, fresh)
 	}
-	if timed, ok := f.Machine.(renewal.Timed); ok {
+	if timed, ok := f.Machine.(stall.Timed); ok {
 		timed.Stall().Begin()
 		defer timed.Stall().EndEntry(timed, fresh)
 	}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"coordd/internal/renewal"
+	"coordd/internal/stall"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
@@ -75,7 +75,7 @@ func (l *Leader) start(term uint64) {
 	}
 	l.proposer = newProposer(r, l.failed)
 	l.proposer.commits = commitWatch{replica: r, report: l.committed}
-	l.proposer.gate.Machine, _ = r.Machine.(renewal.Timed)
+	l.proposer.gate.Machine, _ = r.Machine.(stall.Timed)
 	r.Standby.Store(false)
 	r.SetServingTerm(term)
 	r.Go(l.proposer.run)

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/internal/renewal"
+	"coordd/internal/stall"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/batching"
 	"coordd/raftfsm/internal/entry"
@@ -33,7 +33,7 @@ type proposer struct {
 	replica *replica.Replica
 	failed  func(*proposer) // called for each entry that was refused or lost
 	commits commitWatch
-	gate    renewal.Gate                       // without a Machine if entries are not timed
+	gate    stall.Gate                         // without a Machine if entries are not timed
 	flush   func(cancel <-chan struct{}) error // waits for the sync of the local log
 
 	mu              sync.Mutex // guards all below

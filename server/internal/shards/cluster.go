@@ -21,7 +21,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/renewal"
+	"coordd/internal/stall"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/ring"
@@ -129,7 +129,7 @@ func (c *Cluster) Open(id int, e *commands.Engine) raftfsm.Machine {
 	if c.raft.Load() == nil {
 		g.source.Store(r)
 	}
-	return timedMachine{Machine{e}, renewal.NewStall(func(n renewal.Notice) { c.announceStall(id, n) })}
+	return timedMachine{Machine{e}, stall.NewTimer(func(n stall.Notice) { c.announceStall(id, n) })}
 }
 
 // Drop forgets the engine of a replica that has closed.

@@ -8,7 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/session"
-	"coordd/internal/renewal"
+	"coordd/internal/stall"
 	"coordd/raftfsm"
 	"coordd/resp"
 	"coordd/ring"
@@ -65,13 +65,13 @@ func (m Machine) Freeze() raftfsm.Frozen { return m.Engine.Freeze() }
 // timedMachine is a Machine of a running node.
 type timedMachine struct {
 	Machine
-	stall *renewal.Stall
+	timer *stall.Timer
 }
 
-var _ renewal.Timed = timedMachine{}
+var _ stall.Timed = timedMachine{}
 
-// Stall implements renewal.Timed.
-func (m timedMachine) Stall() *renewal.Stall { return m.stall }
+// Stall implements stall.Timed.
+func (m timedMachine) Stall() *stall.Timer { return m.timer }
 
 // Raft is a node's Raft layer, addressed by group ID. Node is nil until Raft has opened.
 type Raft struct {

@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/renewal"
+	"coordd/internal/stall"
 	"coordd/internal/submit"
 	"coordd/internal/varint"
 	"coordd/raftfsm"
@@ -14,7 +15,7 @@ import (
 )
 
 // announceStall passes a notice to all groups, if this node leads the stalled one.
-func (c *Cluster) announceStall(stalled int, notice renewal.Notice) {
+func (c *Cluster) announceStall(stalled int, notice stall.Notice) {
 	raft := c.raft.Load()
 	if raft == nil || raft.RegistryFeatureVersion() < store.FeatureV4 {
 		return

@@ -1,8 +1,10 @@
-package renewal
+package stall
 
 import (
 	"slices"
 	"time"
+
+	"coordd/internal/renewal"
 )
 
 const (
@@ -19,20 +21,14 @@ const (
 	maxSignatures = 16
 )
 
-// A Signature is what a command has in common with its repeats.
-type Signature struct {
-	Name string // of the command; for a script its text, digest or function name
-	Key  string // the first
-}
-
 // Timed is a state machine whose entries are timed.
 type Timed interface {
-	Stall() *Stall
+	Stall() *Timer
 	// Heaviest returns the signature of what did the most work among cmds, which have just been applied.
-	Heaviest(cmds [][]byte) Signature
+	Heaviest(cmds [][]byte) renewal.Signature
 	// Deferral returns a substitute for cmd that has its sender propose it again, if that is possible and
 	// something in it matches. Otherwise it returns nil.
-	Deferral(cmd []byte, matches func(Signature) bool) []byte
+	Deferral(cmd []byte, matches func(renewal.Signature) bool) []byte
 	// ExpiryPostponed reports whether something waits for the end of a Notice to expire.
 	ExpiryPostponed() bool
 }
@@ -41,11 +37,11 @@ type Timed interface {
 type series struct {
 	took       time.Duration // the last one
 	ended      time.Time
-	signatures []Signature // never changed in place
-	varies     bool        // the last one was neither the first nor a repeat
+	signatures []renewal.Signature // never changed in place
+	varies     bool                // the last one was neither the first nor a repeat
 }
 
-func (s series) with(began time.Time, signature Signature) series {
+func (s series) with(began time.Time, signature renewal.Signature) series {
 	next := series{took: time.Since(began), ended: time.Now()}
 	if began.Sub(s.ended) < seriesGap {
 		next.signatures = s.signatures
@@ -53,18 +49,18 @@ func (s series) with(began time.Time, signature Signature) series {
 	if !slices.Contains(next.signatures, signature) {
 		next.varies = len(next.signatures) > 0
 		kept := next.signatures[:min(len(next.signatures), maxSignatures-1)]
-		next.signatures = append([]Signature{signature}, kept...)
+		next.signatures = append([]renewal.Signature{signature}, kept...)
 	}
 	return next
 }
 
 // mayContinue reports whether a command is likely to be the next.
-func (s series) mayContinue(with Signature) bool {
+func (s series) mayContinue(with renewal.Signature) bool {
 	return slices.Contains(s.signatures, with) || s.varies && with.Name == s.signatures[0].Name
 }
 
-// Gate keeps a long command from being repeated until the holds that it has kept alive have expired and
-// passed on. All other commands run meanwhile. It is for one goroutine.
+// Gate keeps a long command from being repeated until the locks and leases that it has kept alive have
+// expired and passed on. All other commands run meanwhile. It is for one goroutine.
 type Gate struct {
 	Machine Timed
 

@@ -1,26 +1,28 @@
-package renewal
+package stall
 
 import (
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"coordd/internal/renewal"
 )
 
 // machine takes commands of two letters: the name and the key.
 type machine struct {
-	stall          *Stall
+	stall          *Timer
 	postponedUntil time.Time
 }
 
-func (m *machine) Stall() *Stall         { return m.stall }
+func (m *machine) Stall() *Timer         { return m.stall }
 func (m *machine) ExpiryPostponed() bool { return time.Now().Before(m.postponedUntil) }
 
-func (*machine) Heaviest(cmds [][]byte) Signature {
-	return Signature{string(cmds[0][:1]), string(cmds[0][1:])}
+func (*machine) Heaviest(cmds [][]byte) renewal.Signature {
+	return renewal.Signature{string(cmds[0][:1]), string(cmds[0][1:])}
 }
 
-func (m *machine) Deferral(cmd []byte, matches func(Signature) bool) []byte {
+func (m *machine) Deferral(cmd []byte, matches func(renewal.Signature) bool) []byte {
 	if matches(m.Heaviest([][]byte{cmd})) {
 		return []byte("deferred")
 	}
@@ -48,7 +50,7 @@ func TestGate(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { // all sleeps are simulated
-				m := &machine{stall: NewStall(func(Notice) {})}
+				m := &machine{stall: NewTimer(func(Notice) {})}
 				gate := Gate{Machine: m}
 				for cmd := range strings.FieldsSeq(test.series) {
 					time.Sleep(test.rest)

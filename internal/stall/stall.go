@@ -1,0 +1,93 @@
+// Package stall times the commands that a group applies, so that a slow one costs no client its lock or lease.
+// It reads the clock, so apply must not import it.
+//
+// While a command is slow, a [Timer] sends notices that postpone expiry in all groups. Between long commands,
+// a [Gate] leaves time to replace dead holders.
+package stall
+
+import (
+	"strconv"
+	"sync"
+	"time"
+
+	"coordd/internal/renewal"
+)
+
+const (
+	// slow is the time after which a command postpones expiry, and the interval of its notices.
+	slow = 250 * time.Millisecond
+	// maxGrace is the longest that expiry waits after a notice, for the renewals behind the command.
+	maxGrace = time.Second
+)
+
+// A Notice says that a command is slow. All groups get it, since a renewal in any of them may be waiting
+// behind that command on its connection.
+type Notice struct {
+	began   time.Time // identifies the command
+	elapsed time.Duration
+}
+
+// Postpone returns the notice as a log command, from feature version 6.
+func (n Notice) Postpone() []string {
+	grace := min(max(n.elapsed, 2*slow), maxGrace)
+	return []string{renewal.PostponeCommand, strconv.FormatInt(n.began.UnixNano(), 10), strconv.FormatInt(grace.Milliseconds(), 10)}
+}
+
+// Pause returns the notice as a log command for feature versions 4 and 5.
+func (Notice) Pause() []string {
+	return []string{renewal.PauseCommand, strconv.FormatInt(2*slow.Milliseconds(), 10)}
+}
+
+// Timer times one command after another.
+type Timer struct {
+	timer *time.Timer
+
+	mu    sync.Mutex // guards all below
+	began time.Time  // of the running command, or zero
+	last  series
+}
+
+// NewTimer returns a Timer that calls notify repeatedly while a command is slow.
+func NewTimer(notify func(Notice)) *Timer {
+	t := &Timer{}
+	t.timer = time.AfterFunc(time.Hour, func() {
+		if began, _ := t.state(); !began.IsZero() {
+			t.timer.Reset(slow)
+			notify(Notice{began, time.Since(began)})
+		}
+	})
+	t.timer.Stop()
+	return t
+}
+
+// Begin precedes a command.
+func (t *Timer) Begin() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.began = time.Now()
+	t.timer.Reset(slow)
+}
+
+// End follows it.
+func (t *Timer) End() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.began = time.Time{}
+	t.timer.Stop()
+}
+
+// EndEntry is End for a log entry with cmds. It remembers a long one for the machine's Gate.
+func (t *Timer) EndEntry(m Timed, cmds [][]byte) {
+	t.mu.Lock()
+	if time.Since(t.began) >= long {
+		t.last = t.last.with(t.began, m.Heaviest(cmds))
+	}
+	t.mu.Unlock()
+	t.End()
+}
+
+func (t *Timer) state() (began time.Time, last series) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.began, t.last
+}
