@@ -183,6 +183,9 @@ func IsDifference(name string) bool { return sets.IsDifference(name) }
 // page are all derived from it.
 type Spec = core.Spec
 
+// Renewal describes a command that restarts the TTL of a lock, lease, member or reservation.
+type Renewal = core.Renewal
+
 // Flags are the properties of a command, as COMMAND shows them, and how a
 // command is spread over groups (Redis's request and response policies).
 type Flags = core.Flags

@@ -2,10 +2,8 @@ package commands
 
 import (
 	"strconv"
-	"strings"
 
 	"coordd/commands/internal/core"
-	"coordd/commands/internal/handler"
 	"coordd/internal/renewal"
 	"coordd/resp"
 	"coordd/store"
@@ -53,12 +51,20 @@ func (t *Table) renewEarly(tx *store.Tx, args []string) resp.Reply {
 		DeferOnce(tx, inner[1], args)
 		return resp.Simple(renewal.Committed)
 	}
-	if isNotHeld(reply) {
-		t.refusedRenewals.Add(renewalID(tx.DB(), inner), reply.Append(nil, resp.Wire))
-	} else if !reply.IsError() {
-		t.refusedRenewals.Remove(renewalID(tx.DB(), inner)) // a member can return
+	if facts := t.renewalOf(inner); facts != nil {
+		t.recordOutcome(renewal.IDOf(tx.DB(), inner, facts.TTLAt), facts, reply)
 	}
 	return reply
+}
+
+// recordOutcome keeps a refusal for EarlyReply. Apply never reads those, since each node has others.
+func (t *Table) recordOutcome(id renewal.ID, facts *Renewal, reply resp.Reply) {
+	switch {
+	case facts.Lost(reply):
+		t.refusedRenewals.Add(id, reply.Append(nil, resp.Wire))
+	case !reply.IsError():
+		t.refusedRenewals.Remove(id) // a member can return
+	}
 }
 
 // renewAt counts the TTL from the time at which the renewal was confirmed, since its holder may have died then.
@@ -74,55 +80,52 @@ func (t *Table) renewAt(tx *store.Tx, args []string) resp.Reply {
 func (t *Table) renewLate(tx *store.Tx, args []string) resp.Reply {
 	waited, _ := ParseInt(args[1])
 	inner := DecodeRequest(args[2:]).Inner
-	switch at := renewedTTLPosition(inner); {
-	case !tx.LeasesPostponed():
-	case handler.IsKeyword(inner[0], "LEASE"):
+	facts := t.renewalOf(inner)
+	switch {
+	case facts == nil, !tx.LeasesPostponed():
+	case facts.OfLease:
 		t.Run(tx, args[2:])
-	case at == 0:
 	case tx.Held(inner[1]):
 		DeferOnce(tx, inner[1], args)
 	default:
-		ttl, _ := ParseInt(inner[at])
-		if handler.IsKeyword(inner[0], "EXPIREMEMBER") && !handler.IsKeyword(inner[len(inner)-1], "MS") {
-			ttl *= 1000
+		ttl, _ := ParseInt(inner[facts.TTLAt])
+		if facts.Unit != nil {
+			ttl *= facts.Unit(inner)
 		}
 		tx.DelayLease(inner[1], inner[2], waited, ttl)
 	}
 	return resp.OK
 }
 
-// renewedTTLPosition returns where a renewal of the form "command key member ..." has its TTL, or 0.
-func renewedTTLPosition(args []string) int {
-	is := func(name string) bool { return handler.IsKeyword(args[0], name) }
-	switch {
-	case is("LOCK"), is("PEXPIREMEMBER"), is("EXPIREMEMBER"):
-		return 3
-	case is("EXTEND"):
-		return 4
+// renewalOf returns the Spec.Renewal of a command without wrappers, or nil.
+func (t *Table) renewalOf(args []string) *Renewal {
+	spec, _ := t.Resolve(args)
+	if spec == nil {
+		return nil
 	}
-	return 0
-}
-
-func isNotHeld(reply resp.Reply) bool {
-	if reply.IsError() {
-		return strings.HasPrefix(reply.Str, "NOLEASE") || strings.HasPrefix(reply.Str, "WRONGTYPE")
-	}
-	return reply.Int == 0 // or null
-}
-
-func renewalID(db int, args []string) renewal.ID {
-	return renewal.IDOf(db, args, renewedTTLPosition(args))
+	return spec.Renewal
 }
 
 // EarlyReply returns the reply, in resp.Wire form, to an early renewal that is committed but not applied. That is
 // COMMITTED, unless apply has refused the last one like it. It does not wait for a running command.
 func (e *Engine) EarlyReply(cmd []byte) []byte {
-	if db, args, err := DecodeCommand(cmd); err == nil && len(args) > 1 {
-		if refusal, found := e.table.refusedRenewals.Get(renewalID(db, DecodeRequest(args[1:]).Inner)); found {
-			return refusal
-		}
+	if refusal, found := e.table.lastRefusal(cmd); found {
+		return refusal
 	}
 	return []byte(renewal.CommittedWire)
+}
+
+func (t *Table) lastRefusal(cmd []byte) (reply []byte, found bool) {
+	db, args, err := DecodeCommand(cmd)
+	if err != nil || len(args) < 2 {
+		return nil, false
+	}
+	inner := DecodeRequest(args[1:]).Inner
+	facts := t.renewalOf(inner)
+	if facts == nil {
+		return nil, false
+	}
+	return t.refusedRenewals.Get(renewal.IDOf(db, inner, facts.TTLAt))
 }
 
 // ExpiryPostponed is store.Store.ExpiryPostponed.

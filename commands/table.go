@@ -37,7 +37,7 @@ type Table struct {
 	commitHook func(*store.Tx)
 	endWait    func(tx *store.Tx, id string)
 
-	refusedRenewals renewal.Refusals // has a lock of its own
+	refusedRenewals renewal.Refusals // local to the node; see recordOutcome
 }
 
 // NewTable builds the table. A duplicate or incomplete row is a fault of the

@@ -8,8 +8,11 @@ import (
 	"coordd/store"
 )
 
+// noLease is the code of the errors for a lease that does not exist.
+const noLease = "NOLEASE"
+
 var (
-	errID       = resp.Error("NOLEASE invalid lease ID: use the number that LEASE GRANT returned")
+	errID       = resp.Error(noLease + " invalid lease ID: use the number that LEASE GRANT returned")
 	errTTL      = resp.Error("ERR the TTL of a lease must be a positive number of milliseconds, at most 100 years")
 	errName     = resp.Error("ERR the NAME of a lease is limited to 256 bytes")
 	errCursor   = resp.Error("ERR invalid cursor")
@@ -19,7 +22,11 @@ var (
 )
 
 func errNoLease(id string) resp.Reply {
-	return resp.Error("NOLEASE lease " + id + " has ended or never existed")
+	return resp.Error(noLease + " lease " + id + " has ended or never existed")
+}
+
+func isNoLease(reply resp.Reply) bool {
+	return reply.IsError() && strings.HasPrefix(reply.Str, noLease)
 }
 
 var (

@@ -19,7 +19,7 @@ import (
 const lateReply = time.Second
 
 // successfulRenewals returns 1 if an answered op is a renewal that apply has accepted. For a transaction it
-// returns such a bit for each command.
+// returns such a bit for each command. Success is a positive integer, as Spec.Renewal requires.
 func (o *op) successfulRenewals(table *commands.Table) (bits uint32) {
 	if !o.renews() || o.err != nil || o.extra().blocked != nil {
 		return 0

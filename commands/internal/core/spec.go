@@ -32,6 +32,9 @@ type Spec struct {
 	// trait.CheapWrite. All other commands are assumed to be so.
 	Unbounded func(args []string) bool
 
+	// Renewal is set if the command restarts a TTL. It requires trait.Renews, which UNLOCK and the commands that
+	// set an absolute deadline have too.
+	Renewal *Renewal
 	// EarlySince, if set, returns the feature version from which the option EARLY may follow args, or 0.
 	EarlySince func(args []string) int
 

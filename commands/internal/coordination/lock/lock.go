@@ -15,6 +15,7 @@ import (
 var Specs = handler.WithUsage([]core.Spec{
 	{
 		Name: "lock", Arity: -4, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.Acquires | trait.Renews, EarlySince: earlySince, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: lock,
+		Renewal: &core.Renewal{TTLAt: 3, Lost: handler.MemberLost},
 		Syntax:  "name owner ttl-ms [WAIT ms] [SHARED | PERMITS n] [TOKEN token [EXCLUSIVE] [EARLY | DETACH]]",
 		Summary: "Acquires or renews a lock with a TTL and returns its fencing token. WAIT blocks in FIFO order (0: no timeout). TOKEN only renews.",
 	},

@@ -27,7 +27,7 @@ func isToken(text string) bool {
 func hasToken(h store.Holder, text string) bool { return strconv.FormatUint(h.Token, 10) == text }
 
 // renew is "LOCK name owner ttl-ms TOKEN token [EXCLUSIVE] [DETACH]". Without DETACH or a lease it can only postpone
-// the end of that one hold, so it is harmless however late it arrives.
+// the end of that one grant, so it is harmless however late it arrives.
 func renew(tx *store.Tx, args []string) resp.Reply {
 	r, refusal := parseLock(args[:4], tx.Now())
 	options := args[6:]

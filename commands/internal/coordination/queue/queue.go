@@ -22,6 +22,7 @@ var Specs = handler.WithUsage([]core.Spec{
 	},
 	{
 		Name: "extend", Arity: 5, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: extend,
+		Renewal:    &core.Renewal{TTLAt: 4, Lost: handler.MemberLost},
 		EarlySince: func([]string) int { return store.FeatureV5 },
 		Syntax:     "list ticket PX ms [EARLY]",
 		Summary:    "Resets the timeout of a reservation.",

@@ -23,6 +23,7 @@ import (
 var MemberExpirySpecs = []core.Spec{
 	{
 		Name: "expiremember", Arity: -4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: expireMember,
+		Renewal: &core.Renewal{TTLAt: 3, Unit: expireMemberUnit, Lost: handler.MemberLost},
 		Syntax:  expireMemberUsage.Syntax,
 		Summary: "Sets or renews the TTL of a set, sorted set or hash member, in seconds by default.",
 	},
@@ -33,6 +34,7 @@ var MemberExpirySpecs = []core.Spec{
 	},
 	{
 		Name: "pexpiremember", Arity: 4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: pexpireMember,
+		Renewal:    &core.Renewal{TTLAt: 3, Lost: handler.MemberLost},
 		EarlySince: earlyWithLease,
 		Syntax:     "key member milliseconds [LEASE id [EARLY]]",
 		Summary:    "Sets or renews the TTL of a set, sorted set or hash member in milliseconds.",
@@ -72,20 +74,25 @@ func memberAt(tx *store.Tx, key, m string, changing bool) (c handler.ExpiringMem
 
 var expireMemberUsage = usage.New("expiremember", "key member delay [S | MS]")
 
+// expireMemberUnit returns the milliseconds in a unit of the delay.
+func expireMemberUnit(args []string) int64 {
+	if handler.IsKeyword(args[len(args)-1], "MS") {
+		return 1
+	}
+	return 1000
+}
+
 func expireMember(tx *store.Tx, args []string) resp.Reply {
-	unit := int64(1000)
 	switch {
 	case len(args) > 5:
 		return errs.Arity("expiremember")
-	case len(args) == 5 && handler.IsKeyword(args[4], "MS"):
-		unit = 1
-	case len(args) == 5 && !handler.IsKeyword(args[4], "S"):
+	case len(args) == 5 && !handler.IsKeyword(args[4], "S") && !handler.IsKeyword(args[4], "MS"):
 		if tx.FeatureVersion() >= store.FeatureV6 {
 			return expireMemberUsage.Error(errUnit.Str)
 		}
 		return errUnit
 	}
-	return setMemberDeadline(tx, args, tx.Now(), unit)
+	return setMemberDeadline(tx, args, tx.Now(), expireMemberUnit(args))
 }
 
 var errLeaseOption = resp.Error("ERR LEASE takes the ID of a lease, or 0 for none")
