@@ -11,6 +11,7 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
+	"coordd/internal/logcmd"
 	"coordd/store"
 	"coordd/store/rdb"
 )
@@ -73,7 +74,7 @@ const (
 	DefaultFenceMaxReleased = fence.DefaultMaxReleased
 	// FenceTrimName is the internal command that sets a group's limit. Without an
 	// argument it only provides a log entry, so that an idle group keeps trimming.
-	FenceTrimName = fence.TrimName
+	FenceTrimName = logcmd.FenceTrim
 )
 
 // FenceStatus describes the trimming of one group's fence records.

@@ -5,6 +5,7 @@ import (
 
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -14,8 +15,8 @@ import (
 // rules in force when it was sent. origin and client say where denials are logged.
 // AsViewName is the read-only form.
 const (
-	AsName     = "coordd.as"
-	AsViewName = "coordd.as-view"
+	AsName     = logcmd.As
+	AsViewName = logcmd.AsView
 )
 
 // AsHead is the number of arguments before the inner command.

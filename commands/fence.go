@@ -7,6 +7,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -38,7 +39,7 @@ func (t *Table) fences() Group {
 }
 
 // CheckFenceName is the internal command "coordd.check-fence name token", which is FENCE without a command.
-const CheckFenceName = "coordd.check-fence"
+const CheckFenceName = logcmd.CheckFence
 
 func checkFence(tx *store.Tx, args []string) resp.Reply {
 	token, ok := parseFenceToken(args[2])

@@ -5,6 +5,7 @@ import (
 
 	"coordd/commands/internal/core"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/store"
@@ -22,12 +23,9 @@ func HoldName(key string) string { return core.HoldName(key) }
 // renewalGrace is the time (ms) that is left after a hold for a renewal that it has kept out.
 const renewalGrace = 1000
 
-// graceName is the internal command "coordd.grace key member".
-const graceName = "coordd.grace"
-
 func (t *Table) holdsGroup() Group {
 	return Group{Name: "holds", Specs: []Spec{{
-		Name: graceName, Arity: 3, Flags: Write | Internal | SinceV3, Since: "coordd",
+		Name: logcmd.Grace, Arity: 3, Flags: Write | Internal | SinceV3, Since: "coordd",
 		Summary: "Extends a lease whose renewal has met a held key.",
 		Data: func(tx *store.Tx, args []string) resp.Reply {
 			tx.ExtendLease(args[1], args[2], renewalGrace)
@@ -56,7 +54,7 @@ func RefuseHeld(tx *store.Tx, spec *Spec, args []string) resp.Reply {
 			continue
 		}
 		if spec.Is(trait.Renews) && tx.IsWriter() && tx.Held(args[1]) && tx.HasLease(args[1], args[2]) {
-			DeferOnce(tx, args[1], []string{graceName, args[1], args[2]})
+			DeferOnce(tx, args[1], []string{logcmd.Grace, args[1], args[2]})
 		}
 		return Held(args[i])
 	}

@@ -7,14 +7,15 @@ import (
 
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/handler"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 )
 
 // The internal command "coordd.lease-as user flags LEASE arg..." runs a LEASE command for a
 // user. LeaseAsViewName is the read-only form.
 const (
-	LeaseAsName     = "coordd.lease-as"
-	LeaseAsViewName = "coordd.lease-as-view"
+	LeaseAsName     = logcmd.LeaseAs
+	LeaseAsViewName = logcmd.LeaseAsView
 
 	leaseAsHead = 3 // arguments before LEASE
 	leaseDoHead = 3 // LEASE DO id

@@ -4,6 +4,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -50,7 +51,7 @@ func (m largeRequestMonitor) Large() { (*m.report)() }
 
 func limitsGroup() Group {
 	return Group{Name: "server", Specs: []Spec{{
-		Name: core.SetLimitsName, Arity: 3, Flags: Write | Internal, Since: "coordd", Data: core.SetLimits,
+		Name: logcmd.RequestLimits, Arity: 3, Flags: Write | Internal, Since: "coordd", Data: core.SetLimits,
 		Summary: "Sets the limits of a request.",
 	}}}
 }

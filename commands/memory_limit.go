@@ -6,6 +6,7 @@ import (
 	"coordd/commands/internal/coordination/queue"
 	"coordd/commands/internal/core"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -47,18 +48,15 @@ func FullError(tx *store.Tx) resp.Reply {
 
 // PauseRepeats returns the internal command that stops or resumes a group's repeating SCHEDULE items.
 func PauseRepeats(paused bool) []string {
-	return []string{queue.PauseRepeatsName, strconv.FormatBool(paused)}
+	return []string{logcmd.PauseRepeats, strconv.FormatBool(paused)}
 }
 
 // RepeatsPaused reports the state that PauseRepeats has set.
 func RepeatsPaused(tx *store.Tx) bool { return queue.RepeatsPaused(tx) }
 
-// shortageName is the internal command "coordd.short shortage command arg...".
-const shortageName = "coordd.short"
-
 // FullName is the internal command "coordd.full command arg...", which runs a
 // command that arrived while the node was over maxmemory (Tx.Full).
-const FullName = "coordd.full"
+const FullName = logcmd.Full
 
 // WhenFull wraps a command in FullName.
 func WhenFull(args []string) []string { return Request{Full: true, Command: args}.Encode() }
@@ -85,7 +83,7 @@ func (t *Table) oomGroup() Group {
 			Summary: "Runs a command that arrived while its node was above maxmemory.",
 		},
 		{
-			Name: shortageName, Arity: -3, Flags: Write | Internal, Since: "coordd", Data: t.whenShort,
+			Name: logcmd.Short, Arity: -3, Flags: Write | Internal, Since: "coordd", Data: t.whenShort,
 			Summary: "Runs a command that arrived during a shortage of disk space or reserved memory.",
 		},
 	}}

@@ -1,14 +1,11 @@
 package commands
 
 import (
+	"coordd/internal/logcmd"
 	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/store"
 )
-
-// afterName is the internal command "coordd.after ordered command arg...". It emits an Ordered
-// before the command's effects. It requires feature version 3 of the cluster.
-const afterName = "coordd.after"
 
 // Ordered is an effect: the messages and keyspace events that follow it in its group must not
 // reach a subscriber before those of some calls in other groups.
@@ -65,6 +62,7 @@ func (o Ordered) Wrap(args []string) []string {
 	return Request{After: string(b), Command: args}.Encode()
 }
 
+// after emits an Ordered before the effects of a command. It requires feature version 3 of the cluster.
 func (t *Table) after(tx *store.Tx, args []string) resp.Reply {
 	effect, err := DecodeOrdered([]byte(args[1]))
 	if err != nil {
@@ -80,7 +78,7 @@ func (t *Table) after(tx *store.Tx, args []string) resp.Reply {
 
 // ByName is the internal command "coordd.by author command arg...". It tags the command's effects
 // with their author, so that the pushes which a client causes follow its reply, or are dropped.
-const ByName = "coordd.by"
+const ByName = logcmd.By
 
 // By wraps a command in ByName.
 func By(author string, args []string) []string {
@@ -97,7 +95,7 @@ func (t *Table) authors() Group {
 			Summary: "Runs a command and tags its effects with their author.",
 		},
 		{
-			Name: afterName, Arity: -3, Flags: Write | Internal, Since: "coordd", Data: t.after,
+			Name: logcmd.After, Arity: -3, Flags: Write | Internal, Since: "coordd", Data: t.after,
 			Summary: "Runs a command whose messages follow earlier ones of its connection.",
 		},
 	}}

@@ -3,6 +3,7 @@ package commands
 import (
 	"coordd/commands/internal/coordination/once"
 	"coordd/commands/internal/handler"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -12,7 +13,7 @@ const onceHead = 4
 
 // RefuseName is the internal command "coordd.refuse text", which replies with an error. Under
 // Request.Once it stands in for a command that its node has refused.
-const RefuseName = once.RefuseName
+const RefuseName = logcmd.Refuse
 
 // StaleOnce is the error reply to a request that has been acknowledged.
 const StaleOnce = once.Stale
@@ -64,12 +65,12 @@ func (t *Table) onceGroup() Group {
 			Syntax:  "session seq acked command [arg ...]",
 			Summary: "Runs a write exactly once, and answers its repeats with the same reply.",
 		},
-		{Name: once.Name, Arity: -3, Flags: internal, Since: "coordd", Data: t.runOnce, Summary: "Runs a command unless it has a record."},
+		{Name: logcmd.Once, Arity: -3, Flags: internal, Since: "coordd", Data: t.runOnce, Summary: "Runs a command unless it has a record."},
 		{
-			Name: once.RefuseName, Arity: 2, Flags: internal, Since: "coordd", Summary: "Replies with an error.",
+			Name: logcmd.Refuse, Arity: 2, Flags: internal, Since: "coordd", Summary: "Replies with an error.",
 			Data: func(_ *store.Tx, args []string) resp.Reply { return resp.Error(args[1]) },
 		},
-		{Name: once.LimitsName, Arity: 3, Flags: internal, Since: "coordd", Data: once.SetLimits, Summary: "Sets the limits of ONCE."},
+		{Name: logcmd.OnceLimits, Arity: 3, Flags: internal, Since: "coordd", Data: once.SetLimits, Summary: "Sets the limits of ONCE."},
 	}}
 }
 

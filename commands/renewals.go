@@ -4,27 +4,25 @@ import (
 	"strconv"
 
 	"coordd/commands/internal/core"
+	"coordd/internal/logcmd"
 	"coordd/internal/renewal"
 	"coordd/resp"
 	"coordd/store"
 )
 
-// renewAtName is the internal command "coordd.renew-at lease-time renewal...".
-const renewAtName = "coordd.renew-at"
-
 // renewalsGroup has the internal commands that keep locks and leases through a slow command.
 func (t *Table) renewalsGroup() Group {
 	return Group{Name: "renewals", Specs: []Spec{{
-		Name: renewal.Command, Arity: -2, Flags: Write | Internal | core.SinceV5, Since: "coordd",
+		Name: logcmd.Renew, Arity: -2, Flags: Write | Internal | core.SinceV5, Since: "coordd",
 		Summary: "Runs a renewal that its client may have been promised.", Data: t.renewEarly,
 	}, {
-		Name: renewAtName, Arity: -3, Flags: Write | Internal | core.SinceV6, Since: "coordd",
+		Name: logcmd.RenewAt, Arity: -3, Flags: Write | Internal | core.SinceV6, Since: "coordd",
 		Summary: "Runs an early renewal that has waited for a held key.", Data: t.renewAt,
 	}, {
-		Name: renewal.LateCommand, Arity: -3, Flags: Write | Internal | core.SinceV6, Since: "coordd",
+		Name: logcmd.RenewLate, Arity: -3, Flags: Write | Internal | core.SinceV6, Since: "coordd",
 		Summary: "Gives a renewal back the time for which its reply was delayed.", Data: t.renewLate,
 	}, {
-		Name: renewal.PostponeCommand, Arity: 3, Flags: Write | Internal | core.SinceV6, Since: "coordd",
+		Name: logcmd.Postpone, Arity: 3, Flags: Write | Internal | core.SinceV6, Since: "coordd",
 		Summary: "Postpones the expiry of locks and leases during a slow command.", Data: postpone,
 	}}}
 }
@@ -46,7 +44,7 @@ func (t *Table) renewEarly(tx *store.Tx, args []string) resp.Reply {
 	inner := DecodeRequest(args[1:]).Inner
 	if _, held := HeldName(reply); held {
 		if tx.FeatureVersion() >= store.FeatureV6 {
-			args = append([]string{renewAtName, strconv.FormatInt(tx.LeaseTime(), 10)}, args...)
+			args = append([]string{logcmd.RenewAt, strconv.FormatInt(tx.LeaseTime(), 10)}, args...)
 		}
 		DeferOnce(tx, inner[1], args)
 		return resp.Simple(renewal.Committed)

@@ -5,15 +5,15 @@ import (
 	"slices"
 	"strconv"
 
-	"coordd/commands/internal/coordination/once"
 	"coordd/commands/internal/handler"
+	"coordd/internal/logcmd"
 )
 
 // The internal commands "coordd.usage algorithm n (db key idle freq)... command arg..." and
 // "coordd.notouch command arg...", which package evict applies.
 const (
-	UsageName   = "coordd.usage"
-	NoTouchName = "coordd.notouch"
+	UsageName   = logcmd.Usage
+	NoTouchName = logcmd.NoTouch
 	UsageFields = 4 // for each key
 )
 
@@ -27,14 +27,14 @@ const (
 // as the client sent it, like FENCE, is decoded in DecodeRequest instead, and is added to Inner.
 type Request struct {
 	Origin    string   // FromName: the process that reports the calls of a script
-	After     string   // afterName: an encoded Ordered
+	After     string   // logcmd.After: an encoded Ordered
 	Shortage  Shortage // what the group's nodes have run out of
 	Full      bool     // FullName: the node was above maxmemory
 	NoTouch   bool     // NoTouchName: CLIENT NO-TOUCH
 	Usage     []string // UsageName: its arguments
 	Author    string   // ByName
 	Slots     string   // SlotsName: the slots to run on
-	Once      string   // once.Name: the session and seq of ONCE
+	Once      string   // logcmd.Once: the session and seq of ONCE
 	User      []string // AsName: name, rules, origin and client ID
 	LeaseUser []string // LeaseAsName: name and flags
 	View      bool     // the wrappers are in their read-only form
@@ -74,9 +74,9 @@ func (r *Request) decodeWrapper(args []string) (n int) {
 	switch name, left := args[0], len(args)-1; {
 	case name == FromName && left >= 2:
 		n, r.Origin = 2, args[1]
-	case name == afterName && left >= 2:
+	case name == logcmd.After && left >= 2:
 		n, r.After = 2, args[1]
-	case name == shortageName && left >= 2:
+	case name == logcmd.Short && left >= 2:
 		shortage, _ := strconv.ParseUint(args[1], 10, 8)
 		n, r.Shortage = 2, Shortage(shortage)
 	case name == FullName:
@@ -92,7 +92,7 @@ func (r *Request) decodeWrapper(args []string) (n int) {
 		n, r.Author = 2, args[1]
 	case (name == SlotsName || name == SlotsViewName) && left >= 2:
 		n, r.Slots, r.View = 2, args[1], name == SlotsViewName
-	case name == once.Name && left >= 2:
+	case name == logcmd.Once && left >= 2:
 		n, r.Once = 2, args[1]
 	case (name == AsName || name == AsViewName) && left >= AsHead:
 		n, r.User, r.View = AsHead, args[1:AsHead], name == AsViewName
@@ -115,14 +115,14 @@ func (r Request) Encode() []string {
 		}
 	}
 	wrap(r.Origin != "", FromName, FromName, r.Origin)
-	wrap(r.After != "", afterName, afterName, r.After)
-	wrap(r.Shortage != 0, shortageName, shortageName, strconv.Itoa(int(r.Shortage)))
+	wrap(r.After != "", logcmd.After, logcmd.After, r.After)
+	wrap(r.Shortage != 0, logcmd.Short, logcmd.Short, strconv.Itoa(int(r.Shortage)))
 	wrap(r.Full, FullName, FullName)
 	wrap(r.NoTouch, NoTouchName, NoTouchViewName)
 	wrap(r.Usage != nil, UsageName, UsageName, r.Usage...)
 	wrap(r.Author != "", ByName, ByName, r.Author)
 	wrap(r.Slots != "", SlotsName, SlotsViewName, r.Slots)
-	wrap(r.Once != "", once.Name, once.Name, r.Once)
+	wrap(r.Once != "", logcmd.Once, logcmd.Once, r.Once)
 	wrap(r.User != nil, AsName, AsViewName, r.User...)
 	wrap(r.LeaseUser != nil, LeaseAsName, LeaseAsViewName, r.LeaseUser...)
 	if len(head) == 0 {

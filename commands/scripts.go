@@ -10,13 +10,14 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/glob"
 	"coordd/commands/internal/rollback"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // FromName is the internal command "coordd.from origin command arg...". Every node runs
 // a script, but only the process named by origin reports its calls.
-const FromName = core.FromName
+const FromName = logcmd.From
 
 // MarkScripts wraps those encoded commands that run scripts in FromName. Their group must
 // be at feature version 2 or later.
@@ -121,9 +122,9 @@ func (e *Engine) storeChanged() {
 // Each takes a digest.
 const (
 	// ScriptKnownName replies 1 if EVALSHA would find the script, or else 0.
-	ScriptKnownName = "coordd.script-known"
+	ScriptKnownName = logcmd.ScriptKnown
 	// ScriptSourceName replies with the source, or null.
-	ScriptSourceName = "coordd.script-source"
+	ScriptSourceName = logcmd.ScriptSource
 )
 
 // ScriptReads is an effect: the keys that a signed script (By) has passed to read-only commands.

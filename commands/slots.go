@@ -9,6 +9,7 @@ import (
 	"coordd/commands/internal/coordination/queue"
 	"coordd/commands/internal/core"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/store"
@@ -43,8 +44,8 @@ type SlotsChanged struct {
 // The internal command "coordd.slots set command arg..." runs a keyspace-wide command on those
 // slots of the set that the group serves, if there are any. SlotsViewName is the read-only form.
 const (
-	SlotsName     = "coordd.slots"
-	SlotsViewName = "coordd.slots-view"
+	SlotsName     = logcmd.Slots
+	SlotsViewName = logcmd.SlotsView
 )
 
 // InSlots wraps a command in SlotsName or SlotsViewName.

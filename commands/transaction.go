@@ -6,6 +6,7 @@ import (
 
 	"coordd/commands/internal/core"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -18,8 +19,8 @@ import (
 // coordd.view is the same for a transaction that only reads.
 // They are part of every table.
 const (
-	ExecName = "coordd.exec"
-	ViewName = "coordd.view"
+	ExecName = logcmd.Exec
+	ViewName = logcmd.View
 )
 
 // Transaction is what EXEC hands to the log.

@@ -8,17 +8,18 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/internal/budget"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // NoTouchViewName, as the first argument of a command for ViewEncoded, runs the rest
 // without updating key usage.
-const NoTouchViewName = "coordd.notouch-view"
+const NoTouchViewName = logcmd.NoTouchView
 
 // KeyVersion reads the version of a key for WATCH. It runs only in views, and is in no table.
 var KeyVersion = &Spec{
-	Name: "coordd.version", Arity: 2, Flags: Read | Internal, Keys: core.OneKey,
+	Name: logcmd.Version, Arity: 2, Flags: Read | Internal, Keys: core.OneKey,
 	Data: func(tx *store.Tx, args []string) resp.Reply { return resp.Int(int64(tx.WatchVersion(args[1]))) },
 }
 

@@ -17,7 +17,7 @@ func deterministic(f sourceFile) bool {
 	if f.isTest() || dir == "commands/internal/enginetest" {
 		return false
 	}
-	return within(dir, "store") || dir == "internal/rdb" || dir == "commands" || within(dir, "commands/internal") || within(dir, "commands/script")
+	return isMachine(dir) || within(dir, "store") || dir == "internal/rdb" || dir == "commands" || within(dir, "commands/internal") || within(dir, "commands/script")
 }
 
 // judgeCode finds what the house forbids in any file: init functions, leaving

@@ -180,6 +180,12 @@ var sharedWithClient = []string{module + "/internal/retry", module + "/internal/
 
 // judgeImport returns why an import breaks the import rules, or "" if it is allowed.
 func judgeImport(from, imported string, test bool) string {
+	if imported == module+"/internal/logcmd" && !within(from, "client") {
+		return ""
+	}
+	if why, decided := machineImport(from, imported, test); decided {
+		return why
+	}
 	if top(from) == "internal" && within(imported, module+"/commands") {
 		return "commands imports internal, not the reverse"
 	}

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -17,9 +18,9 @@ import (
 const (
 	// PutName index (name rules)...: changes users if the last change was that of
 	// the entry index. No rules: the user is removed.
-	PutName = "coordd.acl.put"
+	PutName = logcmd.ACLPut
 	// GetName reads all users that the cluster has decided, as Stored parses them.
-	GetName = "coordd.acl.get"
+	GetName = logcmd.ACLGet
 )
 
 var decisions = commands.Decisions{Hash: "acl", Index: "acl.index"}

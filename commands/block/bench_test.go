@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 )
 
 // Ten thousand clients wait for one key: what the state machine does to enroll
@@ -20,12 +21,12 @@ func BenchmarkQueue(b *testing.B) {
 	}
 	next, first := 1, 1
 	enroll := func() {
-		do(waitName, "n1", "1", fmt.Sprint(next), "BLPOP", "k", "0")
+		do(logcmd.Wait, "n1", "1", fmt.Sprint(next), "BLPOP", "k", "0")
 		next++
 	}
 	serve := func(n int) {
 		do(append([]string{"RPUSH", "k"}, slices.Repeat([]string{"x"}, n)...)...)
-		claim, heard := []string{claimName, "n1", "1"}, []string{heardName, "n1", "1"}
+		claim, heard := []string{logcmd.Claim, "n1", "1"}, []string{logcmd.Heard, "n1", "1"}
 		for range n {
 			claim = append(claim, fmt.Sprint(first), fmt.Sprint(index))
 			heard = append(heard, fmt.Sprint(first))

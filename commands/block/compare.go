@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -72,7 +73,7 @@ func (g *group) readState() (resp.Reply, error) {
 // stateOf tells what is known of a start of a node: the index, servedSlots, the number
 // of records of earlier starts, then number and null or reply for each client.
 var stateOf = commands.Spec{
-	Name: "coordd.waiting", Arity: 3, Flags: commands.Read | commands.Internal | commands.SinceV2, Since: "coordd",
+	Name: logcmd.Waiting, Arity: 3, Flags: commands.Read | commands.Internal | commands.SinceV2, Since: "coordd",
 	Summary: "Lists the blocked clients of a node.",
 	Data: func(tx *store.Tx, args []string) resp.Reply {
 		p := places{tx.On(store.Waiting)}

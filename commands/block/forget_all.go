@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"coordd/internal/logcmd"
 	"coordd/store"
 )
 
@@ -25,7 +26,7 @@ func ForgetAll(tx *store.Tx) (cmds [][]string) {
 	// Newest first, so that no departure grants a lock to a waiter behind it.
 	slices.SortFunc(waiters, func(a, b *waiter) int { return strings.Compare(b.place, a.place) })
 	for _, w := range waiters {
-		cmds = append(cmds, []string{unwaitName, w.id.origin, decimal(w.id.start), decimal(w.id.number)})
+		cmds = append(cmds, []string{logcmd.Unwait, w.id.origin, decimal(w.id.start), decimal(w.id.number)})
 	}
 	return append(cmds, forgets...)
 }

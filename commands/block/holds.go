@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -11,14 +12,13 @@ import (
 // Nobody is served from a held key or into one, and nothing is put back. Both are deferred to the end
 // of the hold, as "coordd.after-hold look key" and "coordd.after-hold undo record".
 const (
-	afterHoldName = "coordd.after-hold"
-	lookStep      = "look"
-	undoStep      = "undo"
+	lookStep = "look"
+	undoStep = "undo"
 )
 
 func (b *Blocker) afterHoldRow() commands.Spec {
 	return commands.Spec{
-		Name: afterHoldName, Arity: 3, Flags: commands.Write | commands.Internal | commands.SinceV3, Since: "coordd",
+		Name: logcmd.AfterHold, Arity: 3, Flags: commands.Write | commands.Internal | commands.SinceV3, Since: "coordd",
 		Summary: "Serves or reverts blocked clients after a hold.",
 		Data: func(tx *store.Tx, args []string) resp.Reply {
 			s := newServing(b.table(), tx)
@@ -48,7 +48,7 @@ func (s *serving) lookAfterHold(w *waiter) bool {
 	for i := range s.table.Lookup(args[0]).Keys.In(args) {
 		if tx.Held(args[i]) {
 			for _, q := range queuesOf(s.table, w.db, w.args) {
-				commands.DeferOnce(tx, args[i], []string{afterHoldName, lookStep, q.key})
+				commands.DeferOnce(tx, args[i], []string{logcmd.AfterHold, lookStep, q.key})
 			}
 			return true
 		}
@@ -61,7 +61,7 @@ func (s *serving) lookAfterHold(w *waiter) bool {
 func deferUndo(tx *store.Tx, u *undo) bool {
 	at := slices.IndexFunc(u.keys, tx.Held)
 	if at >= 0 {
-		commands.Defer(tx, u.keys[at], []string{afterHoldName, undoStep, u.encode()})
+		commands.Defer(tx, u.keys[at], []string{logcmd.AfterHold, undoStep, u.encode()})
 	}
 	return at >= 0
 }

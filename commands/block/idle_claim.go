@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
@@ -57,10 +58,10 @@ func (p *claimPoll) poll(g *group) {
 			}
 			p.logTime, p.readAt = now, time.Now()
 		}
-		found = engine.View(p.logTime+time.Since(p.readAt).Milliseconds(), 0, p.w.db, b.table().Lookup(probeName), p.probe)
+		found = engine.View(p.logTime+time.Since(p.readAt).Milliseconds(), 0, p.w.db, b.table().Lookup(logcmd.Probe), p.probe)
 	}
 	if found.Int != 0 {
-		g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, p.w.db, b.logArgs(retryName, p.w.number))})
+		g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, p.w.db, b.logArgs(logcmd.Retry, p.w.number))})
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -309,7 +310,7 @@ func (lt *lockTest) wait(t *rapid.T) {
 	l := lt.model[name]
 	lt.ids++
 	w.id = lt.ids
-	args := append([]string{waitName, "n1", "1", strconv.Itoa(w.id), "LOCK", name, w.owner}, w.words()...)
+	args := append([]string{logcmd.Wait, "n1", "1", strconv.Itoa(w.id), "LOCK", name, w.owner}, w.words()...)
 	lt.do(append(args, "WAIT", "0"), func(r resp.Reply) {
 		isFirst := !slices.ContainsFunc(l.line, func(o modelWaiter) bool { return o.owner == w.owner })
 		switch {
@@ -347,7 +348,7 @@ func (lt *lockTest) del(t *rapid.T) {
 // leave is a timeout, or a client that goes.
 func (lt *lockTest) leave(t *rapid.T) {
 	id := rapid.IntRange(max(1, lt.ids-8), lt.ids+1).Draw(t, "id")
-	lt.do([]string{unwaitName, "n1", "1", strconv.Itoa(id)}, func(resp.Reply) {
+	lt.do([]string{logcmd.Unwait, "n1", "1", strconv.Itoa(id)}, func(resp.Reply) {
 		for _, l := range lt.model {
 			l.line = slices.DeleteFunc(l.line, func(w modelWaiter) bool { return w.id == id })
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -151,7 +152,7 @@ func (s *lockStory) died(n *node) {
 // listen sees every command of the log and its reply; the world's mu is held.
 func (s *lockStory) listen(cmd, reply []byte) {
 	_, args, err := commands.DecodeCommand(cmd)
-	if err != nil || args[0] != waitName && args[0] != rejoinName {
+	if err != nil || args[0] != logcmd.Wait && args[0] != logcmd.Rejoin {
 		return
 	}
 	c := s.byOwner(args[6])

@@ -89,10 +89,6 @@ func withoutOnce(args []string) []string {
 	return r.Encode()
 }
 
-// untriedName is the read "coordd.untried request". It replies 1 if a ONCE request may run, and no other
-// attempt at it is under way.
-const untriedName = "coordd.untried"
-
 func untried(tx *store.Tx, args []string) resp.Reply {
 	r := commands.DecodeOnce(args[1])
 	served, restricted := tx.Slots()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/store"
@@ -54,7 +55,7 @@ const positionTimeout = 500 * time.Millisecond
 func (g *group) logPosition(r *reader, args []string, queued func()) (resolved []string, ok bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), positionTimeout)
 	defer cancel()
-	cmd := commands.EncodeCommand(nil, r.db, append(g.b.logArgs(positionName, r.id.number), args...))
+	cmd := commands.EncodeCommand(nil, r.db, append(g.b.logArgs(logcmd.Position, r.id.number), args...))
 	future := g.log.Submit(ctx, [][]byte{cmd}, submit.Options{})
 	queued()
 	replies, err := future.Wait()
@@ -85,7 +86,7 @@ func (g *group) flushReaders(rs *readers) {
 	if !rs.unflushed.Swap(false) {
 		return
 	}
-	cmd := commands.EncodeCommand(nil, 0, g.b.logArgs(positionName, g.b.nextID().number))
+	cmd := commands.EncodeCommand(nil, 0, g.b.logArgs(logcmd.Position, g.b.nextID().number))
 	submit.Post(g.b.ctx, g.log, positionTimeout, [][]byte{cmd}, submit.Options{}) // after an error they start with their first read
 }
 

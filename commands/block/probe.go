@@ -5,15 +5,12 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
 
-// coordd.probe command... replies 1 if a blocked command would get a result, else -1 if a key has
-// another type than it pops from, else 0.
-const probeName = "coordd.probe"
-
-func probeCommand(args []string) []string { return append([]string{probeName}, args...) }
+func probeCommand(args []string) []string { return append([]string{logcmd.Probe}, args...) }
 
 func (b *Blocker) probe(tx *store.Tx, args []string) resp.Reply {
 	found, wrongType := false, false

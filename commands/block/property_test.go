@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -172,14 +173,14 @@ func (s *story) died(n *node) {
 // listen sees every command of the log and its reply; the world's mu is held.
 func (s *story) listen(cmd, reply []byte) {
 	_, args, err := commands.DecodeCommand(cmd)
-	if err == nil && args[0] == lateName {
+	if err == nil && args[0] == logcmd.Late {
 		s.timeOuts(args, parseReply(string(reply)).Elems)
 	}
-	if err == nil && args[0] == unwaitName {
+	if err == nil && args[0] == logcmd.Unwait {
 		s.takenBack(args, parseReply(string(reply)).Elems)
 	}
 	defer s.checkServed() // the entry may have served the client that it enrolled
-	if err != nil || args[0] != waitName && args[0] != rejoinName {
+	if err != nil || args[0] != logcmd.Wait && args[0] != logcmd.Rejoin {
 		return
 	}
 	id, name := idOf(args, args[3]), args[len(args)-2]

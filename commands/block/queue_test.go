@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/ring"
 	"coordd/store"
 )
@@ -354,7 +355,7 @@ func TestOnePushAsksOne(t *testing.T) {
 	const clients = 10_000
 	for n := range clients {
 		s.index++
-		s.engine.Apply(s.index, 1, [][]byte{commands.EncodeCommand(nil, 0, []string{waitName, "n1", "1", fmt.Sprint(n + 1), "BLPOP", "k", "0"})})
+		s.engine.Apply(s.index, 1, [][]byte{commands.EncodeCommand(nil, 0, []string{logcmd.Wait, "n1", "1", fmt.Sprint(n + 1), "BLPOP", "k", "0"})})
 	}
 	var asked int
 	s.engine.Observe(func(done *commands.Effects) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/internal/slots"
 	"coordd/internal/wait"
 	"coordd/resp"
@@ -152,11 +153,11 @@ func (g *group) takeProposal() (r report) {
 			r.add(commands.EncodeCommand(nil, 0, args), batch{kind, clients})
 		}
 	}
-	addBatch(unwaitName, unwaitRequest)
+	addBatch(logcmd.Unwait, unwaitRequest)
 	if n.restarted {
 		r.add(commands.EncodeCommand(nil, 0, b.logArgs(ForgetName)), batch{})
 	}
-	addBatch(heardName, heardRequest)
+	addBatch(logcmd.Heard, heardRequest)
 	var claims []uint64
 	for _, number := range slices.Sorted(maps.Keys(n.claims)) {
 		if w := b.clients[number]; w != nil && !w.leaving {
@@ -164,14 +165,14 @@ func (g *group) takeProposal() (r report) {
 		}
 	}
 	if claims != nil {
-		r.add(commands.EncodeCommand(nil, 0, b.logArgs(claimName, claims...)), batch{})
+		r.add(commands.EncodeCommand(nil, 0, b.logArgs(logcmd.Claim, claims...)), batch{})
 	}
 	again := needed(rejoinRequest)
 	slices.SortFunc(again, func(a, b *enrollment) int { return cmp.Compare(a.number, b.number) })
 	for i, w := range again {
-		r.add(b.command(rejoinName, w), batch{rejoinRequest, again[i : i+1]})
+		r.add(b.command(logcmd.Rejoin, w), batch{rejoinRequest, again[i : i+1]})
 	}
-	addBatch(lateName, lateRequest)
+	addBatch(logcmd.Late, lateRequest)
 	return r
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/testnode"
+	"coordd/internal/logcmd"
 	"coordd/internal/submit"
 	"coordd/resp"
 )
@@ -57,9 +58,9 @@ func (l *scriptedLog) Read(context.Context) (int64, error) { return 0, nil }
 // usually answers as the log does where nothing ever comes.
 func usually(args []string) resp.Reply {
 	switch args[0] {
-	case waitName:
+	case logcmd.Wait:
 		return enrolled
-	case lateName, unwaitName:
+	case logcmd.Late, logcmd.Unwait:
 		return resp.Array(slices.Repeat([]resp.Reply{resp.Null}, len(args)-3)...)
 	}
 	return resp.OK
@@ -94,7 +95,7 @@ func (b *Blocker) waitFor(c *commands.Client, spec *commands.Spec, args []string
 func TestServedAtTheLastMoment(t *testing.T) {
 	served := resp.Array(resp.Bulk("k"), resp.Bulk("x"))
 	answer := func(_ *scriptedLog, args []string) (resp.Reply, error) {
-		if args[0] == lateName {
+		if args[0] == logcmd.Late {
 			return resp.Array(resp.Bulk(string(served.Append(nil, resp.Wire)))), nil
 		}
 		return usually(args), nil
@@ -113,7 +114,7 @@ func TestServedAtTheLastMoment(t *testing.T) {
 // It is not known whether a client was enrolled: it must not stay so.
 func TestUnknownEnrollmentIsUndone(t *testing.T) {
 	answer := func(_ *scriptedLog, args []string) (resp.Reply, error) {
-		if args[0] == waitName {
+		if args[0] == logcmd.Wait {
 			return resp.Reply{}, errLost
 		}
 		return usually(args), nil
@@ -142,7 +143,7 @@ func TestEnrollmentInDoubt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var b *Blocker
 			answer := func(_ *scriptedLog, args []string) (resp.Reply, error) {
-				if args[0] == waitName {
+				if args[0] == logcmd.Wait {
 					meanwhile(b)
 					time.Sleep(time.Millisecond) // it has been looked at before the answer comes
 				}
@@ -179,7 +180,7 @@ func TestLeavingIsNotEnrolledAgain(t *testing.T) {
 	g.b.leave(w)
 	r := g.takeProposal()
 	for _, cmd := range r.cmds {
-		if _, args, _ := commands.DecodeCommand(cmd); args[0] == rejoinName {
+		if _, args, _ := commands.DecodeCommand(cmd); args[0] == logcmd.Rejoin {
 			t.Errorf("told %q", args)
 		}
 	}

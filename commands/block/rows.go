@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -27,17 +28,9 @@ import (
 // If late, unwait or heard finds no record of a client, it adds servedSlots to its reply.
 // The node then repeats the command elsewhere for the clients of other slots.
 const (
-	waitName     = "coordd.wait"
-	rejoinName   = "coordd.rejoin"
-	claimName    = "coordd.claim"
-	lateName     = "coordd.late"
-	unwaitName   = "coordd.unwait"
-	heardName    = "coordd.heard"
-	positionName = "coordd.position"
-	retryName    = "coordd.retry"
 	// ForgetName is said of a node: by itself when it starts, or by a leader that
 	// has not heard of it.
-	ForgetName = "coordd.forget"
+	ForgetName = logcmd.Forget
 )
 
 // enrolled answers coordd.wait when there was nothing. No attempt answers a push.
@@ -51,28 +44,28 @@ func (b *Blocker) Groups() []commands.Group {
 	}
 	slotStates, keyStates := []commands.SlotState{b.slotState()}, []commands.KeyState{waitersState}
 	return []commands.Group{{Name: "blocking", EndWait: b.endWait, SlotStates: slotStates, KeyStates: keyStates, Specs: []commands.Spec{
-		row(waitName, -5, "Runs a blocking command, or adds its client to the wait queue.", b.wait),
-		row(rejoinName, -5, "Returns a client to the wait queue.", b.rejoin),
-		row(claimName, -5, "Confirms that blocked clients are still connected.", b.claim),
-		row(lateName, -4, "Times out blocked clients that have no result.", b.late),
-		row(unwaitName, -4, "Removes clients from the wait queue.", b.unwait),
-		row(heardName, -4, "Acknowledges the replies to blocked clients.", b.heard),
-		row(enterName, -4, "Adds a client to the wait queue of a lock.", b.enterInTurn),
+		row(logcmd.Wait, -5, "Runs a blocking command, or adds its client to the wait queue.", b.wait),
+		row(logcmd.Rejoin, -5, "Returns a client to the wait queue.", b.rejoin),
+		row(logcmd.Claim, -5, "Confirms that blocked clients are still connected.", b.claim),
+		row(logcmd.Late, -4, "Times out blocked clients that have no result.", b.late),
+		row(logcmd.Unwait, -4, "Removes clients from the wait queue.", b.unwait),
+		row(logcmd.Heard, -4, "Acknowledges the replies to blocked clients.", b.heard),
+		row(logcmd.Enter, -4, "Adds a client to the wait queue of a lock.", b.enterInTurn),
 		row(ForgetName, 3, "Removes a node's clients from the wait queues.", b.forget),
 		{
-			Name: positionName, Arity: -4, Flags: flags | commands.SinceV2, Since: "coordd", Data: b.position,
+			Name: logcmd.Position, Arity: -4, Flags: flags | commands.SinceV2, Since: "coordd", Data: b.position,
 			Summary: "Resolves the starting position of a blocking XREAD.",
 		},
 		{
-			Name: retryName, Arity: 4, Flags: flags | commands.SinceV2, Since: "coordd", Data: b.retry,
+			Name: logcmd.Retry, Arity: 4, Flags: flags | commands.SinceV2, Since: "coordd", Data: b.retry,
 			Summary: "Runs the command of a blocked client again.",
 		},
 		{
-			Name: untriedName, Arity: 2, Flags: commands.Read | commands.Internal | commands.SinceV3, Since: "coordd", Data: untried,
+			Name: logcmd.Untried, Arity: 2, Flags: commands.Read | commands.Internal | commands.SinceV3, Since: "coordd", Data: untried,
 			Summary: "Tells whether a ONCE request is new.",
 		},
 		{
-			Name: probeName, Arity: -2, Flags: commands.Read | commands.Internal | commands.SinceV2, Since: "coordd", Data: b.probe,
+			Name: logcmd.Probe, Arity: -2, Flags: commands.Read | commands.Internal | commands.SinceV2, Since: "coordd", Data: b.probe,
 			Summary: "Reports whether a blocking command would get a result.",
 		},
 		stateOf,

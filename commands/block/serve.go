@@ -2,6 +2,7 @@ package block
 
 import (
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -122,7 +123,7 @@ func (s *serving) turns(w *waiter) (t commands.Turns, args []string, inTurn bool
 func (s *serving) enter(w *waiter) (refusal resp.Reply) {
 	w.place = s.behindAll()
 	if _, args, inTurn := s.turns(w); inTurn {
-		request := commands.Request{User: commands.DecodeRequest(w.args).User, Command: append([]string{enterName, w.place}, args...)}.Encode()
+		request := commands.Request{User: commands.DecodeRequest(w.args).User, Command: append([]string{logcmd.Enter, w.place}, args...)}.Encode()
 		taken := s.table.Lookup(request[0]).Data(s.root.On(w.db), request)
 		if taken.IsError() {
 			return taken
@@ -135,10 +136,6 @@ func (s *serving) enter(w *waiter) (refusal resp.Reply) {
 	}
 	return resp.Reply{}
 }
-
-// "coordd.enter place command..." is commands.Turns.Enter as a command, so that it can run under a user's
-// rules. It is never in a log.
-const enterName = "coordd.enter"
 
 func (b *Blocker) enterInTurn(tx *store.Tx, args []string) resp.Reply {
 	t, _ := commands.TurnsOf(b.table().Lookup(args[2]))

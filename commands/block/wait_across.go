@@ -7,6 +7,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"
@@ -244,7 +245,7 @@ const (
 
 func (w *acrossWait) requestState(m *shard.Map) requestState {
 	once := commands.DecodeRequest(w.Args).Once
-	reply, err := w.b.group(m.Owner(commands.DecodeOnce(once).Slot)).query(0, []string{untriedName, once})
+	reply, err := w.b.group(m.Owner(commands.DecodeOnce(once).Slot)).query(0, []string{logcmd.Untried, once})
 	switch {
 	case err != nil:
 		w.poll = true

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
@@ -29,7 +30,7 @@ func (w *logWait) start() Outcome {
 	ctx, cancel := context.WithTimeout(context.Background(), b.node.RequestTimeout)
 	defer cancel()
 	w.enrollment = b.addClient(w.group, w.DB, w.Args)
-	future := w.group.log.Submit(ctx, [][]byte{b.command(waitName, w.enrollment)}, submit.Options{Renewal: w.mayRenew()})
+	future := w.group.log.Submit(ctx, [][]byte{b.command(logcmd.Wait, w.enrollment)}, submit.Options{Renewal: w.mayRenew()})
 	w.Queued()
 	replies, err := future.Wait()
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -31,7 +32,7 @@ func (l Limits) retentionMillis() int64 { return l.Retention * 1000 }
 
 // Command returns the internal command that sets a group's limits.
 func (l Limits) Command() []string {
-	return []string{limitsName, strconv.FormatInt(l.Retention, 10), strconv.FormatInt(l.MaxBytes, 10)}
+	return []string{logcmd.ChangesLimits, strconv.FormatInt(l.Retention, 10), strconv.FormatInt(l.MaxBytes, 10)}
 }
 
 // LimitsOf returns the limits of a replica; ok is false at feature version 1.

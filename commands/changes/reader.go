@@ -11,6 +11,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/logcmd"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/ring"
@@ -64,7 +65,7 @@ func (r *reader) pageArgs() []string {
 	if r.found.count == 0 {
 		whole = "1"
 	}
-	return []string{readName, r.name, string(r.cursor.withoutUnknown().appendBinary(nil)), strconv.Itoa(r.count - r.found.count), whole}
+	return []string{logcmd.ChangesRead, r.name, string(r.cursor.withoutUnknown().appendBinary(nil)), strconv.Itoa(r.count - r.found.count), whole}
 }
 
 // fetch reads the next page of one position, linearizably unless the local replica is in confirmed. It
@@ -130,7 +131,7 @@ func (r *reader) confirm(ctx context.Context, g shard.Group) error {
 	if err != nil || e == nil {
 		return err
 	}
-	check := commands.Spec{Name: readName, Flags: commands.Read | commands.Fast | commands.Internal}
+	check := commands.Spec{Name: logcmd.ChangesRead, Flags: commands.Read | commands.Fast | commands.Internal}
 	check.Data = func(tx *store.Tx, _ []string) resp.Reply {
 		tx.CheckWatch(r.watch)
 		return resp.OK
@@ -146,7 +147,7 @@ func (r *reader) confirm(ctx context.Context, g shard.Group) error {
 }
 
 func (r *reader) register(ctx context.Context, g shard.Group) (resp.Reply, error) {
-	replies, err := g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, []string{watchName, r.name})})
+	replies, err := g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, []string{logcmd.ChangesWatch, r.name})})
 	if err != nil {
 		return resp.Reply{}, err
 	}

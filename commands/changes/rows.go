@@ -5,22 +5,16 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/internal/usage"
 	"coordd/resp"
 	"coordd/store"
 )
 
-// The internal commands. Their names are in logs and never change.
-const (
-	watchName  = "coordd.changes-watch"  // watch: registers or refreshes it
-	readName   = "coordd.changes-read"   // see readPage
-	limitsName = "coordd.changes-limits" // see Limits
-)
-
 var changesUsage = usage.New("changes", "<KEY key | PREFIX prefix> FROM cursor [COUNT count] [BLOCK ms]")
 
 var readSpec = commands.Spec{
-	Name: readName, Arity: 5, Flags: commands.Read | commands.Internal | commands.SinceV2, Since: "coordd", Data: readPage,
+	Name: logcmd.ChangesRead, Arity: 5, Flags: commands.Read | commands.Internal | commands.SinceV2, Since: "coordd", Data: readPage,
 	Summary: "Reads one group's part of CHANGES.",
 }
 
@@ -38,8 +32,8 @@ func Commands() commands.Group {
 				Syntax:  changesUsage.Syntax,
 				Summary: "Returns the changes of a key or prefix after a cursor, once and in order. FROM 0 starts with the current state, and FROM $ now.",
 			},
-			{Name: watchName, Arity: 2, Flags: internal, Since: "coordd", Data: watch, Summary: "Records the changes of a key or prefix."},
-			{Name: limitsName, Arity: 3, Flags: internal, Since: "coordd", Data: setLimits, Summary: "Sets the limits of the change history."},
+			{Name: logcmd.ChangesWatch, Arity: 2, Flags: internal, Since: "coordd", Data: watch, Summary: "Records the changes of a key or prefix."},
+			{Name: logcmd.ChangesLimits, Arity: 3, Flags: internal, Since: "coordd", Data: setLimits, Summary: "Sets the limits of the change history."},
 			readSpec,
 		},
 	}

@@ -2,6 +2,7 @@ package config
 
 import (
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -10,10 +11,10 @@ import (
 // group's system database, which only these log commands reach.
 const (
 	// SetName takes pairs of name and value.
-	SetName = "coordd.config.set"
+	SetName = logcmd.ConfigSet
 	// GetName reads all settings that the cluster has decided, as Stored parses
 	// them.
-	GetName = "coordd.config.get"
+	GetName = logcmd.ConfigGet
 )
 
 var decisions = commands.Decisions{Hash: "config", Index: "config.index"}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
@@ -65,7 +66,7 @@ func (a *attempt) renew() {
 	}
 	a.mu.Unlock()
 	for group := range members(groups) {
-		a.post(group, commands.EncodeCommand(nil, 0, []string{renewName, a.terms.ID}), submit.Options{Renewal: true})
+		a.post(group, commands.EncodeCommand(nil, 0, []string{logcmd.TxnRenew, a.terms.ID}), submit.Options{Renewal: true})
 	}
 	if a.abandon != nil && !a.haveLeaders(groups) {
 		a.abandon()
@@ -135,7 +136,7 @@ func (a *attempt) enter(ctx context.Context, s *share, how entry, step func(clai
 func (a *attempt) hold(ctx context.Context, shares []*share, how entry) (probed replies, unchanged bool, err error) {
 	holdOne := func(s *share) (resp.Reply, error) {
 		return a.enter(ctx, s, how, func(claim string) (resp.Reply, error) {
-			reply, err := a.send(ctx, s.group, holdName, claim)
+			reply, err := a.send(ctx, s.group, logcmd.TxnHold, claim)
 			if err != nil && err != errTooLong {
 				err = a.cfg.Unavailable // whatever became of the hold, no data has changed
 			}
@@ -188,7 +189,7 @@ func (a *attempt) commit(ctx context.Context, decider *share, how entry, o *outc
 	own.Command = nil
 	logged := encode(o)
 	reply, err := a.enter(ctx, decider, how, func(claim string) (resp.Reply, error) {
-		reply, err := a.sendDetached(ctx, decider.group, append([]string{decideName, claim, logged}, command...)...)
+		reply, err := a.sendDetached(ctx, decider.group, append([]string{logcmd.TxnDecide, claim, logged}, command...)...)
 		if err != nil && err != errTooLong && !errors.Is(err, a.cfg.Unavailable) {
 			a.disown()
 		}
@@ -246,7 +247,7 @@ func complete(ctx context.Context, send sender, id string, o *outcome, parts rep
 		keep = "keep"
 	}
 	results, errs := inParallel(left, func(p part) (resp.Reply, error) {
-		reply, err := send(ctx, p.Group, append([]string{finishName, id, keep}, timed(p.Command, o.Time)...)...)
+		reply, err := send(ctx, p.Group, append([]string{logcmd.TxnFinish, id, keep}, timed(p.Command, o.Time)...)...)
 		if o.applied != nil {
 			o.applied(p.Group, reply.Elems)
 		}
@@ -263,8 +264,8 @@ func complete(ctx context.Context, send sender, id string, o *outcome, parts rep
 	if known && !(o.SkipNull && isNull(reply)) {
 		wire = string(reply.Append(nil, resp.Wire))
 	}
-	if _, err = send(ctx, o.OnceGroup, recordName, id, wire); err == errTooLong {
-		_, err = send(ctx, o.OnceGroup, recordName, id, "-ERR the command was applied, but its reply is too large for ONCE to keep\r\n")
+	if _, err = send(ctx, o.OnceGroup, logcmd.TxnRecord, id, wire); err == errTooLong {
+		_, err = send(ctx, o.OnceGroup, logcmd.TxnRecord, id, "-ERR the command was applied, but its reply is too large for ONCE to keep\r\n")
 	}
 	return reply, known, err
 }
@@ -296,7 +297,7 @@ func (c *Coordinator) Await(ctx context.Context, since time.Time, groups command
 func (p Place) Kept(ctx context.Context) bool {
 	groups := p.a.setEntered(func(set commands.GroupSet) commands.GroupSet { return set })
 	results, _ := inParallel(slices.Collect(members(groups)), func(group int) (resp.Reply, error) {
-		return p.a.send(ctx, group, renewName, p.a.terms.ID)
+		return p.a.send(ctx, group, logcmd.TxnRenew, p.a.terms.ID)
 	})
 	return !slices.ContainsFunc(results, func(r resp.Reply) bool { return r.Int != 1 })
 }

@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/logcmd"
 	"coordd/internal/submit"
 	"coordd/resp"
 )
@@ -171,7 +172,7 @@ func (b *batch) reserve(ctx context.Context) {
 	shares := slices.DeleteFunc(slices.Clone(b.shares), func(s *batchShare) bool { return s == nil })
 	refused, errs := inParallel(shares, func(s *batchShare) (resp.Reply, error) {
 		b.current.setEntered(func(set commands.GroupSet) commands.GroupSet { return set | 1<<s.group })
-		return b.send(ctx, s.group, reserveName, encode(&s.reservation))
+		return b.send(ctx, s.group, logcmd.TxnReserve, encode(&s.reservation))
 	})
 	for i, s := range shares {
 		owners := append(s.keyOwners, s.requestOwners...)
@@ -226,7 +227,7 @@ func (b *batch) pack() *outcome {
 	}
 	for _, s := range b.shares {
 		if s != nil {
-			o.Parts = append(o.Parts, part{s.group, append([]string{pipelinesName}, s.part...)})
+			o.Parts = append(o.Parts, part{s.group, append([]string{logcmd.TxnPipelines}, s.part...)})
 		}
 	}
 	return o

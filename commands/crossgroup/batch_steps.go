@@ -8,13 +8,6 @@ import (
 	"coordd/resp"
 )
 
-// The groups' side of a batch. A queue for each key would cost several times as much as the commands. So
-// a batch only lists the commands.HoldNames of its keys, and enters a queue when another record needs it.
-const (
-	reserveName   = "coordd.txn-reserve"   // reservation: the positions in Keys and Requests of those refused, or notYet
-	pipelinesName = "coordd.txn-pipelines" // commands...: see commands.Table.RunPipelines
-)
-
 // reservation asks for those of its keys that nobody holds or waits for. A key may be repeated.
 type reservation struct {
 	terms

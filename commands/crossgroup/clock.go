@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/internal/renewal"
 	"coordd/internal/stall"
 	"coordd/internal/submit"
@@ -14,11 +15,7 @@ import (
 
 // From feature version 4 a transaction happens at one time. The decider fixes it, and all parts compute their
 // deadlines from it. A transaction that would find a deadline passed in one group and not in another starts again.
-const (
-	atName      = "coordd.txn-at"      // wall-time part...
-	readingName = "coordd.txn-reading" // key...: a reading
-	pauseName   = renewal.PauseCommand // ms
-)
+const ()
 
 // errExpiring ends an attempt whose groups disagree on what has expired.
 var errExpiring = errors.New("crossgroup: a key is expiring")
@@ -69,7 +66,7 @@ func timed(part []string, wall int64) []string {
 	if wall == 0 || len(part) == 0 {
 		return part
 	}
-	return append([]string{atName, strconv.FormatInt(wall, 10)}, part...)
+	return append([]string{logcmd.TxnAt, strconv.FormatInt(wall, 10)}, part...)
 }
 
 func (m machine) at(args []string) resp.Reply {

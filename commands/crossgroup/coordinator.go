@@ -15,6 +15,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/logcmd"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
@@ -152,7 +153,7 @@ func (c *Coordinator) post(group int, cmd []byte, options submit.Options) {
 }
 
 func dropCommand(ids ...string) []byte {
-	return commands.EncodeCommand(nil, 0, append([]string{dropName}, ids...))
+	return commands.EncodeCommand(nil, 0, append([]string{logcmd.TxnDrop}, ids...))
 }
 
 // forget drops the records of a completed transaction soon, without an entry of their own.

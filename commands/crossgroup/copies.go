@@ -11,18 +11,6 @@ import (
 	"coordd/store"
 )
 
-// The groups' side of an evaluated transaction.
-const (
-	exportName = "coordd.txn-export" // order: the group's wall time and last token, and a copy for each need
-	importName = "coordd.txn-import" // copy last-token
-	eventName  = "coordd.txn-event"  // class name key [field...]; class 0 is a subkey event
-	usedName   = "coordd.txn-used"   // key patch keymiss-events: after a read without holds
-
-	// In the parts of a shared transaction.
-	nextName     = "coordd.txn-next"     // ends a client's command
-	rememberName = "coordd.txn-remember" // once reply
-)
-
 var errExportLimit = resp.Error("ERR the copies exceed their limit")
 
 // order asks a group for copies.

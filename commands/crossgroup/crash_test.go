@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 )
 
 // crash stops a node at one of its proposals.
@@ -182,7 +183,7 @@ func TestASlowCoordinatorGetsItsReply(t *testing.T) {
 func TestRecovery(t *testing.T) {
 	const transfer = "INCR @an ; INCR @bn"
 	inRig(t, "leaves a slow coordinator alone", func(r *rig) {
-		resume := r.pauseAt(decideName)
+		resume := r.pauseAt(logcmd.TxnDecide)
 		reply := r.start(transfer)
 		r.newNode().recoverFor(4 * time.Second)
 		if resume(); reply() != "[1 1]" || r.Stats().Aborted != 0 {
@@ -192,7 +193,7 @@ func TestRecovery(t *testing.T) {
 	inRig(t, "a coordinator that was taken for dead tries again", func(r *rig) {
 		paused := make(chan struct{})
 		r.on(func(step string, _ int, apply func() ([][]byte, error)) ([][]byte, error) {
-			if step != holdName {
+			if step != logcmd.TxnHold {
 				<-paused
 			}
 			return apply()

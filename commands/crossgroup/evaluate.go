@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -167,7 +168,7 @@ func (e *evaluation) order(p *plan, limit int, loans func(group int) bool) (prob
 	}
 	for _, s := range p.shares {
 		if o := orders[s]; o != nil {
-			probes = append(probes, s.probe(0, exportName, encode(o)))
+			probes = append(probes, s.probe(0, logcmd.TxnExport, encode(o)))
 		}
 	}
 	return probes
@@ -295,7 +296,7 @@ func (e *evaluation) writeBack(p *plan, r result, events bool) (c changes, err e
 				_, onlyRead := r.scratch.Patch(s.DB, s.Name, touched[store.DBKey{DB: s.DB, Key: s.Name}], 0)
 				c.wakes = c.wakes || !onlyRead || len(changed.Hidden) > 0
 			}
-			p.add(e.shareFor(p, s.Need), 0, importName, encode(&changed), lastToken)
+			p.add(e.shareFor(p, s.Need), 0, logcmd.TxnImport, encode(&changed), lastToken)
 		}
 	}
 	for _, effect := range r.effects.Emitted {
@@ -316,7 +317,7 @@ func (e *evaluation) noteReads(p *plan, r result) {
 	}
 	for _, s := range e.copies {
 		if patch, _ := r.scratch.Patch(s.DB, s.Name, false, 0); s.Kind == store.NeedsKey && patch != "" {
-			p.add(e.shareFor(p, s.Need), s.DB, usedName, s.Name, patch, strconv.Itoa(misses[store.DBKey{DB: s.DB, Key: s.Name}]))
+			p.add(e.shareFor(p, s.Need), s.DB, logcmd.TxnUsed, s.Name, patch, strconv.Itoa(misses[store.DBKey{DB: s.DB, Key: s.Name}]))
 		}
 	}
 }
@@ -325,9 +326,9 @@ func (e *evaluation) noteReads(p *plan, r result) {
 func (p *plan) replay(effect any) {
 	switch e := effect.(type) {
 	case commands.Event:
-		p.add(p.share(p.groupOf(e.Key)), e.DB, eventName, strconv.FormatUint(uint64(e.Class), 10), e.Name, e.Key)
+		p.add(p.share(p.groupOf(e.Key)), e.DB, logcmd.TxnEvent, strconv.FormatUint(uint64(e.Class), 10), e.Name, e.Key)
 	case commands.SubkeyEvent:
-		p.add(p.share(p.groupOf(e.Key)), e.DB, append([]string{eventName, "0", e.Name, e.Key}, e.Fields...)...)
+		p.add(p.share(p.groupOf(e.Key)), e.DB, append([]string{logcmd.TxnEvent, "0", e.Name, e.Key}, e.Fields...)...)
 	case commands.Message:
 		name := "publish"
 		if e.Shard {

@@ -9,11 +9,12 @@ import (
 	"coordd/commands"
 	"coordd/commands/move"
 	"coordd/commands/shard/shardtest"
+	"coordd/internal/logcmd"
 )
 
 // holding runs f while a transaction that has committed holds its keys in the first group, and returns its reply.
 func (r *rig) holding(line string, f func()) string {
-	resume := r.pauseAt(finishName)
+	resume := r.pauseAt(logcmd.TxnFinish)
 	reply := r.start(line)
 	f()
 	resume()

@@ -5,13 +5,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"coordd/internal/logcmd"
 )
 
 // Recovery drops a queued transaction without asking its decider. That step can arrive after the
 // coordinator has returned and obtained the keys.
 func TestLateRecoveryOfAQueuedTransaction(t *testing.T) {
 	const transfer = "INCR @an ; INCR @bn"
-	for _, step := range []string{decideName, finishName} {
+	for _, step := range []string{logcmd.TxnDecide, logcmd.TxnFinish} {
 		inRig(t, "arrives before "+step, func(r *rig) {
 			q := abandonInQueue(r, transfer)
 			resume := q.coordinator.pauseAt(step)
@@ -48,7 +50,7 @@ type abandonedTransaction struct {
 
 // abandonInQueue runs a transaction twice. The first commits, and the second is abandoned while it waits for that.
 func abandonInQueue(r *rig, line string) abandonedTransaction {
-	resumeFirst := r.pauseAt(decideName)
+	resumeFirst := r.pauseAt(logcmd.TxnDecide)
 	firstReply := r.start(line)
 
 	coordinator := r.newNode()
@@ -64,7 +66,7 @@ func abandonInQueue(r *rig, line string) abandonedTransaction {
 	delivered := make(chan struct{})
 	leader := r.newNode()
 	leader.on(func(step string, _ int, apply func() ([][]byte, error)) ([][]byte, error) {
-		if step == expireName && !proposed.Swap(true) {
+		if step == logcmd.TxnExpire && !proposed.Swap(true) {
 			<-delivered
 		}
 		return apply()

@@ -5,12 +5,13 @@ import (
 	"testing/synctest"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 )
 
 func TestOnceInOneGroupHoldsNoKey(t *testing.T) {
 	inRig(t, "", func(r *rig) {
 		r.plain("RPUSH @al x y z")
-		resume := r.pauseAt(decideName)
+		resume := r.pauseAt(logcmd.TxnDecide)
 		replies := []func() string{r.start("ONCE 1 BLPOP @al 0"), r.newNode().start("ONCE 1 BLPOP @al 0")}
 		r.expect("LPOP @al", "x")
 		resume()
@@ -30,13 +31,13 @@ func TestLaterPopYieldsToPreferredKeys(t *testing.T) {
 				r.check(pop, "nil")
 				r.recoverFor(requestTimeout)
 				r.plain("RPUSH " + own + " x y")
-				resume, reply := r.pauseAt(holdName), r.start(pop)
+				resume, reply := r.pauseAt(logcmd.TxnHold), r.start(pop)
 				r.plain("RPUSH " + filled + " urgent")
 				resume()
 				r.expectReplies([]func() string{reply}, "error: "+ErrBusy.Error())
 
 				r.plain("DEL " + filled)
-				resume, reply = r.pauseAt(decideName), r.start(pop)
+				resume, reply = r.pauseAt(logcmd.TxnDecide), r.start(pop)
 				r.expect("RPUSH "+filled+" urgent", "1")
 				r.expect("LLEN "+own, "WRONGGROUP") // nobody sees both
 				resume()

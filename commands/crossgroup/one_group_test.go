@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -80,7 +81,7 @@ func TestKeyspaceCommandsAreAtomic(t *testing.T) {
 	for _, line := range []string{"SWAPDB 0 1", "FLUSHDB", "FLUSHALL", "INCR @bn ; DBSIZE"} {
 		inRig(t, line, func(r *rig) {
 			r.plain("LOCK @alock me 500")
-			resume := r.pauseAt(decideName)
+			resume := r.pauseAt(logcmd.TxnDecide)
 			reply := r.start(line)
 			r.restart()
 			r.pass(time.Second)
@@ -130,7 +131,7 @@ func TestManyKeysHoldTheirGroups(t *testing.T) {
 	for line, want := range map[string]string{"DEL": "1", "ONCE 1 UNLINK": "1", "INCR @an ; MGET": "[1 [nil nil 7 nil", "SUNIONSTORE @ad": "WRONGTYPE"} {
 		inRig(t, line, func(r *rig) {
 			r.run("SET k2 7")
-			resume := r.pauseAt(decideName)
+			resume := r.pauseAt(logcmd.TxnDecide)
 			reply := r.start(line + keys.String())
 			r.cluster.Engine(0).Inspect(0, func(tx *store.Tx) {
 				if n := tx.On(store.Transactions).Len(); n > 5 {

@@ -11,6 +11,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard/shardtest"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -38,7 +39,7 @@ func (n *node) pipeline(line string) string {
 
 // together starts lines behind one that is paused, so that they form the next batch.
 func (r *rig) together(first string, lines ...string) (replies []func() string) {
-	resume := r.pauseAt(decideName)
+	resume := r.pauseAt(logcmd.TxnDecide)
 	r.start(first)
 	for _, line := range lines {
 		replies = append(replies, r.start(line))
@@ -115,7 +116,7 @@ func TestOnceInPipelines(t *testing.T) {
 	for _, command := range []string{"INCR ", incr} {
 		inRig(t, command, func(r *rig) {
 			line := fmt.Sprintf("ONCE 1 %[1]s@bn | INCR @an | ONCE 1 %[1]s@bn | ONCE 2 %[1]s@bn", command)
-			resume := r.pauseAt(decideName)
+			resume := r.pauseAt(logcmd.TxnDecide)
 			reply := r.start(line)
 			r.expect("ONCE 1 coordd.refuse @b", "WRONGGROUP")
 			resume()
@@ -143,7 +144,7 @@ func TestOneClientsTroubleSparesItsBatch(t *testing.T) {
 	const first, troubled, other = "INCR @ax | INCR @bx", "INCR @am | INCR @cm | INCR @bm", "INCR @an | INCR @bn"
 	inRig(t, "a held key", func(r *rig) {
 		n := r.newNode()
-		defer n.pauseAt(decideName)()
+		defer n.pauseAt(logcmd.TxnDecide)()
 		n.start("RENAME @cm @ay")
 		r.expectReplies(r.together(first, troubled, other), "[1]", "[1 1]")
 		r.expect("EXISTS @bm", "0")
@@ -152,16 +153,16 @@ func TestOneClientsTroubleSparesItsBatch(t *testing.T) {
 		r.down = 1 << 2
 		r.expectReplies(r.together(first, troubled, other), "[1]", "[1 1]")
 	})
-	for _, lost := range []string{reserveName, decideName, finishName} {
+	for _, lost := range []string{logcmd.TxnReserve, logcmd.TxnDecide, logcmd.TxnFinish} {
 		inRig(t, "a group stops at "+lost, func(r *rig) {
 			r.on(func(step string, group int, apply func() ([][]byte, error)) ([][]byte, error) {
 				time.Sleep(time.Millisecond)
 				switch {
-				case group != 2 || step != lost && step != dropName:
+				case group != 2 || step != lost && step != logcmd.TxnDrop:
 					return apply()
-				case step == reserveName:
+				case step == logcmd.TxnReserve:
 					_, _ = apply()
-				case step != dropName:
+				case step != logcmd.TxnDrop:
 					time.Sleep(time.Second)
 				}
 				return nil, errLost
@@ -187,7 +188,7 @@ func TestOneClientsTroubleSparesItsBatch(t *testing.T) {
 func TestBatchesHoldTheirKeys(t *testing.T) {
 	inRig(t, "others wait, and nothing expires", func(r *rig) {
 		r.setUp([]string{"SET @an 5 PX 50", "SET @bn 5"})
-		resume, other := r.pauseAt(decideName), r.newNode()
+		resume, other := r.pauseAt(logcmd.TxnDecide), r.newNode()
 		replies := []func() string{r.start("INCR @an | INCR @bn"), other.start("INCR @bn ; INCR @cn")}
 		time.Sleep(60 * time.Millisecond)
 		r.restart()

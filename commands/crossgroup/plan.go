@@ -6,6 +6,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -115,7 +116,7 @@ func (p *plan) escalate() {
 	for _, s := range p.shares {
 		if s.All = true; len(s.Probes)+len(s.Watched) == 0 {
 			s.Keys = nil
-			s.probe(0, partName, p.slots.Ring.SlotsOf(s.group+1).String())
+			s.probe(0, logcmd.TxnPart, p.slots.Ring.SlotsOf(s.group+1).String())
 		}
 	}
 }
@@ -206,7 +207,7 @@ func (p *plan) splitBySlots(c command) pendingCall {
 			s := p.share(group)
 			if texts[s] = set.String(); !s.All {
 				s.All = true
-				s.probe(0, partName, texts[s])
+				s.probe(0, logcmd.TxnPart, texts[s])
 			}
 		}
 	}
@@ -222,7 +223,7 @@ func (p *plan) splitBySlots(c command) pendingCall {
 	return func(replies) (merge, bool) {
 		for _, s := range p.shares {
 			if text, active := texts[s]; active {
-				m.Of = append(m.Of, p.add(s, c.DB, append([]string{partName, text}, c.args...)...))
+				m.Of = append(m.Of, p.add(s, c.DB, append([]string{logcmd.TxnPart, text}, c.args...)...))
 			}
 		}
 		return m, true

@@ -9,6 +9,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -74,7 +75,7 @@ func (t *transaction) watchRemote(ctx context.Context, s *share) error {
 		cmds[i] = commands.EncodeCommand(nil, k.DB, []string{commands.KeyVersion.Name, k.Key})
 	}
 	if t.v4 {
-		cmds = append(cmds, commands.EncodeCommand(nil, 0, append([]string{readingName}, s.Keys...)))
+		cmds = append(cmds, commands.EncodeCommand(nil, 0, append([]string{logcmd.TxnReading}, s.Keys...)))
 	}
 	versions, err := t.cfg.Cluster.Group(s.group).View(ctx, cmds)
 	if len(versions) > len(s.used) {
@@ -90,11 +91,11 @@ func (t *transaction) watchRemote(ctx context.Context, s *share) error {
 func (t *transaction) view(ctx context.Context, s *share) (resp.Reply, error) {
 	calls := slices.Clip(s.calls)
 	if t.v4 {
-		calls = append(calls, commands.Call{Args: []string{readingName}})
+		calls = append(calls, commands.Call{Args: []string{logcmd.TxnReading}})
 	}
 	args := (&commands.Transaction{Watched: s.Watched, Calls: calls}).Encode(true)
 	if t.ReadBudget > 0 {
-		args = append([]string{withinName, strconv.Itoa(t.ReadBudget)}, args...)
+		args = append([]string{logcmd.TxnWithin, strconv.Itoa(t.ReadBudget)}, args...)
 	}
 	return t.viewOn(ctx, s.group, true, commands.Request{NoTouch: t.meta.NoTouch, View: true, Command: args}.Encode())
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/internal/resputil"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
@@ -132,7 +133,7 @@ func settle(ctx context.Context, send sender, group int, r *record, keep bool) e
 	decision := resp.Null
 	if r.Phase != waiting { // a record that has never held cannot have been decided on
 		var err error
-		if decision, err = send(ctx, r.Decider, resolveName, r.ID, strconv.FormatUint(r.Epoch, 10)); err != nil {
+		if decision, err = send(ctx, r.Decider, logcmd.TxnResolve, r.ID, strconv.FormatUint(r.Epoch, 10)); err != nil {
 			return err
 		}
 	}
@@ -141,14 +142,14 @@ func settle(ctx context.Context, send sender, group int, r *record, keep bool) e
 	}
 	// A batch goes on without a group that is slow.
 	if decision.Kind == resp.NullKind || r.Batch && !decode[outcome](decision.Str).groups().Has(group) {
-		_, err := send(ctx, group, expireName, r.ID, strconv.FormatUint(r.Version, 10))
+		_, err := send(ctx, group, logcmd.TxnExpire, r.ID, strconv.FormatUint(r.Version, 10))
 		return err
 	}
 	o := decode[outcome](decision.Str)
 	if _, _, err := complete(ctx, send, r.ID, o, replies{}, keep); err != nil || keep {
 		return err
 	}
-	_, errs := inParallel(o.Parts, func(p part) (resp.Reply, error) { return send(ctx, p.Group, dropName, r.ID) })
+	_, errs := inParallel(o.Parts, func(p part) (resp.Reply, error) { return send(ctx, p.Group, logcmd.TxnDrop, r.ID) })
 	return errors.Join(errs...)
 }
 
@@ -156,7 +157,7 @@ func settle(ctx context.Context, send sender, group int, r *record, keep bool) e
 // some without their decider.
 func ForgetAll(tx *store.Tx) (cmds [][]string) {
 	for _, r := range recordsOf(tx).all() {
-		cmds = append(cmds, []string{dropName, r.ID})
+		cmds = append(cmds, []string{logcmd.TxnDrop, r.ID})
 	}
 	return cmds
 }
@@ -180,7 +181,7 @@ func Settle(engines []*commands.Engine) {
 		}
 		for _, r := range recordsIn(e) {
 			if settle(ctx, send, group, r, false) != nil {
-				_, _ = send(ctx, group, dropName, r.ID) // the group is not lost
+				_, _ = send(ctx, group, logcmd.TxnDrop, r.ID) // the group is not lost
 			}
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"coordd/commands/script"
 	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
+	"coordd/internal/logcmd"
 	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/ring"
@@ -299,7 +300,7 @@ func (g interceptedGroup) Propose(ctx context.Context, cmds [][]byte) ([][]byte,
 		return apply()
 	}
 	found := string(stepName.Find(cmds[0]))
-	for _, name := range []string{holdName, reserveName, decideName, finishName, recordName, dropName, renewName, resolveName, expireName} {
+	for _, name := range []string{logcmd.TxnHold, logcmd.TxnReserve, logcmd.TxnDecide, logcmd.TxnFinish, logcmd.TxnRecord, logcmd.TxnDrop, logcmd.TxnRenew, logcmd.TxnResolve, logcmd.TxnExpire} {
 		if strings.HasPrefix(found, name) { // the length of an argument may be a letter
 			return intercept(name, g.index, apply)
 		}

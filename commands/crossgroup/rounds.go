@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 )
 
@@ -191,7 +192,7 @@ func (e *evaluator) probeKeyless(p *plan) func(reply resp.Reply, probed replies)
 	probes := map[int]ref{}
 	for i, c := range e.commands[0].inner {
 		if !e.shared && !e.alone && !e.writes(c.Call) && len(c.keys) == 0 && !p.table.RunsProgram(c.spec, c.args) {
-			probes[i] = p.share(p.home).probe(c.DB, append([]string{partName, ""}, c.args...)...)
+			probes[i] = p.share(p.home).probe(c.DB, append([]string{logcmd.TxnPart, ""}, c.args...)...)
 		}
 	}
 	return func(reply resp.Reply, probed replies) resp.Reply {
@@ -315,7 +316,7 @@ func (e *evaluator) runCommand(c *evaluatedCommand, position int) (written chang
 	}
 	written, err = e.writeBack(c.writes, r, e.Events || c.of != nil && c.of.Events)
 	if c.once != "" {
-		c.writes.add(c.writes.shareOfOnce(c.once), 0, rememberName, c.once, string(r.reply.Append(nil, resp.Wire)))
+		c.writes.add(c.writes.shareOfOnce(c.once), 0, logcmd.TxnRemember, c.once, string(r.reply.Append(nil, resp.Wire)))
 	}
 	return written, err
 }
@@ -337,7 +338,7 @@ func (e *evaluator) pack(p *plan, reply resp.Reply) *outcome {
 		}
 		for _, s := range c.writes.shares {
 			if e.shared {
-				p.add(p.share(s.group), 0, nextName)
+				p.add(p.share(s.group), 0, logcmd.TxnNext)
 			}
 		}
 	}

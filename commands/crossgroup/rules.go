@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 )
 
@@ -74,7 +75,7 @@ func (p *plan) probe(db int, args ...string) ref {
 func (p *plan) call(db int, args ...string) ref { return p.part(p.groupOf(args[1]), db, args) }
 
 func (p *plan) part(group, db int, args []string) ref {
-	return p.add(p.share(group), db, append([]string{partName, ""}, args...)...)
+	return p.add(p.share(group), db, append([]string{logcmd.TxnPart, ""}, args...)...)
 }
 
 func (p *plan) probeTypes(c command) (types []ref) {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/internal/once"
 	"coordd/internal/resputil"
 	"coordd/internal/slots"
@@ -12,24 +13,8 @@ import (
 	"coordd/store"
 )
 
-// The steps, and their replies. The names are in logs and never change. A part is a command.
-const (
-	holdName    = "coordd.txn-hold"    // claim: whether WATCH holds and the probes' replies and perhaps a reading, or notYet
-	decideName  = "coordd.txn-decide"  // claim outcome [part]: the part's reply and perhaps the time in an array, notYet, a null array for WATCH, false if torn, or a newer epoch
-	finishName  = "coordd.txn-finish"  // id keep [part]: the part's reply, or null if that is no longer known
-	recordName  = "coordd.txn-record"  // id reply
-	dropName    = "coordd.txn-drop"    // id...
-	renewName   = "coordd.txn-renew"   // id: 1 if there is such a record
-	resolveName = "coordd.txn-resolve" // id epoch: the outcome, or null once there can be none
-	expireName  = "coordd.txn-expire"  // id version: drops a record unless it has changed
-
-	// Calls within parts.
-	partName   = "coordd.txn-part"   // slots [command...]
-	withinName = "coordd.txn-within" // bytes command...
-)
-
 // ReadyName is a read without arguments that replies 1 if its group can apply the steps.
-const ReadyName = "coordd.txn-ready"
+const ReadyName = logcmd.TxnReady
 
 var notYet = resp.Simple("WAIT")
 
@@ -83,28 +68,28 @@ func Commands(table func() *commands.Table) commands.Group {
 	}
 	const step = commands.Write | commands.SinceV3 // the others also serve reads, of a group that is still being upgraded
 	return commands.Group{Name: "crossgroup", Specs: []commands.Spec{
-		row(holdName, 2, step, "Holds keys for a transaction.", machine.hold),
-		row(decideName, -3, step, "Commits a transaction.", machine.decide),
-		row(finishName, -3, step, "Runs a group's part of a committed transaction.", machine.finish),
-		row(recordName, 3, step, "Records the reply to a transaction for ONCE.", machine.recordReply),
-		row(dropName, -2, step, "Aborts or forgets transactions.", machine.drop),
-		row(renewName, 2, step, "Keeps a transaction from being recovered.", machine.renew),
-		row(resolveName, 3, step, "Returns the outcome of a transaction, or rules one out.", machine.resolve),
-		row(expireName, 3, step, "Drops an abandoned transaction.", machine.expire),
+		row(logcmd.TxnHold, 2, step, "Holds keys for a transaction.", machine.hold),
+		row(logcmd.TxnDecide, -3, step, "Commits a transaction.", machine.decide),
+		row(logcmd.TxnFinish, -3, step, "Runs a group's part of a committed transaction.", machine.finish),
+		row(logcmd.TxnRecord, 3, step, "Records the reply to a transaction for ONCE.", machine.recordReply),
+		row(logcmd.TxnDrop, -2, step, "Aborts or forgets transactions.", machine.drop),
+		row(logcmd.TxnRenew, 2, step, "Keeps a transaction from being recovered.", machine.renew),
+		row(logcmd.TxnResolve, 3, step, "Returns the outcome of a transaction, or rules one out.", machine.resolve),
+		row(logcmd.TxnExpire, 3, step, "Drops an abandoned transaction.", machine.expire),
 		row(ReadyName, 1, commands.Read, "Tells whether the group can apply these steps.", machine.canApply),
-		row(partName, -2, commands.Write, "Runs a group's part of one command.", machine.part),
-		row(withinName, -3, commands.Read, "Runs a read with a smaller memory budget.", machine.within),
-		row(atName, -3, step, "Runs a part at the time of its transaction.", machine.at),
-		row(readingName, -1, commands.Read, "Returns the time, and the next deadline of keys.", machine.read),
-		row(pauseName, 2, step, "Stops the lease clock during a slow script.", machine.pause),
-		row(reserveName, 2, step, "Holds the free keys of a batch of pipelines.", machine.reserve),
-		row(pipelinesName, -1, step, "Runs a group's part of a batch of pipelines.", machine.pipelines),
-		row(nextName, 1, step, "Separates two commands that ran on copies.", machine.next),
-		row(rememberName, 3, step, "Records the reply to a command that ran on copies, for ONCE.", machine.remember),
-		row(exportName, 2, commands.Read, "Returns copies of keys.", machine.export),
-		row(usedName, 4, commands.Read, "Counts the accesses of a read that ran on copies.", machine.used),
-		row(importName, 3, step, "Applies what a command has changed in a copy.", machine.importCopy),
-		row(eventName, -4, step, "Emits a keyspace event of a command that ran on copies.", machine.event),
+		row(logcmd.TxnPart, -2, commands.Write, "Runs a group's part of one command.", machine.part),
+		row(logcmd.TxnWithin, -3, commands.Read, "Runs a read with a smaller memory budget.", machine.within),
+		row(logcmd.TxnAt, -3, step, "Runs a part at the time of its transaction.", machine.at),
+		row(logcmd.TxnReading, -1, commands.Read, "Returns the time, and the next deadline of keys.", machine.read),
+		row(logcmd.TxnPause, 2, step, "Stops the lease clock during a slow script.", machine.pause),
+		row(logcmd.TxnReserve, 2, step, "Holds the free keys of a batch of pipelines.", machine.reserve),
+		row(logcmd.TxnPipelines, -1, step, "Runs a group's part of a batch of pipelines.", machine.pipelines),
+		row(logcmd.TxnNext, 1, step, "Separates two commands that ran on copies.", machine.next),
+		row(logcmd.TxnRemember, 3, step, "Records the reply to a command that ran on copies, for ONCE.", machine.remember),
+		row(logcmd.TxnExport, 2, commands.Read, "Returns copies of keys.", machine.export),
+		row(logcmd.TxnUsed, 4, commands.Read, "Counts the accesses of a read that ran on copies.", machine.used),
+		row(logcmd.TxnImport, 3, step, "Applies what a command has changed in a copy.", machine.importCopy),
+		row(logcmd.TxnEvent, -4, step, "Emits a keyspace event of a command that ran on copies.", machine.event),
 	}}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard/shardtest"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -225,7 +226,7 @@ func TestReads(t *testing.T) {
 	})
 	inRig(t, "wait for a transaction that has committed elsewhere", func(r *rig) {
 		writer := r.newNode()
-		resume := writer.pauseAt(finishName)
+		resume := writer.pauseAt(logcmd.TxnFinish)
 		writer.start("INCR @an ; INCR @bn")
 		r.expect("GET @bn", "1")
 		r.expect("GET @an", "WRONGGROUP a transaction holds")
@@ -253,7 +254,7 @@ func TestReads(t *testing.T) {
 
 func TestQueues(t *testing.T) {
 	inRig(t, "are first come, first served", func(r *rig) {
-		resume := r.pauseAt(decideName)
+		resume := r.pauseAt(logcmd.TxnDecide)
 		replies := []func() string{r.start("INCR @an ; INCR @bn")}
 		for range 4 {
 			replies = append(replies, r.newNode().start("INCR @an ; INCR @bn"))
@@ -312,7 +313,7 @@ func TestQueues(t *testing.T) {
 			defer barrier.Leave()
 			client, holds := r.newNode(), 0
 			client.on(func(step string, group int, apply func() ([][]byte, error)) ([][]byte, error) {
-				if step == holdName && group == 0 {
+				if step == logcmd.TxnHold && group == 0 {
 					if holds++; holds > c.holds {
 						time.Sleep(requestTimeout + time.Second)
 					}
@@ -326,7 +327,7 @@ func TestQueues(t *testing.T) {
 		})
 	}
 	inRig(t, "give a plain command its turn", func(r *rig) {
-		resume := r.pauseAt(decideName)
+		resume := r.pauseAt(logcmd.TxnDecide)
 		r.start("INCR @an ; INCR @bn")
 		placed := make(chan Place, 1)
 		go func() {
@@ -343,7 +344,7 @@ func TestQueues(t *testing.T) {
 		}
 	})
 	inRig(t, "have a barrier", func(r *rig) {
-		resume := r.pauseAt(finishName)
+		resume := r.pauseAt(logcmd.TxnFinish)
 		r.start("INCR @an ; INCR @bn")
 		if got := r.cluster.Do(0, "FLUSHDB"); got.Str != commands.HeldAll().Str {
 			r.Error(show(got))

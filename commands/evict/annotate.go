@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -19,9 +20,6 @@ import (
 //	coordd.usage-of (db key)...
 //	coordd.asks-usage script is-function
 const (
-	usageOfName = "coordd.usage-of"
-	asksName    = "coordd.asks-usage"
-
 	maxUsageBytes = 256 << 10 // fits in the margin between a command and a log entry
 )
 
@@ -100,7 +98,7 @@ func (e *Evictor) scriptAsks(engine *commands.Engine, spec *commands.Spec, args 
 		return asks
 	}
 	var reply resp.Reply
-	query := []string{asksName, args[1], strconv.FormatBool(function)}
+	query := []string{logcmd.AsksUsage, args[1], strconv.FormatBool(function)}
 	if engine != nil {
 		engine.Inspect(0, func(tx *store.Tx) { reply = e.cfg.ScriptSource.asks(tx, query) })
 	} else {
@@ -129,7 +127,7 @@ func (s ScriptSource) asks(tx *store.Tx, args []string) resp.Reply {
 // usage returns commands.Request.Usage for keys.
 func (e *Evictor) usage(engine *commands.Engine, keys []store.DBKey) []string {
 	const numberBytes = 24
-	query, room := []string{usageOfName}, maxUsageBytes
+	query, room := []string{logcmd.UsageOf}, maxUsageBytes
 	for _, k := range keys {
 		if room -= len(k.Key) + numberBytes; room >= 0 {
 			query = append(query, strconv.Itoa(k.DB), k.Key)

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -12,7 +13,6 @@ import (
 // are still evictable, and returns their number. Several replicas may propose victims for the
 // same excess, so only the first command of a round takes effect.
 const (
-	evictName     = "coordd.evict"
 	scopeAll      = "allkeys"
 	scopeVolatile = "volatile"
 	roundKey      = "eviction round" // in store.System
@@ -24,7 +24,7 @@ func Groups(table func() *commands.Table, source ScriptSource) []commands.Group 
 	const flags = commands.Write | commands.Internal | commands.SinceV2
 	const read = commands.Read | commands.Internal | commands.SinceV2
 	return []commands.Group{{Name: "eviction", Specs: []commands.Spec{
-		{Name: evictName, Arity: -5, Flags: flags, Since: "coordd", Summary: "Evicts keys.", Data: applyEviction},
+		{Name: logcmd.Evict, Arity: -5, Flags: flags, Since: "coordd", Summary: "Evicts keys.", Data: applyEviction},
 		{
 			Name: commands.NoTouchName, Arity: -2, Flags: flags, Since: "coordd", Summary: "Runs a command under CLIENT NO-TOUCH.",
 			Data: func(tx *store.Tx, args []string) resp.Reply {
@@ -36,8 +36,8 @@ func Groups(table func() *commands.Table, source ScriptSource) []commands.Group 
 			Name: commands.UsageName, Arity: -4, Flags: flags, Since: "coordd", Summary: "Runs a command with its proposer's key usage.",
 			Data: func(tx *store.Tx, args []string) resp.Reply { return runWithUsage(table(), tx, args) },
 		},
-		{Name: usageOfName, Arity: -3, Flags: read, Since: "coordd", Summary: "Returns the usage of keys.", Data: usageOf},
-		{Name: asksName, Arity: 3, Flags: read, Since: "coordd", Summary: "Reports whether a script may ask for key usage.", Data: source.asks},
+		{Name: logcmd.UsageOf, Arity: -3, Flags: read, Since: "coordd", Summary: "Returns the usage of keys.", Data: usageOf},
+		{Name: logcmd.AsksUsage, Arity: 3, Flags: read, Since: "coordd", Summary: "Reports whether a script may ask for key usage.", Data: source.asks},
 	}}}
 }
 
@@ -97,5 +97,5 @@ func encodeEviction(victims []candidate, g *group, round uint64, volatileOnly bo
 	if keys == nil {
 		return nil
 	}
-	return commands.EncodeCommand(nil, 0, append([]string{evictName, strconv.FormatUint(round, 10), scope}, keys...))
+	return commands.EncodeCommand(nil, 0, append([]string{logcmd.Evict, strconv.FormatUint(round, 10), scope}, keys...))
 }

@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/logcmd"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
@@ -166,7 +167,7 @@ func (f *Follower) release(ctx context.Context, g shard.Group, ids []string) boo
 	log := submit.Of(g, submit.Marks{Renewal: f.cfg.Renewal})
 	for batch := range slices.Chunk(ids, batchLeases) {
 		var present []string
-		for _, id := range peek(e, append([]string{presentName}, batch...)...).Elems {
+		for _, id := range peek(e, append([]string{logcmd.LeasePresent}, batch...)...).Elems {
 			present = append(present, id.Str)
 		}
 		if len(present) == 0 {
@@ -186,7 +187,7 @@ func (f *Follower) release(ctx context.Context, g shard.Group, ids []string) boo
 func (f *Follower) doubtAll(ctx context.Context, g shard.Group, w *following) bool {
 	for cursor := int64(0); ; {
 		ctx, cancel := context.WithTimeout(ctx, f.cfg.RequestTimeout)
-		page, err := view(ctx, g, foreignName, strconv.FormatInt(cursor, 10))
+		page, err := view(ctx, g, logcmd.LeaseForeign, strconv.FormatInt(cursor, 10))
 		if cancel(); err != nil || page.IsError() {
 			return false
 		}
@@ -250,7 +251,7 @@ func (f *Follower) ask(ctx context.Context, home int, ids []string, w *following
 func viewOwners(ctx context.Context, home shard.Group, ids []string) ([]resp.Reply, error) {
 	cmds := make([][]byte, len(ids))
 	for i, id := range ids {
-		cmds[i] = commands.EncodeCommand(nil, 0, []string{ownerName, id})
+		cmds[i] = commands.EncodeCommand(nil, 0, []string{logcmd.LeaseOwner, id})
 	}
 	return home.View(ctx, cmds)
 }

@@ -5,17 +5,9 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
-)
-
-// The internal commands. Their names are in logs and never change.
-const (
-	ownerName    = "coordd.lease-owner"    // id: its user, or null; refused away from home
-	attachedName = "coordd.lease-attached" // id: the number and a list of its attachments here
-	foreignName  = "coordd.lease-foreign"  // cursor: a page of the leases from elsewhere that have attachments here
-	presentName  = "coordd.lease-present"  // id...: those with attachments or waiters here
-	releaseName  = "coordd.lease-release"  // id...: they have ended at home
 )
 
 func (h *handlers) internalSpecs() []commands.Spec {
@@ -26,11 +18,11 @@ func (h *handlers) internalSpecs() []commands.Spec {
 	return []commands.Spec{
 		{Name: commands.LeaseAsName, Arity: -5, Flags: write, Data: h.runAs, Summary: "Runs a LEASE command for a user."},
 		{Name: commands.LeaseAsViewName, Arity: -5, Flags: read, Data: h.runAs, Summary: "Runs a read-only LEASE command for a user."},
-		{Name: ownerName, Arity: 2, Flags: read, Data: owner, Summary: "Returns the user of a lease."},
-		{Name: attachedName, Arity: 2, Flags: read, Data: attached, Summary: "Returns a lease's attachments in one group."},
-		{Name: foreignName, Arity: 2, Flags: read, Data: foreign, Summary: "Iterates over the leases of other groups that have attachments."},
-		{Name: presentName, Arity: -2, Flags: read, Data: present, Summary: "Selects the leases that have attachments."},
-		{Name: releaseName, Arity: -2, Flags: write, Data: h.releaseEnded, Summary: "Releases the attachments of leases that have ended."},
+		{Name: logcmd.LeaseOwner, Arity: 2, Flags: read, Data: owner, Summary: "Returns the user of a lease."},
+		{Name: logcmd.LeaseAttached, Arity: 2, Flags: read, Data: attached, Summary: "Returns a lease's attachments in one group."},
+		{Name: logcmd.LeaseForeign, Arity: 2, Flags: read, Data: foreign, Summary: "Iterates over the leases of other groups that have attachments."},
+		{Name: logcmd.LeasePresent, Arity: -2, Flags: read, Data: present, Summary: "Selects the leases that have attachments."},
+		{Name: logcmd.LeaseRelease, Arity: -2, Flags: write, Data: h.releaseEnded, Summary: "Releases the attachments of leases that have ended."},
 	}
 }
 

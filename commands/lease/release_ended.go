@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"coordd/commands/shard"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -15,7 +16,7 @@ import (
 // It is for a caller that cannot leave that to the group's Follower.
 func ReleaseEnded(ctx context.Context, c shard.Cluster, g shard.Group) error {
 	for cursor := int64(0); ; {
-		page, err := view(ctx, g, foreignName, strconv.FormatInt(cursor, 10))
+		page, err := view(ctx, g, logcmd.LeaseForeign, strconv.FormatInt(cursor, 10))
 		if err != nil {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/logcmd"
 	"coordd/internal/renewal"
 	"coordd/internal/slots"
 	"coordd/resp"
@@ -30,7 +31,7 @@ func (r Router) Confirm(ctx context.Context, id string, user commands.LeaseUser)
 	ctx = renewal.UrgentRead(ctx) // the command may be a renewal
 	for {
 		m := r.Cluster.Map()
-		owner, err := view(ctx, r.Cluster.Group(m.Owner(ring.SlotOf(id))), ownerName, id)
+		owner, err := view(ctx, r.Cluster.Group(m.Owner(ring.SlotOf(id))), logcmd.LeaseOwner, id)
 		switch {
 		case err != nil:
 			return resp.Reply{}, err
@@ -56,20 +57,20 @@ func (r Router) Revoked(ctx context.Context, id string) {
 	ctx, cancel := context.WithTimeout(ctx, revokeWait)
 	defer cancel()
 	_, _ = r.everySlot(ctx, func(g shard.Group, set slots.Set) part {
-		p := viewSlots(ctx, g, set, presentName, id)
+		p := viewSlots(ctx, g, set, logcmd.LeasePresent, id)
 		if len(p.reply.Elems) == 0 {
 			return p
 		}
 		if err := release(ctx, g, []string{id}); err != nil {
 			return part{err: err}
 		}
-		return viewSlots(ctx, g, p.covered, presentName, id) // slots may have left before the release
+		return viewSlots(ctx, g, p.covered, logcmd.LeasePresent, id) // slots may have left before the release
 	})
 }
 
 // CompleteInfo replaces the attachments in a reply of LEASE INFO by those of all groups.
 func (r Router) CompleteInfo(ctx context.Context, id string, info resp.Reply) (resp.Reply, error) {
-	replies, err := r.everySlot(ctx, func(g shard.Group, set slots.Set) part { return viewSlots(ctx, g, set, attachedName, id) })
+	replies, err := r.everySlot(ctx, func(g shard.Group, set slots.Set) part { return viewSlots(ctx, g, set, logcmd.LeaseAttached, id) })
 	if err != nil {
 		return resp.Reply{}, err
 	}
@@ -142,7 +143,7 @@ func release(ctx context.Context, g shard.Group, ids []string) error {
 }
 
 func releaseCommand(ids []string) [][]byte {
-	return [][]byte{commands.EncodeCommand(nil, 0, append([]string{releaseName}, ids...))}
+	return [][]byte{commands.EncodeCommand(nil, 0, append([]string{logcmd.LeaseRelease}, ids...))}
 }
 
 // peek reads a local replica without making sure that it is current.

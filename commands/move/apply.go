@@ -8,16 +8,10 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/store"
-)
-
-// A step is logged as "coordd.move step request payload".
-const (
-	stepName  = "coordd.move"
-	stateName = "coordd.move-state"
-	countName = "coordd.move-count"
 )
 
 const (
@@ -43,7 +37,7 @@ type request struct {
 }
 
 func (r *request) command(step, payload string) []byte {
-	return commands.EncodeCommand(nil, 0, []string{stepName, step, marshal(r), payload})
+	return commands.EncodeCommand(nil, 0, []string{logcmd.Move, step, marshal(r), payload})
 }
 
 // Commands returns the internal commands of this package. table returns the table that they
@@ -52,14 +46,14 @@ func Commands(table func() *commands.Table) commands.Group {
 	const internal = commands.Internal | commands.SinceV2
 	return commands.Group{Name: "move", Specs: []commands.Spec{
 		{
-			Name: stepName, Arity: 4, Flags: commands.Write | internal, Since: "coordd", Summary: "Applies a step of a slot move.",
+			Name: logcmd.Move, Arity: 4, Flags: commands.Write | internal, Since: "coordd", Summary: "Applies a step of a slot move.",
 			Data: func(tx *store.Tx, args []string) resp.Reply { return applyStep(tx, table().SlotStates(), args) },
 		},
 		{
-			Name: stateName, Arity: 1, Flags: commands.Read | internal, Since: "coordd", Summary: "Returns a group's slots and moves.",
+			Name: logcmd.MoveState, Arity: 1, Flags: commands.Read | internal, Since: "coordd", Summary: "Returns a group's slots and moves.",
 			Data: func(tx *store.Tx, _ []string) resp.Reply { return resp.Bulk(marshal(stateOf(tx))) },
 		},
-		{Name: countName, Arity: 1, Flags: commands.Read | internal, Since: "coordd", Summary: "Counts the keys of all databases.", Data: countKeys},
+		{Name: logcmd.MoveCount, Arity: 1, Flags: commands.Read | internal, Since: "coordd", Summary: "Counts the keys of all databases.", Data: countKeys},
 	}}
 }
 

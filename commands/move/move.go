@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/internal/slots"
 	"coordd/resp"
 )
@@ -41,7 +42,7 @@ func Init(ctx context.Context, g Log, set slots.Set) error {
 
 // StateOf reads a group's state linearizably.
 func StateOf(ctx context.Context, g Log) (s State, err error) {
-	reply, err := view(ctx, g, stateName)
+	reply, err := view(ctx, g, logcmd.MoveState)
 	if err == nil {
 		err = json.Unmarshal([]byte(reply.Str), &s)
 	}
@@ -50,7 +51,7 @@ func StateOf(ctx context.Context, g Log) (s State, err error) {
 
 // CountKeys counts the keys that a group serves in some slots, in all databases.
 func CountKeys(ctx context.Context, g Log, set slots.Set) (int, error) {
-	reply, err := view(ctx, g, commands.InSlots(set, true, []string{countName})...)
+	reply, err := view(ctx, g, commands.InSlots(set, true, []string{logcmd.MoveCount})...)
 	if err != nil {
 		return 0, err
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -15,10 +16,6 @@ import (
 // transaction has a word in the place of SUBSCRIBE that lets the client in. That only
 // goes ahead of the ordinary way, which follows when the reply is made and has the
 // last word on who listens and on the counts.
-
-// aheadName node start author (topic more)...: a client of the node joins topics by
-// the command of that author; more is 1 where the group counts the topic, or 0.
-const aheadName = "coordd.subscribes"
 
 // entering is the effect of that word.
 type entering struct {
@@ -45,7 +42,7 @@ func (h *Hub) Ahead(c *commands.Client, group int, author string, spec *commands
 		return nil
 	}
 	s.aheadBytes += price
-	word := []string{aheadName, p.Origin, strconv.FormatUint(p.Start, 10), author}
+	word := []string{logcmd.Subscribes, p.Origin, strconv.FormatUint(p.Start, 10), author}
 	for _, text := range args[1:] {
 		name := topicName{kind(k), text}
 		counts := name.kind == patterns || p.slotMap().Owner(p.slotOf(text)) == group

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 )
 
@@ -173,7 +174,7 @@ func TestForget(t *testing.T) {
 		r.Logs[0].Apply(0, []string{ForgetName, "node1", "0"})
 		back := func() bool { return slices.Equal(r.registered(), []string{"0: c news 1"}) }
 		r.await(back)
-		r.Logs[0].Apply(0, []string{registerName, "node1", "1", "9", "cnews", "7"})
+		r.Logs[0].Apply(0, []string{logcmd.Subscribers, "node1", "1", "9", "cnews", "7"})
 		r.node(1).hub.Effects(0, &commands.Effects{Restored: true})
 		r.await(back)
 	})
@@ -335,14 +336,14 @@ func TestSubscribeWithinALateTransaction(t *testing.T) {
 func TestBadRegistrations(t *testing.T) {
 	r := newRig(t, 1, 1)
 	for _, args := range [][]string{
-		{registerName, "n", "x", "1"}, {registerName, "n", "1", "x"}, {registerName, "n", "1", "1", "cnews"}, {ForgetName, "n", "x"},
+		{logcmd.Subscribers, "n", "x", "1"}, {logcmd.Subscribers, "n", "1", "x"}, {logcmd.Subscribers, "n", "1", "1", "cnews"}, {ForgetName, "n", "x"},
 	} {
 		if reply := r.Logs[0].Apply(0, args); !reply.IsError() {
 			t.Errorf("%q: %v", args, reply)
 		}
 	}
-	r.Logs[0].Apply(0, []string{registerName, "n", "1", "1", "", "1", "xnews", "1", "cnews", "1"})
-	r.Logs[0].Apply(0, []string{registerName, "n", "0", "1", "cnews", "5"})
+	r.Logs[0].Apply(0, []string{logcmd.Subscribers, "n", "1", "1", "", "1", "xnews", "1", "cnews", "1"})
+	r.Logs[0].Apply(0, []string{logcmd.Subscribers, "n", "0", "1", "cnews", "5"})
 	if got := r.registered(); !slices.Equal(got, []string{"0: c news 1"}) {
 		t.Errorf("counted: %q", got)
 	}

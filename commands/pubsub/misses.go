@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -63,7 +64,7 @@ func (p *part) tellMisses() {
 			return
 		}
 		ctx, cancel := context.WithTimeout(p.ctx, p.hub.cfg.RequestTimeout)
-		args := append([]string{missedName}, words...)
+		args := append([]string{logcmd.Missed}, words...)
 		if log, err := p.place.awaitLog(ctx, p.group); err == nil {
 			_, _ = log.Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, args)})
 		}

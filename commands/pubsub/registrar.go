@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/internal/submit"
 )
 
@@ -168,7 +169,7 @@ func (p *part) gather() (args []string, names []topicName) {
 	}
 	p.again = false
 	p.batch++
-	args = []string{registerName, p.place.Origin, strconv.FormatUint(p.place.Start, 10), strconv.FormatUint(p.batch, 10)}
+	args = []string{logcmd.Subscribers, p.place.Origin, strconv.FormatUint(p.place.Start, 10), strconv.FormatUint(p.batch, 10)}
 	if !p.known {
 		args = append(args, askSlots, "0")
 	}

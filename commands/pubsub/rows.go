@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/store"
@@ -14,16 +15,10 @@ import (
 
 // The words of the log that clients cannot send.
 const (
-	// registerName node start batch (topic count)...: a node tells how many of its
-	// clients listen to some topics. What an earlier start of it has told is
-	// forgotten; a later one is not disturbed.
-	registerName = "coordd.subscribers"
 	// ForgetName node start: the node's starts before that one are over, and so are
 	// the subscribers that they have told of; 0: it is silent, whichever start it is.
 	// From feature version 5, the highest number means that it was removed for good.
-	ForgetName = "coordd.forget-subscribers"
-	// missedName (db key)...: clients of a node have looked for keys that are absent.
-	missedName = "coordd.missed"
+	ForgetName = logcmd.ForgetSubscribers
 )
 
 // forgetsRemoved is the feature version from which a removed node leaves no record of its start.
@@ -70,10 +65,10 @@ func (h *Hub) data() []commands.Spec {
 		{Name: "pubsub|shardchannels", Arity: -2, Flags: ask | commands.AllShards, Since: "7.0.0", Syntax: "[pattern]", Summary: "Lists the shard channels that have subscribers.", Data: names(shards)},
 		{Name: "pubsub|shardnumsub", Arity: -2, Flags: ask | commands.NotKeys, Traits: trait.PerChannel, Keys: commands.Keys{Find: channelsFrom(2, -1)}, Since: "7.0.0", Syntax: "[shardchannel [shardchannel ...]]", Summary: "Counts the subscribers of shard channels.", Data: numSub(shards)},
 
-		{Name: registerName, Arity: -4, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Records a node's subscriber counts.", Data: register},
-		{Name: aheadName, Arity: -6, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Starts a subscription at its position in a transaction.", Data: enter},
+		{Name: logcmd.Subscribers, Arity: -4, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Records a node's subscriber counts.", Data: register},
+		{Name: logcmd.Subscribes, Arity: -6, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Starts a subscription at its position in a transaction.", Data: enter},
 		{Name: ForgetName, Arity: 3, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Removes the subscribers of a node that is down.", Data: forget},
-		{Name: missedName, Arity: -3, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Publishes the keymiss events of reads.", Data: missed},
+		{Name: logcmd.Missed, Arity: -3, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Publishes the keymiss events of reads.", Data: missed},
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/script/lua"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -17,14 +18,11 @@ const (
 	DefaultMaxMemory = 512 << 20
 )
 
-const (
-	setLimitsName = "coordd.script-limits"
-	limitsKey     = "script limits" // in store.System: steps and bytes
-)
+const limitsKey = "script limits" // in store.System: steps and bytes
 
 // SetLimits returns the log command that sets the limits of a group's scripts.
 func SetLimits(l lua.Limits) []string {
-	return []string{setLimitsName, strconv.Itoa(l.Steps), strconv.Itoa(l.Bytes)}
+	return []string{logcmd.ScriptLimits, strconv.Itoa(l.Steps), strconv.Itoa(l.Bytes)}
 }
 
 func setLimits(tx *store.Tx, args []string) resp.Reply {

@@ -10,6 +10,7 @@ import (
 	"coordd/commands/script/codec"
 	"coordd/commands/script/lua"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 )
 
 // Config is what the commands of this package need.
@@ -87,7 +88,7 @@ func (h *host) internalSpecs() []commands.Spec {
 	const internal = commands.Internal | commands.SinceV2
 	return []commands.Spec{
 		{Name: commands.FromName, Arity: -3, Flags: commands.Write | internal, Since: "coordd", Summary: "Runs a command for the process that proposed it.", Data: h.from},
-		{Name: setLimitsName, Arity: 3, Flags: commands.Write | internal, Since: "coordd", Summary: "Sets the limits of a group's scripts.", Data: setLimits},
+		{Name: logcmd.ScriptLimits, Arity: 3, Flags: commands.Write | internal, Since: "coordd", Summary: "Sets the limits of a group's scripts.", Data: setLimits},
 		{Name: commands.ScriptKnownName, Arity: 2, Flags: commands.Read | commands.Internal, Since: "coordd", Summary: "Reports whether a group has a script.", Data: scriptKnown},
 		{Name: commands.ScriptSourceName, Arity: 2, Flags: commands.Read | commands.Internal, Since: "coordd", Summary: "Returns a cached script.", Data: scriptSource},
 	}

@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/logcmd"
 	"coordd/internal/renewal"
 	"coordd/internal/submit"
 	"coordd/ring"
@@ -36,12 +37,12 @@ func (o *op) successfulRenewals(table *commands.Table) (bits uint32) {
 	return bits
 }
 
-// reportLateRenewals proposes renewal.LateCommand for those among ops. It does not block.
+// reportLateRenewals proposes logcmd.RenewLate for those among ops. It does not block.
 func (x *executor) reportLateRenewals(ops []op, waited time.Duration) {
 	if x.node.Replication.FeatureVersion() < store.FeatureV6 {
 		return
 	}
-	head := []string{renewal.LateCommand, strconv.FormatInt(waited.Milliseconds(), 10)}
+	head := []string{logcmd.RenewLate, strconv.FormatInt(waited.Milliseconds(), 10)}
 	reports := lateReports{backend: x.backend}
 	for i := range ops {
 		o := &ops[i]
@@ -61,7 +62,7 @@ func (x *executor) reportLateRenewals(ops []op, waited time.Duration) {
 	}
 }
 
-// lateReports delivers renewal.LateCommand. If that fails, the TTLs count from the requests.
+// lateReports delivers logcmd.RenewLate. If that fails, the TTLs count from the requests.
 type lateReports struct {
 	backend *backend
 	all     []lateReport

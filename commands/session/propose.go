@@ -9,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/session/internal/fanout"
 	"coordd/commands/shard"
+	"coordd/internal/logcmd"
 	"coordd/internal/renewal"
 	"coordd/internal/slots"
 	"coordd/resp"
@@ -41,7 +42,7 @@ func (x *executor) encodeProposal(g shard.Group, s *segment) [][]byte {
 	s.v1, s.batch = x.mayImitateRefusal(s), x.node.Replication.Batches() && !s.early
 	s.logged = x.withMetadata(s.logged[:0], s.group, s.ops)
 	for i := 0; s.early && i < len(s.logged); i++ {
-		s.logged[i] = append([]string{renewal.Command}, s.logged[i]...)
+		s.logged[i] = append([]string{logcmd.Renew}, s.logged[i]...)
 	}
 	if !s.batch {
 		return x.encodeWithOrigin(g, s.logged)

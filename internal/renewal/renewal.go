@@ -10,21 +10,13 @@ import (
 )
 
 const (
-	// Command is the log command around an early renewal. Holds do not refuse it.
-	Command = "coordd.renew"
 	// Committed is the reply to an early renewal that has not been applied yet.
 	Committed = "COMMITTED"
 	// CommittedWire is Committed as a log replies it.
 	CommittedWire = "+" + Committed + "\r\n"
-	// LateCommand is "coordd.renew-late ms renewal...", for a renewal whose reply has taken so long.
-	LateCommand = "coordd.renew-late"
-	// PostponeCommand is "coordd.postpone id ms", which calls store.Tx.PostponeLeases.
-	PostponeCommand = "coordd.postpone"
-	// PauseCommand stops a group's lease clock for some milliseconds.
-	PauseCommand = "coordd.txn-pause"
 )
 
-// Timeout is how long it is of any use to propose a stall.Notice or LateCommand.
+// Timeout is how long it is of any use to propose a stall.Notice or logcmd.RenewLate.
 const Timeout = time.Second
 
 // IsCommitted reports whether a reply from a log is Committed.

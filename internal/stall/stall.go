@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"coordd/internal/renewal"
+	"coordd/internal/logcmd"
 )
 
 const (
@@ -30,12 +30,12 @@ type Notice struct {
 // Postpone returns the notice as a log command, from feature version 6.
 func (n Notice) Postpone() []string {
 	grace := min(max(n.elapsed, 2*slow), maxGrace)
-	return []string{renewal.PostponeCommand, strconv.FormatInt(n.began.UnixNano(), 10), strconv.FormatInt(grace.Milliseconds(), 10)}
+	return []string{logcmd.Postpone, strconv.FormatInt(n.began.UnixNano(), 10), strconv.FormatInt(grace.Milliseconds(), 10)}
 }
 
 // Pause returns the notice as a log command for feature versions 4 and 5.
 func (Notice) Pause() []string {
-	return []string{renewal.PauseCommand, strconv.FormatInt(2*slow.Milliseconds(), 10)}
+	return []string{logcmd.TxnPause, strconv.FormatInt(2*slow.Milliseconds(), 10)}
 }
 
 // Timer times one command after another.

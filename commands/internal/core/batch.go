@@ -47,7 +47,7 @@ type BatchHeader struct {
 	Deferrals  int    // how often apply has deferred it; the batch with the most runs first
 	Budget     int    // bytes that each command may use
 	WantsIndex bool   // see BatchIndex
-	Origin     string // as in FromName, for all its commands
+	Origin     string // as in logcmd.From, for all its commands
 }
 
 // Append appends the header, which the commands follow.

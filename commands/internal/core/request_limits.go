@@ -10,6 +10,7 @@ import (
 	"coordd/commands/internal/rollback"
 	"coordd/commands/trait"
 	"coordd/internal/budget"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -24,17 +25,14 @@ const (
 // carries its own memory budget.
 type RequestLimits struct{ Steps, Budget int }
 
-// SetLimitsName is the internal command "coordd.request-limits steps budget".
-const SetLimitsName = "coordd.request-limits"
-
 const limitsKey = "request limits" // in store.System
 
 // Command returns the log command that sets l.
 func (l RequestLimits) Command() []string {
-	return []string{SetLimitsName, strconv.Itoa(l.Steps), strconv.Itoa(l.Budget)}
+	return []string{logcmd.RequestLimits, strconv.Itoa(l.Steps), strconv.Itoa(l.Budget)}
 }
 
-// SetLimits implements SetLimitsName.
+// SetLimits implements logcmd.RequestLimits.
 func SetLimits(tx *store.Tx, args []string) resp.Reply {
 	var value []byte
 	for _, arg := range args[1:] {

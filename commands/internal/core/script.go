@@ -6,11 +6,9 @@ import (
 	"strings"
 
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/internal/varint"
 )
-
-// FromName is the internal command "coordd.from origin command arg...".
-const FromName = "coordd.from"
 
 // MayRunScript reports whether a log command is a script or contains one. Inside a
 // wrapper, a key or value that is named like a script command also counts.
@@ -46,10 +44,10 @@ func IsScriptCommand(name string) bool {
 	return false
 }
 
-// WithOrigin wraps an encoded command in FromName.
+// WithOrigin wraps an encoded command in logcmd.From.
 func WithOrigin(cmd []byte, origin string) []byte {
 	r := varint.Reader{Rest: cmd}
 	db, count := r.Uint(), r.Uint()
-	out := varint.AppendUints(make([]byte, 0, len(cmd)+len(FromName)+len(origin)+binary.MaxVarintLen32), db, count+2)
-	return append(varint.AppendBytes(varint.AppendBytes(out, FromName), origin), r.Rest...)
+	out := varint.AppendUints(make([]byte, 0, len(cmd)+len(logcmd.From)+len(origin)+binary.MaxVarintLen32), db, count+2)
+	return append(varint.AppendBytes(varint.AppendBytes(out, logcmd.From), origin), r.Rest...)
 }

@@ -9,13 +9,11 @@ import (
 	"github.com/miekg/dns"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/server/internal/hostport"
 	"coordd/store"
 )
-
-// eligibleName is the internal read "coordd.eligible key". It replies with members and weights in turn.
-const eligibleName = "coordd.eligible"
 
 // maxMembers bounds the members that one read examines, and so the time for which it delays apply.
 // No DNS message has room for more.
@@ -24,14 +22,15 @@ const maxMembers = 4096
 // Commands returns the reads behind Replicas.
 func Commands() commands.Group {
 	return commands.Group{Name: "dns", Specs: []commands.Spec{{
-		Name: eligibleName, Arity: 2, Flags: commands.Read | commands.Internal, Since: "coordd", Data: eligible,
+		Name: logcmd.Eligible, Arity: 2, Flags: commands.Read | commands.Internal, Since: "coordd", Data: eligible,
 		Summary: "Returns the members of a pool that are neither marked nor drained, heaviest first.",
 	}, {
-		Name: capitalizedName, Arity: 3, Flags: commands.Read | commands.Internal, Since: "coordd", Data: capitalized,
+		Name: logcmd.Capitalized, Arity: 3, Flags: commands.Read | commands.Internal, Since: "coordd", Data: capitalized,
 		Summary: "Returns the pools whose keys spell a name with capitals.",
 	}}}
 }
 
+// eligible replies with members and weights in turn.
 func eligible(tx *store.Tx, args []string) resp.Reply {
 	key := args[1]
 	if !tx.Serves(key) {
@@ -67,7 +66,7 @@ type member struct {
 	glue   dns.RR // the target's address; nil for a host name
 }
 
-// parsePool keeps the members in a reply of eligibleName that are addresses.
+// parsePool keeps the members in a reply of logcmd.Eligible that are addresses.
 func parsePool(reply resp.Reply) []member {
 	pool := make([]member, 0, len(reply.Elems)/2)
 	for pair := range slices.Chunk(reply.Elems, 2) {

@@ -7,15 +7,13 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/store"
 )
 
-// capitalizedName is the internal read "coordd.capitalized prefix name". It replies with keys, or
-// with null if it must be repeated.
-const capitalizedName = "coordd.capitalized"
-
+// capitalized replies with keys, or with null if it must be repeated.
 func capitalized(tx *store.Tx, args []string) resp.Reply {
 	keys, ok := tx.KeysWithCapitals(args[1], args[2])
 	if !ok {
@@ -55,7 +53,7 @@ func (r *poolRead) spellings(ctx context.Context, name string) (keys []string, e
 
 // spellingsIn asks one group, and returns those of its slots that it served.
 func (r *poolRead) spellingsIn(ctx context.Context, group int, owned slots.Set, name string) (served slots.Set, keys []string, err error) {
-	cmds := [][]byte{commands.EncodeCommand(nil, 0, commands.InSlots(owned, true, []string{capitalizedName, r.prefix, name}))}
+	cmds := [][]byte{commands.EncodeCommand(nil, 0, commands.InSlots(owned, true, []string{logcmd.Capitalized, r.prefix, name}))}
 	for ctx.Err() == nil {
 		replies, err := r.view(ctx, group, cmds)
 		if err != nil {

@@ -4,13 +4,11 @@ import (
 	"coordd/commands"
 	"coordd/commands/script"
 	"coordd/commands/shard"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
 )
-
-// noWritesName is the internal read "coordd.no-writes command script".
-const noWritesName = "coordd.no-writes"
 
 // ReadKey runs a single-key read with the usual consistency.
 func (k *Reader) ReadKey(db int, args []string) resp.Reply {
@@ -49,7 +47,7 @@ func (k *Reader) ViewSlot(slot uint16, db int, args []string) resp.Reply {
 // Commands returns the read that ReadOnlyScript uses.
 func Commands() commands.Group {
 	return commands.Group{Name: "script flags", Specs: []commands.Spec{{
-		Name: noWritesName, Arity: 3, Flags: commands.Read | commands.Internal, Since: "coordd",
+		Name: logcmd.NoWrites, Arity: 3, Flags: commands.Read | commands.Internal, Since: "coordd",
 		Summary: "Reports whether a script or function declares no-writes.",
 		Data:    func(tx *store.Tx, args []string) resp.Reply { return resp.Bool(script.NoWrites(tx, args[1], args[2])) },
 	}}}
@@ -59,7 +57,7 @@ func Commands() commands.Group {
 func (k *Reader) ReadOnlyScript(spec *commands.Spec, args []string) bool {
 	ctx, cancel := k.Raft.RequestContext()
 	defer cancel()
-	cmd := commands.EncodeCommand(nil, 0, []string{noWritesName, spec.Name, args[1]})
+	cmd := commands.EncodeCommand(nil, 0, []string{logcmd.NoWrites, spec.Name, args[1]})
 	replies, err := k.Raft.Shard(k.Raft.Map().Ring.Owner(slotOfKeys(spec, args))).View(ctx, [][]byte{cmd})
 	return err == nil && replies[0].Int == 1
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands/acl"
+	"coordd/internal/logcmd"
 	"coordd/raftfsm"
 	"coordd/resp"
 	"coordd/server/internal/shards"
@@ -98,7 +99,7 @@ func (s *State) Migrate(ctx context.Context) error {
 	if err := s.raft.ReadIndex(ctx, shards.Registry); err != nil || s.tables.Exist() {
 		return err
 	}
-	reply, err := s.raft.Do(ctx, shards.First, SealName)
+	reply, err := s.raft.Do(ctx, shards.First, logcmd.Seal)
 	if err != nil {
 		return err
 	}

@@ -4,27 +4,25 @@ import (
 	"coordd/commands"
 	"coordd/commands/acl"
 	"coordd/commands/config"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
 
 const (
-	// SealName is the log command after which group 1 refuses to change users and settings.
-	// ParseSeal reads its reply.
-	SealName = "coordd.shared.seal"
-	// SealedError is that refusal.
+	// SealedError is the refusal to change users and settings after logcmd.Seal.
 	SealedError = "ERR users and cluster settings have moved to group 0"
 
 	sealKey = "shared sealed" // in store.System
 )
 
-// Sealed is the effect of SealName.
+// Sealed is the effect of logcmd.Seal.
 type Sealed struct{}
 
-// Commands returns SealName.
+// Commands returns logcmd.Seal.
 func Commands(table func() *commands.Table) commands.Group {
 	return commands.Group{Name: "server", Specs: []commands.Spec{{
-		Name: SealName, Arity: 1, Flags: commands.Write | commands.Internal | commands.SinceV2, Since: "coordd",
+		Name: logcmd.Seal, Arity: 1, Flags: commands.Write | commands.Internal | commands.SinceV2, Since: "coordd",
 		Summary: "Ends changes of this group's users and settings, and returns them.",
 		Data: func(tx *store.Tx, _ []string) resp.Reply {
 			tx.On(store.System).Set(sealKey, "")
@@ -34,14 +32,14 @@ func Commands(table func() *commands.Table) commands.Group {
 	}}}
 }
 
-// ParseSeal reads a successful reply of SealName.
+// ParseSeal reads a successful reply of logcmd.Seal.
 func ParseSeal(reply resp.Reply) (settings, users Content) {
 	settings.Version, settings.Values = commands.ParseDecisions(reply.Elems[0])
 	users.Version, users.Values = commands.ParseDecisions(reply.Elems[1])
 	return settings, users
 }
 
-// IsSealed reports whether a group has applied SealName.
+// IsSealed reports whether a group has applied logcmd.Seal.
 func IsSealed(tx *store.Tx) bool {
 	_, found, _ := tx.On(store.System).Get(sealKey)
 	return found

@@ -12,6 +12,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/lease"
+	"coordd/internal/logcmd"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/server/internal/shards"
@@ -22,10 +23,7 @@ import (
 // SyncQuery asks a node to apply all acknowledged writes.
 const SyncQuery = "fast-forward-sync"
 
-const (
-	backlogName = "coordd.backlog" // in logs; never changes
-	reshardPoll = 10 * time.Millisecond
-)
+const reshardPoll = 10 * time.Millisecond
 
 // Clock fast-forwards a cluster.
 type Clock struct {
@@ -74,7 +72,7 @@ func (c *Clock) settle(ctx context.Context) error {
 // drain commits entries until a group has handled the leases and scheduled items that are due now.
 func (c *Clock) drain(ctx context.Context, id int) error {
 	for until := int64(0); ; {
-		reply, err := c.Raft.Do(ctx, id, backlogName)
+		reply, err := c.Raft.Do(ctx, id, logcmd.Backlog)
 		if err != nil {
 			return err
 		}
@@ -114,7 +112,7 @@ func (c *Clock) AwaitRestart() {
 // Commands returns the internal command of FastForward.
 func Commands() commands.Group {
 	return commands.Group{Name: "server", Specs: []commands.Spec{{
-		Name: backlogName, Arity: 1, Flags: commands.Write | commands.Internal, Since: "coordd", Data: backlog,
+		Name: logcmd.Backlog, Arity: 1, Flags: commands.Write | commands.Internal, Since: "coordd", Data: backlog,
 		Summary: "Returns the wall time, and the earliest deadline that reads do not wait for.",
 	}}}
 }

@@ -17,12 +17,8 @@ import (
 
 const (
 	// DefaultMaxReleased is how many records of released locks a group keeps
-	// until TrimName sets another limit.
+	// until logcmd.FenceTrim sets another limit.
 	DefaultMaxReleased = 100_000
-
-	// TrimName is the internal command that sets a group's limit. Without an
-	// argument it only provides a log entry, so that an idle group keeps trimming.
-	TrimName = "coordd.fence.trim"
 
 	// fenceBatch bounds the records that one entry sweeps, and the backlog that it
 	// evicts, so that client commands are not held up.
@@ -50,7 +46,8 @@ func StatusOf(tx *store.Tx) (status Status, ok bool) {
 	return Status{Limit: fenceLimit(tx), Backlog: fenceRecordsOf(tx).backlog()}, true
 }
 
-// Trim is the handler of TrimName.
+// Trim is the handler of logcmd.FenceTrim, which sets a group's limit. Without an argument it only
+// provides a log entry, so that an idle group keeps trimming.
 func Trim(tx *store.Tx, args []string) resp.Reply {
 	if len(args) == 1 {
 		return resp.OK

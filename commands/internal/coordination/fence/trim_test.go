@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands/internal/coordination/fence"
 	"coordd/commands/internal/enginetest"
+	"coordd/internal/logcmd"
 	"coordd/store"
 )
 
@@ -54,8 +55,8 @@ func drainFences(l *enginetest.Log) {
 			return
 		}
 		replica, before := l.Restored(), fenceCount(l)
-		l.Do(1, fence.TrimName)
-		replica.Do(1, fence.TrimName)
+		l.Do(1, logcmd.FenceTrim)
+		replica.Do(1, logcmd.FenceTrim)
 		if l.Engine.Hash() != replica.Engine.Hash() {
 			l.T.Fatalf("a restored replica diverged")
 		}
@@ -126,7 +127,7 @@ func TestFenceLimitCoversEveryRelease(t *testing.T) {
 	} {
 		t.Run(route, func(t *testing.T) {
 			log := enginetest.NewLog(t)
-			log.Do(1, fence.TrimName, strconv.Itoa(limit))
+			log.Do(1, logcmd.FenceTrim, strconv.Itoa(limit))
 			for i := range names {
 				lockAndFence(log, strconv.Itoa(i))
 			}
@@ -156,7 +157,7 @@ func TestFenceTrimsVersion1Records(t *testing.T) {
 	}
 	log.Engine.SetFeatureVersion(store.FeatureV2)
 	for _, limit := range []int{names / 2, 3} {
-		log.Do(1, fence.TrimName, strconv.Itoa(limit))
+		log.Do(1, logcmd.FenceTrim, strconv.Itoa(limit))
 		drainFences(log)
 		if n := fenceCount(log); n != limit+1 {
 			t.Fatalf("%d records, want %d", n, limit+1)
@@ -172,7 +173,7 @@ func TestFenceKeepsRecordOfLockSwappedBack(t *testing.T) {
 	lockAndFence(log, "f")
 	log.Do(1, "SWAPDB", "0", "1")
 	log.Do(1, "SWAPDB", "0", "1")
-	log.Do(1, fence.TrimName, "0")
+	log.Do(1, logcmd.FenceTrim, "0")
 	if n := fenceCount(log); n != 1 {
 		t.Errorf("%d records, want 1", n)
 	}
@@ -181,7 +182,7 @@ func TestFenceKeepsRecordOfLockSwappedBack(t *testing.T) {
 func TestFenceLRUModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		log, limit := enginetest.NewLog(t), 2
-		log.Do(1, fence.TrimName, "2")
+		log.Do(1, logcmd.FenceTrim, "2")
 		tokens, held := map[string]int64{}, map[string]bool{}
 		var lru []string
 		for range 60 {
@@ -204,7 +205,7 @@ func TestFenceLRUModel(t *testing.T) {
 				}
 			case "limit":
 				limit = rapid.IntRange(0, 4).Draw(t, "limit")
-				log.Do(1, fence.TrimName, strconv.Itoa(limit))
+				log.Do(1, logcmd.FenceTrim, strconv.Itoa(limit))
 			case "restore":
 				log = log.Restored()
 			}

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"coordd/commands/internal/handler"
+	"coordd/internal/logcmd"
 	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/store"
@@ -21,15 +22,12 @@ const (
 	DefaultMaxBytes  = 64 << 20
 )
 
-// LimitsName is the internal command "coordd.once-limits retention max-bytes".
-const LimitsName = "coordd.once-limits"
-
 // Command returns the internal command that sets a group's limits.
 func (l Limits) Command() []string {
-	return []string{LimitsName, strconv.FormatInt(l.Retention, 10), strconv.FormatInt(l.MaxBytes, 10)}
+	return []string{logcmd.OnceLimits, strconv.FormatInt(l.Retention, 10), strconv.FormatInt(l.MaxBytes, 10)}
 }
 
-// SetLimits is the handler of LimitsName.
+// SetLimits is the handler of logcmd.OnceLimits.
 func SetLimits(tx *store.Tx, args []string) resp.Reply {
 	db := tx.On(store.Once)
 	t := loadTotals(db)

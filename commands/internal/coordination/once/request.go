@@ -17,13 +17,6 @@ import (
 	"coordd/resp"
 )
 
-// The internal commands "coordd.once request command arg...", which runs a command unless it
-// has a record, and "coordd.refuse text", which stands in for one that its node has refused.
-const (
-	Name       = "coordd.once"
-	RefuseName = "coordd.refuse"
-)
-
 const maxSessionBytes = 128
 
 // Request identifies one write among all attempts at it.

@@ -9,6 +9,7 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -68,7 +69,7 @@ var Specs = handler.WithUsage([]core.Spec{
 		Summary: "Cancels a scheduled item.",
 	},
 	{
-		Name: PauseRepeatsName, Arity: 2, Flags: core.Write | core.Internal | core.SinceV3, Since: "coordd", Data: pauseRepeats,
+		Name: logcmd.PauseRepeats, Arity: 2, Flags: core.Write | core.Internal | core.SinceV3, Since: "coordd", Data: pauseRepeats,
 		Summary: "Pauses or resumes the repeating items of a group.",
 	},
 })

@@ -237,13 +237,11 @@ func ScheduledLists(tx *store.Tx) (lists []string) {
 	return lists
 }
 
-// PauseRepeatsName is the internal command "coordd.pause-repeats true|false". Repeating items add data
-// without any client's write, and apply cannot see a shortage. So the leader logs it.
-const PauseRepeatsName = "coordd.pause-repeats"
-
 // pausedKey exists in store.System while repeats are paused.
 const pausedKey = "repeats paused"
 
+// pauseRepeats is logged by the leader. Repeating items add data without any client's write, and apply
+// cannot see a shortage.
 func pauseRepeats(tx *store.Tx, args []string) resp.Reply {
 	if args[1] == "true" {
 		tx.On(store.System).Set(pausedKey, "")
@@ -253,5 +251,5 @@ func pauseRepeats(tx *store.Tx, args []string) resp.Reply {
 	return resp.OK
 }
 
-// RepeatsPaused reports the state that PauseRepeatsName has set.
+// RepeatsPaused reports the state that logcmd.PauseRepeats has set.
 func RepeatsPaused(tx *store.Tx) bool { return tx.On(store.System).Type(pausedKey) != store.NoneType }

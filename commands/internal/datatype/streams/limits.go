@@ -6,15 +6,14 @@ import (
 
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
 
-const setLimitsName = "coordd.stream-limits"
-
 // SetLimits returns the log command that sets a group's limits for streams.
 func SetLimits(l store.StreamLimits) []string {
-	args := []string{setLimitsName}
+	args := []string{logcmd.StreamLimits}
 	for _, limit := range []int64{l.Node.Entries, l.Node.Bytes, l.Idempotency.Seconds, l.Idempotency.PerProducer} {
 		args = append(args, strconv.FormatInt(limit, 10))
 	}

@@ -5,6 +5,7 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"
@@ -162,7 +163,7 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Removes the oldest entries of a stream.",
 	},
 	{
-		Name: setLimitsName, Arity: 5, Flags: core.Write | core.Internal | core.SinceV3, Since: "coordd", Data: setLimits,
+		Name: logcmd.StreamLimits, Arity: 5, Flags: core.Write | core.Internal | core.SinceV3, Since: "coordd", Data: setLimits,
 		Summary: "Sets a group's limits for stream nodes and idempotent producers.",
 	},
 }}
