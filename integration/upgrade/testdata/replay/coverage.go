@@ -1,21 +1,21 @@
 package main
 
 import (
-	"fmt"
-	"io"
 	"maps"
 	"slices"
+	"strings"
 
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
 
-// succeeded has the write commands and log commands, and whether each has replied without an error.
-var succeeded = map[string]bool{}
+// coverage has the write commands and log commands, and whether each has succeeded.
+type coverage map[string]bool
 
-// countCalls makes the handlers of a table fill in succeeded.
-func countCalls(table *commands.Table) {
+// watch makes the handlers of a table report to c.
+func (c coverage) watch(table *commands.Table) {
 	specs := slices.Concat(table.All(), table.Internal())
 	for _, spec := range table.All() {
 		specs = append(specs, table.Subs(spec.Name)...)
@@ -25,22 +25,21 @@ func countCalls(table *commands.Table) {
 			continue
 		}
 		name, handler := spec.Name, spec.Data
-		if _, known := succeeded[name]; !known {
-			succeeded[name] = false
+		if _, known := c[name]; !known {
+			c[name] = false
 		}
 		spec.Data = func(tx *store.Tx, args []string) resp.Reply {
 			reply := handler(tx, args)
-			succeeded[name] = succeeded[name] || !reply.IsError() || name == "coordd.refuse"
+			if !reply.IsError() || name == logcmd.Refuse {
+				c[name] = true
+			}
 			return reply
 		}
 	}
 }
 
-// printSummary prints the commands that have never succeeded.
-func printSummary(out io.Writer) {
-	for _, name := range slices.Sorted(maps.Keys(succeeded)) {
-		if !succeeded[name] {
-			fmt.Fprint(out, name, " ")
-		}
-	}
+// missed lists the commands that have never succeeded.
+func (c coverage) missed() string {
+	succeeded := func(name string) bool { return c[name] }
+	return strings.Join(slices.DeleteFunc(slices.Sorted(maps.Keys(c)), succeeded), " ")
 }

@@ -1,24 +1,23 @@
 package main
 
 import (
-	"io"
-
 	"coordd/commands"
 	"coordd/ring"
 	"coordd/store"
 )
 
-// This file builds a machine with the data commands alone. It compiles against every release.
+// machines has the data commands alone. This file compiles against every release.
+type machines struct{ table *commands.Table }
 
-var table = commands.NewTable(commands.DataGroups()...)
+func newMachines() *machines { return &machines{commands.NewTable(commands.DataGroups()...)} }
 
-func newReplica(_, _ int) *replica {
+func (m *machines) newReplica(_, _ int) *replica {
 	s := store.New(ring.SlotOf)
-	return &replica{table: table, store: s, engine: commands.NewEngine(table, s)}
+	return &replica{table: m.table, store: s, engine: commands.NewEngine(m.table, s)}
 }
+
+func (*machines) missed() string { return "" }
 
 func describeEffect(effect any) any { return effect }
 
 func runStep([]*replica, []string) bool { return false }
-
-func printSummary(io.Writer) {}

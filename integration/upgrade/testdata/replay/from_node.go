@@ -2,16 +2,21 @@ package main
 
 import "coordd/server/internal/node"
 
-// In release 0.6.0 only a node can build the whole machine. It serves one number of groups.
-var nodes = map[int]*node.Node{}
+// machines takes the whole machine from a node, since nothing else in release 0.6.0 can build it.
+type machines struct {
+	nodes map[int]*node.Node // by the number of groups
+	coverage
+}
 
-func newReplica(group, groups int) *replica {
-	if nodes[groups] == nil {
+func newMachines() *machines { return &machines{map[int]*node.Node{}, coverage{}} }
+
+func (m *machines) newReplica(group, groups int) *replica {
+	if m.nodes[groups] == nil {
 		n, err := node.NewForReplay()
 		check(err)
-		nodes[groups] = n
-		countCalls(n.TableForReplay())
+		m.nodes[groups] = n
+		m.watch(n.TableForReplay())
 	}
-	s, engine := nodes[groups].EngineForReplay(group+1, groups)
-	return &replica{table: nodes[groups].TableForReplay(), store: s, engine: engine}
+	s, engine := m.nodes[groups].EngineForReplay(group+1, groups)
+	return &replica{table: m.nodes[groups].TableForReplay(), store: s, engine: engine}
 }

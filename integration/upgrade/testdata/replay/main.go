@@ -52,18 +52,18 @@ func main() {
 	flag.Parse()
 	var logs []replayLog
 	check(gob.NewDecoder(os.Stdin).Decode(&logs))
-	out := bufio.NewWriter(os.Stdout)
+	out, machines := bufio.NewWriter(os.Stdout), newMachines()
 	for _, l := range logs {
-		replay(out, l, *feature, *restore)
+		replay(out, machines, l, *feature, *restore)
 	}
-	printSummary(out)
+	fmt.Fprint(out, machines.missed())
 	check(out.Flush())
 }
 
-func replay(out *bufio.Writer, l replayLog, feature, restore int) {
+func replay(out *bufio.Writer, machines *machines, l replayLog, feature, restore int) {
 	replicas := make([]*replica, max(1, l.Groups))
 	for group := range replicas {
-		replicas[group] = newReplica(group, len(replicas))
+		replicas[group] = machines.newReplica(group, len(replicas))
 		replicas[group].start(out)
 	}
 	lease := "0" // the last that was granted

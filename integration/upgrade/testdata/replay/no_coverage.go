@@ -1,11 +1,9 @@
 package main
 
-import (
-	"io"
+import "coordd/commands"
 
-	"coordd/commands"
-)
+type coverage struct{}
 
-func countCalls(*commands.Table) {}
+func (coverage) watch(*commands.Table) {}
 
-func printSummary(io.Writer) {}
+func (coverage) missed() string { return "" }

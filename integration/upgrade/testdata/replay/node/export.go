@@ -1,3 +1,4 @@
+// Package node gains this file in the replay of release 0.6.0.
 package node
 
 import (
