@@ -6,7 +6,6 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/logcmd"
-	"coordd/internal/renewal"
 	"coordd/internal/stall"
 	"coordd/internal/submit"
 	"coordd/resp"
