@@ -19,7 +19,7 @@ func (m *machine) Stall() *Timer         { return m.stall }
 func (m *machine) ExpiryPostponed() bool { return time.Now().Before(m.postponedUntil) }
 
 func (*machine) Heaviest(cmds [][]byte) renewal.Signature {
-	return renewal.Signature{string(cmds[0][:1]), string(cmds[0][1:])}
+	return renewal.Signature{Name: string(cmds[0][:1]), Key: string(cmds[0][1:])}
 }
 
 func (m *machine) Deferral(cmd []byte, matches func(renewal.Signature) bool) []byte {
