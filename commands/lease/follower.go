@@ -4,13 +4,12 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/logcmd"
+	"coordd/internal/state/leases"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
@@ -69,11 +68,10 @@ func (f *Follower) Effects(group int, e *commands.Effects) {
 	}
 	for _, effect := range e.Emitted {
 		switch effect := effect.(type) {
-		case ended:
+		case leases.Ended:
 			f.tell(func(index int, w *following) {
 				if index != group {
-					_, ids, _ := commands.DecodeCommand(effect.ids)
-					w.ended = append(w.ended, ids...)
+					w.ended = append(w.ended, effect.IDs()...)
 				}
 			})
 		case commands.SlotsChanged: // the leases of attachments that arrived may have ended on the way
@@ -165,11 +163,8 @@ func (f *Follower) release(ctx context.Context, g shard.Group, ids []string) boo
 		return false
 	}
 	log := submit.Of(g, submit.Marks{Renewal: f.cfg.Renewal})
-	for batch := range slices.Chunk(ids, batchLeases) {
-		var present []string
-		for _, id := range peek(e, append([]string{logcmd.LeasePresent}, batch...)...).Elems {
-			present = append(present, id.Str)
-		}
+	for batch := range slices.Chunk(ids, leases.BatchSize) {
+		present := leases.ParseIDs(peek(e, leases.PresentQuery(batch...)))
 		if len(present) == 0 {
 			continue
 		}
@@ -187,16 +182,18 @@ func (f *Follower) release(ctx context.Context, g shard.Group, ids []string) boo
 func (f *Follower) doubtAll(ctx context.Context, g shard.Group, w *following) bool {
 	for cursor := int64(0); ; {
 		ctx, cancel := context.WithTimeout(ctx, f.cfg.RequestTimeout)
-		page, err := view(ctx, g, logcmd.LeaseForeign, strconv.FormatInt(cursor, 10))
-		if cancel(); err != nil || page.IsError() {
+		page, err := view(ctx, g, leases.ForeignQuery(cursor))
+		cancel()
+		if err != nil || page.IsError() {
 			return false
 		}
+		next, ids := leases.ParseForeign(page)
 		f.mu.Lock()
-		for _, id := range page.Elems[1].Elems {
-			w.doubtful[id.Str] = struct{}{}
+		for _, id := range ids {
+			w.doubtful[id] = struct{}{}
 		}
 		f.mu.Unlock()
-		if cursor = page.Elems[0].Int; cursor == 0 {
+		if cursor = next; cursor == 0 {
 			return true
 		}
 	}
@@ -236,7 +233,7 @@ func (f *Follower) ask(ctx context.Context, home int, ids []string, w *following
 		case err != nil || owners[i].IsError():
 			w.doubtful[id] = struct{}{}
 			continue
-		case owners[i].Kind == resp.NullKind:
+		case leases.HasEnded(owners[i]):
 			w.ended = append(w.ended, id)
 		}
 		answered = true
@@ -251,7 +248,7 @@ func (f *Follower) ask(ctx context.Context, home int, ids []string, w *following
 func viewOwners(ctx context.Context, home shard.Group, ids []string) ([]resp.Reply, error) {
 	cmds := make([][]byte, len(ids))
 	for i, id := range ids {
-		cmds[i] = commands.EncodeCommand(nil, 0, []string{logcmd.LeaseOwner, id})
+		cmds[i] = commands.EncodeCommand(nil, 0, leases.OwnerQuery(id))
 	}
 	return home.View(ctx, cmds)
 }

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 
 	"coordd/commands/shard"
-	"coordd/internal/logcmd"
-	"coordd/resp"
+	"coordd/internal/state/leases"
 	"coordd/ring"
 )
 
@@ -16,34 +14,35 @@ import (
 // It is for a caller that cannot leave that to the group's Follower.
 func ReleaseEnded(ctx context.Context, c shard.Cluster, g shard.Group) error {
 	for cursor := int64(0); ; {
-		page, err := view(ctx, g, logcmd.LeaseForeign, strconv.FormatInt(cursor, 10))
+		page, err := view(ctx, g, leases.ForeignQuery(cursor))
 		if err != nil {
 			return err
 		}
 		if page.IsError() {
 			return errors.New(page.Str)
 		}
-		ids, err := selectEnded(ctx, c, page.Elems[1].Elems)
+		next, foreign := leases.ParseForeign(page)
+		ids, err := selectEnded(ctx, c, foreign)
 		if err != nil {
 			return err
 		}
-		for batch := range slices.Chunk(ids, batchLeases) {
+		for batch := range slices.Chunk(ids, leases.BatchSize) {
 			if err := release(ctx, g, batch); err != nil {
 				return err
 			}
 		}
-		if cursor = page.Elems[0].Int; cursor == 0 {
+		if cursor = next; cursor == 0 {
 			return nil
 		}
 	}
 }
 
 // selectEnded returns the leases that their home groups no longer have.
-func selectEnded(ctx context.Context, c shard.Cluster, leases []resp.Reply) (ended []string, err error) {
+func selectEnded(ctx context.Context, c shard.Cluster, foreign []string) (ended []string, err error) {
 	byHome := map[int][]string{}
-	for _, id := range leases {
-		home := c.Map().Owner(ring.SlotOf(id.Str))
-		byHome[home] = append(byHome[home], id.Str)
+	for _, id := range foreign {
+		home := c.Map().Owner(ring.SlotOf(id))
+		byHome[home] = append(byHome[home], id)
 	}
 	for home, ids := range byHome {
 		owners, err := viewOwners(ctx, c.Group(home), ids)
@@ -51,7 +50,7 @@ func selectEnded(ctx context.Context, c shard.Cluster, leases []resp.Reply) (end
 			return nil, err
 		}
 		for i, id := range ids {
-			if owners[i].Kind == resp.NullKind {
+			if leases.HasEnded(owners[i]) {
 				ended = append(ended, id)
 			}
 		}

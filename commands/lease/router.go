@@ -9,9 +9,9 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/logcmd"
 	"coordd/internal/renewal"
 	"coordd/internal/slots"
+	"coordd/internal/state/leases"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -25,13 +25,13 @@ type Router struct{ Cluster shard.Cluster }
 
 // Confirm returns an error reply unless the lease exists and the user may use it.
 func (r Router) Confirm(ctx context.Context, id string, user commands.LeaseUser) (resp.Reply, error) {
-	if !isID(id) {
-		return errID, nil
+	if invalid := leases.CheckID(id); invalid.IsError() {
+		return invalid, nil
 	}
 	ctx = renewal.UrgentRead(ctx) // the command may be a renewal
 	for {
 		m := r.Cluster.Map()
-		owner, err := view(ctx, r.Cluster.Group(m.Owner(ring.SlotOf(id))), logcmd.LeaseOwner, id)
+		owner, err := view(ctx, r.Cluster.Group(m.Owner(ring.SlotOf(id))), leases.OwnerQuery(id))
 		switch {
 		case err != nil:
 			return resp.Reply{}, err
@@ -39,14 +39,8 @@ func (r Router) Confirm(ctx context.Context, id string, user commands.LeaseUser)
 			if err := r.Cluster.AwaitMap(ctx, m); err != nil {
 				return resp.Reply{}, err
 			}
-		case owner.Kind == resp.NullKind:
-			return errNoLease(id), nil
-		case owner.IsError():
-			return owner, nil
-		case !mayUse(user, owner.Str):
-			return errNotOwner, nil
 		default:
-			return resp.OK, nil
+			return leases.CheckOwner(id, user, owner), nil
 		}
 	}
 }
@@ -57,33 +51,24 @@ func (r Router) Revoked(ctx context.Context, id string) {
 	ctx, cancel := context.WithTimeout(ctx, revokeWait)
 	defer cancel()
 	_, _ = r.everySlot(ctx, func(g shard.Group, set slots.Set) part {
-		p := viewSlots(ctx, g, set, logcmd.LeasePresent, id)
-		if len(p.reply.Elems) == 0 {
+		p := viewSlots(ctx, g, set, leases.PresentQuery(id))
+		if len(leases.ParseIDs(p.reply)) == 0 {
 			return p
 		}
 		if err := release(ctx, g, []string{id}); err != nil {
 			return part{err: err}
 		}
-		return viewSlots(ctx, g, p.covered, logcmd.LeasePresent, id) // slots may have left before the release
+		return viewSlots(ctx, g, p.covered, leases.PresentQuery(id)) // slots may have left before the release
 	})
 }
 
 // CompleteInfo replaces the attachments in a reply of LEASE INFO by those of all groups.
 func (r Router) CompleteInfo(ctx context.Context, id string, info resp.Reply) (resp.Reply, error) {
-	replies, err := r.everySlot(ctx, func(g shard.Group, set slots.Set) part { return viewSlots(ctx, g, set, logcmd.LeaseAttached, id) })
+	replies, err := r.everySlot(ctx, func(g shard.Group, set slots.Set) part { return viewSlots(ctx, g, set, leases.AttachedQuery(id)) })
 	if err != nil {
 		return resp.Reply{}, err
 	}
-	count, rows := resp.Int(0), []resp.Reply(nil)
-	for _, reply := range replies {
-		if reply.IsError() {
-			return reply, nil
-		}
-		count.Int, rows = count.Int+reply.Elems[0].Int, append(rows, reply.Elems[1].Elems...)
-	}
-	last := len(info.Elems) - 1
-	info.Elems[last-2], info.Elems[last] = count, resp.Array(rows[:min(len(rows), maxListed)]...)
-	return info, nil
+	return leases.ReplaceAttachments(info, replies), nil
 }
 
 // part is a group's answer for some slots.
@@ -120,8 +105,8 @@ func (r Router) everySlot(ctx context.Context, ask func(shard.Group, slots.Set) 
 }
 
 // viewSlots runs a read on those slots of a set that g serves.
-func viewSlots(ctx context.Context, g shard.Group, set slots.Set, args ...string) part {
-	wrapped, err := view(ctx, g, commands.InSlots(set, true, args)...)
+func viewSlots(ctx context.Context, g shard.Group, set slots.Set, args []string) part {
+	wrapped, err := view(ctx, g, commands.InSlots(set, true, args))
 	covered, reply, _ := commands.Covered(wrapped)
 	if reply.IsError() {
 		covered = set
@@ -129,7 +114,7 @@ func viewSlots(ctx context.Context, g shard.Group, set slots.Set, args ...string
 	return part{covered, reply, err}
 }
 
-func view(ctx context.Context, g shard.Group, args ...string) (resp.Reply, error) {
+func view(ctx context.Context, g shard.Group, args []string) (resp.Reply, error) {
 	replies, err := g.View(ctx, [][]byte{commands.EncodeCommand(nil, 0, args)})
 	if err != nil {
 		return resp.Reply{}, err
@@ -143,11 +128,11 @@ func release(ctx context.Context, g shard.Group, ids []string) error {
 }
 
 func releaseCommand(ids []string) [][]byte {
-	return [][]byte{commands.EncodeCommand(nil, 0, append([]string{logcmd.LeaseRelease}, ids...))}
+	return [][]byte{commands.EncodeCommand(nil, 0, leases.Release(ids))}
 }
 
 // peek reads a local replica without making sure that it is current.
-func peek(e *commands.Engine, args ...string) resp.Reply {
+func peek(e *commands.Engine, args []string) resp.Reply {
 	replies, _ := e.ViewEncoded(0, rand.Uint64(), [][]byte{commands.EncodeCommand(nil, 0, args)}) // this package's reads always decode
 	return replies[0]
 }

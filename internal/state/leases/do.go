@@ -1,4 +1,4 @@
-package lease
+package leases
 
 import (
 	"coordd/commands"
@@ -42,7 +42,8 @@ func (h *handlers) keysOfDo(args []string) (keys []int) {
 func (h *handlers) do(tx *store.Tx, args []string) resp.Reply {
 	id, inner := args[2], commands.UnderLease(args[doHead:])
 	spec, refusal := h.resolveInner(inner)
-	switch tx.Need(store.NeedsLease, id); {
+	tx.Need(store.NeedsLease, id)
+	switch {
 	case spec == nil:
 		return refusal
 	case commands.IsPickWithoutTickets(spec, inner):

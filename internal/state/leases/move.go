@@ -1,4 +1,4 @@
-package lease
+package leases
 
 import (
 	"slices"
@@ -15,10 +15,11 @@ import (
 var slotState = commands.SlotState{Name: "leases", Release: releaseSlots, Export: exportOutbox, Import: importLeases, Purge: purgeOutbox}
 
 func releaseSlots(tx *store.Tx, set *slots.Set) {
-	if !isV2(tx) {
+	if !hasDueSet(tx) {
 		return
 	}
-	leases, due := tx.On(store.Leases), dueV2(tx)
+	leases := tx.On(store.Leases)
+	due := dueSet(tx)
 	var moving []string
 	due.Range(0, due.Len(), func(id string, _ float64) bool {
 		if set.Has(tx.SlotOf(id)) {

@@ -1,7 +1,8 @@
-package lease
+package leases
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"coordd/commands"
@@ -38,6 +39,33 @@ func (h *handlers) runAs(tx *store.Tx, wrapped []string) resp.Reply {
 	return reply
 }
 
+// OwnerQuery returns the read that asks a lease's home for its user. Other groups refuse it.
+func OwnerQuery(id string) []string { return []string{logcmd.LeaseOwner, id} }
+
+// HasEnded reports whether the reply to OwnerQuery says that there is no such lease.
+func HasEnded(owner resp.Reply) bool { return owner.Kind == resp.NullKind }
+
+// CheckID returns the error for a malformed ID, or the zero Reply.
+func CheckID(id string) resp.Reply {
+	if !isID(id) {
+		return errID
+	}
+	return resp.Reply{}
+}
+
+// CheckOwner takes the reply to OwnerQuery. It returns OK if the lease exists and the user may use it.
+func CheckOwner(id string, user commands.LeaseUser, owner resp.Reply) resp.Reply {
+	switch {
+	case HasEnded(owner):
+		return errNoLease(id)
+	case owner.IsError():
+		return owner
+	case !mayUse(user, owner.Str):
+		return errNotOwner
+	}
+	return resp.OK
+}
+
 func owner(tx *store.Tx, args []string) resp.Reply {
 	if !tx.Owns(args[1]) {
 		return commands.WrongGroup()
@@ -46,6 +74,27 @@ func owner(tx *store.Tx, args []string) resp.Reply {
 		return resp.Bulk(r.user)
 	}
 	return resp.Null
+}
+
+// AttachedQuery returns the read that counts and lists a lease's attachments in one group.
+func AttachedQuery(id string) []string { return []string{logcmd.LeaseAttached, id} }
+
+// ReplaceAttachments puts the replies of all groups to AttachedQuery into a reply of LEASE INFO, in place.
+// It returns that reply, or the first error.
+func ReplaceAttachments(info resp.Reply, replies []resp.Reply) resp.Reply {
+	var count int64
+	var rows []resp.Reply
+	for _, reply := range replies {
+		if reply.IsError() {
+			return reply
+		}
+		count += reply.Elems[0].Int
+		rows = append(rows, reply.Elems[1].Elems...)
+	}
+	last := len(info.Elems) - 1
+	info.Elems[last-2] = resp.Int(count)
+	info.Elems[last] = resp.Array(rows[:min(len(rows), maxListed)]...)
+	return info
 }
 
 func attached(tx *store.Tx, args []string) resp.Reply {
@@ -76,6 +125,17 @@ func attached(tx *store.Tx, args []string) resp.Reply {
 	return resp.Array(resp.Int(int64(count)), resp.Array(rows...))
 }
 
+// PresentQuery returns the read that selects the leases with attachments or waiters in a group.
+func PresentQuery(ids ...string) []string { return append([]string{logcmd.LeasePresent}, ids...) }
+
+// ParseIDs reads the reply to PresentQuery.
+func ParseIDs(reply resp.Reply) (ids []string) {
+	for _, id := range reply.Elems {
+		ids = append(ids, id.Str)
+	}
+	return ids
+}
+
 func present(tx *store.Tx, args []string) resp.Reply {
 	var ids []resp.Reply
 	for _, id := range args[1:] {
@@ -86,6 +146,17 @@ func present(tx *store.Tx, args []string) resp.Reply {
 	return resp.Array(ids...)
 }
 
+// ForeignQuery returns the read that pages through the leases of other groups that have attachments in a
+// group. The first cursor is 0, and so is the last.
+func ForeignQuery(cursor int64) []string {
+	return []string{logcmd.LeaseForeign, strconv.FormatInt(cursor, 10)}
+}
+
+// ParseForeign reads a successful reply to ForeignQuery.
+func ParseForeign(page resp.Reply) (next int64, ids []string) {
+	return page.Elems[0].Int, ParseIDs(page.Elems[1])
+}
+
 func foreign(tx *store.Tx, args []string) resp.Reply {
 	const page = 4096
 	cursor, _ := commands.ParseInt(args[1])
@@ -93,6 +164,9 @@ func foreign(tx *store.Tx, args []string) resp.Reply {
 	next := tx.Attachments().ScanForeign(uint64(cursor), page, func(id string) { ids = append(ids, resp.Bulk(id)) })
 	return resp.Array(resp.Int(int64(next)), resp.Array(ids...))
 }
+
+// Release returns the log command that ends a group's attachments to leases that have ended at home.
+func Release(ids []string) []string { return append([]string{logcmd.LeaseRelease}, ids...) }
 
 func (h *handlers) releaseEnded(tx *store.Tx, args []string) resp.Reply {
 	for ids := range slices.Chunk(args[1:], store.WarmAtOnce) {

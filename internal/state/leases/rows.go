@@ -1,4 +1,4 @@
-package lease
+package leases
 
 import (
 	"strconv"
@@ -179,7 +179,7 @@ func describe(tx *store.Tx, id string, r record) []resp.Reply {
 	}
 }
 
-// info ends with the attachments in this group, to which Router.CompleteInfo adds the others.
+// info ends with the attachments in this group, to which ReplaceAttachments adds the others.
 func (h *handlers) info(tx *store.Tx, args []string) resp.Reply {
 	r, refusal := h.lookUp(tx, args[2], maySee)
 	if refusal.IsError() {

@@ -1,17 +1,19 @@
-package lease
+package leases
 
 import "coordd/store"
 
-func isV2(tx *store.Tx) bool { return tx.FeatureVersion() < store.FeatureV3 }
+// hasDueSet reports whether deadlines are in one sorted set, as they are up to feature version 2.
+func hasDueSet(tx *store.Tx) bool { return tx.FeatureVersion() < store.FeatureV3 }
 
-// dueV2 returns the deadlines of feature version 2, or nil after upgrade.
-func dueV2(tx *store.Tx) *store.ZSet {
+// dueSet returns that set, or nil after upgrade.
+func dueSet(tx *store.Tx) *store.ZSet {
 	due, _ := tx.On(store.Leases).ZSet(dueKey)
 	return due
 }
 
-func firstDueV2(tx *store.Tx) []string {
-	due, ids := dueV2(tx), make([]string, 0, store.WarmAtOnce)
+func firstInDueSet(tx *store.Tx) []string {
+	due := dueSet(tx)
+	ids := make([]string, 0, store.WarmAtOnce)
 	due.Range(0, min(due.Len(), store.WarmAtOnce), func(id string, at float64) bool {
 		if int64(at) > tx.LeaseTime() {
 			return false
@@ -24,8 +26,8 @@ func firstDueV2(tx *store.Tx) []string {
 
 // upgrade moves the deadlines to the records, in the first entry of feature version 3.
 func upgrade(tx *store.Tx) {
-	due := dueV2(tx)
-	if due == nil || isV2(tx) {
+	due := dueSet(tx)
+	if due == nil || hasDueSet(tx) {
 		return
 	}
 	ids, times := make([]string, 0, due.Len()), make([]int64, 0, due.Len())
