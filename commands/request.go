@@ -10,7 +10,7 @@ import (
 )
 
 // The internal commands "coordd.usage algorithm n (db key idle freq)... command arg..." and
-// "coordd.notouch command arg...", which package evict applies.
+// "coordd.notouch command arg...", which package internal/state/eviction applies.
 const (
 	UsageName   = logcmd.Usage
 	NoTouchName = logcmd.NoTouch

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/state/eviction"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
@@ -42,7 +43,7 @@ type Config struct {
 }
 
 // ScriptSource returns the source of a stored script or of a function's library.
-type ScriptSource func(tx *store.Tx, name string, function bool) (source string, ok bool)
+type ScriptSource = eviction.ScriptSource
 
 const (
 	roundInterval = 2 * time.Millisecond
@@ -259,7 +260,7 @@ func (e *Evictor) evictBatch(ctx context.Context, groups []*group) error {
 	rounds := make([]uint64, len(groups))
 	err := eachGroup(groups, func(i int, g *group) error {
 		_, err := g.Log.ReadIndex(ctx)
-		g.Engine.Inspect(0, func(tx *store.Tx) { rounds[i] = roundOf(tx) })
+		g.Engine.Inspect(0, func(tx *store.Tx) { rounds[i] = eviction.Round(tx) })
 		return err
 	})
 	s := e.settings.Load()

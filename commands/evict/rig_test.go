@@ -11,6 +11,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/testnode"
 	"coordd/internal/logcmd"
+	"coordd/internal/state/eviction"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -84,7 +85,7 @@ func (r *rig) want(want int64, command string) {
 // eviction returns the command that evicts keys in the current round.
 func (r *rig) eviction(scope string, keys ...string) (command string) {
 	r.Logs[0].Replicas[0].Inspect(0, func(tx *store.Tx) {
-		command = fmt.Sprintf("%s %d %s 0 %s", logcmd.Evict, roundOf(tx), scope, strings.Join(keys, " 0 "))
+		command = fmt.Sprintf("%s %d %s 0 %s", logcmd.Evict, eviction.Round(tx), scope, strings.Join(keys, " 0 "))
 	})
 	return command
 }
