@@ -13,6 +13,7 @@ import (
 	"coordd/commands/lease"
 	"coordd/internal/resputil"
 	"coordd/internal/slots"
+	"coordd/internal/state/migration"
 	"coordd/ring"
 	"coordd/store"
 )
@@ -126,7 +127,7 @@ func TestWorkInThePauseDoesNotGrow(t *testing.T) {
 			steps        int
 			source, dest uint64
 		)
-		w.once(stepRelease, func() error {
+		w.once(migration.StepRelease, func() error {
 			steps, source, dest = len(w.b.steps), changed(w.a), changed(w.b)
 			return nil
 		})
@@ -155,7 +156,7 @@ func TestLeasesAndHistorySurviveEveryStep(t *testing.T) {
 		"upgrade destination": func(w *world) error { w.b.upgrade(); return nil },
 	}
 	for name, event := range events {
-		for _, step := range []string{stepBeginIn, stepLoad, stepRelease, stepActivate, stepPurge} {
+		for _, step := range []string{migration.StepBeginIn, migration.StepLoad, migration.StepRelease, migration.StepActivate, migration.StepPurge} {
 			t.Run(name+" before "+step, func(t *testing.T) {
 				w := newWorld(t)
 				if strings.HasPrefix(name, "upgrade") {
@@ -188,7 +189,7 @@ func TestChangesOfAttachmentsDuringTheCopy(t *testing.T) {
 	w.a.expect("LEASE DO "+extra+" SADD {m}set gone "+l.ids[1], ":1")
 	w.a.expect("LEASE DO "+extra+" SET "+l.ids[2]+" v", "+OK")
 	w.a.call(1, "LEASE", "DO", l.ids[3], "SET", "flushed", "v")
-	w.once(stepRelease, func() error {
+	w.once(migration.StepRelease, func() error {
 		w.now += 300
 		for _, id := range l.ids {
 			w.a.expect("LEASE RENEW "+id, fmt.Sprint(":", leaseTTL))
@@ -197,7 +198,7 @@ func TestChangesOfAttachmentsDuringTheCopy(t *testing.T) {
 		w.a.expect("LEASE DO "+l.ids[2]+" SET "+l.ids[2]+" v", "+OK")
 		w.a.expect("LEASE REVOKE "+extra, "+OK")
 		w.a.call(1, commands.InSlots(slots.All(), false, []string{"FLUSHDB"})...)
-		w.once(stepActivate, func() error { w.now += 200; return nil })
+		w.once(migration.StepActivate, func() error { w.now += 200; return nil })
 		return nil
 	})
 	w.move(w.a, w.b, mostSlots)
@@ -211,7 +212,7 @@ func TestReleasedLeasesDoNotExpire(t *testing.T) {
 	w := newWorld(t)
 	l := w.a.fill(140)
 	w.a.checkpoint()
-	w.once(stepActivate, func() error {
+	w.once(migration.StepActivate, func() error {
 		w.a.checkpoint()
 		w.now += 2 * leaseTTL
 		w.a.call(0, "PING")
@@ -235,12 +236,12 @@ func TestUnfinishedMoveLeavesLeasesAtTheSource(t *testing.T) {
 		step string
 		end  func(w *world, m *Move)
 	}{
-		"abort": {stepRelease, func(w *world, m *Move) { w.must(m.Abort(w.t.Context())) }},
-		"recovery": {stepActivate, func(w *world, _ *Move) {
+		"abort": {migration.StepRelease, func(w *world, m *Move) { w.must(m.Abort(w.t.Context())) }},
+		"recovery": {migration.StepActivate, func(w *world, _ *Move) {
 			w.now += 3000
 			reset(w)
 		}},
-		"backup": {stepRelease, func(w *world, _ *Move) {
+		"backup": {migration.StepRelease, func(w *world, _ *Move) {
 			var backup bytes.Buffer
 			view := w.b.engine.Freeze()
 			view.DropMoving()

@@ -12,6 +12,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/slots"
+	"coordd/internal/state/migration"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -142,7 +143,7 @@ var errCrash = errors.New("the driver crashed")
 
 func (m *model) disturb(g *group, step string) error {
 	m.traffic(4)
-	if step == stepRelease {
+	if step == migration.StepRelease {
 		m.traffic(40)
 	}
 	g.apply(g.steps[len(g.steps)-1], g.steps[m.rng.IntN(len(g.steps))])

@@ -2,14 +2,13 @@ package move
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 
 	"coordd/commands"
 	"coordd/internal/logcmd"
 	"coordd/internal/slots"
+	"coordd/internal/state/migration"
 	"coordd/resp"
 )
 
@@ -37,16 +36,16 @@ type Move struct {
 
 // Init makes a group refuse all slots but set, unless it is restricted already.
 func Init(ctx context.Context, g Log, set slots.Set) error {
-	return propose(ctx, g, (&request{Slots: set}).command(stepInit, ""))
+	return propose(ctx, g, (&migration.Request{Slots: set}).Encode(migration.StepInit, ""))
 }
 
 // StateOf reads a group's state linearizably.
 func StateOf(ctx context.Context, g Log) (s State, err error) {
 	reply, err := view(ctx, g, logcmd.MoveState)
-	if err == nil {
-		err = json.Unmarshal([]byte(reply.Str), &s)
+	if err != nil {
+		return s, err
 	}
-	return s, err
+	return migration.ParseState(reply)
 }
 
 // CountKeys counts the keys that a group serves in some slots, in all databases.
@@ -56,17 +55,17 @@ func CountKeys(ctx context.Context, g Log, set slots.Set) (int, error) {
 		return 0, err
 	}
 	_, count, _ := commands.Covered(reply)
-	return int(count.Int), refusal(count)
+	return int(count.Int), migration.ErrorOf(count)
 }
 
 // Abort ends a move and drops what was copied, or returns ErrReleased. It may run beside
 // Transfer, on any node.
 func (m *Move) Abort(ctx context.Context) error {
-	r := request{position: position{ID: m.ID}, Slots: m.Slots}
-	if err := propose(ctx, m.Source, r.command(stepAbortOut, "")); err != nil {
+	r := migration.Request{Position: migration.Position{ID: m.ID}, Slots: m.Slots}
+	if err := propose(ctx, m.Source, r.Encode(migration.StepAbortOut, "")); err != nil {
 		return err
 	}
-	if err := propose(ctx, m.Dest, r.command(stepAbortIn, "")); !errors.Is(err, errStale) {
+	if err := propose(ctx, m.Dest, r.Encode(migration.StepAbortIn, "")); !errors.Is(err, migration.ErrStale) {
 		return err
 	}
 	return nil
@@ -79,11 +78,11 @@ func (m *Move) Purge(ctx context.Context) error {
 		return err
 	}
 	if dest.In.ID < m.ID || dest.In.ID == m.ID && dest.In.Phase != Done {
-		return errOrder
+		return migration.ErrOrder
 	}
-	r := request{position: position{ID: m.ID}}
+	r := migration.Request{Position: migration.Position{ID: m.ID}}
 	for {
-		if err := propose(ctx, m.Source, r.command(stepPurge, "")); !errors.Is(err, errMore) {
+		if err := propose(ctx, m.Source, r.Encode(migration.StepPurge, "")); !errors.Is(err, migration.ErrMore) {
 			return err
 		}
 	}
@@ -94,7 +93,7 @@ func view(ctx context.Context, g Log, args ...string) (resp.Reply, error) {
 	if err != nil {
 		return resp.Reply{}, err
 	}
-	return replies[0], refusal(replies[0])
+	return replies[0], migration.ErrorOf(replies[0])
 }
 
 // propose returns the first refusal.
@@ -109,22 +108,8 @@ func propose(ctx context.Context, g Log, cmds ...[]byte) error {
 			return fmt.Errorf("reply to a step of a move: %w", err)
 		}
 		if reply.IsError() {
-			return refusal(reply)
+			return migration.ErrorOf(reply)
 		}
 	}
 	return nil
-}
-
-// refusal turns an error reply back into an error.
-func refusal(reply resp.Reply) error {
-	if !reply.IsError() {
-		return nil
-	}
-	text := strings.TrimPrefix(reply.Str, "ERR ")
-	for _, known := range []error{ErrAborted, ErrReleased, errStale, errMore, errHeld} {
-		if text == known.Error() {
-			return known
-		}
-	}
-	return errors.New(text)
 }

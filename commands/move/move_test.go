@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/slots"
+	"coordd/internal/state/migration"
 	"coordd/store"
 )
 
@@ -80,7 +81,7 @@ func TestMovingKeysAreInvisible(t *testing.T) {
 			}
 		})
 	}
-	w.once(stepActivate, func() error {
+	w.once(migration.StepActivate, func() error {
 		w.now += 200
 		for _, g := range []*group{w.a, w.b} {
 			if got := g.everywhere("DBSIZE") + g.everywhere("KEYS", "*") + g.everywhere("RANDOMKEY"); !strings.HasPrefix(got, ":0*0") || strings.Contains(got, "{m}") {
@@ -119,10 +120,10 @@ func TestOnlyChangesAreSentDuringThePause(t *testing.T) {
 	w.a.expectArgs(":1", "HSET", "{m}h", "large", strings.Repeat("x", 2*maxPayload))
 	var paused int
 	w.before = func(g *group, step string) error {
-		if step == stepPart {
+		if step == migration.StepPart {
 			g.checkpoint()
 		}
-		if step == stepRelease {
+		if step == migration.StepRelease {
 			for _, template := range templates {
 				w.a.repeat(1, strings.ReplaceAll(template, "#", "4001"))
 			}
@@ -183,7 +184,7 @@ func TestScriptsAndFunctions(t *testing.T) {
 	}
 	load(w.a, "early")
 	loaded := strings.Fields(w.a.everywhere("SCRIPT", "LOAD", "return 2"))[1]
-	w.once(stepActivate, func() error { load(w.a, "late"); return errCrash })
+	w.once(migration.StepActivate, func() error { load(w.a, "late"); return errCrash })
 	m := w.plan(w.a, w.b, moving)
 	if err := m.Transfer(t.Context()); !errors.Is(err, errCrash) {
 		t.Fatal(err)
@@ -211,11 +212,11 @@ func TestDeadlinesKeepTheirTimeLeft(t *testing.T) {
 		w.a.call(0, "CL.THROTTLE", "{m}limit", "9", "1", "60", "5")
 		stall := func() error { w.now += 10_000; return nil }
 		m := w.plan(w.a, w.b, moving)
-		w.once(stepActivate, func() error { return errors.Join(stall(), errCrash) })
+		w.once(migration.StepActivate, func() error { return errors.Join(stall(), errCrash) })
 		if err := m.Transfer(t.Context()); !errors.Is(err, errCrash) {
 			t.Fatal(err)
 		}
-		w.once(stepActivate, stall)
+		w.once(migration.StepActivate, stall)
 		w.must(m.Transfer(t.Context()))
 		w.b.expect("PTTL {m}lock", ":2000")
 		if left := w.b.call(0, "PTTL", "{m}").Int; left < 40_000 || left > 50_000 || skew == 0 && left != 40_000 {
@@ -230,7 +231,7 @@ func TestDeadlinesKeepTheirTimeLeft(t *testing.T) {
 func TestPauseCountsAgainstLocksAtFeatureVersion2(t *testing.T) {
 	w := newWorldAt(t, store.FeatureV2)
 	w.a.expect("LOCK {m} me 2000", ":1")
-	w.once(stepActivate, func() error { w.now += 10_000; return nil })
+	w.once(migration.StepActivate, func() error { w.now += 10_000; return nil })
 	w.move(w.a, w.b, moving)
 	w.b.expect("PTTL {m}", ":1500")
 }
@@ -247,7 +248,7 @@ func TestMoveShortensNoLock(t *testing.T) {
 			w := newWorld(t)
 			w.move(w.a, w.b, slots.Range(0, 7999))
 			w.b.engine.AdjustClocks(0, c.sourceAhead-w.b.ahead)
-			w.once(stepRelease, func() error {
+			w.once(migration.StepRelease, func() error {
 				w.now += c.sourceOutage
 				w.b.engine.AdjustClocks(c.sourceOutage, c.sourceAhead-w.b.ahead)
 				w.a.ahead += c.destJump
@@ -268,7 +269,7 @@ func TestMoveShortensNoLock(t *testing.T) {
 func TestAbort(t *testing.T) {
 	w := newWorld(t)
 	w.a.expect("SET {m} 1", "+OK")
-	for _, step := range []string{stepBeginIn, stepBeginOut, stepLoad, stepRelease} {
+	for _, step := range []string{migration.StepBeginIn, migration.StepBeginOut, migration.StepLoad, migration.StepRelease} {
 		m := w.plan(w.a, w.b, moving)
 		w.once(step, func() error { return m.Abort(t.Context()) })
 		if err := m.Transfer(t.Context()); !errors.Is(err, ErrAborted) {
@@ -278,7 +279,7 @@ func TestAbort(t *testing.T) {
 		w.b.expect("GET {m}", refused)
 	}
 	m := w.plan(w.a, w.b, moving)
-	w.once(stepActivate, func() error {
+	w.once(migration.StepActivate, func() error {
 		if err := m.Abort(t.Context()); !errors.Is(err, ErrReleased) {
 			t.Errorf("Abort after the release: %v", err)
 		}
@@ -292,7 +293,7 @@ func TestAbort(t *testing.T) {
 }
 
 func TestNewAttemptFencesTheOld(t *testing.T) {
-	for _, step := range []string{stepBeginIn, stepBeginOut, stepLoad, stepRelease, stepActivate} {
+	for _, step := range []string{migration.StepBeginIn, migration.StepBeginOut, migration.StepLoad, migration.StepRelease, migration.StepActivate} {
 		w := newWorld(t)
 		w.a.expect("SET {m} 1", "+OK")
 		m := w.plan(w.a, w.b, moving)
@@ -301,7 +302,7 @@ func TestNewAttemptFencesTheOld(t *testing.T) {
 			w.b.expect("INCR {m}", ":2")
 			return nil
 		})
-		if err := m.Transfer(t.Context()); !errors.Is(err, errStale) {
+		if err := m.Transfer(t.Context()); !errors.Is(err, migration.ErrStale) {
 			t.Errorf("replaced before %s: %v", step, err)
 		}
 		w.b.expect("GET {m}", "$1 2")
@@ -335,7 +336,7 @@ func TestReset(t *testing.T) {
 		w.a.expect("RESERVE {m} w PX 100", "*3")
 		kept := slots.All()
 		if reclaim {
-			w.once(stepActivate, func() error { return errCrash })
+			w.once(migration.StepActivate, func() error { return errCrash })
 		} else {
 			kept = kept.Minus(moving)
 		}

@@ -1,107 +1,49 @@
 package move
 
 import (
-	"encoding/json"
-	"errors"
-
+	"coordd/commands"
 	"coordd/internal/slots"
+	"coordd/internal/state/migration"
 	"coordd/store"
 )
 
+// This file re-exports the public names of the replicated side.
+
 var (
 	// ErrAborted means that the slots stay with the source.
-	ErrAborted = errors.New("the move was aborted")
+	ErrAborted = migration.ErrAborted
 	// ErrReleased means that it is too late to abort.
-	ErrReleased = errors.New("the slots are already released")
-
-	errStale        = errors.New("a newer move or attempt has started")
-	errBusy         = errors.New("another move is in progress")
-	errUnrestricted = errors.New("the group has not recorded its slots")
-	errOwner        = errors.New("the source must serve all slots of a move, and the destination none")
-	errHeld         = errors.New("a transaction holds keys in the source")
-	errOrder        = errors.New("an earlier step of the move is missing")
+	ErrReleased = migration.ErrReleased
 )
 
 // Phase is how far a group has come with a move.
-type Phase string
+type Phase = migration.Phase
 
 // The phases. A destination is Done once it serves the slots, and a source once it has purged them.
 const (
-	Copying  Phase = "copying"
-	Released Phase = "released" // only at the source
-	Done     Phase = "done"
-	Aborted  Phase = "aborted"
+	Copying  = migration.Copying
+	Released = migration.Released // only at the source
+	Done     = migration.Done
+	Aborted  = migration.Aborted
 )
 
 // Record is a group's latest move in one direction, or the zero value.
-type Record struct {
-	ID, Attempt uint64
-	Slots       slots.Set
-	Phase       Phase
-	// Release is the log index at which the source released the slots.
-	Release uint64
-}
-
-func (r *Record) running() bool { return r.Phase == Copying || r.Phase == Released }
+type Record = migration.Record
 
 // State is what a group knows about its slots.
-type State struct {
-	Restricted bool // by Init; otherwise it accepts any key
-	Served     slots.Set
-	In, Out    Record
-}
+type State = migration.State
 
-// Keys in store.System.
-const (
-	inKey    = "move.in"    // Record
-	outKey   = "move.out"   // Record
-	loadKey  = "move.load"  // position of the next command of the incoming move
-	partsKey = "move.parts" // list: the parts of a payload that is too large for one command
-	purgeKey = "move.purge" // purgeProgress
-)
+// Claim is a set of slots whose data a group holds.
+type Claim = migration.Claim
 
-// position places a command in the sequence that the destination receives.
-type position struct{ ID, Attempt, Seq uint64 }
+// Commands returns the internal commands of a move. table returns the table that they become part of.
+func Commands(table func() *commands.Table) commands.Group { return migration.Commands(table) }
 
-type purgeProgress struct {
-	Finished []string // names of SlotStates
-	Cursor   uint64
-}
+// Reset returns the log command that makes a restored or recovered group serve exactly set.
+func Reset(set slots.Set) []byte { return migration.Reset(set) }
 
-func get[T any](tx *store.Tx, key string) (v T) {
-	if text, ok, _ := tx.On(store.System).Get(key); ok {
-		if err := json.Unmarshal([]byte(text), &v); err != nil {
-			panic("move: corrupt " + key + ": " + err.Error())
-		}
-	}
-	return v
-}
-
-func put(tx *store.Tx, key string, v any) { tx.On(store.System).Set(key, marshal(v)) }
-
-func remove(tx *store.Tx, keys ...string) {
-	for _, key := range keys {
-		tx.On(store.System).Delete(key)
-	}
-}
-
-func marshal(v any) string {
-	text, _ := json.Marshal(v) // cannot fail for this package's types
-	return string(text)
-}
-
-func stateOf(tx *store.Tx) State {
-	s := State{In: get[Record](tx, inKey), Out: get[Record](tx, outKey)}
-	if served, restricted := tx.Slots(); restricted {
-		s.Restricted, s.Served = true, *served
-	}
-	return s
-}
+// Claims returns what a group serves and what it has released but not purged, or nil if it is unrestricted.
+func Claims(tx *store.Tx) []Claim { return migration.Claims(tx) }
 
 // Unpurged returns the released slots that a group still holds completely.
-func Unpurged(tx *store.Tx) slots.Set {
-	if out := get[Record](tx, outKey); out.Phase == Released && tx.On(store.System).Type(purgeKey) == store.NoneType {
-		return out.Slots
-	}
-	return slots.Set{}
-}
+func Unpurged(tx *store.Tx) slots.Set { return migration.Unpurged(tx) }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 
+	"coordd/internal/state/migration"
 	"coordd/ring"
 	"coordd/store"
 )
@@ -33,7 +34,7 @@ func (m *Move) Transfer(ctx context.Context) error {
 	case m.Source.Engine() == nil:
 		return errNoReplica
 	}
-	a := attempt{Move: m, at: position{ID: m.ID, Attempt: 1}, exporter: store.NewSlotExporter(m.Slots), batchSize: 1}
+	a := attempt{Move: m, at: migration.Position{ID: m.ID, Attempt: 1}, exporter: store.NewSlotExporter(m.Slots), batchSize: 1}
 	if dest.In.ID == m.ID {
 		a.at.Attempt += dest.In.Attempt
 	}
@@ -46,7 +47,7 @@ func (m *Move) Transfer(ctx context.Context) error {
 // attempt is one call of Transfer.
 type attempt struct {
 	*Move
-	at       position // of the next command for the destination
+	at       migration.Position // of the next command for the destination
 	exporter *store.SlotExporter
 
 	batch      [][]byte
@@ -56,17 +57,17 @@ type attempt struct {
 }
 
 func (a *attempt) run(ctx context.Context) error {
-	r := request{position: a.at, Slots: a.Slots, From: a.From, To: a.To}
-	if err := propose(ctx, a.Dest, r.command(stepBeginIn, "")); err != nil {
+	r := migration.Request{Position: a.at, Slots: a.Slots, From: a.From, To: a.To}
+	if err := propose(ctx, a.Dest, r.Encode(migration.StepBeginIn, "")); err != nil {
 		return err
 	}
-	if err := propose(ctx, a.Source, r.command(stepBeginOut, "")); err != nil {
+	if err := propose(ctx, a.Source, r.Encode(migration.StepBeginOut, "")); err != nil {
 		return err
 	}
 	if err := a.catchUp(ctx); err != nil {
 		return err
 	}
-	if err := a.release(ctx, r.command(stepRelease, "")); err != nil {
+	if err := a.release(ctx, r.Encode(migration.StepRelease, "")); err != nil {
 		return err
 	}
 	return a.finish(ctx)
@@ -74,7 +75,7 @@ func (a *attempt) run(ctx context.Context) error {
 
 // release waits for transactions across groups if there are any, so that holds never move.
 func (a *attempt) release(ctx context.Context, step []byte) error {
-	if err := propose(ctx, a.Source, step); !errors.Is(err, errHeld) || a.AwaitHolds == nil {
+	if err := propose(ctx, a.Source, step); !errors.Is(err, migration.ErrHeld) || a.AwaitHolds == nil {
 		return err
 	}
 	leave, err := a.AwaitHolds()
@@ -123,12 +124,11 @@ func (a *attempt) finish(ctx context.Context) error {
 	if engine == nil {
 		return errNoReplica
 	}
-	hooks := engine.SlotStates()
-	hidden := exportHidden(f.View(ring.SlotOf), hooks, &a.Slots).encode(hooks)
+	hidden := migration.ExportHidden(f.View(ring.SlotOf), engine.SlotStates(), &a.Slots)
 	if err := a.export(ctx, f); err != nil {
 		return err
 	}
-	if err := a.send(ctx, stepActivate, request{From: a.From, To: a.To, Release: out.Release}, hidden); err != nil {
+	if err := a.send(ctx, migration.StepActivate, migration.Request{From: a.From, To: a.To, Release: out.Release}, hidden); err != nil {
 		return err
 	}
 	return a.flush(ctx)
@@ -142,14 +142,14 @@ func (a *attempt) freeze(ctx context.Context, released bool) (*store.Frozen, *Re
 			return nil, nil, errNoReplica
 		}
 		f := engine.Freeze()
-		out := get[Record](f.View(ring.SlotOf), outKey)
+		out := migration.Outgoing(f.View(ring.SlotOf))
 		switch {
 		case out.ID == a.ID && out.Phase == Aborted:
 			return nil, nil, ErrAborted
 		case out.ID == a.ID && out.Attempt == a.at.Attempt && (out.Phase == Released || out.Phase == Copying && !released):
 			return f, &out, nil
 		case current:
-			return nil, nil, errStale
+			return nil, nil, migration.ErrStale
 		}
 		if _, err := a.Source.ReadIndex(ctx); err != nil {
 			return nil, nil, err
@@ -159,19 +159,19 @@ func (a *attempt) freeze(ctx context.Context, released bool) (*store.Frozen, *Re
 
 func (a *attempt) export(ctx context.Context, f *store.Frozen) error {
 	defer f.Release()
-	return a.exporter.Export(f, func(chunk []byte) error { return a.send(ctx, stepLoad, request{}, chunk) })
+	return a.exporter.Export(f, func(chunk []byte) error { return a.send(ctx, migration.StepLoad, migration.Request{}, chunk) })
 }
 
 // send queues a command for the destination, in parts if its payload is large.
-func (a *attempt) send(ctx context.Context, step string, r request, payload []byte) error {
+func (a *attempt) send(ctx context.Context, step string, r migration.Request, payload []byte) error {
 	for len(payload) > 0 {
 		name, n := step, len(payload)
 		if n > maxPayload {
-			name, n = stepPart, maxPayload
+			name, n = migration.StepPart, maxPayload
 		}
-		r.position = a.at
+		r.Position = a.at
 		a.at.Seq++
-		a.batch, a.batchBytes = append(a.batch, r.command(name, string(payload[:n]))), a.batchBytes+n
+		a.batch, a.batchBytes = append(a.batch, r.Encode(name, string(payload[:n]))), a.batchBytes+n
 		payload = payload[n:]
 		if len(a.batch) >= a.batchSize || a.batchBytes >= maxProposal {
 			if err := a.flush(ctx); err != nil {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"coordd/internal/slots"
+	"coordd/internal/state/migration"
 )
 
 func TestDeadlinesWhileIndexesMerge(t *testing.T) {
@@ -33,9 +34,9 @@ func TestTransferOutpacesWriters(t *testing.T) {
 	var paused int
 	w.before = func(_ *group, step string) error {
 		switch step {
-		case stepLoad:
+		case migration.StepLoad:
 			w.a.repeat(1200, "RPUSH {m} #") // more than a chunk
-		case stepRelease:
+		case migration.StepRelease:
 			paused = len(w.b.steps)
 		}
 		return nil
@@ -51,14 +52,14 @@ func TestInvalidMoves(t *testing.T) {
 		want error
 		plan func(w *world) *Move
 	}{
-		{errUnrestricted, func(w *world) *Move { return w.plan(w.a, w.group(0), moving) }},
-		{errOwner, func(w *world) *Move { return w.plan(w.b, w.a, moving) }},
-		{errOwner, func(w *world) *Move { return w.plan(w.b, w.b, moving) }},
-		{errBusy, func(w *world) *Move {
+		{migration.ErrUnrestricted, func(w *world) *Move { return w.plan(w.a, w.group(0), moving) }},
+		{migration.ErrOwner, func(w *world) *Move { return w.plan(w.b, w.a, moving) }},
+		{migration.ErrOwner, func(w *world) *Move { return w.plan(w.b, w.b, moving) }},
+		{migration.ErrBusy, func(w *world) *Move {
 			w.must(w.plan(w.a, w.b, moving).Transfer(t.Context()))
 			return w.plan(w.b, w.a, moving)
 		}},
-		{errBusy, func(w *world) *Move {
+		{migration.ErrBusy, func(w *world) *Move {
 			w.must(w.plan(w.a, w.b, moving).Transfer(t.Context()))
 			return w.plan(w.a, w.b, slots.Range(0, 1))
 		}},
@@ -73,8 +74,8 @@ func TestDamagedChunkEndsTheAttempt(t *testing.T) {
 	w := newWorld(t)
 	w.a.expect("SET {m} 1", "+OK")
 	m := w.plan(w.a, w.b, moving)
-	w.once(stepLoad, func() error {
-		w.b.apply((&request{position: position{ID: m.ID, Attempt: 1}}).command(stepLoad, "\x05\x00"))
+	w.once(migration.StepLoad, func() error {
+		w.b.apply((&migration.Request{Position: migration.Position{ID: m.ID, Attempt: 1}}).Encode(migration.StepLoad, "\x05\x00"))
 		return nil
 	})
 	if m.Transfer(t.Context()) == nil {

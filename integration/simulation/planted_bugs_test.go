@@ -45,8 +45,8 @@ var plantedBugs = []plantedBug{
 	}},
 	// A slot move leaves out the last changes before the switch.
 	{"move-loses-writes", byHistories("groups=2 workloads=keys,across-groups actions=reshard,slow-link"), []build.Edit{
-		{File: "commands/move/transfer.go", Old: ".encode(hooks)\n\tif err := a.export(ctx, f); err != nil {\n",
-			New: ".encode(hooks)\nif PLANTED { f.Release() } else if err := a.export(ctx, f); err != nil {\n"},
+		{File: "commands/move/transfer.go", Old: "&a.Slots)\n\tif err := a.export(ctx, f); err != nil {\n",
+			New: "&a.Slots)\nif PLANTED { f.Release() } else if err := a.export(ctx, f); err != nil {\n"},
 	}},
 	// A replica expires keys by its own clock.
 	{"local-expiry", byHistories("groups=1 workloads=deadlines actions=kill,pause"), []build.Edit{

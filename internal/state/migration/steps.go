@@ -1,7 +1,6 @@
-package move
+package migration
 
 import (
-	"encoding/json"
 	"errors"
 	"io"
 	"slices"
@@ -13,32 +12,6 @@ import (
 	"coordd/resp"
 	"coordd/store"
 )
-
-const (
-	stepInit     = "init"
-	stepReset    = "reset"
-	stepBeginIn  = "begin-in"
-	stepBeginOut = "begin-out"
-	stepPart     = "part"
-	stepLoad     = "load"
-	stepRelease  = "release"
-	stepActivate = "activate"
-	stepAbortIn  = "abort-in"
-	stepAbortOut = "abort-out"
-	stepPurge    = "purge"
-)
-
-// request holds the arguments of a step, as JSON.
-type request struct {
-	position
-	Slots    slots.Set `json:",omitzero"`
-	From, To int       `json:",omitzero"`
-	Release  uint64    `json:",omitzero"`
-}
-
-func (r *request) command(step, payload string) []byte {
-	return commands.EncodeCommand(nil, 0, []string{logcmd.Move, step, marshal(r), payload})
-}
 
 // Commands returns the internal commands of this package. table returns the table that they
 // become part of.
@@ -67,46 +40,40 @@ func countKeys(tx *store.Tx, _ []string) resp.Reply {
 
 // step is a command that is being applied.
 type step struct {
-	request
+	Request
 	tx    *store.Tx
 	hooks []commands.SlotState
 }
 
-// errMore is the reply to a purge step that was not the last.
-var errMore = errors.New("there is more to purge")
-
 func applyStep(tx *store.Tx, hooks []commands.SlotState, args []string) resp.Reply {
-	s := step{tx: tx, hooks: hooks}
-	err := json.Unmarshal([]byte(args[2]), &s.request)
-	if err == nil {
-		err = s.run(args[1], args[3])
-	}
+	request, name, payload, err := decodeRequest(args)
 	if err != nil {
-		return resp.Error("ERR " + err.Error())
+		return replyTo(err)
 	}
-	return resp.OK
+	s := step{Request: request, tx: tx, hooks: hooks}
+	return replyTo(s.run(name, payload))
 }
 
 func (s *step) run(name, payload string) error {
 	switch name {
-	case stepInit:
+	case StepInit:
 		s.restrict()
 		return nil
 	case stepReset:
 		return s.reset()
-	case stepBeginIn:
+	case StepBeginIn:
 		return s.beginIn()
-	case stepBeginOut:
+	case StepBeginOut:
 		return s.beginOut()
-	case stepPart, stepLoad, stepActivate:
+	case StepPart, StepLoad, StepActivate:
 		return s.receive(name, payload)
-	case stepRelease:
+	case StepRelease:
 		return s.release()
-	case stepAbortIn:
+	case StepAbortIn:
 		return s.abort(inKey)
-	case stepAbortOut:
+	case StepAbortOut:
 		return s.abort(outKey)
-	case stepPurge:
+	case StepPurge:
 		return s.purge()
 	}
 	return errors.New("unknown step of a move")
@@ -122,15 +89,17 @@ func (s *step) restrict() {
 func (s *step) mayBegin(state *State, last *Record) error {
 	switch {
 	case !state.Restricted:
-		return errUnrestricted
+		return ErrUnrestricted
 	case s.ID > last.ID && last.running():
-		return errBusy
+		return ErrBusy
 	case s.ID > last.ID:
 		return nil
 	case s.ID == last.ID && last.Phase == Aborted:
 		return ErrAborted
-	case s.ID < last.ID || s.Attempt <= last.Attempt || !last.running() || s.Slots != last.Slots:
-		return errStale
+	}
+	isNextAttempt := s.ID == last.ID && s.Attempt > last.Attempt && last.running() && s.Slots == last.Slots
+	if !isNextAttempt {
+		return ErrStale
 	}
 	return nil
 }
@@ -141,13 +110,13 @@ func (s *step) beginIn() error {
 	case err != nil:
 		return err
 	case s.Slots.Intersect(state.Served).Len() > 0:
-		return errOwner
+		return ErrOwner
 	case state.Out.Phase == Released && s.Slots.Intersect(state.Out.Slots).Len() > 0:
-		return errBusy
+		return ErrBusy
 	}
 	s.tx.Mover().Stage(s.Slots)
 	put(s.tx, inKey, Record{ID: s.ID, Attempt: s.Attempt, Slots: s.Slots, Phase: Copying})
-	put(s.tx, loadKey, position{ID: s.ID, Attempt: s.Attempt})
+	put(s.tx, loadKey, Position{ID: s.ID, Attempt: s.Attempt})
 	remove(s.tx, partsKey)
 	return nil
 }
@@ -160,7 +129,7 @@ func (s *step) beginOut() error {
 	}
 	if out.ID != s.ID {
 		if s.Slots.Minus(state.Served).Len() > 0 {
-			return errOwner
+			return ErrOwner
 		}
 		out = Record{ID: s.ID, Slots: s.Slots, Phase: Copying}
 	}
@@ -171,28 +140,28 @@ func (s *step) beginOut() error {
 
 // receive applies the commands of the current attempt strictly in sequence.
 func (s *step) receive(name, payload string) error {
-	next := get[position](s.tx, loadKey)
+	next := get[Position](s.tx, loadKey)
 	switch {
 	case next.ID == 0 || s.ID != next.ID || s.Attempt != next.Attempt:
 		if in := get[Record](s.tx, inKey); in.ID == s.ID && in.Phase == Aborted {
 			return ErrAborted
 		}
-		return errStale
+		return ErrStale
 	case s.Seq < next.Seq:
 		return nil
 	case s.Seq > next.Seq:
-		return errOrder
+		return ErrOrder
 	}
 	next.Seq++
 	put(s.tx, loadKey, next)
 	var err error
 	switch name {
-	case stepPart:
+	case StepPart:
 		parts, _ := s.tx.On(store.System).MakeList(partsKey)
 		parts.PushBack(payload)
-	case stepLoad:
+	case StepLoad:
 		err = s.tx.Mover().Load(s.assemble(payload))
-	case stepActivate:
+	case StepActivate:
 		err = s.activate(s.assemble(payload))
 	}
 	if err != nil {
@@ -227,13 +196,14 @@ func (s *step) release() error {
 	case out.ID == s.ID && out.Phase == Aborted:
 		return ErrAborted
 	case out.ID != s.ID || out.Attempt != s.Attempt:
-		return errStale
+		return ErrStale
 	case out.Phase != Copying:
 		return nil
 	case s.tx.AnyHeld():
-		return errHeld
+		return ErrHeld
 	}
-	out.Phase, out.Release = Released, s.tx.Index()
+	out.Phase = Released
+	out.Release = s.tx.Index()
 	put(s.tx, outKey, out)
 	s.tx.Emit(commands.SlotsChanged{Lost: out.Slots, From: s.From, To: s.To, Release: out.Release})
 	for _, hook := range s.hooks {
@@ -257,7 +227,8 @@ func (s *step) activate(payload io.Reader) error {
 		return err
 	}
 	in := get[Record](s.tx, inKey)
-	in.Phase, in.Release = Done, s.Release
+	in.Phase = Done
+	in.Release = s.Release
 	put(s.tx, inKey, in)
 	remove(s.tx, loadKey)
 	s.tx.Mover().Activate()
@@ -270,9 +241,9 @@ func (s *step) activate(payload io.Reader) error {
 func (s *step) abort(key string) error {
 	switch last := get[Record](s.tx, key); {
 	case s.ID < last.ID:
-		return errStale
+		return ErrStale
 	case s.ID > last.ID && last.running():
-		return errBusy
+		return ErrBusy
 	case s.ID == last.ID && (last.Phase == Released || last.Phase == Done):
 		return ErrReleased
 	}
@@ -289,7 +260,7 @@ func (s *step) purge() error {
 	case s.ID < out.ID || s.ID == out.ID && out.Phase == Done:
 		return nil
 	case s.ID > out.ID || out.Phase != Released:
-		return errOrder
+		return ErrOrder
 	}
 	progress := get[purgeProgress](s.tx, purgeKey)
 	if s.purgeHidden(&progress, &out.Slots) {
@@ -297,7 +268,7 @@ func (s *step) purge() error {
 	}
 	if progress.Cursor != 0 {
 		put(s.tx, purgeKey, progress)
-		return errMore
+		return ErrMore
 	}
 	out.Phase = Done
 	put(s.tx, outKey, out)
@@ -312,7 +283,8 @@ func (s *step) purgeHidden(progress *purgeProgress, set *slots.Set) bool {
 			continue
 		}
 		progress.Cursor = hook.Purge(s.tx, set, progress.Cursor)
-		if s.tx.Done(); progress.Cursor != 0 {
+		s.tx.Done()
+		if progress.Cursor != 0 {
 			return false
 		}
 		progress.Finished = append(progress.Finished, hook.Name)

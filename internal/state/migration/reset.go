@@ -1,4 +1,4 @@
-package move
+package migration
 
 import (
 	"errors"
@@ -10,7 +10,7 @@ import (
 // Reset returns the log command that prepares a restored or recovered group for a new cluster.
 // It forgets all moves and makes the group serve exactly set, with the data of its Claims. An
 // unrestricted group must have no keys elsewhere. Its work is not bounded.
-func Reset(set slots.Set) []byte { return (&request{Slots: set}).command(stepReset, "") }
+func Reset(set slots.Set) []byte { return (&Request{Slots: set}).Encode(stepReset, "") }
 
 func (s *step) reset() error {
 	s.restrict()
@@ -36,7 +36,7 @@ func (s *step) purgeAll() {
 	out := get[Record](s.tx, outKey)
 	s.ID = out.ID
 	for more := out.Phase == Released; more; {
-		more = errors.Is(s.purge(), errMore)
+		more = errors.Is(s.purge(), ErrMore)
 	}
 }
 

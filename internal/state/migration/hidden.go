@@ -1,4 +1,4 @@
-package move
+package migration
 
 import (
 	"errors"
@@ -12,6 +12,11 @@ import (
 
 // hiddenState is what the SlotState hooks exported, by name.
 type hiddenState map[string][]string
+
+// ExportHidden returns the payload of StepActivate: the hidden state of some slots in a view of the source.
+func ExportHidden(view *store.Tx, hooks []commands.SlotState, set *slots.Set) []byte {
+	return exportHidden(view, hooks, set).encode(hooks)
+}
 
 func exportHidden(view *store.Tx, hooks []commands.SlotState, set *slots.Set) hiddenState {
 	h := hiddenState{}
@@ -50,7 +55,8 @@ func readHidden(r io.Reader) (hiddenState, error) {
 		if err != nil || n < 0 || n > len(args)-2 {
 			break
 		}
-		h[args[0]], args = args[2:2+n], args[2+n:]
+		h[args[0]] = args[2 : 2+n]
+		args = args[2+n:]
 	}
 	if err != nil || len(args) > 0 {
 		return nil, errors.New("the hidden state does not decode")
