@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/state/waiters"
 	"coordd/resp"
 )
 
@@ -274,7 +275,7 @@ func TestReplySkippedBySnapshot(t *testing.T) {
 		time.Sleep(soon / 2) // it may be on its way already; else:
 		w.set(n, func(n *node) {
 			n.cut = true
-			id := waiterID{n.id, n.start, 1}
+			id := waiters.ID{Origin: n.id, Start: n.start, Number: 1}
 			w.append([][]byte{encodeWords("coordd.claim", id, "99")})
 			for range 10 {
 				w.append(nil)

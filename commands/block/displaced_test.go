@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"coordd/internal/state/waiters"
 )
 
 func TestSeparatedKeys(t *testing.T) {
@@ -137,11 +139,11 @@ func TestReaderFollowsItsStream(t *testing.T) {
 				ahead, c := n.block("XREAD BLOCK 0 STREAMS k 2"), n.block("XREAD BLOCK 0 STREAMS k $")
 				change(r, n, hosted)
 				r.sleep(0)
-				owner := n.Group(r.Map().Owner(homeSlot(n.blocker.table(), []string{"DEL", "k"})))
+				owner := n.Group(r.Map().Owner(waiters.HomeSlot(n.blocker.table(), []string{"DEL", "k"})))
 				owner.Propose(t.Context(), encodeLines("XADD k 2 f v", "DEL k"))
 				r.sleep(0)
 				c.expect("k 2-0 f v")
-				large := strings.Repeat("v", maxKeptRead)
+				large := strings.Repeat("v", waiters.MaxKeptRead)
 				r.do("XADD k 3 f %s", large)
 				ahead.expect("k 3-0 f " + large)
 			})

@@ -1,6 +1,6 @@
 // Package block runs the commands that wait, such as BLPOP, XREAD BLOCK, LOCK and RESERVE. Clients are served
 // in arrival order over all nodes. Nothing is popped for one that has disconnected, and nothing is lost
-// with a leader or a node.
+// with a leader or a node. Package internal/state/waiters has the replicated state.
 //
 // # The wait loop
 //
@@ -50,32 +50,17 @@
 //
 // # Slot moves
 //
-// A record, with its escrow, reply and undo, moves with the slot of its first key (move.go). Client numbers
+// A record, with its escrow, reply and undo, moves with the slot of its first key. Client numbers
 // are unique within a node, so effects count from any group, in any order. Only the group that serves the slot
 // can say that a client has no record. A request that reaches another is parked, and sent again
 // (Blocker.reroute). A node compares after every move, as after a snapshot.
 //
 // If a move separates a client's keys, its record ends with commands.WrongGroup, which is Moved. Its node then
 // watches the keys, wakes its clients in their order, and runs the command on one key at a time or as a
-// transaction across groups. No client is served from a held key (holds.go).
+// transaction across groups. No client is served from a held key.
 //
-// # The replicated side
+// # XREAD
 //
-// The state is in waiter.go and queue.go, the log commands in rows.go, and serving in serve.go, escrow.go and
-// undo.go. See once.go for ONCE, and serve_v1.go for feature version 1.
-//
-// Commands that cannot get the same data, such as BLPOP and BZPOPMIN, wait in different queues of a key: their
-// classes. So if the first client of a queue gets nothing, neither would the others.
-//
-// The escrows of a key are delivered in order. If a client has disconnected, its command and all undelivered
-// ones that depend on it are reverted, newest first, and the remaining waiters run again. So elements keep
-// their order, and a chain of BLMOVEs unwinds.
-//
-// LOCK needs no escrow (commands.Turns), because a lock that goes to a disconnected client expires. The first
-// waiter is served within the entry in which its attempt succeeds, then the next, up to one that fails. The
-// command decides a new waiter's place, and may refuse it.
-//
-// XREAD takes nothing, so it has a record only if its node lacks a replica or it has moved (read_queue.go).
-// Otherwise it uses the log only for "$", or when its node proposes a push before its first read has
-// finished (position.go).
+// XREAD takes nothing, so it has a record only if its node lacks a replica or it has moved. Otherwise it uses
+// the log only for "$", or when its node proposes a push before its first read has finished (position.go).
 package block

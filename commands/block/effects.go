@@ -3,6 +3,7 @@ package block
 import (
 	"coordd/commands"
 	"coordd/internal/once"
+	"coordd/internal/state/waiters"
 )
 
 // Observe takes the effects of a group, counted from 0. It does not block.
@@ -14,12 +15,12 @@ func (b *Blocker) Observe(group int, done *commands.Effects) {
 	g, replaced := groups[group], done.Restored
 	for _, effect := range done.Emitted {
 		switch effect := effect.(type) {
-		case ready:
-			g.claimConnected(effect.ids, done.Index)
-		case served:
+		case waiters.Ready:
+			g.claimConnected(effect.IDs, done.Index)
+		case waiters.Served:
 			b.deliver(effect)
-		case absent:
-			if effect.origin == b.node.ID {
+		case waiters.Absent:
+			if effect.Origin == b.node.ID {
 				g.requestCompare()
 			}
 		case once.Replied:

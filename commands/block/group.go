@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/state/waiters"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
@@ -60,6 +61,17 @@ func (b *Blocker) owner(slot uint16, initial *group) *group {
 		return b.group(m.Owner(slot))
 	}
 	return initial
+}
+
+// groupOf returns the group that owns all keys of a command, or nil.
+func (b *Blocker) groupOf(m *shard.Map, args []string) *group {
+	owner := m.Owner(waiters.HomeSlot(b.table(), args))
+	for slot := range waiters.KeySlots(b.table(), args) {
+		if m.Owner(slot) != owner {
+			return nil
+		}
+	}
+	return b.group(owner)
 }
 
 // addGroups starts groups until there are count. A group begins with a comparison if

@@ -2,13 +2,14 @@ package block
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"coordd/commands"
 	"coordd/internal/logcmd"
+	"coordd/internal/state/waiters"
 	"coordd/internal/wait"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // XREADGROUP with CLAIM also waits for pending entries to become idle or be released by
@@ -28,7 +29,10 @@ func (b *Blocker) pollIdleEntries(initial *group, w *enrollment, spec *commands.
 		return nil
 	}
 	// The goroutine may outlive the buffer that args point into.
-	p := &claimPoll{w: w, probe: parseRecord(encodeRecord(probeCommand(args)))}
+	p := &claimPoll{w: w, probe: waiters.Probe(args)}
+	for i, arg := range p.probe {
+		p.probe[i] = strings.Clone(arg)
+	}
 	ctx, stop := context.WithCancel(b.ctx)
 	go wait.Every(ctx, claimPollInterval, func() { p.poll(b.owner(w.slot, initial)) })
 	return stop
@@ -60,24 +64,7 @@ func (p *claimPoll) poll(g *group) {
 		}
 		found = engine.View(p.logTime+time.Since(p.readAt).Milliseconds(), 0, p.w.db, b.table().Lookup(logcmd.Probe), p.probe)
 	}
-	if found.Int != 0 {
-		g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, p.w.db, b.logArgs(logcmd.Retry, p.w.number))})
+	if found.Int != waiters.ProbeEmpty {
+		g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, p.w.db, b.self().Retry(p.w.number))})
 	}
-}
-
-// canClaim reports whether a command has CLAIM and would claim an entry.
-func canClaim(table *commands.Table, tx *store.Tx, args []string) bool {
-	args = commands.DecodeRequest(args).Leased
-	claimable := commands.ClaimProbe(table.Lookup(args[0]), args)
-	return claimable != nil && claimable(tx)
-}
-
-// retry runs a waiter's command again, unless it already has a result.
-func (b *Blocker) retry(tx *store.Tx, args []string) resp.Reply {
-	s := newServing(b.table(), tx)
-	if w := s.waiting(s.find(idOf(args, args[3]))); w != nil && s.escrows.get(w.place) == nil {
-		s.runWaiter(w)
-		s.run()
-	}
-	return resp.OK
 }

@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/logcmd"
+	"coordd/internal/state/waiters"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -23,7 +24,7 @@ type lockStory struct {
 	clients []*lockClient
 
 	// Guarded by the world's mu: what the log says.
-	ids     map[waiterID]*lockClient
+	ids     map[waiters.ID]*lockClient
 	granted map[*lockClient]int64
 	last    map[string]int64 // token, by lock
 }
@@ -65,7 +66,7 @@ func TestLockStories(t *testing.T) {
 func newLockStory(t *testing.T, seed uint64) *lockStory {
 	s := &lockStory{
 		t: t, w: newWorld(t, seed, 3), rng: rand.New(rand.NewPCG(seed, 3)),
-		ids: map[waiterID]*lockClient{}, granted: map[*lockClient]int64{}, last: map[string]int64{},
+		ids: map[waiters.ID]*lockClient{}, granted: map[*lockClient]int64{}, last: map[string]int64{},
 	}
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
@@ -157,7 +158,7 @@ func (s *lockStory) listen(cmd, reply []byte) {
 	}
 	c := s.byOwner(args[6])
 	s.ids[idOf(args, args[3])] = c
-	if r := parseReply(string(reply)); r.Kind == resp.IntKind {
+	if r := parseReply(reply); r.Kind == resp.IntKind {
 		s.grant(c, r, "")
 	}
 }
@@ -171,10 +172,10 @@ func (s *lockStory) byOwner(owner string) *lockClient {
 func (s *lockStory) observe(done *commands.Effects) {
 	for _, e := range done.Emitted {
 		switch e := e.(type) {
-		case ready:
+		case waiters.Ready:
 			s.t.Error("somebody was asked")
-		case served:
-			s.grant(s.ids[e.id], parseReply(e.wire), s.view(func(tx *store.Tx) string { return places{tx}.find(e.id) }))
+		case waiters.Served:
+			s.grant(s.ids[e.ID], e.Reply(), s.view(func(tx *store.Tx) string { return placeOf(tx, e.ID) }))
 		}
 	}
 }
@@ -194,7 +195,7 @@ func (s *lockStory) grant(c *lockClient, r resp.Reply, place string) {
 		s.t.Errorf("%s was served %v", c.owner, r)
 		return
 	}
-	first := s.view(func(tx *store.Tx) string { return queues{tx}.first(queue{0, c.name, lockClass}) })
+	first := s.view(func(tx *store.Tx) string { return firstAt(tx, c.name, "lock") })
 	switch before, again := s.granted[c]; {
 	case again && before == r.Int:
 	case r.Int <= s.last[c.name]:

@@ -15,6 +15,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
+	"coordd/internal/state/waiters"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -199,7 +200,7 @@ func (n *rigNode) blockWith(line string, try func([]string, bool) (resp.Reply, e
 	connected, disconnect := context.WithCancel(context.Background())
 	c := &rigClient{n: n, id: n.clients, leave: func() { disconnect(); synctest.Wait() }}
 	spec, args := fieldsOf(n.blocker, line)
-	group := n.Map().Owner(homeSlot(n.blocker.table(), args))
+	group := n.Map().Owner(waiters.HomeSlot(n.blocker.table(), args))
 	go func() {
 		o := n.blocker.Wait(Request{
 			Client: commands.NewClient(commands.ClientConfig{ID: c.id}), Group: group, Spec: spec, Args: args,
@@ -238,14 +239,14 @@ func flat(reply resp.Reply) string {
 	if reply.IsError() {
 		return strings.Fields(reply.Str)[0]
 	}
-	return lines(parseReply(string(reply.Append(nil, resp.RESP2))))
+	return lines(parseReply(reply.Append(nil, resp.RESP2)))
 }
 
 // do runs a command in the group that owns its first key.
 func (r *rig) do(format string, a ...any) string {
 	defer synctest.Wait()
 	args := strings.Fields(fmt.Sprintf(format, a...))
-	return flat(r.Do(r.Map().Owner(homeSlot(r.nodes[0].blocker.table(), args)), args...))
+	return flat(r.Do(r.Map().Owner(waiters.HomeSlot(r.nodes[0].blocker.table(), args)), args...))
 }
 
 func (r *rig) expect(line, want string) {

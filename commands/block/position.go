@@ -6,38 +6,9 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
+	"coordd/internal/state/waiters"
 	"coordd/internal/submit"
-	"coordd/resp"
-	"coordd/store"
 )
-
-// An XREAD starts at a position in each stream. "$" means the last ID at the time of the first attempt, so
-// that attempt replaces it, from the state that it reads anyway. No later step sees a "$".
-
-// resolve returns an XREAD in which each "$" is replaced by the last ID of its stream.
-func resolve(spec *commands.Spec, args []string, lastID func(key string) (string, error)) (resolved []string, err error) {
-	keys := slices.Collect(spec.Keys.In(args))
-	resolved = slices.Clone(args)
-	for _, at := range keys {
-		if id := at + len(keys); id < len(args) && args[id] == "$" {
-			if resolved[id], err = lastID(args[at]); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return resolved, nil
-}
-
-// resolveIn is resolve for the streams of one group.
-func resolveIn(tx *store.Tx, spec *commands.Spec, args []string) []string {
-	resolved, _ := resolve(spec, args, func(key string) (string, error) {
-		s, _ := tx.Stream(key) // XREAD reports a wrong type
-		last := s.Last()
-		return decimal(last.Millis) + "-" + decimal(last.Seq), nil
-	})
-	return resolved
-}
 
 // StartsAtEnd reports whether a blocking read has the ID "$". Repeating it would skip entries.
 func (r *Request) StartsAtEnd() bool {
@@ -55,15 +26,15 @@ const positionTimeout = 500 * time.Millisecond
 func (g *group) logPosition(r *reader, args []string, queued func()) (resolved []string, ok bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), positionTimeout)
 	defer cancel()
-	cmd := commands.EncodeCommand(nil, r.db, append(g.b.logArgs(logcmd.Position, r.id.number), args...))
+	cmd := commands.EncodeCommand(nil, r.db, g.b.self().Position(r.id.Number, args))
 	future := g.log.Submit(ctx, [][]byte{cmd}, submit.Options{})
 	queued()
 	replies, err := future.Wait()
 	if err != nil {
 		return args, false
 	}
-	if reply := parseReply(string(replies[0])); !reply.IsError() {
-		return parseRecord(reply.Str), true
+	if reply := parseReply(replies[0]); !reply.IsError() {
+		return waiters.ParsePosition(reply), true
 	}
 	return args, false
 }
@@ -86,30 +57,6 @@ func (g *group) flushReaders(rs *readers) {
 	if !rs.unflushed.Swap(false) {
 		return
 	}
-	cmd := commands.EncodeCommand(nil, 0, g.b.logArgs(logcmd.Position, g.b.nextID().number))
+	cmd := commands.EncodeCommand(nil, 0, g.b.self().Flush(g.b.nextID().Number))
 	submit.Post(g.b.ctx, g.log, positionTimeout, [][]byte{cmd}, submit.Options{}) // after an error they start with their first read
-}
-
-// positioned is the effect that starts a reader at its place in the log.
-type positioned struct {
-	id   waiterID
-	args []string
-}
-
-// flushed is the effect that starts a node's expected readers with lower numbers.
-type flushed waiterID
-
-// position also replies with the resolved command, since a snapshot may skip the effect.
-func (b *Blocker) position(tx *store.Tx, args []string) resp.Reply {
-	if len(args) == 4 {
-		tx.Emit(flushed(idOf(args, args[3])))
-		return resp.OK
-	}
-	spec := b.table().Lookup(args[4])
-	if !commands.Serves(tx, spec, args[4:]) {
-		return commands.WrongGroup()
-	}
-	resolved := encodeRecord(resolveIn(tx, spec, args[4:]))
-	tx.Emit(positioned{idOf(args, args[3]), parseRecord(resolved)})
-	return resp.Bulk(resolved)
 }

@@ -5,33 +5,9 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
-	"coordd/internal/logcmd"
+	"coordd/internal/state/waiters"
 	"coordd/resp"
-	"coordd/store"
 )
-
-func probeCommand(args []string) []string { return append([]string{logcmd.Probe}, args...) }
-
-func (b *Blocker) probe(tx *store.Tx, args []string) resp.Reply {
-	found, wrongType := false, false
-	for _, q := range queuesOf(b.table(), tx.DB(), args[1:]) {
-		if !tx.Serves(q.key) {
-			return commands.WrongGroup()
-		}
-		if tx.Held(q.key) {
-			return commands.Held(q.key)
-		}
-		found = found || holds(tx, q) > 0
-		wrongType = wrongType || (q.class == listClass || q.class == zsetClass) && tx.Type(q.key) != store.NoneType
-	}
-	if found || canClaim(b.table(), tx, args[1:]) {
-		return resp.Int(1)
-	}
-	if wrongType {
-		return resp.Int(-1)
-	}
-	return resp.Int(0)
-}
 
 // keyState is what a blocked client would find at its keys.
 type keyState uint8
@@ -47,7 +23,7 @@ const (
 // probeKeys runs coordd.probe for a write. An XREAD runs itself, and has its reply with keyReady.
 func (c *client) probeKeys(g *group, args []string) (keyState, resp.Reply) {
 	if c.writes() {
-		args = probeCommand(args)
+		args = waiters.Probe(args)
 	}
 	reply, err := g.query(c.DB, args)
 	switch _, held := commands.HeldName(reply); {
@@ -55,10 +31,10 @@ func (c *client) probeKeys(g *group, args []string) (keyState, resp.Reply) {
 		return keyHeld, reply
 	case err != nil || commands.IsWrongGroup(reply):
 		return keyUnknown, reply
-	case reply.IsError() || isNothing(reply):
-	case !c.writes() || reply.Int > 0:
+	case reply.IsError() || waiters.IsEmpty(reply):
+	case !c.writes() || reply.Int == waiters.ProbeReady:
 		return keyReady, reply
-	case reply.Int < 0:
+	case reply.Int == waiters.ProbeWrongType:
 		return keyWrongType, reply
 	}
 	return keyEmpty, reply

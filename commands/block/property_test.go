@@ -12,6 +12,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/logcmd"
+	"coordd/internal/state/waiters"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -27,10 +28,10 @@ type story struct {
 	popped  map[string]bool      // by LPOP
 
 	// Guarded by the world's mu: what the log says.
-	names     map[waiterID]string // the client's own word, which is a key nobody pushes to
-	keys      map[waiterID][]string
+	names     map[waiters.ID]string // the client's own word, which is a key nobody pushes to
+	keys      map[waiters.ID][]string
 	servedTo  map[string]string // element: client
-	unchecked []served
+	unchecked []waiters.Served
 }
 
 // told is a client, and what has become of it.
@@ -77,7 +78,7 @@ func newStory(t *testing.T, seed uint64) *story {
 	s := &story{
 		t: t, w: newWorldAt(t, seed, 3, store.FeatureV1), rng: rand.New(rand.NewPCG(seed, 2)),
 		pushed: map[string]time.Time{}, popped: map[string]bool{},
-		names: map[waiterID]string{}, keys: map[waiterID][]string{}, servedTo: map[string]string{},
+		names: map[waiters.ID]string{}, keys: map[waiters.ID][]string{}, servedTo: map[string]string{},
 	}
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
@@ -174,10 +175,10 @@ func (s *story) died(n *node) {
 func (s *story) listen(cmd, reply []byte) {
 	_, args, err := commands.DecodeCommand(cmd)
 	if err == nil && args[0] == logcmd.Late {
-		s.timeOuts(args, parseReply(string(reply)).Elems)
+		s.timeOuts(args, parseReply(reply).Elems)
 	}
 	if err == nil && args[0] == logcmd.Unwait {
-		s.takenBack(args, parseReply(string(reply)).Elems)
+		s.takenBack(args, parseReply(reply).Elems)
 	}
 	defer s.checkServed() // the entry may have served the client that it enrolled
 	if err != nil || args[0] != logcmd.Wait && args[0] != logcmd.Rejoin {
@@ -188,7 +189,7 @@ func (s *story) listen(cmd, reply []byte) {
 	for _, key := range args[5 : len(args)-2] {
 		s.keys[id] = append(s.keys[id], strings.Clone(key))
 	}
-	if r := parseReply(string(reply)); r.Kind == resp.ArrayKind {
+	if r := parseReply(reply); r.Kind == resp.ArrayKind {
 		s.serve(strings.Clone(name), r, "")
 	}
 }
@@ -206,7 +207,7 @@ func (s *story) timeOuts(args []string, outcomes []resp.Reply) {
 
 func (s *story) observe(done *commands.Effects) {
 	for _, e := range done.Emitted {
-		if e, ok := e.(served); ok {
+		if e, ok := e.(waiters.Served); ok {
 			s.unchecked = append(s.unchecked, e)
 		}
 	}
@@ -214,7 +215,7 @@ func (s *story) observe(done *commands.Effects) {
 
 func (s *story) checkServed() {
 	for _, e := range s.unchecked {
-		s.serve(s.names[e.id], parseReply(e.wire), s.placeOf(e.id))
+		s.serve(s.names[e.ID], e.Reply(), s.placeOf(e.ID))
 	}
 	s.unchecked = nil
 }
@@ -249,15 +250,18 @@ func (s *story) view(f func(tx *store.Tx) string) string {
 }
 
 func (s *story) length(key string) string {
-	return s.view(func(tx *store.Tx) string { return fmt.Sprint(holds(tx, queue{0, key, listClass})) })
+	return s.view(func(tx *store.Tx) string {
+		l, _ := tx.On(0).List(key)
+		return fmt.Sprint(l.Len())
+	})
 }
 
-func (s *story) placeOf(id waiterID) string {
-	return s.view(func(tx *store.Tx) string { return places{tx}.find(id) })
+func (s *story) placeOf(id waiters.ID) string {
+	return s.view(func(tx *store.Tx) string { return placeOf(tx, id) })
 }
 
 func (s *story) firstAt(key string) string {
-	return s.view(func(tx *store.Tx) string { return queues{tx}.first(queue{0, key, listClass}) })
+	return s.view(func(tx *store.Tx) string { return firstAt(tx, key, "list") })
 }
 
 // end brings all nodes back, gives them time, and checks what has become of

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"coordd/commands"
+	"coordd/internal/state/waiters"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -18,7 +19,7 @@ type keyRef struct {
 
 // reader is a client blocked in XREAD.
 type reader struct {
-	id    waiterID
+	id    waiters.ID
 	db    int
 	keys  []string
 	spec  *commands.Spec
@@ -38,7 +39,7 @@ type readers struct {
 	unflushed atomic.Bool  // an expected reader has no position queued
 
 	mu       sync.Mutex // guards all below
-	byID     map[waiterID]*reader
+	byID     map[waiters.ID]*reader
 	byKey    map[keyRef]map[*reader]struct{}
 	expected map[*reader][]string // arguments of readers with explicit IDs that have not started
 	found    []*reader            // got a reply in the current entry
@@ -47,7 +48,7 @@ type readers struct {
 }
 
 func newReaders() *readers {
-	return &readers{byID: map[waiterID]*reader{}, byKey: map[keyRef]map[*reader]struct{}{}, expected: map[*reader][]string{}}
+	return &readers{byID: map[waiters.ID]*reader{}, byKey: map[keyRef]map[*reader]struct{}{}, expected: map[*reader][]string{}}
 }
 
 func (rs *readers) add(r *reader) {
@@ -115,13 +116,13 @@ func (rs *readers) start(r *reader, args []string) []string {
 func (rs *readers) startPositioned(emitted []any) {
 	for ; rs.scanned < len(emitted); rs.scanned++ {
 		switch p := emitted[rs.scanned].(type) {
-		case positioned:
-			if r := rs.byID[p.id]; r != nil && r.args == nil {
-				r.args = p.args
+		case waiters.Positioned:
+			if r := rs.byID[p.ID]; r != nil && r.args == nil {
+				r.args = p.Command
 			}
-		case flushed:
+		case waiters.Flushed:
 			for r, args := range rs.expected {
-				if r.id.origin == p.origin && r.id.start == p.start && r.id.number < p.number {
+				if r.id.Origin == p.Origin && r.id.Start == p.Start && r.id.Number < p.Number {
 					r.args = args
 					rs.dropExpected(r)
 				}
@@ -168,7 +169,7 @@ func (rs *readers) read(view *store.Tx, r *reader) {
 		r.displace()
 	} else if reply := rs.replyOf(view, r); commands.IsWrongGroup(reply) {
 		r.displace()
-	} else if !isNothing(reply) && !reply.IsError() {
+	} else if !waiters.IsEmpty(reply) && !reply.IsError() {
 		r.found, r.outcome = true, servedWith(reply)
 		rs.found, rs.previous = append(rs.found, r), r
 	}
@@ -180,7 +181,7 @@ func (rs *readers) replyOf(view *store.Tx, r *reader) resp.Reply {
 	if p := rs.previous; p != nil && p.db == r.db && slices.Equal(p.args, r.args) {
 		return p.outcome.Reply
 	}
-	return readFor(view.On(r.db), r.spec, r.args)
+	return waiters.RunReader(view.On(r.db), r.spec, r.args)
 }
 
 // displace wakes a reader that this replica cannot serve any more.

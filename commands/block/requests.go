@@ -7,8 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
-	"coordd/internal/slots"
+	"coordd/internal/state/waiters"
 	"coordd/internal/wait"
 	"coordd/resp"
 )
@@ -144,35 +143,36 @@ func (g *group) takeProposal() (r report) {
 		}
 		return clients
 	}
-	addBatch := func(name string, kind request) {
+	addBatch := func(encode func(clients ...uint64) []string, kind request) {
 		if clients := needed(kind); clients != nil {
-			args := b.logArgs(name)
-			for _, w := range clients {
-				args = append(args, decimal(w.number))
+			numbers := make([]uint64, len(clients))
+			for i, w := range clients {
+				numbers[i] = w.number
 			}
-			r.add(commands.EncodeCommand(nil, 0, args), batch{kind, clients})
+			r.add(commands.EncodeCommand(nil, 0, encode(numbers...)), batch{kind, clients})
 		}
 	}
-	addBatch(logcmd.Unwait, unwaitRequest)
+	self := b.self()
+	addBatch(self.Unwait, unwaitRequest)
 	if n.restarted {
-		r.add(commands.EncodeCommand(nil, 0, b.logArgs(ForgetName)), batch{})
+		r.add(commands.EncodeCommand(nil, 0, self.Forget()), batch{})
 	}
-	addBatch(logcmd.Heard, heardRequest)
-	var claims []uint64
+	addBatch(self.Heard, heardRequest)
+	var claims []waiters.Claim
 	for _, number := range slices.Sorted(maps.Keys(n.claims)) {
 		if w := b.clients[number]; w != nil && !w.leaving {
-			claims = append(claims, number, n.claims[number])
+			claims = append(claims, waiters.Claim{Client: number, Index: n.claims[number]})
 		}
 	}
 	if claims != nil {
-		r.add(commands.EncodeCommand(nil, 0, b.logArgs(logcmd.Claim, claims...)), batch{})
+		r.add(commands.EncodeCommand(nil, 0, self.Claim(claims)), batch{})
 	}
 	again := needed(rejoinRequest)
 	slices.SortFunc(again, func(a, b *enrollment) int { return cmp.Compare(a.number, b.number) })
 	for i, w := range again {
-		r.add(b.command(logcmd.Rejoin, w), batch{rejoinRequest, again[i : i+1]})
+		r.add(commands.EncodeCommand(nil, w.db, self.Rejoin(w.number, w.args)), batch{rejoinRequest, again[i : i+1]})
 	}
-	addBatch(logcmd.Late, lateRequest)
+	addBatch(self.Late, lateRequest)
 	return r
 }
 
@@ -186,7 +186,7 @@ func (g *group) commit(r report) bool {
 		replies, err := g.Propose(g.b.ctx, slices.Clone(r.cmds))
 		if err == nil {
 			for i, requests := range r.batches {
-				g.b.acceptReply(requests, parseReply(string(replies[i])))
+				g.b.acceptReply(requests, parseReply(replies[i]))
 			}
 			return true
 		}
@@ -203,27 +203,22 @@ const lateRetryDelay = 50 * time.Millisecond
 // coordd.unwait can serve it, since that may revert its command.
 func (b *Blocker) acceptReply(requests batch, reply resp.Reply) {
 	kind := requests.kind
-	var serves *slots.Set
-	if len(reply.Elems) > len(requests.clients) {
-		serves = parseSlots(reply.Elems[len(requests.clients)])
-	} else {
-		serves = parseSlots(reply)
-	}
+	answer := waiters.ParseAnswer(reply, len(requests.clients))
 	b.clientsMu.Lock()
 	defer b.clientsMu.Unlock()
 	for i, w := range requests.clients {
 		switch {
-		case commands.IsWrongGroup(reply), serves != nil && !serves.Has(w.slot):
+		case !answer.Covers(w.slot):
 			w.parked[kind] = true // the slot has moved
 		case kind == heardRequest:
 			b.removeClient(w)
 		case kind == rejoinRequest, reply.IsError():
-		case reply.Elems[i].Kind == undecided.Kind:
+		case answer.Results[i].Undecided:
 			time.AfterFunc(lateRetryDelay, func() { b.timeOut(w) })
-		case reply.Elems[i].Kind != resp.BulkKind:
+		case !answer.Results[i].HasReply:
 			b.settleEmpty(w)
 		case w.needs(kind):
-			b.serve(w, parseReply(reply.Elems[i].Str))
+			b.serve(w, answer.Results[i].Reply)
 		}
 		b.finish(w)
 	}
@@ -249,16 +244,11 @@ func (b *Blocker) reroute() {
 	b.parked = nil
 }
 
-// command wraps a client's own command in a log command.
-func (b *Blocker) command(name string, w *enrollment) []byte {
-	return commands.EncodeCommand(nil, w.db, append(b.logArgs(name, w.number), w.args...))
-}
-
-// logArgs returns a log command about some clients of this node.
-func (b *Blocker) logArgs(name string, numbers ...uint64) []string {
-	args := []string{name, b.node.ID, decimal(b.node.Start)}
-	for _, n := range numbers {
-		args = append(args, decimal(n))
+// parseReply reads a reply of a log.
+func parseReply(wire []byte) resp.Reply {
+	reply, _, err := resp.Parse(wire)
+	if err != nil {
+		panic("block: a reply of the log does not parse: " + err.Error())
 	}
-	return args
+	return reply
 }

@@ -12,6 +12,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/testnode"
 	"coordd/internal/logcmd"
+	"coordd/internal/state/waiters"
 	"coordd/internal/submit"
 	"coordd/resp"
 )
@@ -59,7 +60,7 @@ func (l *scriptedLog) Read(context.Context) (int64, error) { return 0, nil }
 func usually(args []string) resp.Reply {
 	switch args[0] {
 	case logcmd.Wait:
-		return enrolled
+		return waiters.Queued
 	case logcmd.Late, logcmd.Unwait:
 		return resp.Array(slices.Repeat([]resp.Reply{resp.Null}, len(args)-3)...)
 	}
@@ -136,7 +137,7 @@ func TestUnknownEnrollmentIsUndone(t *testing.T) {
 func TestEnrollmentInDoubt(t *testing.T) {
 	for name, meanwhile := range map[string]func(b *Blocker){
 		"absent": func(b *Blocker) {
-			b.Observe(0, &commands.Effects{Emitted: []any{absent{"n1"}}})
+			b.Observe(0, &commands.Effects{Emitted: []any{waiters.Absent{Origin: "n1"}}})
 		},
 		"snapshot": func(b *Blocker) { b.Observe(0, &commands.Effects{Restored: true}) },
 	} {
@@ -175,7 +176,7 @@ func stoppedGroup() *group {
 func TestLeavingIsNotEnrolledAgain(t *testing.T) {
 	g := stoppedGroup()
 	w := g.b.addClient(g, 0, []string{"BLPOP", "k", "0"})
-	g.b.enrollmentAnswered(w, enrolled)
+	g.b.enrollmentAnswered(w, waiters.Queued)
 	g.compare()
 	g.b.leave(w)
 	r := g.takeProposal()

@@ -2,6 +2,7 @@ package block
 
 import (
 	"coordd/commands/trait"
+	"coordd/internal/state/waiters"
 	"coordd/store"
 )
 
@@ -12,8 +13,8 @@ func (b *Blocker) BlockingKeys() (total, onDeletion int) {
 	b.mu.Lock() // also keeps the sleepers' arguments valid
 	defer b.mu.Unlock()
 	for _, s := range b.sleeping {
-		for _, q := range queuesOf(b.table(), s.db, s.args) {
-			key := store.DBKey{DB: q.db, Key: q.key}
+		for _, q := range waiters.QueuesOf(b.table(), s.db, s.args) {
+			key := store.DBKey{DB: q.DB, Key: q.Key}
 			all[key] = true
 			if s.spec.Is(trait.Delivers) {
 				streams[key] = true

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"coordd/internal/state/waiters"
 	"coordd/internal/wait"
 	"coordd/store"
 )
@@ -22,7 +23,7 @@ type touches struct {
 
 // watcher is such a client in the queues of its node.
 type watcher struct {
-	queues  []queue
+	queues  []waiters.Queue
 	changed wait.Signal
 	places  []*list.Element // by queue
 }
@@ -35,14 +36,14 @@ func (t *touches) watch(w *watcher) {
 	}
 	w.places = nil
 	for _, q := range w.queues {
-		at := keyRef{q.db, strings.Clone(q.key)}
+		at := keyRef{q.DB, strings.Clone(q.Key)}
 		if t.byKey[at] == nil {
 			t.byKey[at] = map[string]*list.List{}
 		}
-		if t.byKey[at][q.class] == nil {
-			t.byKey[at][q.class] = list.New()
+		if t.byKey[at][q.Class] == nil {
+			t.byKey[at][q.Class] = list.New()
 		}
-		w.places = append(w.places, t.byKey[at][q.class].PushBack(w))
+		w.places = append(w.places, t.byKey[at][q.Class].PushBack(w))
 	}
 }
 
@@ -51,12 +52,12 @@ func (t *touches) stop(w *watcher) {
 	defer t.mu.Unlock()
 	t.count.Add(-1)
 	for i, q := range w.queues {
-		at := keyRef{q.db, q.key}
-		waiting := t.byKey[at][q.class]
+		at := keyRef{q.DB, q.Key}
+		waiting := t.byKey[at][q.Class]
 		wasFirst := waiting.Front() == w.places[i]
 		switch waiting.Remove(w.places[i]); {
 		case waiting.Len() == 0:
-			if delete(t.byKey[at], q.class); len(t.byKey[at]) == 0 {
+			if delete(t.byKey[at], q.Class); len(t.byKey[at]) == 0 {
 				delete(t.byKey, at)
 			}
 		case wasFirst:
@@ -77,7 +78,7 @@ func (t *touches) wake(touched []store.Touch) {
 	defer t.mu.Unlock()
 	for _, touch := range touched {
 		for class, waiting := range t.byKey[keyRef{touch.DB, touch.Key}] {
-			notify(waiting, class != listClass && class != zsetClass)
+			notify(waiting, !waiters.Queue{Class: class}.Pops())
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/state/waiters"
 	"coordd/resp"
 )
 
@@ -156,17 +157,9 @@ func (c *client) unserved() Outcome {
 		}
 		reply = resp.Error("UNBLOCKED force unblock from blocking operation, this node is shutting down; use another one")
 	default:
-		reply = timeoutReply(c.b.table(), c.Spec, c.command())
+		reply = waiters.TimeoutReply(c.b.table(), c.Spec, c.command())
 	}
 	return Outcome{State: Empty, Reply: reply}
-}
-
-func timeoutReply(table *commands.Table, spec *commands.Spec, args []string) resp.Reply {
-	switch classOf(table, spec, args) {
-	case lockClass, ownClass:
-		return resp.Null
-	}
-	return resp.NullArray // also where the attempt answers null, as in Redis
 }
 
 func (c *client) close(served bool) {

@@ -7,7 +7,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/commands/trait"
-	"coordd/internal/logcmd"
+	"coordd/internal/state/waiters"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"
@@ -37,7 +37,7 @@ func (c *client) watchKeys() *acrossWait {
 	}
 	w := c.across
 	c.b.touches.watch(w.watcher)
-	if resumes && c.writes() { // a group has just refused it; for reads see maxKeptRead
+	if resumes && c.writes() { // a group has just refused it; for reads see waiters.MaxKeptRead
 		w.timer.Reset(rerouteAfter)
 	} else {
 		w.watcher.changed.Notify()
@@ -47,7 +47,7 @@ func (c *client) watchKeys() *acrossWait {
 
 func newAcrossWait(c *client) *acrossWait {
 	w := &acrossWait{client: c, touched: map[*group]func(){}}
-	w.watcher = &watcher{queues: queuesOf(c.b.table(), c.DB, c.Args), changed: wait.NewSignal()}
+	w.watcher = &watcher{queues: waiters.QueuesOf(c.b.table(), c.DB, c.Args), changed: wait.NewSignal()}
 	w.timer = time.AfterFunc(rerouteAfter, w.watcher.changed.Notify)
 	if once := commands.DecodeRequest(c.Args).Once; once != "" && c.Transact != nil {
 		w.request = commands.DecodeOnce(once).ID()
@@ -62,7 +62,7 @@ func (w *acrossWait) start() Outcome {
 		return servedWith(refusal)
 	}
 	if !w.writes() {
-		resolved, err := resolve(w.Spec, w.Args, w.lastID)
+		resolved, err := waiters.Resolve(w.Spec, w.Args, w.lastID)
 		if err != nil {
 			return failedWith(err)
 		}
@@ -103,7 +103,7 @@ func (w *acrossWait) check() Outcome {
 		return Outcome{State: Empty}
 	}
 	if w.request != "" && !w.b.attempts.isLatest(w.request, w.watcher) {
-		return servedWith(errSuperseded)
+		return servedWith(waiters.ErrSuperseded)
 	}
 	w.last = w.sleeper.ended == timedOut
 	var o Outcome
@@ -245,7 +245,7 @@ const (
 
 func (w *acrossWait) requestState(m *shard.Map) requestState {
 	once := commands.DecodeRequest(w.Args).Once
-	reply, err := w.b.group(m.Owner(commands.DecodeOnce(once).Slot)).query(0, []string{logcmd.Untried, once})
+	reply, err := w.b.group(m.Owner(commands.DecodeOnce(once).Slot)).query(0, waiters.Untried(once))
 	switch {
 	case err != nil:
 		w.poll = true
@@ -262,14 +262,14 @@ func (w *acrossWait) transact(args []string, last bool) Outcome {
 	switch {
 	case err != nil:
 		return failedWith(err)
-	case isNothing(reply) || commands.IsWrongGroup(reply):
+	case waiters.IsEmpty(reply) || commands.IsWrongGroup(reply):
 		return Outcome{State: Empty}
 	}
 	return servedWith(reply)
 }
 
 func (w *acrossWait) home(m *shard.Map, args []string) *group {
-	return w.b.group(m.Owner(homeSlot(w.b.table(), args)))
+	return w.b.group(m.Owner(waiters.HomeSlot(w.b.table(), args)))
 }
 
 // confirmTouchedWithin bounds the wait for a group in wantTouched, so that one that is down does not

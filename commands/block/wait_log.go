@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
+	"coordd/internal/state/waiters"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
@@ -30,13 +30,13 @@ func (w *logWait) start() Outcome {
 	ctx, cancel := context.WithTimeout(context.Background(), b.node.RequestTimeout)
 	defer cancel()
 	w.enrollment = b.addClient(w.group, w.DB, w.Args)
-	future := w.group.log.Submit(ctx, [][]byte{b.command(logcmd.Wait, w.enrollment)}, submit.Options{Renewal: w.mayRenew()})
+	future := w.group.log.Submit(ctx, [][]byte{commands.EncodeCommand(nil, w.DB, b.self().Wait(w.enrollment.number, w.Args))}, submit.Options{Renewal: w.mayRenew()})
 	w.Queued()
 	replies, err := future.Wait()
 	if err != nil {
 		return b.enrollmentFailed(w.enrollment, err)
 	}
-	o := b.enrollmentAnswered(w.enrollment, parseReply(string(replies[0])))
+	o := b.enrollmentAnswered(w.enrollment, parseReply(replies[0]))
 	if o.State == Empty {
 		w.Args = w.enrollment.args
 		w.stopPolling = b.pollIdleEntries(w.group, w.enrollment, w.Spec)
@@ -126,7 +126,7 @@ func (w *logWait) stop() {
 type enrollment struct {
 	number uint64
 	db     int
-	slot   uint16 // see homeSlot
+	slot   uint16 // see waiters.HomeSlot
 
 	// Guarded by the Blocker's clientsMu.
 	args    []string
@@ -145,12 +145,15 @@ type enrollment struct {
 	done    chan struct{} // closed then
 }
 
-func (b *Blocker) nextID() waiterID { return waiterID{b.node.ID, b.node.Start, b.last.Add(1)} }
+// self encodes the log commands about this node's clients.
+func (b *Blocker) self() waiters.Node { return waiters.Node{Origin: b.node.ID, Start: b.node.Start} }
+
+func (b *Blocker) nextID() waiters.ID { return b.self().Client(b.last.Add(1)) }
 
 // addClient keeps the bytes of args. The client starts with one pending request.
 func (b *Blocker) addClient(g *group, db int, args []string) *enrollment {
 	w := &enrollment{
-		number: b.nextID().number, db: db, slot: homeSlot(b.table(), args), args: slices.Clone(args),
+		number: b.nextID().Number, db: db, slot: waiters.HomeSlot(b.table(), args), args: slices.Clone(args),
 		group: g, pending: 1, done: make(chan struct{}),
 	}
 	b.clientsMu.Lock()
@@ -164,12 +167,13 @@ func (b *Blocker) enrollmentAnswered(w *enrollment, reply resp.Reply) Outcome {
 	b.clientsMu.Lock()
 	defer b.clientsMu.Unlock()
 	defer b.finish(w)
-	if reply.Kind != enrolled.Kind {
+	queued, resolved := waiters.ParseWait(reply)
+	if !queued {
 		b.settleEmpty(w)
 		return outcomeOf(reply)
 	}
-	if len(reply.Elems) > 0 { // an XREAD, with "$" resolved
-		w.args = parseRecord(reply.Elems[0].Str)
+	if resolved != nil {
+		w.args = resolved
 	}
 	w.inQueue = true
 	if w.missing {
@@ -214,8 +218,8 @@ func (b *Blocker) timeOut(w *enrollment) {
 	b.send(w, lateRequest)
 }
 
-// claimConnected takes the effect ready, which says that results are in escrow.
-func (g *group) claimConnected(ids []waiterID, index uint64) {
+// claimConnected takes the effect Ready, which says that results are in escrow.
+func (g *group) claimConnected(ids []waiters.ID, index uint64) {
 	g.b.clientsMu.Lock()
 	defer g.b.clientsMu.Unlock()
 	for _, id := range ids {
@@ -225,23 +229,23 @@ func (g *group) claimConnected(ids []waiterID, index uint64) {
 	}
 }
 
-// deliver takes the effect served, unless coordd.unwait is about to revert the command.
-func (b *Blocker) deliver(s served) {
+// deliver takes the effect Served, unless coordd.unwait is about to revert the command.
+func (b *Blocker) deliver(s waiters.Served) {
 	b.clientsMu.Lock()
 	defer b.clientsMu.Unlock()
-	if w := b.stillWaiting(s.id); w != nil {
-		b.serve(w, parseReply(s.wire))
+	if w := b.stillWaiting(s.ID); w != nil {
+		b.serve(w, s.Reply())
 	}
 }
 
 // The methods below are called with clientsMu held.
 
 // stillWaiting returns nil for a client that has stopped waiting, or is of another process.
-func (b *Blocker) stillWaiting(id waiterID) *enrollment {
-	if id.origin != b.node.ID || id.start != b.node.Start {
+func (b *Blocker) stillWaiting(id waiters.ID) *enrollment {
+	if id.Origin != b.node.ID || id.Start != b.node.Start {
 		return nil
 	}
-	if w := b.clients[id.number]; w != nil && !w.settled && !w.leaving {
+	if w := b.clients[id.Number]; w != nil && !w.settled && !w.leaving {
 		return w
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/state/waiters"
 	"coordd/internal/wait"
 	"coordd/store"
 )
@@ -42,7 +43,7 @@ func (w *replicaWait) start() Outcome {
 		return w.reader.outcome
 	case first.State == Moved && (started || positioned): // it must not start over, or "$" would skip entries
 		w.replica.readers.displace(w.reader)
-	case !isNothing(reply):
+	case !waiters.IsEmpty(reply):
 		return first
 	}
 	return Outcome{State: Empty}
@@ -88,7 +89,7 @@ func (w *replicaWait) startReader() (started bool) {
 	}
 	w.replica.Inspect(0, func(tx *store.Tx) {
 		if started = commands.Serves(tx, w.Spec, w.Args); started {
-			w.Args = w.replica.readers.start(w.reader, resolveIn(tx.On(w.DB), w.Spec, w.Args))
+			w.Args = w.replica.readers.start(w.reader, waiters.ResolveIn(tx.On(w.DB), w.Spec, w.Args))
 		}
 	})
 	return started

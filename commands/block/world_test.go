@@ -15,6 +15,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/testnode"
+	"coordd/internal/state/waiters"
 	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/ring"
@@ -284,7 +285,7 @@ func (n *node) install() {
 func (w *world) do(args ...string) resp.Reply {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return parseReply(string(w.append([][]byte{commands.EncodeCommand(nil, 0, args)})[0]))
+	return parseReply(w.append([][]byte{commands.EncodeCommand(nil, 0, args)})[0])
 }
 
 func (w *world) set(n *node, f func(n *node)) {
@@ -372,8 +373,8 @@ func lines(r resp.Reply) string {
 }
 
 // encodeWords is a command about one client in the form of the log.
-func encodeWords(name string, id waiterID, more ...string) []byte {
-	args := []string{name, id.origin, decimal(id.start), decimal(id.number)}
+func encodeWords(name string, id waiters.ID, more ...string) []byte {
+	args := []string{name, id.Origin, fmt.Sprint(id.Start), fmt.Sprint(id.Number)}
 	return commands.EncodeCommand(nil, 0, append(args, more...))
 }
 

@@ -173,8 +173,8 @@ var plantedBugs = []plantedBug{
 			New: "return !PLANTED && o.call.spec.Name == commands.ExecName &&"},
 	}},
 	// An element popped for a BRPOP client that has gone returns to the wrong end.
-	{"brpop-undone-at-head", byTest("commands/block", "TestEscrowOfEveryCommand"), []build.Edit{
-		{File: "commands/block/undo.go", Old: "[]string{rightEnd, reply.Elems[1].Str}",
+	{"brpop-undone-at-head", byTest("internal/state/waiters", "TestEscrowOfEveryCommand"), []build.Edit{
+		{File: "internal/state/waiters/undo.go", Old: "[]string{rightEnd, reply.Elems[1].Str}",
 			New: "[]string{map[bool]string{false: rightEnd, true: leftEnd}[PLANTED], reply.Elems[1].Str}"},
 	}},
 	// A client that loses its permission just before it blocks is still served.

@@ -1,4 +1,4 @@
-package block
+package waiters
 
 import (
 	"math"
@@ -16,8 +16,8 @@ import (
 // Nothing else reads it, so they cannot be served or dropped in two groups.
 const outboxKey = "x"
 
-func (b *Blocker) slotState() commands.SlotState {
-	return commands.SlotState{Name: "blocking", Release: b.releaseSlots, Export: exportOutbox, Import: b.importSlots, Purge: purgeOutbox}
+func (h *Handlers) slotState() commands.SlotState {
+	return commands.SlotState{Name: "blocking", Release: h.releaseSlots, Export: exportOutbox, Import: h.importSlots, Purge: purgeOutbox}
 }
 
 func exportOutbox(view *store.Tx, _ *slots.Set) []string {
@@ -34,9 +34,9 @@ func purgeOutbox(tx *store.Tx, _ *slots.Set, _ uint64) (next uint64) {
 
 // record is everything that a group knows about one client.
 type record struct {
-	id     waiterID
+	id     ID
 	place  string  // does not move
-	slot   uint16  // see homeSlot
+	slot   uint16  // see HomeSlot
 	waiter *waiter // nil once it has been served
 	escrow *escrow // may be nil
 	wire   string  // the reply, in escrow or delivered
@@ -46,14 +46,14 @@ type record struct {
 
 // encode is part of the snapshot and log formats.
 func (r *record) encode() string {
-	var waiting, held string
+	var waiting, escrowed string
 	if r.waiter != nil {
 		waiting = r.waiter.encode()
 	}
 	if r.escrow != nil {
-		held = r.escrow.encode()
+		escrowed = r.escrow.encode()
 	}
-	return encodeRecord(append(r.id.fields(), decimal(uint64(r.slot)), waiting, held, r.wire, strconv.Itoa(r.undoDB), r.undo))
+	return encodeRecord(append(r.id.fields(), decimal(uint64(r.slot)), waiting, escrowed, r.wire, strconv.Itoa(r.undoDB), r.undo))
 }
 
 func parseMovedRecord(text string) *record {
@@ -81,12 +81,12 @@ func (s *serving) records() (all []*record) {
 		return true
 	})
 	for _, origin := range origins {
-		for _, m := range members(s.of(origin), math.MaxUint64) {
-			r := &record{id: waiterID{origin, parseNumber(m), parseNumber(m[8:])}, place: m[16:]}
+		for _, c := range s.clientsOf(origin, math.MaxUint64) {
+			r := &record{id: c.id, place: c.place}
 			if r.waiter = s.waiting(r.place); r.waiter != nil {
-				r.slot = homeSlot(s.table, r.waiter.args)
+				r.slot = HomeSlot(s.table, r.waiter.args)
 			} else if kept, _, _ := hidden.Get(replyPrefix + r.place); hasSlot(kept) {
-				r.slot, r.wire = uint16(parseNumber(kept)), kept[8:]
+				r.slot, r.wire = uint16(decodeUint(kept)), kept[8:]
 			} else {
 				continue
 			}
@@ -98,8 +98,8 @@ func (s *serving) records() (all []*record) {
 }
 
 // releaseSlots moves the records of slots to the outbox. The group still serves them.
-func (b *Blocker) releaseSlots(tx *store.Tx, moving *slots.Set) {
-	s := newServing(b.table(), tx)
+func (h *Handlers) releaseSlots(tx *store.Tx, moving *slots.Set) {
+	s := newServing(h.table(), tx)
 	all := s.records()
 	if s.displaceSeparated(all, moving) {
 		all = s.records()
@@ -135,7 +135,7 @@ func (s *serving) displaceSeparated(all []*record, moving *slots.Set) bool {
 		if r.waiter == nil {
 			continue
 		}
-		for slot := range keySlots(s.table, r.waiter.args) {
+		for slot := range KeySlots(s.table, r.waiter.args) {
 			if moving.Has(slot) != moving.Has(r.slot) {
 				places = append(places, r.place)
 				break
@@ -172,19 +172,22 @@ func (s *serving) loadUndo(r *record, moving *slots.Set) {
 // importSlots adds the records of an outbox. Places and escrow sequences are unique only
 // within a group, so they are assigned again in the same order. A LOCK that completes a
 // cycle with this group's waiters gets the deadlock error.
-func (b *Blocker) importSlots(tx *store.Tx, _ *slots.Set, outbox []string) {
-	s := newServing(b.table(), tx)
-	var held []*record
+func (h *Handlers) importSlots(tx *store.Tx, _ *slots.Set, outbox []string) {
+	s := newServing(h.table(), tx)
+	var escrowed []*record
 	for _, text := range outbox {
 		r := parseMovedRecord(text)
-		if s.importRecord(r); r.escrow != nil {
-			held = append(held, r)
+		s.importRecord(r)
+		if r.escrow != nil {
+			escrowed = append(escrowed, r)
 		}
 	}
-	slices.SortFunc(held, func(a, b *record) int { return strings.Compare(a.escrow.sequence, b.escrow.sequence) })
-	for _, r := range held {
+	slices.SortFunc(escrowed, func(a, b *record) int { return strings.Compare(a.escrow.sequence, b.escrow.sequence) })
+	for _, r := range escrowed {
 		e := r.escrow
-		e.place, e.sequence, e.index = r.place, number(tx.NextToken()), tx.Index()
+		e.place = r.place
+		e.sequence = encodeUint(tx.NextToken())
+		e.index = tx.Index()
 		s.escrows.add(e, r.wire)
 	}
 	s.run()
@@ -194,13 +197,13 @@ func (s *serving) importRecord(r *record) {
 	w := r.waiter
 	if w != nil {
 		w.claimed = 0 // an index in another log
-		s.look(queuesOf(s.table, w.db, w.args)...)
+		s.schedule(QueuesOf(s.table, w.db, w.args)...)
 		if r.escrow == nil {
 			s.reenter(w)
 			return
 		}
 	}
-	r.place = s.behindAll()
+	r.place = s.nextPlace()
 	if w != nil {
 		w.place = r.place
 		s.add(w)

@@ -1,12 +1,10 @@
-package block
+package waiters
 
 import (
 	"strings"
 	"testing"
 
 	"coordd/commands"
-	"coordd/ring"
-	"coordd/store"
 )
 
 // The first attempt comes from node a, which never confirms its client unless a step says so.
@@ -25,11 +23,7 @@ func TestRepeatOfAServedCommand(t *testing.T) {
 		"reverted and taken":   {[]string{"coordd.forget a 0", "LPOP q"}, "coordd.wait b 1 1 $once BLPOP q 0", gotY, "0"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var table *commands.Table
-			b := New(func() *commands.Table { return table })
-			table = commands.NewTable(append(commands.DataGroups(), b.Groups()...)...)
-			engine, index := commands.NewEngine(table, store.New(ring.SlotOf)), uint64(0)
-			engine.Wake(b.Wake)
+			engine, index := newTestEngine(), uint64(0)
 			do := func(line string) string {
 				args := strings.Fields(expand.Replace(line))
 				for i := range args {

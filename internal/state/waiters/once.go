@@ -1,19 +1,21 @@
-package block
+package waiters
 
 import (
 	"coordd/commands"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // A command that was sent with ONCE has at most one waiter, that of its latest attempt. Its reply
 // is recorded when it leaves escrow, and cannot be reverted from then on, since a repeat may have
-// read it. A timeout is recorded too, or a late attempt could take what nobody waits for. Errors are not.
+// read it. A timeout is recorded too, or a late attempt could take data that no client waits for. Errors are not.
 
 // oncePrefix, in store.Waiting, is followed by commands.LoggedOnce.ID and holds the place of its waiter.
 const oncePrefix = "n"
 
-var errSuperseded = resp.Error("TRYAGAIN another attempt at this ONCE request is waiting in its place")
+// ErrSuperseded is the reply to an attempt that a later one has replaced.
+var ErrSuperseded = resp.Error("TRYAGAIN another attempt at this ONCE request is waiting in its place")
 
 func (w *waiter) once() (r commands.LoggedOnce, ok bool) {
 	if text := commands.DecodeRequest(w.args).Once; text != "" {
@@ -23,8 +25,8 @@ func (w *waiter) once() (r commands.LoggedOnce, ok bool) {
 }
 
 // endWait implements commands.Group.EndWait.
-func (b *Blocker) endWait(tx *store.Tx, id string) {
-	newServing(b.table(), tx).endWait(id)
+func (h *Handlers) endWait(tx *store.Tx, id string) {
+	newServing(h.table(), tx).endWait(id)
 	tx.Done()
 }
 
@@ -37,7 +39,7 @@ func (s *serving) endWait(id string) {
 	if e := s.escrows.get(place); e != nil {
 		s.release(e)
 	} else {
-		s.serve(s.waiting(place), errSuperseded)
+		s.serve(s.waiting(place), ErrSuperseded)
 	}
 	s.run()
 }
@@ -75,7 +77,7 @@ func (s *serving) recordReply(w *waiter, reply resp.Reply) {
 // recordTimeout records that a waiter has timed out.
 func (s *serving) recordTimeout(w *waiter) {
 	if r := commands.DecodeRequest(w.args); r.Once != "" {
-		s.recordReply(w, timeoutReply(s.table, s.table.Lookup(r.Leased[0]), r.Leased))
+		s.recordReply(w, TimeoutReply(s.table, s.table.Lookup(r.Leased[0]), r.Leased))
 	}
 }
 
@@ -89,9 +91,14 @@ func withoutOnce(args []string) []string {
 	return r.Encode()
 }
 
+// Untried returns the read that tells whether a commands.Request.Once may run, and no other attempt at it is
+// under way. Its reply is a boolean.
+func Untried(request string) []string { return []string{logcmd.Untried, request} }
+
 func untried(tx *store.Tx, args []string) resp.Reply {
 	r := commands.DecodeOnce(args[1])
 	served, restricted := tx.Slots()
 	_, waits, _ := tx.On(store.Waiting).Get(oncePrefix + r.ID())
-	return resp.Bool((!restricted || served.Has(r.Slot)) && !waits && !tx.Held(r.ID()) && r.IsNew(tx))
+	isHome := !restricted || served.Has(r.Slot)
+	return resp.Bool(isHome && !waits && !tx.Held(r.ID()) && r.IsNew(tx))
 }

@@ -1,4 +1,4 @@
-package block
+package waiters
 
 import (
 	"fmt"
@@ -46,8 +46,8 @@ func BenchmarkQueue(b *testing.B) {
 	})
 	b.Run("as many as are asked at a time", func(b *testing.B) {
 		for range b.N {
-			serve(mostAsked)
-			for range mostAsked {
+			serve(maxAsked)
+			for range maxAsked {
 				enroll()
 			}
 		}

@@ -1,4 +1,4 @@
-package block
+package waiters
 
 import (
 	"fmt"
@@ -189,10 +189,10 @@ func TestLockLeftWithoutLine(t *testing.T) {
 	s := newScript(t, commands.Group{Name: "old", Specs: []commands.Spec{{
 		Name: "old.wait", Arity: -5, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Has a client wait outside the line.",
 		Data: func(tx *store.Tx, args []string) resp.Reply {
-			s, w := newServing(nil, tx), newcomer(tx, args)
-			w.place = s.behindAll()
+			s, w := newServing(nil, tx), newWaiter(tx, args)
+			w.place = s.nextPlace()
 			s.add(w)
-			s.push(queue{w.db, "k", lockClass}, w.place)
+			s.push(Queue{w.db, "k", lockClass}, w.place)
 			return resp.OK
 		},
 	}}})

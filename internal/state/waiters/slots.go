@@ -1,18 +1,17 @@
-package block
+package waiters
 
 import (
 	"iter"
 
 	"coordd/commands"
-	"coordd/commands/shard"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
 )
 
-// keySlots yields the slots of a command's keys.
-func keySlots(table *commands.Table, args []string) iter.Seq[uint16] {
+// KeySlots yields the slots of a command's keys.
+func KeySlots(table *commands.Table, args []string) iter.Seq[uint16] {
 	args = commands.DecodeRequest(args).Leased
 	return func(yield func(uint16) bool) {
 		spec := table.Lookup(args[0])
@@ -27,10 +26,10 @@ func keySlots(table *commands.Table, args []string) iter.Seq[uint16] {
 	}
 }
 
-// homeSlot is the slot of a command's first key. A client's record is always in the group
+// HomeSlot is the slot of a command's first key. A client's record is always in the group
 // that serves this slot, so that group alone can say that there is none.
-func homeSlot(table *commands.Table, args []string) uint16 {
-	for slot := range keySlots(table, args) {
+func HomeSlot(table *commands.Table, args []string) uint16 {
+	for slot := range KeySlots(table, args) {
 		return slot
 	}
 	return 0
@@ -57,18 +56,7 @@ func parseSlots(reply resp.Reply) *slots.Set {
 	}
 	set, err := slots.Parse(reply.Str)
 	if err != nil {
-		panic("block: corrupt slot set: " + err.Error())
+		panic("waiters: corrupt slot set: " + err.Error())
 	}
 	return &set
-}
-
-// groupOf returns the group that owns all keys of a command, or nil.
-func (b *Blocker) groupOf(m *shard.Map, args []string) *group {
-	owner := m.Owner(homeSlot(b.table(), args))
-	for slot := range keySlots(b.table(), args) {
-		if m.Owner(slot) != owner {
-			return nil
-		}
-	}
-	return b.group(owner)
 }

@@ -1,4 +1,4 @@
-package block
+package waiters
 
 import (
 	"bytes"
@@ -10,22 +10,39 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/logcmd"
+	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
 )
 
-func testTable(b func() *Blocker, more ...commands.Group) *commands.Table {
-	groups := slices.Concat(commands.DataGroups(), b().Groups(), more)
-	return commands.NewTable(groups...)
+const logTime = 1_000_000
+
+func testTable(more ...commands.Group) (table *commands.Table) {
+	h := New(func() *commands.Table { return table })
+	return commands.NewTable(slices.Concat(commands.DataGroups(), []commands.Group{h.Commands()}, more)...)
 }
 
 func newTestEngine(more ...commands.Group) *commands.Engine {
-	var table *commands.Table
-	b := New(func() *commands.Table { return table })
-	table = testTable(func() *Blocker { return b }, more...)
+	table := testTable(more...)
 	e := commands.NewEngine(table, store.New(ring.SlotOf))
-	e.Wake(b.Wake)
+	e.Wake(New(func() *commands.Table { return table }).Wake)
 	return e
+}
+
+func lines(r resp.Reply) string {
+	switch r.Kind {
+	case resp.ArrayKind, resp.ItemsKind:
+		var all []string
+		for _, e := range r.Elems {
+			all = append(all, lines(e))
+		}
+		return strings.Join(all, " ")
+	case resp.IntKind:
+		return strconv.FormatInt(r.Int, 10)
+	case resp.NullKind, resp.NullArrayKind:
+		return "nil"
+	}
+	return r.Str
 }
 
 // script runs the language of the log on one engine, one command an entry, and
@@ -54,24 +71,24 @@ func newScriptV1(t *testing.T) *script {
 	return s
 }
 
-func clientName(id waiterID) string { return string(rune('a' + id.number - 1)) }
+func clientName(id ID) string { return string(rune('a' + id.Number - 1)) }
 
 func (s *script) observe(done *commands.Effects) {
 	for _, e := range done.Emitted {
 		switch e := e.(type) {
-		case ready:
+		case Ready:
 			var names []string
-			for _, id := range e.ids {
+			for _, id := range e.IDs {
 				names = append(names, clientName(id))
 				s.asked[clientName(id)] = done.Index
 			}
 			s.out = append(s.out, "ask "+strings.Join(names, ","))
-		case served:
-			s.out = append(s.out, clientName(e.id)+" gets "+show(e.wire))
+		case Served:
+			s.out = append(s.out, clientName(e.ID)+" gets "+show(e.Wire))
 		case commands.Event:
 			s.out = append(s.out, e.Name+" "+e.Key)
-		case absent:
-			s.out = append(s.out, e.origin+" is absent")
+		case Absent:
+			s.out = append(s.out, e.Origin+" is absent")
 		}
 	}
 }
@@ -360,8 +377,8 @@ func TestOnePushAsksOne(t *testing.T) {
 	var asked int
 	s.engine.Observe(func(done *commands.Effects) {
 		for _, e := range done.Emitted {
-			if e, ok := e.(ready); ok {
-				asked += len(e.ids)
+			if e, ok := e.(Ready); ok {
+				asked += len(e.IDs)
 			}
 		}
 	})
@@ -373,7 +390,7 @@ func TestOnePushAsksOne(t *testing.T) {
 	if push(1); asked != 1 {
 		t.Errorf("one element: %d were asked", asked)
 	}
-	if push(clients); asked != mostAsked {
+	if push(clients); asked != maxAsked {
 		t.Errorf("an element for everybody: %d were asked at a time", asked)
 	}
 	if allocs := testing.AllocsPerRun(100, func() { push(1) }); allocs > 100 {

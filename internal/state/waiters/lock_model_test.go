@@ -1,4 +1,4 @@
-package block
+package waiters
 
 import (
 	"bytes"
@@ -217,9 +217,9 @@ func (lt *lockTest) use(e *commands.Engine) {
 	e.Observe(func(done *commands.Effects) {
 		for _, effect := range done.Emitted {
 			switch effect := effect.(type) {
-			case served:
-				lt.got[int(effect.id.number)] = effect.wire
-			case ready:
+			case Served:
+				lt.got[int(effect.ID.Number)] = effect.Wire
+			case Ready:
 				lt.Fatal("somebody was asked")
 			}
 		}
@@ -359,7 +359,7 @@ func (lt *lockTest) forget(t *rapid.T) {
 	if rapid.IntRange(0, 4).Draw(t, "seldom") != 0 {
 		return
 	}
-	lt.do([]string{ForgetName, "n1", "0"}, func(resp.Reply) {
+	lt.do([]string{logcmd.Forget, "n1", "0"}, func(resp.Reply) {
 		for _, l := range lt.model {
 			l.line = nil
 		}
@@ -438,8 +438,5 @@ func (lt *lockTest) check(t *rapid.T) {
 }
 
 func (lt *lockTest) view(args ...string) resp.Reply {
-	var table *commands.Table
-	b := New(func() *commands.Table { return table })
-	table = testTable(func() *Blocker { return b })
-	return lt.engine.View(lt.now, 0, 0, table.Lookup(args[0]), args)
+	return lt.engine.View(lt.now, 0, 0, testTable().Lookup(args[0]), args)
 }

@@ -1,10 +1,12 @@
-package block
+package waiters
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
-// Who waits where.
 func TestClasses(t *testing.T) {
-	b, _ := newNodeEngine()
+	table := testTable()
 	for line, want := range map[string]string{
 		"BLPOP k l k 0":                            "list k, list l",
 		"BLMOVE k l LEFT LEFT 0":                   "list k",
@@ -16,13 +18,12 @@ func TestClasses(t *testing.T) {
 		"LOCK k me 1 WAIT 0":                       "lock k",
 		"LPOP k":                                   "",
 	} {
-		_, args := fieldsOf(b, line)
 		got := ""
-		for i, q := range queuesOf(b.table(), 0, args) {
+		for i, q := range QueuesOf(table, 0, strings.Fields(line)) {
 			if i > 0 {
 				got += ", "
 			}
-			got += q.class + " " + q.key
+			got += q.Class + " " + q.Key
 			if back := parseQueue(q.name()); back != q {
 				t.Errorf("%v comes back as %v", q, back)
 			}

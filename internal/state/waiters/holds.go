@@ -1,4 +1,4 @@
-package block
+package waiters
 
 import (
 	"slices"
@@ -9,28 +9,22 @@ import (
 	"coordd/store"
 )
 
-// Nobody is served from a held key or into one, and nothing is put back. Both are deferred to the end
-// of the hold, as "coordd.after-hold look key" and "coordd.after-hold undo record".
+// No client is served from a held key or into one, and nothing is put back. Both are deferred to the end
+// of the hold, as the steps of logcmd.AfterHold.
 const (
-	lookStep = "look"
-	undoStep = "undo"
+	scheduleStep = "look" // key
+	undoStep     = "undo" // record
 )
 
-func (b *Blocker) afterHoldRow() commands.Spec {
-	return commands.Spec{
-		Name: logcmd.AfterHold, Arity: 3, Flags: commands.Write | commands.Internal | commands.SinceV3, Since: "coordd",
-		Summary: "Serves or reverts blocked clients after a hold.",
-		Data: func(tx *store.Tx, args []string) resp.Reply {
-			s := newServing(b.table(), tx)
-			if args[1] == undoStep {
-				s.revert(tx, "", parseUndo(args[2]))
-			} else {
-				s.look(s.at(tx.DB(), args[2])...)
-			}
-			s.run()
-			return resp.OK
-		},
+func (h *Handlers) afterHold(tx *store.Tx, args []string) resp.Reply {
+	s := newServing(h.table(), tx)
+	if args[1] == undoStep {
+		s.revert(tx, "", parseUndo(args[2]))
+	} else {
+		s.schedule(s.at(tx.DB(), args[2])...)
 	}
+	s.run()
+	return resp.OK
 }
 
 // refuseHeld is commands.RefuseHeld for a client's first attempt.
@@ -42,13 +36,13 @@ func (s *serving) refuseHeld(w *waiter) resp.Reply {
 	return resp.Reply{}
 }
 
-// lookAfterHold reports whether a key of a waiter is held, and if so has its queues looked at later.
-func (s *serving) lookAfterHold(w *waiter) bool {
+// scheduleAfterHold reports whether a key of a waiter is held, and if so schedules its queues for later.
+func (s *serving) scheduleAfterHold(w *waiter) bool {
 	tx, args := s.root.On(w.db), commands.DecodeRequest(w.args).Leased
 	for i := range s.table.Lookup(args[0]).Keys.In(args) {
 		if tx.Held(args[i]) {
-			for _, q := range queuesOf(s.table, w.db, w.args) {
-				commands.DeferOnce(tx, args[i], []string{logcmd.AfterHold, lookStep, q.key})
+			for _, q := range QueuesOf(s.table, w.db, w.args) {
+				commands.DeferOnce(tx, args[i], []string{logcmd.AfterHold, scheduleStep, q.Key})
 			}
 			return true
 		}
@@ -71,7 +65,10 @@ var waitersState = commands.KeyState{
 	Name: commands.WaitersState, Kind: store.NeedsKey,
 	Export: func(tx *store.Tx, key string) string {
 		waiting := tx.On(store.Waiting)
-		if tx.FeatureVersion() < store.FeatureV4 || waiting.Len() == 0 || len(queues{waiting}.at(tx.DB(), key)) == 0 {
+		if tx.FeatureVersion() < store.FeatureV4 || waiting.Len() == 0 {
+			return ""
+		}
+		if len(queues{waiting}.at(tx.DB(), key)) == 0 {
 			return ""
 		}
 		return "1"

@@ -1,11 +1,10 @@
-package block
+package waiters
 
 import (
 	"math"
 	"slices"
 	"strings"
 
-	"coordd/internal/logcmd"
 	"coordd/store"
 )
 
@@ -19,14 +18,14 @@ func ForgetAll(tx *store.Tx) (cmds [][]string) {
 		if place, ok := strings.CutPrefix(key, waiterPrefix); ok {
 			waiters = append(waiters, p.waiting(place))
 		} else if origin, ok := strings.CutPrefix(key, originPrefix); ok {
-			forgets = append(forgets, []string{ForgetName, origin, decimal(math.MaxUint64)})
+			forgets = append(forgets, Node{origin, math.MaxUint64}.Forget())
 		}
 		return true
 	})
 	// Newest first, so that no departure grants a lock to a waiter behind it.
 	slices.SortFunc(waiters, func(a, b *waiter) int { return strings.Compare(b.place, a.place) })
 	for _, w := range waiters {
-		cmds = append(cmds, []string{logcmd.Unwait, w.id.origin, decimal(w.id.start), decimal(w.id.number)})
+		cmds = append(cmds, Node{w.id.Origin, w.id.Start}.Unwait(w.id.Number))
 	}
 	return append(cmds, forgets...)
 }

@@ -1,4 +1,4 @@
-package block
+package waiters
 
 import (
 	"math"
@@ -47,12 +47,13 @@ func parseUndo(text string) *undo {
 // prepareUndo notes the state that a command is about to change. Its options need not
 // be valid. If it succeeds, finish takes its reply and returns the undo, or nil if
 // there is nothing to revert.
-func prepareUndo(tx *store.Tx, args []string, qs []queue) (finish func(resp.Reply) *undo) {
+func prepareUndo(tx *store.Tx, args []string, qs []Queue) (finish func(resp.Reply) *undo) {
 	name := strings.ToLower(args[0])
 	if name == "xreadgroup" {
 		return prepareGroupRead(tx, args, qs)
 	}
-	source := qs[max(0, slices.IndexFunc(qs, func(q queue) bool { return holds(tx, q) > 0 }))].key
+	hasData := func(q Queue) bool { return available(tx, q) > 0 }
+	source := qs[max(0, slices.IndexFunc(qs, hasData))].Key
 	u := &undo{keys: []string{source}}
 	u.deadline, _ = tx.Deadline(source)
 	switch name {
@@ -63,7 +64,8 @@ func prepareUndo(tx *store.Tx, args []string, qs []queue) (finish func(resp.Repl
 		u.kind, u.data = undoZPop, peekMembers(tx, source, end == "max", count)
 	}
 	return func(reply resp.Reply) *undo {
-		if u.addElements(name, args, reply); u.kind == "" {
+		u.addElements(name, args, reply)
+		if u.kind == "" {
 			return nil
 		}
 		return u
@@ -122,7 +124,7 @@ func peekMembers(tx *store.Tx, key string, highest bool, count uint64) (data []s
 		member, score := z.At(rank)
 		tx.Account().Allocate(zPopBytes + len(member))
 		expiry := z.MemberExpiry(member)
-		data = append(data, member, number(math.Float64bits(score)), decimal(uint64(expiry.Clock)), decimal(uint64(expiry.At)),
+		data = append(data, member, encodeUint(math.Float64bits(score)), decimal(uint64(expiry.Clock)), decimal(uint64(expiry.At)),
 			tx.Attachments().LeaseOf(store.Attachment{Kind: store.AttachedMember, DB: tx.DB(), Key: key, Name: member}))
 	}
 	return data
@@ -157,7 +159,8 @@ func (u *undo) apply(tx *store.Tx) bool {
 	}
 	end, elements := u.data[0], u.data[1:]
 	if u.kind == undoMove {
-		if elements = elements[:1]; !removeElement(tx, u.keys[1], u.data[2], elements[0]) {
+		elements = elements[:1]
+		if !removeElement(tx, u.keys[1], u.data[2], elements[0]) {
 			return false
 		}
 	}
@@ -184,7 +187,8 @@ func removeElement(tx *store.Tx, key, end, element string) (found bool) {
 		scan, at, step = l.Range, -1, 1
 	}
 	scan(0, l.Len(), func(v string) bool {
-		at, found = at+step, v == element
+		at += step
+		found = v == element
 		return !found
 	})
 	if !found {
@@ -210,7 +214,7 @@ func restoreMembers(tx *store.Tx, key string, data []string) bool {
 		if _, added := z.Score(f[0]); added {
 			continue
 		}
-		z.Put(f[0], math.Float64frombits(parseNumber(f[1])))
+		z.Put(f[0], math.Float64frombits(decodeUint(f[1])))
 		if at := int64(parseDecimal(f[3])); at != 0 {
 			z.SetMemberExpiry(f[0], store.Expiry{Clock: store.Clock(parseDecimal(f[2])), At: at})
 		}

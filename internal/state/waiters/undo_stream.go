@@ -1,4 +1,4 @@
-package block
+package waiters
 
 import (
 	"coordd/resp"
@@ -13,19 +13,19 @@ type groupRead struct {
 }
 
 func (r groupRead) encode() string {
-	return number(r.from.Millis) + number(r.from.Seq) + number(r.to.Millis) + number(r.to.Seq) +
-		number(uint64(r.read)) + number(uint64(r.pending))
+	return encodeUint(r.from.Millis) + encodeUint(r.from.Seq) + encodeUint(r.to.Millis) + encodeUint(r.to.Seq) +
+		encodeUint(uint64(r.read)) + encodeUint(uint64(r.pending))
 }
 
 func parseGroupRead(text string) groupRead {
-	field := func(i int) uint64 { return parseNumber(text[8*i:]) }
+	field := func(i int) uint64 { return decodeUint(text[8*i:]) }
 	return groupRead{
 		from: store.StreamID{Millis: field(0), Seq: field(1)}, to: store.StreamID{Millis: field(2), Seq: field(3)},
 		read: int64(field(4)), pending: int(field(5)),
 	}
 }
 
-// untouched returns the entries of the read that nobody has acknowledged, claimed or
+// untouched returns the entries of the read that have not been acknowledged, claimed or
 // read again.
 func (r groupRead) untouched(g *store.Group, consumer string) (ids []store.StreamID) {
 	first, _ := r.from.Next()
@@ -49,21 +49,22 @@ func findGroup(tx *store.Tx, key, name string) *store.Group {
 
 // prepareGroupRead is prepareUndo for XREADGROUP. The data is the group, the consumer
 // and a groupRead for each key.
-func prepareGroupRead(tx *store.Tx, args []string, qs []queue) func(resp.Reply) *undo {
+func prepareGroupRead(tx *store.Tx, args []string, qs []Queue) func(resp.Reply) *undo {
 	group, consumer := groupOption(args)
 	reads := make([]groupRead, len(qs))
 	for i, q := range qs {
-		if g := findGroup(tx, q.key, group); g != nil {
+		if g := findGroup(tx, q.Key, group); g != nil {
 			reads[i] = groupRead{from: g.Last(), read: g.Read()}
 		}
 	}
 	return func(resp.Reply) *undo {
 		u := &undo{kind: undoRead, data: []string{group, consumer}}
 		for i, r := range reads {
-			if g := findGroup(tx, qs[i].key, group); g != nil && g.Last() != r.from {
+			if g := findGroup(tx, qs[i].Key, group); g != nil && g.Last() != r.from {
 				r.to = g.Last()
 				r.pending = len(r.untouched(g, consumer))
-				u.keys, u.data = append(u.keys, qs[i].key), append(u.data, r.encode())
+				u.keys = append(u.keys, qs[i].Key)
+				u.data = append(u.data, r.encode())
 			}
 		}
 		if u.keys == nil {

@@ -1,4 +1,4 @@
-package block
+package waiters
 
 import (
 	"slices"
@@ -16,7 +16,7 @@ type escrow struct {
 	sequence  string  // 8 bytes; orders all escrows
 	index     uint64  // of the entry in which the command ran
 	confirmed bool    // the client has been seen connected since
-	queues    []queue // of the keys that the command changed
+	queues    []Queue // of the keys that the command changed
 }
 
 // The keys of escrows. They are part of the snapshot format.
@@ -40,7 +40,7 @@ func encodeRecord(fields []string) string { return string(commands.EncodeCommand
 func parseRecord(text string) []string {
 	_, fields, err := commands.DecodeCommand([]byte(text))
 	if err != nil {
-		panic("block: corrupt escrow record: " + err.Error())
+		panic("waiters: corrupt escrow record: " + err.Error())
 	}
 	return fields
 }
@@ -80,7 +80,7 @@ func (es escrows) add(e *escrow, wire string) {
 	es.put(e)
 	es.tx.Set(escrowReplyPrefix+e.place, wire)
 	for _, q := range e.queues {
-		opened(es.tx, chainPrefix+q.name()).Put(e.sequence+e.place, 0)
+		openSet(es.tx, chainPrefix+q.name()).Put(e.sequence+e.place, 0)
 	}
 }
 
@@ -90,14 +90,14 @@ func (es escrows) remove(e *escrow) (wire string) {
 	es.tx.Delete(escrowReplyPrefix + e.place)
 	es.tx.Delete(escrowPrefix + e.place)
 	for _, q := range e.queues {
-		opened(es.tx, chainPrefix+q.name()).Remove(e.sequence + e.place)
+		openSet(es.tx, chainPrefix+q.name()).Remove(e.sequence + e.place)
 	}
 	return wire
 }
 
 // oldest returns the first escrow of a queue, or nil.
-func (es escrows) oldest(q queue) *escrow {
-	chain := sorted(es.tx, chainPrefix+q.name())
+func (es escrows) oldest(q Queue) *escrow {
+	chain := readSet(es.tx, chainPrefix+q.name())
 	if chain.Len() == 0 {
 		return nil
 	}
@@ -106,8 +106,8 @@ func (es escrows) oldest(q queue) *escrow {
 }
 
 // anyAt reports whether one of the queues has an escrow from entry index or earlier.
-func (es escrows) anyAt(qs []queue, index uint64) bool {
-	return slices.ContainsFunc(qs, func(q queue) bool {
+func (es escrows) anyAt(qs []Queue, index uint64) bool {
+	return slices.ContainsFunc(qs, func(q Queue) bool {
 		e := es.oldest(q)
 		return e != nil && e.index <= index
 	})
@@ -120,10 +120,10 @@ func (es escrows) withDependents(roots []*escrow) []*escrow {
 	for _, e := range roots {
 		seen[e.place] = true
 	}
-	scanned := map[queue]int{} // counted from the end of the chain
+	scanned := map[Queue]int{} // counted from the end of the chain
 	for i := 0; i < len(all); i++ {
 		for _, q := range all[i].queues {
-			chain := sorted(es.tx, chainPrefix+q.name())
+			chain := readSet(es.tx, chainPrefix+q.name())
 			for from := chain.SeekLex(all[i].sequence, false); chain.Len()-scanned[q] > from; scanned[q]++ {
 				if m, _ := chain.At(chain.Len() - scanned[q] - 1); !seen[m[8:]] {
 					seen[m[8:]] = true

@@ -1,4 +1,4 @@
-package block
+package waiters
 
 import (
 	"slices"
@@ -13,14 +13,14 @@ import (
 const escrowLease = 60_000
 
 // usesEscrow reports whether the waiters of a queue run as soon as there is data.
-func (s *serving) usesEscrow(q queue) bool {
+func (s *serving) usesEscrow(q Queue) bool {
 	return s.root.FeatureVersion() >= store.FeatureV2 && q.isExact()
 }
 
 // settleWithEscrow runs the commands of a queue's waiters while there is data.
-func (s *serving) settleWithEscrow(q queue) {
+func (s *serving) settleWithEscrow(q Queue) {
 	s.releaseConfirmed(q)
-	for place := s.first(q); place != "" && holds(s.root, q) > 0; place = s.first(q) {
+	for place := s.first(q); place != "" && available(s.root, q) > 0; place = s.first(q) {
 		if !s.runWaiter(s.waiting(place)) {
 			return
 		}
@@ -34,9 +34,13 @@ func (s *serving) runWaiter(w *waiter) bool {
 		s.serve(w, reply)
 		return true
 	}
-	tx, args, qs := s.root.On(w.db), commands.DecodeRequest(w.args).Leased, queuesOf(s.table, w.db, w.args)
+	tx, args, qs := s.root.On(w.db), commands.DecodeRequest(w.args).Leased, QueuesOf(s.table, w.db, w.args)
 	var finish func(resp.Reply) *undo
-	if commands.RunRead(tx, func() resp.Reply { finish = prepareUndo(tx, args, qs); return resp.OK }).IsError() {
+	prepared := commands.RunRead(tx, func() resp.Reply {
+		finish = prepareUndo(tx, args, qs)
+		return resp.OK
+	})
+	if prepared.IsError() {
 		s.serve(w, commands.WrongGroup()) // sent again, it needs no undo
 		return true
 	}
@@ -54,29 +58,30 @@ func (s *serving) runWaiter(w *waiter) bool {
 	}
 	s.leave(w)
 	if u.deadline == 0 {
-		u.deadline = s.deadlines[keyRef{w.db, u.keys[0]}]
+		u.deadline = s.deadlines[store.DBKey{DB: w.db, Key: u.keys[0]}]
 	}
 	if u.kind == undoReserve {
 		commands.RenewReserved(tx, args, u.data, escrowLease)
 	}
 	tx.Reserved().Set(undoPrefix+w.place, u.encode())
-	e := &escrow{place: w.place, sequence: number(tx.NextToken()), index: tx.Index(), confirmed: w.place == s.self}
+	e := &escrow{place: w.place, sequence: encodeUint(tx.NextToken()), index: tx.Index(), confirmed: w.place == s.self}
 	for _, key := range u.keys {
-		e.queues = append(e.queues, queue{w.db, key, qs[0].class})
+		e.queues = append(e.queues, Queue{w.db, key, qs[0].Class})
 	}
 	s.escrows.add(e, string(reply.Append(nil, resp.Wire)))
 	if !e.confirmed {
-		s.root.Emit(ready{[]waiterID{w.id}})
+		s.root.Emit(Ready{[]ID{w.id}})
 	}
 	return true
 }
 
-// waitBehindEscrow enrolls a newcomer at keys that have escrows. What it takes is
+// waitBehindEscrow queues a new client at keys that have escrows. What it takes is
 // delivered after them, but needs no confirmation.
 func (s *serving) waitBehindEscrow(w *waiter) resp.Reply {
 	w.claimed = 0
 	s.enter(w) // only LOCK refuses
-	s.self, s.answer = w.place, enrolled
+	s.self = w.place
+	s.answer = Queued
 	s.runWaiter(w)
 	s.run()
 	return s.answer
@@ -87,14 +92,14 @@ func (s *serving) confirm(e *escrow, index uint64) {
 	if index >= e.index {
 		e.confirmed = true
 		s.escrows.put(e)
-		s.look(e.queues...)
+		s.schedule(e.queues...)
 	}
 }
 
 // releaseConfirmed delivers the confirmed escrows of a queue that depend on no other.
-func (s *serving) releaseConfirmed(q queue) {
+func (s *serving) releaseConfirmed(q Queue) {
 	for e := s.escrows.oldest(q); e != nil && e.confirmed; e = s.escrows.oldest(q) {
-		behind := func(other queue) bool { return other != q && s.escrows.oldest(other).place != e.place }
+		behind := func(other Queue) bool { return other != q && s.escrows.oldest(other).place != e.place }
 		if slices.ContainsFunc(e.queues, behind) {
 			return
 		}
@@ -114,8 +119,8 @@ func (s *serving) release(e *escrow) {
 	if _, ok := w.once(); ok {
 		s.recordReply(w, parseReply(wire))
 	}
-	s.tellWire(w, wire)
-	s.look(e.queues...)
+	s.deliverWire(w, wire)
+	s.schedule(e.queues...)
 }
 
 // revoke reverts the escrows of departing waiters, if they have any, and those that
@@ -126,19 +131,21 @@ func (s *serving) revoke(places []string) {
 	departing := map[string]bool{}
 	for _, place := range places {
 		if e := s.escrows.get(place); e != nil && !departing[place] {
-			roots, departing[place] = append(roots, e), true
+			roots = append(roots, e)
+			departing[place] = true
 		}
 	}
 	for _, e := range s.escrows.withDependents(roots) {
 		w := s.waiting(e.place)
 		tx, text := findUndo(s.root, e.place)
 		// After SWAPDB, a waiter that stays would not find the element again.
-		if tx != nil && (departing[e.place] || tx.DB() == w.db) && s.revert(tx, e.place, parseUndo(text)) {
+		revertible := tx != nil && (departing[e.place] || tx.DB() == w.db)
+		if revertible && s.revert(tx, e.place, parseUndo(text)) {
 			s.escrows.remove(e)
-			s.look(e.queues...)
-			for _, q := range queuesOf(s.table, w.db, w.args) {
+			s.schedule(e.queues...)
+			for _, q := range QueuesOf(s.table, w.db, w.args) {
 				s.push(q, w.place)
-				s.look(q)
+				s.schedule(q)
 			}
 		} else if departing[e.place] {
 			s.release(e)
@@ -148,7 +155,7 @@ func (s *serving) revoke(places []string) {
 
 // takeBack reverts the command of a client that left while its reply was on the way to
 // its node.
-func (s *serving) takeBack(id waiterID, place string) {
+func (s *serving) takeBack(id ID, place string) {
 	tx, text := findUndo(s.root, place)
 	if tx == nil {
 		return
@@ -171,23 +178,24 @@ func (s *serving) revert(tx *store.Tx, place string, u *undo) bool {
 	}
 	tx.Reserved().Delete(undoPrefix + place)
 	for _, key := range u.keys {
-		s.look(s.at(tx.DB(), key)...)
+		s.schedule(s.at(tx.DB(), key)...)
 	}
 	if recreates && u.deadline != 0 {
 		if s.deadlines == nil {
-			s.deadlines = map[keyRef]int64{}
+			s.deadlines = map[store.DBKey]int64{}
 		}
-		source := keyRef{tx.DB(), u.keys[0]}
-		s.recreated, s.deadlines[source] = append(s.recreated, source), u.deadline
+		source := store.DBKey{DB: tx.DB(), Key: u.keys[0]}
+		s.recreated = append(s.recreated, source)
+		s.deadlines[source] = u.deadline
 	}
 	return true
 }
 
 // restoreDeadlines gives recreated keys their TTLs back. It runs after the waiters,
-// who are entitled to an element even if its key would have expired by now.
+// which are entitled to an element even if its key would have expired by now.
 func (s *serving) restoreDeadlines() {
 	for _, ref := range s.recreated {
-		s.root.On(ref.db).SetDeadline(ref.key, s.deadlines[ref])
+		s.root.On(ref.DB).SetDeadline(ref.Key, s.deadlines[ref])
 	}
 	s.recreated, s.deadlines = nil, nil
 }
@@ -196,7 +204,7 @@ func (s *serving) restoreDeadlines() {
 // from an escrow. Those made after the timeout do not count, except for its own, so
 // steady traffic cannot keep it waiting.
 func (s *serving) mayInherit(w *waiter) bool {
-	qs := queuesOf(s.table, w.db, w.args)
+	qs := QueuesOf(s.table, w.db, w.args)
 	if len(qs) == 0 || !s.usesEscrow(qs[0]) {
 		return false
 	}

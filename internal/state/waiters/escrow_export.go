@@ -1,4 +1,4 @@
-package block
+package waiters
 
 import (
 	"slices"
@@ -8,7 +8,7 @@ import (
 	"coordd/store"
 )
 
-// RevertEscrows undoes, on a copy, the blocking commands whose replies are still held back.
+// RevertEscrows undoes, on a copy, the blocking commands whose replies are still in escrow.
 // It copies the keys that they changed in view's database to scratch, which is empty and at
 // time 0, and returns their names. RESERVE is left to commands.HiddenItems. The sources of
 // commands that later writes have made irreversible are returned as failed.
@@ -39,17 +39,17 @@ func RevertEscrows(view, scratch *store.Tx) (changed map[string]bool, failed []s
 
 // undeliveredUndos returns the undos of a database's escrows, newest first.
 func undeliveredUndos(view *store.Tx) (undos []*undo) {
-	var held []*escrow
+	var escrowed []*escrow
 	view.Reserved().Each(func(key string, _ store.Type) bool {
 		if place, ok := strings.CutPrefix(key, undoPrefix); ok {
 			if e := (escrows{view.On(store.Waiting)}).get(place); e != nil {
-				held = append(held, e)
+				escrowed = append(escrowed, e)
 			}
 		}
 		return true
 	})
-	slices.SortFunc(held, func(a, b *escrow) int { return strings.Compare(b.sequence, a.sequence) })
-	for _, e := range held {
+	slices.SortFunc(escrowed, func(a, b *escrow) int { return strings.Compare(b.sequence, a.sequence) })
+	for _, e := range escrowed {
 		text, _, _ := view.Reserved().Get(undoPrefix + e.place)
 		if u := parseUndo(text); u.kind != undoReserve {
 			undos = append(undos, u)
