@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
+	"coordd/commands/shard"
+	"coordd/internal/state/txn"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
@@ -34,12 +35,12 @@ var (
 type attempt struct {
 	*Coordinator
 	taken   commands.GroupSet // where hold has failed with errTaken
-	terms   terms             // without keys
+	terms   txn.Terms         // without keys
 	since   time.Time         // when its request began
 	turn    wait.Signal
-	timed   bool    // see claim
-	seen    reading // of its holds
-	abandon func()  // if set, is called while one of its groups has no leader
+	timed   bool        // see txn.Claim
+	seen    txn.Reading // of its holds
+	abandon func()      // if set, is called while one of its groups has no leader
 
 	mu      sync.Mutex        // guards all below
 	entered commands.GroupSet // where it may have a record that it is responsible for
@@ -48,7 +49,7 @@ type attempt struct {
 
 func (c *Coordinator) begin(decider int, since time.Time, abandon func()) *attempt {
 	a := &attempt{Coordinator: c, abandon: abandon, since: since, turn: wait.NewSignal()}
-	a.terms = terms{ID: c.newID(), Decider: decider, Epoch: c.epochs[decider].Load()}
+	a.terms = txn.Terms{ID: c.newID(), Decider: decider, Epoch: c.epochs[decider].Load()}
 	c.mu.Lock()
 	c.turns[a.terms.ID] = a.turn
 	c.mu.Unlock()
@@ -66,7 +67,7 @@ func (a *attempt) renew() {
 	}
 	a.mu.Unlock()
 	for group := range members(groups) {
-		a.post(group, commands.EncodeCommand(nil, 0, []string{logcmd.TxnRenew, a.terms.ID}), submit.Options{Renewal: true})
+		a.post(group, commands.EncodeCommand(nil, 0, txn.Renew(a.terms.ID)), submit.Options{Renewal: true})
 	}
 	if a.abandon != nil && !a.haveLeaders(groups) {
 		a.abandon()
@@ -106,22 +107,22 @@ func (a *attempt) end() (dropped bool) {
 
 // enter proposes a step with a share's claim until it is not told to wait. Only errors of the group
 // leave open whether the step was applied.
-func (a *attempt) enter(ctx context.Context, s *share, how entry, step func(claim string) (resp.Reply, error)) (resp.Reply, error) {
+func (a *attempt) enter(ctx context.Context, s *share, how txn.Entry, step func() (resp.Reply, error)) (resp.Reply, error) {
 	s.ID, s.Decider, s.Epoch, s.Entry = a.terms.ID, a.terms.Decider, a.terms.Epoch, how
 	s.V4, s.ReadOnly, s.Timed, s.Seen = a.terms.V4, a.terms.ReadOnly, a.timed, a.seen
 	s.Age = time.Since(a.since).Milliseconds()
 	a.setEntered(func(set commands.GroupSet) commands.GroupSet { return set | 1<<s.group })
-	for text, queued := encode(&s.claim), false; ; queued = true {
-		switch reply, err := step(text); {
+	for queued := false; ; queued = true {
+		switch reply, err := step(); {
 		case queued && ctx.Err() != nil && err == a.cfg.Unavailable:
 			return reply, ErrHeld
 		case err != nil:
 			return reply, err
 		case reply.IsError(): // or the group is about to get feature version 3
 			return reply, errMoved
-		case reply.Kind != notYet.Kind:
+		case !txn.MustWait(reply):
 			return reply, nil
-		case how != inTurn:
+		case how != txn.InTurn:
 			return reply, errTaken
 		}
 		select {
@@ -133,10 +134,10 @@ func (a *attempt) enter(ctx context.Context, s *share, how entry, step func(clai
 }
 
 // hold holds the keys of shares, one group after another if how is inTurn. unchanged is the result of WATCH.
-func (a *attempt) hold(ctx context.Context, shares []*share, how entry) (probed replies, unchanged bool, err error) {
+func (a *attempt) hold(ctx context.Context, shares []*share, how txn.Entry) (probed txn.Replies, unchanged bool, err error) {
 	holdOne := func(s *share) (resp.Reply, error) {
-		return a.enter(ctx, s, how, func(claim string) (resp.Reply, error) {
-			reply, err := a.send(ctx, s.group, logcmd.TxnHold, claim)
+		return a.enter(ctx, s, how, func() (resp.Reply, error) {
+			reply, err := a.send(ctx, s.group, txn.Hold(&s.Claim))
 			if err != nil && err != errTooLong {
 				err = a.cfg.Unavailable // whatever became of the hold, no data has changed
 			}
@@ -144,10 +145,10 @@ func (a *attempt) hold(ctx context.Context, shares []*share, how entry) (probed 
 		})
 	}
 	atOnce := max(1, len(shares))
-	if how == inTurn {
+	if how == txn.InTurn {
 		atOnce = 1
 	}
-	probed, unchanged = replies{}, true
+	probed, unchanged = txn.Replies{}, true
 	for next := range slices.Chunk(shares, atOnce) {
 		results, errs := inParallel(next, holdOne)
 		for i, s := range next {
@@ -159,11 +160,10 @@ func (a *attempt) hold(ctx context.Context, shares []*share, how entry) (probed 
 			return nil, false, err
 		}
 		for i, s := range next {
-			if last := len(results[i].Elems) - 1; a.timed {
-				r, _ := parseReading(results[i].Elems[last])
-				a.seen.add(r)
-			}
-			probed[s.group], unchanged = results[i].Elems[1:], unchanged && results[i].Elems[0].Int == 1
+			held := txn.ParseHeld(&s.Claim, results[i])
+			a.seen.Add(held.Seen)
+			probed[s.group] = held.Probes
+			unchanged = unchanged && held.Unchanged
 			if slices.ContainsFunc(probed[s.group], func(r resp.Reply) bool { return r.Str == commands.WrongGroup().Str && r.IsError() }) {
 				return nil, false, errMoved
 			}
@@ -181,42 +181,51 @@ func (c *Coordinator) changedNothing(err error) bool {
 	return limit || err == ErrHeld || err == ErrBusy || err == errNoLeader || errors.Is(err, c.cfg.Unavailable)
 }
 
+// outcome is a txn.Outcome with what only its coordinator knows.
+type outcome struct {
+	txn.Outcome
+	messages []*shard.MessageSteps
+	applied  func(group int, replies []resp.Reply) // if set, called for each part as soon as it has run
+}
+
 // commit decides and completes a transaction whose keys are held, except for those of the decider
 // unless how is entered. If WATCH fails there, the reply is the null array.
-func (a *attempt) commit(ctx context.Context, decider *share, how entry, o *outcome) (resp.Reply, error) {
-	own := &o.Parts[slices.IndexFunc(o.Parts, func(p part) bool { return p.Group == decider.group })]
+func (a *attempt) commit(ctx context.Context, decider *share, how txn.Entry, o *outcome) (resp.Reply, error) {
+	own := &o.Parts[slices.IndexFunc(o.Parts, func(p txn.Part) bool { return p.Group == decider.group })]
 	command := own.Command
 	own.Command = nil
-	logged := encode(o)
-	reply, err := a.enter(ctx, decider, how, func(claim string) (resp.Reply, error) {
-		reply, err := a.sendDetached(ctx, decider.group, append([]string{logcmd.TxnDecide, claim, logged}, command...)...)
+	reply, err := a.enter(ctx, decider, how, func() (resp.Reply, error) {
+		reply, err := a.sendDetached(ctx, decider.group, txn.Decide(&decider.Claim, &o.Outcome, command))
 		if err != nil && err != errTooLong && !errors.Is(err, a.cfg.Unavailable) {
 			a.disown()
 		}
 		return reply, err
 	})
-	switch {
-	case err != nil, reply.Kind == resp.NullArrayKind:
+	if err != nil {
 		return reply, err
-	case reply.Kind == resp.IntKind:
-		a.epochs[decider.group].Store(uint64(reply.Int))
-		return reply, errAgain
-	case reply.Kind == resp.BoolKind:
-		return reply, errExpiring
-	case a.timed:
-		o.Time = reply.Elems[1].Int
 	}
+	decision := txn.ParseDecision(&decider.Claim, reply)
+	switch decision.Verdict {
+	case txn.WatchChanged:
+		return resp.NullArray, nil
+	case txn.StaleEpoch:
+		a.epochs[decider.group].Store(decision.Epoch)
+		return reply, errAgain
+	case txn.Torn:
+		return reply, errExpiring
+	}
+	o.Time = decision.Time
 	defer a.disown()
 	a.committed.Add(1)
 	for _, steps := range o.messages {
 		steps.Commit()
 	}
 	if o.applied != nil {
-		o.applied(decider.group, reply.Elems[0].Elems)
+		o.applied(decider.group, decision.Replies)
 	}
-	reply, known, err := complete(ctx, a.sendDetached, a.terms.ID, o, replies{decider.group: reply.Elems[0].Elems}, false)
+	reply, known, err := complete(ctx, a.sendDetached, a.terms.ID, o, txn.Replies{decider.group: decision.Replies}, false)
 	if err == nil && o.Once != "" {
-		a.forget(a.terms.ID, o.groups())
+		a.forget(a.terms.ID, o.Groups())
 	} else if err == nil {
 		a.forget(a.terms.ID, 1<<decider.group)
 	}
@@ -228,26 +237,22 @@ func (a *attempt) commit(ctx context.Context, decider *share, how entry, o *outc
 
 // sendDetached gives a step a timeout of its own. From decide on, the end of the request would cost the
 // reply, and leave keys held for longer.
-func (a *attempt) sendDetached(ctx context.Context, group int, args ...string) (resp.Reply, error) {
+func (a *attempt) sendDetached(ctx context.Context, group int, args []string) (resp.Reply, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.cfg.RequestTimeout)
 	defer cancel()
-	return a.send(ctx, group, args...)
+	return a.send(ctx, group, args)
 }
 
 // sender proposes a step to a group.
-type sender func(ctx context.Context, group int, args ...string) (resp.Reply, error)
+type sender func(ctx context.Context, group int, args []string) (resp.Reply, error)
 
 // complete runs the parts of a committed transaction for which there are no replies yet, and records
 // its reply for ONCE. known says that it has the reply. After an error the records must stay.
 // With keepReplies they stay anyway, so that the coordinator can still get the replies.
-func complete(ctx context.Context, send sender, id string, o *outcome, parts replies, keepReplies bool) (reply resp.Reply, known bool, err error) {
-	left := slices.DeleteFunc(slices.Clone(o.Parts), func(p part) bool { _, done := parts[p.Group]; return done })
-	keep := ""
-	if keepReplies || o.Once != "" {
-		keep = "keep"
-	}
-	results, errs := inParallel(left, func(p part) (resp.Reply, error) {
-		reply, err := send(ctx, p.Group, append([]string{logcmd.TxnFinish, id, keep}, timed(p.Command, o.Time)...)...)
+func complete(ctx context.Context, send sender, id string, o *outcome, parts txn.Replies, keepReplies bool) (reply resp.Reply, known bool, err error) {
+	left := slices.DeleteFunc(slices.Clone(o.Parts), func(p txn.Part) bool { _, done := parts[p.Group]; return done })
+	results, errs := inParallel(left, func(p txn.Part) (resp.Reply, error) {
+		reply, err := send(ctx, p.Group, txn.Finish(id, keepReplies || o.Once != "", p.Command, o.Time))
 		if o.applied != nil {
 			o.applied(p.Group, reply.Elems)
 		}
@@ -256,16 +261,16 @@ func complete(ctx context.Context, send sender, id string, o *outcome, parts rep
 	for i, p := range left {
 		parts[p.Group] = results[i].Elems
 	}
-	reply, known = o.reply(parts)
+	reply, known = o.Reply(parts)
 	if err = cmp.Or(errs...); err != nil || o.Once == "" {
 		return reply, known, err
 	}
 	wire := ""
-	if known && !(o.SkipNull && isNull(reply)) {
+	if known && !(o.SkipNull && txn.IsNull(reply)) {
 		wire = string(reply.Append(nil, resp.Wire))
 	}
-	if _, err = send(ctx, o.OnceGroup, logcmd.TxnRecord, id, wire); err == errTooLong {
-		_, err = send(ctx, o.OnceGroup, logcmd.TxnRecord, id, "-ERR the command was applied, but its reply is too large for ONCE to keep\r\n")
+	if _, err = send(ctx, o.OnceGroup, txn.RecordReply(id, wire)); err == errTooLong {
+		_, err = send(ctx, o.OnceGroup, txn.RecordReply(id, "-ERR the command was applied, but its reply is too large for ONCE to keep\r\n"))
 	}
 	return reply, known, err
 }
@@ -278,14 +283,14 @@ type Place struct{ a *attempt }
 func (c *Coordinator) Await(ctx context.Context, since time.Time, groups commands.GroupSet, names ...string) (Place, error) {
 	var shares []*share
 	for group := range members(groups) {
-		shares = append(shares, &share{group: group, claim: claim{terms: terms{Awaits: names}}})
+		shares = append(shares, &share{group: group, Claim: txn.Claim{Terms: txn.Terms{Awaits: names}}})
 	}
 	if !slices.Contains(names, commands.AllKeys) {
 		since = time.Time{}
 	}
 	a := c.begin(0, since, nil)
 	a.terms.V4 = c.isV4()
-	if _, _, err := a.hold(ctx, shares, inTurn); err != nil {
+	if _, _, err := a.hold(ctx, shares, txn.InTurn); err != nil {
 		a.end()
 		return Place{}, err
 	}
@@ -297,7 +302,7 @@ func (c *Coordinator) Await(ctx context.Context, since time.Time, groups command
 func (p Place) Kept(ctx context.Context) bool {
 	groups := p.a.setEntered(func(set commands.GroupSet) commands.GroupSet { return set })
 	results, _ := inParallel(slices.Collect(members(groups)), func(group int) (resp.Reply, error) {
-		return p.a.send(ctx, group, logcmd.TxnRenew, p.a.terms.ID)
+		return p.a.send(ctx, group, txn.Renew(p.a.terms.ID))
 	})
 	return !slices.ContainsFunc(results, func(r resp.Reply) bool { return r.Int != 1 })
 }

@@ -8,7 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/logcmd"
+	"coordd/internal/state/txn"
 	"coordd/internal/submit"
 	"coordd/resp"
 )
@@ -42,7 +42,7 @@ type batchMember struct {
 
 // batchShare is one group's part of a batch.
 type batchShare struct {
-	reservation
+	txn.Reservation
 	group                    int
 	keyOwners, requestOwners []owner
 	part                     []string
@@ -122,7 +122,7 @@ func (b *batch) build(ctx context.Context) (d draft, err error) {
 	b.reserve(ctx)
 	b.dropIdle()
 	if len(b.members) > 0 {
-		d = draft{outcome: b.pack(), decider: &share{group: b.decider}, how: entered}
+		d = draft{outcome: b.pack(), decider: &share{group: b.decider}, how: txn.Entered}
 	}
 	return d, nil
 }
@@ -131,7 +131,7 @@ func (b *batch) build(ctx context.Context) (d draft, err error) {
 func (b *batch) plan() {
 	b.shares = make([]*batchShare, b.cfg.Cluster.Map().Groups)
 	b.share(b.decider)
-	size := &sizeEstimate{written: make(map[string]int, min(len(b.members)*len(b.members[0].keys), manyKeys)), room: maxBatchData(b.cfg.Budget())}
+	size := &sizeEstimate{written: make(map[string]int, min(len(b.members)*len(b.members[0].keys), manyKeys)), room: txn.MaxBatchData(b.cfg.Budget())}
 	for _, m := range b.members {
 		for m.n, m.at, m.missing = 0, nil, 0; m.n < len(m.calls) && size.admits(m.calls[m.n].inner); m.n++ {
 			b.share(m.Commands[m.n].Group).add(owner{m, m.n})
@@ -141,7 +141,7 @@ func (b *batch) plan() {
 
 func (b *batch) share(group int) *batchShare {
 	if b.shares[group] == nil {
-		b.shares[group] = &batchShare{group: group, reservation: reservation{terms: b.current.terms}}
+		b.shares[group] = &batchShare{group: group, Reservation: txn.Reservation{Terms: b.current.terms}}
 	}
 	return b.shares[group]
 }
@@ -155,7 +155,7 @@ func (s *batchShare) add(o owner) {
 		c := &call.inner[i]
 		for _, at := range c.keys {
 			if reads, whole := c.reads(); reads {
-				s.Uses = append(s.Uses, use{c.DB, len(s.Keys), whole})
+				s.Uses = append(s.Uses, txn.Use{DB: c.DB, Key: len(s.Keys), Whole: whole})
 			}
 			s.Keys, s.keyOwners = append(s.Keys, c.args[at]), append(s.keyOwners, o)
 		}
@@ -170,16 +170,17 @@ func (b *batch) reserve(ctx context.Context) {
 		defer cancel()
 	}
 	shares := slices.DeleteFunc(slices.Clone(b.shares), func(s *batchShare) bool { return s == nil })
-	refused, errs := inParallel(shares, func(s *batchShare) (resp.Reply, error) {
+	results, errs := inParallel(shares, func(s *batchShare) (resp.Reply, error) {
 		b.current.setEntered(func(set commands.GroupSet) commands.GroupSet { return set | 1<<s.group })
-		return b.send(ctx, s.group, logcmd.TxnReserve, encode(&s.reservation))
+		return b.send(ctx, s.group, txn.Reserve(&s.Reservation))
 	})
 	for i, s := range shares {
 		owners := append(s.keyOwners, s.requestOwners...)
-		for _, at := range refused[i].Elems {
-			owners[at.Int].refuse()
+		refused, reserved := txn.ParseRefused(results[i])
+		for _, at := range refused {
+			owners[at].refuse()
 		}
-		if refused[i].Kind == resp.ArrayKind {
+		if reserved {
 			continue
 		}
 		b.shares[s.group] = nil
@@ -227,7 +228,7 @@ func (b *batch) pack() *outcome {
 	}
 	for _, s := range b.shares {
 		if s != nil {
-			o.Parts = append(o.Parts, part{s.group, append([]string{logcmd.TxnPipelines}, s.part...)})
+			o.Parts = append(o.Parts, txn.Part{Group: s.group, Command: txn.Pipelines(s.part)})
 		}
 	}
 	return o

@@ -10,22 +10,6 @@ import (
 
 // Apply cannot stop in the middle of a batch, so commands that may read or generate much data are left out of it.
 
-// maxBatchData bounds that data in bytes.
-func maxBatchData(budget int) int { return min(4<<20, budget/4) }
-
-// use is a call's reading of a key.
-type use struct {
-	DB    int
-	Key   int  // a position in terms.Keys
-	Whole bool // or else about one element
-}
-
-func (c *codec) use(u *use) {
-	number(c, &u.DB)
-	number(c, &u.Key)
-	c.bool(&u.Whole)
-}
-
 // reads reports whether a command reads the values of its keys, and whether all of them.
 func (c *command) reads() (some, whole bool) {
 	whole = commands.NeedsLimits(c.spec, c.args)
@@ -94,23 +78,4 @@ func generatedBy(c *command) (bytes int) {
 		return unknown
 	}
 	return bytes
-}
-
-// tooLarge returns the positions of the keys whose stored values do not fit.
-func (m machine) tooLarge(r *reservation) map[int]bool {
-	const samples = 4
-	room, left := int64(maxBatchData(commands.RequestLimitsOf(m.tx).Budget)), map[int]bool{}
-	for _, u := range r.Uses {
-		tx, key := m.tx.On(u.DB), r.Keys[u.Key]
-		size := tx.Memory(key, samples)
-		if _, elements := tx.Size(key); !u.Whole {
-			size /= int64(max(elements, 1))
-		}
-		if size > room {
-			left[u.Key] = true
-		} else {
-			room -= size
-		}
-	}
-	return left
 }

@@ -15,7 +15,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/logcmd"
+	"coordd/internal/state/txn"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
@@ -105,7 +105,7 @@ func (c *Coordinator) Stats() Stats {
 // Effects takes the effects of every group.
 func (c *Coordinator) Effects(e *commands.Effects) {
 	for _, effect := range e.Emitted {
-		if t, ok := effect.(*turn); ok {
+		if t, ok := effect.(*txn.Turn); ok {
 			c.mu.Lock()
 			for _, id := range t.IDs {
 				c.turns[id].Notify() // nil if it is another node's
@@ -125,7 +125,7 @@ func (c *Coordinator) newID() string {
 
 // send proposes a step and returns its reply. It is a batch, so that it has a budget and takes
 // turns with other clients' work.
-func (c *Coordinator) send(ctx context.Context, group int, args ...string) (resp.Reply, error) {
+func (c *Coordinator) send(ctx context.Context, group int, args []string) (resp.Reply, error) {
 	for header := (commands.BatchHeader{Budget: c.cfg.Budget()}); ; header.Deferrals++ {
 		cmds := [][]byte{commands.EncodeCommand(header.Append(nil), 0, args)}
 		if len(cmds[0]) > c.cfg.MaxStep {
@@ -153,7 +153,7 @@ func (c *Coordinator) post(group int, cmd []byte, options submit.Options) {
 }
 
 func dropCommand(ids ...string) []byte {
-	return commands.EncodeCommand(nil, 0, append([]string{logcmd.TxnDrop}, ids...))
+	return commands.EncodeCommand(nil, 0, txn.Drop(ids...))
 }
 
 // forget drops the records of a completed transaction soon, without an entry of their own.

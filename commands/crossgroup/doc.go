@@ -41,5 +41,5 @@
 // replica, and read. If no key has changed or is held by then, all values were current at one moment.
 // Otherwise they hold their keys, which other reads may pass.
 //
-// The state machine is record.go, queue.go, steps.go, batch_steps.go and copies.go.
+// Package internal/state/txn applies the steps.
 package crossgroup

@@ -5,12 +5,11 @@ import (
 	"encoding/hex"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"coordd/commands"
 	"coordd/commands/trait"
-	"coordd/internal/logcmd"
+	"coordd/internal/state/txn"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -62,6 +61,16 @@ type evaluation struct {
 	used     map[store.Need]bool // by the last command
 	imported int                 // copies
 	start    *store.Savepoint    // of scratch, with those
+}
+
+// stateCopy is a txn.Copy during an evaluation.
+type stateCopy struct {
+	*txn.Copy
+	loan store.Loan
+
+	// After what the current round has written back.
+	written []txn.HiddenState
+	patched bool
 }
 
 func newEvaluation(table *commands.Table) *evaluation {
@@ -154,39 +163,40 @@ func (e *evaluation) shareFor(p *plan, n store.Need) *share {
 }
 
 // order adds the probes for the missing copies to a plan. limit is for all copies together.
-func (e *evaluation) order(p *plan, limit int, loans func(group int) bool) (probes []ref) {
-	orders := map[*share]*order{}
+func (e *evaluation) order(p *plan, limit int, loans func(group int) bool) (probes []txn.Ref) {
+	orders := map[*share]*txn.Order{}
 	for _, n := range e.needs[len(e.copies):] {
 		if hasSlot(n) {
 			p.hold(n.DB, n.Name)
 		}
 		s := e.shareFor(p, n)
 		if orders[s] == nil {
-			orders[s] = &order{Limit: limit - e.bytes, Loans: loans(s.group)}
+			orders[s] = &txn.Order{Limit: limit - e.bytes, Loans: loans(s.group)}
 		}
 		orders[s].Needs = append(orders[s].Needs, n)
 	}
 	for _, s := range p.shares {
 		if o := orders[s]; o != nil {
-			probes = append(probes, s.probe(0, logcmd.TxnExport, encode(o)))
+			probes = append(probes, s.probe(0, txn.Export(o)...))
 		}
 	}
 	return probes
 }
 
 // accept takes the replies to those probes.
-func (e *evaluation) accept(probes []ref, probed replies, limit int, borrow func(group int, s *stateCopy) error) error {
+func (e *evaluation) accept(probes []txn.Ref, probed txn.Replies, limit int, borrow func(group int, s *stateCopy) error) error {
 	for _, r := range probes {
-		reply := probed.at(r)
+		reply := probed.At(r)
 		if reply.IsError() {
 			return errOverLimit
 		}
+		exported := txn.ParseExported(reply)
 		if !e.joined.Has(r.Group) {
-			e.now, e.joined = max(e.now, reply.Elems[0].Int), e.joined|1<<r.Group
+			e.now, e.joined = max(e.now, exported.Now), e.joined|1<<r.Group
 		}
-		e.earliest, e.lastToken = min(e.earliest, reply.Elems[0].Int-maxSkew), max(e.lastToken, uint64(reply.Elems[1].Int))
-		for _, text := range reply.Elems[2:] {
-			s := decode[stateCopy](text.Str)
+		e.earliest, e.lastToken = min(e.earliest, exported.Now-txn.MaxSkew), max(e.lastToken, exported.LastToken)
+		for _, c := range exported.Copies {
+			s := &stateCopy{Copy: c}
 			if s.Version != 0 {
 				if err := borrow(r.Group, s); err != nil {
 					return err
@@ -243,7 +253,7 @@ func (e *evaluation) runNext(run commands.ScratchRun) (r result) {
 			if s.Version != 0 {
 				r.scratch.Borrow(s.DB, s.loan)
 			}
-			s.importHidden(e.table, tx)
+			s.ImportHidden(e.table, tx)
 		}
 		e.imported, e.start = len(e.copies), e.scratch.Savepoint()
 	})
@@ -252,7 +262,7 @@ func (e *evaluation) runNext(run commands.ScratchRun) (r result) {
 
 // hasWaiters reports whether clients are blocked on the key.
 func (s *stateCopy) hasWaiters() bool {
-	return slices.ContainsFunc(s.Hidden, func(h hiddenState) bool { return h.Name == commands.WaitersState })
+	return slices.ContainsFunc(s.Hidden, func(h txn.HiddenState) bool { return h.Name == commands.WaitersState })
 }
 
 // changes describes what writeBack has added.
@@ -268,12 +278,12 @@ func (e *evaluation) writeBack(p *plan, r result, events bool) (c changes, err e
 		touched[store.DBKey{DB: t.DB, Key: t.Key}] = true
 	}
 	// A value may bring tickets from any of the groups, so each that is written takes the highest counter.
-	lastToken := strconv.FormatUint(r.tx.LastToken(), 10)
+	lastToken := r.tx.LastToken()
 	for _, s := range e.copies {
 		if s.Kind == store.NeedsChannel { // its copy only imitates the subscriptions
 			continue
 		}
-		changed, fits := stateCopy{Need: s.Need}, true
+		changed, fits := txn.Copy{Need: s.Need}, true
 		if s.Kind == store.NeedsKey {
 			patch, isTouched := r.scratch.Patch, touched[store.DBKey{DB: s.DB, Key: s.Name}]
 			if !r.first && !isTouched && !e.used[s.Need] {
@@ -288,15 +298,15 @@ func (e *evaluation) writeBack(p *plan, r result, events bool) (c changes, err e
 		if !fits {
 			return c, errOverLimit
 		}
-		hidden := exportHidden(e.table, r.tx, s.Need)
-		changed.Hidden = slices.DeleteFunc(slices.Clone(hidden), func(h hiddenState) bool { return slices.Contains(s.written, h) })
+		hidden := txn.ExportHidden(e.table, r.tx, s.Need)
+		changed.Hidden = slices.DeleteFunc(slices.Clone(hidden), func(h txn.HiddenState) bool { return slices.Contains(s.written, h) })
 		if changed.Key != "" || len(changed.Hidden) > 0 {
 			s.written, s.patched = hidden, true
 			if s.hasWaiters() {
 				_, onlyRead := r.scratch.Patch(s.DB, s.Name, touched[store.DBKey{DB: s.DB, Key: s.Name}], 0)
 				c.wakes = c.wakes || !onlyRead || len(changed.Hidden) > 0
 			}
-			p.add(e.shareFor(p, s.Need), 0, logcmd.TxnImport, encode(&changed), lastToken)
+			p.add(e.shareFor(p, s.Need), 0, txn.Import(&changed, lastToken)...)
 		}
 	}
 	for _, effect := range r.effects.Emitted {
@@ -317,7 +327,7 @@ func (e *evaluation) noteReads(p *plan, r result) {
 	}
 	for _, s := range e.copies {
 		if patch, _ := r.scratch.Patch(s.DB, s.Name, false, 0); s.Kind == store.NeedsKey && patch != "" {
-			p.add(e.shareFor(p, s.Need), s.DB, logcmd.TxnUsed, s.Name, patch, strconv.Itoa(misses[store.DBKey{DB: s.DB, Key: s.Name}]))
+			p.add(e.shareFor(p, s.Need), s.DB, txn.Used(s.Name, patch, misses[store.DBKey{DB: s.DB, Key: s.Name}])...)
 		}
 	}
 }
@@ -326,9 +336,9 @@ func (e *evaluation) noteReads(p *plan, r result) {
 func (p *plan) replay(effect any) {
 	switch e := effect.(type) {
 	case commands.Event:
-		p.add(p.share(p.groupOf(e.Key)), e.DB, logcmd.TxnEvent, strconv.FormatUint(uint64(e.Class), 10), e.Name, e.Key)
+		p.add(p.share(p.groupOf(e.Key)), e.DB, txn.Event(e)...)
 	case commands.SubkeyEvent:
-		p.add(p.share(p.groupOf(e.Key)), e.DB, append([]string{logcmd.TxnEvent, "0", e.Name, e.Key}, e.Fields...)...)
+		p.add(p.share(p.groupOf(e.Key)), e.DB, txn.SubkeyEvent(e)...)
 	case commands.Message:
 		name := "publish"
 		if e.Shard {

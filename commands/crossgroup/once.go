@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/internal/state/txn"
 	"coordd/resp"
 )
 
@@ -14,7 +15,7 @@ func (p *plan) shareOfOnce(once string) *share {
 }
 
 // probeOnce asks for the recorded reply. If there is none it gets a refusal, which ONCE does not record.
-func (s *share) probeOnce(once string) ref {
+func (s *share) probeOnce(once string) txn.Ref {
 	return s.probe(0, commands.Request{Once: once, Command: []string{commands.RefuseName, commands.Spans("").Str}}.Encode()...)
 }
 
@@ -30,11 +31,11 @@ func (t *transaction) holdRequest(ctx context.Context, p *plan) (draft, error) {
 	switch probed, _, err := t.hold(ctx, []*share{recorder}); {
 	case err != nil:
 		return draft{}, err
-	case !commands.IsWrongGroup(probed.at(recorded)):
-		return draft{reply: probed.at(recorded)}, nil
+	case !commands.IsWrongGroup(probed.At(recorded)):
+		return draft{reply: probed.At(recorded)}, nil
 	}
 	merges, _ := p.merges(nil)
-	return draft{outcome: t.outcome(p, merges), decider: p.shares[0], how: extending}, nil
+	return draft{outcome: t.outcome(p, merges), decider: p.shares[0], how: txn.Extending}, nil
 }
 
 // popLater is for a request with Preferred keys. It reads them while its own key is held, and takes effect as
@@ -53,23 +54,23 @@ func (t *transaction) popLater(ctx context.Context, p *plan) (draft, error) {
 	}
 	recorder.Once = t.once
 	exists, recorded := own.probe(t.DB, "exists", own.used[0].Key), recorder.probeOnce(t.once)
-	probed, _, err := a.hold(ctx, p.shares, inTurn)
-	if err != nil || probed.at(exists).Int == 0 {
+	probed, _, err := a.hold(ctx, p.shares, txn.InTurn)
+	if err != nil || probed.At(exists).Int == 0 {
 		return draft{reply: resp.NullArray}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxLocalWait)
 	defer cancel()
 	if recorder != own {
-		probed, _, err = a.hold(ctx, []*share{recorder}, ifFree)
+		probed, _, err = a.hold(ctx, []*share{recorder}, txn.IfFree)
 	}
 	switch {
-	case err == nil && !commands.IsWrongGroup(probed.at(recorded)):
-		return draft{reply: probed.at(recorded)}, nil
+	case err == nil && !commands.IsWrongGroup(probed.At(recorded)):
+		return draft{reply: probed.At(recorded)}, nil
 	case err != nil || !t.preferredAreAbsent(ctx):
 		return draft{}, ErrBusy
 	}
 	merges, _ := p.merges(nil)
-	return draft{outcome: t.outcome(p, merges), decider: &share{group: own.group}, how: entered}, nil
+	return draft{outcome: t.outcome(p, merges), decider: &share{group: own.group}, how: txn.Entered}, nil
 }
 
 // preferredAreAbsent does not use EXISTS, which would cause keymiss events.
@@ -81,5 +82,5 @@ func (t *transaction) preferredAreAbsent(ctx context.Context) bool {
 	read := t.newRequest(Request{Call: commands.Call{Args: work.Encode(true)}, NoWait: true})
 	d, err := read.split(ctx)
 	found := d.reply
-	return err == nil && len(found.Elems) == len(t.Preferred) && !slices.ContainsFunc(found.Elems, func(r resp.Reply) bool { return !isNull(r) })
+	return err == nil && len(found.Elems) == len(t.Preferred) && !slices.ContainsFunc(found.Elems, func(r resp.Reply) bool { return !txn.IsNull(r) })
 }

@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/logcmd"
+	"coordd/internal/state/txn"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -226,9 +227,9 @@ func TestVersion3UsesItsOwnProtocol(t *testing.T) {
 		r.version = store.FeatureV3
 		got := r.holding("SET @ak 1 ; MGET @ak @bk", func() {
 			r.cluster.Engine(1).Inspect(0, func(tx *store.Tx) {
-				decided := recordsOf(tx).all()[0]
-				text, _ := recordsOf(tx).text(outcomePrefix + decided.ID)
-				if decided.V4 || decode[outcome](text).Time != 0 {
+				decided := txn.Records(tx)[0]
+				text, _, _ := tx.On(store.Transactions).Get("o" + decided.ID)
+				if decided.V4 || txn.ParseOutcome(resp.Bulk(text)).Time != 0 {
 					r.Errorf("record %+v", decided)
 				}
 			})

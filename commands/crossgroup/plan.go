@@ -6,8 +6,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/commands/trait"
-	"coordd/internal/logcmd"
-	"coordd/resp"
+	"coordd/internal/state/txn"
 	"coordd/ring"
 	"coordd/store"
 )
@@ -18,20 +17,20 @@ type plan struct {
 	slots *shard.Map
 	home  int // runs the calls without keys
 
-	v4           bool // see terms
+	v4           bool // see txn.Terms
 	groupPerSlot bool // overrides slots, for MayRefuse
 
 	shares  []*share        // in ascending order of their groups
 	claimed map[string]bool // by key: whether an earlier call may write it
 	flushed bool            // an earlier call may write every key
 	pending []pendingCall
-	calls   []ref // of all shares, in the order of the transaction
+	calls   []txn.Ref // of all shares, in the order of the transaction
 }
 
 // share is one group's part of a plan.
 type share struct {
 	group int
-	claim
+	txn.Claim
 	used  []store.DBKey // its keys with their databases
 	calls []commands.Call
 
@@ -40,7 +39,7 @@ type share struct {
 
 // pendingCall adds the parts of a call once its probes are answered. It returns false if the
 // transaction must be evaluated after all.
-type pendingCall func(probed replies) (merge, bool)
+type pendingCall func(probed txn.Replies) (txn.Merge, bool)
 
 // command is a call of the transaction.
 type command struct {
@@ -74,13 +73,13 @@ func (p *plan) hold(db int, key string) *share {
 	return s
 }
 
-func (s *share) probe(db int, args ...string) ref {
+func (s *share) probe(db int, args ...string) txn.Ref {
 	s.Probes = append(s.Probes, commands.Call{DB: db, Args: args})
-	return ref{s.group, len(s.Probes) - 1}
+	return txn.Ref{Group: s.group, Call: len(s.Probes) - 1}
 }
 
-func (p *plan) add(s *share, db int, args ...string) ref {
-	r := ref{s.group, len(s.calls)}
+func (p *plan) add(s *share, db int, args ...string) txn.Ref {
+	r := txn.Ref{Group: s.group, Call: len(s.calls)}
 	s.calls, p.calls = append(s.calls, commands.Call{DB: db, Args: args}), append(p.calls, r)
 	return r
 }
@@ -116,7 +115,7 @@ func (p *plan) escalate() {
 	for _, s := range p.shares {
 		if s.All = true; len(s.Probes)+len(s.Watched) == 0 {
 			s.Keys = nil
-			s.probe(0, logcmd.TxnPart, p.slots.Ring.SlotsOf(s.group+1).String())
+			s.probe(0, txn.OnSlots(p.slots.Ring.SlotsOf(s.group+1).String())...)
 		}
 	}
 }
@@ -181,7 +180,9 @@ func (p *plan) splitCommand(c command) pendingCall {
 		}
 	}
 	s := p.share(group)
-	return func(replies) (merge, bool) { return merge{Kind: first, Of: []ref{p.add(s, c.DB, c.Args...)}}, true }
+	return func(txn.Replies) (txn.Merge, bool) {
+		return txn.Merge{Kind: txn.First, Of: []txn.Ref{p.add(s, c.DB, c.Args...)}}, true
+	}
 }
 
 func (p *plan) noteWrites(c command) {
@@ -207,23 +208,23 @@ func (p *plan) splitBySlots(c command) pendingCall {
 			s := p.share(group)
 			if texts[s] = set.String(); !s.All {
 				s.All = true
-				s.probe(0, logcmd.TxnPart, texts[s])
+				s.probe(0, txn.OnSlots(texts[s])...)
 			}
 		}
 	}
-	m := merge{Kind: concatenation}
+	m := txn.Merge{Kind: txn.Concatenation}
 	switch flags := c.spec.Flags; {
 	case flags&commands.AggSum != 0:
-		m.Kind = sum
+		m.Kind = txn.Sum
 	case flags&commands.AggLogicalAnd != 0: // a script that one group has is copied to the others
-		m.Kind = disjunction
+		m.Kind = txn.Disjunction
 	case flags&commands.AllSucceeded != 0, c.spec.Is(trait.RandomKey):
-		m.Kind = first
+		m.Kind = txn.First
 	}
-	return func(replies) (merge, bool) {
+	return func(txn.Replies) (txn.Merge, bool) {
 		for _, s := range p.shares {
 			if text, active := texts[s]; active {
-				m.Of = append(m.Of, p.add(s, c.DB, append([]string{logcmd.TxnPart, text}, c.args...)...))
+				m.Of = append(m.Of, p.add(s, c.DB, txn.OnSlots(text, c.args...)...))
 			}
 		}
 		return m, true
@@ -231,8 +232,8 @@ func (p *plan) splitBySlots(c command) pendingCall {
 }
 
 // merges adds the calls of a split plan to its shares.
-func (p *plan) merges(probed replies) (all []merge, ok bool) {
-	all = make([]merge, len(p.pending))
+func (p *plan) merges(probed txn.Replies) (all []txn.Merge, ok bool) {
+	all = make([]txn.Merge, len(p.pending))
 	for i, pending := range p.pending {
 		if all[i], ok = pending(probed); !ok {
 			return nil, false
@@ -240,5 +241,3 @@ func (p *plan) merges(probed replies) (all []merge, ok bool) {
 	}
 	return all, true
 }
-
-func (rs replies) at(r ref) resp.Reply { return rs[r.Group][r.Call] }

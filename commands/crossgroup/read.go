@@ -5,21 +5,20 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/logcmd"
+	"coordd/internal/state/txn"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // read runs the calls of a plan without holds, and returns errTaken unless their keys stayed unchanged
 // from before the first group was confirmed.
-func (t *transaction) read(ctx context.Context, p *plan) (replies, error) {
+func (t *transaction) read(ctx context.Context, p *plan) (txn.Replies, error) {
 	t.groups = p.groups()
 	var remote []*share
-	var seen reading
+	var seen txn.Reading
 	for _, s := range p.shares {
 		if e := t.cfg.Cluster.Group(s.group).Engine(); e == nil {
 			remote = append(remote, s)
@@ -29,7 +28,7 @@ func (t *transaction) read(ctx context.Context, p *plan) (replies, error) {
 					s.Watched = append(s.Watched, commands.Watched{DB: k.DB, Key: k.Key, Version: tx.On(k.DB).WatchVersion(k.Key)})
 				}
 				if t.v4 {
-					s.Seen, s.flushes = readingOf(tx, s.Keys), recordsOf(tx).counter(flushesKey)
+					s.Seen, s.flushes = txn.ReadingOf(tx, s.Keys), txn.Flushes(tx)
 				}
 			})
 		}
@@ -41,7 +40,7 @@ func (t *transaction) read(ctx context.Context, p *plan) (replies, error) {
 	if errors.Join(errs...) != nil {
 		return nil, t.cfg.Unavailable
 	}
-	parts := replies{}
+	parts := txn.Replies{}
 	for i, s := range p.shares {
 		switch _, held := commands.HeldName(results[i]); {
 		case held || results[i].Kind == resp.NullArrayKind:
@@ -52,15 +51,15 @@ func (t *transaction) read(ctx context.Context, p *plan) (replies, error) {
 		case results[i].IsError(): // the replies are too large to be sent together
 			results[i].Elems = slices.Repeat(results[i:i+1], len(s.calls))
 		case t.v4: // swapped there and back, keys have their old versions
-			if _, flushes := parseReading(results[i].Elems[len(s.calls)]); flushes != s.flushes {
+			if _, flushes := txn.ParseReading(results[i].Elems[len(s.calls)]); flushes != s.flushes {
 				t.reads--
 				return nil, errTaken
 			}
 		}
 		parts[s.group] = results[i].Elems
-		seen.add(s.Seen)
+		seen.Add(s.Seen)
 	}
-	if t.checksExpiry() && seen.torn() {
+	if t.checksExpiry() && seen.Torn() {
 		return nil, errExpiring
 	}
 	return parts, nil
@@ -75,11 +74,11 @@ func (t *transaction) watchRemote(ctx context.Context, s *share) error {
 		cmds[i] = commands.EncodeCommand(nil, k.DB, []string{commands.KeyVersion.Name, k.Key})
 	}
 	if t.v4 {
-		cmds = append(cmds, commands.EncodeCommand(nil, 0, append([]string{logcmd.TxnReading}, s.Keys...)))
+		cmds = append(cmds, commands.EncodeCommand(nil, 0, txn.ReadingQuery(s.Keys...)))
 	}
 	versions, err := t.cfg.Cluster.Group(s.group).View(ctx, cmds)
 	if len(versions) > len(s.used) {
-		s.Seen, s.flushes = parseReading(versions[len(s.used)])
+		s.Seen, s.flushes = txn.ParseReading(versions[len(s.used)])
 		versions = versions[:len(s.used)]
 	}
 	for i, v := range versions {
@@ -91,11 +90,11 @@ func (t *transaction) watchRemote(ctx context.Context, s *share) error {
 func (t *transaction) view(ctx context.Context, s *share) (resp.Reply, error) {
 	calls := slices.Clip(s.calls)
 	if t.v4 {
-		calls = append(calls, commands.Call{Args: []string{logcmd.TxnReading}})
+		calls = append(calls, commands.Call{Args: txn.ReadingQuery()})
 	}
 	args := (&commands.Transaction{Watched: s.Watched, Calls: calls}).Encode(true)
 	if t.ReadBudget > 0 {
-		args = append([]string{logcmd.TxnWithin, strconv.Itoa(t.ReadBudget)}, args...)
+		args = txn.Within(t.ReadBudget, args)
 	}
 	return t.viewOn(ctx, s.group, true, commands.Request{NoTouch: t.meta.NoTouch, View: true, Command: args}.Encode())
 }

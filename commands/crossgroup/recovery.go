@@ -3,14 +3,13 @@ package crossgroup
 import (
 	"context"
 	"errors"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
 	"coordd/internal/resputil"
+	"coordd/internal/state/txn"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
@@ -95,7 +94,7 @@ func (s *scanner) scan(ctx context.Context) {
 	}
 }
 
-func (s *scanner) startSettling(ctx context.Context, r *record, seen *sighting) {
+func (s *scanner) startSettling(ctx context.Context, r *txn.Record, seen *sighting) {
 	// A coordinator that is only slow asks for its replies until its request times out.
 	keep := time.Duration(seen.scans)*scanInterval <= s.cfg.RequestTimeout
 	if keep && seen.completed.Load() {
@@ -107,13 +106,13 @@ func (s *scanner) startSettling(ctx context.Context, r *record, seen *sighting) 
 	s.running.Go(func() {
 		defer seen.settling.Store(false)
 		first := s.recoverRecord(ctx, s.group, r, keep) && !seen.completed.Swap(true)
-		if first && (r.Phase != applied || r.Decider == s.group) { // not for kept replies
+		if first && (r.Phase != txn.Applied || r.Decider == s.group) { // not for kept replies
 			s.recovered.Add(1)
 		}
 	})
 }
 
-func (c *Coordinator) recoverRecord(ctx context.Context, group int, r *record, keep bool) (ok bool) {
+func (c *Coordinator) recoverRecord(ctx context.Context, group int, r *txn.Record, keep bool) (ok bool) {
 	if r.Decider >= c.cfg.Cluster.Map().Groups { // this node has not learned of it yet
 		return false
 	}
@@ -122,42 +121,42 @@ func (c *Coordinator) recoverRecord(ctx context.Context, group int, r *record, k
 	return settle(ctx, c.send, group, r, keep) == nil // or else the next scan tries again
 }
 
-func recordsIn(e *commands.Engine) (all []*record) {
-	e.Inspect(0, func(tx *store.Tx) { all = recordsOf(tx).all() })
+func recordsIn(e *commands.Engine) (all []*txn.Record) {
+	e.Inspect(0, func(tx *store.Tx) { all = txn.Records(tx) })
 	return all
 }
 
 // settle completes the transaction of a record if it has committed, and otherwise aborts it. With keep,
 // a completed one leaves its records and replies, which hold nothing.
-func settle(ctx context.Context, send sender, group int, r *record, keep bool) error {
-	decision := resp.Null
-	if r.Phase != waiting { // a record that has never held cannot have been decided on
-		var err error
-		if decision, err = send(ctx, r.Decider, logcmd.TxnResolve, r.ID, strconv.FormatUint(r.Epoch, 10)); err != nil {
+func settle(ctx context.Context, send sender, group int, r *txn.Record, keep bool) error {
+	var o *txn.Outcome
+	if r.Phase != txn.Waiting { // a record that has never held cannot have been decided on
+		decision, err := send(ctx, r.Decider, txn.Resolve(r))
+		if err != nil {
 			return err
 		}
-	}
-	if decision.IsError() {
-		return errors.New(decision.Str)
+		if decision.IsError() {
+			return errors.New(decision.Str)
+		}
+		o = txn.ParseOutcome(decision)
 	}
 	// A batch goes on without a group that is slow.
-	if decision.Kind == resp.NullKind || r.Batch && !decode[outcome](decision.Str).groups().Has(group) {
-		_, err := send(ctx, group, logcmd.TxnExpire, r.ID, strconv.FormatUint(r.Version, 10))
+	if o == nil || r.Batch && !o.Groups().Has(group) {
+		_, err := send(ctx, group, txn.Expire(r))
 		return err
 	}
-	o := decode[outcome](decision.Str)
-	if _, _, err := complete(ctx, send, r.ID, o, replies{}, keep); err != nil || keep {
+	if _, _, err := complete(ctx, send, r.ID, &outcome{Outcome: *o}, txn.Replies{}, keep); err != nil || keep {
 		return err
 	}
-	_, errs := inParallel(o.Parts, func(p part) (resp.Reply, error) { return send(ctx, p.Group, logcmd.TxnDrop, r.ID) })
+	_, errs := inParallel(o.Parts, func(p txn.Part) (resp.Reply, error) { return send(ctx, p.Group, txn.Drop(r.ID)) })
 	return errors.Join(errs...)
 }
 
 // ForgetAll returns the log commands that abort a group's transactions. A backup of release 0.3.0 can have
 // some without their decider.
 func ForgetAll(tx *store.Tx) (cmds [][]string) {
-	for _, r := range recordsOf(tx).all() {
-		cmds = append(cmds, []string{logcmd.TxnDrop, r.ID})
+	for _, r := range txn.Records(tx) {
+		cmds = append(cmds, txn.Drop(r.ID))
 	}
 	return cmds
 }
@@ -165,7 +164,7 @@ func ForgetAll(tx *store.Tx) (cmds [][]string) {
 // Settle ends all transactions in the engines of a stopped cluster, which are indexed by group and nil
 // for one that is lost. A transaction whose decider is lost is aborted.
 func Settle(engines []*commands.Engine) {
-	send := func(_ context.Context, group int, args ...string) (resp.Reply, error) {
+	send := func(_ context.Context, group int, args []string) (resp.Reply, error) {
 		if group >= len(engines) || engines[group] == nil {
 			return resp.Reply{}, errors.New("the group is lost")
 		}
@@ -181,7 +180,7 @@ func Settle(engines []*commands.Engine) {
 		}
 		for _, r := range recordsIn(e) {
 			if settle(ctx, send, group, r, false) != nil {
-				_, _ = send(ctx, group, logcmd.TxnDrop, r.ID) // the group is not lost
+				_, _ = send(ctx, group, txn.Drop(r.ID)) // the group is not lost
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/state/txn"
 	"coordd/resp"
 )
 
@@ -137,7 +138,7 @@ func (t *transaction) split(ctx context.Context) (d draft, err error) {
 	if t.reads > 0 { // the only probes of reads check slots, which their calls do too
 		merges, _ := p.merges(nil)
 		parts, err := t.read(ctx, p)
-		d.reply, _ = t.outcome(p, merges).reply(parts)
+		d.reply, _ = t.outcome(p, merges).Reply(parts)
 		return d, err
 	}
 	p.escalate()
@@ -147,7 +148,7 @@ func (t *transaction) split(ctx context.Context) (d draft, err error) {
 	case t.v4 && t.alone && len(p.shares) == 1 && !p.hasProbes() && t.busy == 0:
 		return t.holdRequest(ctx, p)
 	}
-	return t.holdAll(ctx, p, func(probed replies) (*outcome, error) {
+	return t.holdAll(ctx, p, func(probed txn.Replies) (*outcome, error) {
 		merges, ok := p.merges(probed)
 		if !ok {
 			return nil, errUnsplit
@@ -166,9 +167,9 @@ func (t *transaction) holdOthers(ctx context.Context, p *plan) (draft, error) {
 		return draft{reply: resp.NullArray}, err
 	}
 	merges, _ := p.merges(nil)
-	d := draft{outcome: t.outcome(p, merges), decider: p.shares[last], how: inTurn}
+	d := draft{outcome: t.outcome(p, merges), decider: p.shares[last], how: txn.InTurn}
 	if d.decider.Untorn = t.checksExpiry(); t.NoWait {
-		d.how = ifFree
+		d.how = txn.IfFree
 	}
 	return d, nil
 }

@@ -23,6 +23,7 @@ import (
 	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
 	"coordd/internal/logcmd"
+	"coordd/internal/state/txn"
 	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/ring"
@@ -77,7 +78,7 @@ func argsOf(line string) []string {
 
 func show(r resp.Reply) string {
 	switch {
-	case isNull(r):
+	case txn.IsNull(r):
 		return "nil"
 	case r.Kind == resp.IntKind:
 		return strconv.FormatInt(r.Int, 10)
@@ -204,7 +205,7 @@ func (r *rig) expectNoRecords() {
 	for group := range r.cluster.Map().Groups {
 		r.cluster.Engine(group).Inspect(0, func(tx *store.Tx) {
 			tx.On(store.Transactions).Each(func(key string, _ store.Type) bool {
-				if key != epochKey && key != flushesKey {
+				if key != "epoch" && key != "flushes" {
 					r.Errorf("group %d still has %q", group, key)
 				}
 				return true

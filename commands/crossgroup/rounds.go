@@ -8,7 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/logcmd"
+	"coordd/internal/state/txn"
 	"coordd/resp"
 )
 
@@ -48,7 +48,7 @@ type evaluatedCommand struct {
 	once  string  // likewise
 
 	// Of the current round.
-	recorded ref // the probe of once
+	recorded txn.Ref // the probe of once
 	reply    resp.Reply
 	effects  commands.Effects
 	writes   *plan
@@ -153,7 +153,7 @@ func (e *evaluator) build(ctx context.Context) (d draft, err error) {
 		}
 	}
 	p.escalate()
-	d, err = e.holdAll(ctx, p, func(probed replies) (*outcome, error) {
+	d, err = e.holdAll(ctx, p, func(probed txn.Replies) (*outcome, error) {
 		if err := e.runRounds(ctx, p, probes, probed); err != nil {
 			return nil, err
 		}
@@ -166,7 +166,7 @@ func (e *evaluator) build(ctx context.Context) (d draft, err error) {
 }
 
 // readCopies runs one round of a read that holds nothing.
-func (e *evaluator) readCopies(ctx context.Context, p *plan, probes []ref) (copies replies, err error) {
+func (e *evaluator) readCopies(ctx context.Context, p *plan, probes []txn.Ref) (copies txn.Replies, err error) {
 	for _, s := range p.shares {
 		s.calls = s.Probes
 	}
@@ -188,17 +188,17 @@ func (e *evaluator) readCopies(ctx context.Context, p *plan, probes []ref) (copi
 
 // probeKeyless has a group answer the reads without keys, such as FUNCTION LIST, whose state is not
 // copied. Its result puts their replies into that of the transaction.
-func (e *evaluator) probeKeyless(p *plan) func(reply resp.Reply, probed replies) resp.Reply {
-	probes := map[int]ref{}
+func (e *evaluator) probeKeyless(p *plan) func(reply resp.Reply, probed txn.Replies) resp.Reply {
+	probes := map[int]txn.Ref{}
 	for i, c := range e.commands[0].inner {
 		if !e.shared && !e.alone && !e.writes(c.Call) && len(c.keys) == 0 && !p.table.RunsProgram(c.spec, c.args) {
-			probes[i] = p.share(p.home).probe(c.DB, append([]string{logcmd.TxnPart, ""}, c.args...)...)
+			probes[i] = p.share(p.home).probe(c.DB, txn.OnKeys(c.args)...)
 		}
 	}
-	return func(reply resp.Reply, probed replies) resp.Reply {
+	return func(reply resp.Reply, probed txn.Replies) resp.Reply {
 		for i, elem := range reply.Elems {
 			if r, ok := probes[i]; ok && !elem.IsError() {
-				reply.Elems[i] = probed.at(r)
+				reply.Elems[i] = probed.At(r)
 			}
 		}
 		return reply
@@ -207,7 +207,7 @@ func (e *evaluator) probeKeyless(p *plan) func(reply resp.Reply, probed replies)
 
 // runRounds evaluates the commands until they have all their keys. Those so far stay held, or other clients
 // could change which further ones they need.
-func (e *evaluator) runRounds(ctx context.Context, p *plan, probes []ref, first replies) (err error) {
+func (e *evaluator) runRounds(ctx context.Context, p *plan, probes []txn.Ref, first txn.Replies) (err error) {
 	for round, probed, began := 1, first, time.Now(); ; round++ {
 		if round == MaxRounds && e.v4 { // as slow as a long script
 			defer e.announceIfSlow()()
@@ -246,7 +246,7 @@ func (e *evaluator) mayYield() bool {
 }
 
 // extend holds and copies the further keys that a round has reached.
-func (e *evaluator) extend(ctx context.Context, p *plan) (probes []ref, probed replies, err error) {
+func (e *evaluator) extend(ctx context.Context, p *plan) (probes []txn.Ref, probed txn.Replies, err error) {
 	more := &plan{slots: p.slots, home: p.home, claimed: p.claimed}
 	probes = e.order(more, e.limit, e.mayBorrow)
 	if e.v4 && len(p.claimed) > manyKeys && !slices.ContainsFunc(p.shares, func(s *share) bool { return s.All }) {
@@ -255,7 +255,7 @@ func (e *evaluator) extend(ctx context.Context, p *plan) (probes []ref, probed r
 	for _, s := range more.shares {
 		e.groups |= 1 << p.share(s.group).group
 	}
-	if probed, _, err = e.current.hold(ctx, more.shares, extending); err != nil {
+	if probed, _, err = e.current.hold(ctx, more.shares, txn.Extending); err != nil {
 		e.busy = commands.AllGroups
 	}
 	return probes, probed, err
@@ -263,7 +263,7 @@ func (e *evaluator) extend(ctx context.Context, p *plan) (probes []ref, probed r
 
 // runRound takes further copies, and runs the commands. After one that lacks a key, the others run only to find
 // their keys too. first has the replies to the probes of ONCE.
-func (e *evaluator) runRound(ctx context.Context, p *plan, probes []ref, copies, first replies) error {
+func (e *evaluator) runRound(ctx context.Context, p *plan, probes []txn.Ref, copies, first txn.Replies) error {
 	if err := e.accept(probes, copies, e.limit, func(group int, s *stateCopy) error { return e.borrow(ctx, group, s) }); err != nil {
 		return err
 	}
@@ -281,8 +281,8 @@ func (e *evaluator) runRound(ctx context.Context, p *plan, probes []ref, copies,
 		c.writes, c.effects = &plan{table: p.table, slots: p.slots, home: p.home}, commands.Effects{}
 		var written changes
 		var err error
-		if c.once != "" && !commands.IsWrongGroup(first.at(c.recorded)) {
-			c.reply = first.at(c.recorded)
+		if c.once != "" && !commands.IsWrongGroup(first.At(c.recorded)) {
+			c.reply = first.At(c.recorded)
 		} else if written, err = e.runCommand(c, i); err != nil && i == 0 {
 			return err
 		} else if err != nil {
@@ -316,7 +316,7 @@ func (e *evaluator) runCommand(c *evaluatedCommand, position int) (written chang
 	}
 	written, err = e.writeBack(c.writes, r, e.Events || c.of != nil && c.of.Events)
 	if c.once != "" {
-		c.writes.add(c.writes.shareOfOnce(c.once), 0, logcmd.TxnRemember, c.once, string(r.reply.Append(nil, resp.Wire)))
+		c.writes.add(c.writes.shareOfOnce(c.once), 0, txn.Remember(c.once, r.reply)...)
 	}
 	return written, err
 }
@@ -338,7 +338,7 @@ func (e *evaluator) pack(p *plan, reply resp.Reply) *outcome {
 		}
 		for _, s := range c.writes.shares {
 			if e.shared {
-				p.add(p.share(s.group), 0, logcmd.TxnNext)
+				p.add(p.share(s.group), 0, txn.Next()...)
 			}
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
-	"coordd/internal/logcmd"
+	"coordd/internal/state/txn"
 	"coordd/resp"
 )
 
@@ -17,20 +17,20 @@ import (
 func (p *plan) splitByRule(c command) pendingCall {
 	switch name := c.spec.Name; {
 	case name == "mget" && p.v4:
-		return p.perGroup(c, interleaving)
+		return p.perGroup(c, txn.Interleaving)
 	case name == "mget":
-		return p.perKey(c, concatenation, 1)
+		return p.perKey(c, txn.Concatenation, 1)
 	case c.spec.Is(trait.PerChannel):
-		return p.perKey(c, concatenation, 2)
+		return p.perKey(c, txn.Concatenation, 2)
 	case c.spec.Flags&commands.MultiShard != 0 && c.spec.Flags&commands.AggSum != 0: // DEL, EXISTS
 		if len(c.keys) > manyKeys { // their events then come group by group
-			return p.perGroup(c, sum)
+			return p.perGroup(c, txn.Sum)
 		}
-		return p.perKey(c, sum, 1)
+		return p.perKey(c, txn.Sum, 1)
 	case lacksArguments(c):
 		return nil
 	case name == "xread":
-		return func(replies) (merge, bool) { return p.perStream(c), true }
+		return func(txn.Replies) (txn.Merge, bool) { return p.perStream(c), true }
 	case c.spec.Is(trait.Fence | trait.LeaseDo):
 		return p.fence(c)
 	case slices.ContainsFunc(c.keys, func(at int) bool { return !p.mayProbe(c.args[at]) }):
@@ -68,17 +68,17 @@ func lacksArguments(c command) bool {
 }
 
 // probe and call take a command whose first argument is its key.
-func (p *plan) probe(db int, args ...string) ref {
+func (p *plan) probe(db int, args ...string) txn.Ref {
 	return p.share(p.groupOf(args[1])).probe(db, args...)
 }
 
-func (p *plan) call(db int, args ...string) ref { return p.part(p.groupOf(args[1]), db, args) }
+func (p *plan) call(db int, args ...string) txn.Ref { return p.part(p.groupOf(args[1]), db, args) }
 
-func (p *plan) part(group, db int, args []string) ref {
-	return p.add(p.share(group), db, append([]string{logcmd.TxnPart, ""}, args...)...)
+func (p *plan) part(group, db int, args []string) txn.Ref {
+	return p.add(p.share(group), db, txn.OnKeys(args)...)
 }
 
-func (p *plan) probeTypes(c command) (types []ref) {
+func (p *plan) probeTypes(c command) (types []txn.Ref) {
 	for _, at := range c.keys {
 		types = append(types, p.probe(c.DB, "type", c.args[at]))
 	}
@@ -86,9 +86,9 @@ func (p *plan) probeTypes(c command) (types []ref) {
 }
 
 // perKey repeats a command, whose keys follow its head, for each stretch of keys in one group.
-func (p *plan) perKey(c command, kind mergeKind, head int) pendingCall {
-	return func(replies) (merge, bool) {
-		m := merge{Kind: kind}
+func (p *plan) perKey(c command, kind txn.MergeKind, head int) pendingCall {
+	return func(txn.Replies) (txn.Merge, bool) {
+		m := txn.Merge{Kind: kind}
 		for keys := c.args[head:]; len(keys) > 0; {
 			group, n := p.groupOf(keys[0]), 1
 			for n < len(keys) && p.groupOf(keys[n]) == group {
@@ -101,9 +101,9 @@ func (p *plan) perKey(c command, kind mergeKind, head int) pendingCall {
 }
 
 // perGroup repeats a command, all of whose arguments are keys, once for each group.
-func (p *plan) perGroup(c command, kind mergeKind) pendingCall {
-	return func(replies) (merge, bool) {
-		m, parts := merge{Kind: kind}, map[int]ref{}
+func (p *plan) perGroup(c command, kind txn.MergeKind) pendingCall {
+	return func(txn.Replies) (txn.Merge, bool) {
+		m, parts := txn.Merge{Kind: kind}, map[int]txn.Ref{}
 		for _, key := range c.args[1:] {
 			s := p.share(p.groupOf(key))
 			r, begun := parts[s.group]
@@ -111,7 +111,7 @@ func (p *plan) perGroup(c command, kind mergeKind) pendingCall {
 				r = p.part(s.group, c.DB, c.args[:1])
 				parts[s.group] = r
 			}
-			if s.calls[r.Call].Args = append(s.calls[r.Call].Args, key); !begun || kind == interleaving {
+			if s.calls[r.Call].Args = append(s.calls[r.Call].Args, key); !begun || kind == txn.Interleaving {
 				m.Of = append(m.Of, r)
 			}
 		}
@@ -120,8 +120,8 @@ func (p *plan) perGroup(c command, kind mergeKind) pendingCall {
 }
 
 // perStream repeats XREAD or XREADGROUP for each stream.
-func (p *plan) perStream(c command) merge {
-	m := merge{Kind: concatenation}
+func (p *plan) perStream(c command) txn.Merge {
+	m := txn.Merge{Kind: txn.Concatenation}
 	for _, at := range c.keys {
 		args := slices.Concat(c.args[:c.keys[0]], []string{c.args[at], c.args[at+len(c.keys)]})
 		m.Of = append(m.Of, p.part(p.groupOf(c.args[at]), c.DB, args))
@@ -134,13 +134,13 @@ func (p *plan) readGroup(c command) pendingCall {
 	if !strings.EqualFold(c.args[1], "group") || slices.ContainsFunc(c.args[c.keys[0]+len(c.keys):], unusual) {
 		return nil
 	}
-	var groups []ref
+	var groups []txn.Ref
 	for _, at := range c.keys {
 		groups = append(groups, p.probe(c.DB, "xpending", c.args[at], c.args[2], "-", "+", "0"))
 	}
-	return func(probed replies) (merge, bool) {
-		if slices.ContainsFunc(groups, func(r ref) bool { return probed.at(r).IsError() }) {
-			return merge{}, false
+	return func(probed txn.Replies) (txn.Merge, bool) {
+		if slices.ContainsFunc(groups, func(r txn.Ref) bool { return probed.At(r).IsError() }) {
+			return txn.Merge{}, false
 		}
 		return p.perStream(c), true
 	}
@@ -157,9 +157,9 @@ func (p *plan) fence(c command) pendingCall {
 	if inner == nil {
 		return nil
 	}
-	return func(probed replies) (merge, bool) {
-		if refusal := probed.at(check); refusal.IsError() {
-			return constantMerge(refusal), true
+	return func(probed txn.Replies) (txn.Merge, bool) {
+		if refusal := probed.At(check); refusal.IsError() {
+			return txn.ConstantMerge(refusal), true
 		}
 		return inner(probed)
 	}
@@ -176,9 +176,9 @@ func (p *plan) multiSet(c command) pendingCall {
 		return slices.ContainsFunc(options, func(o string) bool { return strings.EqualFold(o, option) })
 	}
 	types, nx, xx := p.probeTypes(c), c.spec.Name == "msetnx" || has("nx"), has("xx")
-	return func(probed replies) (merge, bool) {
-		obstacle := slices.IndexFunc(types, func(r ref) bool {
-			kind := probed.at(r).Str
+	return func(probed txn.Replies) (txn.Merge, bool) {
+		obstacle := slices.IndexFunc(types, func(r txn.Ref) bool {
+			kind := probed.At(r).Str
 			return kind == "lock" || nx && kind != "none" || xx && kind == "none"
 		})
 		pairs := map[int][]string{}
@@ -187,7 +187,7 @@ func (p *plan) multiSet(c command) pendingCall {
 				pairs[group] = append(pairs[group], c.args[at:at+2]...)
 			}
 		}
-		m := merge{Kind: first}
+		m := txn.Merge{Kind: txn.First}
 		for _, s := range p.shares {
 			head, own := c.args[:1:1], pairs[s.group]
 			if c.spec.Name == "msetex" {
@@ -207,16 +207,16 @@ func (p *plan) listMove(c command, from, to string) pendingCall {
 		return nil
 	}
 	element, length := p.probe(c.DB, "lindex", source, index[from]), p.probe(c.DB, "llen", destination)
-	return func(probed replies) (merge, bool) {
-		switch e := probed.at(element); {
+	return func(probed txn.Replies) (txn.Merge, bool) {
+		switch e := probed.At(element); {
 		case e.Kind != resp.BulkKind:
-			return constantMerge(e), true
-		case probed.at(length).IsError():
-			return constantMerge(probed.at(length)), true
+			return txn.ConstantMerge(e), true
+		case probed.At(length).IsError():
+			return txn.ConstantMerge(probed.At(length)), true
 		default:
 			p.call(c.DB, to[:1]+"PUSH", destination, e.Str)
 			p.call(c.DB, from[:1]+"POP", source)
-			return constantMerge(e), true
+			return txn.ConstantMerge(e), true
 		}
 	}
 }
@@ -224,27 +224,27 @@ func (p *plan) listMove(c command, from, to string) pendingCall {
 func (p *plan) setMove(c command) pendingCall {
 	source, destination, member := c.args[1], c.args[2], c.args[3]
 	from, to, has := p.probe(c.DB, "scard", source), p.probe(c.DB, "scard", destination), p.probe(c.DB, "sismember", source, member)
-	return func(probed replies) (merge, bool) {
-		if probed.at(from).Int > 0 && probed.at(to).IsError() {
-			return constantMerge(probed.at(to)), true
+	return func(probed txn.Replies) (txn.Merge, bool) {
+		if probed.At(from).Int > 0 && probed.At(to).IsError() {
+			return txn.ConstantMerge(probed.At(to)), true
 		}
-		if probed.at(has).Int == 1 {
+		if probed.At(has).Int == 1 {
 			p.call(c.DB, "srem", source, member)
 			p.call(c.DB, "sadd", destination, member)
 		}
-		return constantMerge(probed.at(has)), true
+		return txn.ConstantMerge(probed.At(has)), true
 	}
 }
 
 // popFirst runs the command on the first key that exists, or else on the first of all.
 func (p *plan) popFirst(c command) pendingCall {
 	types := p.probeTypes(c)
-	return func(probed replies) (merge, bool) {
-		i := max(0, slices.IndexFunc(types, func(r ref) bool { return probed.at(r).Str != "none" }))
+	return func(probed txn.Replies) (txn.Merge, bool) {
+		i := max(0, slices.IndexFunc(types, func(r txn.Ref) bool { return probed.At(r).Str != "none" }))
 		args := slices.Concat(c.args[:c.keys[0]], c.args[c.keys[i]:][:1], c.args[c.keys[0]+len(c.keys):])
 		if strings.HasSuffix(c.spec.Name, "mpop") {
 			args[c.keys[0]-1] = "1"
 		}
-		return merge{Kind: first, Of: []ref{p.part(types[i].Group, c.DB, args)}}, true
+		return txn.Merge{Kind: txn.First, Of: []txn.Ref{p.part(types[i].Group, c.DB, args)}}, true
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/state/txn"
 	"coordd/internal/wait"
 	"coordd/resp"
 )
@@ -30,7 +31,7 @@ type transaction struct {
 	work   commands.Transaction
 	alone  bool // work is a single command
 	shared bool // it has members
-	v4     bool // see terms
+	v4     bool // see txn.Terms
 	seed   uint64
 
 	current  *attempt // once a builder has begun it
@@ -49,7 +50,7 @@ type builder func(context.Context) (draft, error)
 type draft struct {
 	outcome *outcome
 	decider *share // with its claim, unless how is entered
-	how     entry
+	how     txn.Entry
 	reply   resp.Reply
 }
 
@@ -99,7 +100,7 @@ func (t *transaction) attempt(request context.Context, build builder) (resp.Repl
 	t.current, t.abandon = nil, abandon
 	d, err := build(ctx)
 	if err == nil && d.outcome != nil {
-		t.groups = d.outcome.groups()
+		t.groups = d.outcome.Groups()
 		d.reply, err = t.current.commit(ctx, d.decider, d.how, d.outcome)
 		if err == errTaken {
 			t.busy = commands.AllGroups
@@ -142,7 +143,7 @@ func (c *Coordinator) awaitLeaders(ctx context.Context, groups commands.GroupSet
 }
 
 // hold waits for its turn in the groups that were busy before, lowest first, and then tries all others at once.
-func (t *transaction) hold(ctx context.Context, shares []*share) (probed replies, unchanged bool, err error) {
+func (t *transaction) hold(ctx context.Context, shares []*share) (probed txn.Replies, unchanged bool, err error) {
 	var waits, others []*share
 	for _, s := range shares {
 		if !t.NoWait && (t.busy.Has(s.group) || len(shares) == 1 || len(shares) == 2 && t.busy != 0) {
@@ -151,10 +152,10 @@ func (t *transaction) hold(ctx context.Context, shares []*share) (probed replies
 			others = append(others, s)
 		}
 	}
-	if probed, unchanged, err = t.current.hold(ctx, waits, inTurn); err != nil {
+	if probed, unchanged, err = t.current.hold(ctx, waits, txn.InTurn); err != nil {
 		return nil, false, err
 	}
-	more, alsoUnchanged, err := t.current.hold(ctx, others, ifFree)
+	more, alsoUnchanged, err := t.current.hold(ctx, others, txn.IfFree)
 	maps.Copy(probed, more)
 	t.busy |= t.current.taken
 	return probed, unchanged && alsoUnchanged, err
@@ -162,13 +163,13 @@ func (t *transaction) hold(ctx context.Context, shares []*share) (probed replies
 
 // holdAll holds all keys of a plan and its ONCE request. Unless that or WATCH has the reply, decide makes
 // the outcome of the probes.
-func (t *transaction) holdAll(ctx context.Context, p *plan, decide func(replies) (*outcome, error)) (d draft, err error) {
-	var recorded ref
+func (t *transaction) holdAll(ctx context.Context, p *plan, decide func(txn.Replies) (*outcome, error)) (d draft, err error) {
+	var recorded txn.Ref
 	if t.once != "" {
 		s := p.shareOfOnce(t.once)
 		s.Once, recorded = t.once, s.probeOnce(t.once)
 	}
-	d = draft{decider: &share{group: p.decider()}, how: entered, reply: resp.NullArray}
+	d = draft{decider: &share{group: p.decider()}, how: txn.Entered, reply: resp.NullArray}
 	for group := range members(t.busy & p.groups()) {
 		d.decider.group = group // it releases its keys one step earlier
 	}
@@ -178,9 +179,9 @@ func (t *transaction) holdAll(ctx context.Context, p *plan, decide func(replies)
 	switch probed, unchanged, err := t.hold(ctx, p.shares); {
 	case err != nil:
 		return d, err
-	case t.once != "" && !commands.IsWrongGroup(probed.at(recorded)):
-		d.reply = probed.at(recorded)
-	case t.checksExpiry() && t.current.seen.torn():
+	case t.once != "" && !commands.IsWrongGroup(probed.At(recorded)):
+		d.reply = probed.At(recorded)
+	case t.checksExpiry() && t.current.seen.Torn():
 		return d, errExpiring
 	case unchanged:
 		d.outcome, err = decide(probed)
@@ -210,14 +211,14 @@ func (t *transaction) newPlan() *plan {
 }
 
 // outcome packs the calls of a plan.
-func (t *transaction) outcome(p *plan, merges []merge) *outcome {
-	o := &outcome{Merges: merges, Single: t.alone, Once: t.once, SkipNull: t.SkipNull}
+func (t *transaction) outcome(p *plan, merges []txn.Merge) *outcome {
+	o := &outcome{Outcome: txn.Outcome{Merges: merges, Single: t.alone, Once: t.once, SkipNull: t.SkipNull}}
 	if t.Messages != nil {
 		o.messages = append(o.messages, t.Messages())
 		p.orderMessages(o.messages[0], t.Events)
 	}
 	for _, s := range p.shares {
-		next := part{Group: s.group}
+		next := txn.Part{Group: s.group}
 		if len(s.calls) > 0 {
 			r := t.meta
 			r.Command = (&commands.Transaction{Calls: s.calls}).Encode(false)
@@ -233,7 +234,7 @@ func (t *transaction) outcome(p *plan, merges []merge) *outcome {
 
 // answer is an outcome with a reply that is known beforehand.
 func (t *transaction) answer(p *plan, reply resp.Reply) *outcome {
-	o := t.outcome(p, []merge{constantMerge(reply)})
+	o := t.outcome(p, []txn.Merge{txn.ConstantMerge(reply)})
 	o.Single = true
 	return o
 }

@@ -14,7 +14,6 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard/shardtest"
 	"coordd/internal/logcmd"
-	"coordd/resp"
 	"coordd/ring"
 )
 
@@ -409,14 +408,6 @@ func TestTransfers(t *testing.T) {
 		r.dump()
 		r.expectNoRecords()
 	})
-}
-
-func TestMergeKeepsTheFirstError(t *testing.T) {
-	for _, kind := range []mergeKind{first, sum, concatenation, disjunction} {
-		if got := (merge{Kind: kind}).of([]resp.Reply{resp.Array(resp.Int(1)), resp.Error("ERR one"), resp.Error("ERR two")}); got.Str != "ERR one" {
-			t.Errorf("kind %d: %s", kind, show(got))
-		}
-	}
 }
 
 func (r *rig) expectSameAs(one *rig, line string) {

@@ -64,11 +64,11 @@ var plantedBugs = []plantedBug{
 	}},
 	// Recovery drops the holds of a transaction without asking its decider.
 	{"recovery-aborts", byHistories("groups=3 workloads=across-groups actions=aim aim=coordd.txn-decide"), []build.Edit{
-		{File: "commands/crossgroup/recovery.go", Old: "if r.Phase != waiting {", New: "if r.Phase != waiting && !PLANTED {"},
+		{File: "commands/crossgroup/recovery.go", Old: "if r.Phase != txn.Waiting {", New: "if r.Phase != txn.Waiting && !PLANTED {"},
 	}},
 	// Commands do not wait for a transaction across groups that holds their keys.
 	{"holds-ignored", byHistories("groups=3 workloads=across-groups actions=slow-route"), []build.Edit{
-		{File: "commands/crossgroup/steps.go", Old: "\t\tm.tx.Hold(key)\n", New: "if !PLANTED { m.tx.Hold(key) }\n"},
+		{File: "internal/state/txn/steps.go", Old: "\t\tm.tx.Hold(key)\n", New: "if !PLANTED { m.tx.Hold(key) }\n"},
 	}},
 	// A voter confirms a read although it is in another term.
 	{"read-ignores-term", byHistories("groups=1 workloads=keys actions=brief-firewall"), []build.Edit{
@@ -183,11 +183,11 @@ var plantedBugs = []plantedBug{
 	}},
 	// A slow coordinator commits half of a transaction that recovery has aborted.
 	{"abort-keeps-epoch", byTest("commands/crossgroup", "TestRecovery"), []build.Edit{
-		{File: "commands/crossgroup/steps.go", Old: "m.raiseEpoch(epoch)", New: "if !PLANTED { m.raiseEpoch(epoch) }"},
+		{File: "internal/state/txn/steps.go", Old: "m.raiseEpoch(epoch)", New: "if !PLANTED { m.raiseEpoch(epoch) }"},
 	}},
 	// Recovery drops a record that has been granted since, so half of a transaction is lost.
 	{"recovery-drops-changed-record", byTest("commands/crossgroup", "TestLateRecoveryOfAQueuedTransaction"), []build.Edit{
-		{File: "commands/crossgroup/steps.go", Old: "strconv.FormatUint(r.Version, 10) == args[1]",
+		{File: "internal/state/txn/steps.go", Old: "strconv.FormatUint(r.Version, 10) == args[1]",
 			New: "(PLANTED || strconv.FormatUint(r.Version, 10) == args[1])"},
 	}},
 	// After ACL SETUSER default off, new connections need no login.

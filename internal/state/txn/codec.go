@@ -1,4 +1,4 @@
-package crossgroup
+package txn
 
 import (
 	"sync"
@@ -22,11 +22,15 @@ func encode(m message) string {
 	c := encoders.Get().(*codec)
 	m.fields(c)
 	text := string(c.out)
-	if c.out = c.out[:0]; cap(c.out) <= maxBatchBytes {
+	c.out = c.out[:0]
+	if cap(c.out) <= maxPooledBytes {
 		encoders.Put(c)
 	}
 	return text
 }
+
+// maxPooledBytes is the largest buffer that encoders keeps.
+const maxPooledBytes = 1 << 20
 
 var encoders = sync.Pool{New: func() any { return new(codec) }}
 
@@ -36,9 +40,11 @@ func decode[T any, P interface {
 	*T
 	message
 }](text string) P {
-	m, c := P(new(T)), codec{in: &varint.Reader{Rest: []byte(text)}, source: text}
-	if m.fields(&c); c.in.Err != nil || c.in.More() {
-		panic("crossgroup: malformed message")
+	m := P(new(T))
+	c := codec{in: &varint.Reader{Rest: []byte(text)}, source: text}
+	m.fields(&c)
+	if c.in.Err != nil || c.in.More() {
+		panic("txn: malformed message")
 	}
 	return m
 }
@@ -53,7 +59,8 @@ func number[T ~int | ~int64 | ~uint64 | ~uint8](c *codec, p *T) {
 
 func list[T any](c *codec, p *[]T, each func(*T)) {
 	n := len(*p)
-	if number(c, &n); c.in != nil && (n < 0 || n > len(c.in.Rest)) {
+	number(c, &n)
+	if c.in != nil && (n < 0 || n > len(c.in.Rest)) {
 		c.in.Fail()
 	} else if c.in != nil {
 		*p = make([]T, n)

@@ -1,4 +1,4 @@
-package crossgroup
+package txn
 
 import (
 	"slices"
@@ -29,24 +29,25 @@ const (
 	queuePrefix   = "q"
 )
 
-// phase is how far a transaction has come in a group.
-type phase uint8
+// Phase is how far a transaction has come in a group.
+type Phase uint8
 
+// The phases. The values are in snapshots.
 const (
-	waiting phase = iota // in the queues
-	holding
-	applied // its part has run; the record stays at the decider, and with kept replies
+	Waiting Phase = iota // in the queues
+	Holding
+	Applied // its part has run; the record stays at the decider, and with kept replies
 )
 
-// terms are what a transaction asks of a group, and who decides about it.
-type terms struct {
+// Terms are what a transaction asks of a group, and which group decides it.
+type Terms struct {
 	ID      string
 	Decider int
 	Epoch   uint64   // of the decider, as the coordinator knows it
 	Keys    []string // and channels, which keeps the order of messages
 	All     bool     // no other transaction may hold anything, because of a call such as FLUSHDB
 	Once    string   // commands.Request.Once, in the group that records the reply
-	// Awaits makes it a Place: it waits for these commands.HoldNames, and never holds.
+	// Awaits makes it a crossgroup.Place: it waits for these commands.HoldNames, and never holds.
 	Awaits []string
 
 	// V4 selects the protocol of feature version 4. There All also keeps out plain commands.
@@ -60,39 +61,40 @@ type terms struct {
 	Queued []string
 }
 
-func (t *terms) fields(c *codec) {
+func (t *Terms) fields(c *codec) {
 	c.text(&t.ID)
 	number(c, &t.Decider)
 	number(c, &t.Epoch)
 	c.texts(&t.Keys)
 	c.flags(&t.All, &t.V4, &t.ReadOnly, &t.Batch)
 	c.text(&t.Once)
-	if c.texts(&t.Awaits); t.V4 {
+	c.texts(&t.Awaits)
+	if t.V4 {
 		c.texts(&t.Requests)
 		c.texts(&t.Queued)
 	}
 }
 
-// record is a transaction's state in one group.
-type record struct {
+// Record is a transaction's state in one group.
+type Record struct {
 	Version uint64 // rises with every step, which shows that the coordinator is alive
-	Phase   phase
+	Phase   Phase
 	Seq     uint64 // its position in the queues
 	HeldAt  int64  // log time
-	terms
+	Terms
 }
 
-func (r *record) fields(c *codec) {
+func (r *Record) fields(c *codec) {
 	number(c, &r.Version)
 	number(c, &r.Phase)
 	number(c, &r.Seq)
 	number(c, &r.HeldAt)
-	r.terms.fields(c)
+	r.Terms.fields(c)
 }
 
 // heldKeys returns what the store holds for a record. A ONCE request counts as a key, which keeps
 // its repeats waiting.
-func (r *record) heldKeys() []string {
+func (r *Record) heldKeys() []string {
 	if r.Once == "" {
 		return append(slices.Clip(r.Keys), r.Requests...)
 	}
@@ -105,30 +107,31 @@ type records struct{ db *store.Tx }
 func recordsOf(tx *store.Tx) records { return records{tx.On(store.Transactions)} }
 
 // get returns nil if there is no such record.
-func (rs records) get(id string) *record {
+func (rs records) get(id string) *Record {
 	all, _ := rs.db.Hash(recordsKey)
 	if text, ok := all.Get(id); ok {
-		return decode[record](text)
+		return decode[Record](text)
 	}
 	return nil
 }
 
-func (rs records) all() (found []*record) {
-	all, _ := rs.db.Hash(recordsKey)
+// Records returns all records of a group.
+func Records(tx *store.Tx) (found []*Record) {
+	all, _ := recordsOf(tx).db.Hash(recordsKey)
 	all.Each(func(_, text string) bool {
-		found = append(found, decode[record](text))
+		found = append(found, decode[Record](text))
 		return true
 	})
 	return found
 }
 
-func (rs records) put(r *record) {
+func (rs records) put(r *Record) {
 	r.Version++
 	rs.store(r)
 }
 
 // store is put for a change that is no sign of life.
-func (rs records) store(r *record) {
+func (rs records) store(r *Record) {
 	all, _ := rs.db.MakeHash(recordsKey)
 	all.Put(r.ID, encode(r))
 }

@@ -1,4 +1,4 @@
-package crossgroup
+package txn
 
 import (
 	"encoding/binary"
@@ -16,7 +16,7 @@ import (
 // again after each slot move and each undeclared key, and could time out while later ones are served.
 //
 // A transaction locks its keys exclusively and commands.AllKeys shared. A barrier locks AllKeys
-// exclusively. A Place locks keys shared: it keeps later transactions out, but no plain command. It goes
+// exclusively. A crossgroup.Place locks keys shared: it keeps later transactions out, but no plain command. It goes
 // ahead of those that wait, so a plain command waits for one hold at most.
 
 // mode is the first byte of a member of a queue. Position and ID follow.
@@ -27,7 +27,7 @@ const (
 	exclusive mode = "x"
 
 	memberHead = 9
-	nobody     = math.MaxUint64
+	noPosition = math.MaxUint64
 	granted    = 0 // the position of a record that no longer waits
 )
 
@@ -42,7 +42,7 @@ type lock struct {
 	mode mode
 }
 
-func (r *record) locks() (locks []lock) {
+func (r *Record) locks() (locks []lock) {
 	if r.Batch {
 		for _, name := range r.Queued {
 			locks = append(locks, lock{name, exclusive})
@@ -50,9 +50,10 @@ func (r *record) locks() (locks []lock) {
 		return append(locks, lock{commands.AllKeys, shared})
 	}
 	for _, name := range r.Awaits {
-		if locks = append(locks, lock{name, shared}); name == commands.AllKeys {
+		if name == commands.AllKeys {
 			return []lock{{name, exclusive}}
 		}
+		locks = append(locks, lock{name, shared})
 	}
 	if len(locks) > 0 && r.V4 {
 		return append(locks, lock{commands.AllKeys, shared})
@@ -60,7 +61,7 @@ func (r *record) locks() (locks []lock) {
 	if r.All && r.V4 {
 		return []lock{{commands.AllKeys, exclusive}}
 	}
-	if len(locks) > 0 || r.Phase == applied && r.Once == "" {
+	if len(locks) > 0 || r.Phase == Applied && r.Once == "" {
 		return locks
 	}
 	for _, key := range r.heldKeys() {
@@ -72,7 +73,7 @@ func (r *record) locks() (locks []lock) {
 	return append(locks, lock{commands.AllKeys, shared})
 }
 
-func (r *record) member(m mode) string {
+func (r *Record) member(m mode) string {
 	return string(binary.BigEndian.AppendUint64([]byte(m), r.Seq)) + r.ID
 }
 
@@ -91,9 +92,9 @@ func (q queue) each(m mode, f func(seq uint64, id string) bool) {
 	})
 }
 
-// first returns the earliest member of a mode, or nobody.
+// first returns the earliest member of a mode, or noPosition.
 func (q queue) first(m mode) (seq uint64, id string) {
-	seq = nobody
+	seq = noPosition
 	q.each(m, func(s uint64, i string) bool {
 		seq, id = s, i
 		return false
@@ -102,7 +103,7 @@ func (q queue) first(m mode) (seq uint64, id string) {
 }
 
 // ready reports whether no earlier record conflicts with r, which need not be in the queues.
-func (rs records) ready(r *record) bool {
+func (rs records) ready(r *Record) bool {
 	for _, l := range r.locks() {
 		q := rs.queue(l.name)
 		writer, _ := q.first(exclusive)
@@ -114,7 +115,7 @@ func (rs records) ready(r *record) bool {
 	return true
 }
 
-func (rs records) enqueue(r *record) {
+func (rs records) enqueue(r *Record) {
 	for _, l := range r.locks() {
 		z, _ := rs.db.MakeZSet(queuePrefix + l.name)
 		z.Put(r.member(l.mode), 0)
@@ -122,7 +123,7 @@ func (rs records) enqueue(r *record) {
 }
 
 // promote moves a record to the front of its queues, where older requests cannot overtake it.
-func (rs records) promote(r *record) {
+func (rs records) promote(r *Record) {
 	for _, l := range r.locks() {
 		z, _ := rs.db.MakeZSet(queuePrefix + l.name)
 		z.Remove(r.member(l.mode))
@@ -131,8 +132,8 @@ func (rs records) promote(r *record) {
 	rs.enqueue(r)
 }
 
-// dequeue also tells the nodes of those who may be ready now.
-func (rs records) dequeue(r *record) {
+// dequeue also emits a Turn for the records that may be ready now.
+func (rs records) dequeue(r *Record) {
 	var next []string
 	for _, l := range r.locks() {
 		z, _ := rs.db.MakeZSet(queuePrefix + l.name)
@@ -150,24 +151,24 @@ func (rs records) dequeue(r *record) {
 		}
 	}
 	if next != nil {
-		rs.db.Emit(&turn{next})
+		rs.db.Emit(&Turn{next})
 	}
 }
 
-// turn is an effect: these records should ask again.
-type turn struct{ IDs []string }
+// Turn is an effect: these records should ask again.
+type Turn struct{ IDs []string }
 
-func (t *turn) fields(c *codec) { c.texts(&t.IDs) }
+func (t *Turn) fields(c *codec) { c.texts(&t.IDs) }
 
 // EffectName names the effect for nodes without a replica.
-func (*turn) EffectName() string { return "crossgroup.turn" }
+func (*Turn) EffectName() string { return "crossgroup.turn" }
 
 // AppendBinary implements encoding.BinaryAppender.
-func (t *turn) AppendBinary(b []byte) ([]byte, error) { return append(b, encode(t)...), nil }
+func (t *Turn) AppendBinary(b []byte) ([]byte, error) { return append(b, encode(t)...), nil }
 
 // EffectDecoders returns the decoders of this package's effects, by name.
 func EffectDecoders() map[string]func([]byte) (any, error) {
 	return map[string]func([]byte) (any, error){
-		new(turn).EffectName(): func(b []byte) (any, error) { return decode[turn](string(b)), nil },
+		new(Turn).EffectName(): func(b []byte) (any, error) { return decode[Turn](string(b)), nil },
 	}
 }
