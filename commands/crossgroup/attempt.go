@@ -289,7 +289,7 @@ func (c *Coordinator) Await(ctx context.Context, since time.Time, groups command
 		since = time.Time{}
 	}
 	a := c.begin(0, since, nil)
-	a.terms.V4 = c.isV4()
+	a.terms.V4 = c.atLeastV4()
 	if _, _, err := a.hold(ctx, shares, txn.InTurn); err != nil {
 		a.end()
 		return Place{}, err

@@ -115,7 +115,7 @@ func (c *Coordinator) Effects(e *commands.Effects) {
 	}
 }
 
-func (c *Coordinator) isV4() bool {
+func (c *Coordinator) atLeastV4() bool {
 	return c.cfg.FeatureVersion != nil && c.cfg.FeatureVersion() >= store.FeatureV4
 }
 

@@ -55,7 +55,7 @@ type draft struct {
 }
 
 func (c *Coordinator) newTransaction(since time.Time) *transaction {
-	return &transaction{Coordinator: c, since: since, table: c.cfg.Table(), v4: c.isV4(), seed: rand.Uint64()}
+	return &transaction{Coordinator: c, since: since, table: c.cfg.Table(), v4: c.atLeastV4(), seed: rand.Uint64()}
 }
 
 // run makes attempts until one has a result.

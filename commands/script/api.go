@@ -137,7 +137,7 @@ func apiLog(c *lua.Call) {
 	}
 	level := lua.ToInt64(n)
 	if level < logDebug || level > logWarning {
-		if isV3(running(c).tx) {
+		if atLeastV3(running(c).tx) {
 			raise(c, "Invalid log level.")
 		}
 		raise(c, "Invalid debug level.")

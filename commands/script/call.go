@@ -139,10 +139,10 @@ func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (repl
 		return r.local(spec, args)
 	case spec.Flags&commands.Write != 0 && r.readOnly:
 		return resp.Reply{}, textReadOnly
-	case spec.Flags&commands.Blocking != 0 && commands.HasBlock(args) && !isV3(r.tx):
+	case spec.Flags&commands.Blocking != 0 && commands.HasBlock(args) && !atLeastV3(r.tx):
 		return resp.Reply{}, args[0] + textBlock
 	}
-	if isV3(r.tx) {
+	if atLeastV3(r.tx) {
 		r.checkKeys(m, spec, args)
 	} else if why := r.foreign(spec, args); why != "" {
 		return resp.Reply{}, why
@@ -181,7 +181,7 @@ func (r *run) execute(m *lua.Machine, spec *commands.Spec, args []string) resp.R
 		m.Spend(r.limits.Steps + 1)
 	case exceeded == budget.Memory:
 		r.refuse(m, errCallsMemory)
-	case reply.IsError() && isV3(r.tx):
+	case reply.IsError() && atLeastV3(r.tx):
 		r.checkReply(m, reply)
 	}
 	if removed = r.tx.Account().Refunds.Removed - removed; removed > 0 {
@@ -279,11 +279,11 @@ func (r *run) local(spec *commands.Spec, args []string) (reply resp.Reply, why s
 	case "select":
 		return r.choose(args[1]), ""
 	case "info":
-		if isV2(r.tx) {
+		if atLeastV2(r.tx) {
 			return r.info(args[1:]), ""
 		}
 	case "wait":
-		if isV2(r.tx) {
+		if atLeastV2(r.tx) {
 			return wait(args), ""
 		}
 	}

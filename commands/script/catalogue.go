@@ -48,7 +48,7 @@ func functionOf(system *store.Tx, name string) (f function, ok bool) {
 // chargeListing charges for decoding, sorting and describing a function or library, and for further bytes.
 func chargeListing(tx *store.Tx, bytes int) {
 	const listedBytes, listedSteps = 1024, 300
-	if isV5(tx) {
+	if atLeastV5(tx) {
 		tx.Cost().Work += listedSteps
 		tx.Account().Spend(listedSteps)
 		tx.Account().Allocate(listedBytes + bytes)

@@ -60,7 +60,7 @@ func (h *host) compile(tx *store.Tx, src source) (*script, resp.Reply) {
 		defer h.compiling.Unlock()
 	}
 	textBytes := scriptBytes + 2*len(src.text) + nameBytes*strings.Count(src.text, ",")
-	if isV5(tx) {
+	if atLeastV5(tx) {
 		maxSize = min(maxSize, max(0, budget.Shares*allowed-textBytes)/partBytes)
 	}
 	s, refusal := src.compile(maxSize)
@@ -73,7 +73,7 @@ func (h *host) compile(tx *store.Tx, src source) (*script, resp.Reply) {
 	}
 	if s.bytes = textBytes + partBytes*s.program.Size(); s.bytes <= allowed {
 		h.compiled.put(src.key, s, min(allowed, maxCacheBytes))
-	} else if isV5(tx) {
+	} else if atLeastV5(tx) {
 		tx.Cost().Work += s.program.Size() * partSteps
 		tx.Account().Spend(s.program.Size() * partSteps)
 		tx.Account().Allocate(s.bytes)

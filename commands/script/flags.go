@@ -50,7 +50,7 @@ func (h *host) permit(tx *store.Tx, f flags, readOnly bool) resp.Reply {
 	switch {
 	case !f.declared:
 	case f.noCluster && !h.servesAll(tx):
-		if isV3(tx) { // it sees a single server in a Scratch
+		if atLeastV3(tx) { // it sees a single server in a Scratch
 			return commands.Spans(errNoCluster.Str)
 		}
 		return errNoCluster

@@ -226,7 +226,7 @@ func (h *host) functionRestore(tx *store.Tx, args []string) resp.Reply {
 		return failure("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
 	}
 	decode := rdb.DecodeFunctions
-	if !isV2(tx) {
+	if !atLeastV2(tx) {
 		decode = rdb.DecodeFunctionsV1
 	}
 	texts, err := decode(args[2], mostUnpacked)

@@ -48,9 +48,9 @@ func (r *run) refuse(m *lua.Machine, refusal resp.Reply) {
 func disguised(tx *store.Tx, reply resp.Reply) resp.Reply {
 	switch {
 	case !commands.IsWrongGroup(reply):
-	case reply.Str == commands.WrongGroup().Str && isV2(tx):
+	case reply.Str == commands.WrongGroup().Str && atLeastV2(tx):
 		reply.Str += " (from a script)"
-	case isV3(tx):
+	case atLeastV3(tx):
 		reply.Str = "ERR " + reply.Str
 	}
 	return reply

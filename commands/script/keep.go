@@ -61,7 +61,7 @@ func keepForGood(system *store.Tx, sha, body string) {
 
 // putText stores a script or library. The store charges nothing for store.System.
 func putText(system *store.Tx, texts *store.Hash, name, text string) {
-	if texts.Put(name, text) && isV5(system) {
+	if texts.Put(name, text) && atLeastV5(system) {
 		system.Account().Stored += len(text)
 	}
 }

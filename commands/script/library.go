@@ -99,7 +99,7 @@ func newLoadGlobals(v3 bool) *lua.Table {
 // new in every run: what lasts belongs into keys, where all nodes have it.
 func (r *run) load(m *lua.Machine, s *script) *loading {
 	all := m.Globals
-	r.library, m.Globals = &loading{}, loadGlobals[isV3(r.tx)]
+	r.library, m.Globals = &loading{}, loadGlobals[atLeastV3(r.tx)]
 	defer func() { m.Globals = all }()
 	m.Call(m.Load(s.program))
 	done := r.library
@@ -114,7 +114,7 @@ func (h *host) inspect(tx *store.Tx, text string, budget *lua.Limits) (*loading,
 	if s == nil {
 		return nil, refusal
 	}
-	if isV5(tx) {
+	if atLeastV5(tx) {
 		budget.Steps = max(0, budget.Steps-s.program.Size()*partSteps)
 	}
 	r := h.newRun(tx, *budget)
@@ -149,7 +149,7 @@ func apiRegister(c *lua.Call) {
 		why = "wrong number of arguments to redis.register_function"
 	}
 	l := running(c).library
-	if l != nil && isV5(running(c).tx) {
+	if l != nil && atLeastV5(running(c).tx) {
 		c.M.Spend(len(l.functions)) // for find
 	}
 	switch {

@@ -33,14 +33,14 @@ func setLimits(tx *store.Tx, args []string) resp.Reply {
 // LimitsOf returns the limits in effect in a group, and whether its feature version
 // allows changing them.
 func LimitsOf(e *commands.Engine) (l lua.Limits, settable bool) {
-	e.Inspect(0, func(tx *store.Tx) { l, settable = limitsAt(tx), isV2(tx) })
+	e.Inspect(0, func(tx *store.Tx) { l, settable = limitsAt(tx), atLeastV2(tx) })
 	return l, settable
 }
 
-func isV2(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV2 }
+func atLeastV2(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV2 }
 
 func limitsAt(tx *store.Tx) lua.Limits {
-	if !isV2(tx) {
+	if !atLeastV2(tx) {
 		return limitsV1
 	}
 	l := lua.Limits{Steps: DefaultMaxSteps, Bytes: DefaultMaxMemory}
@@ -60,7 +60,7 @@ func limitsAt(tx *store.Tx) lua.Limits {
 // it half a second. All groups must agree on the outcome, so the settings, which reach
 // them at different times, do not apply.
 func loadLimitsAt(tx *store.Tx) lua.Limits {
-	if !isV2(tx) {
+	if !atLeastV2(tx) {
 		return loadLimitsV1
 	}
 	return lua.Limits{Steps: loadLimits.Steps, Bytes: min(loadLimits.Bytes, cmp.Or(tx.Cost().Budget, loadLimits.Bytes))}
@@ -70,7 +70,7 @@ var loadLimits = lua.Limits{Steps: DefaultMaxSteps / 2, Bytes: DefaultMaxMemory 
 
 // maxSizeAt returns the largest lua.Program.Size that compiles.
 func maxSizeAt(tx *store.Tx) int {
-	if !isV2(tx) {
+	if !atLeastV2(tx) {
 		return lua.MaxSizeV1
 	}
 	return lua.MaxSizeV2
@@ -87,6 +87,6 @@ func limitAdvice(e *lua.Error) string {
 	return " (a limit of coordd); nothing was changed"
 }
 
-func isV3(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV3 }
+func atLeastV3(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV3 }
 
-func isV5(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV5 }
+func atLeastV5(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV5 }

@@ -19,7 +19,7 @@ type reads struct {
 
 // noteReads records the keys of a read-only command, if the script's client may cache them.
 func (r *run) noteReads(spec *commands.Spec, args []string) {
-	if r.tx.Author() == "" || spec.Flags&commands.Read == 0 || spec.Flags&(commands.PubSub|commands.NotKeys) != 0 || !isV3(r.tx) {
+	if r.tx.Author() == "" || spec.Flags&commands.Read == 0 || spec.Flags&(commands.PubSub|commands.NotKeys) != 0 || !atLeastV3(r.tx) {
 		return
 	}
 	if r.reads.keys == nil {

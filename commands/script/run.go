@@ -47,7 +47,7 @@ type run struct {
 func (h *host) newRun(tx *store.Tx, limits lua.Limits) *run {
 	r, ok := h.runsAt(tx).Get().(*run)
 	if !ok {
-		r = &run{host: h, m: newMachine(isV3(tx))}
+		r = &run{host: h, m: newMachine(atLeastV3(tx))}
 		r.m.Host, r.m.Rand = r, func() int { return r.tx.Intn(1 << 31) }
 		r.m.RefundedSteps = func() int { return r.refunded }
 		r.m.Recycle()
@@ -66,7 +66,7 @@ func (h *host) runFor(tx *store.Tx, name string, f flags, keys []string, readOnl
 }
 
 func (h *host) runsAt(tx *store.Tx) *sync.Pool {
-	if isV3(tx) {
+	if atLeastV3(tx) {
 		return &h.runsV3
 	}
 	return &h.runsV2
@@ -97,7 +97,7 @@ func (h *host) groupOf(tx *store.Tx, keys []string) int {
 	switch {
 	case h.servesAll(tx):
 		return 0
-	case len(keys) == 0 && isV3(tx):
+	case len(keys) == 0 && atLeastV3(tx):
 		return tx.Group()
 	case len(keys) == 0:
 		return noGroup
@@ -192,7 +192,7 @@ func (r *run) attempt(f func(m *lua.Machine) lua.Value) (reply resp.Reply, undo 
 		r.repliesWith(raised, 0)
 	}
 	err.Limit = err.Limit || r.refusal != nil && err.Value == r.refusal
-	if reply = r.failure(err); isV3(r.tx) {
+	if reply = r.failure(err); atLeastV3(r.tx) {
 		reply = disguised(r.tx, reply)
 	}
 	return reply, err.Limit && r.wrote
@@ -238,7 +238,7 @@ func (r *run) survive(m *lua.Machine, err **lua.Error) {
 }
 
 func (r *run) begin(m *lua.Machine) {
-	m.V2 = isV2(r.tx)
+	m.V2 = atLeastV2(r.tx)
 	m.Reset(r.limits)
 	if monitor := r.tx.Account().Monitor; monitor != nil && !r.tx.IsWriter() {
 		m.After(budget.SlowSteps, monitor.Slow)
@@ -255,7 +255,7 @@ func (r *run) end(m *lua.Machine) {
 // failure is the reply to a program that has stopped with an error.
 func (r *run) failure(e *lua.Error) resp.Reply {
 	text, _, _ := strings.Cut(errorText(e.Value), "\x00") // which ends there, in Redis
-	if e.Limit && isV2(r.tx) {
+	if e.Limit && atLeastV2(r.tx) {
 		text += limitAdvice(e)
 	}
 	return failure(fmt.Sprintf("%s script: %s, on %s:%d.", text, r.name, e.Source, e.Line))
