@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/miekg/dns"
+
+	"coordd/internal/state/queries"
 )
 
 // A pool of host names has SRV records, so its name cannot be a CNAME (RFC 2181, 10.1). The server
@@ -61,7 +63,7 @@ func (l *hostLookup) addresses(ctx context.Context, host string) (ips []netip.Ad
 			return
 		}
 		l.stale = l.stale || found.stale
-		ips, hosts = found.addresses(l.kind, maxMembers)
+		ips, hosts = found.addresses(l.kind, queries.MaxMembers)
 		done <- nil
 	})
 	if err := <-done; err != nil || hosts == nil {

@@ -8,53 +8,10 @@ import (
 
 	"github.com/miekg/dns"
 
-	"coordd/commands"
-	"coordd/internal/logcmd"
+	"coordd/internal/state/queries"
 	"coordd/resp"
 	"coordd/server/internal/hostport"
-	"coordd/store"
 )
-
-// maxMembers bounds the members that one read examines, and so the time for which it delays apply.
-// No DNS message has room for more.
-const maxMembers = 4096
-
-// Commands returns the reads behind Replicas.
-func Commands() commands.Group {
-	return commands.Group{Name: "dns", Specs: []commands.Spec{{
-		Name: logcmd.Eligible, Arity: 2, Flags: commands.Read | commands.Internal, Since: "coordd", Data: eligible,
-		Summary: "Returns the members of a pool that are neither marked nor drained, heaviest first.",
-	}, {
-		Name: logcmd.Capitalized, Arity: 3, Flags: commands.Read | commands.Internal, Since: "coordd", Data: capitalized,
-		Summary: "Returns the pools whose keys spell a name with capitals.",
-	}}}
-}
-
-// eligible replies with members and weights in turn.
-func eligible(tx *store.Tx, args []string) resp.Reply {
-	key := args[1]
-	if !tx.Serves(key) {
-		return commands.WrongGroup()
-	}
-	var found []resp.Reply
-	examined := 0
-	visit := func(m string, weight float64, s store.Standing) bool {
-		if weight > 0 && s.Mark == 0 && len(m) <= hostport.MaxLen {
-			found = append(found, resp.Bulk(m), resp.Double(weight))
-		}
-		examined++
-		return examined < maxMembers
-	}
-	switch tx.Type(key) {
-	case store.SetType:
-		s, _ := tx.SetOf(key)
-		s.Each(func(m string) bool { return visit(m, 1, s.Standing(m)) })
-	case store.ZSetType:
-		z, _ := tx.ZSet(key)
-		z.RangeBack(0, z.Len(), func(m string, score float64) bool { return visit(m, score, z.Standing(m)) })
-	}
-	return resp.Array(found...)
-}
 
 // member is an address with a weight above 0.
 type member struct {
@@ -66,12 +23,12 @@ type member struct {
 	glue   dns.RR // the target's address; nil for a host name
 }
 
-// parsePool keeps the members in a reply of logcmd.Eligible that are addresses.
+// parsePool keeps the members in a reply to queries.Eligible that are addresses.
 func parsePool(reply resp.Reply) []member {
 	pool := make([]member, 0, len(reply.Elems)/2)
-	for pair := range slices.Chunk(reply.Elems, 2) {
-		if a, ok := hostport.Parse(pair[0].Str); ok {
-			pool = append(pool, member{Address: a, weight: min(pair[1].Float, math.MaxFloat64/(2*maxMembers))}) // sums stay finite
+	for name, weight := range queries.ParseEligible(reply) {
+		if a, ok := hostport.Parse(name); ok {
+			pool = append(pool, member{Address: a, weight: min(weight, math.MaxFloat64/(2*queries.MaxMembers))}) // sums stay finite
 		}
 	}
 	return pool

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
+	"coordd/internal/state/queries"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"
@@ -73,7 +73,7 @@ func (r *poolRead) run(ctx context.Context, key string) (resp.Reply, error) {
 func (r *poolRead) readPool(ctx context.Context, key string) (resp.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	cmds := [][]byte{commands.EncodeCommand(nil, 0, []string{logcmd.Eligible, key})}
+	cmds := [][]byte{commands.EncodeCommand(nil, 0, queries.Eligible(key))}
 	for {
 		m := r.raft.Map()
 		replies, err := r.view(ctx, m.Ring.Owner(ring.SlotOf(key)), cmds)

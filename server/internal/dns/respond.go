@@ -8,6 +8,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"coordd/internal/state/queries"
 	"coordd/internal/wait"
 	"coordd/server/internal/hostport"
 )
@@ -79,7 +80,7 @@ func (s *Server) limit(q *query) int {
 	if kind := q.reply.Question[0].Qtype; kind == dns.TypeA || kind == dns.TypeAAAA {
 		most = s.cfg.MaxAddresses
 	}
-	return min(cmp.Or(most, maxMembers), q.size/minRecordBytes+1)
+	return min(cmp.Or(most, queries.MaxMembers), q.size/minRecordBytes+1)
 }
 
 // complete does the parts of an answer that wait.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"coordd/internal/state/queries"
 	"coordd/resp"
 	"coordd/server/internal/hostport"
 )
@@ -32,7 +33,7 @@ func poolOf(members ...string) resp.Reply {
 
 func start(t testing.TB, changes ...func(*Config)) *Server {
 	var large []string
-	for i := range maxMembers {
+	for i := range queries.MaxMembers {
 		large = append(large, fmt.Sprintf("10.0.%d.%d:80", i/256, i%256))
 	}
 	pools := map[string]resp.Reply{

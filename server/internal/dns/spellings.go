@@ -7,24 +7,10 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
 	"coordd/internal/slots"
+	"coordd/internal/state/queries"
 	"coordd/resp"
-	"coordd/store"
 )
-
-// capitalized replies with keys, or with null if it must be repeated.
-func capitalized(tx *store.Tx, args []string) resp.Reply {
-	keys, ok := tx.KeysWithCapitals(args[1], args[2])
-	if !ok {
-		return resp.Null
-	}
-	replies := make([]resp.Reply, len(keys))
-	for i, key := range keys {
-		replies[i] = resp.Bulk(key)
-	}
-	return resp.Array(replies...)
-}
 
 // spellings returns the sorted keys of the pools that spell a name with capitals. They may be in any
 // slot, so it asks groups until their replies cover all slots. With an error, keys may be missing.
@@ -53,7 +39,7 @@ func (r *poolRead) spellings(ctx context.Context, name string) (keys []string, e
 
 // spellingsIn asks one group, and returns those of its slots that it served.
 func (r *poolRead) spellingsIn(ctx context.Context, group int, owned slots.Set, name string) (served slots.Set, keys []string, err error) {
-	cmds := [][]byte{commands.EncodeCommand(nil, 0, commands.InSlots(owned, true, []string{logcmd.Capitalized, r.prefix, name}))}
+	cmds := [][]byte{commands.EncodeCommand(nil, 0, commands.InSlots(owned, true, queries.Capitalized(r.prefix, name)))}
 	for ctx.Err() == nil {
 		replies, err := r.view(ctx, group, cmds)
 		if err != nil {

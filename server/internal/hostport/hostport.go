@@ -8,10 +8,9 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-)
 
-// MaxLen is the length of the longest member that can be an address.
-const MaxLen = 512
+	"coordd/internal/state/queries"
+)
 
 // Address is an IP address or a host name, with an optional port.
 type Address struct {
@@ -26,7 +25,7 @@ const maxNameLen = 253
 
 // Parse accepts HOST, HOST:PORT and URLs. Those for HTTP and HTTPS have a default port.
 func Parse(member string) (a Address, ok bool) {
-	if len(member) > MaxLen {
+	if len(member) > queries.MaxAddressLen {
 		return a, false
 	}
 	host, port := split(member)

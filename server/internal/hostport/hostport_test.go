@@ -3,6 +3,8 @@ package hostport
 import (
 	"strings"
 	"testing"
+
+	"coordd/internal/state/queries"
 )
 
 func TestParse(t *testing.T) {
@@ -14,7 +16,7 @@ func TestParse(t *testing.T) {
 
 		"": "", ".": "", ":80": "", "a:0": "", "a:65536": "", "a:http": "", "a b": "", "a..b": "", "-a": "", "a\n": "", "\u212a": "",
 		"10.0.0.256:80": "", "42": "", "[fe80::1%eth0]:80": "", "unix:///run/a": "", "http://[": "", `{"a":1}`: "",
-		strings.Repeat("a", 64): "", strings.Repeat("a.", 127) + "a": "", "http://a/" + strings.Repeat("b", MaxLen): "",
+		strings.Repeat("a", 64): "", strings.Repeat("a.", 127) + "a": "", "http://a/" + strings.Repeat("b", queries.MaxAddressLen): "",
 	} {
 		if a, ok := Parse(member); ok != (want != "") || ok && a.String() != want {
 			t.Errorf("%q: got %q, %v, want %q", member, a, ok, want)

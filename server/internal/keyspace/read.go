@@ -2,12 +2,10 @@ package keyspace
 
 import (
 	"coordd/commands"
-	"coordd/commands/script"
 	"coordd/commands/shard"
-	"coordd/internal/logcmd"
+	"coordd/internal/state/queries"
 	"coordd/resp"
 	"coordd/ring"
-	"coordd/store"
 )
 
 // ReadKey runs a single-key read with the usual consistency.
@@ -44,20 +42,11 @@ func (k *Reader) ViewSlot(slot uint16, db int, args []string) resp.Reply {
 	}
 }
 
-// Commands returns the read that ReadOnlyScript uses.
-func Commands() commands.Group {
-	return commands.Group{Name: "script flags", Specs: []commands.Spec{{
-		Name: logcmd.NoWrites, Arity: 3, Flags: commands.Read | commands.Internal, Since: "coordd",
-		Summary: "Reports whether a script or function declares no-writes.",
-		Data:    func(tx *store.Tx, args []string) resp.Reply { return resp.Bool(script.NoWrites(tx, args[1], args[2])) },
-	}}}
-}
-
 // ReadOnlyScript implements session.Scripts.
 func (k *Reader) ReadOnlyScript(spec *commands.Spec, args []string) bool {
 	ctx, cancel := k.Raft.RequestContext()
 	defer cancel()
-	cmd := commands.EncodeCommand(nil, 0, []string{logcmd.NoWrites, spec.Name, args[1]})
+	cmd := commands.EncodeCommand(nil, 0, queries.NoWrites(spec, args))
 	replies, err := k.Raft.Shard(k.Raft.Map().Ring.Owner(slotOfKeys(spec, args))).View(ctx, [][]byte{cmd})
 	return err == nil && replies[0].Int == 1
 }

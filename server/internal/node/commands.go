@@ -22,14 +22,12 @@ import (
 	"coordd/commands/sentinel"
 	"coordd/commands/session"
 	"coordd/commands/shard"
+	"coordd/internal/state/queries"
 	"coordd/raftfsm"
 	"coordd/ring"
-	"coordd/server/internal/dns"
-	"coordd/server/internal/keyspace"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/shared"
 	"coordd/server/internal/status"
-	"coordd/server/internal/testmode"
 	"coordd/server/internal/topology"
 )
 
@@ -49,9 +47,9 @@ func (n *Node) buildTable() error {
 	}
 	leases := lease.Commands(lease.Config{Table: n.commandTable, FailWaiters: n.blocker.FailWaiters})
 	n.table = commands.NewTable(slices.Concat(
-		commands.DataGroups(), []commands.Group{session.Transactions(), n.backups.Specs(), changes.Commands(), leases, testmode.Commands()},
+		commands.DataGroups(), []commands.Group{session.Transactions(), n.backups.Specs(), changes.Commands(), leases, queries.Commands()},
 		n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), shared.Guard(n.users.Groups()), own,
-		[]commands.Group{shared.Commands(n.commandTable), move.Commands(n.commandTable), crossgroup.Commands(n.commandTable), keyspace.Commands(), dns.Commands()},
+		[]commands.Group{shared.Commands(n.commandTable), move.Commands(n.commandTable), crossgroup.Commands(n.commandTable)},
 		guardClusterChanges(forCluster, n.shared), forSentinel, scripting, shared.Guard(forConfig), evict.Groups(n.commandTable, script.Source),
 		guardMonitor(n.observed.Groups(), n.shared),
 	)...)

@@ -6,18 +6,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"sync/atomic"
 	"time"
 
-	"coordd/commands"
 	"coordd/commands/lease"
 	"coordd/internal/logcmd"
+	"coordd/internal/state/queries"
 	"coordd/internal/wait"
-	"coordd/resp"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/topology"
-	"coordd/store"
 )
 
 // SyncQuery asks a node to apply all acknowledged writes.
@@ -79,7 +76,7 @@ func (c *Clock) drain(ctx context.Context, id int) error {
 		if reply.IsError() {
 			return errors.New(reply.Str)
 		}
-		now, next := reply.Elems[0].Int, reply.Elems[1].Int
+		now, next := queries.ParseBacklog(reply)
 		until = cmp.Or(until, now)
 		if next > until {
 			return nil
@@ -107,23 +104,4 @@ func (c *Clock) AwaitRestart() {
 	defer cancel()
 	_ = c.Raft.ReadIndex(ctx, shards.Registry) // TIME needs no quorum
 	c.synced.Store(true)
-}
-
-// Commands returns the internal command of FastForward.
-func Commands() commands.Group {
-	return commands.Group{Name: "server", Specs: []commands.Spec{{
-		Name: logcmd.Backlog, Arity: 1, Flags: commands.Write | commands.Internal, Since: "coordd", Data: backlog,
-		Summary: "Returns the wall time, and the earliest deadline that reads do not wait for.",
-	}}}
-}
-
-func backlog(tx *store.Tx, _ []string) resp.Reply {
-	_, firstLease := tx.FirstLease()
-	next := int64(math.MaxInt64)
-	for _, e := range []store.Expiry{tx.NextScheduled(), {Clock: store.LeaseClock, At: firstLease}} {
-		if e.At != 0 {
-			next = min(next, tx.WallTime(e))
-		}
-	}
-	return resp.Array(resp.Int(tx.Now()), resp.Int(next))
 }
