@@ -4,89 +4,35 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"hash/crc32"
+	"slices"
 	"strings"
 
-	"coordd/internal/varint"
+	"coordd/internal/state/feeds"
 	"coordd/resp"
 	"coordd/ring"
 )
 
-// phase is how far one group has come with the initial state.
-type phase uint64
-
-const (
-	scanned    phase = iota // or no initial state was asked for
-	scanning                // changes to keys that the scan has not reached are left out
-	rescanning              // slots arrived, of which the client may know any key
-)
-
-// position is how far a client has read one group. The zero value is the start of a group that has
-// never had slots.
-type position struct {
-	revision    uint64
-	phase       phase
-	key, member uint64 // scan cursors
-}
-
-// cursor is how far a client has read a watch.
-type cursor struct {
-	syncing bool       // the synced marker is still to come
-	groups  []position // by group index, or one for a pinned watch
-}
+// cursor is a feeds.Cursor as a client has it.
+type cursor struct{ feeds.Cursor }
 
 // cursorVersion begins the text of a cursor. Clients keep cursors across upgrades.
 const cursorVersion = "c"
 
-func (c *cursor) at(group int) position {
-	if group < len(c.groups) {
-		return c.groups[group]
-	}
-	return position{}
-}
-
-func (c *cursor) set(group int, p position) {
-	for len(c.groups) <= group {
-		c.groups = append(c.groups, position{})
-	}
-	c.groups[group] = p
-}
-
-func (c *cursor) appendBinary(b []byte) []byte {
-	if !c.syncing {
-		b = append(b, 0)
-		for _, p := range c.groups {
-			b = binary.AppendUvarint(b, p.revision)
+// withoutUnknown returns the cursor as if it had read nothing where its position is unknown.
+func (c cursor) withoutUnknown() *cursor {
+	c.Groups = slices.Clone(c.Groups)
+	for i := range c.Groups {
+		if c.Groups[i].Revision == unknownRevision {
+			c.Groups[i].Revision = 0
 		}
-		return b
 	}
-	b = append(b, 1)
-	for _, p := range c.groups {
-		b = varint.AppendUints(b, p.revision, uint64(p.phase), p.key, p.member)
-	}
-	return b
+	return &c
 }
 
-func parseBinaryCursor(b []byte) (c cursor, ok bool) {
-	if len(b) == 0 || b[0] > 1 {
-		return c, false
-	}
-	r := varint.Reader{Rest: b[1:]}
-	c.syncing, ok = b[0] == 1, true
-	for ok && r.More() {
-		p := position{revision: r.Uint()}
-		if c.syncing {
-			p.phase, p.key, p.member = phase(r.Uint()), r.Uint(), r.Uint()
-		}
-		c.groups = append(c.groups, p)
-		ok = r.Err == nil && p.phase <= rescanning && len(c.groups) <= ring.MaxGroups
-	}
-	return c, ok
-}
-
-// text is the cursor as a client has it: a checksum of the cluster's ID, the positions, and a
+// text encodes a cursor: a checksum of the cluster's ID, the positions, and a
 // checksum of both with the watch.
 func (c *cursor) text(cluster uint32, watch string) string {
-	b := c.appendBinary(binary.BigEndian.AppendUint32(make([]byte, 0, 32), cluster))
+	b := c.Append(binary.BigEndian.AppendUint32(make([]byte, 0, 32), cluster))
 	return cursorVersion + base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, checksum(b, watch)))
 }
 
@@ -105,12 +51,12 @@ func parseCursor(text string, cluster uint32, watch string) (cursor, resp.Reply)
 	if err != nil || len(b) < sums || binary.BigEndian.Uint32(b[len(b)-4:]) != checksum(b[:len(b)-4], watch) {
 		return cursor{}, errCursor
 	}
-	c, ok := parseBinaryCursor(b[4 : len(b)-4])
+	c, ok := feeds.ParseCursor(b[4 : len(b)-4])
 	switch {
-	case !ok || len(c.groups) == 0:
+	case !ok || len(c.Groups) == 0:
 		return cursor{}, errCursor
 	case binary.BigEndian.Uint32(b) != cluster:
 		return cursor{}, errOtherCluster
 	}
-	return c, resp.Reply{}
+	return cursor{c}, resp.Reply{}
 }

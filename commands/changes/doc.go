@@ -1,17 +1,6 @@
 // Package changes implements CHANGES, a resumable feed of the changes to a key or prefix.
 //
-// A watch is registered in the log and expires unless it is used. While it exists, apply appends
-// the changes of its keys to its history, which is replicated state: it is in snapshots, and any
-// replica can serve it. The oldest records of all watches are trimmed first. Trimming raises a
-// watch's floor, and a cursor below the floor is refused, so there is never a silent gap.
-//
-// A watch of a key, or of a prefix with a hash tag, is pinned to one slot. Its history moves with
-// the slot, and revisions keep rising across the move, so its cursor is one revision.
-//
-// Any other prefix is watched in every group, and its cursor has a revision for each. History stays
-// where it was written. A group that gains slots records the revision that their source had, and a
-// reader passes that record only after it has read the source up to there.
-//
-// The initial state is a scan without a frozen view. Each page first catches up on the changes to
-// what was scanned before, in the same view, so the last page leaves the client at one revision.
+// Each group keeps the histories of its watches as replicated state, so any replica can serve them. Package
+// internal/state/feeds has that state, and explains what a cursor means. This package registers watches, joins
+// the pages of all groups into a reply (reader.go), and wakes blocked clients (waiters.go).
 package changes

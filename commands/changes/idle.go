@@ -3,10 +3,10 @@ package changes
 import (
 	"context"
 	"math"
-	"slices"
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/state/feeds"
 	"coordd/internal/wait"
 )
 
@@ -29,17 +29,6 @@ const unknownRevision = math.MaxUint64
 
 const downCheckInterval = 50 * time.Millisecond
 
-// withoutUnknown returns the cursor as if it had read nothing where its position is unknown.
-func (c cursor) withoutUnknown() *cursor {
-	c.groups = slices.Clone(c.groups)
-	for i := range c.groups {
-		if c.groups[i].revision == unknownRevision {
-			c.groups[i].revision = 0
-		}
-	}
-	return &c
-}
-
 // idleState reports whether the group of a position has no slots, and whether it is also down. A
 // new cursor waits for an election: without a position in the group, it would become invalid if
 // that got slots before the cursor's next use.
@@ -48,11 +37,11 @@ func (r *reader) idleState(part int) (idle, down bool) {
 		return false, false
 	}
 	s := r.state(part)
-	return s != HasSlots, s == IdleLost || s == IdleLeaderless && len(r.cursor.groups) > 0
+	return s != HasSlots, s == IdleLost || s == IdleLeaderless && len(r.cursor.Groups) > 0
 }
 
 // fetchUnlessDown is fetch, but gives up on an idle group as soon as that is known to be down.
-func (r *reader) fetchUnlessDown(ctx context.Context, part int, confirmed *commands.GroupSet) (p page, ok bool, err error) {
+func (r *reader) fetchUnlessDown(ctx context.Context, part int, confirmed *commands.GroupSet) (p feeds.Page, ok bool, err error) {
 	idle, down := r.idleState(part)
 	if down {
 		return p, false, nil
@@ -79,20 +68,20 @@ func (r *reader) fetchUnlessDown(ctx context.Context, part int, confirmed *comma
 // findUnknown returns the present position of each group that has returned since the cursor
 // started without it. The cursor may take those positions once it has caught up with the owners
 // of all slots, which shows that the groups have had none in between.
-func (r *reader) findUnknown(ctx context.Context) (map[int]position, error) {
-	found := map[int]position{}
-	for part, at := range r.cursor.groups {
-		if at.revision != unknownRevision || part >= r.parts() {
+func (r *reader) findUnknown(ctx context.Context) (map[int]feeds.Position, error) {
+	found := map[int]feeds.Position{}
+	for part, at := range r.cursor.Groups {
+		if at.Revision != unknownRevision || part >= r.parts() {
 			continue
 		}
 		fresh := reader{cluster: r.cluster, state: r.state, request: r.request, name: r.name}
 		switch p, ok, err := fresh.fetchUnlessDown(ctx, part, new(commands.GroupSet)); {
 		case err != nil:
 			return nil, err
-		case p.slots > 0 || r.watch.Pinned():
+		case p.Slots > 0 || r.watch.Pinned():
 			return nil, refusal{errCompacted}
 		case ok:
-			found[part] = p.position
+			found[part] = p.Position
 		}
 	}
 	return found, nil

@@ -5,7 +5,6 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"coordd/commands/shard"
 	"coordd/internal/logcmd"
 	"coordd/internal/slots"
+	"coordd/internal/state/feeds"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -35,7 +35,7 @@ type reader struct {
 	name string
 
 	cursor     cursor
-	found      events
+	found      feeds.Events
 	unfinished bool  // the last read stopped before the end
 	retention  int64 // ms
 }
@@ -61,16 +61,12 @@ func (r *reader) groupOf(m *shard.Map, part int) int {
 }
 
 func (r *reader) pageArgs() []string {
-	whole := "0"
-	if r.found.count == 0 {
-		whole = "1"
-	}
-	return []string{logcmd.ChangesRead, r.name, string(r.cursor.withoutUnknown().appendBinary(nil)), strconv.Itoa(r.count - r.found.count), whole}
+	return feeds.Query{Watch: r.name, From: r.cursor.withoutUnknown().Cursor, Count: r.count - r.found.Count, Whole: r.found.Count == 0}.Encode()
 }
 
 // fetch reads the next page of one position, linearizably unless the local replica is in confirmed. It
 // registers the watch for a new cursor, and refreshes it.
-func (r *reader) fetch(ctx context.Context, part int, confirmed *commands.GroupSet) (page, error) {
+func (r *reader) fetch(ctx context.Context, part int, confirmed *commands.GroupSet) (feeds.Page, error) {
 	for {
 		m := r.cluster.Map()
 		index := r.groupOf(m, part)
@@ -80,29 +76,29 @@ func (r *reader) fetch(ctx context.Context, part int, confirmed *commands.GroupS
 			*confirmed |= 1 << index
 		}
 		if err == nil && !reply.IsError() {
-			p := parsePage(reply)
-			if !p.refresh && (p.status != unwatched || len(r.cursor.groups) > 0) {
+			p := feeds.ParsePage(reply)
+			if !p.Refresh && (p.Status != feeds.Unwatched || len(r.cursor.Groups) > 0) {
 				return p, nil
 			}
-			if !p.refresh && r.shortage != nil {
+			if !p.Refresh && r.shortage != nil {
 				if refused := r.shortage(index).RefuseNewState(); refused.IsError() {
-					return page{}, refusal{refused}
+					return feeds.Page{}, refusal{refused}
 				}
 			}
-			if reply, err = r.register(ctx, g); p.refresh && err == nil && !reply.IsError() {
+			if reply, err = r.register(ctx, g); p.Refresh && err == nil && !reply.IsError() {
 				return p, nil
 			}
 			*confirmed &^= 1 << index
 		}
 		switch {
 		case err != nil:
-			return page{}, err
+			return feeds.Page{}, err
 		case commands.IsWrongGroup(reply):
 			if *confirmed, err = 0, r.cluster.AwaitMap(ctx, m); err != nil {
-				return page{}, err
+				return feeds.Page{}, err
 			}
 		case reply.IsError():
-			return page{}, refusal{reply}
+			return feeds.Page{}, refusal{reply}
 		}
 	}
 }
@@ -115,7 +111,7 @@ func (r *reader) view(ctx context.Context, g shard.Group, confirmed bool) (reply
 		confirmed = true
 	}
 	if e := g.Engine(); e != nil && confirmed {
-		return e.View(g.Now(), 0, 0, &readSpec, r.pageArgs()), true, nil
+		return e.View(g.Now(), 0, 0, &feeds.ReadSpec, r.pageArgs()), true, nil
 	}
 	replies, err := g.View(ctx, [][]byte{commands.EncodeCommand(nil, 0, r.pageArgs())})
 	if err != nil {
@@ -147,7 +143,7 @@ func (r *reader) confirm(ctx context.Context, g shard.Group) error {
 }
 
 func (r *reader) register(ctx context.Context, g shard.Group) (resp.Reply, error) {
-	replies, err := g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, []string{logcmd.ChangesWatch, r.name})})
+	replies, err := g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, feeds.Watch(r.name))})
 	if err != nil {
 		return resp.Reply{}, err
 	}
@@ -158,13 +154,13 @@ func (r *reader) register(ctx context.Context, g shard.Group) (resp.Reply, error
 // start puts the cursor at the present. The groups are not read at one instant, so their positions count
 // only if they own all slots between them, and a second round shows that none has moved meanwhile.
 func (r *reader) start(ctx context.Context) error {
-	var previous []page
+	var previous []feeds.Page
 	for {
-		m, pages, owned := r.cluster.Map(), make([]page, r.parts()), 0
+		m, pages, owned := r.cluster.Map(), make([]feeds.Page, r.parts()), 0
 		err := atOnce(len(pages), func(part int) error {
 			p, ok, err := r.fetchUnlessDown(ctx, part, new(commands.GroupSet))
 			if !ok {
-				p.revision = unknownRevision
+				p.Revision = unknownRevision
 			}
 			pages[part] = p
 			return err
@@ -173,9 +169,9 @@ func (r *reader) start(ctx context.Context) error {
 			return err
 		}
 		for _, p := range pages {
-			owned += p.slots
+			owned += p.Slots
 		}
-		unmoved := func(a, b page) bool { return a.slots == b.slots && a.lastGain == b.lastGain }
+		unmoved := func(a, b feeds.Page) bool { return a.Slots == b.Slots && a.LastGain == b.LastGain }
 		switch {
 		case !r.watch.Pinned() && owned != slots.Count:
 			if err := r.cluster.AwaitMap(ctx, m); err != nil {
@@ -223,18 +219,18 @@ func (r *reader) confirmHosted(ctx context.Context) (confirmed commands.GroupSet
 	})
 }
 
-func (r *reader) startAt(pages []page) {
-	r.cursor.syncing = r.from == "0"
+func (r *reader) startAt(pages []feeds.Page) {
+	r.cursor.Syncing = r.from == "0"
 	for part, p := range pages {
-		if r.cursor.syncing && (r.watch.Pinned() || p.slots > 0) {
-			p.phase = scanning
+		if r.cursor.Syncing && (r.watch.Pinned() || p.Slots > 0) {
+			p.Phase = feeds.Scanning
 		}
-		r.cursor.set(part, p.position)
+		r.cursor.Set(part, p.Position)
 	}
 }
 
 // accept adds a page to the reply.
-func (r *reader) accept(part int, p page) {
+func (r *reader) accept(part int, p feeds.Page) {
 	var mayRead func(key string) bool
 	if judge := r.client.Judge(); judge != nil {
 		args := []string{"CHANGES", "KEY", "", "FROM", "$"}
@@ -244,12 +240,12 @@ func (r *reader) accept(part int, p page) {
 			return ok
 		}
 	}
-	r.found.addAll(p.found, mayRead)
-	r.cursor.set(part, p.position)
-	r.retention = p.retention
+	r.found.AddAll(p.Found, mayRead)
+	r.cursor.Set(part, p.Position)
+	r.retention = p.Retention
 }
 
-func (r *reader) full() bool { return r.found.count >= r.count || r.found.bytes >= replyBytes }
+func (r *reader) full() bool { return r.found.Count >= r.count || r.found.Bytes >= replyBytes }
 
 // read adds what was acknowledged before the call, as far as it fits.
 func (r *reader) read(ctx context.Context) error {
@@ -262,29 +258,29 @@ func (r *reader) read(ctx context.Context) error {
 		return err
 	}
 	for began := time.Now(); ; {
-		m, before := r.cluster.Map(), r.cursor.appendBinary(nil)
+		m, before := r.cluster.Map(), r.cursor.Append(nil)
 		owned, err := r.round(ctx, &confirmed)
 		if err == nil && !r.unfinished && owned == slots.Count {
 			for part, p := range returned {
-				r.cursor.set(part, p)
+				r.cursor.Set(part, p)
 			}
 		}
 		switch {
 		case err != nil:
 			return err
-		case !r.unfinished && !r.cursor.syncing, r.full():
+		case !r.unfinished && !r.cursor.Syncing, r.full():
 			return nil
 		case !r.unfinished && (r.watch.Pinned() || owned == slots.Count):
-			r.cursor.syncing = false
-			r.found.addSynced(slices.MaxFunc(r.cursor.withoutUnknown().groups, byRevision).revision)
+			r.cursor.Syncing = false
+			r.found.AddSynced(slices.MaxFunc(r.cursor.withoutUnknown().Groups, byRevision).Revision)
 			return nil
-		case time.Since(began) > replyTime && (r.cursor.syncing || r.found.count > 0):
+		case time.Since(began) > replyTime && (r.cursor.Syncing || r.found.Count > 0):
 			return nil
-		case r.unfinished && !slices.Equal(before, r.cursor.appendBinary(nil)):
+		case r.unfinished && !slices.Equal(before, r.cursor.Append(nil)):
 			if ctx.Err() != nil { // the user may read none of a flood of events
 				return nil
 			}
-		case r.found.count > 0: // the next record does not fit, or has to wait
+		case r.found.Count > 0: // the next record does not fit, or has to wait
 			return nil
 		case len(returned) > 0: // one of them may have had slots since the cursor started
 			return refusal{errCompacted}
@@ -296,7 +292,7 @@ func (r *reader) read(ctx context.Context) error {
 	}
 }
 
-func byRevision(a, b position) int { return cmp.Compare(a.revision, b.revision) }
+func byRevision(a, b feeds.Position) int { return cmp.Compare(a.Revision, b.Revision) }
 
 // round reads one page of each group, and returns how many slots they own. It starts at a random one,
 // so that a busy group cannot starve the others.
@@ -309,7 +305,7 @@ func (r *reader) round(ctx context.Context, confirmed *commands.GroupSet) (owned
 			break
 		}
 		part := (first + i) % parts
-		if r.cursor.at(part).revision == unknownRevision {
+		if r.cursor.At(part).Revision == unknownRevision {
 			continue
 		}
 		p, ok, err := r.fetchUnlessDown(ctx, part, confirmed)
@@ -318,11 +314,11 @@ func (r *reader) round(ctx context.Context, confirmed *commands.GroupSet) (owned
 			return 0, err
 		case !ok:
 			continue
-		case p.status == unwatched || p.status == compacted:
+		case p.Status == feeds.Unwatched || p.Status == feeds.Compacted:
 			return 0, refusal{errCompacted}
 		}
 		r.accept(part, p)
-		owned, r.unfinished = owned+p.slots, r.unfinished || p.status != caughtUp
+		owned, r.unfinished = owned+p.Slots, r.unfinished || p.Status != feeds.CaughtUp
 	}
 	return owned, nil
 }
@@ -336,19 +332,19 @@ func (r *reader) readNews(ctx context.Context, groups commands.GroupSet) bool {
 		if !groups.Has(index) {
 			continue
 		}
-		if r.cursor.at(part).revision == unknownRevision {
+		if r.cursor.At(part).Revision == unknownRevision {
 			return false
 		}
 		reply, _, err := r.view(ctx, r.cluster.Group(index), true)
 		if err != nil || reply.IsError() {
 			return false
 		}
-		p := parsePage(reply)
-		if p.refresh || p.status != caughtUp && p.status != more {
+		p := feeds.ParsePage(reply)
+		if p.Refresh || p.Status != feeds.CaughtUp && p.Status != feeds.More {
 			return false
 		}
-		if r.accept(part, p); p.status == more || r.full() {
-			return r.found.count > 0
+		if r.accept(part, p); p.Status == feeds.More || r.full() {
+			return r.found.Count > 0
 		}
 		groups &^= 1 << index
 	}

@@ -12,6 +12,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/state/feeds"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -19,6 +20,7 @@ import (
 const (
 	defaultCount = 1000
 	maxCount     = 100_000
+	maxKeyBytes  = 4096 // of a watched key or prefix
 
 	// recheckInterval is the longest that a blocked client goes without reaching the leaders. That keeps
 	// its watch alive, and gives it an error on a node that is cut off.
@@ -67,7 +69,7 @@ func parseRequest(db int, args []string) (r request, refusal resp.Reply) {
 	r.watch = store.Watch{DB: db, Prefix: strings.EqualFold(args[1], "PREFIX"), Key: args[2]}
 	switch {
 	case !r.watch.Prefix && !strings.EqualFold(args[1], "KEY"), !strings.EqualFold(args[3], "FROM"), len(args)%2 == 0:
-		return r, changesUsage.SyntaxError(args)
+		return r, feeds.Syntax.SyntaxError(args)
 	case len(r.watch.Key) > maxKeyBytes:
 		return r, errLongKey
 	}
@@ -87,7 +89,7 @@ func parseRequest(db int, args []string) (r request, refusal resp.Reply) {
 				r.deadline = time.Now().Add(time.Duration(n) * time.Millisecond)
 			}
 		default:
-			return r, changesUsage.SyntaxError(args)
+			return r, feeds.Syntax.SyntaxError(args)
 		}
 	}
 	r.count = cmp.Or(r.count, defaultCount)
@@ -108,7 +110,7 @@ func (s *Service) Changes(c *commands.Client, db int, spec *commands.Spec, args 
 	} else if err != nil {
 		return nil, err
 	}
-	return r.found.reply(r.cursor.text(s.cluster(), r.name)), nil
+	return r.found.Reply(r.cursor.text(s.cluster(), r.name)), nil
 }
 
 func (s *Service) serve(r *reader, db int, args []string, timeout func() context.Context, gone func() <-chan struct{}) error {
@@ -124,12 +126,12 @@ func (s *Service) serve(r *reader, db int, args []string, timeout func() context
 	} else if r.cursor, bad = parseCursor(r.from, s.cluster(), r.name); bad.IsError() {
 		return refusal{bad}
 	}
-	if !r.blocks || r.cursor.syncing {
+	if !r.blocks || r.cursor.Syncing {
 		return r.read(timeout())
 	}
 	w := s.waiters.add(r.name)
 	defer s.waiters.remove(r.name, w)
-	if err := r.read(timeout()); err != nil || r.found.count > 0 {
+	if err := r.read(timeout()); err != nil || r.found.Count > 0 {
 		return err
 	}
 	recheck := time.AfterFunc(r.recheckAfter(), w.doubt)
@@ -147,7 +149,7 @@ func (s *Service) serve(r *reader, db int, args []string, timeout func() context
 			err = r.read(timeout())
 			recheck.Reset(r.recheckAfter())
 		}
-		if err != nil || r.found.count > 0 || !woken || !r.deadline.IsZero() && time.Now().After(r.deadline) {
+		if err != nil || r.found.Count > 0 || !woken || !r.deadline.IsZero() && time.Now().After(r.deadline) {
 			return err
 		}
 	}

@@ -1,11 +1,11 @@
 package changes
 
 import (
-	"bytes"
 	"sync"
 	"sync/atomic"
 
 	"coordd/commands"
+	"coordd/internal/state/feeds"
 	"coordd/internal/wait"
 )
 
@@ -61,36 +61,19 @@ func (s *Service) Effects(group int, e *commands.Effects) {
 			}
 		}
 	}
-	var last []byte
+	var last feeds.Changed
 	for _, effect := range e.Emitted {
-		c, ok := effect.(changed)
-		if !ok || bytes.Equal(c.names, last) {
+		c, ok := effect.(feeds.Changed)
+		if !ok || c.Equal(last) {
 			continue
 		}
-		last = c.names
-		_, names, _ := commands.DecodeCommand(c.names)
-		for _, name := range names {
+		last = c
+		for _, name := range c.Watches() {
 			for w := range ws.byWatch[name] {
 				if w.groups.Or(1<<group) == 0 {
 					w.news.Notify()
 				}
 			}
 		}
-	}
-}
-
-// EffectName identifies the decoder.
-func (changed) EffectName() string { return "changes.changed" }
-
-// AppendBinary implements encoding.BinaryAppender.
-func (c changed) AppendBinary(b []byte) ([]byte, error) { return append(b, c.names...), nil }
-
-// EffectDecoders returns the decoders of this package's effects, by name.
-func EffectDecoders() map[string]func([]byte) (any, error) {
-	return map[string]func([]byte) (any, error){
-		changed{}.EffectName(): func(b []byte) (any, error) {
-			_, _, err := commands.DecodeCommand(b)
-			return changed{bytes.Clone(b)}, err
-		},
 	}
 }

@@ -56,7 +56,7 @@ var plantedBugs = []plantedBug{
 	}},
 	// CHANGES FROM 0 leaves out changes to keys that it has already sent.
 	{"changes-torn-state", byHistories("groups=1 workloads=changes actions=slow-link"), []build.Edit{
-		{File: "commands/changes/page.go", Old: "r.found.add(record[recordHead:], count, r.wasScanned)", New: "if !PLANTED { r.found.add(record[recordHead:], count, r.wasScanned) }"},
+		{File: "internal/state/feeds/page.go", Old: "r.Found.add(record[recordHead:], count, r.wasScanned)", New: "if !PLANTED { r.Found.add(record[recordHead:], count, r.wasScanned) }"},
 	}},
 	// A group's new leader does not ask which leases have ended elsewhere.
 	{"lease-end-missed", byHistories("groups=3 workloads=leases actions=kill,power-loss"), []build.Edit{

@@ -1,4 +1,4 @@
-package changes
+package feeds
 
 import (
 	"coordd/commands"
@@ -23,10 +23,11 @@ func hasHadSlots(tx *store.Tx) bool {
 // detachWatches moves the pinned watches of slots to the outbox. The store takes their records next.
 func detachWatches(tx *store.Tx, set *slots.Set) {
 	h := historyOf(tx)
-	if h.isV2() {
+	if !h.hasSummaries() {
 		return
 	}
-	if tx.Done(); tx.HasChanges() {
+	tx.Done()
+	if tx.HasChanges() {
 		commit(tx)
 	}
 	var moving []store.Watch

@@ -1,4 +1,4 @@
-package changes
+package feeds
 
 import (
 	"coordd/commands"
@@ -43,7 +43,9 @@ func commit(tx *store.Tx) {
 		names []string
 		total int64
 	)
-	revision, all, limits := tx.NextRevision(), tx.TakeChanges(), limitsOf(tx)
+	revision := tx.NextRevision()
+	all := tx.TakeChanges()
+	limits := limitsOf(tx)
 	for i := range all {
 		c := &all[i]
 		names = tx.AppendWatches(names[:0], c.DB, c.Key)
@@ -51,15 +53,19 @@ func commit(tx *store.Tx) {
 			b := found.of(name, len(all))
 			before := int64(len(b.record))
 			// Nested prefixes multiply a change, so the total has a bound too.
-			if b.incomplete = b.incomplete || c.Kind == store.Dropped || before > limits.MaxBytes || total/4 > limits.MaxBytes; !b.incomplete {
-				b.record, b.count = appendEvent(b.record, revision, c), b.count+1
+			tooLarge := before > limits.MaxBytes || total/4 > limits.MaxBytes
+			b.incomplete = b.incomplete || c.Kind == store.Dropped || tooLarge
+			if !b.incomplete {
+				b.record = appendEvent(b.record, revision, c)
+				b.count++
 				total += int64(len(b.record)) - before
 			}
 		}
 	}
 	names = names[:0]
 	for _, b := range found.all {
-		if names = append(names, b.name); b.incomplete {
+		names = append(names, b.name)
+		if b.incomplete {
 			historyOf(tx).restart(b.name, revision)
 		} else {
 			copy(b.record, numbers(revision, b.count, uint64(tx.LeaseTime())))
@@ -67,12 +73,7 @@ func commit(tx *store.Tx) {
 		}
 	}
 	if len(names) > 0 {
-		tx.Emit(changed{commands.EncodeCommand(nil, 0, names)})
+		tx.Emit(Changed{commands.EncodeCommand(nil, 0, names)})
 	}
 	tx.Done()
-}
-
-// changed is an effect: watches have new records.
-type changed struct {
-	names []byte // encoded like a command
 }

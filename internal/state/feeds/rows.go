@@ -1,4 +1,4 @@
-package changes
+package feeds
 
 import (
 	"strings"
@@ -11,9 +11,16 @@ import (
 	"coordd/store"
 )
 
-var changesUsage = usage.New("changes", "<KEY key | PREFIX prefix> FROM cursor [COUNT count] [BLOCK ms]")
+var (
+	errManyWatches = resp.Error("ERR too many watched keys and prefixes: a group keeps 1000000, each for up to twice changes-retention after its last use")
+	errInternal    = resp.Error("ERR malformed request for the change history")
+)
 
-var readSpec = commands.Spec{
+// Syntax describes the arguments of CHANGES.
+var Syntax = usage.New("changes", "<KEY key | PREFIX prefix> FROM cursor [COUNT count] [BLOCK ms]")
+
+// ReadSpec is the row of Query.Encode, for a view on a local replica.
+var ReadSpec = commands.Spec{
 	Name: logcmd.ChangesRead, Arity: 5, Flags: commands.Read | commands.Internal | commands.SinceV2, Since: "coordd", Data: readPage,
 	Summary: "Reads one group's part of CHANGES.",
 }
@@ -29,12 +36,12 @@ func Commands() commands.Group {
 				Name: "changes", Arity: -5, Traits: trait.ChangeFeed | trait.Keyless, Keys: commands.Keys{Find: keyOf}, Since: "coordd",
 				Flags: commands.Read | commands.Blocking | commands.Movable | commands.InSession | commands.NoScript | commands.NoMulti |
 					commands.NonDeterministic | commands.SinceV2,
-				Syntax:  changesUsage.Syntax,
+				Syntax:  Syntax.Syntax,
 				Summary: "Returns the changes of a key or prefix after a cursor, once and in order. FROM 0 starts with the current state, and FROM $ now.",
 			},
 			{Name: logcmd.ChangesWatch, Arity: 2, Flags: internal, Since: "coordd", Data: watch, Summary: "Records the changes of a key or prefix."},
 			{Name: logcmd.ChangesLimits, Arity: 3, Flags: internal, Since: "coordd", Data: setLimits, Summary: "Sets the limits of the change history."},
-			readSpec,
+			ReadSpec,
 		},
 	}
 }
@@ -45,6 +52,9 @@ func keyOf(args []string) []int {
 	}
 	return nil
 }
+
+// Watch returns the log command that registers or refreshes a watch, by its store.Watch.Name.
+func Watch(name string) []string { return []string{logcmd.ChangesWatch, name} }
 
 func watch(tx *store.Tx, args []string) resp.Reply {
 	w, ok := store.ParseWatch(args[1])

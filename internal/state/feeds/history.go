@@ -1,4 +1,4 @@
-package changes
+package feeds
 
 import (
 	"encoding/binary"
@@ -85,11 +85,11 @@ func parseSummary(text string) summary {
 	return summary{numberAt(text, 0), int64(numberAt(text, 1)), int64(numberAt(text, 2))}
 }
 
-func (h history) isV2() bool { return h.tx.FeatureVersion() < store.FeatureV3 }
+func (h history) hasSummaries() bool { return h.tx.FeatureVersion() >= store.FeatureV3 }
 
 // summary returns the zero value at feature version 2.
 func (h history) summary(name string) summary {
-	if h.isV2() {
+	if !h.hasSummaries() {
 		return summary{}
 	}
 	if text, _, _ := h.tx.Get(floorPrefix + name); len(text) > 8 {
@@ -99,7 +99,7 @@ func (h history) summary(name string) summary {
 }
 
 func (h history) setSummary(name string, s summary) {
-	if h.isV2() {
+	if !h.hasSummaries() {
 		h.tx.Set(floorPrefix+name, numbers(s.floor))
 	} else {
 		h.tx.Set(floorPrefix+name, s.encode())
@@ -200,14 +200,16 @@ func (h history) add(name, record string, limits Limits) {
 		return
 	}
 	s, stored := h.summary(name), record
-	if s.size += size; !h.isV2() {
+	s.size += size
+	if h.hasSummaries() {
 		h.setSummary(name, s)
 	}
 	if s.offset != 0 {
 		stored = shifted(record, -s.offset)
 	}
 	records, _ := h.tx.MakeList(historyPrefix + name)
-	if records.PushBack(stored); records.Len() == 1 {
+	records.PushBack(stored)
+	if records.Len() == 1 {
 		h.fileOldest(name, records, s.offset)
 		h.tx.SetAlarm(max(int64(numberAt(record, timeField))+limits.retentionMillis(), h.tx.LeaseTime()+1))
 	}
@@ -252,7 +254,8 @@ func maintain(tx *store.Tx) {
 		if bytes > limits.MaxBytes {
 			due = now
 		}
-		if budget--; due > now || budget < 0 {
+		budget--
+		if due > now || budget < 0 {
 			again(due)
 			break
 		}

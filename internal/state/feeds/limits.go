@@ -1,4 +1,4 @@
-package changes
+package feeds
 
 import (
 	"strconv"
@@ -16,8 +16,7 @@ const (
 )
 
 const (
-	maxKeyBytes = 4096      // of a watched key or prefix
-	maxWatches  = 1_000_000 // per group
+	maxWatches = 1_000_000 // per group
 
 	limitsKey = "changes.limits" // in store.System
 )

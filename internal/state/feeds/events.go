@@ -1,4 +1,4 @@
-package changes
+package feeds
 
 import (
 	"strconv"
@@ -36,25 +36,29 @@ func appendEvent(b []byte, revision uint64, c *store.Change) []byte {
 	return b
 }
 
-// events is a sequence of encoded events. It shares them with the history, so that they are copied only
+// Events is a sequence of encoded events. It shares them with the history, so that they are copied only
 // into the reply.
-type events struct {
+type Events struct {
 	chunks       []string
-	count, bytes int
+	Count, Bytes int
 }
 
 // add adds count encoded events or, unless keep is nil, those whose keys it accepts.
-func (e *events) add(chunk string, count int, keep func(key string) bool) {
+func (e *Events) add(chunk string, count int, keep func(key string) bool) {
 	if keep != nil {
 		chunk, count = filter(chunk, keep)
 	}
-	e.chunks, e.count, e.bytes = append(e.chunks, chunk), e.count+count, e.bytes+len(chunk)
+	e.chunks = append(e.chunks, chunk)
+	e.Count += count
+	e.Bytes += len(chunk)
 }
 
-// addAll is add for a sequence.
-func (e *events) addAll(more events, keep func(key string) bool) {
+// AddAll adds further events or, unless keep is nil, those whose keys it accepts.
+func (e *Events) AddAll(more Events, keep func(key string) bool) {
 	if keep == nil {
-		e.chunks, e.count, e.bytes = append(e.chunks, more.chunks...), e.count+more.count, e.bytes+more.bytes
+		e.chunks = append(e.chunks, more.chunks...)
+		e.Count += more.Count
+		e.Bytes += more.Bytes
 		return
 	}
 	for _, chunk := range more.chunks {
@@ -67,7 +71,7 @@ func filter(chunk string, keep func(key string) bool) (kept string, count int) {
 	for rest := []byte(chunk); len(rest) > 0; {
 		event, size, err := resp.Parse(rest)
 		if err != nil {
-			panic("changes: a stored event does not parse: " + err.Error())
+			panic("feeds: a stored event does not parse: " + err.Error())
 		}
 		if keep(event.Elems[keyField].Str) {
 			b.Write(rest[:size])
@@ -78,18 +82,18 @@ func filter(chunk string, keep func(key string) bool) (kept string, count int) {
 	return b.String(), count
 }
 
-// addSynced adds the marker that follows the initial state.
-func (e *events) addSynced(revision uint64) {
+// AddSynced adds the marker that follows the initial state.
+func (e *Events) AddSynced(revision uint64) {
 	marker := resp.Array(resp.Int(int64(revision)), resp.Bulk("synced"), resp.Null, resp.Null, resp.Null, resp.Null)
 	e.add(string(marker.Append(nil, resp.Wire)), 1, nil)
 }
 
-// reply returns the reply of CHANGES in resp.Wire form.
-func (e *events) reply(cursor string) []byte {
+// Reply returns the reply of CHANGES in resp.Wire form.
+func (e *Events) Reply(cursor string) []byte {
 	const heads = 32
-	b := append(make([]byte, 0, heads+len(cursor)+e.bytes), "*2\r\n"...)
+	b := append(make([]byte, 0, heads+len(cursor)+e.Bytes), "*2\r\n"...)
 	b = append(resp.Bulk(cursor).Append(b, resp.Wire), '*')
-	b = append(strconv.AppendInt(b, int64(e.count), 10), "\r\n"...)
+	b = append(strconv.AppendInt(b, int64(e.Count), 10), "\r\n"...)
 	for _, chunk := range e.chunks {
 		b = append(b, chunk...)
 	}
