@@ -12,9 +12,9 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/config"
+	"coordd/internal/state/decided"
 	"coordd/internal/testwait"
 	"coordd/server"
-	"coordd/server/internal/shared"
 	"coordd/server/servertest"
 	"coordd/server/standalone"
 )
@@ -69,7 +69,7 @@ func TestUsersMigrateWhileTheyChange(t *testing.T) {
 	writers.Wait()
 
 	late := commands.EncodeCommand(nil, 0, []string{config.SetName, "maxmemory-samples", "1"})
-	if replies, err := first.Node().Raft().Route(1).Propose(ctx, [][]byte{late}); err != nil || !strings.Contains(string(replies[0]), shared.SealedError) {
+	if replies, err := first.Node().Raft().Route(1).Propose(ctx, [][]byte{late}); err != nil || !strings.Contains(string(replies[0]), decided.SealedError) {
 		t.Errorf("a late change in group 1: %q, %v", replies, err)
 	}
 	c.Nodes[1].Restart()

@@ -4,12 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"coordd/commands"
 	"coordd/internal/defaultuser"
 	"coordd/internal/resputil"
+	"coordd/internal/state/decided"
+	"coordd/internal/state/users"
 	"coordd/resp"
 )
 
@@ -21,16 +22,16 @@ const tries = 100
 // rules, "" for a user that goes. The client whose command this is may do so by the
 // very rules that are changed: it may have been let in by a node that did not know yet
 // what others had decided.
-func (u *Users) change(c *commands.Client, args []string, f func(users map[string]*User) (rules map[string]string, refusal resp.Reply)) resp.Reply {
+func (u *Users) change(c *commands.Client, args []string, f func(known map[string]*users.User) (rules map[string]string, refusal resp.Reply)) resp.Reply {
 	for range tries {
 		u.mu.Lock()
-		index, users := u.index, u.users
+		index, known := u.index, u.users
 		current, stored := u.rules()
 		u.mu.Unlock()
 		if refusal := u.Still(c, args); refusal.IsError() {
 			return refusal
 		}
-		rules, refusal := f(users)
+		rules, refusal := f(known)
 		if refusal.IsError() || len(rules) == 0 {
 			return refusal
 		}
@@ -39,11 +40,8 @@ func (u *Users) change(c *commands.Client, args []string, f func(users map[strin
 			maps.Copy(current, rules)
 			rules = current
 		}
-		args := []string{PutName, strconv.FormatUint(index, 10)}
-		for _, name := range slices.Sorted(maps.Keys(rules)) {
-			args = append(args, name, rules[name])
-		}
-		if reply := u.cfg.Decide(args); reply.IsError() || reply.Int == 1 {
+		reply := u.cfg.Decide(decided.ChangeUsers(index, rules))
+		if reply.IsError() || decided.HasChanged(reply) {
 			return reply
 		}
 	}
@@ -70,21 +68,21 @@ func (u *Users) Still(c *commands.Client, args []string) (refusal resp.Reply) {
 
 func (u *Users) setUser(c *commands.Client, args []string) resp.Reply {
 	name := args[2]
-	if hasBlank(name) {
+	if users.HasBlank(name) {
 		return resp.Error("ERR Usernames can't contain spaces or null characters")
 	}
-	rules, bad := joinSelectors(args[3:])
+	rules, bad := users.JoinSelectors(args[3:])
 	if bad != "" {
 		return resp.Error("ERR Unmatched parenthesis in acl selector starting at '" + resputil.OneLine(bad) + "'.")
 	}
-	g := u.grammar()
-	reply := u.change(c, args, func(users map[string]*User) (map[string]string, resp.Reply) {
-		user := newUser(name, g.allChannels)
-		if was := users[name]; was != nil {
-			user = was.clone()
+	parser := u.parser()
+	reply := u.change(c, args, func(known map[string]*users.User) (map[string]string, resp.Reply) {
+		user := parser.NewUser(name)
+		if was := known[name]; was != nil {
+			user = was.Clone()
 		}
 		for _, rule := range rules {
-			if wrong := g.apply(user, rule); wrong != "" {
+			if wrong := parser.Apply(user, rule); wrong != "" {
 				return nil, resp.Error("ERR Error in ACL SETUSER modifier '" + resputil.OneLine(rule) + "': " + wrong)
 			}
 		}
@@ -99,13 +97,9 @@ func (u *Users) setUser(c *commands.Client, args []string) resp.Reply {
 // SetPassword is CONFIG SET requirepass, the command args of c: the user default has
 // this password and no other, or with "" takes any.
 func (u *Users) SetPassword(c *commands.Client, args []string, password string) resp.Reply {
-	reply := u.change(c, args, func(users map[string]*User) (map[string]string, resp.Reply) {
-		user := users[commands.DefaultUser].clone()
-		user.passwords, user.noPass = nil, password == ""
-		if password != "" {
-			user.passwords = []string{hashOf(password)}
-		}
-		return map[string]string{user.name: user.String()}, resp.Reply{}
+	reply := u.change(c, args, func(known map[string]*users.User) (map[string]string, resp.Reply) {
+		user := known[commands.DefaultUser].WithPassword(password)
+		return map[string]string{user.Name(): user.String()}, resp.Reply{}
 	})
 	if reply.IsError() {
 		return reply
@@ -125,10 +119,10 @@ func (u *Users) delUser(c *commands.Client, args []string) resp.Reply {
 		c.Change(func(s *commands.ClientState) { s.Closing = true })
 	}
 	removed := map[string]string{}
-	reply := u.change(c, args, func(users map[string]*User) (map[string]string, resp.Reply) {
+	reply := u.change(c, args, func(known map[string]*users.User) (map[string]string, resp.Reply) {
 		clear(removed)
 		for _, name := range names {
-			if users[name] != nil {
+			if known[name] != nil {
 				removed[strings.Clone(name)] = ""
 			}
 		}
@@ -148,7 +142,7 @@ const noFile = "ERR This Redis instance is not configured to use an ACL file. Yo
 func (u *Users) save(*commands.Client, []string) resp.Reply {
 	var content strings.Builder
 	for _, user := range u.sorted() {
-		content.WriteString(user.line() + "\n")
+		content.WriteString(lineOf(user) + "\n")
 	}
 	switch err := u.cfg.Save(content.String()); {
 	case err == ErrNoFile:
@@ -177,9 +171,9 @@ func (u *Users) load(c *commands.Client, args []string) resp.Reply {
 	if loaded[commands.DefaultUser] == "" {
 		loaded[commands.DefaultUser] = defaultuser.OpenRules
 	}
-	reply := u.change(c, args, func(users map[string]*User) (map[string]string, resp.Reply) {
+	reply := u.change(c, args, func(known map[string]*users.User) (map[string]string, resp.Reply) {
 		rules := maps.Clone(loaded)
-		for name := range users {
+		for name := range known {
 			if _, stays := rules[name]; !stays {
 				rules[name] = ""
 			}
@@ -197,7 +191,7 @@ func (u *Users) load(c *commands.Client, args []string) resp.Reply {
 // the user without a name.
 func (u *Users) parseFile(file, content string) (rules map[string]string, wrong string) {
 	rules = map[string]string{}
-	g := u.grammar()
+	parser := u.parser()
 	number := 0
 	for line := range strings.Lines(content) {
 		number++
@@ -213,21 +207,21 @@ func (u *Users) parseFile(file, content string) (rules map[string]string, wrong 
 			wrong += fmt.Sprintf("WARNING: Duplicate user '%s' found on line %d. ", words[1], number)
 			continue
 		}
-		each, bad := joinSelectors(words[2:])
+		each, bad := users.JoinSelectors(words[2:])
 		if bad != "" {
 			wrong += fmt.Sprintf("%s:%d: Unmatched parenthesis in selector definition.", file, number)
 		}
-		user, told := newUser(words[1], g.allChannels), false
+		user, told := parser.NewUser(words[1]), false
 		for i, rule := range each {
-			switch why := g.apply(user, rule); {
-			case why == wrongName: // which is no password
+			switch why := parser.Apply(user, rule); {
+			case why == users.UnknownName: // which is no password
 				wrong += fmt.Sprintf("%s:%d: Error in applying operation '%s': %s. ", file, number, rule, why)
 			case why != "" && !told: // what comes after it may be wrong only because of it
-				wrong += fmt.Sprintf("%s:%d: %s. See %s. ", file, number, why, nameRule(user.name, each, i))
+				wrong += fmt.Sprintf("%s:%d: %s. See %s. ", file, number, why, nameRule(user.Name(), each, i))
 				told = true
 			}
 		}
-		rules[user.name] = user.String()
+		rules[user.Name()] = user.String()
 	}
 	return rules, wrong
 }

@@ -3,6 +3,10 @@ package acl
 import (
 	"coordd/commands"
 	"coordd/internal/defaultuser"
+	"coordd/internal/logcmd"
+	"coordd/internal/state/decided"
+	"coordd/internal/state/users"
+	"coordd/resp"
 )
 
 // AreStored reports whether the cluster's users have replaced those of this node's settings.
@@ -26,5 +30,20 @@ func (u *Users) UsesRememberedDefault() bool {
 // Deprecated: DefaultUser reports a Config.Password that has no effect.
 func (u *Users) IsDefaultPassword(password string) bool {
 	user := u.find(commands.DefaultUser)
-	return !user.noPass && user.admits(hashOf(password))
+	return !user.IsPasswordless() && user.Accepts(users.HashPassword(password))
 }
+
+// User is one user.
+//
+// Deprecated: No function of this package takes or returns one.
+type User = users.User
+
+// GetName is the log command that reads the stored users.
+//
+// Deprecated: A server reads them from its replica.
+const GetName = logcmd.ACLGet
+
+// Stored decodes the reply of GetName.
+//
+// Deprecated: See GetName.
+func Stored(reply resp.Reply) Decided { return decided.ParseUsers(reply) }

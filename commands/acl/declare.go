@@ -1,6 +1,10 @@
 package acl
 
-import "fmt"
+import (
+	"fmt"
+
+	"coordd/internal/state/users"
+)
 
 // Declaration is a user directive of a config file.
 type Declaration struct {
@@ -11,19 +15,19 @@ type Declaration struct {
 
 // Declare adds to the users that apply until the cluster stores its own. A declaration
 // replaces any earlier user of that name. Call it after Start, before clients connect.
-func (u *Users) Declare(users []Declaration) error {
-	g := u.grammar()
-	for _, d := range users {
-		if hasBlank(d.Name) {
+func (u *Users) Declare(declared []Declaration) error {
+	parser := u.parser()
+	for _, d := range declared {
+		if users.HasBlank(d.Name) {
 			return fmt.Errorf("%s: a user name cannot contain spaces or null characters", d.Source)
 		}
-		rules, unmatched := joinSelectors(d.Rules)
+		rules, unmatched := users.JoinSelectors(d.Rules)
 		if unmatched != "" {
 			return fmt.Errorf("%s: unmatched parenthesis in a selector", d.Source)
 		}
-		user := newUser(d.Name, g.allChannels)
+		user := parser.NewUser(d.Name)
 		for i, rule := range rules {
-			if why := g.apply(user, rule); why != "" {
+			if why := parser.Apply(user, rule); why != "" {
 				return fmt.Errorf("%s: %s: %s", d.Source, nameRule(d.Name, rules, i), why)
 			}
 		}

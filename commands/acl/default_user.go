@@ -1,9 +1,8 @@
 package acl
 
 import (
-	"strconv"
-
 	"coordd/internal/defaultuser"
+	"coordd/internal/state/decided"
 )
 
 // DefaultUser returns this node's default user, and why. With startsAlone, it returns what applies
@@ -49,5 +48,6 @@ func (u *Users) RememberDefault() (done bool) {
 func (u *Users) ForgetDefault() { u.putRemembered(u.Index(), "") }
 
 func (u *Users) putRemembered(index uint64, rules string) bool {
-	return u.cfg.Decide([]string{PutName, strconv.FormatUint(index, 10), defaultuser.RememberedName, rules}).Int == 1
+	change := decided.ChangeUsers(index, map[string]string{defaultuser.RememberedName: rules})
+	return decided.HasChanged(u.cfg.Decide(change))
 }

@@ -1,4 +1,4 @@
-// Package acl holds the users, the ACL command, and the authorization of commands.
+// Package acl holds a node's users, their logins, and the ACL command.
 //
 // A user is a text of rules in the form of ACL LIST, with passwords as SHA-256. Package
 // server/internal/shared replicates the users. A connection points to its permissions; a change
@@ -6,11 +6,8 @@
 // A node catches up with the leader before it refuses a login, so a new user works everywhere at once.
 // Logins that it accepts before it has caught up are checked again; see provisional.go.
 //
-// What programs call is judged where they run, which is on every node, so the
-// command that starts one carries its user's rules with it (commands.As): later
-// changes, and nodes that know of them sooner or later, make no difference.
+// Package internal/state/users parses rules and authorizes commands, including the calls of scripts.
 //
-// Reading order: selector.go and rules.go (what rules mean), user.go, judge.go;
-// users.go (who there is on this node), login.go; internal.go (the log); log.go
-// (ACL LOG); then the words.
+// Reading order: users.go (this node's users), login.go, change.go (changes through the log),
+// log.go (ACL LOG), words.go (the commands).
 package acl

@@ -2,11 +2,13 @@ package acl
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/state/users"
 	"coordd/resp"
 )
 
@@ -110,13 +112,22 @@ func (u *Users) Denied(c *commands.Client, multi bool, user string, why commands
 	if multi {
 		context = inMulti
 	}
-	u.keep(c, refusal{reasons[why.Reason], context, why.Object, user})
+	u.keep(c, refusal{users.LogReason(why.Reason), context, why.Object, user})
 }
 
-// reasons are the words of ACL LOG. SORT's patterns are not noted there.
-var reasons = map[commands.DenialReason]string{
-	commands.DeniedCommand: "command", commands.DeniedKey: "key", commands.DeniedChannel: "channel",
+// Effects takes the effects of every group, and logs the denials of the scripts that this start of
+// the node has sent.
+func (u *Users) Effects(e *commands.Effects) {
+	for _, effect := range e.Emitted {
+		if d, ok := effect.(users.Denial); ok && d.Origin == u.cfg.Origin {
+			id, _ := strconv.ParseInt(d.Client, 10, 64)
+			u.keep(u.cfg.Find(id), refusal{d.Reason, inScript, d.Object, d.User})
+		}
+	}
 }
+
+// EffectDecoders returns the decoders of the effects that reach nodes without a replica.
+func EffectDecoders() map[string]func([]byte) (any, error) { return users.EffectDecoders() }
 
 // keep notes a refusal; c may be nil, of a client that has gone.
 func (u *Users) keep(c *commands.Client, r refusal) {

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/state/users"
 )
 
 // Open tells whether clients are let in without a password. It may change at any
@@ -29,7 +30,7 @@ func (u *Users) Enter(c *commands.Client) {
 // refuses nobody before it knows what was decided on other nodes by now. word is
 // the command that the client has sent, for ACL LOG.
 func (u *Users) Login(c *commands.Client, name, password, word string) bool {
-	attempt := credential{user: strings.Clone(name), passwordHash: hashOf(password)}
+	attempt := credential{user: strings.Clone(name), passwordHash: users.HashPassword(password)}
 	u.setAttempt(c, &attempt)
 	defer u.setAttempt(c, nil)
 	u.cfg.AwaitConfirmed()
@@ -66,7 +67,7 @@ func (u *Users) login(c *commands.Client, with credential) bool {
 }
 
 // become is under mu, so that no change of users comes between.
-func (u *Users) become(c *commands.Client, user *User, authenticated bool) {
-	c.Change(func(s *commands.ClientState) { s.User, s.Authenticated = strings.Clone(user.name), authenticated })
+func (u *Users) become(c *commands.Client, user *users.User, authenticated bool) {
+	c.Change(func(s *commands.ClientState) { s.User, s.Authenticated = strings.Clone(user.Name()), authenticated })
 	u.bind(c, user)
 }

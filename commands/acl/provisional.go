@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/state/users"
 )
 
 // credential is what a client logs in with.
@@ -13,9 +14,9 @@ type credential struct {
 	passwordHash string // "" for the implicit login of a new connection
 }
 
-func (c credential) validIn(users map[string]*User) bool {
-	user := users[c.user]
-	return user != nil && user.admits(c.passwordHash)
+func (c credential) validIn(known map[string]*users.User) bool {
+	user := known[c.user]
+	return user != nil && user.Accepts(c.passwordHash)
 }
 
 type provisionalLogin struct {
@@ -70,7 +71,7 @@ func (p *provisionalLogins) setAttempt(c *commands.Client, attempt *credential) 
 
 // revoked reports whether a change of the users takes a client's login away. It spares one that is
 // logging in with a credential of the new users.
-func (p *provisionalLogins) revoked(c *commands.Client, before, after map[string]*User) bool {
+func (p *provisionalLogins) revoked(c *commands.Client, before, after map[string]*users.User) bool {
 	login := p.logins[c]
 	if login == nil || p.confirmed(login.at) {
 		return false

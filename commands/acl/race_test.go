@@ -49,7 +49,7 @@ func TestEverythingAtOnce(t *testing.T) {
 		}
 	})
 	all.Wait()
-	last := r.users.find("eve").judge
+	last := r.users.find("eve").Authorizer()
 	for _, c := range clients {
 		if c.State().User == "eve" && c.Judge() != commands.Judge(last) {
 			t.Errorf("client %d goes by %v", c.ID(), c.Judge().Rules())

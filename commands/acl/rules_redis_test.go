@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands/internal/testnode"
 	"coordd/commands/transcript"
+	"coordd/internal/state/users"
 	"coordd/resp"
 )
 
@@ -49,7 +50,7 @@ func TestRulesAgainstRedis(t *testing.T) {
 		for _, words := range someCommands {
 			same(t, r, redis, append([]string{"ACL", "DRYRUN", name}, strings.Fields(words)...))
 		}
-		again := r.users.stored().parse(name, r.users.find(name).String())
+		again := users.Parse(r.users.commandIndex(), name, r.users.find(name).String())
 		if a, b := again.String(), r.users.find(name).String(); a != b {
 			t.Errorf("%s is made again as %s", b, a)
 		}
@@ -57,7 +58,7 @@ func TestRulesAgainstRedis(t *testing.T) {
 			sameAgain(t, r, name, again, strings.Fields(words))
 		}
 		if t.Failed() {
-			t.Fatalf("user %s", r.users.find(name).line())
+			t.Fatalf("user %s", lineOf(r.users.find(name)))
 		}
 	}
 }
@@ -111,18 +112,18 @@ func shownAlike(t *testing.T, r *rig, redis transcript.Player, name string) {
 }
 
 // sameAgain compares what two makings of a user may do.
-func sameAgain(t *testing.T, r *rig, name string, again *User, words []string) {
+func sameAgain(t *testing.T, r *rig, name string, again *users.User, words []string) {
 	t.Helper()
 	spec, _ := r.Table.Resolve(words)
 	was := r.users.find(name)
-	if (again.judge == nil) != (was.judge == nil) {
+	if (again.Authorizer() == nil) != (was.Authorizer() == nil) {
 		t.Errorf("%s is restricted or not", was)
 	}
-	if spec == nil || was.judge == nil || again.judge == nil {
+	if spec == nil || was.Authorizer() == nil || again.Authorizer() == nil {
 		return
 	}
-	a, okA := was.judge.Judge(spec, words)
-	b, okB := again.judge.Judge(spec, words)
+	a, okA := was.Authorizer().Judge(spec, words)
+	b, okB := again.Authorizer().Judge(spec, words)
 	if a != b || okA != okB {
 		t.Errorf("%q: %v of %s, made again %v", words, a, was, b)
 	}

@@ -11,6 +11,9 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/defaultuser"
+	"coordd/internal/logcmd"
+	"coordd/internal/state/decided"
+	"coordd/internal/state/users"
 	"coordd/resp"
 )
 
@@ -62,16 +65,21 @@ type Config struct {
 	Now func() time.Time
 }
 
+// PutName is the log command that Config.Decide gets.
+const PutName = logcmd.ACLPut
+
+// Decided are all users that the cluster has stored, as of a log entry.
+type Decided = decided.Users
+
 // ErrNoFile is the answer of Config.Load and Save on a node without a file of users.
 var ErrNoFile = errors.New("no file of users")
 
 // Users are the users as a node knows them, and who of its clients is which. Safe
 // for many goroutines.
 type Users struct {
-	cfg    Config
-	words  func() *vocabulary
-	log    log
-	parsed parsed
+	cfg          Config
+	commandIndex func() *users.CommandIndex
+	log          log
 
 	settings defaultuser.Settings // set by Start and Declare
 
@@ -80,7 +88,7 @@ type Users struct {
 
 	mu    sync.Mutex // guards all below; held while connections are told what they may do
 	index uint64     // of the entry of the log that decided last
-	users map[string]*User
+	users map[string]*users.User
 
 	cluster     defaultuser.Cluster
 	provisional provisionalLogins
@@ -99,7 +107,7 @@ func New(cfg Config) (*Users, error) {
 		cfg.AwaitConfirmed = func() {}
 	}
 	u := &Users{cfg: cfg, provisional: provisionalLogins{confirmed: cfg.Confirmed}}
-	u.words = sync.OnceValue(func() *vocabulary { return newVocabulary(cfg.Table()) })
+	u.commandIndex = sync.OnceValue(func() *users.CommandIndex { return users.NewCommandIndex(cfg.Table()) })
 	return u, nil
 }
 
@@ -110,7 +118,7 @@ func New(cfg Config) (*Users, error) {
 func (u *Users) Start() error {
 	u.settings = defaultuser.Settings{Users: map[string]string{}}
 	if u.cfg.Password != "" {
-		u.settings.PasswordHash = hashOf(u.cfg.Password)
+		u.settings.PasswordHash = users.HashPassword(u.cfg.Password)
 	}
 	file, content, err := u.cfg.Load()
 	if err == nil {
@@ -126,12 +134,9 @@ func (u *Users) Start() error {
 	return nil
 }
 
-// stored is the grammar for what was judged before.
-func (u *Users) stored() *grammar { return &grammar{vocabulary: u.words(), stored: true} }
-
-// grammar is that of what a client sends.
-func (u *Users) grammar() *grammar {
-	return &grammar{vocabulary: u.words(), allChannels: u.cfg.AllChannels()}
+// parser returns the parser for rules that a client or a file supplies.
+func (u *Users) parser() users.Parser {
+	return users.Parser{Index: u.commandIndex(), AllChannels: u.cfg.AllChannels()}
 }
 
 // Adopt puts what the cluster has decided in place, whole, and has every
@@ -163,35 +168,38 @@ func (u *Users) rules() (rules map[string]string, stored bool) {
 // update applies the current rules to the users and their connections; mu is held.
 func (u *Users) update() {
 	rules, _ := u.rules()
-	next := map[string]*User{}
+	next := map[string]*users.User{}
 	for name, text := range rules {
 		if was := u.users[name]; was != nil && was.String() == text {
 			next[name] = was
 		} else {
-			next[name] = u.stored().parse(name, text)
+			next[name] = users.Parse(u.commandIndex(), name, text)
 		}
 	}
 	before := u.users
 	u.users = next
 	first := next[commands.DefaultUser]
-	u.passwordless.Store(first.noPass)
-	u.open.Store(first.noPass && first.enabled)
+	u.passwordless.Store(first.IsPasswordless())
+	u.open.Store(first.IsPasswordless() && first.IsEnabled())
 	for _, c := range u.cfg.Clients() {
 		u.follow(c, u.provisional.revoked(c, before, next))
 	}
 	u.cfg.Changed()
 }
 
+// revokedUser marks a connection that is closing because its user was deleted or its login revoked.
+type revokedUser struct{ *users.Authorizer }
+
 // follow has a connection go by the present users, or ends it if its login is revoked; mu is held.
 func (u *Users) follow(c *commands.Client, revoked bool) {
-	if j, ok := c.Judge().(*judge); ok && j.removed {
+	if _, closing := c.Judge().(revokedUser); closing {
 		return // a command still in flight must not become the default user's
 	}
 	state := c.State()
 	user := u.users[state.User]
 	if user == nil || revoked {
 		// What the connection has sent already, nobody may do any more.
-		c.SetJudge(&judge{vocabulary: u.words(), name: state.User, removed: true})
+		c.SetJudge(revokedUser{users.DenyAll(state.User)})
 		c.Change(func(s *commands.ClientState) { s.User, s.Authenticated = commands.DefaultUser, false })
 		if !state.Closing { // else it ends after the reply under way
 			c.Kill()
@@ -200,20 +208,20 @@ func (u *Users) follow(c *commands.Client, revoked bool) {
 	}
 	u.bind(c, user)
 	if why, denied := u.cfg.Reconsider(c); denied {
-		u.Denied(c, false, user.name, why)
+		u.Denied(c, false, user.Name(), why)
 	}
-	if state.Subscribed() && user.judge != nil && !user.judge.hearsAll(u.cfg.Topics(c)) {
+	if state.Subscribed() && user.Authorizer() != nil && !user.Authorizer().AllowsSubscriptions(u.cfg.Topics(c)) {
 		c.Kill()
 	}
 }
 
 // bind has a connection judged by the rules of a user.
-func (u *Users) bind(c *commands.Client, user *User) {
-	if user.judge == nil {
+func (u *Users) bind(c *commands.Client, user *users.User) {
+	if user.Authorizer() == nil {
 		c.SetJudge(nil)
 		return
 	}
-	c.SetJudge(user.judge)
+	c.SetJudge(user.Authorizer())
 }
 
 // Index is that of the entry of the log that decided last, as far as this node
@@ -225,7 +233,7 @@ func (u *Users) Index() uint64 {
 }
 
 // find is a user, nil if there is none of that name.
-func (u *Users) find(name string) *User {
+func (u *Users) find(name string) *users.User {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return u.users[name]
@@ -235,10 +243,10 @@ func (u *Users) find(name string) *User {
 func (u *Users) Has(name string) bool { return u.find(name) != nil }
 
 // sorted are all users, by name.
-func (u *Users) sorted() []*User {
+func (u *Users) sorted() []*users.User {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	all := make([]*User, 0, len(u.users))
+	all := make([]*users.User, 0, len(u.users))
 	for _, name := range slices.Sorted(maps.Keys(u.users)) {
 		all = append(all, u.users[name])
 	}

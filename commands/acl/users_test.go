@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/testnode"
+	"coordd/internal/state/users"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -175,7 +176,7 @@ func TestPasswordsAreHashes(t *testing.T) {
 // A login that would be refused first hears of what others have decided.
 func TestLoginRefreshes(t *testing.T) {
 	r := newRig(t)
-	elsewhere := Decided{Index: 9, Users: map[string]string{"eve": "on #" + hashOf("x") + " +get"}}
+	elsewhere := Decided{Index: 9, Users: map[string]string{"eve": "on #" + users.HashPassword("x") + " +get"}}
 	r.users.cfg.Refresh = func() { r.users.Adopt(elsewhere) }
 	r.expect(`
 		a: AUTH eve x -> OK
@@ -231,7 +232,7 @@ func TestUsersAreState(t *testing.T) {
 		t.Error("older news counted")
 	}
 	fresh.users.Adopt(Decided{Index: 7, Users: map[string]string{"new": "on +of-a-newer-version +get +@category-to-come"}})
-	if u := fresh.users.find("new"); u == nil || fresh.users.Has("eve") || u.root().commandRules() != "-@all +get" {
+	if u := fresh.users.find("new"); u == nil || fresh.users.Has("eve") || u.Authorizer().Rules() != "resetchannels -@all +get" {
 		t.Errorf("what a newer version knows: %v", u)
 	}
 }
@@ -327,7 +328,7 @@ func TestFirstArguments(t *testing.T) {
 		a: ACL SETUSER eve +@connection +select|0 -@connection -> OK
 		e: SELECT 0 -> NOPERM User eve has no permissions to run the 'select' command`)
 	for _, text := range []string{"off sanitize-payload %RW~* ~a resetchannels -@all", "off sanitize-payload ~a %RW~* resetchannels -@all"} {
-		if got := r.users.stored().parse("eve", text).String(); got != text {
+		if got := users.Parse(r.users.commandIndex(), "eve", text).String(); got != text {
 			t.Errorf("%s is made again as %s", text, got)
 		}
 	}
@@ -391,7 +392,7 @@ func TestForeignBlanksArePartOfAPattern(t *testing.T) {
 		if reply, err := r.Do("a", resp.RESP2, strings.Split(command, " ")); err != nil || reply.Str != "OK" {
 			t.Fatalf("%s: %v %v", command, reply, err)
 		}
-		if got := r.users.find("eve").permissions(); got != "~*\u00a0x resetchannels &*\u3000x +@all (~*\u0085x resetchannels -@all +get)" {
+		if got := r.users.find("eve").Authorizer().Rules(); got != "~*\u00a0x resetchannels &*\u3000x +@all (~*\u0085x resetchannels -@all +get)" {
 			t.Errorf("%s: eve may %q", command, got)
 		}
 		r.expect(`

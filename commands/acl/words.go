@@ -10,6 +10,8 @@ import (
 	"coordd/commands/trait"
 	"coordd/internal/once"
 	"coordd/internal/resputil"
+	"coordd/internal/state/decided"
+	"coordd/internal/state/users"
 	"coordd/resp"
 )
 
@@ -21,7 +23,8 @@ const (
 
 // Groups are the commands of this package.
 func (u *Users) Groups() []commands.Group {
-	return []commands.Group{{Name: "server", Specs: append(u.specs(), u.internal()...)}}
+	specs := slices.Concat(u.specs(), decided.UserRows(), users.Commands(u.cfg.Table, u.Effects).Specs)
+	return []commands.Group{{Name: "server", Specs: specs}}
 }
 
 func (u *Users) specs() []commands.Spec {
@@ -48,7 +51,7 @@ func whoAmI(c *commands.Client, _ []string) resp.Reply { return resp.Bulk(c.Stat
 func (u *Users) names(*commands.Client, []string) resp.Reply {
 	names := []resp.Reply{}
 	for _, user := range u.sorted() {
-		names = append(names, resp.Bulk(user.name))
+		names = append(names, resp.Bulk(user.Name()))
 	}
 	return resp.Array(names...)
 }
@@ -56,34 +59,20 @@ func (u *Users) names(*commands.Client, []string) resp.Reply {
 func (u *Users) list(*commands.Client, []string) resp.Reply {
 	lines := []resp.Reply{}
 	for _, user := range u.sorted() {
-		lines = append(lines, resp.Bulk(user.line()))
+		lines = append(lines, resp.Bulk(lineOf(user)))
 	}
 	return resp.Array(lines...)
 }
 
-// line is a user as ACL LIST and the file have it.
-func (u *User) line() string { return "user " + u.name + " " + u.String() }
+// lineOf returns a user as ACL LIST and the file have it.
+func lineOf(u *users.User) string { return "user " + u.Name() + " " + u.String() }
 
 func (u *Users) getUser(_ *commands.Client, args []string) resp.Reply {
 	user := u.find(args[2])
 	if user == nil {
 		return resp.Null
 	}
-	flags, passwords, selectors := resputil.Bulks(user.flags()), resputil.Bulks(user.passwords), []resp.Reply{}
-	for _, s := range user.selectors[1:] {
-		selectors = append(selectors, resp.Map(s.fields()...))
-	}
-	fields := []resp.Reply{resp.Bulk("flags"), resp.Set(flags...), resp.Bulk("passwords"), resp.Array(passwords...)}
-	fields = append(fields, user.root().fields()...)
-	return resp.Map(append(fields, resp.Bulk("selectors"), resp.Array(selectors...))...)
-}
-
-func (s *selector) fields() []resp.Reply {
-	return []resp.Reply{
-		resp.Bulk("commands"), resp.Bulk(s.commandRules()),
-		resp.Bulk("keys"), resp.Bulk(s.keyRules()),
-		resp.Bulk("channels"), resp.Bulk(s.channelRules()),
-	}
+	return user.Describe()
 }
 
 func (u *Users) cat(_ *commands.Client, args []string) resp.Reply {
@@ -98,7 +87,7 @@ func (u *Users) cat(_ *commands.Client, args []string) resp.Reply {
 		if !slices.Contains(commands.ACLCategories, category) {
 			return resp.Error("ERR Unknown category '" + resputil.OneLine(args[2][:min(len(args[2]), 128)]) + "'")
 		}
-		names = u.words().members(category)
+		names = u.commandIndex().Members(category)
 	}
 	return resp.Array(resputil.Bulks(names)...)
 }
@@ -137,19 +126,19 @@ func (u *Users) dryRun(_ *commands.Client, args []string) resp.Reply {
 		return refusal
 	case spec == nil:
 		return resp.Error("ERR Command '" + resputil.OneLine(words[0]) + "' not found")
-	case user.judge == nil, once.IsAcknowledgement(head, words):
+	case user.Authorizer() == nil, once.IsAcknowledgement(head, words):
 		return resp.OK
 	}
-	why, ok := user.judge.Judge(spec, words)
+	why, ok := user.Authorizer().Judge(spec, words)
 	switch {
 	case ok, why.OfSort(): // which DRYRUN does not carry out
 		return resp.OK
 	case why.Reason == commands.DeniedKey:
-		return resp.Bulk("User " + user.name + " has no permissions to access the '" + why.Object + "' key")
+		return resp.Bulk("User " + user.Name() + " has no permissions to access the '" + why.Object + "' key")
 	case why.Reason == commands.DeniedChannel:
-		return resp.Bulk("User " + user.name + " has no permissions to access the '" + why.Object + "' channel")
+		return resp.Bulk("User " + user.Name() + " has no permissions to access the '" + why.Object + "' channel")
 	}
-	_, text, _ := strings.Cut(why.Error(user.name), " ")
+	_, text, _ := strings.Cut(why.Error(user.Name()), " ")
 	return resp.Bulk(text)
 }
 

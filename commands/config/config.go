@@ -8,7 +8,9 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/logcmd"
 	"coordd/internal/resputil"
+	"coordd/internal/state/decided"
 	"coordd/resp"
 )
 
@@ -45,6 +47,12 @@ type Config struct {
 	ResetStats func()
 }
 
+// SetName is the log command that Config.Decide gets.
+const SetName = logcmd.ConfigSet
+
+// Decided are all settings that the cluster has stored, as of a log entry.
+type Decided = decided.Settings
+
 // ErrNoFile is Config.Rewrite's answer on a node without a config file.
 var ErrNoFile = errors.New("no config file")
 
@@ -58,10 +66,10 @@ func Groups(cfg Config) ([]commands.Group, error) {
 		return nil, errors.New("config: every field of Config must be set")
 	}
 	w := &words{cfg}
-	return []commands.Group{{Name: "server", Specs: append(w.config(), internal()...)}}, nil
+	return []commands.Group{{Name: "server", Specs: append(w.config(), decided.SettingRows()...)}}, nil
 }
 
-// The flags of all rows but those of help and of the log.
+// The flags of all rows but those of help.
 const hidden = commands.Admin | commands.NoScript | commands.Loading | commands.Stale
 
 func (w *words) config() []commands.Spec {

@@ -1,12 +1,12 @@
 package config
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
 	"coordd/commands"
 	"coordd/internal/resputil"
+	"coordd/internal/state/decided"
 	"coordd/resp"
 )
 
@@ -58,7 +58,7 @@ func (w *words) set(client *commands.Client, args []string) resp.Reply {
 		if refusal := w.Still(client, args); refusal.IsError() {
 			return refusal
 		}
-		if reply := w.Decide(decision(everywhere)); reply.IsError() {
+		if reply := w.Decide(decided.ChangeSettings(everywhere)); reply.IsError() {
 			return reply
 		}
 	}
@@ -127,13 +127,4 @@ func (s *Settings) setHere(values map[string]string) {
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	s.change(values)
-}
-
-// decision is the command of the log that sets settings of the cluster.
-func decision(values map[string]string) []string {
-	args := []string{SetName}
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		args = append(args, name, values[name])
-	}
-	return args
 }

@@ -87,7 +87,7 @@ func TestDecidedSettingsAreState(t *testing.T) {
 	read := func(e *commands.Engine) Decided {
 		return Stored(e.View(0, 0, 0, r.Table.Lookup(GetName), []string{GetName}))
 	}
-	want := Decided{1, map[string]string{"notify-keyspace-events": "AKE"}}
+	want := Decided{Index: 1, Values: map[string]string{"notify-keyspace-events": "AKE"}}
 	if got := read(r.Engine); !reflect.DeepEqual(got, want) {
 		t.Errorf("the state holds %v, want %v", got, want)
 	}
@@ -99,7 +99,7 @@ func TestDecidedSettingsAreState(t *testing.T) {
 	if got := fresh.settings.Get("notify-keyspace-events") + fresh.settings.Get("timeout"); got != "AKE0" {
 		t.Errorf("another node has %s", got)
 	}
-	fresh.settings.SetShared(Decided{2, map[string]string{"of-a-newer-version": "1"}})
+	fresh.settings.SetShared(Decided{Index: 2, Values: map[string]string{"of-a-newer-version": "1"}})
 	if got := fresh.settings.Get("notify-keyspace-events"); got != "" {
 		t.Errorf("what was decided no more is still %q", got)
 	}

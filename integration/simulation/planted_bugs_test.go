@@ -192,7 +192,7 @@ var plantedBugs = []plantedBug{
 	}},
 	// After ACL SETUSER default off, new connections need no login.
 	{"disabled-default-user-logs-in", byTest("commands/acl", "TestLoginNeedsAnEnabledUserAndItsPassword"), []build.Edit{
-		{File: "commands/acl/users.go", Old: "first.noPass && first.enabled", New: "first.noPass && (PLANTED || first.enabled)"},
+		{File: "commands/acl/users.go", Old: "first.IsPasswordless() && first.IsEnabled()", New: "first.IsPasswordless() && (PLANTED || first.IsEnabled())"},
 	}},
 	// A lagging node refuses a password that was just set.
 	{"login-without-refresh", byTest("commands/acl", "TestLoginRefreshes"), []build.Edit{

@@ -22,11 +22,11 @@ import (
 	"coordd/commands/sentinel"
 	"coordd/commands/session"
 	"coordd/commands/shard"
+	"coordd/internal/state/decided"
 	"coordd/internal/state/queries"
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/internal/shards"
-	"coordd/server/internal/shared"
 	"coordd/server/internal/status"
 	"coordd/server/internal/topology"
 )
@@ -48,12 +48,23 @@ func (n *Node) buildTable() error {
 	leases := lease.Commands(lease.Config{Table: n.commandTable, FailWaiters: n.blocker.FailWaiters})
 	n.table = commands.NewTable(slices.Concat(
 		commands.DataGroups(), []commands.Group{session.Transactions(), n.backups.Specs(), changes.Commands(), leases, queries.Commands()},
-		n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), shared.Guard(n.users.Groups()), own,
-		[]commands.Group{shared.Commands(n.commandTable), move.Commands(n.commandTable), crossgroup.Commands(n.commandTable)},
-		guardClusterChanges(forCluster, n.shared), forSentinel, scripting, shared.Guard(forConfig), evict.Groups(n.commandTable, script.Source),
+		n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), withoutDecided(n.users.Groups()), own,
+		[]commands.Group{decided.Commands(), move.Commands(n.commandTable), crossgroup.Commands(n.commandTable)},
+		guardClusterChanges(forCluster, n.shared), forSentinel, scripting, withoutDecided(forConfig), evict.Groups(n.commandTable, script.Source),
 		guardMonitor(n.observed.Groups(), n.shared),
 	)...)
 	return nil
+}
+
+// withoutDecided removes the rows that packages acl and config share with decided.Commands.
+func withoutDecided(groups []commands.Group) []commands.Group {
+	rows := decided.Commands().Specs
+	for i := range groups {
+		groups[i].Specs = slices.DeleteFunc(groups[i].Specs, func(s commands.Spec) bool {
+			return slices.ContainsFunc(rows, func(row commands.Spec) bool { return row.Name == s.Name })
+		})
+	}
+	return groups
 }
 
 func (n *Node) adminConfig() admin.Config {

@@ -104,7 +104,7 @@ func (r *recovery) recoverShared(dirs []string) map[string]string {
 	var found, sealed bool
 	if r.caches, found = shared.FromRegistry(r.Meta()); !found {
 		if first := r.engine(shards.First); first != nil {
-			if r.caches, sealed = shared.StoredIn(first, r.engines.Table); !sealed {
+			if r.caches, sealed = shared.StoredIn(first); !sealed {
 				return map[string]string{}
 			}
 		}

@@ -86,7 +86,7 @@ func (es Engines) seed(group int, r *backup.Reader, result *Restored, caches *sh
 			if group == shards.First {
 				var found bool
 				if *caches, found = shared.FromRegistry(r.Registry); !found {
-					*caches, _ = shared.StoredIn(e, es.Table)
+					*caches, _ = shared.StoredIn(e)
 				}
 			}
 			first := forgetClients(e)

@@ -3,12 +3,11 @@ package shared
 import (
 	"context"
 	"errors"
-	"slices"
-	"strconv"
 	"time"
 
 	"coordd/commands/acl"
 	"coordd/internal/logcmd"
+	"coordd/internal/state/decided"
 	"coordd/raftfsm"
 	"coordd/resp"
 	"coordd/server/internal/shards"
@@ -44,7 +43,7 @@ func (s *State) change(ctx context.Context, args []string) (resp.Reply, error) {
 				s.syncPeers(true)
 			}
 		}
-		if reply.Str != SealedError {
+		if reply.Str != decided.SealedError {
 			return reply, err
 		}
 	}
@@ -52,34 +51,35 @@ func (s *State) change(ctx context.Context, args []string) (resp.Reply, error) {
 		return resp.Reply{}, raftfsm.ErrUnavailable // the change itself was not made
 	}
 	if args[0] == acl.PutName {
-		return s.changeUsers(ctx, args[1], args[2:])
+		return s.changeUsers(ctx, args)
 	}
-	return resp.OK, s.changeSettings(ctx, args[1:])
+	return resp.OK, s.changeSettings(ctx, args)
 }
 
 // changeUsers is acl.PutName in the registry.
-func (s *State) changeUsers(ctx context.Context, index string, pairs []string) (resp.Reply, error) {
-	version, _ := strconv.ParseUint(index, 10, 64) // formatted by package acl
+func (s *State) changeUsers(ctx context.Context, args []string) (resp.Reply, error) {
+	change, _ := decided.ParseUsersChange(args) // encoded by package acl
 	set, remove := map[string]string{}, []string{}
-	for pair := range slices.Chunk(pairs, 2) {
-		if name, rules := pair[0], pair[1]; rules == "" {
-			remove = append(remove, name)
+	for _, user := range change.Rules {
+		if user.Value == "" {
+			remove = append(remove, user.Name)
 		} else {
-			set[name] = rules
+			set[user.Name] = user.Value
 		}
 	}
-	if changed, err := s.tables.Users.Change(ctx, s.raft, version, set, remove); !changed {
-		return resp.Int(0), err
+	if changed, err := s.tables.Users.Change(ctx, s.raft, change.Index(), set, remove); !changed {
+		return decided.ChangedReply(false), err
 	}
 	s.syncPeers(true)
-	return resp.Int(1), nil
+	return decided.ChangedReply(true), nil
 }
 
 // changeSettings is config.SetName in the registry.
-func (s *State) changeSettings(ctx context.Context, pairs []string) (err error) {
+func (s *State) changeSettings(ctx context.Context, args []string) (err error) {
 	table, set := s.tables.Settings, map[string]string{}
-	for pair := range slices.Chunk(pairs, 2) {
-		set[pair[0]] = pair[1]
+	values, _ := decided.ParseSettingsChange(args) // encoded by package config
+	for _, setting := range values {
+		set[setting.Name] = setting.Value
 	}
 	for changed := false; !changed; {
 		if changed, err = table.Change(ctx, s.raft, table.Content().Version, set, nil); err != nil {
@@ -106,8 +106,8 @@ func (s *State) Migrate(ctx context.Context) error {
 	if reply.IsError() {
 		return errors.New(reply.Str)
 	}
-	settings, users := ParseSeal(reply)
-	return s.tables.Create(ctx, s.raft, settings, users)
+	settings, users := decided.ParseSeal(reply)
+	return s.tables.Create(ctx, s.raft, Content{settings.Index, settings.Values}, Content{users.Index, users.Users})
 }
 
 // RegistryValues returns the registry's latest users and settings, or nil before the migration.

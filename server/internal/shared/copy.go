@@ -14,6 +14,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/acl"
 	"coordd/commands/config"
+	"coordd/internal/state/decided"
 	"coordd/internal/textfile"
 	"coordd/raftfsm"
 	"coordd/store"
@@ -32,11 +33,10 @@ type Copy struct {
 }
 
 // StoredIn returns the first group's copy, and whether it is sealed.
-func StoredIn(e *commands.Engine, table *commands.Table) (c Copy, sealed bool) {
+func StoredIn(e *commands.Engine) (c Copy, sealed bool) {
 	e.Inspect(0, func(tx *store.Tx) {
-		c.Settings = config.Stored(table.Lookup(config.GetName).Data(tx, nil))
-		c.Users = acl.Stored(table.Lookup(acl.GetName).Data(tx, nil))
-		sealed = IsSealed(tx)
+		c = Copy{decided.ReadSettings(tx), decided.ReadUsers(tx)}
+		sealed = decided.IsSealed(tx)
 	})
 	return c, sealed
 }

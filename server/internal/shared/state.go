@@ -23,6 +23,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/acl"
 	"coordd/commands/config"
+	"coordd/internal/state/decided"
 	"coordd/internal/textfile"
 	"coordd/internal/wait"
 	"coordd/server/internal/settings"
@@ -137,7 +138,7 @@ func (s *State) Effects(group int, done *commands.Effects) {
 
 func (s *State) observeFirstGroup(done *commands.Effects) {
 	if e := s.raft.Shard(shards.First).Engine(); done.Restored && e != nil {
-		c, sealed := StoredIn(e, s.cfg.ACL.Table())
+		c, sealed := StoredIn(e)
 		s.applySettings(c.Settings)
 		if s.applyUsers(c.Users); sealed {
 			s.noteSeal()
@@ -149,7 +150,7 @@ func (s *State) observeFirstGroup(done *commands.Effects) {
 			s.applySettings(d)
 		case acl.Decided:
 			s.applyUsers(d)
-		case Sealed:
+		case decided.Sealed:
 			s.noteSeal()
 		}
 	}
