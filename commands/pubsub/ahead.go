@@ -2,117 +2,85 @@ package pubsub
 
 import (
 	"slices"
-	"strconv"
-	"strings"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
-	"coordd/resp"
-	"coordd/store"
+	"coordd/internal/state/subscribers"
 )
 
-// SUBSCRIBE is carried out by the node, a transaction by the log. So that a PUBLISH
-// behind a SUBSCRIBE in one transaction counts the client and reaches it, the
-// transaction has a word in the place of SUBSCRIBE that lets the client in. That only
-// goes ahead of the ordinary way, which follows when the reply is made and has the
-// last word on who listens and on the counts.
+// The node executes SUBSCRIBE, but apply executes a transaction. A PUBLISH after a SUBSCRIBE in one
+// transaction must count the client and reach it, so a subscribers.Subscription takes SUBSCRIBE's place.
+// That only anticipates the ordinary registration, which follows when the reply is built and decides
+// both the subscribers and the counts.
 
-// entering is the effect of that word.
-type entering struct {
-	registered
-	author string
-	topics []topicName
-}
-
-// Ahead is the word of the log for a SUBSCRIBE that stands in a transaction of a
-// group, nil where nothing in that group would reach the client by it. author is the
-// client's name for EXEC (commands.Client.Author).
+// Ahead returns the log command for a SUBSCRIBE in a transaction of a group, or nil if no message of that
+// group would reach the client through it. author is that of the client's EXEC (commands.Client.Author).
 func (h *Hub) Ahead(c *commands.Client, group int, author string, spec *commands.Spec, args []string) []string {
-	p, k := h.place.Load(), slices.Index(joined[:], spec.Name)
+	p := h.place.Load()
+	k := slices.Index(joined[:], spec.Name)
 	if p == nil || k < 0 {
 		return nil
 	}
 	s := h.of(c)
 	if s.exec != author || s.group != group { // a refused EXEC is sent to another group
 		s.exec, s.group = author, group
-		s.ahead, s.aheadBytes = map[topicName]bool{}, 0
+		s.ahead, s.aheadBytes = map[subscribers.Topic]bool{}, 0
 	}
-	price := p.priceOfJoining(s, kind(k), args[1:])
+	price := p.priceOfJoining(s, subscribers.Kind(k), args[1:])
 	if !h.memory.fits(len(args)-1, s.aheadBytes+price) {
 		return nil
 	}
 	s.aheadBytes += price
-	word := []string{logcmd.Subscribes, p.Origin, strconv.FormatUint(p.Start, 10), author}
+	subscription := subscribers.Subscription{Node: p.Origin, Start: p.Start, Author: author}
 	for _, text := range args[1:] {
-		name := topicName{kind(k), text}
-		counts := name.kind == patterns || p.slotMap().Owner(p.slotOf(text)) == group
-		if _, known := s.topics[k][text]; known || s.ahead[name] || h.isOwn(name) || !counts && !name.spansGroups() {
+		name := subscribers.Topic{Kind: subscribers.Kind(k), Text: text}
+		_, subscribed := s.topics[k][text]
+		if subscribed || s.ahead[name] || h.isOwn(name) {
+			continue
+		}
+		increment := subscribers.Count{Topic: name}
+		if name.Kind == subscribers.Pattern || p.slotMap().Owner(p.slotOf(text)) == group {
+			increment.N = 1
+		} else if !name.SpansGroups() {
 			continue
 		}
 		s.ahead[name] = true
-		more := "0"
-		if counts {
-			more = "1"
-		}
-		word = append(word, name.String(), more)
+		subscription.Increments = append(subscription.Increments, increment)
 	}
-	if len(word) == 4 {
+	if len(subscription.Increments) == 0 {
 		return nil
 	}
-	return word
+	return subscription.Command()
 }
 
-// enter counts what a node's client joins.
-func enter(tx *store.Tx, args []string) resp.Reply {
-	c, node := censusOf(tx), args[1]
-	e := entering{registered: registered{node: strings.Clone(node), start: c.start(node)}, author: strings.Clone(args[3])}
-	if strconv.FormatUint(e.start, 10) != args[2] {
-		return resp.OK // it is not known yet, or no more
-	}
-	for i := 4; i+1 < len(args); i += 2 {
-		topic := args[i]
-		name, ok := parseTopic(strings.Clone(topic))
-		if !ok {
-			continue
-		}
-		if name.countedIn(tx) {
-			c.set(node, topic, c.told(node, topic)+number(args[i+1]))
-		} else if !name.spansGroups() {
-			continue
-		}
-		e.topics = append(e.topics, name)
-	}
-	tx.Emit(e)
-	return resp.OK
-}
-
-// expect has the messages that follow in the same entry kept for who enters.
-func (p *part) expect(e entering) {
+// expect keeps the messages that follow in the same entry for the new subscriber.
+func (p *part) expect(e subscribers.Subscribed) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, name := range e.topics {
+	for _, name := range e.Topics {
 		p.topic(name).joining++
 	}
 }
 
-// enter lets a client in whose command is still under way. Otherwise its reply has
-// said that nobody knows what became of it.
-func (p *part) enter(e entering) {
-	c := p.hub.waiting(e.author)
+// enter subscribes a client whose EXEC is still in progress. Any other has been told that the outcome
+// is unknown.
+func (p *part) enter(e subscribers.Subscribed) {
+	c := p.hub.waiting(e.Author)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, name := range e.topics {
+	for _, name := range e.Topics {
 		t := p.topic(name)
 		t.joining--
-		if c != nil && !c.Ended() && (name.spansGroups() || p.counts(name)) {
+		connected := c != nil && !c.Ended()
+		if connected && (name.SpansGroups() || p.counts(name)) {
 			c.Hold()
 			t.clients[c] = struct{}{}
 		}
 		p.tidy(name, t)
 		p.mark(name)
 	}
-	for _, late := range p.pending { // its SUBSCRIBE began before this entry was handed out
-		if late.client != c || late.settled || !late.joins || late.ahead || late.countOnly {
+	for _, late := range p.pending { // its SUBSCRIBE began before this entry was delivered
+		isJoining := late.joins && !late.settled && !late.ahead && !late.countOnly
+		if late.client != c || !isJoining {
 			continue
 		}
 		if _, listens := p.topics[late.name].clients[c]; listens {
@@ -122,7 +90,7 @@ func (p *part) enter(e entering) {
 	}
 }
 
-// waiting is the client that waits for the reply to the command of an author.
+// waiting returns the client that waits for the reply to an author's command, or nil.
 func (h *Hub) waiting(author string) *commands.Client {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/state/subscribers"
 )
 
 // How long a change that spans groups waits for one that publishes nothing.
@@ -14,18 +15,18 @@ const (
 
 // leaveTopics unsubscribes a client. Unless the client is deferred, it returns when
 // that has taken effect.
-func (h *Hub) leaveTopics(p *place, c *commands.Client, s *subscriber, k kind, names []string) {
+func (h *Hub) leaveTopics(p *place, c *commands.Client, s *subscriber, k subscribers.Kind, names []string) {
 	h.beginChange(p, c, s, k, names, false)
 	if !s.deferred {
 		h.finish(s)
 	}
 }
 
-func (h *Hub) beginChange(p *place, c *commands.Client, s *subscriber, k kind, names []string, joins bool) {
+func (h *Hub) beginChange(p *place, c *commands.Client, s *subscriber, k subscribers.Kind, names []string, joins bool) {
 	now := time.Now()
 	for _, text := range names {
-		name := topicName{k, text}
-		s.needsRefresh = s.needsRefresh || joins && (k == patterns || h.isOwn(name))
+		name := subscribers.Topic{Kind: k, Text: text}
+		s.needsRefresh = s.needsRefresh || joins && (k == subscribers.Pattern || h.isOwn(name))
 		p.begin(change{name: name, client: c, subscriber: s, joins: joins, began: now})
 	}
 }
@@ -119,10 +120,10 @@ func (p *place) countedByLiveGroups(s *subscriber) (counted bool) {
 		switch {
 		case settled:
 			counted = true
-		case idle && c.name.spansGroups():
+		case idle && c.name.SpansGroups():
 		case c.part.queue.hasItemsBefore(c.began): // the client would get those messages
 			return false
-		case !c.part.down.Load() && !(c.name.spansGroups() && p.leaderless(c)):
+		case !c.part.down.Load() && !(c.name.SpansGroups() && p.leaderless(c)):
 			return false
 		}
 	}

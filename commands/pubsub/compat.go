@@ -4,8 +4,14 @@ import (
 	"context"
 
 	"coordd/commands/shard"
+	"coordd/internal/logcmd"
 	"coordd/ring"
 )
+
+// ForgetName is the log command that drops a node's subscribers.
+//
+// Deprecated: A server sends it by itself when a node fails.
+const ForgetName = logcmd.ForgetSubscribers
 
 // Log is the log of one group of keys, as in shard.Group.
 //

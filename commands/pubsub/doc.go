@@ -7,9 +7,7 @@
 // a key does, so its messages have one order, the same on all nodes and together
 // with the writes of that group, and each node gets each message once.
 //
-// Who subscribes is known to the state too, as a count for each channel and
-// pattern and node (census.go). So PUBLISH answers how many clients will get the
-// message, over all nodes, and PUBSUB speaks of the whole cluster. A node tells
+// Package internal/state/subscribers applies PUBLISH and keeps the subscriber counts of all nodes. A node sends
 // its counts in batches (registrar.go). A publisher first queues the batch that is
 // still being collected, so its message follows earlier changes (order.go).
 // SUBSCRIBE is answered when its count is committed, and delivery begins at that
@@ -45,10 +43,10 @@
 //     (shard.MessageOrder), and each node holds messages back until it has delivered those (sequencer.go,
 //     and overtake.go for cycles among transactions).
 //   - The messages of a channel keep their order through a slot move, and none is lost or repeated. Its counts
-//     move inside the logs (slot_state.go), and each node moves its subscribers between the same two entries (move.go).
+//     move inside the logs (package subscribers), and each node moves its subscribers between the same two entries (move.go).
 //
 // Reading order: hub.go, place.go, words.go, changes.go, part.go, registrar.go, fanout.go
 // for a node, and ahead.go for SUBSCRIBE in a transaction;
-// rows.go, census.go for the state; events.go for keyspace events, misses.go for
+// events.go for keyspace events, misses.go for
 // those of reads.
 package pubsub

@@ -1,8 +1,6 @@
 package pubsub
 
 import (
-	"strings"
-
 	"coordd/commands"
 	"coordd/resp"
 )
@@ -10,14 +8,6 @@ import (
 var errNotReady = resp.Error("LOADING Redis is loading the dataset in memory")
 
 var errSubscriptionMemory = resp.Error("OOM this node's subscriptions would need more memory than 'request-max-memory' allows; none was added")
-
-var errCostly = resp.Error("ERR it takes too long to compare this channel with all patterns that clients are subscribed to; nothing was sent")
-
-// errSubcommand is Redis's text for a subcommand with arguments that it has not.
-func errSubcommand(name string) resp.Reply {
-	name = strings.NewReplacer("\r", " ", "\n", " ").Replace(name)
-	return resp.Error("ERR unknown subcommand or wrong number of arguments for '" + name + "'. Try PUBSUB HELP.")
-}
 
 // help lists the subcommands in Redis's words for them.
 func help(*commands.Client, []string) resp.Reply {

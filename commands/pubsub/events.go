@@ -4,13 +4,7 @@ import (
 	"strconv"
 
 	"coordd/commands"
-)
-
-// Keyspace events are published on two kinds of channels: what happened to a
-// key, and to which keys it happened.
-const (
-	keyspacePrefix = "__keyspace@"
-	keyeventPrefix = "__keyevent@"
+	"coordd/internal/state/subscribers"
 )
 
 // deliverEvent publishes a keyspace event to this node's subscribers. All nodes
@@ -19,10 +13,10 @@ func (p *part) deliverEvent(e commands.Event) {
 	events := commands.EventClass(p.hub.events.Load())
 	db := strconv.Itoa(e.DB) + "__:"
 	if events&commands.EventsByKey != 0 {
-		p.deliverOne(keyspacePrefix+db+e.Key, e.Name, e.Author)
+		p.deliverOne(subscribers.KeyspacePrefix+db+e.Key, e.Name, e.Author)
 	}
 	if events&commands.EventsByName != 0 {
-		p.deliverOne(keyeventPrefix+db+e.Name, e.Key, e.Author)
+		p.deliverOne(subscribers.KeyeventPrefix+db+e.Name, e.Key, e.Author)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/state/subscribers"
 	"coordd/resp"
 )
 
@@ -38,7 +39,7 @@ type queue struct {
 }
 
 // item is something to be handed out: a commands.Message, a commands.Event or SubkeyEvent,
-// *commands.SlotsChanged, registered, entering, renewal, gap, *barrier or stepEnd.
+// *commands.SlotsChanged, subscribers.Registered or Subscribed, renewal, gap, *barrier or stepEnd.
 type item struct {
 	what  any
 	size  int
@@ -196,17 +197,17 @@ func (p *part) effects(e *commands.Effects) {
 			p.order.enqueue(effect)
 		case commands.SlotsChanged:
 			p.queueMove(effect)
-		case registered:
-			if effect.by(p.place) {
+		case subscribers.Registered:
+			if p.place.isThisStart(effect.Node, effect.Start) {
 				p.queue.add(effect, 0)
 			}
-		case entering:
-			if effect.by(p.place) {
+		case subscribers.Subscribed:
+			if p.place.isThisStart(effect.Node, effect.Start) {
 				p.expect(effect)
 				p.queue.add(effect, 0)
 			}
-		case forgotten:
-			if effect.by(p.place) {
+		case subscribers.Forgotten:
+			if effect.Node == p.place.Origin && effect.Start >= p.place.Start { // this start was taken for dead
 				p.queue.add(renewal{}, 0)
 			}
 		}
@@ -238,12 +239,12 @@ func (p *part) handOut() {
 				} else {
 					p.lose(what)
 				}
-			case registered:
-				if what.asked {
+			case subscribers.Registered:
+				if what.AskedSlots {
 					p.learn(what)
 				}
-				p.counted(what.batch)
-			case entering:
+				p.counted(what.Batch)
+			case subscribers.Subscribed:
 				p.enter(what)
 			case renewal:
 				p.renew()
@@ -296,10 +297,10 @@ func (p *part) deliver(channel string, shard bool, messages []item, kind func(*c
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if shard {
-		p.topics[topicName{shards, channel}].push(messages, kind, "smessage", channel)
+		p.topics[subscribers.Topic{Kind: subscribers.ShardChannel, Text: channel}].push(messages, kind, "smessage", channel)
 		return
 	}
-	p.topics[topicName{channels, channel}].push(messages, kind, "message", channel)
+	p.topics[subscribers.Topic{Kind: subscribers.Channel, Text: channel}].push(messages, kind, "message", channel)
 	for pattern, t := range p.patterns {
 		if commands.Match(pattern, channel) {
 			t.push(messages, kind, "pmessage", pattern, channel)

@@ -6,13 +6,13 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/state/subscribers"
 )
 
 // Config is what a Hub needs.
@@ -61,13 +61,13 @@ type Hub struct {
 
 // subscriber is what one client is subscribed to.
 type subscriber struct {
-	topics [len(kinds)]map[string]struct{}
+	topics [subscribers.Kinds]map[string]struct{}
 	bytes  int // their price
 
-	exec       string             // its last EXEC for which Ahead was asked
-	group      int                // that this EXEC was sent to
-	ahead      map[topicName]bool // that it is to join by that
-	aheadBytes int                // what those commands were admitted for
+	exec       string                     // its last EXEC for which Ahead was asked
+	group      int                        // that this EXEC was sent to
+	ahead      map[subscribers.Topic]bool // that it is to join by that
+	aheadBytes int                        // what those commands were admitted for
 
 	deferred  bool          // between Defer and Finish
 	begun     []*change     // changes that finish waits for; place.rearrange may add some
@@ -154,13 +154,13 @@ func (h *Hub) Stats() Stats {
 	if p == nil {
 		return Stats{}
 	}
-	names := map[topicName]bool{}
-	p.eachTopic(func(name topicName, _ *topic) { names[name] = true })
-	var of [len(kinds)]int
+	names := map[subscribers.Topic]bool{}
+	p.eachTopic(func(name subscribers.Topic, _ *topic) { names[name] = true })
+	var of [subscribers.Kinds]int
 	for name := range names {
-		of[name.kind]++
+		of[name.Kind]++
 	}
-	return Stats{Channels: of[channels], Patterns: of[patterns], Shards: of[shards]}
+	return Stats{Channels: of[subscribers.Channel], Patterns: of[subscribers.Pattern], Shards: of[subscribers.ShardChannel]}
 }
 
 // Topics are what a client listens to: channels of both kinds, and patterns.
@@ -169,13 +169,13 @@ func (h *Hub) Topics(c *commands.Client) (names, globs []string) {
 	if p == nil {
 		return nil, nil
 	}
-	p.eachTopic(func(name topicName, t *topic) {
+	p.eachTopic(func(name subscribers.Topic, t *topic) {
 		switch _, listens := t.clients[c]; {
 		case !listens:
-		case name.kind == patterns:
-			globs = append(globs, name.text)
+		case name.Kind == subscribers.Pattern:
+			globs = append(globs, name.Text)
 		default:
-			names = append(names, name.text)
+			names = append(names, name.Text)
 		}
 	})
 	return names, globs
@@ -196,18 +196,18 @@ func (h *Hub) Leave(c *commands.Client, ended bool) {
 	for k, topics := range s.topics {
 		names := slices.Collect(maps.Keys(topics))
 		if !ended {
-			h.leaveTopics(p, c, s, kind(k), names)
+			h.leaveTopics(p, c, s, subscribers.Kind(k), names)
 			continue
 		}
 		for _, text := range names {
-			p.drop(topicName{kind(k), text}, c)
+			p.drop(subscribers.Topic{Kind: subscribers.Kind(k), Text: text}, c)
 		}
 	}
 	h.memory.charge(s, -s.bytes)
 	for name := range s.ahead { // what became of it may not be known
 		p.drop(name, c)
 	}
-	s.show(c, [len(kinds)]map[string]struct{}{})
+	s.show(c, [subscribers.Kinds]map[string]struct{}{})
 }
 
 // of is the record of a client, made when it first subscribes.
@@ -226,16 +226,13 @@ func (h *Hub) of(c *commands.Client) *subscriber {
 }
 
 // show lets CLIENT LIST and the session's gates see what a client listens to.
-func (s *subscriber) show(c *commands.Client, topics [len(kinds)]map[string]struct{}) {
+func (s *subscriber) show(c *commands.Client, topics [subscribers.Kinds]map[string]struct{}) {
 	c.Change(func(state *commands.ClientState) {
-		state.Channels, state.Patterns, state.Shards = len(topics[channels]), len(topics[patterns]), len(topics[shards])
+		state.Channels, state.Patterns, state.Shards = len(topics[subscribers.Channel]), len(topics[subscribers.Pattern]), len(topics[subscribers.ShardChannel])
 	})
 }
 
 // isOwn reports whether only this node publishes on a topic.
-func (h *Hub) isOwn(t topicName) bool { return t.kind == channels && h.cfg.Own(t.text) }
-
-// isEventChannel tells whether keyspace events are published on a channel.
-func isEventChannel(name string) bool {
-	return strings.HasPrefix(name, keyspacePrefix) || strings.HasPrefix(name, keyeventPrefix) || strings.HasPrefix(name, subkeyPrefix)
+func (h *Hub) isOwn(t subscribers.Topic) bool {
+	return t.Kind == subscribers.Channel && h.cfg.Own(t.Text)
 }

@@ -11,6 +11,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/logcmd"
+	"coordd/internal/state/subscribers"
 	"coordd/resp"
 )
 
@@ -95,7 +96,7 @@ func TestRestart(t *testing.T) {
 	fresh := r.dial(0, resp.RESP2)
 	r.node(0).hub.Effects(0, &commands.Effects{Emitted: []any{
 		commands.Message{Channel: "news", Payload: "old"},
-		registered{node: "node0", start: 1, batch: 1000}, // of the earlier start: not ours any more
+		subscribers.Registered{Node: "node0", Start: 1, Batch: 1000}, // of the earlier start: not ours any more
 	}})
 	r.do(fresh, "SUBSCRIBE", "news")
 	requireReceived(t, r, fresh, "subscribe news 1")
@@ -163,15 +164,15 @@ func TestForget(t *testing.T) {
 		r.do(b, "SUBSCRIBE", "news")
 		r.node(0).hub.Close()
 		synctest.Wait() // until its goroutines have ended, the hub may register again
-		r.Logs[0].Apply(0, []string{ForgetName, "node0", "1"})
+		r.Logs[0].Apply(0, []string{logcmd.ForgetSubscribers, "node0", "1"})
 		if got := r.registered(); !slices.Equal(got, []string{"0: c news 2"}) {
 			t.Errorf("an earlier start was forgotten, but counted: %q", got)
 		}
-		r.Logs[0].Apply(0, []string{ForgetName, "node0", "0"})
+		r.Logs[0].Apply(0, []string{logcmd.ForgetSubscribers, "node0", "0"})
 		if got := r.registered(); !slices.Equal(got, []string{"0: c news 1"}) {
 			t.Errorf("counted: %q", got)
 		}
-		r.Logs[0].Apply(0, []string{ForgetName, "node1", "0"})
+		r.Logs[0].Apply(0, []string{logcmd.ForgetSubscribers, "node1", "0"})
 		back := func() bool { return slices.Equal(r.registered(), []string{"0: c news 1"}) }
 		r.await(back)
 		r.Logs[0].Apply(0, []string{logcmd.Subscribers, "node1", "1", "9", "cnews", "7"})
@@ -332,23 +333,6 @@ func TestSubscribeWithinALateTransaction(t *testing.T) {
 	}
 }
 
-// A registration that makes no sense changes nothing.
-func TestBadRegistrations(t *testing.T) {
-	r := newRig(t, 1, 1)
-	for _, args := range [][]string{
-		{logcmd.Subscribers, "n", "x", "1"}, {logcmd.Subscribers, "n", "1", "x"}, {logcmd.Subscribers, "n", "1", "1", "cnews"}, {ForgetName, "n", "x"},
-	} {
-		if reply := r.Logs[0].Apply(0, args); !reply.IsError() {
-			t.Errorf("%q: %v", args, reply)
-		}
-	}
-	r.Logs[0].Apply(0, []string{logcmd.Subscribers, "n", "1", "1", "", "1", "xnews", "1", "cnews", "1"})
-	r.Logs[0].Apply(0, []string{logcmd.Subscribers, "n", "0", "1", "cnews", "5"})
-	if got := r.registered(); !slices.Equal(got, []string{"0: c news 1"}) {
-		t.Errorf("counted: %q", got)
-	}
-}
-
 // Subscribing needs a node that is part of a cluster.
 func TestBeforeStart(t *testing.T) {
 	hub := newTestHub(t, time.Second)
@@ -378,11 +362,12 @@ func (r *rig) node(i int) *node { return r.nodes[i] }
 // A long channel and a long pattern would take the product of their lengths to
 // compare, on every node at once. That is refused, and no other message is.
 func TestCostlyPatterns(t *testing.T) {
+	const tooCostly = "ERR it takes too long to compare this channel with all patterns that clients are subscribed to; nothing was sent"
 	r := newRig(t, 2, 1)
 	c, long := r.dial(0, resp.RESP2), strings.Repeat("a", 1<<20)
 	r.do(c, "PSUBSCRIBE", "*"+long+"b", "*["+long+"]c", "a*")
 	r.received(c)
-	for channel, want := range map[string]string{long: errCostly.Str, "ab": "1", "b" + long[:4]: "0"} {
+	for channel, want := range map[string]string{long: tooCostly, "ab": "1", "b" + long[:4]: "0"} {
 		if got := words(r.Logs[0].Apply(0, []string{"PUBLISH", channel, "x"})); got != want {
 			t.Errorf("PUBLISH to a channel of %d bytes: %s, want %s", len(channel), got, want)
 		}

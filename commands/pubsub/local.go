@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/internal/state/subscribers"
 	"coordd/resp"
 )
 
@@ -13,20 +14,20 @@ import (
 func (h *Hub) LocalReply(spec *commands.Spec, args []string) resp.Reply {
 	switch spec.Name {
 	case "pubsub|channels":
-		return h.localChannels(channels, args)
+		return h.localChannels(subscribers.Channel, args)
 	case "pubsub|shardchannels":
-		return h.localChannels(shards, args)
+		return h.localChannels(subscribers.ShardChannel, args)
 	case "pubsub|numsub":
-		return h.localCounts(channels, args[2:])
+		return h.localCounts(subscribers.Channel, args[2:])
 	case "pubsub|shardnumsub":
-		return h.localCounts(shards, args[2:])
+		return h.localCounts(subscribers.ShardChannel, args[2:])
 	}
-	return resp.Int(int64(len(h.localTopics(patterns))))
+	return resp.Int(int64(len(h.localTopics(subscribers.Pattern))))
 }
 
-func (h *Hub) localChannels(k kind, args []string) resp.Reply {
+func (h *Hub) localChannels(k subscribers.Kind, args []string) resp.Reply {
 	if len(args) > 3 {
-		return errSubcommand(args[1])
+		return subscribers.SubcommandError(args[1])
 	}
 	list := []resp.Reply{}
 	for _, name := range h.localTopics(k) {
@@ -38,23 +39,23 @@ func (h *Hub) localChannels(k kind, args []string) resp.Reply {
 }
 
 // localTopics returns the sorted topics of a kind that have subscribers here.
-func (h *Hub) localTopics(k kind) []string {
+func (h *Hub) localTopics(k subscribers.Kind) []string {
 	found := map[string]bool{}
-	h.place.Load().eachTopic(func(name topicName, t *topic) {
-		if name.kind == k && len(t.clients) > 0 && !h.isOwn(name) {
-			found[name.text] = true
+	h.place.Load().eachTopic(func(name subscribers.Topic, t *topic) {
+		if name.Kind == k && len(t.clients) > 0 && !h.isOwn(name) {
+			found[name.Text] = true
 		}
 	})
 	return slices.Sorted(maps.Keys(found))
 }
 
-func (h *Hub) localCounts(k kind, names []string) resp.Reply {
+func (h *Hub) localCounts(k subscribers.Kind, names []string) resp.Reply {
 	place := h.place.Load()
 	place.mu.RLock()
 	defer place.mu.RUnlock()
 	list := []resp.Reply{}
 	for _, text := range names {
-		name, count := topicName{k, text}, 0
+		name, count := subscribers.Topic{Kind: k, Text: text}, 0
 		p := place.partsOf(name)[0]
 		p.mu.Lock()
 		if t := p.topics[name]; t != nil {

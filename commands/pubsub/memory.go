@@ -3,6 +3,8 @@ package pubsub
 import (
 	"sync"
 	"sync/atomic"
+
+	"coordd/internal/state/subscribers"
 )
 
 const (
@@ -41,21 +43,21 @@ func (m *subscriptionMemory) fits(names, bytes int) bool {
 
 // isExempt reports whether a command is small, or has already taken effect through Ahead. A topic
 // that is kept in every group is small only as a connection's first.
-func (s *subscriber) isExempt(k kind, names []string) bool {
+func (s *subscriber) isExempt(k subscribers.Kind, names []string) bool {
 	bytes, small := s.bytes, true
 	for _, text := range names {
-		name := topicName{k, text}
+		name := subscribers.Topic{Kind: k, Text: text}
 		if s.ahead[name] {
 			return true
 		}
-		small = small && (bytes == 0 || !name.spansGroups())
+		small = small && (bytes == 0 || !name.SpansGroups())
 		bytes += subscriptionPrice(text)
 	}
 	return small && bytes <= exemptPrice
 }
 
 // priceOfJoining returns the memory that a command would add.
-func (p *place) priceOfJoining(s *subscriber, k kind, names []string) (price int) {
+func (p *place) priceOfJoining(s *subscriber, k subscribers.Kind, names []string) (price int) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	for _, text := range names {
@@ -63,7 +65,7 @@ func (p *place) priceOfJoining(s *subscriber, k kind, names []string) (price int
 			continue
 		}
 		price += subscriptionPrice(text)
-		name := topicName{k, text}
+		name := subscribers.Topic{Kind: k, Text: text}
 		for _, part := range p.partsOf(name) {
 			part.mu.Lock()
 			if part.topics[name] == nil {

@@ -48,12 +48,12 @@ func TestMisses(t *testing.T) {
 		r.nodes[0].hub.Missed(0, missOf(strings.Repeat("x", missBytes/10)))
 	}
 	part.misses.mu.Lock()
-	words, bytes := len(part.misses.words), part.misses.bytes
+	keys, bytes := len(part.misses.keys), part.misses.bytes
 	part.misses.mu.Unlock()
-	if words != 2*9 || bytes > missBytes {
-		t.Errorf("%d words, %d bytes wait", words, bytes)
+	if keys != 9 || bytes > missBytes {
+		t.Errorf("%d keys, %d bytes wait", keys, bytes)
 	}
-	part.tellMisses()
+	part.proposeMisses()
 	r.delivered()
 	if got := r.received(c); len(got) != 9 {
 		t.Errorf("%d of 9 were told", len(got))

@@ -9,6 +9,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/slots"
+	"coordd/internal/state/subscribers"
 )
 
 // Each slot is homed in exactly one part, which has the subscribers of its channels. Homes
@@ -188,12 +189,12 @@ func (p *part) catchUp(ctx context.Context) bool {
 }
 
 // learn takes the group's answer to the question which slots it serves.
-func (p *part) learn(r registered) {
+func (p *part) learn(r subscribers.Registered) {
 	p.reassign(causeMissedMove, func(clientSet) {
 		p.known, p.silent = true, false
 		p.replay = replay{ended: true}
-		if r.slots != nil {
-			p.serve(*r.slots)
+		if r.Slots != nil {
+			p.serve(*r.Slots)
 		} else {
 			p.serve(p.initial)
 		}
@@ -205,7 +206,7 @@ func (p *part) learn(r registered) {
 func (p *part) serve(set slots.Set) {
 	p.serves, p.active = set, set.Len() > 0
 	for name := range p.ignored {
-		if set.Has(p.place.slotOf(name.text)) {
+		if set.Has(p.place.slotOf(name.Text)) {
 			delete(p.ignored, name)
 			p.mark(name)
 		}
@@ -246,7 +247,7 @@ func (p *part) subscribersOf(set slots.Set, clients clientSet) {
 		return
 	}
 	for name, t := range p.topics {
-		if name.spansGroups() || set.Has(p.place.slotOf(name.text)) {
+		if name.SpansGroups() || set.Has(p.place.slotOf(name.Text)) {
 			maps.Copy(clients, t.clients)
 		}
 	}
@@ -263,11 +264,13 @@ func (p *part) claim(set slots.Set, source *part, missed clientSet) {
 		if from == p || moved.Len() == 0 {
 			continue
 		}
-		moves := func(name topicName) bool { return name.kind != patterns && moved.Has(p.place.slotOf(name.text)) }
+		moves := func(name subscribers.Topic) bool {
+			return name.Kind != subscribers.Pattern && moved.Has(p.place.slotOf(name.Text))
+		}
 		from.homed, p.homed, p.active = from.homed.Minus(moved), p.homed.Union(moved), true
 		p.takeOver(from, moves)
 		for name, t := range p.topics {
-			if from != source && (name.spansGroups() || moves(name)) {
+			if from != source && (name.SpansGroups() || moves(name)) {
 				maps.Copy(missed, t.clients)
 			}
 		}
@@ -276,7 +279,7 @@ func (p *part) claim(set slots.Set, source *part, missed clientSet) {
 
 // takeOver moves subscribers and their pending changes to p. Channels of keyspace events
 // stay in both parts; only their count moves.
-func (p *part) takeOver(from *part, moves func(topicName) bool) {
+func (p *part) takeOver(from *part, moves func(subscribers.Topic) bool) {
 	for _, name := range from.unconfirmed() {
 		if moves(name) {
 			delete(from.ignored, name)
@@ -286,7 +289,7 @@ func (p *part) takeOver(from *part, moves func(topicName) bool) {
 	for name, t := range from.topics {
 		switch {
 		case !moves(name):
-		case name.spansGroups():
+		case name.SpansGroups():
 			p.mark(name)
 		default:
 			p.admit(name, t)
@@ -299,7 +302,7 @@ func (p *part) takeOver(from *part, moves func(topicName) bool) {
 		case c.settled:
 		case !moves(c.name):
 			return false
-		case c.name.spansGroups():
+		case c.name.SpansGroups():
 			count := c.repeat()
 			count.countOnly = true
 			p.enqueue(count)
@@ -317,7 +320,7 @@ func (p *part) takeOver(from *part, moves func(topicName) bool) {
 }
 
 // admit adds the clients of another part's topic; mu is held.
-func (p *part) admit(name topicName, t *topic) {
+func (p *part) admit(name subscribers.Topic, t *topic) {
 	if len(t.clients) > 0 {
 		maps.Copy(p.topic(name).clients, t.clients)
 		p.mark(name)

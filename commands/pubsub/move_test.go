@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -236,7 +237,8 @@ func TestRandomMovesDeliverWhatWasCounted(t *testing.T) {
 				last := map[string]int{}
 				for _, line := range r.received(c) {
 					if fields := strings.Fields(line); !strings.HasSuffix(fields[0], "subscribe") {
-						channel, n := fields[max(len(fields)-2, 0)], number(fields[len(fields)-1])
+						channel := fields[max(len(fields)-2, 0)]
+						n, _ := strconv.Atoi(fields[len(fields)-1])
 						if n <= last[channel] {
 							r.t.Fatalf("seed %d: %q after message %d", seed, line, last[channel])
 						}

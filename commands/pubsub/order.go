@@ -57,7 +57,7 @@ func (p *place) misplaced(then time.Time) bool {
 		defer part.mu.Unlock()
 		return slices.ContainsFunc(part.pending, func(c *change) bool {
 			return !c.settled && !c.began.After(then) && c.began.After(oldest) &&
-				!c.name.spansGroups() && m.Owner(p.slotOf(c.name.text)) != part.group
+				!c.name.SpansGroups() && m.Owner(p.slotOf(c.name.Text)) != part.group
 		})
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/internal/state/subscribers"
 	"coordd/ring"
 )
 
@@ -25,10 +26,10 @@ func (s *sequencer) deadlocked() bool {
 
 // overtake hands out those steps among the waiting items that can go ahead.
 func (s *sequencer) overtake(items []item) {
-	waiting := map[string]bool{} // channels and keys
-	var passed []item            // the messages and events of those
-	var changing []topicName     // by registrations that keep their position
-	inOrder := true              // there are none of those
+	waiting := map[string]bool{}     // channels and keys
+	var passed []item                // the messages and events of those
+	var changing []subscribers.Topic // by registrations that keep their position
+	inOrder := true                  // there are none of those
 	stays := func(i item) bool {
 		name, ok := subject(i)
 		return !ok || waiting[name] || mayReach(i, changing)
@@ -54,10 +55,10 @@ func (s *sequencer) overtake(items []item) {
 			if what.handedOut {
 				items = items[end:]
 			}
-		case registered:
-			topics := s.part.topicsOf(what.batch)
-			if inOrder = inOrder && !what.asked && !slices.ContainsFunc(passed, func(i item) bool { return mayReach(i, topics) }); inOrder {
-				s.part.counted(what.batch)
+		case subscribers.Registered:
+			topics := s.part.topicsOf(what.Batch)
+			if inOrder = inOrder && !what.AskedSlots && !slices.ContainsFunc(passed, func(i item) bool { return mayReach(i, topics) }); inOrder {
+				s.part.counted(what.Batch)
 			} else {
 				changing = append(changing, topics...)
 			}
@@ -73,23 +74,23 @@ func (s *sequencer) overtake(items []item) {
 }
 
 // topicsOf returns the topics of a registration that has not been handed out.
-func (p *part) topicsOf(batch uint64) []topicName {
+func (p *part) topicsOf(batch uint64) []subscribers.Topic {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.sent[batch]
 }
 
 // mayReach reports whether a message or event may be for the subscribers of some topics.
-func mayReach(i item, topics []topicName) bool {
+func mayReach(i item, topics []subscribers.Topic) bool {
 	message, isMessage := i.what.(commands.Message)
-	return slices.ContainsFunc(topics, func(t topicName) bool {
+	return slices.ContainsFunc(topics, func(t subscribers.Topic) bool {
 		switch {
 		case !isMessage:
-			return t.spansGroups()
-		case t.kind == patterns:
-			return commands.Match(t.text, message.Channel)
+			return t.SpansGroups()
+		case t.Kind == subscribers.Pattern:
+			return commands.Match(t.Text, message.Channel)
 		}
-		return t.text == message.Channel
+		return t.Text == message.Channel
 	})
 }
 

@@ -9,42 +9,8 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/state/subscribers"
 )
-
-// kind is what a topic is, and the index of its letter in kinds.
-type kind byte
-
-const (
-	channels kind = iota
-	patterns
-	shards
-)
-
-// kinds are the letters of the kinds of topics, as they stand in the log.
-const kinds = "cps"
-
-// topicName names what clients subscribe to.
-type topicName struct {
-	kind kind
-	text string
-}
-
-// String returns the form that the log uses: the kind's letter and the text.
-func (t topicName) String() string { return kinds[t.kind:t.kind+1] + t.text }
-
-// parseTopic reads what String wrote.
-func parseTopic(topic string) (name topicName, ok bool) {
-	if topic == "" {
-		return name, false
-	}
-	k := strings.IndexByte(kinds, topic[0])
-	return topicName{kind(k), topic[1:]}, k >= 0
-}
-
-// spansGroups reports whether the topic's messages can come from any group.
-func (t topicName) spansGroups() bool {
-	return t.kind == patterns || t.kind == channels && isEventChannel(t.text)
-}
 
 // part is one group's messages and who of this node's clients gets them. With
 // group -1 there is no group: messages come from this node itself.
@@ -58,7 +24,7 @@ type part struct {
 	order  sequencer
 
 	mu       sync.Mutex // guards all below
-	topics   map[topicName]*topic
+	topics   map[subscribers.Topic]*topic
 	patterns map[string]*topic // those of topics that are patterns
 	peak     int               // of len(topics), since the maps were made
 	registrar
@@ -76,9 +42,9 @@ type topic struct {
 func newPart(h *Hub, p *place, group int) *part {
 	added := &part{
 		hub: h, place: p, group: group, queue: newQueue(&h.queueLimit),
-		topics: map[topicName]*topic{}, patterns: map[string]*topic{},
+		topics: map[subscribers.Topic]*topic{}, patterns: map[string]*topic{},
 		registrar: registrar{
-			dirty: map[topicName]struct{}{}, sent: map[uint64][]topicName{}, ignored: map[topicName]struct{}{},
+			dirty: map[subscribers.Topic]struct{}{}, sent: map[uint64][]subscribers.Topic{}, ignored: map[subscribers.Topic]struct{}{},
 			inFlight: map[chan struct{}]struct{}{}, ctx: p.ctx,
 		},
 	}
@@ -94,16 +60,16 @@ func (p *part) start() {
 }
 
 // topic finds or makes a topic; mu is held.
-func (p *part) topic(name topicName) *topic {
+func (p *part) topic(name subscribers.Topic) *topic {
 	t := p.topics[name]
 	if t == nil {
 		t = &topic{clients: map[*commands.Client]struct{}{}}
-		name.text = strings.Clone(name.text)
+		name.Text = strings.Clone(name.Text)
 		p.topics[name] = t
 		p.peak = max(p.peak, len(p.topics))
-		p.hub.memory.add(topicPrice(name.text))
-		if name.kind == patterns {
-			p.patterns[name.text] = t
+		p.hub.memory.add(topicPrice(name.Text))
+		if name.Kind == subscribers.Pattern {
+			p.patterns[name.Text] = t
 		}
 		p.queue.wanted.Store(true)
 	}
@@ -111,12 +77,12 @@ func (p *part) topic(name topicName) *topic {
 }
 
 // tidy forgets a topic that nobody needs any more; mu is held.
-func (p *part) tidy(name topicName, t *topic) {
+func (p *part) tidy(name subscribers.Topic, t *topic) {
 	if len(t.clients) == 0 && t.joining == 0 && t.leaving == 0 {
 		delete(p.topics, name)
-		p.hub.memory.add(-topicPrice(name.text))
-		if name.kind == patterns {
-			delete(p.patterns, name.text)
+		p.hub.memory.add(-topicPrice(name.Text))
+		if name.Kind == subscribers.Pattern {
+			delete(p.patterns, name.Text)
 		}
 		p.queue.wanted.Store(len(p.topics) > 0)
 	}
@@ -137,7 +103,7 @@ func (p *part) shrink() {
 
 // change is a client's joining or leaving of a topic in one group.
 type change struct {
-	name       topicName
+	name       subscribers.Topic
 	client     *commands.Client
 	subscriber *subscriber
 	joins      bool
@@ -227,7 +193,7 @@ func (p *part) force(c *change) {
 }
 
 // drop has a client that is gone get no more messages of a topic.
-func (p *part) drop(name topicName, c *commands.Client) {
+func (p *part) drop(name subscribers.Topic, c *commands.Client) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	t := p.topics[name]

@@ -9,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/internal/slots"
+	"coordd/internal/state/subscribers"
 	"coordd/internal/wait"
 	"coordd/ring"
 )
@@ -62,6 +63,10 @@ func newPlace(h *Hub, c Cluster) *place {
 	p.groups.Store(&parts)
 	p.aligned.Store(m)
 	return p
+}
+
+func (p *place) isThisStart(node string, start uint64) bool {
+	return node == p.Origin && start == p.Start
 }
 
 // parts returns the parts of all groups. Appending to the result copies it.
@@ -143,24 +148,24 @@ func (p *place) grow(n int) {
 // changing one wait for this group too.
 func (p *part) inherit(others []*part) {
 	type subscription struct {
-		name   topicName
+		name   subscribers.Topic
 		client *commands.Client
 	}
 	changing := map[subscription]*change{}
 	for _, other := range others {
 		for name, t := range other.topics {
-			if name.spansGroups() {
+			if name.SpansGroups() {
 				p.admit(name, t)
 			}
 		}
 		for _, c := range other.pending {
-			if !c.settled && c.name.spansGroups() {
+			if !c.settled && c.name.SpansGroups() {
 				changing[subscription{c.name, c.client}] = c
 			}
 		}
 	}
 	for _, c := range changing {
-		if c.joins { // the group may count the client before it registers; see importCounts
+		if c.joins { // the group may count the client before it registers; see subscribers.importCounts
 			c.client.Hold()
 		}
 		p.topic(c.name).clients[c.client] = struct{}{}
@@ -169,23 +174,23 @@ func (p *part) inherit(others []*part) {
 }
 
 // partsOf are the groups that messages for a topic come from; mu is held.
-func (p *place) partsOf(t topicName) []*part {
+func (p *place) partsOf(t subscribers.Topic) []*part {
 	parts := p.parts()
 	switch {
-	case t.kind == patterns:
+	case t.Kind == subscribers.Pattern:
 		return append(parts, p.here)
 	case p.hub.isOwn(t):
 		return []*part{p.here}
-	case t.spansGroups():
+	case t.SpansGroups():
 		return parts
 	}
-	slot := p.slotOf(t.text)
+	slot := p.slotOf(t.Text)
 	home := slices.IndexFunc(parts, func(part *part) bool { return part.homed.Has(slot) })
 	return parts[home : home+1]
 }
 
 // eachTopic visits the topics of all parts.
-func (p *place) eachTopic(visit func(topicName, *topic)) {
+func (p *place) eachTopic(visit func(subscribers.Topic, *topic)) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	for _, part := range append(p.parts(), p.here) {
@@ -198,7 +203,7 @@ func (p *place) eachTopic(visit func(topicName, *topic)) {
 }
 
 // drop ends a subscription of a client that is gone.
-func (p *place) drop(name topicName, c *commands.Client) {
+func (p *place) drop(name subscribers.Topic, c *commands.Client) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	for _, part := range p.partsOf(name) {

@@ -4,13 +4,12 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
+	"coordd/internal/state/subscribers"
 	"coordd/internal/submit"
 )
 
@@ -18,15 +17,15 @@ import (
 // topics, not of changes: whatever was lost or told twice, the last count is
 // right.
 type registrar struct {
-	dirty   map[topicName]struct{} // topics whose count the group may not know
-	sent    map[uint64][]topicName // by batch, until its effect arrives
-	ignored map[topicName]struct{} // sent while the group did not serve their slot
-	pending []*change              // changes that wait to be counted
-	batch   uint64                 // number of the last registration
-	running bool                   // a goroutine is telling
-	again   bool                   // a registration is wanted, though nothing is dirty
-	ctx     context.Context        // ends with close
-	down    atomic.Bool            // the last registration failed
+	dirty   map[subscribers.Topic]struct{} // topics whose count the group may not know
+	sent    map[uint64][]subscribers.Topic // by batch, until its effect arrives
+	ignored map[subscribers.Topic]struct{} // sent while the group did not serve their slot
+	pending []*change                      // changes that wait to be counted
+	batch   uint64                         // number of the last registration
+	running bool                           // a goroutine is telling
+	again   bool                           // a registration is wanted, though nothing is dirty
+	ctx     context.Context                // ends with close
+	down    atomic.Bool                    // the last registration failed
 
 	// unqueued is set while a change may not be queued for the log. Written under part.mu.
 	unqueued atomic.Bool
@@ -43,7 +42,7 @@ const (
 )
 
 // mark has the group told of a topic; part.mu is held.
-func (p *part) mark(name topicName) {
+func (p *part) mark(name subscribers.Topic) {
 	p.dirty[name] = struct{}{}
 	p.wake()
 }
@@ -78,7 +77,7 @@ func (p *part) renew() {
 }
 
 // unconfirmed lists the topics whose count the group may lack; part.mu is held.
-func (p *part) unconfirmed() []topicName {
+func (p *part) unconfirmed() []subscribers.Topic {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(p.dirty)), maps.Keys(p.ignored))
 	for _, batch := range p.sent {
 		names = append(names, batch...)
@@ -116,7 +115,7 @@ func (p *part) flush() {
 
 // submit returns when a registration is queued. If it then fails, its topics become dirty
 // again. submitMu is held.
-func (p *part) submit(batch uint64, args []string, names []topicName) {
+func (p *part) submit(batch uint64, args []string, names []subscribers.Topic) {
 	ctx, cancel := context.WithTimeout(p.ctx, p.hub.cfg.RequestTimeout)
 	g, cmds := p.place.group(p.group), [][]byte{commands.EncodeCommand(nil, 0, args)}
 	future := submit.Of(g, submit.Marks{}).Submit(ctx, cmds, submit.Options{})
@@ -143,7 +142,7 @@ func (p *part) submit(batch uint64, args []string, names []topicName) {
 }
 
 // untold takes back that a failed registration has told of topics.
-func (p *part) untold(batch uint64, names []topicName) {
+func (p *part) untold(batch uint64, names []subscribers.Topic) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.sent, batch)
@@ -160,7 +159,7 @@ func (p *part) untold(batch uint64, names []topicName) {
 }
 
 // gather makes a registration of what is dirty, nil if nothing is. submitMu is held.
-func (p *part) gather() (args []string, names []topicName) {
+func (p *part) gather() (args []string, names []subscribers.Topic) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.dirty) == 0 && !p.again {
@@ -169,11 +168,8 @@ func (p *part) gather() (args []string, names []topicName) {
 	}
 	p.again = false
 	p.batch++
-	args = []string{logcmd.Subscribers, p.place.Origin, strconv.FormatUint(p.place.Start, 10), strconv.FormatUint(p.batch, 10)}
-	if !p.known {
-		args = append(args, askSlots, "0")
-	}
-	told := map[topicName]bool{}
+	r := subscribers.Registration{Node: p.place.Origin, Start: p.place.Start, Batch: p.batch, AsksSlots: !p.known}
+	told := map[subscribers.Topic]bool{}
 	size := 0
 	for name := range p.dirty {
 		if len(names) >= batchNames || size > batchBytes {
@@ -182,9 +178,9 @@ func (p *part) gather() (args []string, names []topicName) {
 		delete(p.dirty, name)
 		names = append(names, name)
 		told[name] = true
-		size += len(name.text)
+		size += len(name.Text)
 		if p.counts(name) {
-			args = append(args, name.String(), strconv.Itoa(p.topics[name].count()))
+			r.Counts = append(r.Counts, subscribers.Count{Topic: name, N: p.topics[name].count()})
 		}
 	}
 	for _, c := range p.pending {
@@ -193,19 +189,19 @@ func (p *part) gather() (args []string, names []topicName) {
 		}
 	}
 	p.sent[p.batch] = names
-	return args, names
+	return r.Command(), names
 }
 
 // counts tells whether this group counts the subscribers of a topic. Channels of
 // keyspace events are counted where a PUBLISH to them would go.
-func (p *part) counts(name topicName) bool {
-	return name.kind == patterns || p.homed.Has(p.place.slotOf(name.text))
+func (p *part) counts(name subscribers.Topic) bool {
+	return name.Kind == subscribers.Pattern || p.homed.Has(p.place.slotOf(name.Text))
 }
 
 // ignores reports whether a topic's count belongs here, but the group does not serve its
 // slot; part.mu is held.
-func (p *part) ignores(name topicName) bool {
-	return name.kind != patterns && p.counts(name) && !p.serves.Has(p.place.slotOf(name.text))
+func (p *part) ignores(name subscribers.Topic) bool {
+	return name.Kind != subscribers.Pattern && p.counts(name) && !p.serves.Has(p.place.slotOf(name.Text))
 }
 
 // count is how many clients the topic has or will have; nil has none.
@@ -220,13 +216,13 @@ func (t *topic) count() int {
 func (p *part) counted(batch uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	accepted := map[topicName]bool{}
+	accepted := map[subscribers.Topic]bool{}
 	for _, name := range p.sent[batch] {
 		if accepted[name] = !p.ignores(name); !accepted[name] {
 			p.ignored[name] = struct{}{}
 		}
 	}
-	maps.DeleteFunc(p.sent, func(earlier uint64, names []topicName) bool {
+	maps.DeleteFunc(p.sent, func(earlier uint64, names []subscribers.Topic) bool {
 		if earlier < batch { // it failed, or its effect was lost
 			for _, name := range names {
 				p.mark(name)

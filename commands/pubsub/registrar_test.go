@@ -3,6 +3,8 @@ package pubsub
 import (
 	"fmt"
 	"testing"
+
+	"coordd/internal/state/subscribers"
 )
 
 // toldRig is a part whose registrations the test makes and counts itself.
@@ -11,7 +13,7 @@ func toldRig(t *testing.T) (p *part, join func(channel string) *change) {
 	p = newPart(r.nodes[0].hub, r.nodes[0].hub.place.Load(), 0)
 	p.running = true // nobody else tells
 	return p, func(channel string) *change {
-		c := &change{part: p, name: topicName{channels, channel}, client: r.dial(0, 2).Client, joins: true, subscriber: &subscriber{}}
+		c := &change{part: p, name: subscribers.Topic{Kind: subscribers.Channel, Text: channel}, client: r.dial(0, 2).Client, joins: true, subscriber: &subscriber{}}
 		p.begin(c)
 		return c
 	}
@@ -35,7 +37,7 @@ func TestCountedWithTheFirstThatTells(t *testing.T) {
 // that tells of it, too: there may be more to tell than fits.
 func TestNotCountedWithAnother(t *testing.T) {
 	p, join := toldRig(t)
-	all := map[topicName]*change{}
+	all := map[subscribers.Topic]*change{}
 	joinMany := func(name string) {
 		for i := range batchNames {
 			c := join(fmt.Sprint(name, i))
@@ -50,13 +52,13 @@ func TestNotCountedWithAnother(t *testing.T) {
 	p.counted(2)
 	for _, name := range names {
 		if !all[name].settled {
-			t.Fatalf("%s was told of and is not counted", name.text)
+			t.Fatalf("%s was told of and is not counted", name.Text)
 		}
 		delete(all, name)
 	}
 	for name, c := range all {
 		if c.settled {
-			t.Fatalf("%s was not told of and is counted", name.text)
+			t.Fatalf("%s was not told of and is counted", name.Text)
 		}
 	}
 }

@@ -165,10 +165,11 @@ func (r *rig) registered() []string {
 	var all []string
 	for g := range r.Logs {
 		r.nodes[0].engines[g].Inspect(0, func(tx *store.Tx) {
-			for k := range kinds {
-				for _, name := range censusOf(tx).names(kind(k), new(commands.NewMatcher(tx, "*"))) {
-					all = append(all, fmt.Sprintf("%d: %s %s %d", g, kinds[k:k+1], name, censusOf(tx).of(topicName{kind(k), name})))
-				}
+			for _, letter := range []string{"c", "p", "s"} {
+				must(tx.On(store.System).Hash("subscribers." + letter)).Each(func(name, count string) bool {
+					all = append(all, fmt.Sprintf("%d: %s %s %s", g, letter, name, count))
+					return true
+				})
 			}
 		})
 	}
@@ -180,7 +181,8 @@ func (r *rig) registered() []string {
 func (r *rig) knows(group int, n *node) (known bool) {
 	defer r.lockLogs()()
 	n.engines[group].Inspect(0, func(tx *store.Tx) {
-		known = censusOf(tx).start(n.cluster.Origin) == n.cluster.Start
+		start, _, _ := tx.On(store.System).Get("subscribers.start." + n.cluster.Origin)
+		known = start == fmt.Sprint(n.cluster.Start)
 	})
 	return known
 }
@@ -251,4 +253,11 @@ func (r *rig) Next(name string, proto resp.Proto) (resp.Reply, error) {
 		return reply, nil
 	}
 	return resp.Reply{}, errors.New("nothing has come")
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
 }

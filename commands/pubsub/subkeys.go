@@ -5,10 +5,8 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/state/subscribers"
 )
-
-// subkeyPrefix begins the four kinds of channels of subkey notifications.
-const subkeyPrefix = "__subkey"
 
 func (p *part) subkeyEvent(e commands.SubkeyEvent) {
 	e.Name, e.Key, e.Author = strings.Clone(e.Name), strings.Clone(e.Key), strings.Clone(e.Author)
@@ -25,18 +23,18 @@ func (p *part) deliverSubkeys(e commands.SubkeyEvent) {
 	events, db := commands.EventClass(p.hub.events.Load()), "@"+strconv.Itoa(e.DB)+"__:"
 	fields := withLengths(e.Fields...)
 	if events&commands.SubkeysByKey != 0 {
-		p.deliverOne(subkeyPrefix+"space"+db+e.Key, e.Name+"|"+fields, e.Author)
+		p.deliverOne(subscribers.SubkeyPrefix+"space"+db+e.Key, e.Name+"|"+fields, e.Author)
 	}
 	if events&commands.SubkeysByName != 0 {
-		p.deliverOne(subkeyPrefix+"event"+db+e.Name, withLengths(e.Key)+"|"+fields, e.Author)
+		p.deliverOne(subscribers.SubkeyPrefix+"event"+db+e.Name, withLengths(e.Key)+"|"+fields, e.Author)
 	}
 	if events&commands.SubkeysByItem != 0 && !strings.Contains(e.Key, "\n") { // the channel would be ambiguous
 		for _, field := range e.Fields {
-			p.deliverOne(subkeyPrefix+"spaceitem"+db+e.Key+"\n"+field, e.Name, e.Author)
+			p.deliverOne(subscribers.SubkeyPrefix+"spaceitem"+db+e.Key+"\n"+field, e.Name, e.Author)
 		}
 	}
 	if events&commands.SubkeysByNameAndKey != 0 {
-		p.deliverOne(subkeyPrefix+"spaceevent"+db+e.Name+"|"+e.Key, fields, e.Author)
+		p.deliverOne(subscribers.SubkeyPrefix+"spaceevent"+db+e.Name+"|"+e.Key, fields, e.Author)
 	}
 }
 

@@ -7,34 +7,38 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/state/subscribers"
 	"coordd/resp"
 )
 
 // Groups are the commands of this package.
 func (h *Hub) Groups() []commands.Group {
-	return []commands.Group{{Name: "pubsub", Specs: append(h.words(), h.data()...), SlotStates: []commands.SlotState{slotState()}, KeyStates: []commands.KeyState{keyState, patternState}}}
+	group := subscribers.Commands(h.cfg.Own)
+	helpRow := commands.Spec{Name: "pubsub|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "6.2.0", Summary: "Lists the subcommands.", Conn: help}
+	group.Specs = append(slices.Concat(h.words(), group.Specs), helpRow)
+	return []commands.Group{group}
 }
 
 func (h *Hub) words() []commands.Spec {
 	const flags = commands.PubSub | commands.NoScript | commands.Loading | commands.Stale
 	sharded := commands.Keys{First: 1, Last: -1, Step: 1}
 	return []commands.Spec{
-		{Name: "psubscribe", Arity: -2, Flags: flags, Traits: trait.Subscribes, Since: "2.0.0", Syntax: "pattern [pattern ...]", Summary: "Subscribes to the channels that match patterns.", Conn: h.subscribe(patterns)},
-		{Name: "punsubscribe", Arity: -1, Flags: flags, Traits: trait.Unsubscribes, Since: "2.0.0", Syntax: "[pattern [pattern ...]]", Summary: "Unsubscribes from the given patterns, or from all.", Conn: h.unsubscribe(patterns)},
-		{Name: "ssubscribe", Arity: -2, Flags: flags | commands.NotKeys, Traits: trait.Subscribes, Keys: sharded, Since: "7.0.0", Syntax: "shardchannel [shardchannel ...]", Summary: "Subscribes to shard channels.", Conn: h.subscribe(shards)},
-		{Name: "subscribe", Arity: -2, Flags: flags, Traits: trait.Subscribes, Since: "2.0.0", Syntax: "channel [channel ...]", Summary: "Subscribes to channels.", Conn: h.subscribe(channels)},
-		{Name: "sunsubscribe", Arity: -1, Flags: flags | commands.NotKeys, Traits: trait.Unsubscribes, Keys: sharded, Since: "7.0.0", Syntax: "[shardchannel [shardchannel ...]]", Summary: "Unsubscribes from the given shard channels, or from all.", Conn: h.unsubscribe(shards)},
-		{Name: "unsubscribe", Arity: -1, Flags: flags, Traits: trait.Unsubscribes, Since: "2.0.0", Syntax: "[channel [channel ...]]", Summary: "Unsubscribes from the given channels, or from all.", Conn: h.unsubscribe(channels)},
+		{Name: "psubscribe", Arity: -2, Flags: flags, Traits: trait.Subscribes, Since: "2.0.0", Syntax: "pattern [pattern ...]", Summary: "Subscribes to the channels that match patterns.", Conn: h.subscribe(subscribers.Pattern)},
+		{Name: "punsubscribe", Arity: -1, Flags: flags, Traits: trait.Unsubscribes, Since: "2.0.0", Syntax: "[pattern [pattern ...]]", Summary: "Unsubscribes from the given patterns, or from all.", Conn: h.unsubscribe(subscribers.Pattern)},
+		{Name: "ssubscribe", Arity: -2, Flags: flags | commands.NotKeys, Traits: trait.Subscribes, Keys: sharded, Since: "7.0.0", Syntax: "shardchannel [shardchannel ...]", Summary: "Subscribes to shard channels.", Conn: h.subscribe(subscribers.ShardChannel)},
+		{Name: "subscribe", Arity: -2, Flags: flags, Traits: trait.Subscribes, Since: "2.0.0", Syntax: "channel [channel ...]", Summary: "Subscribes to channels.", Conn: h.subscribe(subscribers.Channel)},
+		{Name: "sunsubscribe", Arity: -1, Flags: flags | commands.NotKeys, Traits: trait.Unsubscribes, Keys: sharded, Since: "7.0.0", Syntax: "[shardchannel [shardchannel ...]]", Summary: "Unsubscribes from the given shard channels, or from all.", Conn: h.unsubscribe(subscribers.ShardChannel)},
+		{Name: "unsubscribe", Arity: -1, Flags: flags, Traits: trait.Unsubscribes, Since: "2.0.0", Syntax: "[channel [channel ...]]", Summary: "Unsubscribes from the given channels, or from all.", Conn: h.unsubscribe(subscribers.Channel)},
 	}
 }
 
 // The words of the confirmations.
 var (
-	joined = [len(kinds)]string{"subscribe", "psubscribe", "ssubscribe"}
-	left   = [len(kinds)]string{"unsubscribe", "punsubscribe", "sunsubscribe"}
+	joined = [subscribers.Kinds]string{"subscribe", "psubscribe", "ssubscribe"}
+	left   = [subscribers.Kinds]string{"unsubscribe", "punsubscribe", "sunsubscribe"}
 )
 
-func (h *Hub) subscribe(k kind) func(*commands.Client, []string) resp.Reply {
+func (h *Hub) subscribe(k subscribers.Kind) func(*commands.Client, []string) resp.Reply {
 	return func(c *commands.Client, args []string) resp.Reply {
 		p := h.place.Load()
 		if p == nil {
@@ -51,7 +55,7 @@ func (h *Hub) subscribe(k kind) func(*commands.Client, []string) resp.Reply {
 }
 
 // join begins all subscriptions of a command, or none if they do not fit in memory.
-func (h *Hub) join(p *place, c *commands.Client, s *subscriber, k kind, names []string) resp.Reply {
+func (h *Hub) join(p *place, c *commands.Client, s *subscriber, k subscribers.Kind, names []string) resp.Reply {
 	if !s.isExempt(k, names) {
 		h.memory.admitting.Lock()
 		defer h.memory.admitting.Unlock()
@@ -65,7 +69,7 @@ func (h *Hub) join(p *place, c *commands.Client, s *subscriber, k kind, names []
 		if _, known := s.topics[k][name]; !known {
 			name = strings.Clone(name)
 			s.topics[k][name] = struct{}{}
-			delete(s.ahead, topicName{k, name})
+			delete(s.ahead, subscribers.Topic{Kind: k, Text: name})
 			h.memory.charge(s, subscriptionPrice(name))
 			fresh = append(fresh, name)
 		}
@@ -78,7 +82,7 @@ func (h *Hub) join(p *place, c *commands.Client, s *subscriber, k kind, names []
 	return resp.Several(replies...)
 }
 
-func (h *Hub) unsubscribe(k kind) func(*commands.Client, []string) resp.Reply {
+func (h *Hub) unsubscribe(k subscribers.Kind) func(*commands.Client, []string) resp.Reply {
 	return func(c *commands.Client, args []string) resp.Reply {
 		p := h.place.Load()
 		if p == nil {
@@ -109,9 +113,9 @@ func (h *Hub) unsubscribe(k kind) func(*commands.Client, []string) resp.Reply {
 }
 
 // count is what confirmations tell: shard channels are counted apart.
-func (s *subscriber) count(k kind) int64 {
-	if k == shards {
-		return int64(len(s.topics[shards]))
+func (s *subscriber) count(k subscribers.Kind) int64 {
+	if k == subscribers.ShardChannel {
+		return int64(len(s.topics[subscribers.ShardChannel]))
 	}
-	return int64(len(s.topics[channels]) + len(s.topics[patterns]))
+	return int64(len(s.topics[subscribers.Channel]) + len(s.topics[subscribers.Pattern]))
 }

@@ -126,10 +126,7 @@ func TestOddAddress(t *testing.T) {
 	if got := hostPort(ring.Node{ClientAddr: "nowhere"}); got != "nowhere 0" {
 		t.Error(got)
 	}
-	if !slices.IsSorted(channels) {
-		t.Error("the list of channels is searched and must be sorted")
-	}
-	for name, want := range map[string]bool{"+switch-master": true, "-sdown": true, "+sdow": false, "switch-master": false, "": false} {
+	for name, want := range map[string]bool{"+switch-master": true, "-sdown": true, "+sdow": false, "switch-master": false, "__redis__:invalidate": false, "": false} {
 		if IsChannel(name) != want {
 			t.Errorf("%q: %v", name, !want)
 		}

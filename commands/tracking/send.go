@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/internal/state/subscribers"
 	"coordd/resp"
 )
 
 // Channel is where clients of RESP2 learn of invalidations, on a connection that
 // another one redirects to.
-const Channel = "__redis__:invalidate"
+const Channel = subscribers.InvalidationChannel
 
 // send sends a client, or the one it redirects to, a list of keys or null for
 // all; author is whose change it was, if only one's.

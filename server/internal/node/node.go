@@ -25,11 +25,11 @@ import (
 	"coordd/commands/lease"
 	"coordd/commands/observe"
 	"coordd/commands/pubsub"
-	"coordd/commands/sentinel"
 	"coordd/commands/session"
 	"coordd/commands/tracking"
 	"coordd/internal/budget"
 	"coordd/internal/runaway"
+	"coordd/internal/state/subscribers"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/raftfsm/peer"
@@ -156,7 +156,7 @@ func (n *Node) commandTable() *commands.Table { return n.table }
 
 func (n *Node) buildMessaging() (err error) {
 	if n.hub, err = pubsub.NewHub(pubsub.Config{
-		Own:        func(channel string) bool { return sentinel.IsChannel(channel) || channel == tracking.Channel },
+		Own:        subscribers.IsServerChannel,
 		RefreshOwn: func() { n.sentinel.Observe() }, RequestTimeout: n.settings.RequestTimeout, Logger: n.log,
 		MaxBytes: func() int { return budget.Shares * n.budget.Headroom() },
 	}); err != nil {

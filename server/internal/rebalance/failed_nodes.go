@@ -3,12 +3,15 @@ package rebalance
 import (
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
 	"coordd/commands"
 	"coordd/commands/block"
 	"coordd/commands/pubsub"
+	"coordd/internal/state/subscribers"
+	"coordd/internal/state/waiters"
 	"coordd/internal/wait"
 	"coordd/server/internal/shards"
 )
@@ -53,8 +56,8 @@ func (m *Maintainer) DropFailedClients(ctx context.Context) {
 
 // The starts of a node that a group is told to forget.
 const (
-	silentStarts = "0"
-	everyStart   = "18446744073709551615" // it will never act again, so its undelivered replies go too
+	silentStarts uint64 = 0
+	everyStart   uint64 = math.MaxUint64 // it will never act again, so its undelivered replies go too
 )
 
 func dropClients(ctx context.Context, group shards.Replica, node string) {
@@ -64,12 +67,12 @@ func dropClients(ctx context.Context, group shards.Replica, node string) {
 }
 
 // forgetStarts gives up after one check interval, by when the node may be back.
-func forgetStarts(ctx context.Context, group shards.Replica, node, starts string) error {
+func forgetStarts(ctx context.Context, group shards.Replica, node string, starts uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, failureCheckInterval)
 	defer cancel()
 	_, err := group.Raft.Propose(ctx, [][]byte{
-		commands.EncodeCommand(nil, 0, []string{block.ForgetName, node, starts}),
-		commands.EncodeCommand(nil, 0, []string{pubsub.ForgetName, node, starts}),
+		commands.EncodeCommand(nil, 0, waiters.Node{Origin: node, Start: starts}.Forget()),
+		commands.EncodeCommand(nil, 0, subscribers.Forget{Node: node, Before: starts}.Command()),
 	})
 	return err
 }

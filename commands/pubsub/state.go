@@ -1,0 +1,21 @@
+package pubsub
+
+import (
+	"coordd/commands"
+	"coordd/internal/state/subscribers"
+	"coordd/store"
+)
+
+// Knows reports whether a replica counts any subscribers of a node.
+func Knows(group *commands.Engine, node string) bool { return subscribers.Knows(group, node) }
+
+// ForgetAll returns the log commands that drop the subscribers of all nodes.
+func ForgetAll(tx *store.Tx) (cmds [][]string) { return subscribers.ForgetAll(tx) }
+
+// EffectDecoders returns the decoders of the effects that a Hub needs, by name.
+func EffectDecoders() map[string]func([]byte) (any, error) {
+	decoders := subscribers.EffectDecoders()
+	decoders[commands.SubkeyEvent{}.EffectName()] = commands.DecodeSubkeyEvent
+	decoders[commands.Ordered{}.EffectName()] = commands.DecodeOrdered
+	return decoders
+}
