@@ -90,6 +90,7 @@ const (
 	SinceV3                                 // like SinceV2, for feature version 3
 	SinceV5                                 // and 5
 	SinceV6                                 // and 6
+	SinceV7                                 // and 7
 )
 
 // Keys says which arguments are keys. The zero value means none.
@@ -139,6 +140,8 @@ func (s *Spec) Shown() Flags {
 // FeatureVersion returns the feature version that introduced the command.
 func (s *Spec) FeatureVersion() int {
 	switch {
+	case s.Flags&SinceV7 != 0:
+		return store.FeatureV7
 	case s.Flags&SinceV6 != 0:
 		return store.FeatureV6
 	case s.Flags&SinceV5 != 0:
