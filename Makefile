@@ -125,9 +125,9 @@ platforms:
 	  go vet "$${flags[@]}" ./...; \
 	done
 
-### docs        generate the compatibility and settings pages in docs/reference, and the README's figures
+### docs        generate the compatibility and settings pages in docs/reference, the README's figures and the machine's local commands
 docs:
-	@go test -count=1 -run '^Test(CompatibilityPage|CountersPage|NoCommandIsForgotten)$$' ./server/internal/node -update
+	@go test -count=1 -run '^Test(CompatibilityPage|CountersPage|LocalCommands|NoCommandIsForgotten)$$' ./server/internal/node -update
 	@go test -count=1 -run '^TestReferencePage$$' ./server/internal/settings -update
 	@go test -count=1 -run '^TestReadmeFigures$$' ./server/internal/doctest -update
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/commands/shard"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -21,7 +21,7 @@ type Observer interface {
 }
 
 func (h *host) from(tx *store.Tx, args []string) resp.Reply {
-	if origin, ok := strings.CutPrefix(args[1], shard.RelayPrefix); ok {
+	if origin, ok := strings.CutPrefix(args[1], logcmd.RelayPrefix); ok {
 		return h.runRelayed(tx, origin, args)
 	}
 	return h.Table().RunFrom(tx, args)

@@ -6,13 +6,13 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/commands/shard"
+	"coordd/internal/logcmd"
 	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/store"
 )
 
-// relayedCall is a command that a script has run; see shard.RelayPrefix.
+// relayedCall is a command that a script has run; see logcmd.RelayPrefix.
 type relayedCall struct {
 	origin  string
 	failed  bool
@@ -22,7 +22,7 @@ type relayedCall struct {
 // runRelayed runs a commands.FromName command and addresses its calls to origin.
 func (h *host) runRelayed(tx *store.Tx, origin string, args []string) resp.Reply {
 	args, first := slices.Clone(args), len(tx.Emitted())
-	args[1] = shard.RelayPrefix
+	args[1] = logcmd.RelayPrefix
 	reply := h.Table().RunFrom(tx, args)
 	for emitted, i := tx.Emitted(), first; i < len(emitted); i++ {
 		if call, ok := emitted[i].(relayedCall); ok {
@@ -35,7 +35,7 @@ func (h *host) runRelayed(tx *store.Tx, origin string, args []string) resp.Reply
 
 // relay emits a call if the script runs under runRelayed.
 func (r *run) relay(args []string, failed bool) {
-	if r.Observer != nil && commands.SentBy(r.tx, shard.RelayPrefix) {
+	if commands.SentBy(r.tx, logcmd.RelayPrefix) {
 		r.tx.Emit(relayedCall{failed: failed, command: commands.EncodeCommand(nil, r.tx.DB(), args)})
 	}
 }

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"coordd/commands"
+	"coordd/internal/machine"
 )
 
 // These logs have the commands that only nodes send. They spell out the formats instead of calling the
@@ -94,6 +97,7 @@ func featureLogs(t *testing.T, root string) (logs []replayLog) {
 			logs = append(logs, replayLog{Entries: slices.DeleteFunc(entries, runsLong)})
 		}
 	}
+	logs = append(logs, replayLog{Entries: callsOfLocalCommands()})
 	for round := range *replayRounds {
 		rng := rand.New(rand.NewPCG(round, 1))
 		for _, workload := range featureWorkloads {
@@ -107,6 +111,30 @@ func featureLogs(t *testing.T, root string) (logs []replayLog) {
 		}
 	}
 	return logs
+}
+
+// callsOfLocalCommands returns scripts that call each local command, and ask whether their users may. So a row that
+// is added or changed without a feature version shows, although apply never runs its handler.
+func callsOfLocalCommands() (entries []logEntry) {
+	const script = "return {redis.pcall(unpack(ARGV)), pcall(redis.acl_check_cmd, unpack(ARGV))}"
+	table := machine.Standalone(1).Table()
+	for _, container := range table.All() {
+		for _, spec := range append([]*commands.Spec{container}, table.Subs(container.Name)...) {
+			if spec.Data != nil {
+				continue
+			}
+			call := strings.Split(spec.Name, "|")
+			for len(call) < max(spec.Arity, -spec.Arity) {
+				call = append(call, "k1")
+			}
+			eval := append([]string{"EVAL", script, "0"}, call...)
+			entries = append(entries, logEntry{Args: eval}, logEntry{Args: append(eval, "more")})
+			for _, rules := range append([]string{"on ~* -@all +@fast +@admin", "on -@all +" + spec.Name}, aclRules[1:]...) {
+				entries = append(entries, logEntry{Args: append([]string{"coordd.as", "u", rules, "n0", "1"}, eval...)})
+			}
+		}
+	}
+	return entries
 }
 
 // runsLong finds the scripts that use up their limit of steps.

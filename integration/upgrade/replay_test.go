@@ -19,8 +19,8 @@ import (
 // The files of testdata/replay that build a state machine, beside main.go.
 var (
 	dataCommands   = []string{"data_commands.go"}
-	machineOfV6    = []string{"cluster.go", "from_node.go", "node/export.go", "no_coverage.go"}
-	currentMachine = []string{"cluster.go", "from_node.go", "node/export.go", "coverage.go"}
+	machineOfV6    = []string{"cluster.go", "from_node.go", "node/export.go"}
+	currentMachine = []string{"cluster.go", "from_machine.go", "coverage.go"}
 )
 
 // TestReplay applies the same logs to the latest release and the current code, at every feature version. After

@@ -25,6 +25,9 @@ const (
 	LeaseAsView = "coordd.lease-as-view" // user flags command
 )
 
+// RelayPrefix, before the origin of From, makes a script emit its calls as effects, for a node without a replica.
+const RelayPrefix = "relay:"
+
 // Engine.ViewEncoded handles these reads itself, so they have no row.
 const (
 	NoTouchView = "coordd.notouch-view" // command

@@ -5,6 +5,7 @@ import (
 
 	"coordd/server/internal/backup"
 	"coordd/server/internal/node"
+	"coordd/server/internal/offline"
 )
 
 // BackupInfo describes a backup.
@@ -32,5 +33,6 @@ func CheckBackup(r io.Reader) (BackupInfo, error) { return backup.Check(r) }
 // Restore makes dir, which must be empty or missing, the first node of a new cluster. raftLog
 // is the node's raft-log setting. After an error nothing has changed.
 func Restore(dir, raftLog string, r io.Reader) (*Restored, error) {
-	return node.Restore(dir, raftLog, r)
+	restored, err := offline.Restore(dir, raftLog, r)
+	return (*Restored)(restored), err
 }

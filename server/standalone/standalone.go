@@ -13,11 +13,14 @@ import (
 	"syscall"
 	"time"
 
+	"coordd/commands"
+	"coordd/internal/machine"
 	"coordd/internal/statefulset"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/server/internal/logging"
 	"coordd/server/internal/node"
+	"coordd/server/internal/offline"
 	"coordd/server/internal/settings"
 )
 
@@ -40,7 +43,10 @@ type Setting = settings.Description
 func Settings() []Setting { return settings.Describe() }
 
 // IsCommand reports whether nodes serve a command. A subcommand's name is "container|sub".
-func IsCommand(name string) bool { return node.IsCommand(name) }
+func IsCommand(name string) bool {
+	spec := machine.Standalone(1).Table().Lookup(name)
+	return spec != nil && spec.Flags&commands.Internal == 0
+}
 
 // RedisDirectives lists the Redis and Valkey directives that Load knows besides Settings.
 func RedisDirectives() []string { return settings.RedisDirectives() }
@@ -165,7 +171,7 @@ func onSecondSignal(f func()) (stop func()) {
 }
 
 // Check verifies the data directory of a stopped node without changing it.
-func Check(dir string) ([]raftfsm.Finding, error) { return node.Check(dir) }
+func Check(dir string) ([]raftfsm.Finding, error) { return offline.Check(dir) }
 
 // Recover turns dir into a new single-node cluster and returns where the old files are
 // kept. If confirm returns an error, nothing is changed.
@@ -178,5 +184,5 @@ type RecoverOptions = node.RecoverOptions
 
 // RecoverWith is Recover with options.
 func RecoverWith(dir string, opts RecoverOptions, confirm func([]raftfsm.Finding) error) (backup string, err error) {
-	return node.Recover(dir, opts, confirm)
+	return offline.Recover(dir, offline.RecoverOptions(opts), confirm)
 }

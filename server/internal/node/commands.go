@@ -11,19 +11,14 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/admin"
-	"coordd/commands/changes"
 	"coordd/commands/cluster"
 	"coordd/commands/config"
 	"coordd/commands/crossgroup"
-	"coordd/commands/evict"
-	"coordd/commands/lease"
-	"coordd/commands/move"
 	"coordd/commands/script"
 	"coordd/commands/sentinel"
 	"coordd/commands/session"
 	"coordd/commands/shard"
-	"coordd/internal/state/decided"
-	"coordd/internal/state/queries"
+	"coordd/internal/machine"
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/internal/shards"
@@ -31,40 +26,26 @@ import (
 	"coordd/server/internal/topology"
 )
 
-// buildTable joins the commands of all packages.
-func (n *Node) buildTable() error {
+// buildMachine builds the state machine, with the commands that run on this node.
+func (n *Node) buildMachine() error {
 	own, errAdmin := admin.Groups(n.adminConfig())
 	forCluster, errCluster := cluster.Groups(n.clusterConfig())
 	forSentinel, errSentinel := sentinel.Groups(n.sentinelConfig())
-	scripting, errScript := script.Groups(n.scriptConfig())
 	forConfig, errConfig := config.Groups(config.Config{
 		Table: n.commandTable, Settings: n.live, Decide: n.shared.Propose, SetPassword: n.users.SetPassword, Still: n.shared.Reauthorize,
 		Prepare: n.prepare, PrepareShared: n.logged.Prepare, PrepareValue: n.prepareValue, Rewrite: n.settings.Rewrite,
 		ResetStats: func() { n.counters.Reset(); n.observed.Reset() },
 	})
-	if err := cmp.Or(errAdmin, errCluster, errSentinel, errScript, errConfig); err != nil {
+	if err := cmp.Or(errAdmin, errCluster, errSentinel, errConfig); err != nil {
 		return err
 	}
-	leases := lease.Commands(lease.Config{Table: n.commandTable, FailWaiters: n.blocker.FailWaiters})
-	n.table = commands.NewTable(slices.Concat(
-		commands.DataGroups(), []commands.Group{session.Transactions(), n.backups.Specs(), changes.Commands(), leases, queries.Commands()},
-		n.hub.Groups(), n.blocker.Groups(), n.tracker.Groups(), withoutDecided(n.users.Groups()), own,
-		[]commands.Group{decided.Commands(), move.Commands(n.commandTable), crossgroup.Commands(n.commandTable)},
-		guardClusterChanges(forCluster, n.shared), forSentinel, scripting, withoutDecided(forConfig), evict.Groups(n.commandTable, script.Source),
-		guardMonitor(n.observed.Groups(), n.shared),
-	)...)
+	local := slices.Concat(
+		[]commands.Group{session.Transactions(), n.backups.Specs()}, n.hub.Groups(), n.tracker.Groups(), n.users.Groups(), own,
+		guardClusterChanges(forCluster, n.shared), forSentinel, forConfig, guardMonitor(n.observed.Groups(), n.shared),
+	)
+	n.machine = machine.New(n.raft.InitialRing, machine.Config{Commands: local, Scripts: n.scriptConfig(), ViewEffects: n.users.Effects})
+	n.table = n.machine.Table()
 	return nil
-}
-
-// withoutDecided removes the rows that packages acl and config share with decided.Commands.
-func withoutDecided(groups []commands.Group) []commands.Group {
-	rows := decided.Commands().Specs
-	for i := range groups {
-		groups[i].Specs = slices.DeleteFunc(groups[i].Specs, func(s commands.Spec) bool {
-			return slices.ContainsFunc(rows, func(row commands.Spec) bool { return row.Name == s.Name })
-		})
-	}
-	return groups
 }
 
 func (n *Node) adminConfig() admin.Config {
@@ -128,11 +109,9 @@ func (n *Node) sentinelConfig() sentinel.Config {
 func (n *Node) scriptConfig() script.Config {
 	levels := [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn}
 	return script.Config{
-		Table: n.commandTable, Observer: n.observed, Undeclared: n.countUndeclared, Kill: n.killScripts,
+		Observer: n.observed, Undeclared: n.countUndeclared, Kill: n.killScripts,
 		Evicted:   func() { n.counters.EvictedScripts.Add(1) },
 		CacheSize: n.shares.scriptCache.Store,
-		Owner:     func(slot uint16) int { return shards.Index(n.raft.InitialRing().Owner(slot)) },
-		Groups:    func() int { return n.raft.InitialRing().Groups() },
 		Log: func(level int, message string) {
 			n.log.Log(context.Background(), levels[level], message, "from", "script")
 		},

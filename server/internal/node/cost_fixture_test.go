@@ -10,13 +10,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"coordd/commands"
 	"coordd/commands/block"
-	"coordd/commands/lease"
-	"coordd/commands/pubsub"
-	"coordd/commands/script"
 	"coordd/internal/rdb"
 	"coordd/resp"
 	"coordd/ring"
@@ -114,22 +110,6 @@ func placeholders() map[string]string {
 		"MAX": "2000000000", "LONG": long, "LONGLIBRARY": library("0", long), "NAMES": strings.Repeat("do local "+strings.Repeat("a,", 190)+"a end ", 500),
 		"LIBRARIES": string(rdb.AppendFunctions(nil, []string{library("0", long)})), "RETURN": fmt.Sprintf("%x", sha1.Sum([]byte("return"))),
 	}
-}
-
-// sweepTable has the commands of the cases, which need no running node.
-func sweepTable(t *testing.T) (table *commands.Table) {
-	t.Helper()
-	self := func() *commands.Table { return table }
-	scripts, err := script.Groups(script.Config{Table: self, Owner: func(uint16) int { return 0 }, Groups: func() int { return 1 }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	hub, err := pubsub.NewHub(pubsub.Config{Own: func(string) bool { return false }, RequestTimeout: time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
-	leases := []commands.Group{lease.Commands(lease.Config{Table: self})}
-	return commands.NewTable(slices.Concat(commands.DataGroups(), scripts, leases, hub.Groups(), block.New(self).Groups())...)
 }
 
 // shape is the number of a value's elements, and their padding in bytes.

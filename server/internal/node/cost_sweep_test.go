@@ -11,6 +11,7 @@ import (
 	"coordd/commands/script"
 	"coordd/commands/script/lua"
 	"coordd/internal/budget"
+	"coordd/internal/machine"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/ring"
@@ -54,7 +55,7 @@ func TestCostSweepCoversEveryCommand(t *testing.T) {
 
 // sweep calls start for each kind of value in each shape, and its result for each case.
 func sweep(t *testing.T, shapes []shape, start func(*testing.T, *sweepStore, shape) func(costCase)) {
-	table := sweepTable(t)
+	table := machine.Standalone(1).Table()
 	for kind, cases := range costCases(t) {
 		for _, s := range shapes {
 			t.Run(kind, func(t *testing.T) {
@@ -217,7 +218,7 @@ func TestCostSweepEncodesRepliesAlike(t *testing.T) {
 
 // The race detector also checks this test.
 func TestCostSweepReadsBesideWrites(t *testing.T) {
-	table := sweepTable(t)
+	table := machine.Standalone(1).Table()
 	for kind, cases := range costCases(t) {
 		r := newSweepStore(t, table, kind, shape{20, 70})
 		run := func(tx *store.Tx, flag commands.Flags) (replies []byte) {
@@ -271,7 +272,7 @@ func TestCostSweepAccountsForGrowth(t *testing.T) {
 func TestCostSweepBoundsLoading(t *testing.T) {
 	skipLargeValues(t)
 	const slack = 1 << 20
-	table := sweepTable(t)
+	table := machine.Standalone(1).Table()
 	for kind := range valueKinds {
 		r := newSweepStore(t, table, kind, shape{5, 2 << 20})
 		snapshot, frozen, target := r.snapshot(t), r.store.Freeze(), store.New(ring.SlotOf).Begin(1, sweepTime).Mover()
@@ -297,7 +298,7 @@ func TestCostSweepBoundsLoading(t *testing.T) {
 
 func TestCostSweepValuesDoNotGrowInARestart(t *testing.T) {
 	skipLargeValues(t)
-	table := sweepTable(t)
+	table := machine.Standalone(1).Table()
 	for kind := range valueKinds {
 		before := liveHeap()
 		r := newSweepStore(t, table, kind, manyElements)

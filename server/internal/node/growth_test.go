@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/internal/machine"
 	"coordd/resp"
 	"coordd/ring"
-	"coordd/server/internal/offline"
 	"coordd/store"
 )
 
@@ -23,16 +23,9 @@ type replica struct {
 	meter store.Meter
 }
 
-func nodeEngines(t *testing.T) offline.Engines {
-	engines, err := offlineEngines()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return engines
-}
-
-func newReplica(t *testing.T, engines offline.Engines, version int) *replica {
-	r := &replica{Engine: engines.New(1, 1), t: t}
+func newReplica(t *testing.T, version int) *replica {
+	m := machine.Standalone(1)
+	r := &replica{Engine: m.NewEngine(m.NewStore(0)), t: t}
 	r.SetFeatureVersion(version)
 	r.lease = r.apply("LEASE", "GRANT", "9000000").Str
 	return r
@@ -118,7 +111,6 @@ func TestReloadedStateTakesWhatWasAccounted(t *testing.T) {
 		stream   = "XADD k #-1 f v; XGROUP CREATE k g 0;"
 		copies   = "; COPY k a; COPY k b; COPY k c DB 1"
 	)
-	engines := nodeEngines(t)
 	for kind, lines := range map[string]string{
 		"strings":         "SET #~ #~",
 		"key TTLs":        "SET #~ v; EXPIRE #~ 9000",
@@ -151,7 +143,7 @@ func TestReloadedStateTakesWhatWasAccounted(t *testing.T) {
 	} {
 		for _, padding := range []string{"", strings.Repeat("x", 400)} {
 			t.Run(kind, func(t *testing.T) {
-				r := newReplica(t, engines, store.LatestFeatureVersion)
+				r := newReplica(t, store.LatestFeatureVersion)
 				r.run(lines, elements, padding)
 				r.checkAccounting()
 			})

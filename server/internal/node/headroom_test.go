@@ -61,11 +61,10 @@ func TestEveryWriteHasAGrowthLimit(t *testing.T) {
 }
 
 func TestWritesWithoutHeadroom(t *testing.T) {
-	engines := nodeEngines(t)
 	for _, call := range growingCalls {
 		call, runs := strings.CutPrefix(call, "+")
 		for _, version := range []int{store.FeatureV3, store.FeatureV4} {
-			r, untouched := newReplica(t, engines, version), newReplica(t, engines, version)
+			r, untouched := newReplica(t, version), newReplica(t, version)
 			data := headroomData
 			if words := strings.Fields(call); words[0] == "EVAL" {
 				data += "; SCRIPT LOAD " + words[1]

@@ -11,14 +11,13 @@ import (
 
 // Version 4 removes a lease's members directly, and version 3 through deadlines.
 func TestEndOfALeaseIsTheSameAtEveryVersion(t *testing.T) {
-	engines := nodeEngines(t)
 	for add, read := range map[string]string{
 		"SADD k #": "SMEMBERS k", "ZADD k 1 #": "ZRANGE k 0 -1", "HSET k # v": "HGETALL k", "LOCK k # 900000 SHARED": "LOCKINFO k",
 	} {
 		for _, others := range []string{"DEL absent", "OTHER " + strings.Replace(add, "#", "#0", 1), strings.Replace(add, "#", "#0", 1)} {
 			var results []string
 			for _, version := range []int{store.FeatureV3, store.FeatureV4} {
-				r := newReplica(t, engines, version)
+				r := newReplica(t, version)
 				other := r.apply("LEASE", "GRANT", "900000").Str
 				r.run("LEASED "+add+";"+strings.Replace(others, "OTHER", "LEASE DO "+other, 1), 200, "")
 				result := ""

@@ -28,6 +28,7 @@ import (
 	"coordd/commands/session"
 	"coordd/commands/tracking"
 	"coordd/internal/budget"
+	"coordd/internal/machine"
 	"coordd/internal/runaway"
 	"coordd/internal/state/subscribers"
 	"coordd/internal/wait"
@@ -84,7 +85,8 @@ type Node struct {
 	testClock   *testmode.Clock // nil unless the node is for tests
 	sampleInfo  func(counters admin.Node)
 
-	table    *commands.Table
+	machine  *machine.Machine
+	table    *commands.Table // the machine's
 	users    *acl.Users
 	clients  *session.Clients
 	pauses   *session.Pauses
@@ -141,7 +143,7 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 	if n.live, err = config.New(shown); err != nil {
 		return nil, err
 	}
-	for _, build := range []func() error{n.setUpTLS, n.buildMessaging, n.buildCluster, n.buildTable} {
+	for _, build := range []func() error{n.setUpTLS, n.buildMessaging, n.buildCluster, n.buildMachine} {
 		if err := build(); err != nil {
 			return nil, err
 		}

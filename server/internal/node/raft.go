@@ -2,21 +2,16 @@ package node
 
 import (
 	"context"
-	"maps"
 	"net"
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/acl"
-	"coordd/commands/block"
 	"coordd/commands/changes"
-	"coordd/commands/crossgroup"
 	"coordd/commands/evict"
 	"coordd/commands/lease"
-	"coordd/commands/pubsub"
 	"coordd/commands/script"
+	"coordd/internal/machine"
 	"coordd/raftfsm"
-	"coordd/ring"
 	"coordd/server/internal/reshard"
 	"coordd/server/internal/shards"
 	"coordd/store"
@@ -62,16 +57,7 @@ func hasEphemeralPort(ln net.Listener) bool {
 // newStore also records the initial groups, because scripts need them during log replay.
 func (n *Node) newStore(group, groups int) *store.Store {
 	n.raft.SetInitialGroups(groups)
-	s := store.New(ring.SlotOf)
-	s.SetGroup(shards.Index(group), n.raft.InitialRing().SlotsOf(group))
-	return s
-}
-
-func (n *Node) newEngine(s *store.Store) *commands.Engine {
-	e := commands.NewEngine(n.table, s)
-	e.KeepCommands()
-	e.Wake(n.blocker.Wake)
-	return e
+	return n.machine.NewStore(shards.Index(group))
 }
 
 // newMachine opens a replica, possibly before Raft has opened.
@@ -80,7 +66,7 @@ func (n *Node) newMachine(raftID uint32, groups int) raftfsm.Machine {
 	index := shards.Index(id)
 	s := n.newStore(id, groups)
 	s.CountFrom(n.started.UnixMilli())
-	e := n.newEngine(s)
+	e := n.machine.NewEngine(s)
 	e.LimitViews(n.budget.Bytes)
 	e.OnLargeRequest(n.memory.NoteSpike)
 	e.OnMiss(func(missed []any) { n.hub.Missed(index, missed) })
@@ -131,19 +117,13 @@ func (n *Node) buildEffects() {
 		Cluster: n.raft.Cluster, ClusterID: n.raft.ClusterID, Sleep: n.blocker.Sleep,
 		State: shards.ByIndex(n.topology.FeedState), Shortage: shards.ByIndex(n.pressure.Shortage),
 	})
-	decoders := shards.Decoders{} // for every emitted value that travels to nodes without a replica
-	for _, d := range []shards.Decoders{
-		acl.EffectDecoders(), block.EffectDecoders(), changes.EffectDecoders(), lease.EffectDecoders(), pubsub.EffectDecoders(), script.EffectDecoders(), crossgroup.EffectDecoders(),
-	} {
-		maps.Copy(decoders, d)
-	}
 	n.raft.Configure(shards.Config{
 		Deliver: n.deliver, EngineChanged: n.blocker.ReplicaChanged, AfterRead: n.shared.ConfirmRead, MayReadStale: n.shared.Lease.EverHeld,
 		KeepsSlots: func(ctx context.Context, id int) bool {
 			plan, err := reshard.Status(ctx, n.resharder)
 			return err == nil && (!plan.Running() || plan.Move.From != id)
 		},
-		Decoders: decoders, StaleReads: n.settings.Reads == "stale", Log: n.log,
+		Decoders: machine.EffectDecoders(), StaleReads: n.settings.Reads == "stale", Log: n.log,
 	})
 }
 

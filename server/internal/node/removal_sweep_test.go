@@ -9,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/script"
 	"coordd/commands/script/lua"
+	"coordd/internal/machine"
 	"coordd/store"
 )
 
@@ -37,7 +38,7 @@ var removals = map[string][]string{
 // The limits admit about a thousand elements without the refund. The memory is that of a script's effects.
 func TestCostSweepAdmitsEveryRemoval(t *testing.T) {
 	skipLargeValues(t)
-	table := sweepTable(t)
+	table := machine.Standalone(1).Table()
 	for kind, cases := range removals {
 		r := newSweepStore(t, table, kind, manyElements)
 		setSweepLimits(r)
@@ -118,7 +119,7 @@ func (r *sweepStore) refunds(calls ...[]string) int {
 func TestCostSweepRefundsEndWithTheOldData(t *testing.T) {
 	skipLargeValues(t)
 	const rounds = 8 // exhaust the value
-	table := sweepTable(t)
+	table := machine.Standalone(1).Table()
 	for kind, cases := range sweptWrites(t, table) {
 		r := newSweepStore(t, table, kind, shape{2, 0})
 		r.apply("COPY", "k", "original")
@@ -141,7 +142,7 @@ func TestCostSweepRefundsEndWithTheOldData(t *testing.T) {
 }
 
 func TestCostSweepRefundsNothingThatTheRequestCreated(t *testing.T) {
-	table := sweepTable(t)
+	table := machine.Standalone(1).Table()
 	r := newSweepStore(t, table, "keys", shape{})
 	writes := map[string][]string{}
 	for _, text := range creations {
@@ -179,7 +180,7 @@ func TestCostSweepRefundsNothingThatTheRequestCreated(t *testing.T) {
 }
 
 func TestLargeValueCostsOneRefund(t *testing.T) {
-	r := newSweepStore(t, sweepTable(t), "list", shape{50, 0})
+	r := newSweepStore(t, machine.Standalone(1).Table(), "list", shape{50, 0})
 	write := []string{"EVAL", "redis.call('SET', 'report', string.rep('x', 100000))", "0"}
 	if got := r.refunds(write, []string{"LPOP", "k", "100"}); got != 99 {
 		t.Errorf("%d of 100 removals were refunded, want 99", got)

@@ -10,26 +10,26 @@ package offline
 import (
 	"slices"
 
-	"coordd/commands"
+	"coordd/internal/machine"
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/shared"
 )
 
-// Engines makes the engines that replay a log.
-type Engines struct {
-	Table *commands.Table
-	New   func(group, initialGroups int) *commands.Engine
+// newEngine returns an empty replica of a data group. No setting of a node affects how it applies a log.
+func newEngine(group uint32, initialGroups int) shards.Machine {
+	m := machine.Standalone(initialGroups)
+	return shards.Machine{Engine: m.NewEngine(m.NewStore(shards.Index(int(group))))}
 }
 
-func (es Engines) machine(group uint32, groups int) raftfsm.Machine {
-	return shards.Machine{Engine: es.New(int(group), groups)}
+func newMachine(group uint32, initialGroups int) raftfsm.Machine {
+	return newEngine(group, initialGroups)
 }
 
 // Check verifies a data directory.
-func (es Engines) Check(dir string) ([]raftfsm.Finding, error) {
-	findings, err := raftfsm.Check(dir, es.machine)
+func Check(dir string) ([]raftfsm.Finding, error) {
+	findings, err := raftfsm.Check(dir, newMachine)
 	if err != nil {
 		return nil, err
 	}

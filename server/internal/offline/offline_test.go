@@ -13,13 +13,10 @@ import (
 	"coordd/ring"
 	"coordd/server/internal/backup"
 	"coordd/server/internal/shared"
-	"coordd/store"
 )
 
 func TestRestoreCachesTheUsersOfTheBackup(t *testing.T) {
-	table := commands.NewTable(commands.DataGroups()...)
-	es := Engines{Table: table, New: func(int, int) *commands.Engine { return commands.NewEngine(table, store.New(ring.SlotOf)) }}
-	e := es.New(1, 1)
+	e := newEngine(1, 1).Engine
 	e.Apply(1, time.Now().UnixMilli(), [][]byte{commands.EncodeCommand(nil, 0, []string{"SET", "k", "v"})})
 	saved := shared.Copy{Users: acl.Decided{Index: 4, Users: map[string]string{"default": "off"}}}
 	header := backup.Header{FeatureVersion: 1, Keys: 1, Groups: []backup.Group{{ID: 1, Index: 1, Keys: 1, Slots: backup.Slots(ring.New(1), 1)}}}
@@ -31,13 +28,13 @@ func TestRestoreCachesTheUsersOfTheBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	if _, err := es.Restore(dir, "bolt", &file); err != nil {
+	if _, err := Restore(dir, "bolt", &file); err != nil {
 		t.Fatal(err)
 	}
 	if cached, err := shared.ReadCache(dir); err != nil || cached.Users.Index != 4 || !maps.Equal(cached.Users.Users, saved.Users.Users) {
 		t.Errorf("cached %+v, %v", cached, err)
 	}
-	if findings, err := es.Check(dir); err != nil || !raftfsm.Healthy(findings) {
+	if findings, err := Check(dir); err != nil || !raftfsm.Healthy(findings) {
 		t.Errorf("check: %+v, %v", findings, err)
 	}
 }

@@ -29,14 +29,13 @@ type RecoverOptions struct {
 type recovery struct {
 	*raftfsm.Recovery
 	RecoverOptions
-	engines  Engines
 	findings []raftfsm.Finding
 	caches   shared.Copy
 }
 
 // Recover turns dir into a new single-node cluster, unless confirm returns an error.
-func (es Engines) Recover(dir string, opts RecoverOptions, confirm func([]raftfsm.Finding) error) (kept string, err error) {
-	r := &recovery{RecoverOptions: opts, engines: es}
+func Recover(dir string, opts RecoverOptions, confirm func([]raftfsm.Finding) error) (kept string, err error) {
+	r := &recovery{RecoverOptions: opts}
 	if r.Recovery, err = raftfsm.OpenRecoverySkipping(dir, opts.With, opts.Skip, r.newMachine); err != nil {
 		return "", err
 	}
@@ -57,9 +56,9 @@ func (es Engines) Recover(dir string, opts RecoverOptions, confirm func([]raftfs
 
 func (r *recovery) newMachine(group uint32, groups int) raftfsm.Machine {
 	if len(r.Drop) == 0 {
-		return r.engines.machine(group, groups)
+		return newMachine(group, groups)
 	}
-	return &droppingMachine{Machine: shards.Machine{Engine: r.engines.New(int(group), groups)}, patterns: r.Drop}
+	return &droppingMachine{Machine: newEngine(group, groups), patterns: r.Drop}
 }
 
 func (r *recovery) prepare(dir string) error {

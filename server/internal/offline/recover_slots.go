@@ -119,7 +119,7 @@ func (r *recovery) assign(owners ring.Ring, claims, unrestricted []groupClaim) e
 
 // replace creates a group without keys, with the functions and scripts of another.
 func (r *recovery) replace(id, like int) error {
-	m := r.engines.machine(uint32(id), r.InitialGroups())
+	m := newMachine(uint32(id), r.InitialGroups())
 	r.Replace(uint32(id), uint32(like), m)
 	view := r.engine(like).Freeze()
 	snapshot, w := io.Pipe()

@@ -10,6 +10,7 @@ import (
 	"coordd/commands/crossgroup"
 	"coordd/commands/move"
 	"coordd/commands/pubsub"
+	"coordd/internal/machine"
 	"coordd/raftfsm"
 	"coordd/server/internal/backup"
 	"coordd/server/internal/shards"
@@ -36,7 +37,7 @@ func (r *Restored) warn(text string) {
 }
 
 // Restore makes dir, which must be empty or missing, the first node of a new cluster.
-func (es Engines) Restore(dir, raftLog string, src io.Reader) (*Restored, error) {
+func Restore(dir, raftLog string, src io.Reader) (*Restored, error) {
 	r, err := backup.NewReader(src)
 	if err != nil {
 		return nil, err
@@ -46,7 +47,7 @@ func (es Engines) Restore(dir, raftLog string, src io.Reader) (*Restored, error)
 	result.Cluster, result.Node, err = raftfsm.Restore(raftfsm.RestoreConfig{
 		Dir: dir, RaftLog: raftLog, Groups: len(r.Header.Groups), FromCluster: r.Header.Cluster, FromNode: r.Header.Node,
 		Meta: withSlotMap(r.Registry, r.Ring, len(r.Header.Groups)),
-		Seed: func(group uint32) (raftfsm.Seed, error) { return es.seed(int(group), r, result, &caches) },
+		Seed: func(group uint32) (raftfsm.Seed, error) { return seed(int(group), r, result, &caches) },
 		Finish: func(dir string) error {
 			if err := r.Finish(); err != nil {
 				return err
@@ -66,7 +67,7 @@ func (es Engines) Restore(dir, raftLog string, src io.Reader) (*Restored, error)
 }
 
 // seed streams the next group of a backup. The group's engine gets its internal state only.
-func (es Engines) seed(group int, r *backup.Reader, result *Restored, caches *shared.Copy) (raftfsm.Seed, error) {
+func seed(group int, r *backup.Reader, result *Restored, caches *shared.Copy) (raftfsm.Seed, error) {
 	at, err := r.Next()
 	if err != nil {
 		return raftfsm.Seed{}, err
@@ -82,7 +83,8 @@ func (es Engines) seed(group int, r *backup.Reader, result *Restored, caches *sh
 			if err != nil {
 				return nil, err
 			}
-			e := commands.NewEngine(es.Table, internal)
+			m := machine.Standalone(len(r.Header.Groups))
+			e := m.NewEngine(internal)
 			if group == shards.First {
 				var found bool
 				if *caches, found = shared.FromRegistry(r.Registry); !found {
