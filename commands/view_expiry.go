@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"coordd/commands/internal/errs"
+	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -72,9 +73,7 @@ func (e *Engine) awaitExpiry() {
 		if next == 0 || next > first || now == e.views.stalledAt.Load() {
 			return
 		}
-		select {
-		case <-applied:
-		case <-time.After(expiryStall):
+		if !wait.ClosesWithin(applied, expiryStall) {
 			e.views.stalledAt.Store(now)
 			return
 		}

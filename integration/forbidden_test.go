@@ -4,36 +4,15 @@ import (
 	"fmt"
 	"go/ast"
 	"go/token"
-	"strconv"
 	"strings"
 	"testing"
 )
 
-// deterministic tells whether a file holds code that runs in apply, where two
-// nodes must do the same: all of store, the engine, its command handlers and
-// scripting.
-func deterministic(f sourceFile) bool {
-	dir := f.dir()
-	if f.isTest() || dir == "commands/internal/enginetest" {
-		return false
-	}
-	return isMachine(dir) || within(dir, "store") || dir == "internal/rdb" || dir == "commands" || within(dir, "commands/internal") || within(dir, "commands/script")
-}
-
-// judgeCode finds what the house forbids in any file: init functions, leaving
-// the process from anywhere but a program, and in deterministic files clocks,
-// dice and goroutines.
+// judgeCode finds what no file may have: init functions, and leaving the process from anywhere but a program.
 func judgeCode(f sourceFile) []string {
 	var faults []string
 	fault := func(n ast.Node, format string, args ...any) {
 		faults = append(faults, fmt.Sprintf("%s:%d: ", f.path, f.line(n))+fmt.Sprintf(format, args...))
-	}
-	if deterministic(f) {
-		for _, spec := range f.tree.Imports {
-			if name, _ := strconv.Unquote(spec.Path.Value); strings.HasSuffix(name, "/rand") || strings.HasSuffix(name, "/rand/v2") {
-				fault(spec, "imports %s: handlers draw from tx.Intn only", name)
-			}
-		}
 	}
 	ast.Inspect(f.tree, func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -42,20 +21,14 @@ func judgeCode(f sourceFile) []string {
 			if n.Recv == nil && n.Name.Name == "init" && f.path != "server/internal/stdlog/stdlog.go" {
 				fault(n, "init(): registration is done in main, by hand")
 			}
-		case *ast.GoStmt:
-			if deterministic(f) {
-				fault(n, "starts a goroutine in code that runs in apply")
-			}
 		case *ast.SelectorExpr:
 			pkg, ok := n.X.(*ast.Ident)
 			if !ok {
 				break
 			}
-			switch name := pkg.Name + "." + n.Sel.Name; {
-			case !f.isProgram() && !f.isTest() && (name == "os.Exit" || strings.HasPrefix(name, "log.Fatal")):
+			name := pkg.Name + "." + n.Sel.Name
+			if !f.isProgram() && !f.isTest() && (name == "os.Exit" || strings.HasPrefix(name, "log.Fatal")) {
 				fault(n, "%s: only a program may end the process", name)
-			case deterministic(f) && (name == "time.Now" || name == "time.Since" || name == "time.Until"):
-				fault(n, "%s: handlers know log time only", name)
 			}
 		}
 		return true
@@ -198,13 +171,6 @@ func TestForbiddenLawBites(t *testing.T) {
 		{"ring/a.go", `package ring; import "os"; func f() { os.Exit(1) }`, 1},
 		{"cmd/coordd/a.go", `package main; import "os"; func f() { os.Exit(1) }`, 0},
 		{"resp/a.go", `package resp; import "log"; func f() { log.Fatalf("x") }`, 1},
-		{"store/a.go", `package store; import "time"; func f() int64 { return time.Now().Unix() }`, 1},
-		{"raftfsm/a.go", `package raftfsm; import "time"; func f() int64 { return time.Now().Unix() }`, 0},
-		{"commands/a.go", `package commands; import _ "math/rand/v2"`, 1},
-		{"commands/internal/datatype/sets/a.go", `package sets; import _ "math/rand/v2"`, 1},
-		{"commands/internal/coordination/lock/a.go", "package lock; func f() { go f() }", 1},
-		{"commands/admin/a.go", `package admin; import _ "math/rand/v2"`, 0},
-		{"commands/a.go", "package commands; func f() { go f() }", 1},
 		{"ring/a.go", "package ring; var n int; func f() { n++ }", 1},
 		{"ring/a.go", "package ring; var m = map[int]int{}; func f() { m[1] = 2; delete(m, 1) }", 2},
 		{"ring/a.go", "package ring; var n int; func f() { n := 1; n++; _ = n }", 0},

@@ -4,7 +4,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -34,10 +33,8 @@ func fusions(t *testing.T, dir string, args ...string) (places []string) {
 func TestForbiddenFusion(t *testing.T) {
 	slow(t)
 	args := []string{"-pgo=cmd/coordd/default.pgo"} // further inlining can bring a product and a sum together
-	for _, f := range sourceTree(t) {
-		if dir := "./" + f.dir(); deterministic(f) && !slices.Contains(args, dir) {
-			args = append(args, dir)
-		}
+	for dir := range applyPackages(sourceTree(t)) {
+		args = append(args, "./"+dir)
 	}
 	for _, place := range fusions(t, moduleRoot(t), args...) {
 		t.Errorf("a product is not rounded before it is added: %s", place)

@@ -61,3 +61,13 @@ func IsClosed(c <-chan struct{}) bool {
 		return false
 	}
 }
+
+// ClosesWithin is IsClosed, but waits for up to d.
+func ClosesWithin(c <-chan struct{}, d time.Duration) bool {
+	select {
+	case <-c:
+		return true
+	case <-time.After(d):
+		return false
+	}
+}

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/resp"
 	"coordd/store"
 )
 
@@ -133,12 +132,7 @@ func (c counts) nodes() (nodes []string) {
 
 // Knows reports whether a replica counts any subscribers of a node.
 func Knows(group *commands.Engine, node string) (known bool) {
-	query := commands.Spec{Name: "coordd.knows-subscribers", Arity: 1, Flags: commands.Read | commands.Internal}
-	query.Data = func(tx *store.Tx, _ []string) resp.Reply {
-		known = countsOf(tx).ofNode(node) != nil
-		return resp.OK
-	}
-	group.View(0, 0, 0, &query, []string{query.Name})
+	group.Inspect(0, func(tx *store.Tx) { known = countsOf(tx).ofNode(node) != nil })
 	return known
 }
 
