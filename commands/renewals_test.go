@@ -6,7 +6,6 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/testnode"
-	"coordd/commands/lease"
 	"coordd/commands/trait"
 	"coordd/resp"
 )
@@ -33,7 +32,7 @@ type renewalRig struct {
 
 func newRenewalRig(t *testing.T, create string) *renewalRig {
 	r := &renewalRig{}
-	r.Start(testnode.Config{Commands: []commands.Group{lease.Commands(lease.Config{Table: r.CommandTable})}})
+	r.Start(testnode.Config{})
 	for line := range strings.SplitSeq(create, ";") {
 		reply := r.do(line)
 		if reply.IsError() {

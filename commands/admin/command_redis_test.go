@@ -49,7 +49,7 @@ func TestCommandRowsAgainstRedis(t *testing.T) {
 			expected[name+" "+d.difference] = true
 		}
 	}
-	table := newRig(t).Table
+	table := newRig(t).OwnTable()
 	for _, s := range table.All() {
 		for _, spec := range append([]*commands.Spec{s}, table.Subs(s.Name)...) {
 			theirs, err := redis.Do("COMMAND", "INFO", spec.Name)

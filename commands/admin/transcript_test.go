@@ -28,9 +28,10 @@ func TestTranscriptsAgainstRedis(t *testing.T) {
 func TestEveryRowHasATranscript(t *testing.T) {
 	r := newRig(t)
 	called := r.Transcribed(t, func(command string) string { return strings.Split(command, "|")[0] })
-	for _, s := range r.Table.All() {
-		for _, spec := range append([]*commands.Spec{s}, r.Table.Subs(s.Name)...) {
-			if spec.Conn != nil && !called[spec] && spec.Name != "command" && !isElsewhere(spec) {
+	table := r.OwnTable()
+	for _, s := range table.All() {
+		for _, spec := range append([]*commands.Spec{s}, table.Subs(s.Name)...) {
+			if spec.Conn != nil && !called[spec.Name] && spec.Name != "command" && !isElsewhere(spec) {
 				t.Errorf("no transcript calls %s", spec.Name)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
+	"coordd/internal/machine"
 	"coordd/internal/state/waiters"
 	"coordd/resp"
 	"coordd/store"
@@ -43,9 +44,7 @@ type rigNode struct {
 func inRig(t *testing.T, name string, f func(r *rig)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			var table *commands.Table
-			b := New(func() *commands.Table { return table })
-			table = testTable(func() *Blocker { return b }, shardtest.Commands(b.table))
+			b := New(machine.Standalone(1).Table)
 			r := &rig{t: t, Cluster: shardtest.New(b.table(), 1, func(_ int, e *commands.Engine) { e.Wake(b.Wake) })}
 			defer func() {
 				for _, n := range r.nodes {

@@ -14,7 +14,7 @@ import (
 func TestLockWithWaitTakesTheRenewalLane(t *testing.T) {
 	var n testnode.Node
 	b := New(n.CommandTable)
-	n.Start(testnode.Config{Commands: b.Groups()})
+	n.Start(testnode.Config{})
 	n.Apply([]string{"RPUSH", "list", "item"})
 	log := n.Logs[0]
 	b.Start(Node{ID: "n1", Start: 1, Cluster: testnode.Single(log, n.Engine), RequestTimeout: time.Minute})

@@ -2,7 +2,6 @@ package block
 
 import (
 	"encoding/binary"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -10,10 +9,6 @@ import (
 	"coordd/internal/state/waiters"
 	"coordd/store"
 )
-
-func testTable(b func() *Blocker, more ...commands.Group) *commands.Table {
-	return commands.NewTable(slices.Concat(commands.DataGroups(), b().Groups(), more)...)
-}
 
 func encodeLines(lines ...string) (cmds [][]byte) {
 	for _, line := range lines {

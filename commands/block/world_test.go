@@ -15,10 +15,10 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/testnode"
+	"coordd/internal/machine"
 	"coordd/internal/state/waiters"
 	"coordd/internal/submit"
 	"coordd/resp"
-	"coordd/ring"
 	"coordd/store"
 )
 
@@ -98,12 +98,8 @@ func newWorldAt(t *testing.T, seed uint64, nodes, feature int) *world {
 }
 
 func newNodeEngine() (*Blocker, *commands.Engine) {
-	var table *commands.Table
-	b := New(func() *commands.Table { return table })
-	table = testTable(func() *Blocker { return b })
-	e := commands.NewEngine(table, store.New(ring.SlotOf))
-	e.Wake(b.Wake)
-	return b, e
+	m := machine.Standalone(1)
+	return New(m.Table), m.NewEngine(m.NewStore(0))
 }
 
 // boot starts a node anew, with an empty state: the log gives it back.

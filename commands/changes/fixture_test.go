@@ -12,6 +12,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/changes"
 	"coordd/commands/shard/shardtest"
+	"coordd/internal/machine"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -29,8 +30,7 @@ type fixture struct {
 
 func run(t *testing.T, groups int, test func(f *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fixture{t: t}
-		f.table = commands.NewTable(append(commands.DataGroups(), changes.Commands(), shardtest.Commands(func() *commands.Table { return f.table }))...)
+		f := &fixture{t: t, table: machine.Standalone(groups).Table()}
 		f.Cluster = shardtest.New(f.table, groups, nil)
 		f.addNode("cluster", 0, 1, 2, 3)
 		f.addNode("cluster")

@@ -78,8 +78,8 @@ func TestTranscriptsAgainstRedis(t *testing.T) {
 func TestEveryRowHasATranscript(t *testing.T) {
 	r := newRig(t, alone())
 	called := r.Transcribed(t, strings.NewReplacer("|", "-").Replace)
-	for _, s := range append(r.Table.Subs("cluster"), r.Table.Lookup("asking")) {
-		if !called[s] && s.Name != "cluster|help" { // its page depends on the Config
+	for _, s := range append(r.OwnTable().Subs("cluster"), r.Table.Lookup("asking")) {
+		if !called[s.Name] && s.Name != "cluster|help" { // its page depends on the Config
 			t.Errorf("no transcript named after %s calls it", s.Name)
 		}
 	}
@@ -95,7 +95,7 @@ func TestRowsAgainstRedis(t *testing.T) {
 		return
 	}
 	r := newRig(t, alone())
-	for _, s := range append(r.Table.Subs("cluster"), r.Table.Lookup("asking")) {
+	for _, s := range append(r.OwnTable().Subs("cluster"), r.Table.Lookup("asking")) {
 		if s.Since == "7.2.0" {
 			continue
 		}

@@ -15,15 +15,13 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/block"
 	"coordd/commands/internal/testnode"
-	"coordd/commands/lease"
-	"coordd/commands/pubsub"
-	"coordd/commands/script"
 	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
 	"coordd/internal/logcmd"
+	"coordd/internal/machine"
 	"coordd/internal/state/txn"
+	"coordd/internal/state/waiters"
 	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/ring"
@@ -116,24 +114,10 @@ func inRig(t *testing.T, name string, f func(r *rig)) {
 }
 
 func newRig(t *testing.T, groups int) *rig {
-	r := &rig{T: t, version: store.LatestFeatureVersion}
-	table := func() *commands.Table { return r.table }
-	blocker := block.New(table)
-	scripts, err := script.Groups(script.Config{
-		Table: table, Groups: func() int { return groups }, Owner: func(slot uint16) int { return ring.New(groups).Owner(slot) - 1 },
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	hub, err := pubsub.NewHub(pubsub.Config{Own: func(string) bool { return false }, RequestTimeout: requestTimeout})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(hub.Close)
-	own := []commands.Group{lease.Commands(lease.Config{Table: table, FailWaiters: blocker.FailWaiters}), shardtest.Commands(table), Commands(table)}
-	r.table = commands.NewTable(slices.Concat(commands.DataGroups(), own, scripts, hub.Groups(), blocker.Groups())...)
+	m := machine.Standalone(groups)
+	r := &rig{T: t, version: store.LatestFeatureVersion, table: m.Table()}
 	r.cluster = shardtest.New(r.table, groups, func(_ int, e *commands.Engine) {
-		e.Wake(blocker.Wake)
+		e.Wake(waiters.New(m.Table).Wake)
 		e.Listen(^commands.MissEvents)
 	})
 	r.cluster.Node(r.noteEffects)

@@ -35,7 +35,7 @@ func (nodeLog) HasLeader() bool { return true }
 
 func newRig(t *testing.T, policy string, groups int) *rig {
 	r := &rig{t: t}
-	r.Start(testnode.Config{Commands: Groups(r.CommandTable, nil), Groups: groups, Replicas: 2})
+	r.Start(testnode.Config{Groups: groups, Replicas: 2})
 	r.SetNow(time.UnixMilli(1_800_000_000_000)) // a whole minute, as LFU decay counts those
 	node := func(i int) *Evictor {
 		cfg := Config{Table: r.Table, RequestTimeout: time.Minute, FeatureVersion: func() int { return store.FeatureV2 }}

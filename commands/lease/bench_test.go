@@ -7,15 +7,14 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/lease"
+	"coordd/internal/machine"
 	"coordd/ring"
 	"coordd/store"
 )
 
 // BenchmarkExpiry measures the end of one lease with one key, among many that end together.
 func BenchmarkExpiry(b *testing.B) {
-	var table *commands.Table
-	table = commands.NewTable(append(commands.DataGroups(), lease.Commands(lease.Config{Table: func() *commands.Table { return table }}))...)
+	table := machine.Standalone(1).Table()
 	e := commands.NewEngine(table, store.New(ring.SlotOf))
 	for i := range b.N {
 		id := strconv.Itoa(i + 1)
@@ -41,8 +40,7 @@ func BenchmarkRaiseToV3(b *testing.B) {
 }
 
 func leasesAtV2(n int) *commands.Engine {
-	var table *commands.Table
-	table = commands.NewTable(append(commands.DataGroups(), lease.Commands(lease.Config{Table: func() *commands.Table { return table }}))...)
+	table := machine.Standalone(1).Table()
 	e := commands.NewEngine(table, store.New(ring.SlotOf))
 	e.SetFeatureVersion(store.FeatureV2)
 	for i := range n {

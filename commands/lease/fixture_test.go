@@ -12,6 +12,7 @@ import (
 	"coordd/commands/internal/testnode"
 	"coordd/commands/lease"
 	"coordd/commands/shard/shardtest"
+	"coordd/internal/machine"
 	"coordd/ring"
 	"coordd/store"
 )
@@ -29,10 +30,7 @@ type fixture struct {
 
 func run(t *testing.T, groups int, test func(f *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
-		var table *commands.Table
-		get := func() *commands.Table { return table }
-		table = commands.NewTable(append(commands.DataGroups(), lease.Commands(lease.Config{Table: get}), shardtest.Commands(get))...)
-		f := &fixture{Cluster: shardtest.New(table, groups, nil), t: t}
+		f := &fixture{Cluster: shardtest.New(machine.Standalone(groups).Table(), groups, nil), t: t}
 		node := f.Node(func(group int, e *commands.Effects) {
 			if !f.deaf.Load() {
 				f.follower.Effects(group, e)

@@ -7,9 +7,7 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/changes"
-	"coordd/commands/lease"
-	"coordd/commands/script"
+	"coordd/internal/machine"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/ring"
@@ -42,11 +40,7 @@ var moving = slots.Range(8000, slots.Count-1)
 func newWorld(t *testing.T) *world { return newWorldAt(t, store.LatestFeatureVersion) }
 
 func newWorldAt(t *testing.T, version int) *world {
-	w := &world{t: t, now: 1_000_000_000}
-	table := func() *commands.Table { return w.table }
-	scripts, err := script.Groups(script.Config{Table: table, Owner: func(uint16) int { return 0 }, Groups: func() int { return 1 }})
-	w.must(err)
-	w.table = commands.NewTable(append(append(commands.DataGroups(), scripts...), changes.Commands(), lease.Commands(lease.Config{Table: table}), Commands(table))...)
+	w := &world{t: t, now: 1_000_000_000, table: machine.Standalone(1).Table()}
 	w.a, w.b = w.group(0), w.group(70_000)
 	w.a.engine.SetFeatureVersion(version)
 	w.b.engine.SetFeatureVersion(version)

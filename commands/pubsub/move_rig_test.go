@@ -38,8 +38,7 @@ func withMoveRig(t *testing.T, groups int, test func(r *moveRig)) {
 func withUnstartedRig(t *testing.T, groups int, test func(r *moveRig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &moveRig{t: t, hub: newTestHub(t, moveTimeout)}
-		moves := shardtest.Commands(func() *commands.Table { return r.table })
-		r.table = commands.NewTable(append(append(commands.DataGroups(), moves), r.hub.Groups()...)...)
+		r.table = tableWith(r.hub, groups)
 		r.Cluster = shardtest.New(r.table, groups, nil)
 		r.link = r.LaggingNode(r.transmit)
 		defer r.hub.Close()

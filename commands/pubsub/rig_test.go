@@ -11,6 +11,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/testnode"
 	"coordd/commands/shard"
+	"coordd/internal/machine"
 	"coordd/internal/testwait"
 	"coordd/resp"
 	"coordd/ring"
@@ -54,7 +55,7 @@ func newRigWithin(t testing.TB, nodes, groups int, timeout time.Duration) *rig {
 	r := &rig{t: t, conns: map[string]*conn{}}
 	for range nodes {
 		hub := newTestHub(t, timeout)
-		r.nodes = append(r.nodes, &node{hub: hub, table: commands.NewTable(append(commands.DataGroups(), hub.Groups()...)...)})
+		r.nodes = append(r.nodes, &node{hub: hub, table: tableWith(hub, groups)})
 	}
 	r.Start(testnode.Config{
 		Commands: r.nodes[0].hub.Groups(), Groups: groups, Replicas: nodes,
@@ -71,6 +72,11 @@ func newRigWithin(t testing.TB, nodes, groups int, timeout time.Duration) *rig {
 		t.Cleanup(func() { n.hub.Close() })
 	}
 	return r
+}
+
+// tableWith returns the command table of a node with a hub.
+func tableWith(hub *Hub, groups int) *commands.Table {
+	return machine.New(func() ring.Ring { return ring.New(groups) }, machine.Config{Commands: hub.Groups()}).Table()
 }
 
 func newTestHub(t testing.TB, timeout time.Duration) *Hub {
@@ -92,7 +98,7 @@ func (r *rig) restart(t testing.TB, i int) {
 	unlock := r.lockLogs()
 	n.hub = hub
 	unlock()
-	n.table = commands.NewTable(append(commands.DataGroups(), hub.Groups()...)...)
+	n.table = tableWith(hub, len(r.Logs))
 	n.cluster.Start++
 	hub.Start(n.cluster)
 }

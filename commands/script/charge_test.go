@@ -1,8 +1,10 @@
-package script
+package script_test
 
 import (
 	"strings"
 	"testing"
+
+	. "coordd/commands/script"
 )
 
 // What a command takes long for is counted, also where its keys or its reply do

@@ -1,4 +1,4 @@
-package script
+package script_test
 
 import (
 	"fmt"
@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	. "coordd/commands/script"
 
 	"coordd/commands/script/lua"
 	"coordd/resp"
@@ -97,10 +99,10 @@ func text(r resp.Reply) string { return string(r.Append(nil, resp.RESP3)) }
 // lower the limits for a test, which then takes less time.
 func (r *rig) lower(steps, bytes int) {
 	r.t.Helper()
-	full := loadLimits
-	r.t.Cleanup(func() { loadLimits = full })
-	loadLimits = lua.Limits{Steps: steps, Bytes: bytes}
-	r.limits = SetLimits(loadLimits)
+	full := *LoadLimits
+	r.t.Cleanup(func() { *LoadLimits = full })
+	*LoadLimits = lua.Limits{Steps: steps, Bytes: bytes}
+	r.limits = SetLimits(*LoadLimits)
 	if _, err := r.apply(0, r.limits); err != nil {
 		r.t.Fatal(err)
 	}

@@ -1,9 +1,11 @@
-package script
+package script_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
+
+	. "coordd/commands/script"
 
 	"coordd/internal/resputil"
 )

@@ -1,8 +1,10 @@
-package script
+package script_test
 
 import (
 	"strings"
 	"testing"
+
+	. "coordd/commands/script"
 
 	"coordd/commands"
 	"coordd/commands/transcript"
@@ -37,7 +39,7 @@ func TestShortMemory(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := strings.ReplaceAll(strings.Join(transcript.Render(reply), "\n"), digest(c.script), "SHA")
+		got := strings.ReplaceAll(strings.Join(transcript.Render(reply), "\n"), Digest(c.script), "SHA")
 		if got != c.want {
 			t.Errorf("%s\n got %s\nwant %s", c.script, got, c.want)
 		}

@@ -1,9 +1,12 @@
-package script
+package script_test
 
 import (
 	"slices"
 	"strings"
 	"testing"
+
+	"coordd/commands/internal/testnode"
+	. "coordd/commands/script"
 
 	"coordd/commands"
 	"coordd/resp"
@@ -33,20 +36,13 @@ func (g guest) Refused(_ *store.Tx, why commands.Denial) { *g.refused = append(*
 // What a program calls is judged by the rules of who runs it; each call by
 // itself, so what was done before a refusal stays.
 func TestProgramsAreJudged(t *testing.T) {
-	r := newRig(t)
+	var r *rig
 	var refused []string
 	as := commands.Group{Name: "server", Specs: []commands.Spec{{
-		Name: commands.AsName, Arity: -2, Flags: commands.Write, Since: "coordd", Summary: "Carries out a command for a guest.",
+		Name: "as-guest", Arity: -2, Flags: commands.Write, Since: "coordd", Summary: "Carries out a command for a guest.",
 		Data: func(tx *store.Tx, args []string) resp.Reply { return r.Table.RunAs(tx, guest{&refused}, args[1:]) },
 	}}}
-	groups, err := Groups(Config{Table: r.CommandTable, Owner: func(uint16) int { return 0 }, Groups: func() int { return 1 }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Table = commands.NewTable(append(append(commands.DataGroups(), groups...), connection, as)...)
-	if err := r.Reset(); err != nil {
-		t.Fatal(err)
-	}
+	r = newRigWith(t, testnode.Config{Commands: []commands.Group{as}})
 	for _, c := range []struct{ script, want string }{
 		{"redis.call('set','k','v') return redis.call('get','k')", "v"},
 		{"redis.call('set','k','w') return redis.pcall('del','k').err", "ERR ACL failure in script: User guest has no permissions to run the 'del' command"},
@@ -56,13 +52,13 @@ func TestProgramsAreJudged(t *testing.T) {
 		{"return redis.pcall('ping').err", "ERR ACL failure in script: User guest has no permissions to run the 'ping' command"},
 		{"return tostring(redis.acl_check_cmd('get','k')) .. tostring(redis.acl_check_cmd('get','secret')) .. tostring(redis.acl_check_cmd('del','k'))", "truefalsefalse"},
 	} {
-		if got := r.do(commands.AsName, "EVAL", c.script, "0"); got.Str != c.want {
+		if got := r.do("AS-GUEST", "EVAL", c.script, "0"); got.Str != c.want {
 			t.Errorf("%s\n got %s\nwant %s", c.script, got.Str, c.want)
 		}
 	}
 	r.lower(20_000_000, DefaultMaxMemory)
 	const long = "for i = 1, 1000 do redis.call('get', string.rep('k', 6400)) end" // each is compared with all rules
-	if got := r.do(commands.AsName, "EVAL", long, "0"); !strings.Contains(got.Str, "more steps") {
+	if got := r.do("AS-GUEST", "EVAL", long, "0"); !strings.Contains(got.Str, "more steps") {
 		t.Errorf("judging costs a program nothing: %.100v", got)
 	}
 	if want := []string{"del", "secret", "", "ping"}; !slices.Equal(slices.Compact(refused), want) { // each is run on two engines

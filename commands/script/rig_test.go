@@ -1,4 +1,4 @@
-package script
+package script_test
 
 import (
 	"bytes"
@@ -18,39 +18,19 @@ import (
 type rig struct {
 	testnode.Node
 	t      testing.TB
-	groups int
 	logged []string
 	limits []string // the command that sets them, if they are not the default
 }
 
-func newRig(t testing.TB) *rig {
-	t.Helper()
-	r := &rig{t: t, groups: 1}
-	groups, err := Groups(Config{
-		Table:  r.CommandTable,
-		Owner:  func(slot uint16) int { return int(slot) % r.groups },
-		Groups: func() int { return r.groups },
-		Log:    func(level int, message string) { r.logged = append(r.logged, fmt.Sprint(level, " ", message)) },
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Start(testnode.Config{Commands: append(groups, connection, growth), Replicas: 2})
+func newRig(t testing.TB) *rig { return newRigWith(t, testnode.Config{}) }
+
+func newRigWith(t testing.TB, cfg testnode.Config) *rig {
+	r := &rig{t: t}
+	cfg.Commands, cfg.Replicas = append(cfg.Commands, growth), 2
+	cfg.Scripts.Log = func(level int, message string) { r.logged = append(r.logged, fmt.Sprint(level, " ", message)) }
+	r.Start(cfg)
 	return r
 }
-
-// connection stands in for the commands of admin that programs may call.
-var connection = commands.Group{Name: "connection", Specs: []commands.Spec{
-	{Name: "ping", Arity: -1, Since: "1.0.0", Summary: "Answers.", Conn: silent},
-	{Name: "echo", Arity: 2, Since: "1.0.0", Summary: "Answers.", Conn: silent},
-	{Name: "time", Arity: 1, Since: "1.0.0", Summary: "Answers.", Conn: silent},
-	{Name: "select", Arity: 2, Since: "1.0.0", Summary: "Answers.", Conn: silent},
-	{Name: "info", Arity: -1, Since: "1.0.0", Summary: "Answers.", Conn: silent},
-	{Name: "wait", Arity: 3, Since: "1.0.0", Summary: "Answers.", Conn: silent},
-	{Name: "auth", Arity: -2, Flags: commands.NoScript, Since: "1.0.0", Summary: "Answers.", Conn: silent},
-	{Name: "client", Arity: -2, Since: "1.0.0", Summary: "Answers."},
-	{Name: "client|id", Arity: 2, Flags: commands.NoScript, Since: "1.0.0", Summary: "Answers.", Conn: silent},
-}}
 
 // growth tells how much an entry of the log has made, and makes that more than it may.
 var growth = commands.Group{Name: "growth", Specs: []commands.Spec{
@@ -61,8 +41,6 @@ var growth = commands.Group{Name: "growth", Specs: []commands.Spec{
 		return resp.Int(int64(tx.Grown(1 << 31)))
 	}},
 }}
-
-func silent(*commands.Client, []string) resp.Reply { return resp.OK }
 
 // Reset implements transcript.Player.
 func (r *rig) Reset() error {

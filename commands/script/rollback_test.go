@@ -1,4 +1,4 @@
-package script
+package script_test
 
 import (
 	"bytes"
@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"coordd/commands/internal/testnode"
+	. "coordd/commands/script"
 
 	"coordd/commands"
 	"coordd/resp"
@@ -181,8 +184,8 @@ func TestVersion1KeepsItsRules(t *testing.T) {
 	for script, want := range map[string]string{
 		"redis.call('set', 'a', 1) string.rep('x', 2e8)":                        "ERR Script takes more memory than a script may script: ",
 		"unpack({}, 1, 7991)":                                                   "too many results",
-		"redis.call('info', 'server')":                                          textNotAllowed,
-		"redis.call('wait', 0, 0)":                                              textNotAllowed,
+		"redis.call('info', 'server')":                                          TextNotAllowed,
+		"redis.call('wait', 0, 0)":                                              TextNotAllowed,
 		"redis.call('hset', 'h', 1, 1) redis.call('hscan', 'h', 0, 'novalues')": "syntax error",
 	} {
 		if got := r.do("EVAL", script, "0"); got.Kind != resp.ErrorKind || !strings.Contains(got.Str, want) {
@@ -215,9 +218,8 @@ func TestRefusedScriptsShareAnEntry(t *testing.T) {
 		{store.FeatureV6, 60_000_000, 1, 1},
 		{store.FeatureV6, 0, 60_000, 1},
 	} {
-		r := newRig(t)
+		r := newRigWith(t, testnode.Config{Groups: 2})
 		r.do(append([]string{"RPUSH", "a"}, slices.Repeat([]string{"x"}, c.removed)...)...)
-		r.groups = 2
 		r.Engine.SetFeatureVersion(c.feature)
 		header := commands.BatchHeader{Budget: commands.MaxBudget}
 		batch := commands.EncodeCommand(header.Append(nil), 0, []string{"EVAL", script, "1", "a", fmt.Sprint(c.loops)})

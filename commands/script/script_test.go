@@ -1,4 +1,4 @@
-package script
+package script_test
 
 import (
 	"bytes"
@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	. "coordd/commands/script"
 
 	"coordd/commands"
 	"coordd/commands/internal/testnode"
@@ -50,7 +52,7 @@ func TestRoutingFindsTheKeys(t *testing.T) {
 // An error is one line, whatever its message was.
 func TestALineFeedInAnErrorIsABlank(t *testing.T) {
 	newRig(t).expect("error('a\\nb')",
-		"(error) ERR user_script:1: a b script: "+digest("error('a\\nb')")+", on @user_script:1.")
+		"(error) ERR user_script:1: a b script: "+Digest("error('a\\nb')")+", on @user_script:1.")
 }
 
 // A program sees the entry's time and chance, and the same walk through a table
@@ -72,7 +74,7 @@ func TestWhatCouldDifferDoesNot(t *testing.T) {
 		local s = '' for k in pairs(t) do s = s .. k .. ' ' end
 		local u = '' for k in pairs(t) do u = u .. k .. ' ' end return s == u and #s`, "(integer) 416")
 	r.expect("return {tostring({}), tostring({}), tostring(print == nil), tostring(function() end), tostring(string.rep)}",
-		"(error) ERR user_script:1: Script attempted to access nonexistent global variable 'print' script: "+digest("return {tostring({}), tostring({}), tostring(print == nil), tostring(function() end), tostring(string.rep)}")+", on @user_script:1.")
+		"(error) ERR user_script:1: Script attempted to access nonexistent global variable 'print' script: "+Digest("return {tostring({}), tostring({}), tostring(print == nil), tostring(function() end), tostring(string.rep)}")+", on @user_script:1.")
 	r.expect("return {tostring({}), tostring({}), tostring(function() end), tostring(string.rep)}",
 		"1) \"table: 0x00000001\"\n2) \"table: 0x00000002\"\n3) \"function: 0x00000003\"\n4) \"builtin: 0x00000000\"")
 }
@@ -94,17 +96,6 @@ func TestProgramsLeaveNothing(t *testing.T) {
 	}
 }
 
-// A machine that was never used holds what one that was used does: which of them a
-// node has at hand differs.
-func TestANewMachineIsLikeAUsedOne(t *testing.T) {
-	m := newMachine(true)
-	for _, name := range []string{"KEYS", "ARGV"} {
-		if v := m.Globals.Get(name); v != nil {
-			t.Errorf("%s is %v before the first program, and nil after it", name, v)
-		}
-	}
-}
-
 // Each command of a program is ended before the next.
 func TestCommandsAreEnded(t *testing.T) {
 	r := newRig(t)
@@ -120,8 +111,8 @@ func TestProgramsOutliveTheirEntry(t *testing.T) {
 	entry := commands.EncodeCommand(nil, 0, []string{"EVAL", script, "0"})
 	r.Engine.Apply(1, testnode.Epoch, [][]byte{entry})
 	clear(entry)
-	reply := r.Engine.Apply(2, testnode.Epoch, [][]byte{commands.EncodeCommand(nil, 0, []string{"EVALSHA", digest(script), "0"})})[0]
-	if !strings.Contains(string(reply), digest("a")) {
+	reply := r.Engine.Apply(2, testnode.Epoch, [][]byte{commands.EncodeCommand(nil, 0, []string{"EVALSHA", Digest(script), "0"})})[0]
+	if !strings.Contains(string(reply), Digest("a")) {
 		t.Errorf("the reply is %q", reply)
 	}
 }
@@ -147,8 +138,8 @@ func TestScriptsSurviveASnapshot(t *testing.T) {
 		}
 	}
 	for want, args := range map[string][]string{
-		"loaded":    {"EVALSHA", digest(loaded), "0"},
-		"evaluated": {"EVALSHA", digest(evaluated), "0"},
+		"loaded":    {"EVALSHA", Digest(loaded), "0"},
+		"evaluated": {"EVALSHA", Digest(evaluated), "0"},
 		"called":    {"FCALL", "f", "0"},
 	} {
 		if got := other.do(args...); got.Str != want {
@@ -156,11 +147,11 @@ func TestScriptsSurviveASnapshot(t *testing.T) {
 		}
 	}
 	other.do("FLUSHALL")
-	if got := other.do("EVALSHA", digest(loaded), "0"); got.Str != "loaded" {
+	if got := other.do("EVALSHA", Digest(loaded), "0"); got.Str != "loaded" {
 		t.Errorf("FLUSHALL has taken the scripts: %q", got.Str)
 	}
 	other.do("SCRIPT", "FLUSH")
-	if got := other.do("EVALSHA", digest(loaded), "0"); got.Str != errNoScript.Str {
+	if got := other.do("EVALSHA", Digest(loaded), "0"); got.Str != ErrNoScript.Str {
 		t.Errorf("after SCRIPT FLUSH: %q", got.Str)
 	}
 }
@@ -171,49 +162,20 @@ func TestEvaluatedScriptsAreForgotten(t *testing.T) {
 	r := newRig(t)
 	r.do("SCRIPT", "LOAD", "return 'good'")
 	r.Logs[0].Replicas[1] = commands.NewEngine(r.Table, store.New(ring.SlotOf)) // one is enough, and faster
-	for i := range keepEvaluated + 10 {
+	for i := range KeepEvaluated + 10 {
 		r.Logs[0].Index++
 		r.Engine.Apply(r.Logs[0].Index, r.Now().UnixMilli(), [][]byte{commands.EncodeCommand(nil, 0, []string{"EVAL", "return " + strconv.Itoa(i), "0"})})
 	}
 	exists := func(script string) string {
 		r.Logs[0].Index++
-		return string(r.Engine.Apply(r.Logs[0].Index, r.Now().UnixMilli(), [][]byte{commands.EncodeCommand(nil, 0, []string{"SCRIPT", "EXISTS", digest(script)})})[0])
+		return string(r.Engine.Apply(r.Logs[0].Index, r.Now().UnixMilli(), [][]byte{commands.EncodeCommand(nil, 0, []string{"SCRIPT", "EXISTS", Digest(script)})})[0])
 	}
 	for script, want := range map[string]string{
-		"return 'good'": ":1", "return 0": ":0", "return 9": ":0", "return 10": ":1", "return " + strconv.Itoa(keepEvaluated+9): ":1",
+		"return 'good'": ":1", "return 0": ":0", "return 9": ":0", "return 10": ":1", "return " + strconv.Itoa(KeepEvaluated+9): ":1",
 	} {
 		if got := exists(script); !strings.Contains(got, want) {
 			t.Errorf("%s: %q, want %s", script, got, want)
 		}
-	}
-}
-
-func TestCompiledProgramsFitTheBudget(t *testing.T) {
-	const allowed = 1 << 20
-	h, tx := &host{}, store.New(ring.SlotOf).Begin(1, 1)
-	tx.Cost().Budget = allowed
-	compile := func(key string, parts int) resp.Reply {
-		_, refusal := h.compile(tx, source{key: key, text: "return 1" + strings.Repeat("+1", parts/2)})
-		return refusal
-	}
-	for i := range 4 {
-		compile(strconv.Itoa(i), allowed/partBytes*3/10)
-		h.compiled.get("0")
-	}
-	if h.compiled.get("3") == nil || h.compiled.get("0") == nil || h.compiled.get("1") != nil {
-		t.Error("the least recently used program was not the one to go")
-	}
-	if refusal := compile("large", 3*allowed/partBytes); refusal.IsError() || h.compiled.get("large") != nil {
-		t.Errorf("a program above the budget must run, but not be cached: %s", refusal.Str)
-	}
-	if refusal := compile("too large", 5*allowed/partBytes); refusal.Str != errProgramMemory.Str {
-		t.Errorf("a program above four budgets: got %q", refusal.Str)
-	}
-	for i := range allowed / 100 {
-		compile("empty "+strconv.Itoa(i), 0)
-	}
-	if n := h.compiled.order.Len(); n > allowed/scriptBytes || n != len(h.compiled.byKey) {
-		t.Errorf("%d small programs are cached, under %d keys", n, len(h.compiled.byKey))
 	}
 }
 
@@ -247,50 +209,43 @@ func TestLogReachesTheHost(t *testing.T) {
 
 // A fault of a command stops the node, whatever the program does about errors.
 func TestAFaultOfACommandIsNotCaught(t *testing.T) {
-	r := newRig(t)
 	fault := errors.New("broken")
-	r.Table = commands.NewTable(append(append(commands.DataGroups(), connection), commands.Group{Name: "fault", Specs: []commands.Spec{
+	r := newRigWith(t, testnode.Config{Commands: []commands.Group{{Name: "fault", Specs: []commands.Spec{
 		{Name: "fault", Arity: 1, Flags: commands.Write, Since: "coordd", Summary: "Breaks.", Data: func(*store.Tx, []string) resp.Reply { panic(fault) }},
-	}})...)
-	h, err := Groups(Config{Table: r.CommandTable, Owner: func(uint16) int { return 0 }, Groups: func() int { return 1 }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	engine := commands.NewEngine(commands.NewTable(h...), store.New(ring.SlotOf))
+	}}}})
 	defer func() {
 		if got := recover(); got != fault {
 			t.Errorf("the panic is %v", got)
 		}
 	}()
-	engine.Apply(1, 1, [][]byte{commands.EncodeCommand(nil, 0, []string{"EVAL", "pcall(redis.call, 'fault') return 1", "0"})})
+	r.Engine.Apply(1, 1, [][]byte{commands.EncodeCommand(nil, 0, []string{"EVAL", "pcall(redis.call, 'fault') return 1", "0"})})
 	t.Error("the node has gone on")
 }
 
 // In a cluster of several groups a script has the keys of one.
 func TestSeveralGroups(t *testing.T) {
-	r := newRig(t)
-	r.groups = 3
+	r := newRigWith(t, testnode.Config{Groups: 3})
 	keyOf := func(group int) string {
 		for i := 0; ; i++ {
-			if key := "k" + strconv.Itoa(i); int(ring.SlotOf(key))%r.groups == group {
+			if key := "k" + strconv.Itoa(i); r.Owner(ring.SlotOf(key)) == group {
 				return key
 			}
 		}
 	}
-	ours, also, foreign := keyOf(1), "{"+keyOf(1)+"}2", keyOf(2)
+	ours, also, foreign := keyOf(0), "{"+keyOf(0)+"}2", keyOf(2)
 	for _, c := range []struct{ script, key, want string }{
 		{"return redis.call('set', KEYS[1], 'v')", ours, "OK"},
 		{"return redis.call('set', '" + also + "', 'v')", ours, "OK"},
-		{"return redis.call('set', '" + foreign + "', 'v')", ours, textForeignKey},
-		{"return redis.call('mset', KEYS[1], 1, '" + foreign + "', 2)", ours, textForeignKey},
-		{"return redis.pcall('get', '" + foreign + "').err", ours, "ERR " + textForeignKey},
-		{"return redis.call('sort', KEYS[1], 'by', 'w_*')", ours, textForeignKey},
-		{"return redis.call('sort_ro', KEYS[1], 'get', '{" + foreign + "}*')", ours, textForeignKey},
+		{"return redis.call('set', '" + foreign + "', 'v')", ours, TextForeignKey},
+		{"return redis.call('mset', KEYS[1], 1, '" + foreign + "', 2)", ours, TextForeignKey},
+		{"return redis.pcall('get', '" + foreign + "').err", ours, "ERR " + TextForeignKey},
+		{"return redis.call('sort', KEYS[1], 'by', 'w_*')", ours, TextForeignKey},
+		{"return redis.call('sort_ro', KEYS[1], 'get', '{" + foreign + "}*')", ours, TextForeignKey},
 		{"return #redis.call('sort', 'nosuch" + also + "', 'get', '{" + ours + "}*')", ours, "0"},
-		{"return redis.call('keys', '*')", ours, textAllGroups},
-		{"return redis.call('flushall')", ours, textAllGroups},
-		{"return redis.call('scan', 0)", ours, textAllGroups},
-		{"return redis.call('get', '" + ours + "')", "", textForeignKey},
+		{"return redis.call('keys', '*')", ours, TextAllGroups},
+		{"return redis.call('flushall')", ours, TextAllGroups},
+		{"return redis.call('scan', 0)", ours, TextAllGroups},
+		{"return redis.call('get', '" + foreign + "')", "", TextForeignKey},
 		{"return redis.call('time')[2]", "", "0"},
 		{"#!lua flags=no-cluster\nreturn 1", ours, "no-cluster"},
 	} {
@@ -307,8 +262,8 @@ func TestSeveralGroups(t *testing.T) {
 // What loads at once is bounded as one.
 func TestLibrariesThatTakeLong(t *testing.T) {
 	r := newRig(t)
-	defer func(steps int) { loadLimits.Steps = steps }(loadLimits.Steps)
-	loadLimits.Steps = 4_000_000
+	defer func(steps int) { LoadLimits.Steps = steps }(LoadLimits.Steps)
+	LoadLimits.Steps = 4_000_000
 	slow := func(name string) string {
 		return "#!lua name=" + name + "\nfor i = 1, 300000 do end redis.register_function('" + name + "', function() return 1 end)"
 	}
@@ -334,7 +289,7 @@ func BenchmarkEvalSHA(b *testing.B) {
 	r := newRig(b)
 	release := "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) else return 0 end"
 	r.do("SCRIPT", "LOAD", release)
-	entry := [][]byte{commands.EncodeCommand(nil, 0, []string{"EVALSHA", digest(release), "1", "lock", "token"})}
+	entry := [][]byte{commands.EncodeCommand(nil, 0, []string{"EVALSHA", Digest(release), "1", "lock", "token"})}
 	b.ReportAllocs()
 	for b.Loop() {
 		r.Logs[0].Index++

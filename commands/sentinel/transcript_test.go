@@ -66,7 +66,7 @@ func TestEveryRowHasATranscript(t *testing.T) {
 	r := newRig(t, alone())
 	called := r.Transcribed(t, strings.NewReplacer("|", "-").Replace)
 	for _, s := range r.Table.Subs("sentinel") {
-		if !called[s] {
+		if !called[s.Name] {
 			t.Errorf("no transcript named after %s calls it", s.Name)
 		}
 	}

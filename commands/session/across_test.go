@@ -50,11 +50,10 @@ func (c *testCoordinator) Confirm() error      { return c.confirm() }
 func newCrossingRig(t *testing.T, groups int, more ...commands.Group) *crossingRig {
 	r := &crossingRig{movingRig: &movingRig{}}
 	r.coordinator.confirm = func() error { return nil }
-	table := func() *commands.Table { return r.node.Table }
-	r.rig = newRigOf(t, 1, "", append(more, shardtest.Commands(table), crossgroup.Commands(table))...)
+	r.rig = newRigOf(t, 1, "", more...)
 	r.cluster = shardtest.New(r.node.Table, groups, nil)
 	r.coordinator.Coordinator = crossgroup.New(crossgroup.Config{
-		Cluster: r, Table: table, HasLeader: func(int) bool { return true }, Budget: r.host.Budget, MaxStep: 1 << 30,
+		Cluster: r, Table: r.host.CommandTable, HasLeader: func(int) bool { return true }, Budget: r.host.Budget, MaxStep: 1 << 30,
 		RequestTimeout: r.node.RequestTimeout, Unavailable: errUnavailable, FeatureVersion: r.host.FeatureVersion,
 	})
 	r.Node = r.cluster.Node(func(_ int, e *commands.Effects) { r.coordinator.Effects(e) }, 0, 2)

@@ -40,7 +40,7 @@ type movingRig struct {
 
 func newMovingRig(t *testing.T, groups int) *movingRig {
 	m := &movingRig{}
-	m.rig = newRigOf(t, 1, "", shardtest.Commands(func() *commands.Table { return m.node.Table }))
+	m.rig = newRigOf(t, 1, "")
 	m.cluster = shardtest.New(m.node.Table, groups, nil)
 	m.Node, m.known, m.handler.routes.Cluster = m.cluster.Node(nil, 0, 2), m.cluster.Map(), m
 	return m

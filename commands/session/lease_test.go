@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
 	"coordd/commands/lease"
 	"coordd/commands/shard/shardtest"
 )
@@ -14,8 +13,7 @@ func TestLeaseDoDuringTheFirstSplit(t *testing.T) {
 	for _, moved := range []string{"key", "lease"} {
 		for ended, want := range map[bool]string{false: "+OK|", true: "-NOLEASE"} {
 			m := &movingRig{}
-			table := func() *commands.Table { return m.node.Table }
-			m.rig = newRigOf(t, 1, "", shardtest.Commands(table), lease.Commands(lease.Config{Table: table}))
+			m.rig = newRigOf(t, 1, "")
 			m.cluster = shardtest.New(m.node.Table, 1, nil)
 			m.Node, m.known, m.handler.routes.Cluster = m.cluster.Node(nil, 0), m.cluster.Map(), m
 			m.node.Leases = lease.Router{Cluster: m.Node}

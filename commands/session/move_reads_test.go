@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
 	"coordd/commands/lease"
 	"coordd/commands/shard/shardtest"
 	"coordd/internal/slots"
@@ -19,8 +18,7 @@ func atEachStep(t *testing.T, fill func(m *movingRig), read func(t *testing.T, m
 		groups, steps, eager := 1+n/6, 1+n/2%3, n%2 == 1
 		t.Run(fmt.Sprint(groups, " groups, step ", steps, ", eager ", eager), func(t *testing.T) {
 			m := &movingRig{}
-			table := func() *commands.Table { return m.node.Table }
-			m.rig = newRigOf(t, 1, "", shardtest.Commands(table), lease.Commands(lease.Config{Table: table}))
+			m.rig = newRigOf(t, 1, "")
 			m.cluster = shardtest.New(m.node.Table, groups, nil)
 			m.Node, m.known, m.handler.routes.Cluster = m.cluster.Node(nil), m.cluster.Map(), m
 			m.node.Leases = lease.Router{Cluster: m}

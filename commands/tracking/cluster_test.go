@@ -9,6 +9,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard/shardtest"
+	"coordd/internal/machine"
 	"coordd/resp"
 )
 
@@ -25,8 +26,7 @@ type remoteRig struct {
 
 func withRemoteRig(t *testing.T, test func(r *remoteRig)) {
 	synctest.Test(t, func(t *testing.T) {
-		var table *commands.Table
-		table = commands.NewTable(append(commands.DataGroups(), shardtest.Commands(func() *commands.Table { return table }))...)
+		table := machine.Standalone(1).Table()
 		r := &remoteRig{t: t, Cluster: shardtest.New(table, 1, nil), pushes: make(chan string, 100)}
 		r.link = r.LaggingNode(func(group int, e *commands.Effects) {
 			r.touches.Add(int64(len(e.Touched)))

@@ -1,5 +1,5 @@
-// Package testnode is the node on which the packages under commands are tested. It has real engines
-// and a simulated clock, but no network or Raft: each proposal is applied at once.
+// Package testnode is the node on which the packages under commands are tested. It runs the whole
+// state machine on a simulated clock, but has no network or Raft: each proposal is applied at once.
 //
 // A test passes the node's methods to the feature under test, and the feature's commands to Start.
 // Tests in which slots move use package shardtest for their groups.
@@ -14,10 +14,11 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/script"
 	"coordd/commands/transcript"
+	"coordd/internal/machine"
 	"coordd/resp"
 	"coordd/ring"
-	"coordd/store"
 )
 
 // Epoch is the time at which the clock starts, in ms since 1970.
@@ -25,8 +26,12 @@ const Epoch = 1_720_000_000_000
 
 // Config describes a Node. All fields are optional.
 type Config struct {
-	Commands         []commands.Group // besides the data commands
-	Groups, Replicas int              // 1 by default
+	// Commands has the local commands under test, and a test's own. A row that the machine has too, such
+	// as a stub for EVAL, replaces it.
+	Commands         []commands.Group
+	Groups, Replicas int // 1 by default
+	// Scripts is that of machine.Config.
+	Scripts script.Config
 	// Effects receives the effects of every replica.
 	Effects func(group, replica int, e *commands.Effects)
 	// Users replaces the single user of State.
@@ -49,9 +54,10 @@ type Node struct {
 	Logs   []*Log           // one for each group
 	Engine *commands.Engine // the first replica of the first group
 
-	cfg   Config
-	ring  ring.Ring
-	clock atomic.Int64 // ns after Epoch
+	cfg     Config
+	machine *machine.Machine
+	ring    ring.Ring
+	clock   atomic.Int64 // ns after Epoch
 
 	mu     sync.Mutex // guards all below
 	conns  map[connName]*Conn
@@ -59,11 +65,19 @@ type Node struct {
 	killed []uint64
 }
 
-// Start builds the command table and calls Reset. It may be called again.
+// Start builds the state machine and calls Reset. It may be called again.
 func (n *Node) Start(cfg Config) {
 	cfg.Groups, cfg.Replicas, cfg.Users = max(cfg.Groups, 1), max(cfg.Replicas, 1), cmp.Or[Users](cfg.Users, &n.State)
 	n.cfg, n.ring = cfg, ring.New(cfg.Groups)
-	n.Table = commands.NewTable(append(commands.DataGroups(), cfg.Commands...)...)
+	n.machine = machine.New(func() ring.Ring { return n.ring }, machine.Config{Commands: cfg.Commands, Scripts: cfg.Scripts})
+	n.Table = n.machine.Table()
+	for _, g := range cfg.Commands {
+		for _, spec := range g.Specs {
+			if spec.Data != nil {
+				*n.Table.Lookup(spec.Name) = spec
+			}
+		}
+	}
 	_ = n.Reset() // never fails
 }
 
@@ -73,7 +87,7 @@ func (n *Node) Reset() error {
 	for group := range n.cfg.Groups {
 		log := &Log{node: n}
 		for replica := range n.cfg.Replicas {
-			e := commands.NewEngine(n.Table, store.New(ring.SlotOf))
+			e := n.machine.NewEngine(n.machine.NewStore(group))
 			if n.cfg.Effects != nil {
 				e.Observe(func(effects *commands.Effects) { n.cfg.Effects(group, replica, effects) })
 			}
@@ -91,6 +105,11 @@ func (n *Node) Reset() error {
 
 // CommandTable returns Table, for features that are made before it.
 func (n *Node) CommandTable() *commands.Table { return n.Table }
+
+// OwnTable returns a table of only the data commands and Config.Commands, for tests of their rows.
+func (n *Node) OwnTable() *commands.Table {
+	return commands.NewTable(append(commands.DataGroups(), n.cfg.Commands...)...)
+}
 
 // Owner returns the group of a slot.
 func (n *Node) Owner(slot uint16) int { return n.ring.Owner(slot) - 1 }
@@ -159,11 +178,11 @@ func (n *Node) Ask(t testing.TB, args ...string) resp.Reply {
 	return reply
 }
 
-// Transcribed returns the commands that the transcripts in testdata call. A call counts only in the
+// Transcribed returns the names of the commands that the transcripts in testdata call. A call counts only in the
 // file that is named after the command: fileOf(Spec.Name), without the extension.
-func (n *Node) Transcribed(t *testing.T, fileOf func(command string) string) map[*commands.Spec]bool {
+func (n *Node) Transcribed(t *testing.T, fileOf func(command string) string) map[string]bool {
 	t.Helper()
-	called := map[*commands.Spec]bool{}
+	called := map[string]bool{}
 	for _, path := range transcript.Files(t, "testdata") {
 		file, err := transcript.Parse(path)
 		if err != nil {
@@ -174,7 +193,7 @@ func (n *Node) Transcribed(t *testing.T, fileOf func(command string) string) map
 				continue
 			}
 			if spec, _ := n.Table.Resolve(step.Args); spec != nil && fileOf(spec.Name)+".txt" == filepath.Base(path) {
-				called[spec] = true
+				called[spec.Name] = true
 			}
 		}
 	}

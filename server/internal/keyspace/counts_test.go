@@ -5,15 +5,14 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"coordd/commands"
 	"coordd/commands/shard/shardtest"
+	"coordd/internal/machine"
 	"coordd/ring"
 )
 
 // The steps of a move are spread over the first reads of the groups in every possible way.
 func TestCountsCoverEachSlotOnce(t *testing.T) {
-	var table *commands.Table
-	table = commands.NewTable(append(commands.DataGroups(), shardtest.Commands(func() *commands.Table { return table }))...)
+	table := machine.Standalone(1).Table()
 	for n := range 2 * 4 * 4 * 4 {
 		source, before := n/64, [3]int{n / 16 % 4, n / 4 % 4, n % 4} // the read that each step precedes
 		if before[0] > before[1] || before[1] > before[2] {

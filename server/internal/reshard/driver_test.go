@@ -18,6 +18,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/move"
 	"coordd/commands/shard/shardtest"
+	"coordd/internal/machine"
 	"coordd/internal/slots"
 	"coordd/ring"
 	"coordd/server/internal/shards"
@@ -37,8 +38,7 @@ type testCluster struct {
 }
 
 func newTestCluster(t *testing.T) *testCluster {
-	var table *commands.Table
-	table = commands.NewTable(append(commands.DataGroups(), move.Commands(func() *commands.Table { return table }))...)
+	table := machine.Standalone(1).Table()
 	c := &testCluster{t: t, groups: shardtest.New(table, testGroups, nil), registry: map[string]string{}}
 	c.node = c.groups.Node(nil, 0, 1, 2)
 	c.increment()

@@ -13,6 +13,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/shard/shardtest"
+	"coordd/internal/machine"
 	"coordd/ring"
 	"coordd/store"
 )
@@ -150,8 +151,7 @@ func TestScheduleNeedsFeatureVersion3(t *testing.T) {
 
 func TestItemThatComesDueDuringAMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var table *commands.Table
-		table = commands.NewTable(append(commands.DataGroups(), shardtest.Commands(func() *commands.Table { return table }))...)
+		table := machine.Standalone(1).Table()
 		c := shardtest.New(table, 2, func(int, *commands.Engine) {})
 		from := c.Map().Owner(ring.SlotOf("q"))
 		c.Do(from, "SCHEDULE", "q", "relative", "DELAY", "100")
