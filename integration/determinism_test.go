@@ -24,6 +24,11 @@ var notInApply = []string{
 	"internal/wait", // wakes the views that wait for an entry
 }
 
+// replyFiles are the part of package resp that apply does run.
+var replyFiles = []string{
+	"resp/append.go", "resp/builder.go", "resp/double.go", "resp/parse.go", "resp/reply.go", "resp/stream.go", "resp/token.go", "resp/transcode.go",
+}
+
 // applyPackages returns the directories of all code that may run in apply: what package machine imports,
 // directly or not.
 func applyPackages(files []sourceFile) map[string]bool {
@@ -75,8 +80,12 @@ func nondeterminism(f sourceFile) (faults []string) {
 		case *ast.GoStmt:
 			fault(n, "starts a goroutine in code that runs in apply")
 		case *ast.SelectorExpr:
-			if pkg, ok := n.X.(*ast.Ident); ok && pkg.Name == "time" && slices.Contains(clockFunctions, n.Sel.Name) {
+			switch pkg, _ := n.X.(*ast.Ident); {
+			case pkg == nil:
+			case pkg.Name == "time" && slices.Contains(clockFunctions, n.Sel.Name):
 				fault(n, "uses time."+n.Sel.Name+", but apply knows only log time")
+			case pkg.Name == "net" && !strings.HasSuffix(n.Sel.Name, "HostPort"):
+				fault(n, "uses net."+n.Sel.Name+", but apply may use only its store")
 			}
 		}
 	}
@@ -90,7 +99,7 @@ func TestForbiddenInApply(t *testing.T) {
 		if f.isTest() {
 			continue
 		}
-		if !inApply[f.dir()] {
+		if !inApply[f.dir()] && !slices.Contains(replyFiles, f.path) {
 			if within(f.dir(), "internal/state") {
 				t.Errorf("package machine does not use %s", f.path)
 			}
@@ -110,8 +119,10 @@ func TestForbiddenInApplyFindsEachKind(t *testing.T) {
 		`import clock "time"; func f() { clock.Now() }`:                                         1,
 		`import "time"; func f(ms int64) bool { return time.UnixMilli(ms).After(time.Time{}) }`: 0,
 		`import _ "math/rand/v2"`:                                                               1,
-		`import _ "os"`:                                                                         1,
-		`func f() { go f() }`:                                                                   1,
+		`import "net"; func f() { net.LookupHost("") }`:                                         1,
+		`import "net"; func f() { net.SplitHostPort("") }`:                                      0,
+		`import _ "os"`:       1,
+		`func f() { go f() }`: 1,
 	} {
 		if got := nondeterminism(parseSource(t, "store/a.go", []byte("package store; "+code))); len(got) != want {
 			t.Errorf("%s: got %q, want %d faults", code, got, want)
