@@ -13,9 +13,4 @@ func Knows(group *commands.Engine, node string) bool { return subscribers.Knows(
 func ForgetAll(tx *store.Tx) (cmds [][]string) { return subscribers.ForgetAll(tx) }
 
 // EffectDecoders returns the decoders of the effects that a Hub needs, by name.
-func EffectDecoders() map[string]func([]byte) (any, error) {
-	decoders := subscribers.EffectDecoders()
-	decoders[commands.SubkeyEvent{}.EffectName()] = commands.DecodeSubkeyEvent
-	decoders[commands.Ordered{}.EffectName()] = commands.DecodeOrdered
-	return decoders
-}
+func EffectDecoders() map[string]func([]byte) (any, error) { return subscribers.EffectDecoders() }

@@ -3,7 +3,7 @@
 // apply a log alike.
 //
 // The replicated half of each feature is under internal/state, and package logcmd lists the log commands.
-// Nothing that this package imports may read a clock or a random source (TestForbidden).
+// Nothing that this package imports may read a clock or a random source (TestForbiddenInApply).
 package machine
 
 import (
@@ -107,9 +107,10 @@ func (m *Machine) NewEngine(s *store.Store) *commands.Engine {
 
 // EffectDecoders returns the decoders of all effects that travel to nodes without a replica, by name.
 func EffectDecoders() map[string]func([]byte) (any, error) {
-	all := script.EffectDecoders()
+	all := map[string]func([]byte) (any, error){}
 	for _, feature := range []map[string]func([]byte) (any, error){
-		feeds.EffectDecoders(), leases.EffectDecoders(), subscribers.EffectDecoders(), txn.EffectDecoders(), users.EffectDecoders(), waiters.EffectDecoders(),
+		feeds.EffectDecoders(), leases.EffectDecoders(), script.EffectDecoders(), subscribers.EffectDecoders(),
+		txn.EffectDecoders(), users.EffectDecoders(), waiters.EffectDecoders(),
 	} {
 		maps.Copy(all, feature)
 	}

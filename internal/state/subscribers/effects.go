@@ -14,12 +14,15 @@ import (
 
 var errBadEffect = errors.New("pubsub: malformed effect")
 
-// EffectDecoders returns the decoders of this package's effects, by name.
+// EffectDecoders returns the decoders of the effects that subscribers need, by name.
 func EffectDecoders() map[string]func([]byte) (any, error) {
 	return map[string]func([]byte) (any, error){
 		Registered{}.EffectName(): decoder(decodeRegistered),
 		Subscribed{}.EffectName(): decoder(decodeSubscribed),
 		Forgotten{}.EffectName():  decoder(decodeForgotten),
+
+		commands.Ordered{}.EffectName():     commands.DecodeOrdered,
+		commands.SubkeyEvent{}.EffectName(): commands.DecodeSubkeyEvent,
 	}
 }
 
