@@ -93,7 +93,7 @@ func powerLossOfAll(t *testing.T, o faultfs.Options) {
 }
 
 // What a killed node had written and not synced is there at its next start, which
-// goes by it, and tells others of it. So a look at the folder puts it on the disk.
+// relies on it and tells others of it. So the start must sync it.
 func TestWhatAKilledNodeHasLeftSurvivesPowerLoss(t *testing.T) {
 	for _, left := range []struct {
 		what, file string
@@ -104,7 +104,7 @@ func TestWhatAKilledNodeHasLeftSurvivesPowerLoss(t *testing.T) {
 		{"a snapshot", "meta.sum*", 0},
 	} {
 		t.Run(left.what, func(t *testing.T) {
-			c := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: often})
+			c := cluster.New(t, cluster.Options{Binary: binary(t), Args: often})
 			disk, n := onDisks(t, c, faultfs.Options{StrictNames: true})[0], c.Nodes[0]
 			c.StartAll(t)
 			hang := disk.SyncHang(left.file, left.synced)
@@ -119,8 +119,16 @@ func TestWhatAKilledNodeHasLeftSurvivesPowerLoss(t *testing.T) {
 				}
 				return nil
 			})
-			n.Kill(t)
+			c.KillAll(t)
 			hang.Heal()
+			n.Start(t) // without a quorum it writes nothing new
+			cluster.Poll(t, cluster.ReadyWithin, "the end of loading", func() error {
+				if reply, err := cluster.Do(n.Addr, "PING"); err != nil || reply.IsError() {
+					return fmt.Errorf("PING: %v, %v", reply, err)
+				}
+				return nil
+			})
+			n.Kill(t)
 			before := reach.FindAllString(requireWhole(t, n.Dir), -1)
 			losePower(t, disk, nil)
 			after := reach.FindAllString(requireWhole(t, n.Dir), -1)
