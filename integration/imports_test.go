@@ -73,6 +73,9 @@ func ownImport(from, to string, test bool) string {
 	if test && a == "commands/move" && (b == "commands/script" || b == "commands/lease" || b == "commands/changes") { // their state moves too
 		return ""
 	}
+	if test && a == "commands" && b == "commands/script" { // the test node passes its Config on
+		return ""
+	}
 	if test && a == "commands" && b == "commands/lease" { // reads depend on the deadlines of leases too
 		return ""
 	}

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,7 +13,7 @@ import (
 // Released clients tell the cluster's errors from a script's by these texts.
 func TestEveryErrorOfTheServerIsKnown(t *testing.T) {
 	literal, found := regexp.MustCompile(`"((?:CLUSTERDOWN|TRYAGAIN|UNKNOWN|LOADING|BUSY|STALE) [^"]+)"`), 0
-	err := filepath.WalkDir("../../../commands", func(path string, _ fs.DirEntry, err error) error {
+	check := func(path string, _ fs.DirEntry, err error) error {
 		if !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
@@ -24,7 +25,8 @@ func TestEveryErrorOfTheServerIsKnown(t *testing.T) {
 			}
 		}
 		return err
-	})
+	}
+	err := errors.Join(filepath.WalkDir("../../../commands", check), filepath.WalkDir("../../../internal/state", check))
 	if err != nil || found == 0 {
 		t.Fatalf("found %d texts: %v", found, err)
 	}
