@@ -57,7 +57,8 @@ func (t *touches) stop(w *watcher) {
 		wasFirst := waiting.Front() == w.places[i]
 		switch waiting.Remove(w.places[i]); {
 		case waiting.Len() == 0:
-			if delete(t.byKey[at], q.Class); len(t.byKey[at]) == 0 {
+			delete(t.byKey[at], q.Class)
+			if len(t.byKey[at]) == 0 {
 				delete(t.byKey, at)
 			}
 		case wasFirst:

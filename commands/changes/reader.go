@@ -343,7 +343,8 @@ func (r *reader) readNews(ctx context.Context, groups commands.GroupSet) bool {
 		if p.Refresh || p.Status != feeds.CaughtUp && p.Status != feeds.More {
 			return false
 		}
-		if r.accept(part, p); p.Status == feeds.More || r.full() {
+		r.accept(part, p)
+		if p.Status == feeds.More || r.full() {
 			return r.found.Count > 0
 		}
 		groups &^= 1 << index

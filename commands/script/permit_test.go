@@ -39,7 +39,7 @@ func TestProgramsAreJudged(t *testing.T) {
 	var r *rig
 	var refused []string
 	as := commands.Group{Name: "server", Specs: []commands.Spec{{
-		Name: "as-guest", Arity: -2, Flags: commands.Write, Since: "coordd", Summary: "Carries out a command for a guest.",
+		Name: "as-guest", Arity: -2, Flags: commands.Write, Since: "coordd", Summary: "Runs a command as a guest.",
 		Data: func(tx *store.Tx, args []string) resp.Reply { return r.Table.RunAs(tx, guest{&refused}, args[1:]) },
 	}}}
 	r = newRigWith(t, testnode.Config{Commands: []commands.Group{as}})

@@ -1,8 +1,6 @@
 package node
 
-import (
-	"coordd/server/internal/offline"
-)
+import "coordd/server/internal/offline"
 
 // Package standalone exports these types under aliases, so they must stay in this package.
 type (
