@@ -12,26 +12,24 @@ import (
 // without a node has a placeholder for each: localCommands, which "make docs" copies from a node's table.
 
 // withLocalCommands returns the replicated groups, then a node's other rows, then the placeholders for the rest.
+// Two rows of a node with one name both stay, so that the table refuses them.
 func withLocalCommands(replicated, ofNode []commands.Group) []commands.Group {
+	return appendUnknown(appendUnknown(replicated, ofNode), localCommands)
+}
+
+// appendUnknown appends the rows of more whose names are not in groups.
+func appendUnknown(groups, more []commands.Group) []commands.Group {
 	known := map[string]bool{}
-	for _, g := range replicated {
+	for _, g := range groups {
 		for _, spec := range g.Specs {
 			known[spec.Name] = true
 		}
 	}
-	all := replicated
-	for _, g := range slices.Concat(ofNode, localCommands) {
-		added := commands.Group{Name: g.Name}
-		for _, spec := range g.Specs {
-			if known[spec.Name] {
-				continue
-			}
-			known[spec.Name] = true
-			added.Specs = append(added.Specs, spec)
-		}
-		all = append(all, added)
+	for _, g := range more {
+		unknown := slices.DeleteFunc(slices.Clone(g.Specs), func(spec commands.Spec) bool { return known[spec.Name] })
+		groups = append(groups, commands.Group{Name: g.Name, Specs: unknown})
 	}
-	return all
+	return groups
 }
 
 // placeholders returns a group of localCommands. The table requires a Since and a Summary, which apply never reads.
