@@ -190,7 +190,7 @@ test-release:
 
 release-deploy: TESTS = -p 1 -timeout 30m -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd)$$' ./integration/deploy
 release-upgrade: TESTS = ./integration/upgrade ./integration/expiry
-release-processes: TESTS = -run '^Test(PowerLossWhileAFolderIsMade|ClusterSecretIsReplaced|NodePackage)$$' ./integration
+release-processes: TESTS = -run '^Test(PowerLossWhileAFolderIsMade|ClusterSecretIsReplaced|NodePackage|ForbiddenFusion)$$' ./integration
 release-liveness: TESTS = -run '^TestLiveness$$' ./raftfsm
 release-liveness: export COORDD_LIVENESS_SEEDS = 200
 release-planted: TESTS = -run '^TestPlantedBugsAreCaught$$' ./integration/simulation

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"coordd/internal/testrig/cluster"
 )
 
 // fusions lists where the compiler makes one step of a product and a sum, as it
@@ -32,7 +34,10 @@ func fusions(t *testing.T, dir string, args ...string) (places []string) {
 // What runs in apply rounds every product.
 func TestForbiddenFusion(t *testing.T) {
 	slow(t)
-	args := []string{"-pgo=cmd/coordd/default.pgo"} // further inlining can bring a product and a sum together
+	var args []string
+	if cluster.IsReleaseRun() { // the profile is refreshed then, and more inlining can bring a product and a sum together
+		args = append(args, "-pgo=cmd/coordd/default.pgo")
+	}
 	for dir := range applyPackages(sourceTree(t)) {
 		args = append(args, "./"+dir)
 	}

@@ -33,13 +33,15 @@ func TestReplay(t *testing.T) {
 	logs := slices.Concat(dataLogs(t, source.Root), featureLogs(t, source.Root))
 	current := buildReplay(t, source, currentMachine)
 	latest := buildReplay(t, releases[len(releases)-1].Source(t), machineOfV6)
-	for _, release := range releases {
+	for i, release := range releases {
 		t.Run(release.Version, func(t *testing.T) {
 			t.Parallel()
 			feature := fmt.Sprint("-feature=", release.FeatureVersion)
 			want := replay(t, logs, latest, feature)
 			compareReplays(t, logs, replay(t, logs, current, feature), want)
-			compareReplays(t, logs, replay(t, logs, current, feature, "-restore=5"), want)
+			if isBetween := i > 0 && i < len(releases)-1; !isBetween || cluster.IsReleaseRun() {
+				compareReplays(t, logs, replay(t, logs, current, feature, "-restore=5"), want)
+			}
 		})
 	}
 	t.Run("LatestVersion", func(t *testing.T) {

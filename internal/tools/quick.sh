@@ -35,6 +35,7 @@ commands/internal/handler) except=(RepeatsAreBounded) ;;
 commands/move) except=(MovesMatchOneEngine LeasesAndHistorySurviveEveryStep OnlyChangesAreSent) ;;
 commands/script) except=(ScriptOverLimitChangesNothing) ;;
 commands/session) except=(CrossingPipelinesAgree PipelinesAcrossMovesAgree RandomKeyOverGroups) ;;
+internal/state/waiters) except=(LocksAgainstModel DeadlocksAgainstModel) ;;
 raftfsm/peer) except=(SecretWithByteOrderMark SecretsRotate) ;;
 ring/placement) except=(HundredNodes ConvergesAfterRandomEvents) ;;
 server/internal/node) except=(CostSweep StateSweep GroupsSweep ReloadedStateTakes PipelineAcrossGroupsHasLimits) ;;
