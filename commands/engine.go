@@ -54,7 +54,7 @@ type Engine struct {
 func NewEngine(t *Table, s *store.Store) *Engine {
 	s.OnReturn(queue.OnExpiry)
 	s.OnScheduled(queue.PushScheduled)
-	s.OnLoss(queue.ClearTries)
+	s.OnLoss(queue.OnListLost)
 	queue.MoveWithLists(s)
 	e := &Engine{table: t, store: s, journal: rollback.New(s), views: newViewLimits(), onCommand: func(uint64, int) {}}
 	e.applier.Engine, e.journal.EndCommand = e, e.applier.endCommand

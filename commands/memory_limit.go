@@ -3,7 +3,6 @@ package commands
 import (
 	"strconv"
 
-	"coordd/commands/internal/coordination/queue"
 	"coordd/commands/internal/core"
 	"coordd/commands/trait"
 	"coordd/internal/logcmd"
@@ -52,7 +51,7 @@ func PauseRepeats(paused bool) []string {
 }
 
 // RepeatsPaused reports the state that PauseRepeats has set.
-func RepeatsPaused(tx *store.Tx) bool { return queue.RepeatsPaused(tx) }
+func RepeatsPaused(tx *store.Tx) bool { return core.IsGroupFull(tx) }
 
 // FullName is the internal command "coordd.full command arg...", which runs a
 // command that arrived while the node was over maxmemory (Tx.Full).

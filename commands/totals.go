@@ -20,20 +20,16 @@ type Totals struct {
 // QueueTotals are sums of what QUEUEINFO reports.
 type QueueTotals = queue.Totals
 
+// QueueSummary describes one queue.
+type QueueSummary = queue.Summary
+
 // totalsPage is the number of keys that Totals visits while apply waits.
 const totalsPage = 256
 
 // Totals scans the local state. It releases the engine lock after each page, so like SCAN it
 // sees no single moment. It calls proceed between pages and gives up if that returns false.
 func (e *Engine) Totals(proceed func() bool) (t Totals, complete bool) {
-	walk := func(db int, page func(tx *store.Tx, cursor uint64, count int) uint64) bool {
-		for cursor := uint64(0); ; {
-			e.Inspect(0, func(tx *store.Tx) { cursor = page(tx.On(db), cursor, totalsPage) })
-			if cursor == 0 || !proceed() {
-				return cursor == 0
-			}
-		}
-	}
+	walk := func(db int, page pageFunc) bool { return e.walk(db, page, proceed) }
 	addKeys := func(tx *store.Tx, cursor uint64, count int) uint64 { return tx.AddTotals(&t.Totals, cursor, count) }
 	for db := range store.Databases {
 		keys, expiring := e.Keys(db)
@@ -46,4 +42,29 @@ func (e *Engine) Totals(proceed func() bool) (t Totals, complete bool) {
 		return lock.AddWaiters(tx, &t.LockWaiters, cursor, count)
 	})
 	return t, complete
+}
+
+// Queues visits the queues whose names match a glob pattern. It scans like Totals.
+func (e *Engine) Queues(pattern string, proceed func() bool, visit func(QueueSummary)) (complete bool) {
+	page := func(tx *store.Tx, cursor uint64, count int) uint64 {
+		return queue.Summarize(tx, pattern, cursor, count, visit)
+	}
+	for db := range store.Databases {
+		if !e.walk(db, page, proceed) {
+			return false
+		}
+	}
+	return true
+}
+
+type pageFunc func(tx *store.Tx, cursor uint64, count int) (next uint64)
+
+// walk calls page until it returns the cursor 0, or proceed returns false.
+func (e *Engine) walk(db int, page pageFunc, proceed func() bool) (complete bool) {
+	for cursor := uint64(0); ; {
+		e.Inspect(0, func(tx *store.Tx) { cursor = page(tx.On(db), cursor, totalsPage) })
+		if cursor == 0 || !proceed() {
+			return cursor == 0
+		}
+	}
 }

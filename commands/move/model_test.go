@@ -31,11 +31,13 @@ var writes = strings.Split(`+SET k# #|+SET k# # PX %|+DEL k#|+HSET h# f? #|+PEXP
 XREADGROUP GROUP g? c? COUNT # STREAMS {m}x >|XAUTOCLAIM {m}x g? c? 0 0 COUNT 9|XGROUP DELCONSUMER {m}x g? c?
 LOCK {m}lock? o? %|LOCK {m}lock? o? % SHARED|+UNLOCK {m}lock? o?|+FENCE {m}lock? @ INCR {m}n
 RESERVE {m}l w PX % COUNT ? MAXTRIES 2|+ACK {m}l @|NACK {m}l @ DELAY %|SETRANGE {m}text #0 x|PEXPIREAT {m}text 1000009#
+RESERVE {m}l w PX % MAXTRIES 3 CONCURRENT BACK|+NACK {m}l @ BACK ERROR e#|DEADLETTER {m}l @ ERROR d#|QUEUERETRY {m}l DEAD COUNT 1
 +SCHEDULE {m}l s# DELAY %|SCHEDULE {m}l r? DELAY % EVERY % ID r?|SCHEDULE {m}l a# AT 1000009# ID a?|UNSCHEDULE {m}l r?|UNSCHEDULE {m}l @`, "\n")
 
 var reads = []string{
 	"LRANGE {m}l 0 -1", "LRANGE {m}l:dead 0 -1", "QUEUEINFO {m}l", "RESERVEDSCAN {m}l 0 COUNT 9999", "PICKINFO {m}s", "PICKINFO {m}z",
 	"XINFO STREAM {m}x FULL COUNT 0", "LOCKINFO {m}lock1", "LOCKINFO {m}lock2", "LOCKINFO {m}lock3", "SCHEDULESCAN {m}l 0 COUNT 9999",
+	"FAILEDSCAN {m}l 0 COUNT 9999", "DEADSCAN {m}l 0 COUNT 9999",
 }
 
 var placeholder = regexp.MustCompile(`[#?%@^]`)

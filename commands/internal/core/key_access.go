@@ -34,11 +34,26 @@ func (s *Spec) KeyUses(args []string) []KeyUse {
 			break
 		}
 	}
-	if s.Name == "reserve" && hasKeyword(args[3:], "maxtries") {
+	if access := s.deadLetterAccess(args); access != 0 {
 		dead, _ := DeadLetterKey(args[1])
-		uses = append(uses, KeyUse{Key: dead, At: len(args) - 1, Access: AccessWrite})
+		uses = append(uses, KeyUse{Key: dead, At: len(args) - 1, Access: access})
 	}
 	return uses
+}
+
+// deadLetterAccess returns what a command does with the dead-letter list of its queue, or 0.
+func (s *Spec) deadLetterAccess(args []string) Access {
+	switch {
+	case s.Name == "deadletter", s.Name == "reserve" && hasKeyword(args[3:], "maxtries"):
+		return AccessWrite
+	case s.Name == "deadscan":
+		return AccessRead
+	case s.Name == "queuediscard" && hasKeyword(args[2:3], "dead"):
+		return AccessWrite
+	case s.Name == "queueretry" && hasKeyword(args[2:3], "dead"):
+		return AccessRead | AccessWrite
+	}
+	return 0
 }
 
 // keyAccess derives the permission for the nth key from its flags. Scripts are authorized

@@ -26,6 +26,22 @@ var (
 // ShortageOf returns the Shortage that was logged with the running command.
 func ShortageOf(tx *store.Tx) Shortage { return Shortage(tx.Shortage()) }
 
+// fullKey exists in store.System while IsGroupFull.
+const fullKey = "repeats paused"
+
+// IsGroupFull reports whether a node of the group is above maxmemory or low on disk space, as its leader has last
+// logged. It is for data that no client's write adds.
+func IsGroupFull(tx *store.Tx) bool { return tx.On(store.System).Type(fullKey) != store.NoneType }
+
+// SetGroupFull changes the result of IsGroupFull.
+func SetGroupFull(tx *store.Tx, full bool) {
+	if full {
+		tx.On(store.System).Set(fullKey, "")
+	} else {
+		tx.On(store.System).Delete(fullKey)
+	}
+}
+
 // RefuseNewState returns the reply to a command that would add coordination state, or the zero
 // Reply if it may run. Renewals and releases must not call it.
 func (s Shortage) RefuseNewState() resp.Reply {

@@ -1,6 +1,7 @@
 package handler
 
 import (
+	"cmp"
 	"strings"
 
 	"coordd/commands/internal/core"
@@ -13,15 +14,25 @@ import (
 // WithUsage makes the syntax errors of some commands name their cause and the row's syntax, from feature
 // version 6 on. The commands must not run other commands.
 func WithUsage(specs []core.Spec, conflicts ...usage.Conflict) []core.Spec {
+	return WithExtendedUsage(specs, nil, conflicts...)
+}
+
+// WithExtendedUsage is WithUsage for commands that have gained options. syntaxV6 has their syntax at feature
+// version 6, by name.
+func WithExtendedUsage(specs []core.Spec, syntaxV6 map[string]string, conflicts ...usage.Conflict) []core.Spec {
 	for i, spec := range specs {
-		command := usage.New(spec.Name, spec.Syntax, conflicts...)
+		current := usage.New(spec.Name, spec.Syntax, conflicts...)
+		atV6 := usage.New(spec.Name, cmp.Or(syntaxV6[spec.Name], spec.Syntax), conflicts...)
 		specs[i].Data = func(tx *store.Tx, args []string) resp.Reply {
 			reply := spec.Data(tx, args)
 			isSyntaxError := reply.IsError() && strings.HasPrefix(reply.Str, errs.Syntax.Str)
-			if isSyntaxError && tx.FeatureVersion() >= store.FeatureV6 {
-				return command.SyntaxError(args)
+			switch {
+			case !isSyntaxError || tx.FeatureVersion() < store.FeatureV6:
+				return reply
+			case tx.FeatureVersion() == store.FeatureV6:
+				return atV6.SyntaxError(args)
 			}
-			return reply
+			return current.SyntaxError(args)
 		}
 	}
 	return specs

@@ -40,6 +40,15 @@ func CutOption(tx *store.Tx, args []string, name string, size int) (rest, option
 	return args, nil
 }
 
+// CutFull removes the option FULL, of feature version 7, from the arguments of Parse.
+func CutFull(tx *store.Tx, args []string) (rest []string, full bool) {
+	if tx.FeatureVersion() < store.FeatureV7 {
+		return args, false
+	}
+	rest, option := CutOption(tx, args, "full", 1)
+	return rest, option != nil
+}
+
 // Keys is a cursor command that describes keys. Unlike SCAN it reveals their contents,
 // so it omits those that the user may not read.
 type Keys struct {

@@ -13,6 +13,10 @@ var (
 	errBlockMillis = resp.Error("ERR BLOCK is not an integer, or negative")
 	errPX          = resp.Error("ERR PX is not a positive integer or out of range")
 
+	errNoDeadLetters = resp.Error("ERR a queue whose name has '}' but no hash tag cannot have a dead-letter list")
+	errDeadType      = resp.Error("ERR the key of the queue's dead-letter list holds another type")
+	errSelection     = resp.Error("ERR expected DELAYED and tickets, or DEAD and one of COUNT n, TICKET ticket and ITEM item")
+
 	errScheduleTimeV5 = resp.Error("ERR exactly one of DELAY and AT must be given")
 	errScheduleDelay  = resp.Error("ERR DELAY is not an integer of milliseconds from 0 to 100 years")
 	errScheduleAt     = resp.Error("ERR AT is not a Unix time in milliseconds, or is more than 100 years ahead")

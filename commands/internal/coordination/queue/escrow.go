@@ -10,7 +10,7 @@ import (
 // Renew restarts the timeout of the tickets that a RESERVE with args handed out. They
 // last for its PX, or for atLeast ms if that is longer.
 func Renew(tx *store.Tx, args, tickets []string, atLeast int64) {
-	r, refusal := parseReserve(args, tx.Now())
+	r, refusal := parseReserve(args, tx.Now(), tx.FeatureVersion())
 	if refusal.IsError() { // PX now overflows, so the present deadline never comes
 		return
 	}
@@ -34,9 +34,9 @@ func Unreserve(tx *store.Tx, list string, tickets []string) (returned bool) {
 		}
 		items.Remove(ticket)
 		l, _ := tx.MakeList(list)
-		l.PushBack(i.value)
 		i.tries--
-		saveTries(tx, list, i, l)
+		i.back = false
+		pushReturned(tx, list, l, ticket, i)
 		returned = true
 	}
 	if returned {

@@ -1,3 +1,8 @@
 package queue
 
-const TriesPrefix = triesPrefix
+const (
+	MaxFailures     = maxFailures
+	SharedFailures  = sharedFailures
+	MaxDeadFailures = maxDeadFailures
+	MaxIdleQueues   = maxIdleQueues
+)

@@ -1,94 +1,172 @@
 package queue
 
 import (
-	"encoding/binary"
-	"strconv"
 	"strings"
 
+	"coordd/commands/internal/coordination/records"
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/handler"
+	"coordd/internal/varint"
 	"coordd/store"
 )
 
-// A queue is an ordinary list that producers LPUSH to. RESERVE pops from the right
-// and hides the item until ACK, NACK or expiry. Requeued items go to the right end.
-// Reservations live in a companion database (store.Tx.Reserved), so they survive DEL
-// and RENAME of the list, but not FLUSHDB.
-//
-// Lists hold plain strings, so the delivery counts of requeued items are stored
-// separately, by value. RPOP or LREM leaves a count behind, and an equal item pushed
-// later may inherit it. Counts are dropped when the list is deleted or renamed.
-// Counts of equal items are used last in, first out.
-
 // Key prefixes in the companion database. They are part of the snapshot format.
 const (
-	itemsPrefix = store.ItemsPrefix // hash of ticket to item
-	triesPrefix = store.TriesPrefix // hash of requeued value to delivery counts, latest first
+	itemsPrefix    = store.ItemsPrefix    // hash of ticket to item
+	triesPrefix    = store.TriesPrefix    // hash of requeued value to delivery counts, latest first
+	returnedPrefix = store.ReturnedPrefix // sorted set; see returnedItems
 )
 
 // ListOfItems returns the list whose reservations are under a key of the companion database.
 func ListOfItems(key string) string { return strings.TrimPrefix(key, itemsPrefix) }
 
+// history is what an item keeps from one delivery to the next.
+type history struct {
+	tries uint64 // deliveries, including a current one
+	// suspect is set from feature version 3 on, and only with MAXTRIES: an item that has timed out may have
+	// killed its worker, so it is not delivered in a batch.
+	suspect  bool
+	timeouts uint64 // in a row, up to repeatedTimeouts; from feature version 7
+}
+
+// repeatedTimeouts in a row point at the item. One is what any crash of its worker causes.
+const repeatedTimeouts = 2
+
 // item is a stored reservation.
 type item struct {
-	tries    uint64 // deliveries, including this one
+	history
 	maxTries uint64 // 0: no limit
 	delayed  bool   // not held by a worker; requeued after the NACK delay
-	// From feature version 3 on, and only with maxTries: an item that has timed out may have killed
-	// its worker, so it is delivered alone. A timeout in a batch proves nothing against any one item.
-	batched, suspect bool
-	worker           string
-	value            string
+	batched  bool   // its worker has other items, so a timeout does not use up the last try
+	worker   string
+	value    string
+
+	// From feature version 7.
+	since  int64 // Unix ms at which it was reserved or delayed; 0 if unknown
+	back   bool  // it returns behind the other items; while it is reserved, only after repeatedTimeouts
+	parked bool  // its delivery has ended, but no list could take it
+}
+
+func (i item) isExhausted() bool { return i.maxTries != 0 && i.tries >= i.maxTries }
+
+// mustRunAlone reports whether the next timeout has to show if this item kills its worker.
+func (i item) mustRunAlone() bool {
+	return i.timeouts >= repeatedTimeouts || i.timeouts > 0 && i.isExhausted()
+}
+
+// hasFlags takes the place of an item's state from feature version 7 on. The flags, timeouts and since follow it.
+const hasFlags = 'x'
+
+// flags lists the fields that are stored as bits, lowest first.
+func (i *item) flags() [5]*bool {
+	return [...]*bool{&i.delayed, &i.batched, &i.suspect, &i.back, &i.parked}
 }
 
 func (i item) encode() string {
-	b := binary.AppendUvarint(nil, i.tries)
-	b = binary.AppendUvarint(b, i.maxTries)
-	state := byte('r')
+	b := varint.AppendUints(nil, i.tries, i.maxTries)
 	switch {
+	case i.since != 0 || i.timeouts != 0 || i.back || i.parked:
+		var bits uint64
+		for at, flag := range i.flags() {
+			if *flag {
+				bits |= 1 << at
+			}
+		}
+		b = varint.AppendUints(append(b, hasFlags), bits, i.timeouts, uint64(i.since))
 	case i.delayed:
-		state = 'd'
+		b = append(b, 'd')
 	case i.batched:
-		state = 'b'
+		b = append(b, 'b')
 	case i.suspect:
-		state = 's'
+		b = append(b, 's')
+	default:
+		b = append(b, 'r')
 	}
-	b = append(b, state)
-	b = binary.AppendUvarint(b, uint64(len(i.worker)))
-	b = append(b, i.worker...)
-	return string(b) + i.value
+	return string(varint.AppendBytes(b, i.worker)) + i.value
 }
 
 // parseItem is the inverse of encode.
 func parseItem(text string) (i item) {
-	var n uint64
-	i.tries, text = handler.MustCutUvarint(text)
-	i.maxTries, text = handler.MustCutUvarint(text)
-	i.delayed, i.batched, i.suspect, text = text[0] == 'd', text[0] == 'b', text[0] == 's', text[1:]
-	n, text = handler.MustCutUvarint(text)
-	i.worker, i.value = text[:n], text[n:]
+	next := func() (n uint64) {
+		n, text = handler.MustCutUvarint(text)
+		return n
+	}
+	i.tries = next()
+	i.maxTries = next()
+	state := text[0]
+	text = text[1:]
+	i.delayed, i.batched, i.suspect = state == 'd', state == 'b', state == 's'
+	if state == hasFlags {
+		bits := next()
+		for at, flag := range i.flags() {
+			*flag = bits&(1<<at) != 0
+		}
+		i.timeouts = next()
+		i.since = int64(next())
+	}
+	size := next()
+	i.worker, i.value = text[:size], text[size:]
 	return i
+}
+
+// reservedItem looks up a ticket. If it has expired, ok is false and items is nil.
+func reservedItem(tx *store.Tx, list, ticket string) (items *store.Hash, i item, ok bool) {
+	return hiddenItem(tx, list, ticket, false)
+}
+
+// hiddenItem is reservedItem that can also find a delayed item.
+func hiddenItem(tx *store.Tx, list, ticket string, orDelayed bool) (items *store.Hash, i item, ok bool) {
+	found, err := tx.Reserved().Hash(itemsPrefix + list)
+	if err != nil || found == nil {
+		return nil, i, false
+	}
+	text, ok := found.Get(ticket)
+	if !ok {
+		return nil, i, false
+	}
+	if i = parseItem(text); i.delayed && !orDelayed {
+		return nil, i, false
+	}
+	items, _ = tx.Reserved().MakeHash(itemsPrefix + list)
+	return items, i, true
 }
 
 // OnExpiry requeues an item whose reservation or delay has expired, or reviews an
 // expired entry of the queue registry.
 func OnExpiry(hidden *store.Tx, key, field, text string) {
+	tx := hidden.Visible()
 	if key == registryKey {
-		registrationExpired(hidden.Visible(), field)
+		reviewRegistration(tx, field, text)
 		return
 	}
 	list, ours := strings.CutPrefix(key, itemsPrefix)
 	if !ours {
 		return
 	}
-	i := parseItem(text)
-	event := "lapse"
-	if i.delayed {
-		event = "delayed"
-	} else if i.suspect = isolates(hidden, i.maxTries); i.batched {
-		i.tries, i.batched = min(i.tries, i.maxTries-1), false
+	switch i := parseItem(text); {
+	case i.delayed:
+		requeue(tx, list, field, i, "delayed", newFailure(tx, field, i, reasonWrongType))
+	case i.parked:
+		requeue(tx, list, field, i, "lapse", loggedFailure(tx, list, field, i))
+	default:
+		timeOut(tx, list, field, i)
 	}
-	requeue(hidden.Visible(), list, field, i, event)
+}
+
+// timeOut ends a reservation that has expired.
+func timeOut(tx *store.Tx, list, ticket string, i item) {
+	f := newFailure(tx, ticket, i, reasonTimeout)
+	i.suspect = isolates(tx, i.maxTries)
+	if i.batched {
+		i.tries = min(i.tries, i.maxTries-1)
+		i.batched = false
+	}
+	if tx.FeatureVersion() >= store.FeatureV7 {
+		i.timeouts = min(i.timeouts+1, repeatedTimeouts)
+		i.back = i.back && i.timeouts == repeatedTimeouts
+	}
+	requeue(tx, list, ticket, i, "lapse", f)
+	logFailure(tx, list, f) // last, because it may review the registration, which must see the item
 }
 
 // isolates reports whether items that time out are delivered alone afterwards.
@@ -96,16 +174,13 @@ func isolates(tx *store.Tx, maxTries uint64) bool {
 	return maxTries != 0 && tx.FeatureVersion() >= store.FeatureV3
 }
 
-// requeue returns an unacknowledged item to the right end of its list. An item with
-// MAXTRIES goes to the dead-letter list if its tries are used up or the list's key
-// has another type. If no list can take the item, or that is held, it stays hidden and requeue is
-// retried later.
-func requeue(tx *store.Tx, list, ticket string, i item, event string) {
-	dead := i.maxTries != 0 && i.tries >= i.maxTries && !i.delayed
-	if !dead {
+// requeue returns an unacknowledged item to its list. An item with MAXTRIES goes to the dead-letter list, with
+// its last failure, if its tries are used up or the list's key has another type. If no list can take the item, or
+// that is held, it stays hidden and requeue is retried later.
+func requeue(tx *store.Tx, list, ticket string, i item, event string, last failure) {
+	if i.delayed || !i.isExhausted() {
 		if l, err := tx.MakeList(list); err == nil {
-			l.PushBack(i.value)
-			saveTries(tx, list, i, l)
+			pushReturned(tx, list, l, ticket, i)
 			core.Notify(tx, core.ListEvents, event, list)
 			return
 		}
@@ -114,108 +189,25 @@ func requeue(tx *store.Tx, list, ticket string, i item, event string) {
 	if i.maxTries != 0 {
 		if name, _ := core.DeadLetterKey(list); !tx.Use(name) {
 			again = 10
-		} else if l, err := tx.MakeList(name); err == nil {
-			l.PushFront(i.value)
-			core.Notify(tx, core.ListEvents, "dead", list)
+		} else if dead, err := tx.MakeList(name); err == nil {
+			pushDeadLetter(tx, list, dead, last)
 			return
 		}
 	}
+	i.parked = tx.FeatureVersion() >= store.FeatureV7
 	items, _ := tx.Reserved().MakeHash(itemsPrefix + list)
 	putItem(tx, items, ticket, i)
 	items.SetMemberExpiry(ticket, tx.ExpiryIn(store.LogClock, again))
 }
 
-// maxEqualItems limits the delivery counts kept per value; the latest are kept.
-const maxEqualItems = 64
-
-// suspectBit is item.suspect in a stored delivery count.
-const suspectBit = 1 << 62
-
-// saveTries records the delivery count of a requeued item.
-func saveTries(tx *store.Tx, list string, i item, l *store.List) {
-	if i.suspect {
-		i.tries |= suspectBit
-	}
-	if i.tries == 0 {
+// OnListLost drops what is known of the elements of a list that is deleted or replaced.
+func OnListLost(tx *store.Tx, list string) {
+	tx.Reserved().Delete(triesPrefix + list)
+	if tx.FeatureVersion() < store.FeatureV7 {
 		return
 	}
-	known, _ := tx.Reserved().MakeHash(triesPrefix + list)
-	before, _ := known.Get(i.value)
-	known.Put(i.value, firstUvarints(string(binary.AppendUvarint(nil, i.tries))+before, maxEqualItems))
-	const slack = 64 // avoids scanning short lists every time
-	if known.Len() > 2*l.Len()+slack {
-		pruneTries(known, l)
+	tx.Reserved().Delete(returnedPrefix + list)
+	if strings.HasSuffix(list, deadSuffix) {
+		records.Of(tx, list).Delete()
 	}
-}
-
-// pruneTries drops the counts of items that have left the list. The full scan is
-// amortized over as many requeues.
-func pruneTries(known *store.Hash, l *store.List) {
-	there := make(map[string]int, l.Len())
-	for at := range l.Len() {
-		there[l.At(at)]++
-	}
-	var values []string // in deterministic order
-	known.Each(func(value, _ string) bool {
-		values = append(values, value)
-		return true
-	})
-	for _, value := range values {
-		tries, _ := known.Get(value)
-		putTries(known, value, firstUvarints(tries, there[value]))
-	}
-}
-
-// firstUvarints truncates a sequence of uvarints to at most n.
-func firstUvarints(text string, n int) string {
-	rest := text
-	for ; n > 0 && rest != ""; n-- {
-		_, rest = handler.MustCutUvarint(rest)
-	}
-	return text[:len(text)-len(rest)]
-}
-
-// triesOf returns the delivery count of an item in the list, and the counts of its equals.
-func triesOf(tx *store.Tx, list, value string) (tries uint64, suspect bool, rest string) {
-	found, _ := tx.Reserved().Hash(triesPrefix + list)
-	if all, ok := found.Get(value); ok {
-		tries, rest = handler.MustCutUvarint(all)
-	}
-	return tries &^ suspectBit, tries&suspectBit != 0, rest
-}
-
-// takeItems pops up to count items for delivery, and dead-letters those that have no try left.
-func takeItems(tx *store.Tx, r reservation, l *store.List, deliver func(item)) {
-	for taken := int64(0); taken < r.count && l.Len() > 0; {
-		i := item{maxTries: r.most, worker: r.worker, value: l.At(l.Len() - 1)}
-		var rest string
-		if i.tries, i.suspect, rest = triesOf(tx, r.list, i.value); i.suspect && taken > 0 {
-			return
-		}
-		if l.PopBack(); i.tries != 0 || i.suspect {
-			known, _ := tx.Reserved().MakeHash(triesPrefix + r.list)
-			putTries(known, i.value, rest)
-		}
-		if i.maxTries != 0 && i.tries >= i.maxTries {
-			requeue(tx, r.list, strconv.FormatUint(tx.NextToken(), 10), i, "")
-			continue
-		}
-		i.tries, i.batched, taken = i.tries+1, taken > 0 && isolates(tx, r.most), taken+1
-		if deliver(i); i.suspect {
-			return
-		}
-	}
-}
-
-func putTries(known *store.Hash, value, tries string) {
-	if tries == "" {
-		known.Remove(value)
-	} else {
-		known.Put(value, tries)
-	}
-}
-
-// ClearTries drops the delivery counts of a deleted list.
-func ClearTries(tx *store.Tx, list string) {
-	tx.Reserved().Delete(triesPrefix + list)
 }

@@ -3,19 +3,21 @@ package queue
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"coordd/commands/internal/core"
 	"coordd/internal/slots"
 	"coordd/store"
 )
 
-// MoveWithLists makes reservations, delivery counts and scheduled items move with the slot of their list.
+// MoveWithLists makes reservations, delivery counts, failures and scheduled items move with the slot of their list.
 func MoveWithLists(s *store.Store) { s.OnReservedKey(store.ListOf, registryKey) }
 
 // SlotState moves the entries of the queue registry.
 var SlotState = core.SlotState{Name: "queues", Release: releaseNames, Export: exportNames, Import: importNames, Purge: purgeNames}
 
-// releasedKey in store.System lists the database and name of each queue in released slots.
+// releasedKey in store.System lists the database and name of each queue in released slots. From feature version 7,
+// its registration follows the database, after a space.
 const releasedKey = "released queues"
 
 func releaseNames(tx *store.Tx, set *slots.Set) {
@@ -30,8 +32,13 @@ func releaseNames(tx *store.Tx, set *slots.Set) {
 			return true
 		})
 		for _, list := range moving {
+			head := strconv.Itoa(db)
+			if tx.FeatureVersion() >= store.FeatureV7 {
+				text, _ := names.Get(list)
+				head += " " + text
+			}
 			names.Remove(list)
-			released.PushBack(strconv.Itoa(db))
+			released.PushBack(head)
 			released.PushBack(list)
 		}
 	}
@@ -48,8 +55,9 @@ func exportNames(view *store.Tx, _ *slots.Set) (data []string) {
 
 func importNames(tx *store.Tx, _ *slots.Set, data []string) {
 	for pair := range slices.Chunk(data, 2) {
-		db, _ := strconv.Atoi(pair[0])
-		register(tx.On(db), pair[1])
+		number, text, _ := strings.Cut(pair[0], " ")
+		db, _ := strconv.Atoi(number)
+		importRegistration(tx.On(db), pair[1], text)
 	}
 }
 

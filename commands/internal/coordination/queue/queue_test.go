@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/internal/coordination/queue"
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/resp"
@@ -36,8 +35,9 @@ func TestMemoryOfTriesIsBounded(t *testing.T) {
 		do("RPOP", "q")
 	}
 	look := core.Spec{Name: "look", Flags: core.Read, Data: func(tx *store.Tx, _ []string) resp.Reply {
-		h, _ := tx.Reserved().Hash(queue.TriesPrefix + "q")
-		return resp.Int(int64(h.Len()))
+		_, byValue := tx.Reserved().Size(store.TriesPrefix + "q")
+		_, byPosition := tx.Reserved().Size(store.ReturnedPrefix + "q")
+		return resp.Int(int64(byValue + byPosition))
 	}}
 	if n := e.View(0, 0, 0, &look, nil).Int; n > 100 {
 		t.Errorf("the tries of %d items are remembered, of a list of one", n)

@@ -10,7 +10,18 @@ import (
 )
 
 // queueScan walks the registry, since a queue whose items are all reserved has no key.
-var queueScan = listing.Keys{Command: "queuescan", Names: registeredQueues, Describe: describeQueue}
+func queueScan(tx *store.Tx, args []string) resp.Reply {
+	args, full := listing.CutFull(tx, args)
+	describe := func(tx *store.Tx, list string) []resp.Reply {
+		fields := describeQueue(tx, list)
+		if full {
+			r, _ := registrationOf(tx, list)
+			fields = append(fields, resp.Bulk("idle"), resp.Int(r.idle(tx)))
+		}
+		return fields
+	}
+	return listing.Keys{Command: "queuescan", Names: registeredQueues, Describe: describe}.Run(tx, args)
+}
 
 func registeredQueues(tx *store.Tx, o handler.ScanOptions, visit func(string)) uint64 {
 	names, _ := tx.Reserved().Hash(registryKey)
@@ -29,7 +40,8 @@ func describeQueue(tx *store.Tx, list string) []resp.Reply {
 
 // reservedScan lists a queue's reserved and delayed items. MATCH applies to the worker.
 func reservedScan(tx *store.Tx, args []string) resp.Reply {
-	o, refusal := listing.Parse(args[1:])
+	options, full := listing.CutFull(tx, args[1:])
+	o, refusal := listing.Parse(options)
 	if refusal.IsError() {
 		return refusal
 	}
@@ -51,14 +63,18 @@ func reservedScan(tx *store.Tx, args []string) resp.Reply {
 		if i.delayed {
 			state = "delayed"
 		}
-		found.Add(resp.Map(
+		fields := []resp.Reply{
 			resp.Bulk("ticket"), resp.Int(id),
 			resp.Bulk("state"), resp.Bulk(state),
 			resp.Bulk("worker"), resp.Bulk(i.worker),
 			resp.Bulk("item"), resp.Bulk(i.value),
 			resp.Bulk("tries"), resp.Int(int64(i.tries)),
 			resp.Bulk("ttl"), resp.Int(handler.TimeLeft(tx.WallTime(items.MemberExpiry(ticket)), tx.Now(), 1)),
-		))
+		}
+		if full {
+			fields = append(fields, resp.Bulk("age"), resp.Int(ageOf(tx, i.since)))
+		}
+		found.Add(resp.Map(fields...))
 	})
 	return workers.Reply(handler.ScanReply(next, found.Reply().Elems))
 }

@@ -56,6 +56,7 @@ func schedule(tx *store.Tx, args []string) resp.Reply {
 		if v4 && old.repeats() {
 			o.succeed(old, due.Clock, tx.WallTime(due)-tx.Now())
 		}
+		o.runs = old.runs
 		if o.declares(old) {
 			return resp.Bulk(o.id)
 		}
@@ -120,9 +121,10 @@ func (s scheduled) push(tx *store.Tx, list, id string, clock store.Clock, late i
 	next.postponed = 0
 	switch ready, err := tx.List(list); {
 	case pending: // a short period must not keep the group searching a long queue
+		next.runs.noteSkip(tx)
 		rest := int64(searched / searchedPerMilli)
 		wait = rest + s.untilNext(tx.Now()+rest, late+rest)
-	case s.repeats() && RepeatsPaused(tx):
+	case s.repeats() && core.IsGroupFull(tx):
 		tx.Emit(RepeatPostponed{strings.Clone(list[:min(len(list), 128)]), ready.Len(), s.postponed == 0})
 		fallthrough
 	case err != nil:
@@ -136,6 +138,7 @@ func (s scheduled) push(tx *store.Tx, list, id string, clock store.Clock, late i
 			items.Remove(id)
 			return searched
 		}
+		next.runs.notePush(tx)
 		if s.skipIfPending {
 			next.pushed = hashItem(s.value)
 		}
@@ -171,6 +174,7 @@ func scheduleScan(tx *store.Tx, args []string) resp.Reply {
 	if tx.FeatureVersion() >= store.FeatureV5 {
 		options, sorted = listing.CutOption(tx, options, "sorted", 1)
 	}
+	options, full := listing.CutFull(tx, options)
 	o, refusal := listing.Parse(options)
 	if refusal.IsError() {
 		return refusal
@@ -192,9 +196,12 @@ func scheduleScan(tx *store.Tx, args []string) resp.Reply {
 			if s.skipIfPending {
 				fields = append(fields, resp.Bulk("skip-if-pending"), resp.Int(1))
 			}
-			if withDue != nil || sorted != nil {
+			if withDue != nil || sorted != nil || full {
 				due := deadline - s.postponed
 				fields = append(fields, resp.Bulk("due"), resp.Int(due), resp.Bulk("late"), resp.Int(max(0, tx.Now()-due)))
+			}
+			if full {
+				fields = append(fields, resp.Bulk("last-push"), resp.Int(s.runs.lastPush), resp.Bulk("skipped"), resp.Int(s.runs.skipped))
 			}
 			found.Add(resp.Map(fields...))
 		}
@@ -237,19 +244,9 @@ func ScheduledLists(tx *store.Tx) (lists []string) {
 	return lists
 }
 
-// pausedKey exists in store.System while repeats are paused.
-const pausedKey = "repeats paused"
-
 // pauseRepeats is logged by the leader. Repeating items add data without any client's write, and apply
 // cannot see a shortage.
 func pauseRepeats(tx *store.Tx, args []string) resp.Reply {
-	if args[1] == "true" {
-		tx.On(store.System).Set(pausedKey, "")
-	} else {
-		tx.On(store.System).Delete(pausedKey)
-	}
+	core.SetGroupFull(tx, args[1] == "true")
 	return resp.OK
 }
-
-// RepeatsPaused reports the state that logcmd.PauseRepeats has set.
-func RepeatsPaused(tx *store.Tx) bool { return tx.On(store.System).Type(pausedKey) != store.NoneType }

@@ -20,12 +20,33 @@ type scheduled struct {
 	cron             calendar.Cron
 	skipIfPending    bool
 	pushed           uint64 // with skipIfPending, the hash of the last item; 0 if there was none
+
+	runs runs
+}
+
+// runs is what has become of the repeats of an entry, from feature version 7.
+type runs struct {
+	lastPush int64 // Unix ms, or 0
+	skipped  int64 // by SKIPIFPENDING
+}
+
+func (r *runs) notePush(tx *store.Tx) {
+	if tx.FeatureVersion() >= store.FeatureV7 {
+		r.lastPush = tx.Now()
+	}
+}
+
+func (r *runs) noteSkip(tx *store.Tx) {
+	if tx.FeatureVersion() >= store.FeatureV7 {
+		r.skipped++
+	}
 }
 
 // Flags beside scheduled.every. If there are any, a string with further fields precedes the value.
 const (
 	hasCron = 1 << (48 + iota)
 	hasSkip
+	hasRuns
 )
 
 func (s scheduled) encode() string {
@@ -35,6 +56,10 @@ func (s scheduled) encode() string {
 	}
 	if s.skipIfPending {
 		every, more = every|hasSkip, varint.AppendUints(more, s.pushed)
+	}
+	if s.runs != (runs{}) {
+		every |= hasRuns
+		more = varint.AppendUints(more, uint64(s.runs.lastPush), uint64(s.runs.skipped))
 	}
 	head := varint.AppendUints(make([]byte, 0, 20), every, uint64(s.postponed))
 	if more != nil {
@@ -58,6 +83,9 @@ func parseScheduled(text string) scheduled {
 	}
 	if s.skipIfPending {
 		s.pushed = more.Uint()
+	}
+	if every&hasRuns != 0 {
+		s.runs = runs{lastPush: int64(more.Uint()), skipped: int64(more.Uint())}
 	}
 	return s
 }

@@ -3,12 +3,48 @@ package queue
 import (
 	"strings"
 
+	"coordd/commands/internal/coordination/records"
 	"coordd/commands/internal/core"
+	"coordd/commands/internal/glob"
 	"coordd/store"
 )
 
 // Totals are sums of what QUEUEINFO reports.
-type Totals struct{ Queues, Ready, Reserved, Delayed, Dead, Scheduled int }
+type Totals struct {
+	Queues, Ready, Reserved, Delayed, Dead, Scheduled int
+	// WithoutWorkers counts the queues that have ready items and no reserved ones, and from which
+	// workers have stopped asking.
+	WithoutWorkers int
+}
+
+// workerTimeout is the ms without a RESERVE after which a queue's workers count as gone.
+const workerTimeout = 5 * 60_000
+
+// Summary describes one queue.
+type Summary struct {
+	Totals
+	DB             int
+	Name           string
+	Idle           int64 // ms since a worker last asked, or -1
+	LastDeadLetter int64 // Unix ms, or 0
+}
+
+// Summarize visits those queues on a page of the registry that match a pattern.
+func Summarize(tx *store.Tx, pattern string, cursor uint64, count int, visit func(Summary)) (next uint64) {
+	names, _ := tx.Reserved().Hash(registryKey)
+	return names.Scan(cursor, count, func(list, text string) {
+		if matcher := glob.NewMatcher(tx, pattern); !matcher.Fits(list) {
+			return
+		}
+		s := Summary{DB: tx.DB(), Name: list, Idle: parseRegistration(text).idle(tx)}
+		s.add(tx, list)
+		deadKey, _ := core.DeadLetterKey(list)
+		if log := records.Of(tx, deadKey); log.Len() > 0 {
+			s.LastDeadLetter = log.At(0).Time
+		}
+		visit(s)
+	})
+}
 
 // AddRegistered adds a page of the queue registry.
 func (t *Totals) AddRegistered(tx *store.Tx, cursor uint64, count int) (next uint64) {
@@ -40,4 +76,7 @@ func (t *Totals) add(tx *store.Tx, list string) {
 	t.Delayed += delayed
 	t.Dead += dead.Len()
 	t.Scheduled += scheduledIn(tx, list).Len()
+	if r, _ := registrationOf(tx, list); ready.Len() > 0 && items.Len() == delayed && r.idle(tx) > workerTimeout {
+		t.WithoutWorkers++
+	}
 }

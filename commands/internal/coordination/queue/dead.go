@@ -1,0 +1,124 @@
+package queue
+
+import (
+	"coordd/commands/internal/coordination/listing"
+	"coordd/commands/internal/coordination/records"
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/glob"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// From feature version 7, the log of a dead-letter list has the last failure of each of its newest items. Any
+// list command can take items out, so the two are paired when they are read: the nth newest item with some
+// value gets the nth newest failure with its digest. The log is deleted with the list.
+const (
+	deadSuffix      = ":dead"
+	maxDeadFailures = 10_000
+	hashedPerStep   = 64 // bytes
+)
+
+// deadLettersOf returns a queue's dead-letter list for reading, and its name.
+func deadLettersOf(tx *store.Tx, list string) (name string, dead *store.List, refusal resp.Reply) {
+	name, ok := core.DeadLetterKey(list)
+	if !ok {
+		return "", nil, errNoDeadLetters
+	}
+	if !tx.Use(name) {
+		return "", nil, core.Held(name)
+	}
+	_, _ = tx.Reserved().Hash(itemsPrefix + list) // the lookup ends expired reservations
+	dead, err := tx.List(name)
+	if err != nil {
+		return "", nil, errDeadType
+	}
+	return name, dead, resp.Reply{}
+}
+
+// pushDeadLetter adds the item of a failure to the dead-letter list of a queue.
+func pushDeadLetter(tx *store.Tx, list string, dead *store.List, f failure) {
+	dead.PushFront(f.value)
+	core.Notify(tx, core.ListEvents, "dead", list)
+	if tx.FeatureVersion() < store.FeatureV7 {
+		return
+	}
+	name, _ := core.DeadLetterKey(list)
+	log := records.Of(tx, name)
+	f.digest = hashItem(f.value)
+	f.value = ""
+	log.Add(f.record(), maxDeadFailures)
+	pruneDeadFailures(tx, log, dead)
+}
+
+// pairFailures returns the position in log for each of the newest items up to a number, or -1 if it has none.
+// Items beyond the result have none either.
+func pairFailures(tx *store.Tx, log records.Log, dead *store.List, count int) (positions []int) {
+	unpaired := map[uint64][]int{}
+	for at := range log.Len() {
+		digest := parseFailure(log.At(at)).digest
+		unpaired[digest] = append(unpaired[digest], at)
+	}
+	if len(unpaired) == 0 {
+		return nil
+	}
+	dead.Range(0, min(count, dead.Len(), maxDeadFailures), func(value string) bool {
+		tx.Account().Spend(len(value) / hashedPerStep)
+		at, digest := -1, hashItem(value)
+		if candidates := unpaired[digest]; len(candidates) > 0 {
+			at = candidates[0]
+			unpaired[digest] = candidates[1:]
+		}
+		positions = append(positions, at)
+		return true
+	})
+	return positions
+}
+
+// pruneDeadFailures drops the failures of items that have left the list, once they are the majority.
+func pruneDeadFailures(tx *store.Tx, log records.Log, dead *store.List) {
+	if log.Len() <= 2*dead.Len()+pruneSlack {
+		return
+	}
+	isPaired := map[int]bool{}
+	for _, at := range pairFailures(tx, log, dead, dead.Len()) {
+		isPaired[at] = true
+	}
+	for at := log.Len() - 1; at >= 0; at-- {
+		if !isPaired[at] {
+			log.Remove(at)
+		}
+	}
+}
+
+// deadScan lists a queue's dead letters. MATCH applies to the item.
+func deadScan(tx *store.Tx, args []string) resp.Reply {
+	o, refusal := listing.Parse(args[1:])
+	if refusal.IsError() {
+		return refusal
+	}
+	name, dead, refusal := deadLettersOf(tx, args[1])
+	if refusal.IsError() {
+		return refusal
+	}
+	log, values := records.Of(tx, name), glob.NewMatcher(tx, o.Pattern)
+	from, to, next := pageAtOffset(o, dead.Len())
+	var positions []int
+	if from < maxDeadFailures {
+		positions = pairFailures(tx, log, dead, to)
+	}
+	found := handler.NewReply(tx, resp.ArrayKind, 0)
+	for i := from; i < to; i++ {
+		value := dead.At(i)
+		if !values.Fits(value) {
+			continue
+		}
+		var f failure
+		if i < len(positions) && positions[i] >= 0 {
+			f = parseFailure(log.At(positions[i]))
+		}
+		f.value, f.size = value, uint64(len(value))
+		found.Add(f.reply())
+	}
+	return values.Reply(handler.ScanReply(next, found.Reply().Elems))
+}

@@ -1,0 +1,129 @@
+package queue_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"coordd/commands"
+	"coordd/commands/internal/coordination/queue"
+)
+
+func TestEveryKindOfFailureIsRecorded(t *testing.T) {
+	r := newRig(t)
+	r.fail("q", "nacked", "MAXTRIES 1", "boom")
+	r.do("RPUSH q expired given-up untried")
+	r.do("NACK q %d UNTRIED BACK ERROR ignored", r.do("RESERVE q w PX 100").Elems[0].Int)
+	r.do("DEADLETTER q %d ERROR final", r.do("RESERVE q w PX 100").Elems[0].Int)
+	r.do("RESERVE q other PX 100 MAXTRIES 1")
+	r.pass(100)
+	r.do("ACK q %d", r.do("RESERVE q w PX 100").Elems[0].Int)
+	r.Log = r.Restored()
+	for _, command := range []string{"FAILEDSCAN q", "DEADSCAN q"} {
+		expect(t, command, r.column("item", command, ""), "[expired given-up nacked]")
+		expect(t, command, r.column("worker", command, ""), "[other w w]")
+		expect(t, command, r.column("error", command, ""), "[the reservation expired: its worker died, hung or lost its connection final boom]")
+		expect(t, command, r.column("time", command, "MATCH ex*"), fmt.Sprint([]int64{r.now}))
+	}
+}
+
+func TestQueueWhoseKeyHasAnotherTypeRecordsOneTimeout(t *testing.T) {
+	r := newRig(t)
+	r.do("LPUSH q a")
+	r.do("RESERVE q w PX 100 MAXTRIES 1")
+	r.do("SET {q}:dead text")
+	for range 3 {
+		r.pass(minute)
+	}
+	r.do("DEL {q}:dead")
+	r.pass(minute)
+	expect(t, "failures", r.column("item", "FAILEDSCAN q", ""), "[a]")
+	expect(t, "dead letter", r.column("error", "DEADSCAN q", ""), fmt.Sprint(r.column("error", "FAILEDSCAN q", "")))
+}
+
+func TestLongTextsAreCutBetweenCharacters(t *testing.T) {
+	r, long := newRig(t), strings.Repeat("€", 1000)
+	r.fail("q", long, "MAXTRIES 1", long)
+	expect(t, "error", r.column("error", "FAILEDSCAN q", "")[0], long[:510])
+	expect(t, "item", r.column("item", "FAILEDSCAN q", "")[0], long[:255])
+	expect(t, "size", r.column("item-bytes", "FAILEDSCAN q", ""), "[3000]")
+	expect(t, "dead letter", r.column("item", "DEADSCAN q", "")[0], long)
+}
+
+func TestDeadLettersKeepTheirErrorsWhenOthersLeave(t *testing.T) {
+	for removal, want := range map[string]string{
+		"RPOP {q}:dead":                   "[e4 e3 e2]",
+		"LMOVE {q}:dead q RIGHT LEFT":     "[e4 e3 e2]",
+		"LREM {q}:dead 0 b":               "[e4 e3 e1]",
+		"LPUSH {q}:dead foreign":          "[ e4 e3 e2 e1]",
+		"QUEUERETRY q DEAD COUNT 2":       "[e4 e3]",
+		"QUEUERETRY q DEAD ITEM a":        "[e4 e3 e2]",
+		"QUEUEDISCARD q DEAD TICKET last": "[e3 e2 e1]",
+	} {
+		r := newRig(t)
+		var ticket int64
+		for i, item := range []string{"a", "b", "a", "a"} {
+			ticket = r.fail("q", item, "MAXTRIES 1", fmt.Sprint("e", i+1))
+		}
+		r.do("%s", strings.Replace(removal, "last", fmt.Sprint(ticket), 1))
+		r.pass(30 * day)
+		expect(t, removal, r.column("error", "DEADSCAN q", ""), want)
+		expect(t, "failures after a month", r.column("error", "FAILEDSCAN q", ""), "[]")
+	}
+}
+
+func TestFailuresAreLimitedInNumber(t *testing.T) {
+	r := newRig(t)
+	for i := range queue.MaxDeadFailures + 1 {
+		r.fail("q", fmt.Sprint(i), "MAXTRIES 1", "e")
+	}
+	expect(t, "failures", len(r.column("item", "FAILEDSCAN q", "")), fmt.Sprint(queue.MaxFailures))
+	expect(t, "the first dead letter without its error", slices.Index(r.column("error", "DEADSCAN q", ""), ""), fmt.Sprint(queue.MaxDeadFailures))
+
+	for i := range 499 {
+		r.do("RESERVE q%d w PX 100", i)
+	}
+	r.fail("q", "last", "MAXTRIES 1", "e")
+	expect(t, "failures among 500 queues", len(r.column("item", "FAILEDSCAN q", "")), fmt.Sprint(queue.SharedFailures/500))
+}
+
+func TestFailuresGiveWayWhileTheGroupIsFull(t *testing.T) {
+	r := newRig(t)
+	for range 3 {
+		r.fail("q", "a", "", "before")
+	}
+	r.Do(r.now, commands.PauseRepeats(true)...)
+	r.fail("q", "a", "", "full")
+	expect(t, "one failure later", r.column("error", "FAILEDSCAN q", ""), "[full before]")
+	for range 3 {
+		r.fail("q", "a", "", "full")
+	}
+	expect(t, "still full", r.column("error", "FAILEDSCAN q", ""), "[]")
+	r.Do(r.now, commands.PauseRepeats(false)...)
+	r.fail("q", "a", "", "after")
+	expect(t, "afterwards", r.column("error", "FAILEDSCAN q", ""), "[after]")
+}
+
+func TestLargeDeadLettersAreRetriedInSmallSteps(t *testing.T) {
+	r := newRig(t)
+	for range 6 {
+		r.do("LPUSH {q}:dead %s", strings.Repeat("x", 1<<20))
+	}
+	expect(t, "moved", r.do("QUEUERETRY q DEAD COUNT 500").Int, "4")
+}
+
+func TestScheduleCountsItsSkippedRuns(t *testing.T) {
+	r := newRig(t)
+	const declare = "SCHEDULE q job DELAY 0 EVERY 1000 ID id SKIPIFPENDING"
+	r.do(declare)
+	pushed := fmt.Sprint([]int64{r.now})
+	for range 3 {
+		r.pass(1000)
+	}
+	r.do(declare)
+	r.do("%s", strings.Replace(declare, "1000", "2000", 1))
+	r.Log = r.Restored()
+	expect(t, "last push", r.column("last-push", "SCHEDULESCAN q", "FULL"), pushed)
+	expect(t, "skipped", r.column("skipped", "SCHEDULESCAN q", "SORTED FULL"), "[3]")
+}

@@ -1,0 +1,57 @@
+package queue
+
+import (
+	"math"
+
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// queueInfo counts items by state. next-ms is the time until the next hidden item is
+// due, or -1. scheduled is left out while it is 0, so that queues without any reply as in 0.2.0.
+func queueInfo(tx *store.Tx, args []string) resp.Reply {
+	items, _ := tx.Reserved().Hash(itemsPrefix + args[1]) // first, because it requeues expired items
+	ready, err := tx.List(args[1])
+	if err != nil {
+		return errs.FromStore(err)
+	}
+	return resp.Map(queueCounts(tx, args[1], items, ready)...)
+}
+
+func queueCounts(tx *store.Tx, list string, items *store.Hash, ready *store.List) []resp.Reply {
+	name, _ := core.DeadLetterKey(list)
+	tx.Need(store.NeedsKey, name)
+	dead, err := tx.List(name)
+	if err != nil {
+		dead = nil
+	}
+	var delayed int64
+	tx.UsingDerived(func() {
+		stored, _ := tx.Reserved().Hash(itemsPrefix + list)
+		delayed = int64(len(delayedIn(stored)))
+	})
+	reserved, next := int64(items.Len())-delayed, tx.NextFieldExpiry(items)
+	scheduled := scheduledIn(tx, list)
+	if due := tx.NextFieldExpiry(scheduled); due != 0 && (next == 0 || due < next) {
+		next = due
+	}
+	if next == 0 || next == math.MaxInt64 {
+		next = -1
+	} else {
+		next = max(0, next-tx.Now())
+	}
+	counts := []resp.Reply{
+		resp.Bulk("ready"), resp.Int(int64(ready.Len())),
+		resp.Bulk("reserved"), resp.Int(reserved),
+		resp.Bulk("delayed"), resp.Int(delayed),
+		resp.Bulk("dead"), resp.Int(int64(dead.Len())),
+		resp.Bulk("dead-list"), resp.Bulk(name),
+		resp.Bulk("next-ms"), resp.Int(next),
+	}
+	if scheduled.Len() > 0 {
+		counts = append(counts, resp.Bulk("scheduled"), resp.Int(int64(scheduled.Len())))
+	}
+	return counts
+}

@@ -1,0 +1,201 @@
+package queue
+
+import (
+	"math"
+	"strconv"
+
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// reservation holds the arguments of RESERVE.
+type reservation struct {
+	list, worker     string
+	px               int64 // ms
+	blocks           bool
+	block            int64 // ms; 0: forever
+	counted          bool
+	count            int64
+	maxTries         uint64 // 0: no limit
+	concurrent, back bool
+}
+
+// parseReserve reads RESERVE's arguments at log time now (ms).
+func parseReserve(args []string, now int64, version int) (r reservation, refusal resp.Reply) {
+	r = reservation{list: args[1], worker: args[2], count: 1}
+	if r.worker == "" {
+		return r, errWorker
+	}
+	for rest := args[3:]; len(rest) > 0; {
+		if version >= store.FeatureV7 && r.setFlag(rest[0]) {
+			rest = rest[1:]
+			continue
+		}
+		if len(rest) == 1 {
+			return r, errs.Option("RESERVE", rest[0])
+		}
+		if refusal := r.setOption(rest[0], rest[1], now); refusal.IsError() {
+			return r, refusal
+		}
+		rest = rest[2:]
+	}
+	switch _, named := core.DeadLetterKey(r.list); {
+	case r.px == 0:
+		return r, errReserve
+	case r.maxTries != 0 && !named:
+		return r, errDeadName
+	}
+	return r, resp.Reply{}
+}
+
+// setFlag reports whether an argument is an option without a value that was not given before.
+func (r *reservation) setFlag(name string) bool {
+	switch {
+	case handler.IsKeyword(name, "CONCURRENT") && !r.concurrent:
+		r.concurrent = true
+	case handler.IsKeyword(name, "BACK") && !r.back:
+		r.back = true
+	default:
+		return false
+	}
+	return true
+}
+
+func (r *reservation) setOption(name, value string, now int64) (refusal resp.Reply) {
+	n, ok := handler.ParseInt(value)
+	switch {
+	case handler.IsKeyword(name, "PX") && r.px == 0:
+		r.px = n
+		if !ok || n <= 0 || n > math.MaxInt64-now {
+			return errPX
+		}
+	case handler.IsKeyword(name, "BLOCK") && !r.blocks:
+		r.blocks, r.block = true, n
+		if !ok || n < 0 {
+			return errBlockMillis
+		}
+	case handler.IsKeyword(name, "COUNT") && !r.counted:
+		r.counted, r.count = true, n
+		if !ok || n < 1 || n > maxReserve {
+			return errReserveMost
+		}
+	case handler.IsKeyword(name, "MAXTRIES") && r.maxTries == 0:
+		r.maxTries = uint64(n)
+		if !ok || n < 1 {
+			return errReserveTry
+		}
+	default:
+		return errs.Option("RESERVE", name)
+	}
+	return resp.Reply{}
+}
+
+// maxReserve bounds the work of one RESERVE.
+const maxReserve = 10_000
+
+// reserve replies with a ticket, the value and the delivery count, or with COUNT an
+// array of those. An item that has used up its tries is dead-lettered and skipped.
+func reserve(tx *store.Tx, args []string) resp.Reply {
+	r, refusal := parseReserve(args, tx.Now(), tx.FeatureVersion())
+	if refusal.IsError() {
+		return refusal
+	}
+	if refusal := core.ShortageOf(tx).RefuseNewState(); refusal.IsError() {
+		return refusal
+	}
+	registerWorker(tx, r.list)
+	// Requeue expired items before taking any.
+	if _, err := tx.Reserved().Hash(itemsPrefix + r.list); err != nil {
+		return errs.FromStore(err)
+	}
+	l, err := tx.List(r.list)
+	switch {
+	case err != nil:
+		return errs.FromStore(err)
+	case l == nil:
+		return resp.NullArray
+	}
+	l, _ = tx.MakeList(r.list)
+	items := handler.NewValues(tx, 1)
+	takeItems(tx, r, l, func(i item) { items.Add(reserveItem(tx, r, i)) })
+	taken := items.Reply().Elems
+	if len(taken) > 1 && isolates(tx, r.maxTries) {
+		markBatched(tx, r, strconv.FormatInt(taken[0].Elems[0].Int, 10))
+	}
+	if len(taken) > 0 {
+		core.Notify(tx, core.ListEvents, "reserve", r.list)
+	}
+	if l.Len() == 0 {
+		core.Notify(tx, core.GenericEvents, "del", r.list)
+	}
+	switch {
+	case len(taken) == 0:
+		return resp.NullArray
+	case r.counted:
+		return resp.Array(taken...)
+	}
+	return taken[0]
+}
+
+// takeItems pops up to count items for delivery, and dead-letters those that have no try left.
+func takeItems(tx *store.Tx, r reservation, l *store.List, deliver func(item)) {
+	for taken := int64(0); taken < r.count && l.Len() > 0; {
+		first := peek(tx, r.list, l)
+		if first.suspect && taken > 0 {
+			return
+		}
+		first.pop(tx, r.list, l)
+		i := item{history: first.history, maxTries: r.maxTries, worker: r.worker, value: first.value}
+		if i.isExhausted() {
+			ticket := strconv.FormatUint(tx.NextToken(), 10)
+			requeue(tx, r.list, ticket, i, "", newFailure(tx, ticket, i, reasonNoTries))
+			continue
+		}
+		i.tries++
+		i.batched = (taken > 0 || r.concurrent) && isolates(tx, r.maxTries)
+		i.back = r.back
+		if tx.FeatureVersion() >= store.FeatureV7 {
+			i.since = tx.Now()
+		}
+		deliver(i)
+		if i.suspect {
+			return
+		}
+		taken++
+	}
+}
+
+// reserveItem hides an item under a new, increasing ticket.
+func reserveItem(tx *store.Tx, r reservation, i item) resp.Reply {
+	tx.Account().Allocate(len(i.value)) // the reply keeps the original
+	id := tx.NextToken()
+	ticket := strconv.FormatUint(id, 10)
+	items, _ := tx.Reserved().MakeHash(itemsPrefix + r.list)
+	putItem(tx, items, ticket, i)
+	items.SetMemberExpiry(ticket, core.HoldExpiry(tx, r.px))
+	reply := []resp.Reply{resp.Int(int64(id)), resp.Bulk(i.value), resp.Int(int64(i.tries))}
+	if r.concurrent {
+		alone := int64(0)
+		if i.mustRunAlone() {
+			alone = 1
+		}
+		reply = append(reply, resp.Int(alone))
+	}
+	return resp.Array(reply...)
+}
+
+// markBatched updates the first item of a batch, which was reserved before it had company.
+func markBatched(tx *store.Tx, r reservation, ticket string) {
+	items, i, _ := reservedItem(tx, r.list, ticket)
+	i.batched = true
+	items.Put(ticket, i.encode())
+}
+
+// BlockTimeout reports whether a RESERVE blocks, and for how long.
+func BlockTimeout(args []string) (ms int64, waits bool, refusal resp.Reply) {
+	r, refusal := parseReserve(args, 0, store.LatestFeatureVersion)
+	return r.block, r.blocks, refusal
+}

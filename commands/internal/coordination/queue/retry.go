@@ -1,0 +1,151 @@
+package queue
+
+import (
+	"slices"
+
+	"coordd/commands/internal/coordination/records"
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// selectionSyntax is that of QUEUERETRY and QUEUEDISCARD.
+const selectionSyntax = "list <DELAYED ticket [ticket ...] | DEAD <COUNT n | TICKET ticket | ITEM item>>"
+
+// maxTakenBytes ends a call with COUNT early, so that large items do not stall the group.
+const maxTakenBytes = 4 << 20
+
+func queueRetry(tx *store.Tx, args []string) resp.Reply {
+	list := args[1]
+	if _, err := tx.List(list); err != nil {
+		return errs.FromStore(err)
+	}
+	if handler.IsKeyword(args[2], "DELAYED") {
+		return takeDelayed(tx, list, args[3:], func(ticket string, i item) {
+			l, _ := tx.MakeList(list)
+			pushReturned(tx, list, l, ticket, i)
+			core.Notify(tx, core.ListEvents, "delayed", list)
+		})
+	}
+	values, refusal := takeDead(tx, list, args[2:])
+	if refusal.IsError() {
+		return refusal
+	}
+	if len(values) > 0 {
+		l, _ := tx.MakeList(list)
+		for _, value := range values {
+			l.PushFront(value)
+		}
+		core.Notify(tx, core.ListEvents, "lpush", list)
+	}
+	return resp.Int(int64(len(values)))
+}
+
+func queueDiscard(tx *store.Tx, args []string) resp.Reply {
+	list := args[1]
+	if handler.IsKeyword(args[2], "DELAYED") {
+		return takeDelayed(tx, list, args[3:], func(string, item) { core.Notify(tx, core.ListEvents, "ack", list) })
+	}
+	values, refusal := takeDead(tx, list, args[2:])
+	if refusal.IsError() {
+		return refusal
+	}
+	return resp.Int(int64(len(values)))
+}
+
+// takeDelayed removes the delayed items among some tickets, and replies with their number.
+func takeDelayed(tx *store.Tx, list string, tickets []string, use func(ticket string, i item)) resp.Reply {
+	if slices.ContainsFunc(tickets, func(arg string) bool { return !isTicket(arg) }) {
+		return errs.Ticket
+	}
+	taken := int64(0)
+	for _, ticket := range tickets {
+		if items, i, ok := hiddenItem(tx, list, ticket, true); ok && i.delayed {
+			items.Remove(ticket)
+			use(ticket, i)
+			taken++
+		}
+	}
+	return resp.Int(taken)
+}
+
+// takeDead removes the dead letters that the arguments from DEAD on select, and returns them oldest first.
+func takeDead(tx *store.Tx, list string, selection []string) (values []string, refusal resp.Reply) {
+	if len(selection) != 3 || !handler.IsKeyword(selection[0], "DEAD") {
+		return nil, errSelection
+	}
+	name, dead, refusal := deadLettersOf(tx, list)
+	if refusal.IsError() {
+		return nil, refusal
+	}
+	log := records.Of(tx, name)
+	var indexes []int // descending
+	switch option, arg := selection[1], selection[2]; {
+	case handler.IsKeyword(option, "COUNT"):
+		n, ok := handler.ParseInt(arg)
+		if !ok || n < 1 || n > maxReserve {
+			return nil, errReserveMost
+		}
+		indexes = oldest(dead, int(n))
+	case handler.IsKeyword(option, "ITEM"):
+		indexes = oldestEqual(dead, arg)
+	case handler.IsKeyword(option, "TICKET"):
+		if !isTicket(arg) {
+			return nil, errs.Ticket
+		}
+		indexes = takeFailure(tx, log, dead, arg)
+	default:
+		return nil, errSelection
+	}
+	if len(indexes) == 0 {
+		return nil, resp.Reply{}
+	}
+	dead, _ = tx.MakeList(name)
+	for _, i := range indexes {
+		values = append(values, dead.At(i))
+		dead.Remove(i)
+	}
+	core.Notify(tx, core.ListEvents, "lrem", name)
+	if dead.Len() == 0 {
+		core.Notify(tx, core.GenericEvents, "del", name)
+	} else {
+		pruneDeadFailures(tx, log, dead)
+	}
+	return values, resp.Reply{}
+}
+
+// oldest returns the indexes of up to count dead letters.
+func oldest(dead *store.List, count int) (indexes []int) {
+	for i, bytes := dead.Len()-1, 0; i >= 0 && len(indexes) < count && bytes < maxTakenBytes; i-- {
+		indexes = append(indexes, i)
+		bytes += len(dead.At(i))
+	}
+	return indexes
+}
+
+// oldestEqual returns the index of one dead letter with a value, if there is any.
+func oldestEqual(dead *store.List, value string) (indexes []int) {
+	i := dead.Len()
+	dead.RangeBack(0, dead.Len(), func(other string) bool {
+		i--
+		if other == value {
+			indexes = []int{i}
+		}
+		return indexes == nil
+	})
+	return indexes
+}
+
+// takeFailure removes the failure with a ticket from log, and returns the index of its dead letter, if there is any.
+func takeFailure(tx *store.Tx, log records.Log, dead *store.List, ticket string) (indexes []int) {
+	id, _ := handler.ParseInt(ticket)
+	for i, at := range pairFailures(tx, log, dead, dead.Len()) {
+		if at >= 0 && parseFailure(log.At(at)).ticket == uint64(id) {
+			log.Remove(at)
+			return []int{i}
+		}
+	}
+	return nil
+}

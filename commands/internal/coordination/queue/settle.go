@@ -1,0 +1,188 @@
+package queue
+
+import (
+	"math"
+
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/errs"
+	"coordd/commands/internal/handler"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// isTicket reports whether an argument is a ticket in canonical form.
+func isTicket(arg string) bool {
+	n, ok := handler.ParseInt(arg)
+	return ok && n > 0
+}
+
+// ack replies with the number of items that it has removed. A delayed one needs FORCE, so that a
+// worker which acknowledges after its own NACK does not lose it.
+func ack(tx *store.Tx, args []string) resp.Reply {
+	tickets, last := args[2:], args[len(args)-1]
+	force := len(tickets) > 1 && handler.IsKeyword(last, "FORCE") && tx.FeatureVersion() >= store.FeatureV6
+	if force {
+		tickets = tickets[:len(tickets)-1]
+	}
+	for _, ticket := range tickets {
+		if !isTicket(ticket) {
+			return errs.Ticket
+		}
+	}
+	done := int64(0)
+	for _, ticket := range tickets {
+		if items, _, ok := hiddenItem(tx, args[1], ticket, force); ok {
+			items.Remove(ticket)
+			done++
+		}
+	}
+	if done > 0 {
+		core.Notify(tx, core.ListEvents, "ack", args[1])
+	}
+	return resp.Int(done)
+}
+
+// nackOptions holds the options of NACK.
+type nackOptions struct {
+	delay         int64 // ms
+	untried, back bool
+	reason        string
+}
+
+func parseNack(tx *store.Tx, args []string) (o nackOptions, refusal resp.Reply) {
+	if tx.FeatureVersion() < store.FeatureV7 {
+		return parseNackV6(tx, args)
+	}
+	hasReason := false
+	for rest := args[3:]; len(rest) > 0; rest = rest[1:] {
+		isUndecided := o.delay == 0 && !o.untried
+		switch name, hasValue := rest[0], len(rest) > 1; {
+		case handler.IsKeyword(name, "UNTRIED") && isUndecided:
+			o.untried = true
+		case handler.IsKeyword(name, "BACK") && !o.back:
+			o.back = true
+		case handler.IsKeyword(name, "ERROR") && hasValue && !hasReason:
+			rest = rest[1:]
+			o.reason, hasReason = rest[0], true
+		case handler.IsKeyword(name, "DELAY") && hasValue && isUndecided:
+			rest = rest[1:]
+			if o.delay, refusal = parseDelay(tx, rest[0]); refusal.IsError() {
+				return o, refusal
+			}
+		default:
+			return o, errs.Option("NACK", name)
+		}
+	}
+	return o, resp.Reply{}
+}
+
+// parseNackV6 reads the options of feature versions up to 6, whose errors differ.
+func parseNackV6(tx *store.Tx, args []string) (o nackOptions, refusal resp.Reply) {
+	switch {
+	case len(args) == 4 && handler.IsKeyword(args[3], "UNTRIED") && tx.FeatureVersion() >= store.FeatureV3:
+		o.untried = true
+	case len(args) == 5 && handler.IsKeyword(args[3], "DELAY"):
+		o.delay, refusal = parseDelay(tx, args[4])
+	case len(args) > 5 && handler.IsKeyword(args[3], "DELAY"):
+		refusal = errs.Option("NACK", args[5])
+	case len(args) != 3:
+		refusal = errs.Option("NACK", args[3])
+	}
+	return o, refusal
+}
+
+func parseDelay(tx *store.Tx, arg string) (ms int64, refusal resp.Reply) {
+	ms, ok := handler.ParseInt(arg)
+	if !ok || ms <= 0 || ms > math.MaxInt64-tx.Now() {
+		return 0, errDelay
+	}
+	return ms, resp.Reply{}
+}
+
+func nack(tx *store.Tx, args []string) resp.Reply {
+	o, refusal := parseNack(tx, args)
+	if refusal.IsError() {
+		return refusal
+	}
+	list, ticket := args[1], args[2]
+	if !isTicket(ticket) {
+		return errs.Ticket
+	}
+	items, i, ok := reservedItem(tx, list, ticket)
+	if !ok {
+		return resp.Int(0)
+	}
+	f := newFailure(tx, ticket, i, o.reason)
+	i.batched, i.back = false, o.back
+	if o.untried {
+		i.tries--
+	} else {
+		i.history = history{tries: i.tries}
+		logFailure(tx, list, f)
+	}
+	if o.delay == 0 || i.isExhausted() {
+		items.Remove(ticket)
+		requeue(tx, list, ticket, i, "nack", f)
+		return resp.Int(1)
+	}
+	i.delayed = true
+	if tx.FeatureVersion() >= store.FeatureV7 {
+		i.since = tx.Now()
+	}
+	putItem(tx, items, ticket, i)
+	items.SetMemberExpiry(ticket, tx.ExpiryIn(store.LogClock, o.delay))
+	core.Notify(tx, core.ListEvents, "nack", list)
+	return resp.Int(1)
+}
+
+func deadLetter(tx *store.Tx, args []string) resp.Reply {
+	list, ticket, reason := args[1], args[2], ""
+	switch {
+	case len(args) == 5 && handler.IsKeyword(args[3], "ERROR"):
+		reason = args[4]
+	case len(args) != 3:
+		return errs.Syntax
+	}
+	if !isTicket(ticket) {
+		return errs.Ticket
+	}
+	name, _, refusal := deadLettersOf(tx, list)
+	if refusal.IsError() {
+		return refusal
+	}
+	items, i, ok := reservedItem(tx, list, ticket)
+	if !ok {
+		return resp.Int(0)
+	}
+	f := newFailure(tx, ticket, i, reason)
+	items.Remove(ticket)
+	dead, _ := tx.MakeList(name)
+	pushDeadLetter(tx, list, dead, f)
+	logFailure(tx, list, f)
+	return resp.Int(1)
+}
+
+func extend(tx *store.Tx, args []string) resp.Reply {
+	alone := handler.IsKeyword(args[3], "ALONE") && tx.FeatureVersion() >= store.FeatureV7
+	if !alone && !handler.IsKeyword(args[3], "PX") {
+		return errs.Option("EXTEND", args[3])
+	}
+	px, ok := handler.ParseInt(args[4])
+	if !ok || px <= 0 || px > math.MaxInt64-tx.Now() {
+		return errPX
+	}
+	if !isTicket(args[2]) {
+		return errs.Ticket
+	}
+	items, i, ok := reservedItem(tx, args[1], args[2])
+	if !ok {
+		return resp.Int(0)
+	}
+	if alone {
+		i.batched = false
+		items.Put(args[2], i.encode())
+	}
+	items.SetMemberExpiry(args[2], tx.ExpiryIn(store.LeaseClock, px))
+	core.Notify(tx, core.ListEvents, "extend", args[1])
+	return resp.Int(1)
+}

@@ -1,0 +1,102 @@
+package queue
+
+import (
+	"coordd/commands/internal/coordination/listing"
+	"coordd/commands/internal/core"
+	"coordd/commands/internal/handler"
+	"coordd/commands/trait"
+	"coordd/internal/logcmd"
+	"coordd/store"
+)
+
+// Specs are the queue commands.
+var Specs = handler.WithExtendedUsage([]core.Spec{
+	{
+		Name: "ack", Arity: -3, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: ack,
+		Syntax:  "list ticket [ticket ...] [FORCE]",
+		Summary: "Acknowledges reserved items and removes them permanently. FORCE also removes items that NACK has delayed.",
+	},
+	{
+		Name: "deadletter", Arity: -3, Flags: core.Write | core.Fast | core.SinceV7, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: deadLetter,
+		Syntax:  "list ticket [ERROR text]",
+		Summary: "Moves a reserved item to the dead-letter list, whatever tries it has left.",
+	},
+	{
+		Name: "deadscan", Arity: -3, Flags: listing.Flags | core.SinceV7, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: deadScan,
+		Syntax:  "list cursor [MATCH pattern] [COUNT count]",
+		Summary: "Iterates over a queue's dead letters, newest first, with their last errors.",
+	},
+	{
+		Name: "extend", Arity: 5, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: extend,
+		Renewal:    &core.Renewal{TTLAt: 4, Lost: handler.MemberLost},
+		EarlySince: func([]string) int { return store.FeatureV5 },
+		Syntax:     "list ticket <PX ms | ALONE ms> [EARLY]",
+		Summary:    "Resets the timeout of a reservation.",
+	},
+	{
+		Name: "failedscan", Arity: -3, Flags: listing.Flags | core.SinceV7, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: failedScan,
+		Syntax:  "list cursor [MATCH pattern] [COUNT count]",
+		Summary: "Iterates over a queue's recent failures, newest first.",
+	},
+	{
+		Name: "nack", Arity: -3, Flags: core.Write | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: nack,
+		Syntax:  "list ticket [DELAY ms | UNTRIED] [BACK] [ERROR text]",
+		Summary: "Returns a reserved item to its queue, immediately or after a delay. UNTRIED does not count the delivery.",
+	},
+	{
+		Name: "queuediscard", Arity: -4, Flags: core.Write | core.SinceV7, Keys: core.OneKey, KeyMode: core.KeyDelete, Categories: []string{"list"}, Since: "coordd", Data: queueDiscard,
+		Syntax:  selectionSyntax,
+		Summary: "Deletes delayed items or dead letters of a queue.",
+	},
+	{
+		Name: "queueinfo", Arity: 2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: queueInfo,
+		Syntax:  "list",
+		Summary: "Counts a queue's ready, reserved, delayed, dead-lettered and scheduled items.",
+	},
+	{
+		Name: "queueretry", Arity: -4, Flags: core.Write | core.SinceV7, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: queueRetry,
+		Syntax:  selectionSyntax,
+		Summary: "Returns delayed items or dead letters to their queue now.",
+	},
+	{
+		Name: "queuescan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Categories: []string{"list"}, Since: "coordd", Data: queueScan,
+		Syntax:  "cursor [MATCH pattern] [COUNT count] [FULL]",
+		Summary: "Iterates over the queues, with their item counts.",
+	},
+	{
+		Name: "reserve", Arity: -5, Flags: core.Write | core.Fast | core.Blocking, Unbounded: core.HasOption(5, "COUNT", "MAXTRIES"), Traits: trait.AwaitsData | trait.Acquires, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: reserve,
+		Syntax:  "list worker PX ms [BLOCK ms] [COUNT n] [MAXTRIES n] [CONCURRENT] [BACK]",
+		Summary: "Reserves items from a list. Items not acknowledged in time return to the same key, even if the list was deleted or renamed. BLOCK waits for an item (0: no timeout).",
+	},
+	{
+		Name: "reservedscan", Arity: -3, Flags: listing.Flags, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: reservedScan,
+		Syntax:  "list cursor [MATCH pattern] [COUNT count] [FULL]",
+		Summary: "Iterates over a queue's reserved and delayed items, with their workers.",
+	},
+	{
+		Name: "schedule", Arity: -5, Flags: core.Write | core.Fast | core.DenyOOM | core.SinceV3, Traits: trait.AddsData | trait.NamesZone, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: schedule,
+		Syntax:  scheduleUsage.Syntax,
+		Summary: "Pushes an item to a list later, once or repeatedly.",
+	},
+	{
+		Name: "schedulescan", Arity: -3, Flags: listing.Flags | core.SinceV3, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: scheduleScan,
+		Syntax:  "list cursor [MATCH pattern] [COUNT count] [WITHDUE | SORTED] [FULL]",
+		Summary: "Iterates over a queue's scheduled items.",
+	},
+	{
+		Name: "unschedule", Arity: 3, Flags: core.Write | core.Fast | core.SinceV3, Keys: core.OneKey, KeyMode: core.KeyDelete, Categories: []string{"list"}, Since: "coordd", Data: unschedule,
+		Syntax:  "list id",
+		Summary: "Cancels a scheduled item.",
+	},
+	{
+		Name: logcmd.PauseRepeats, Arity: 2, Flags: core.Write | core.Internal | core.SinceV3, Since: "coordd", Data: pauseRepeats,
+		Summary: "Pauses or resumes the repeating items of a group.",
+	},
+}, map[string]string{
+	"extend":       "list ticket PX ms [EARLY]",
+	"nack":         "list ticket [DELAY ms | UNTRIED]",
+	"queuescan":    "cursor [MATCH pattern] [COUNT count]",
+	"reserve":      "list worker PX ms [BLOCK ms] [COUNT n] [MAXTRIES n]",
+	"reservedscan": "list cursor [MATCH pattern] [COUNT count]",
+	"schedulescan": "list cursor [MATCH pattern] [COUNT count] [WITHDUE | SORTED]",
+})
