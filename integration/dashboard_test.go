@@ -87,6 +87,9 @@ func seedDashboard(t *testing.T, c *cluster.Client, lease string) {
 		` + strings.Repeat("PICK backends\n", 40) + "SELECT 1") {
 		cmds = append(cmds, strings.Fields(line))
 	}
+	const fail = `redis.call('RPUSH', 'mail', 'invite:dee')
+		return redis.call('NACK', 'mail', redis.call('RESERVE', 'mail', 'mailer-2', 'PX', 1000, 'MAXTRIES', 1)[1], 'ERROR', '<b>550 no such mailbox')`
+	cmds = append(cmds, []string{"SELECT", "0"}, []string{"EVAL", fail, "1", "mail"}, []string{"SELECT", "1"})
 	for i := range 300 {
 		cmds = append(cmds, []string{"LOCK", fmt.Sprint("order:", i), "shop", "3600000"})
 	}

@@ -2,9 +2,11 @@ package server_test
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
+	"coordd/internal/testwait"
 	"coordd/server"
 )
 
@@ -68,4 +70,33 @@ func TestMetricsCountQueuesAtFeatureVersion1(t *testing.T) {
 	must(t, runLine(db, "LPUSH jobs a").Err())
 	must(t, runLine(db, "RESERVE jobs w PX 3600000").Err())
 	awaitPage(t, srv, "/metrics", `coordd_queue_items{group="1",state="reserved"} 1`)
+}
+
+func TestMetricsNameTheSelectedQueues(t *testing.T) {
+	srv := start(t, server.Config{HTTPAddr: anyPort, Ephemeral: true, Settings: map[string]string{"metrics-queues": "mail*", "groups": "2"}})
+	db := dial(t, srv)
+	for _, line := range []string{
+		"LPUSH mail a", "RESERVE mail w PX 1 MAXTRIES 1", "LPUSH secret a", "RESERVE secret w PX 1",
+		"DEBUG FAST-FORWARD 1260000", "LPUSH mail b c",
+	} {
+		must(t, runLine(db, line).Err())
+	}
+	const labels = `{db="0",group="\d",queue="mail"`
+	expect := func(patterns ...string) {
+		t.Helper()
+		for _, pattern := range patterns {
+			testwait.Until(t, pattern, func() bool {
+				page := httpCall{url: "http://" + srv.HTTPAddr() + "/metrics"}.do()
+				return regexp.MustCompile("\ncoordd_"+pattern+"\n").MatchString(page) && !strings.Contains(page, "secret")
+			})
+		}
+	}
+	expect(`named_queue_items`+labels+`,state="ready"} 2`, `named_queue_without_workers`+labels+`} 1`, `queues_without_workers\S+ [12]`,
+		`named_queue_idle_seconds`+labels+`} 1\d\d\d\S*`, `named_queue_last_dead_letter_timestamp_seconds`+labels+`} [1-9]\S+`)
+
+	for i := range 502 {
+		runLine(db, fmt.Sprint("RESERVE mail", i, " w PX 1"))
+	}
+	must(t, runLine(db, "RESERVE mail w PX 3600000").Err())
+	expect(`named_queue_without_workers`+labels+`} 0`, `named_queues_omitted 3`)
 }

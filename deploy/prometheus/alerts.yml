@@ -194,3 +194,22 @@ groups:
         annotations:
           summary: "Queue items of {{ $labels.job }} are exhausting MAXTRIES."
           description: The web dashboard shows which queue.
+
+      # It needs metrics-queues. Unlike the sum above, it also fires while other dead letters are retried.
+      - alert: CoorddNewDeadLetters
+        expr: time() - max by (job, db, queue) (coordd_named_queue_last_dead_letter_timestamp_seconds > 0) < 15 * 60
+        labels: {severity: warning}
+        annotations:
+          summary: "The queue {{ $labels.queue }} of {{ $labels.job }} has new dead letters."
+          description: coordd queue dead shows their errors.
+
+      # It names the queue if metrics-queues selects it.
+      - alert: CoorddQueueWithoutWorkers
+        expr: |
+          max by (job, db, queue) (coordd_named_queue_without_workers) > 0
+          or on (job) max by (job) (coordd_queues_without_workers) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A queue of {{ $labels.job }} has a backlog, and no worker has asked for over 5 minutes."
+          description: coordd queue list shows when a worker last asked.

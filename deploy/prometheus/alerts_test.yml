@@ -257,6 +257,38 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'coordd_named_queue_last_dead_letter_timestamp_seconds{job="c",instance="a",db="0",queue="mail"}', values: 0x29 1800x30}
+    alert_rule_test:
+      - {alertname: CoorddNewDeadLetters, eval_time: 10m}
+      - alertname: CoorddNewDeadLetters
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", db: "0", queue: mail}
+            exp_annotations: {summary: "The queue mail of c has new dead letters.", description: "coordd queue dead shows their errors."}
+      - {alertname: CoorddNewDeadLetters, eval_time: 50m}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_queues_without_workers{job="c",instance="a",group="1"}', values: 0x10 1x30 0x20}
+      - {series: 'coordd_named_queue_without_workers{job="c",instance="a",db="0",queue="mail"}', values: 0x25 1x15 0x20}
+    alert_rule_test:
+      - {alertname: CoorddQueueWithoutWorkers, eval_time: 10m}
+      - alertname: CoorddQueueWithoutWorkers
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c"}
+            exp_annotations: &no-workers
+              summary: A queue of c has a backlog, and no worker has asked for over 5 minutes.
+              description: coordd queue list shows when a worker last asked.
+      - alertname: CoorddQueueWithoutWorkers
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", db: "0", queue: mail}
+            exp_annotations: *no-workers
+      - {alertname: CoorddQueueWithoutWorkers, eval_time: 50m}
+
+  - interval: 1m
+    input_series:
       - {series: 'coordd_group_under_replicated{job="c",instance="a",group="1"}', values: 0x30 1x30}
     alert_rule_test:
       - {alertname: CoorddUnderReplicated, eval_time: 30m}

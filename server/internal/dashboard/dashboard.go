@@ -56,17 +56,19 @@ func New(cfg Config) http.Handler {
 	turns := make(chan struct{}, 2)
 	mux.HandleFunc("GET /api/targets", func(w http.ResponseWriter, r *http.Request) { cfg.serveTargets(turns, w, r) })
 	for name, e := range map[string]endpoint{
-		"cluster":   clusterReport,
-		"stats":     cfg.stats,
-		"locks":     locks,
-		"pools":     cfg.pools,
-		"queues":    queues,
-		"members":   poolMembers,
-		"reserved":  reservedItems,
-		"scheduled": scheduledItems,
-		"dead":      deadItems,
-		"leases":    leases,
-		"attached":  leaseAttachments,
+		"cluster":      clusterReport,
+		"stats":        cfg.stats,
+		"locks":        locks,
+		"pools":        cfg.pools,
+		"queues":       queues,
+		"members":      poolMembers,
+		"reserved":     reservedItems,
+		"scheduled":    scheduledItems,
+		"dead":         deadItems,
+		"dead-letters": deadLetters,
+		"failures":     failures,
+		"leases":       leases,
+		"attached":     leaseAttachments,
 	} {
 		mux.HandleFunc("GET /api/"+name, func(w http.ResponseWriter, r *http.Request) {
 			result, err := cfg.run(e, r)
@@ -127,7 +129,7 @@ func (r request) do(args ...string) (resp.Reply, error) {
 // doWithOption leaves the option out if the cluster's feature version does not have it yet.
 func (r request) doWithOption(args []string, option ...string) (resp.Reply, error) {
 	reply, err := r.do(slices.Concat(args, option)...)
-	if err != nil && reply.Str == "ERR syntax error" {
+	if err != nil && strings.HasPrefix(reply.Str, "ERR syntax error") {
 		return r.do(args...)
 	}
 	return reply, err

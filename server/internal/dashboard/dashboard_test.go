@@ -156,6 +156,11 @@ func TestPoolsAndQueues(t *testing.T) {
 	r.run("LPUSH {big}:dead a b c")
 	r.expect("/api/dead?limit=2&"+id("big"), 200, `["c","b"],"cursor":"2"`)
 	r.expect("/api/dead?limit=2&cursor=2&"+id("big"), 200, `["a"],"cursor":"0"`)
+	r.expect("/api/dead-letters?limit=1&"+id("big"), 200, `"item":"c"`, `"time":0`, `"cursor":"1"`)
+	r.expect("/api/failures?"+id("big"), 200, `"items":[]`)
+	r.expect("/api/queues?match=big", 200, `"idle":`)
+	r.expect("/api/reserved?"+id("big"), 200, `"age":`)
+	r.expect("/api/scheduled?"+id("big"), 200, `"skipped":0`)
 
 	r.run("SADD plain a", "ZADD web 3 a 1 b 4 c", "PICKMARK web c DOWN", "PICK web")
 	r.expectAll("/api/pools?", 50, "web")
@@ -223,7 +228,7 @@ func TestPermissions(t *testing.T) {
 			r.expectAll("/api/pools?", 50, "mine:p")
 			r.expectAll("/api/queues?", 50, "mine:q")
 			r.expectAll("/api/reserved?"+id("mine:q"), 50, "a")
-			for _, path := range []string{"stats", "cluster", "members?" + id("secret:p"), "reserved?" + id("writable:q"), "scheduled?" + id("writable:q"), "dead?" + id("mine:q")} {
+			for _, path := range []string{"stats", "cluster", "members?" + id("secret:p"), "reserved?" + id("writable:q"), "scheduled?" + id("writable:q"), "dead?" + id("mine:q"), "dead-letters?" + id("mine:q"), "failures?" + id("writable:q")} {
 				r.expect("/api/"+path, 403, "NOPERM")
 			}
 			r.run("ACL SETUSER app -lockscan -pickinfo")

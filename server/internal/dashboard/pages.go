@@ -33,20 +33,10 @@ func (r request) pageSize() (int, error) {
 	return intParam(r.Request, "limit", defaultPageSize, 1, maxPageSize)
 }
 
-func queues(r request) (any, error) { return r.scan("QUEUESCAN") }
-
-func reservedItems(r request) (any, error) {
-	queue, err := r.key()
-	if err != nil {
-		return nil, err
-	}
-	return r.scan("RESERVEDSCAN", queue)
-}
-
-// scan returns a page of a cursor command that has MATCH and COUNT.
-func (r request) scan(command ...string) (any, error) {
+// scan returns a page of a cursor command that has MATCH and COUNT, and options if the cluster has them.
+func (r request) scan(command []string, options ...string) (any, error) {
 	found, cursor, err := r.collect(func(cursor, match, count string) (resp.Reply, error) {
-		return r.do(slices.Concat(command, []string{cursor, "MATCH", match, "COUNT", count})...)
+		return r.doWithOption(slices.Concat(command, []string{cursor, "MATCH", match, "COUNT", count}), options...)
 	})
 	return page{toList(found), cursor}, err
 }
@@ -95,26 +85,4 @@ func offsetCursor(next, total int) string {
 		return "0"
 	}
 	return strconv.Itoa(next)
-}
-
-// deadItems pages through a queue's dead-letter list, newest first.
-func deadItems(r request) (any, error) {
-	queue, err := r.key()
-	if err != nil {
-		return nil, err
-	}
-	from, to, err := r.window()
-	if err != nil {
-		return nil, err
-	}
-	info, err := r.do("QUEUEINFO", queue)
-	if err != nil {
-		return nil, err
-	}
-	var items resp.Reply
-	total := int(resputil.Field(info, "dead").Int)
-	if total > 0 {
-		items, err = r.do("LRANGE", resputil.Field(info, "dead-list").Str, strconv.Itoa(from), strconv.Itoa(to-1))
-	}
-	return page{toList(items.Elems), offsetCursor(to, total)}, err
 }

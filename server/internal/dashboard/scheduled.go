@@ -22,7 +22,7 @@ func scheduledItems(r request) (any, error) {
 		return nil, err
 	}
 	now := time.Now().UnixMilli()
-	reply, err := r.do("SCHEDULESCAN", queue, strconv.Itoa(from), "COUNT", strconv.Itoa(to-from), "SORTED")
+	reply, err := r.doWithOption([]string{"SCHEDULESCAN", queue, strconv.Itoa(from), "COUNT", strconv.Itoa(to - from), "SORTED"}, "FULL")
 	unsorted := err != nil && reply.Str == "ERR syntax error" // below feature version 5
 	if unsorted {
 		reply, err = r.doWithOption([]string{"SCHEDULESCAN", queue, "0", "COUNT", strconv.Itoa(maxPageSize)}, "WITHDUE")

@@ -28,8 +28,13 @@ func display(s string) string {
 		}
 		s, suffix = s[:end], fmt.Sprintf("… (%d bytes)", len(s))
 	}
+	return escape(s) + suffix
+}
+
+// escape is display without truncation.
+func escape(s string) string {
 	quoted := strconv.Quote(s)
-	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`) + suffix
+	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)
 }
 
 // toJSON converts a reply for display. Doubles and integers that JavaScript would round

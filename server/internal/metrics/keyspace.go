@@ -21,18 +21,25 @@ type CountFunc func(proceed func() bool) (totals commands.Totals, complete bool)
 // asks, and then rests in proportion to the work done, so frequent scrapes add no load.
 type Keyspace struct {
 	groups func() map[int]CountFunc
+	queues QueuesFunc
 	wanted chan struct{} // capacity 1
 
 	mu        sync.Mutex    // guards all below
 	pending   chan struct{} // closed when the requested count ends; nil if there is none
-	totals    map[int]commands.Totals
-	counted   time.Time
+	last      keyCount
 	restUntil time.Time
 }
 
+// keyCount is the result of one count.
+type keyCount struct {
+	totals map[int]commands.Totals
+	named  namedQueues
+	time   time.Time
+}
+
 // NewKeyspace returns a Keyspace over the groups that are hosted at each count.
-func NewKeyspace(groups func() map[int]CountFunc) *Keyspace {
-	return &Keyspace{groups: groups, wanted: make(chan struct{}, 1)}
+func NewKeyspace(groups func() map[int]CountFunc, queues QueuesFunc) *Keyspace {
+	return &Keyspace{groups: groups, queues: queues, wanted: make(chan struct{}, 1)}
 }
 
 // Run counts on request until ctx ends.
@@ -49,27 +56,34 @@ func (k *Keyspace) Run(ctx context.Context) {
 
 func (k *Keyspace) count(ctx context.Context) {
 	var rest time.Duration
+	proceed := func() bool {
+		rest += restPerPage
+		runtime.Gosched()
+		return ctx.Err() == nil
+	}
 	totals := map[int]commands.Totals{}
 	for id, count := range k.groups() {
-		t, complete := count(func() bool {
-			rest += restPerPage
-			runtime.Gosched()
-			return ctx.Err() == nil
-		})
+		t, complete := count(proceed)
 		if !complete {
 			return
 		}
 		totals[id] = t
 	}
+	named, complete := countQueues(k.queues, proceed)
+	if !complete {
+		return
+	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	close(k.pending)
 	now := time.Now()
-	k.pending, k.totals, k.counted, k.restUntil = nil, totals, now, now.Add(rest)
+	k.pending = nil
+	k.last = keyCount{totals, named, now}
+	k.restUntil = now.Add(rest)
 }
 
 // latest requests a count if one is due, and returns the newest that is complete.
-func (k *Keyspace) latest() (totals map[int]commands.Totals, counted time.Time) {
+func (k *Keyspace) latest() keyCount {
 	k.mu.Lock()
 	if k.pending == nil && !time.Now().Before(k.restUntil) {
 		k.pending = make(chan struct{})
@@ -85,14 +99,15 @@ func (k *Keyspace) latest() (totals map[int]commands.Totals, counted time.Time) 
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.totals, k.counted
+	return k.last
 }
 
 // Collect adds the totals to a scrape.
 func (k *Keyspace) Collect(s *Scrape) {
-	totals, counted := k.latest()
-	s.Timestamp("keyspace_count_timestamp_seconds", "When keys, locks, queues and pools were last counted, or 0.", counted)
-	for id, t := range totals {
+	count := k.latest()
+	count.named.collect(s)
+	s.Timestamp("keyspace_count_timestamp_seconds", "When keys, locks, queues and pools were last counted, or 0.", count.time)
+	for id, t := range count.totals {
 		gauge := func(name, help string, n int, labels ...string) {
 			s.Gauge(name, help, float64(n), append(groupLabel(id), labels...)...)
 		}
@@ -102,7 +117,8 @@ func (k *Keyspace) Collect(s *Scrape) {
 		gauge("lock_holders", "Holders, summed over all locks.", t.LockHolders)
 		gauge("lock_waiters", "Waiting owners, summed over all locks.", t.LockWaiters)
 		gauge("queues", "Lists that RESERVE or SCHEDULE uses.", t.Queue.Queues)
-		for state, n := range map[string]int{"ready": t.Queue.Ready, "reserved": t.Queue.Reserved, "delayed": t.Queue.Delayed, "dead": t.Queue.Dead, "scheduled": t.Queue.Scheduled} {
+		gauge("queues_without_workers", "Queues that have a backlog, and whose workers have stopped asking.", t.Queue.WithoutWorkers)
+		for state, n := range itemsByState(t.Queue) {
 			gauge("queue_items", "Items in all queues.", n, "state", state)
 		}
 		gauge("pools", "Sets and sorted sets with PICK state or member deadlines.", t.Pools)

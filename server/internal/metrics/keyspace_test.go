@@ -19,11 +19,11 @@ func TestSlowCountNeitherBlocksScrapesNorRepeats(t *testing.T) {
 			counts++
 			return commands.Totals{Keys: counts}, true
 		}}
-		k := NewKeyspace(func() map[int]CountFunc { return groups })
+		k := NewKeyspace(func() map[int]CountFunc { return groups }, func(func() bool, func(int, commands.QueueSummary)) bool { return true })
 		go k.Run(t.Context())
 		for i, want := range []int{0, 1, 1, 1, 1, 1, 2} {
 			began := time.Now()
-			if totals, _ := k.latest(); totals[1].Keys != want || time.Since(began) > countWait {
+			if totals := k.latest().totals; totals[1].Keys != want || time.Since(began) > countWait {
 				t.Errorf("scrape %d saw count %d after %v, want count %d", i, totals[1].Keys, time.Since(began), want)
 			}
 			time.Sleep(2 * time.Second)

@@ -120,7 +120,8 @@ func (n *Node) Handler() http.Handler {
 
 // completeRoutes adds the handlers and metrics that need a started node.
 func (n *Node) completeRoutes() {
-	r, keys := n.http.metrics, metrics.NewKeyspace(n.status.KeyCounters)
+	queues := n.status.QueueCounter(func() string { return n.live.Get("metrics-queues") })
+	r, keys := n.http.metrics, metrics.NewKeyspace(n.status.KeyCounters, queues)
 	n.background(keys.Run)
 	r.AddRaft(n.raft, n.topology.ActiveGroups)
 	r.ObserveReplicas(n.raft)

@@ -80,3 +80,19 @@ func (r *Reporter) KeyCounters() map[int]metrics.CountFunc {
 	}
 	return counters
 }
+
+// QueueCounter returns a function that visits the queues of the hosted groups. pattern selects them, and none if it is empty.
+func (r *Reporter) QueueCounter(pattern func() string) metrics.QueuesFunc {
+	return func(proceed func() bool, visit func(int, commands.QueueSummary)) bool {
+		selected := pattern()
+		if selected == "" {
+			return true
+		}
+		for replica := range r.Raft.Hosted() {
+			if !replica.Engine.Queues(selected, proceed, func(q commands.QueueSummary) { visit(replica.ID, q) }) {
+				return false
+			}
+		}
+		return true
+	}
+}

@@ -94,6 +94,8 @@ async function poolsAndQueues() {
   await see("[aria-label='Scheduled'] tr", /<i>digest.*daily.*every 1d 0h/);
   await see("[aria-label='Scheduled'] tr", /report.*\d\d:\d\d:00.*left30 7 1 1 \*Europe\/Berlinskipped if pending/);
   await see("[aria-label='Dead letters']", "bad-address");
+  await see("[aria-label='Dead letters']", "<b>550 no such mailbox");
+  await see("[aria-label='Recent failures']", "mailer-2");
   await screenshot("queues");
 }
 

@@ -10,9 +10,12 @@ type Holder = { owner: string; token: Int64; ttl: Int64; permits?: Int64 };
 type HeldLock = Named & { mode: string; holding: number; holders: Holder[]; waiting: number; waiters: string[]; finished: boolean };
 /** states is absent if the members were not read. */
 type Pool = Named & { members: number; outstanding: number; states?: Record<PoolMember["state"], number>; dns?: { name: string; queries: number } };
-type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number; scheduled?: number };
-type Scheduled = { id: string; item: string; every: number; ttl: Int64; due: number; late?: number; cron?: string; tz?: string; "skip-if-pending"?: 1 };
-type Reservation = { ticket: Int64; state: string; worker: string; item: string; tries: number; ttl: Int64 };
+type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number; scheduled?: number; idle?: number };
+type Scheduled = { id: string; item: string; every: number; ttl: Int64; due: number; late?: number; cron?: string; tz?: string; "skip-if-pending"?: 1 } & Runs;
+type Runs = { "last-push"?: number; skipped?: number };
+type Reservation = { ticket: Int64; state: string; worker: string; item: string; tries: number; ttl: Int64; age?: number };
+/** time is absent or 0 if the failure was not recorded. */
+type FailedItem = { item: string; time?: number; error?: string; worker?: string; tries?: number; ticket?: Int64 };
 type Lease = { id: string; name: string; user: string; "granted-ttl": Int64; ttl: Int64 };
 /** name is absent for a key. */
 type Attachment = { kind: string; db: number; key: string; name?: string };

@@ -1,7 +1,20 @@
 import { withDetails } from "./details.js";
 import { badge, code, el, small } from "./dom.js";
-import { count, dateTime, duration, timeLeft } from "./format.js";
+import { count, dateTime, duration, plural, timeLeft } from "./format.js";
 import { PagedList } from "./list.js";
+
+/** As for the metric queues_without_workers. */
+const WORKER_TIMEOUT = 5 * 60e3;
+
+/** @param {number} ms */
+const age = (ms) => (ms < 1000 ? "under 1 s" : duration(ms));
+
+/** @param {Queue} queue */
+function lastAsked({ idle = -1, ready, reserved }) {
+  if (idle < 0) return small("unknown");
+  const text = `${age(idle)} ago`;
+  return ready > 0 && reserved === 0 && idle > WORKER_TIMEOUT ? badge(`no workers: ${text}`, "bad") : text;
+}
 
 /** @type {Column<Queue>[]} */
 const columns = [
@@ -10,6 +23,7 @@ const columns = [
   { title: "Delayed", number: true, cell: (q) => count(q.delayed) },
   { title: "Scheduled", number: true, cell: (q) => count(q.scheduled ?? 0) },
   { title: "Dead", number: true, cell: (q) => (q.dead > 0 ? badge(count(q.dead), "bad") : "0") },
+  { title: "Last asked", cell: lastAsked },
 ];
 
 /** @type {Column<Reservation>[]} */
@@ -17,6 +31,7 @@ const reservedColumns = [
   { title: "Item", cell: (r) => code(r.item) },
   { title: "Worker", cell: (r) => code(r.worker) },
   { title: "State", cell: (r) => [badge(r.state, r.state === "delayed" ? "warn" : "accent"), " ", small(timeLeft(r.ttl))] },
+  { title: "For", cell: ({ age: ms = -1 }) => (ms < 0 ? small("unknown") : age(ms)) },
   { title: "Tries", number: true, cell: (r) => count(r.tries) },
   { title: "Ticket", number: true, cell: (r) => String(r.ticket) },
 ];
@@ -34,21 +49,41 @@ function repeats({ cron, tz, every, "skip-if-pending": skips }) {
   return [cron ? code(cron) : period, ...notes];
 }
 
+/** @param {Scheduled} item */
+const lastPush = ({ "last-push": time, skipped }) => [
+  el("div", {}, time ? dateTime(time) : small("none known")),
+  ...(skipped ? [badge(`${plural(skipped, "run")} skipped`, "warn")] : []),
+];
+
 /** @type {Column<Scheduled>[]} */
 const scheduledColumns = [
   { title: "Item", cell: (s) => code(s.item) },
   { title: "ID", cell: (s) => code(s.id) },
   { title: "Due", cell: dueTime },
   { title: "Repeats", cell: repeats },
+  { title: "Last push", cell: lastPush },
 ];
 
-const deadColumns = [{ title: "Item, newest first", cell: code }];
+/** @param {FailedItem} failure */
+function lastError({ time, error, worker = "" }) {
+  if (!time) return small("not recorded");
+  return [el("div", {}, error ? code(error) : small("no error was given")), small(`${dateTime(time)} on ${worker}`)];
+}
+
+/** @type {Column<FailedItem>[]} */
+const failureColumns = [
+  { title: "Item, newest first", cell: (f) => code(f.item) },
+  { title: "Error", cell: lastError },
+  { title: "Try", number: true, cell: (f) => (f.tries ? count(f.tries) : "") },
+  { title: "Ticket", number: true, cell: (f) => (f.ticket ? String(f.ticket) : "") },
+];
 
 /** @type {(queue: Queue, query: Query) => View[]} */
 const details = ({ name: subtitle }, query) => [
   new PagedList({ title: "In flight", subtitle, path: "reserved", query, columns: reservedColumns, empty: "No items are reserved." }),
   new PagedList({ title: "Scheduled", subtitle, path: "scheduled", query, columns: scheduledColumns, empty: "No items are scheduled." }),
-  new PagedList({ title: "Dead letters", subtitle, path: "dead", query, columns: deadColumns, empty: "No dead letters." }),
+  new PagedList({ title: "Recent failures", subtitle, path: "failures", query, columns: failureColumns, empty: "No failures." }),
+  new PagedList({ title: "Dead letters", subtitle, path: "dead-letters", query, columns: failureColumns, empty: "No dead letters." }),
 ];
 
 /** @param {Query} query */

@@ -1,0 +1,88 @@
+package dashboard
+
+import (
+	"strconv"
+	"strings"
+
+	"coordd/internal/resputil"
+	"coordd/resp"
+)
+
+func queues(r request) (any, error) { return r.scan([]string{"QUEUESCAN"}, "FULL") }
+
+func reservedItems(r request) (any, error) {
+	queue, err := r.key()
+	if err != nil {
+		return nil, err
+	}
+	return r.scan([]string{"RESERVEDSCAN", queue}, "FULL")
+}
+
+// failures pages through a queue's recent failures, newest first.
+func failures(r request) (any, error) {
+	result, lacking, err := r.failurePage("FAILEDSCAN")
+	if lacking {
+		return partialPage{page{[]any{}, "0"}, "Failures need feature version 7, and permission for FAILEDSCAN."}, nil
+	}
+	return result, err
+}
+
+// deadLetters is deadItems with objects, which have the last errors if DEADSCAN is available.
+func deadLetters(r request) (any, error) {
+	result, lacking, err := r.failurePage("DEADSCAN")
+	if !lacking {
+		return result, err
+	}
+	result, err = r.deadPage()
+	for i, item := range result.Items {
+		result.Items[i] = map[string]any{"item": item}
+	}
+	return result, err
+}
+
+// failurePage returns a page of FAILEDSCAN or DEADSCAN. lacking says that the cluster or the user lacks the command.
+func (r request) failurePage(command string) (result page, lacking bool, err error) {
+	queue, err := r.key()
+	if err != nil {
+		return result, false, err
+	}
+	from, to, err := r.window()
+	if err != nil {
+		return result, false, err
+	}
+	reply, err := r.do(command, queue, strconv.Itoa(from), "COUNT", strconv.Itoa(to-from))
+	if err != nil {
+		return result, strings.HasPrefix(reply.Str, "ERR unknown command") || strings.HasPrefix(reply.Str, "NOPERM User"), err
+	}
+	result.Items, result.Cursor = []any{}, reply.Elems[0].Str
+	for _, failure := range reply.Elems[1].Elems {
+		fields := toObject(failure)
+		fields["error"] = escape(resputil.Field(failure, "error").Str) // the server has cut it
+		result.Items = append(result.Items, fields)
+	}
+	return result, false, nil
+}
+
+// deadItems pages through a queue's dead-letter list, newest first.
+func deadItems(r request) (any, error) { return r.deadPage() }
+
+func (r request) deadPage() (page, error) {
+	queue, err := r.key()
+	if err != nil {
+		return page{}, err
+	}
+	from, to, err := r.window()
+	if err != nil {
+		return page{}, err
+	}
+	info, err := r.do("QUEUEINFO", queue)
+	if err != nil {
+		return page{}, err
+	}
+	var items resp.Reply
+	total := int(resputil.Field(info, "dead").Int)
+	if total > 0 {
+		items, err = r.do("LRANGE", resputil.Field(info, "dead-list").Str, strconv.Itoa(from), strconv.Itoa(to-1))
+	}
+	return page{toList(items.Elems), offsetCursor(to, total)}, err
+}
