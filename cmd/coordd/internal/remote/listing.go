@@ -1,0 +1,131 @@
+package remote
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+	"unicode/utf8"
+
+	"coordd/internal/resputil"
+	"coordd/resp"
+)
+
+// scanCount is the COUNT of each call of a cursor command.
+const scanCount = "500"
+
+// Row is a map in the reply of a cursor command.
+type Row struct{ resp.Reply }
+
+// Text returns a field, or "".
+func (r Row) Text(name string) string { return resputil.Field(r.Reply, name).Str }
+
+// Number returns a field, or 0.
+func (r Row) Number(name string) int64 { return resputil.Field(r.Reply, name).Int }
+
+// Scan iterates a cursor command until visit returns false. command precedes the cursor, and options follow it.
+func (c *Conn) Scan(command, options []string, visit func(Row) bool) error {
+	for cursor := "0"; ; {
+		reply, err := c.Call(slices.Concat(command, []string{cursor, "COUNT", scanCount}, options)...)
+		if err != nil {
+			return err
+		}
+		for _, row := range reply.Elems[1].Elems {
+			if !visit(Row{row}) {
+				return nil
+			}
+		}
+		if cursor = reply.Elems[0].Str; cursor == "0" {
+			return nil
+		}
+	}
+}
+
+// Column is a column of a table.
+type Column struct {
+	Title string
+	Cell  func(Row) string
+}
+
+// WriteTable prints rows under their titles. An empty cell becomes a dash.
+func WriteTable(out io.Writer, columns []Column, rows []Row) error {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	line := func(cell func(Column) string) {
+		var cells []string
+		for _, column := range columns {
+			cells = append(cells, cmp.Or(Printable(cell(column)), "-"))
+		}
+		fmt.Fprintln(w, strings.Join(cells, "\t"))
+	}
+	line(func(c Column) string { return c.Title })
+	for _, row := range rows {
+		line(func(c Column) string { return c.Cell(row) })
+	}
+	return w.Flush()
+}
+
+// WriteRows prints rows as a JSON array, with "_" for "-" in their names. Text that is not UTF-8 goes to NAME_base64.
+func WriteRows(out io.Writer, rows []Row) error {
+	objects := make([]map[string]any, len(rows))
+	for i, row := range rows {
+		objects[i] = map[string]any{}
+		for field := range slices.Chunk(row.Elems, 2) {
+			switch name, value := strings.ReplaceAll(field[0].Str, "-", "_"), field[1]; {
+			case value.Kind == resp.IntKind:
+				objects[i][name] = value.Int
+			case utf8.ValidString(value.Str):
+				objects[i][name] = value.Str
+			default:
+				objects[i][name+"_base64"] = []byte(value.Str)
+			}
+		}
+	}
+	return WriteJSON(out, objects)
+}
+
+// TextCell shows a field in full.
+func TextCell(name string) func(Row) string { return func(r Row) string { return r.Text(name) } }
+
+// ShortCell shows the beginning of a field that may be long.
+func ShortCell(name string) func(Row) string {
+	const maxRunes = 40
+	return func(r Row) string {
+		text, runes := r.Text(name), 0
+		for at := range text {
+			if runes == maxRunes {
+				return text[:at] + "..."
+			}
+			runes++
+		}
+		return text
+	}
+}
+
+// IntCell shows an integer.
+func IntCell(name string) func(Row) string {
+	return func(r Row) string { return strconv.FormatInt(r.Number(name), 10) }
+}
+
+// DurationCell shows milliseconds, unless they are negative.
+func DurationCell(name string) func(Row) string {
+	return func(r Row) string {
+		if r.Number(name) < 0 {
+			return ""
+		}
+		return (time.Duration(r.Number(name)) * time.Millisecond).Round(time.Second).String()
+	}
+}
+
+// TimeCell shows Unix milliseconds in the local time zone, unless they are 0.
+func TimeCell(name string) func(Row) string {
+	return func(r Row) string {
+		if r.Number(name) == 0 {
+			return ""
+		}
+		return time.UnixMilli(r.Number(name)).Format(time.RFC3339)
+	}
+}

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"coordd/server"
+	"coordd/server/servertest"
+)
+
+type queueRig struct {
+	t    *testing.T
+	addr string
+	db   *redis.Client
+}
+
+func newQueueRig(t *testing.T, settings map[string]string) queueRig {
+	node := servertest.Start(t, func(c *server.Config) { c.Settings = settings })
+	db := redis.NewClient(&redis.Options{Addr: node.Addr(), DB: 2})
+	t.Cleanup(func() { db.Close() })
+	return queueRig{t, node.Addr(), db}
+}
+
+func (r queueRig) do(args ...any) any {
+	r.t.Helper()
+	reply, err := r.db.Do(r.t.Context(), args...).Result()
+	if err != nil {
+		r.t.Fatalf("%.3v: %v", args, err)
+	}
+	return reply
+}
+
+// reserve pushes an item to the queue "mail", and returns its ticket.
+func (r queueRig) reserve(item string) any {
+	r.do("RPUSH", "mail", item)
+	return r.do("RESERVE", "mail", "host:1", "PX", 600_000).([]any)[0]
+}
+
+// run returns the output and the error of coordd queue, which gets an answer as its input.
+func (r queueRig) run(line, answer string) string {
+	var out strings.Builder
+	root := rootCommand(&out, io.Discard)
+	root.SetIn(strings.NewReader(answer))
+	root.SetArgs(append(strings.Fields("queue "+line), "--addr", r.addr, "--db", "2"))
+	if err := root.ExecuteContext(r.t.Context()); err != nil {
+		fmt.Fprintf(&out, "exit %d: %v", exitStatusOf(err), err)
+	}
+	return out.String()
+}
+
+func (r queueRig) expect(line, answer, pattern string) {
+	r.t.Helper()
+	if got := r.run(line, answer); !regexp.MustCompile(pattern).MatchString(got) {
+		r.t.Errorf("coordd queue %s: got\n%s\nwant %s", line, got, pattern)
+	}
+}
+
+func TestQueueListings(t *testing.T) {
+	r := newQueueRig(t, map[string]string{"groups": "3"})
+	r.reserve("running")
+	r.do("NACK", "mail", r.reserve("later"), "DELAY", 600_000, "ERROR", "timed out")
+	r.do("DEADLETTER", "mail", r.reserve("bad\xff"), "ERROR", "\x1b[2Jtwo\nlines")
+	r.do("SCHEDULE", "reports", "daily", "DELAY", 0, "EVERY", 600_000, "ID", "r")
+	const time = `20\d\d-\S+`
+	for line, pattern := range map[string]string{
+		"list":                        `^QUEUE .* LAST ASKED\nreports +1 +0 +0 +1 +0 +-\nmail +0 +1 +1 +0 +1 +\d+s\n$`,
+		"list --match m* --json":      `(?s)^\[\s*\{[^{]*"dead_list": "\{mail\}:dead",[^{]*\]\n$`,
+		"jobs mail":                   `\n\d+ +reserved +host:1 +\d+s +\S+ +1 +running\n\d+ +delayed .* later\n$`,
+		"failures mail":               `(?s)bad.*` + time + ` +host:1 +1 +later +timed out\n$`,
+		"failures mail --limit 1":     `^[^\n]*\n[^\n]*bad[^\n]*\n$`,
+		"dead mail":                   regexp.QuoteMeta(`"bad\xff"  "\x1b[2Jtwo\nlines"`),
+		"dead mail --json":            `"item_base64": "YmFk/w=="`,
+		"dead other --json":           `^\[\]\n$`,
+		"schedules reports":           `\nr +every 10m0s +` + time + ` +` + time + ` +0 +daily\n$`,
+		"jobs":                        `^exit 2: jobs needs a QUEUE`,
+		"list mail":                   `^exit 2: unexpected argument`,
+		"retry mail":                  `^exit 2: .*exactly one of`,
+		"retry mail 1 --dead":         `^exit 2: .*exactly one of`,
+		"retry mail later":            `^exit 2: .*--item takes a payload`,
+		"retry mail 99999":            `^exit 1: mail has no dead or delayed job with the ticket 99999`,
+		"discard mail --item x --yes": `^exit 1: mail has no dead letter "x"`,
+	} {
+		r.expect(line, "", pattern)
+	}
+}
+
+func TestQueueRetryAndDiscard(t *testing.T) {
+	r := newQueueRig(t, nil)
+	dead, delayed := r.reserve("dead"), r.reserve("delayed")
+	r.do("DEADLETTER", "mail", dead)
+	r.do("NACK", "mail", delayed, "DELAY", 600_000)
+	r.expect(fmt.Sprint("retry mail ", dead), "", `^retried 1 `)
+	r.expect(fmt.Sprint("discard mail ", delayed), "y\n", `^discarded 1 `)
+	r.expect("list", "", `mail +1 +0 +0 +0 +0 `)
+
+	const many = 2*jobsPerCall + 1
+	const fill = `for i = 1, ARGV[1] do
+		redis.call('LPUSH', KEYS[2], i)
+		redis.call('RPUSH', KEYS[1], i)
+		redis.call('NACK', KEYS[1], redis.call('RESERVE', KEYS[1], 'w', 'PX', 600000)[1], 'DELAY', 600000)
+	end return 1`
+	r.do("EVAL", fill, 2, "mail", "{mail}:dead", many)
+	r.expect("discard mail --dead", "", `^exit 1: not confirmed`)
+	r.expect("discard mail --delayed", "n\n", `^exit 1: not confirmed`)
+	r.expect("retry mail --dead", "", fmt.Sprint("^retried ", many, " dead letters"))
+	r.expect("retry mail --dead", "", "^retried 0 dead letters")
+	var result map[string]int
+	if err := json.Unmarshal([]byte(r.run("discard mail --delayed --yes --json", "")), &result); err != nil || result["discarded"] != many {
+		t.Errorf("got %v, %v", result, err)
+	}
+	r.expect("list", "", fmt.Sprint("mail +", many+1, " +0 +0 +0 +0 "))
+}
+
+func TestQueueNamesTheFeatureVersion(t *testing.T) {
+	r := newQueueRig(t, map[string]string{"max-feature-version": "6"})
+	for _, line := range []string{"list", "dead mail", "retry mail 1"} {
+		r.expect(line, "", `^exit 1: this needs feature version 7`)
+	}
+}
