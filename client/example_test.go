@@ -7,6 +7,8 @@ import (
 	"io"
 	"log"
 	"os"
+	"os/signal"
+	"syscall"
 	"testing"
 	"time"
 
@@ -121,17 +123,27 @@ func ExamplePool() {
 }
 
 func ExampleQueue() {
-	ctx, stop := context.WithCancel(context.Background())
 	db := redis.NewClient(&redis.Options{Addr: addr})
-	queue := client.NewQueue(db, "mails", client.QueueConfig{MaxTries: 5})
-	if err := queue.Push(ctx, "to ann"); err != nil {
+	if err := db.LPush(context.Background(), "mail", "welcome:ann").Err(); err != nil {
 		log.Fatal(err)
 	}
-	err := queue.Work(ctx, 1, func(ctx context.Context, item client.Item) error {
-		fmt.Println("sending", item.Value)
-		stop() // as an interrupt would
-		return nil
+	errBadAddress := errors.New("no such mailbox")
+	sendMail := func(_ context.Context, mail string) error {
+		fmt.Println("sending", mail)
+		return syscall.Kill(os.Getpid(), syscall.SIGTERM) // ends this example
+	}
+	// doc: queue-go
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
+	defer stop()
+	queue := client.NewQueue(db, "mail", client.QueueConfig{MaxTries: 10, MaxRetryDelay: 5 * time.Minute, Timeout: 20 * time.Second})
+	err := queue.Work(ctx, 4, func(ctx context.Context, item client.Item) error {
+		err := sendMail(ctx, item.Value)
+		if errors.Is(err, errBadAddress) {
+			return client.Permanent(err)
+		}
+		return err
 	})
+	// end
 	fmt.Println(err)
 }
 
@@ -193,7 +205,7 @@ func TestExamples(t *testing.T) {
 		{"TryAcquire", "acquired\n", ExampleTryAcquire},
 		{"Election_Run", "node-1 leads\ncontext canceled\n", ExampleElection_Run},
 		{"Pool", "a request goes to 10.0.0.1:8080\n", ExamplePool},
-		{"Queue", "sending to ann\n<nil>\n", ExampleQueue},
+		{"Queue", "sending welcome:ann\n<nil>\n", ExampleQueue},
 		{"WatchPrefix", "map[config:color:blue]\ncontext canceled\n", ExampleWatchPrefix},
 	} {
 		if got := printed(t, c.run); got != c.want {

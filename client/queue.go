@@ -3,19 +3,12 @@ package client
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
+	"log"
+	"os"
 	"sync"
 	"time"
-
-	"github.com/redis/go-redis/v9"
-
-	"coordd/internal/retry"
-	"coordd/internal/wait"
 )
-
-// confirmTimeout lets the confirmation of a short reservation outlast a slow command.
-const confirmTimeout = time.Minute
 
 // QueueConfig configures a Queue. The zero value is valid.
 type QueueConfig struct {
@@ -27,11 +20,35 @@ type QueueConfig struct {
 	MaxTries int
 	// RetryDelay is how long an item waits after its handler fails. 0 means 1 s.
 	RetryDelay time.Duration
-	// Worker is this worker's name. Empty means a random name.
+	// Worker is this worker's name. Empty means the host, the process ID and a random part.
 	Worker string
-	// OnError, if set, is called with errors other than those of handlers, such as an
-	// unreachable server or a lost reservation (ErrLost). It must not block.
+	// OnError is called with errors other than those of handlers, such as an unreachable
+	// server or a lost reservation (ErrLost). It must not block. nil means that they go to ErrorLog.
 	OnError func(error)
+
+	// MaxRetryDelay, if set, makes the delay double with each try, with jitter, up to this time.
+	MaxRetryDelay time.Duration
+	// RetryFirst returns a failed item to the front of the queue instead of its back. A few items that
+	// keep failing can then hold up all others.
+	RetryFirst bool
+	// Timeout is the time limit of a handler; 0 means none. At the limit its context ends, and the item
+	// fails with ErrTimeLimit. Work does not wait for a handler that ignores this: it goes on running
+	// beside the next items, and its result is ignored.
+	Timeout time.Duration
+	// OnFailure, if set, is called when a handler has returned an error, panicked or timed out.
+	OnFailure func(Item, error)
+	// ErrorLog gets those failures too, without the items' values. nil means the standard logger.
+	ErrorLog *log.Logger
+}
+
+func (cfg QueueConfig) check() error {
+	switch {
+	case cfg.Timeout < 0:
+		return fmt.Errorf("client: the queue's Timeout is negative: %v", cfg.Timeout)
+	case cfg.MaxRetryDelay != 0 && cfg.MaxRetryDelay < cfg.RetryDelay:
+		return fmt.Errorf("client: the queue's MaxRetryDelay, %v, is below its RetryDelay, %v", cfg.MaxRetryDelay, cfg.RetryDelay)
+	}
+	return nil
 }
 
 // Queue is a work queue of strings with at-least-once delivery. An item is removed only after
@@ -52,12 +69,21 @@ func NewQueue(db Doer, list string, cfg QueueConfig) *Queue {
 		cfg.RetryDelay = time.Second
 	}
 	if cfg.Worker == "" {
-		cfg.Worker = rand.Text()
+		cfg.Worker = processName()
+	}
+	if cfg.ErrorLog == nil {
+		cfg.ErrorLog = log.Default()
 	}
 	if cfg.OnError == nil {
-		cfg.OnError = func(error) {}
+		cfg.OnError = func(err error) { cfg.ErrorLog.Printf("coordd: queue %q: %v", list, err) }
 	}
 	return &Queue{db, list, cfg}
+}
+
+// processName returns a new name that tells an operator where to find this process.
+func processName() string {
+	host, _ := os.Hostname()
+	return fmt.Sprintf("%s:%d:%s", host, os.Getpid(), rand.Text()[:8])
 }
 
 // Push adds items to the end of the queue. If it returns nil, a majority of the servers has
@@ -74,189 +100,49 @@ func (q *Queue) Push(ctx context.Context, items ...string) error {
 type Item struct {
 	Value  string
 	Tries  int64 // the number of deliveries, including this one
-	ticket int64
+	Ticket int64 // identifies this delivery in logs and in coordd queue
 }
 
 // Work calls handle for each item, up to concurrency at a time. It occupies one connection
-// while the queue is empty. An item is removed if handle returns nil, and otherwise delivered
-// again after RetryDelay. A handler's context does not end with ctx, but when its reservation is
-// lost (ErrLost) and another worker may have the item.
+// while the queue is empty. An item is removed if handle returns nil. After an error or a panic
+// it is delivered again later; see also Permanent and RetryAfter. A handler's context does not end
+// with ctx, but at the Timeout, or when its reservation is lost (ErrLost) and another worker may
+// have the item.
 //
-// When ctx ends, Work stops reserving items, waits for the running handlers and returns nil. An
-// item that arrives after that, or whose handler returns ctx's error, is handed back without
-// using up a try (from feature version 3). An error reply such as WRONGTYPE stops Work in the
-// same way, and is returned. OOM, DISKFULL and BUSY go to OnError, and Work tries again.
+// An item that may have killed earlier workers runs alone: the other handlers of db, in all its
+// queues, finish first and start again afterwards.
+//
+// When ctx ends, Work stops reserving items, waits for the running handlers and returns nil. It
+// takes at most 7 s longer than they do, also without a quorum. An item that arrives after ctx has
+// ended, or whose handler returns ctx's error, is handed back without using up a try (from feature
+// version 3). An error reply such as WRONGTYPE stops Work in the same way, and is returned. OOM,
+// DISKFULL and BUSY go to OnError, and Work tries again.
 func (q *Queue) Work(ctx context.Context, concurrency int, handle func(ctx context.Context, item Item) error) error {
+	if err := q.cfg.check(); err != nil {
+		return err
+	}
+	concurrency = max(1, concurrency)
+	gate, leave := joinGate(q.db, concurrency)
+	defer leave()
+	w := &worker{Queue: q, handle: handle, gate: gate, waiter: make(chan struct{}, 1)}
+
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	waiter := make(chan struct{}, 1)
-	var workers sync.WaitGroup
-	failed := make(chan error, max(1, concurrency))
-	for range max(1, concurrency) {
-		workers.Go(func() {
-			if err := q.work(ctx, waiter, handle); err != nil {
+	var loops sync.WaitGroup
+	failed := make(chan error, concurrency)
+	for range concurrency {
+		loops.Go(func() {
+			if err := w.loop(ctx); err != nil {
 				failed <- err
 				stop(err)
 			}
 		})
 	}
-	workers.Wait()
+	loops.Wait()
 	select {
 	case err := <-failed:
 		return err
 	default:
 		return nil
-	}
-}
-
-// work is one worker. When ctx ends it still waits for its request, which may be given an item.
-func (q *Queue) work(ctx context.Context, waiter chan struct{}, handle func(ctx context.Context, item Item) error) error {
-	backoff := retry.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
-	for failures, idle := 0, true; ctx.Err() == nil; {
-		item, sent, err := q.next(ctx, waiter, idle)
-		idle = err != nil
-		switch {
-		case errors.Is(err, redis.Nil):
-			failures = 0
-		case isFinal(err) && !isPressure(err):
-			return err
-		case err != nil:
-			q.cfg.OnError(err)
-			backoff.Wait(ctx, failures)
-			failures++
-		default:
-			failures = 0
-			q.handle(ctx, item, sent, handle)
-		}
-	}
-	return nil
-}
-
-// next reserves an item. Idle workers take turns to wait in the server, by holding waiter, so
-// that they need one connection between them. A worker that has just had an item does not wait.
-func (q *Queue) next(ctx context.Context, waiter chan struct{}, idle bool) (Item, time.Time, error) {
-	if !idle {
-		return q.awaitItem(ctx, 0)
-	}
-	waiter <- struct{}{}
-	defer func() { <-waiter }()
-	if ctx.Err() != nil {
-		return Item{}, time.Time{}, redis.Nil
-	}
-	return q.awaitItem(ctx, waitOf(q.db))
-}
-
-// awaitItem is reserve, but gives up with redis.Nil when ctx has ended and the reply is overdue.
-// An item that arrives later is handed back.
-func (q *Queue) awaitItem(ctx context.Context, wait time.Duration) (Item, time.Time, error) {
-	type reservation struct {
-		item Item
-		sent time.Time
-	}
-	ctx, cancel := withGrace(ctx, wait+stopGrace)
-	defer cancel()
-	r, err := await(ctx, func() (r reservation, err error) {
-		r.item, r.sent, err = q.reserve(ctx, wait)
-		return r, err
-	}, func(r reservation) {
-		doUrgent(context.WithoutCancel(ctx), q.db, "NACK", q.list, r.item.ticket, "UNTRIED") // or it expires
-	})
-	if err != nil && ctx.Err() != nil {
-		err = redis.Nil
-	}
-	return r.item, r.sent, err
-}
-
-// reserve asks for an item. Its lease is counted from sent, so one that took long is extended.
-func (q *Queue) reserve(ctx context.Context, wait time.Duration) (item Item, sent time.Time, err error) {
-	defer findLeader(q.db, wait)()
-	args := []any{"RESERVE", q.list, q.cfg.Worker, "PX", millis(q.cfg.Lease)}
-	if wait > 0 {
-		args = append(args, "BLOCK", millis(wait))
-	}
-	if q.cfg.MaxTries != 0 {
-		args = append(args, "MAXTRIES", q.cfg.MaxTries)
-	}
-	sent = time.Now()
-	reply, err := doOnce(ctx, q.db, args...).Slice()
-	if err == nil {
-		err = scan(reply, &item.ticket, &item.Value, &item.Tries)
-	}
-	if err != nil || isTimely(sent, q.cfg.Lease) {
-		return item, sent, err
-	}
-	sent, err = q.confirm(ctx, item)
-	return item, sent, err
-}
-
-// confirm extends a reservation that may have expired, so COMMITTED would not do. It returns
-// redis.Nil if it has.
-func (q *Queue) confirm(ctx context.Context, item Item) (sent time.Time, err error) {
-	ctx, cancel := context.WithTimeout(ctx, max(q.cfg.Lease, confirmTimeout))
-	defer cancel()
-	return timelyGrant(q.cfg.Lease, func() error {
-		return repeat(ctx, func() error {
-			held, err := wasHeld(doRenewal(ctx, q.db, q.extension(item)...))
-			if err == nil && !held {
-				return redis.Nil
-			}
-			return err
-		})
-	})
-}
-
-func (q *Queue) extension(item Item) []any {
-	return []any{"EXTEND", q.list, item.ticket, "PX", millis(q.cfg.Lease)}
-}
-
-// handle runs the handler and renews the reservation meanwhile. working is the context of Work.
-func (q *Queue) handle(working context.Context, item Item, sent time.Time, handle func(ctx context.Context, item Item) error) {
-	ctx := context.WithoutCancel(working)
-	l := lease{ttl: q.cfg.Lease, every: q.cfg.Lease / 3}
-	l.renew = func(ctx context.Context) (bool, error) { return l.fallback.renew(ctx, q.db, q.extension(item)...) }
-	l.keep(sent)
-	defer l.release()
-	// An older server would count the try, so there the item is handled after all.
-	if working.Err() != nil && q.handBack(ctx, &l, item) {
-		return
-	}
-	end := []any{"ACK", q.list, item.ticket}
-	if err := handle(l.under(ctx), item); err != nil {
-		stopped := working.Err() != nil && (errors.Is(err, working.Err()) || errors.Is(err, context.Cause(working)))
-		if stopped && q.handBack(ctx, &l, item) {
-			return
-		}
-		end = []any{"NACK", q.list, item.ticket, "DELAY", millis(q.cfg.RetryDelay)}
-	}
-	if err := q.settle(ctx, &l, end); err != nil {
-		q.cfg.OnError(err)
-	}
-}
-
-// handBack returns an item without using up a try. It reports false if the server refuses that.
-func (q *Queue) handBack(ctx context.Context, l *lease, item Item) bool {
-	err := q.settle(ctx, l, []any{"NACK", q.list, item.ticket, "UNTRIED"})
-	if isRefusal(err) {
-		return false
-	}
-	if err != nil {
-		q.cfg.OnError(err)
-	}
-	return true
-}
-
-// settle ends a reservation. Its lease may be lost by this clock and yet not be
-// over, so one attempt is made in any case.
-func (q *Queue) settle(ctx context.Context, l *lease, end []any) error {
-	cmd := releaseCmd{db: q.db, args: end}
-	for {
-		released, err := cmd.send(ctx)
-		switch {
-		case err == nil && !released:
-			return fmt.Errorf("%w: reservation of an item in %s", ErrLost, q.list)
-		case err == nil || isFinal(err) || l.err() != nil:
-			return err
-		}
-		wait.Sleep(l.ctx, q.cfg.Lease/20)
 	}
 }

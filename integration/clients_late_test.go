@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -16,19 +17,30 @@ import (
 	"coordd/internal/testrig/cluster"
 )
 
-func TestLateRequestsOfThePackages(t *testing.T) { runOnThePackages(t, late.Cases()) }
+func TestLateRequestsOfThePackages(t *testing.T) { runOnThePackages(t, late.Cases(), holderPrograms) }
 
-func TestErrorRepliesToThePackages(t *testing.T) { runOnThePackages(t, late.ErrorCases()) }
+func TestErrorRepliesToThePackages(t *testing.T) {
+	runOnThePackages(t, late.ErrorCases(), holderPrograms)
+}
+
+func TestFailingJobsOfThePackages(t *testing.T) { runOnThePackages(t, late.JobCases(), workerPrograms) }
+
+func TestFailingJobsOfThePackagesOnAnOlderCluster(t *testing.T) {
+	runOnThePackages(t, late.OlderJobCases(), workerPrograms, "--max-feature-version", "6")
+}
 
 // A holder program reads lines of the form "address step", and answers each with "address answer". It has a client
 // for each address. Each kind of hold has its own process: on a busy machine, one event loop takes longer than a TTL to
 // open the connections of all cases.
-func runOnThePackages(t *testing.T, cases []late.Case) {
+func runOnThePackages(t *testing.T, cases []late.Case, programs func(*testing.T) map[string]*exec.Cmd, args ...string) {
 	slow(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--groups", "3", "--advertise", "127.0.0.1:1"}}) // so clients keep to their proxies
-	c.WaitUpgraded(t)
-	for name, program := range holderPrograms(t) {
+	args = append(args, "--groups", "3", "--advertise", "127.0.0.1:1") // so clients keep to their proxies
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: args})
+	if !slices.Contains(args, "--max-feature-version") {
+		c.WaitUpgraded(t)
+	}
+	for name, program := range programs(t) {
 		t.Run(name, func(t *testing.T) {
 			holders := map[string]func(addr, step string) string{}
 			for _, lateCase := range cases {
@@ -101,6 +113,18 @@ func holderPrograms(t *testing.T) map[string]*exec.Cmd {
 	python, node := exec.Command(requirePython(t), "holder.py"), exec.Command(requireNodePackage(t), "holder.mjs")
 	python.Dir, python.Env, node.Dir = pythonPrograms, append(os.Environ(), pythonEnv(t)...), nodePrograms
 	return map[string]*exec.Cmd{"python": python, "node": node}
+}
+
+// workerPrograms are the holders of late.JobCases.
+func workerPrograms(t *testing.T) map[string]*exec.Cmd {
+	programs := map[string]*exec.Cmd{"node": exec.Command(requireNodePackage(t), "worker.mjs")}
+	programs["node"].Dir = nodePrograms
+	for _, name := range []string{"sync", "asyncio"} {
+		python := exec.Command(requirePython(t), "worker.py", name)
+		python.Dir, python.Env = pythonPrograms, append(os.Environ(), pythonEnv(t)...)
+		programs[name] = python
+	}
+	return programs
 }
 
 func startHolders(t *testing.T, template *exec.Cmd) (ask func(addr, step string) string) {

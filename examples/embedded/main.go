@@ -76,7 +76,8 @@ func run(ctx context.Context, name string, srv *server.Server) error {
 		errs <- client.NewElection(db, "producer", client.ElectionConfig{ID: name, TTL: 3 * time.Second}).Run(ctx, produce)
 	}()
 	go func() {
-		errs <- client.NewQueue(db, "jobs", client.QueueConfig{}).Work(ctx, 1, func(_ context.Context, job client.Item) error {
+		cfg := client.QueueConfig{MaxTries: 10, MaxRetryDelay: 5 * time.Minute, Timeout: time.Minute}
+		errs <- client.NewQueue(db, "jobs", cfg).Work(ctx, 1, func(_ context.Context, job client.Item) error {
 			fmt.Println(name, "handled job", job.Value)
 			return nil
 		})
@@ -96,7 +97,7 @@ func produce(ctx context.Context, term *client.Lock) error {
 			return ctx.Err()
 		case <-time.After(200 * time.Millisecond):
 		}
-		if err := term.Fence(ctx, "RPUSH", "jobs", fmt.Sprintf("%d.%d", term.Token(), n)).Err(); err != nil {
+		if err := term.Fence(ctx, "LPUSH", "jobs", fmt.Sprintf("%d.%d", term.Token(), n)).Err(); err != nil {
 			log.Print("queueing a job: ", err)
 		}
 	}

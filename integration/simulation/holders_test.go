@@ -28,6 +28,19 @@ func dialClient(t *testing.T, n *cluster.Node, dial func(context.Context, string
 	return db
 }
 
+// dialThrough returns a client whose connections pass a proxy.
+func dialThrough(t *testing.T, c *sim.Cluster, first *cluster.Node, proxy *late.Proxy) *client.Client {
+	return dialClient(t, first, func(ctx context.Context, network, addr string) (net.Conn, error) {
+		node, err := c.DialContext(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		own, other := net.Pipe()
+		go proxy.Serve(other, node)
+		return own, nil
+	})
+}
+
 // goHolder implements late.Holder.
 type goHolder struct {
 	db             *client.Client
@@ -219,15 +232,7 @@ func TestSlowCommandsBesideTheGoClient(t *testing.T) {
 func prepareCase(t *testing.T, c *sim.Cluster, i int, lateCase late.Case, prefix string) func() {
 	var proxy late.Proxy
 	operator := c.Nodes[i%3].Dial(t)
-	h := goHolder{db: dialClient(t, c.Nodes[i%2], func(ctx context.Context, network, addr string) (net.Conn, error) {
-		node, err := c.DialContext(ctx, network, addr)
-		if err != nil {
-			return nil, err
-		}
-		own, other := net.Pipe()
-		go proxy.Serve(other, node)
-		return own, nil
-	})}
+	h := goHolder{db: dialThrough(t, c, c.Nodes[i%2], &proxy)}
 	return func() {
 		defer h.db.Close()
 		defer h.close()

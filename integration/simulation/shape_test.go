@@ -226,6 +226,7 @@ func historyWorkloads() []historyWorkload {
 		{name: "renewals", version: store.FeatureV4, crews: one(load.Renewers), writesOnly: true},
 		{name: "scenarios", version: store.FeatureV4, crews: one(load.Scenarios)},
 		{name: "holders", version: store.FeatureV6, crews: func() []load.Crew { return []load.Crew{load.Holders(), load.Waiters()} }},
+		{name: "failing-jobs", version: store.FeatureV7, crews: one(load.FailingJobs)},
 		{name: "early-renewals", version: store.FeatureV5, crews: one(load.EarlyRenewers)},
 		{name: "watches", version: store.FeatureV3, crews: one(load.Watches)},
 		{name: "expiry-bursts", version: store.FeatureV5, crews: one(load.ExpiryBursts)},

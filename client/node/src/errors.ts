@@ -1,4 +1,5 @@
 import { ReplyError as UntypedReplyError } from "ioredis";
+import { millis } from "./time";
 
 /** An error reply of the server. */
 export const ReplyError = UntypedReplyError as new (message: string) => Error;
@@ -50,3 +51,28 @@ export class FencedError extends ReplyError {}
 
 /** Waiting for the lock would deadlock. */
 export class DeadlockError extends ReplyError {}
+
+/** A queue handler throws it to have its item dead-lettered at once. It needs feature version 7. */
+export class PermanentError extends Error {
+  override name = "PermanentError";
+}
+
+/** A queue handler throws it to have its item retried after delay milliseconds. The try counts. */
+export class RetryAfterError extends Error {
+  override name = "RetryAfterError";
+  readonly delay: number;
+
+  constructor(
+    delay: number,
+    message = `the handler asked for a retry after ${String(delay)} ms`,
+    options?: ErrorOptions,
+  ) {
+    super(message, options);
+    this.delay = millis("delay", delay, 0);
+  }
+}
+
+/** A queue handler has reached the timeout of its queue. */
+export class TimeLimitError extends Error {
+  override name = "TimeLimitError";
+}

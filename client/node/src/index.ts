@@ -10,6 +10,9 @@ export {
   LostError,
   NoLeaseError,
   NoMemberError,
+  PermanentError,
+  RetryAfterError,
+  TimeLimitError,
   UnavailableError,
   UnknownOutcomeError,
 } from "./errors";
@@ -21,4 +24,4 @@ export type { PickLeastOptions, PickOptions, Pool } from "./pool";
 export type { Queue, QueueOptions, ScheduleOptions, WorkOptions } from "./queue";
 export type { Members, PoolView } from "./view";
 export type { Update, WatchEvent, WatchOptions } from "./watch";
-export type { Item } from "./worker";
+export type { Item } from "./job";

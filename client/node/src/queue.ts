@@ -2,8 +2,9 @@ import { inspect } from "node:util";
 import { optional } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import { checkCallback, type Work } from "./held";
+import type { Item } from "./job";
 import { millis } from "./time";
-import { type Item, Worker, type WorkerConfig } from "./worker";
+import { Worker, type WorkerConfig } from "./worker";
 
 export interface QueueOptions {
   /** How long a reservation outlives this process: 30,000 ms by default. */
@@ -12,6 +13,19 @@ export interface QueueOptions {
   maxTries?: number;
   /** When an item returns after its handler has thrown: 1,000 ms by default. */
   retryDelay?: number;
+  /** Makes that delay double with each try, with jitter, up to so many milliseconds. */
+  maxRetryDelay?: number;
+  /** Returns a failed item to the front, not the back. A few that keep failing can then hold up all others. */
+  retryFirst?: boolean;
+  /**
+   * The time limit of a handler in milliseconds. At the limit its signal aborts, and the item fails with
+   * TimeLimitError. A handler that ignores this goes on running beside the next items, and its result is ignored.
+   */
+  timeout?: number;
+  /** The worker's name: the host, the process ID and a random part by default. */
+  worker?: string;
+  /** Called when a handler has thrown or timed out. The client's onError gets the failure too. */
+  onFailure?: (item: Item, error: unknown) => unknown;
 }
 
 export interface ScheduleOptions {
@@ -63,14 +77,25 @@ export class Queue {
   constructor(
     sender: Sender,
     readonly name: string,
-    { ttl = 30_000, maxTries, retryDelay = 1000 }: QueueOptions,
+    options: QueueOptions,
   ) {
+    const { ttl = 30_000, maxTries, retryDelay = 1000, maxRetryDelay, retryFirst = false, timeout } = options;
+    const { worker, onFailure } = options;
+    if (worker !== undefined && (typeof worker !== "string" || worker === "")) {
+      throw new TypeError(`worker must be a string that is not empty, not ${inspect(worker)}`);
+    }
+    if (onFailure !== undefined) checkCallback(onFailure);
     this.#sender = sender;
     this.#config = {
       key: sender.key(name),
       ttl: millis("ttl", ttl),
       maxTries,
       retryDelay: millis("retryDelay", retryDelay, 0),
+      maxRetryDelay: maxRetryDelay === undefined ? undefined : millis("maxRetryDelay", maxRetryDelay, retryDelay),
+      retryFirst,
+      timeout: timeout === undefined ? undefined : millis("timeout", timeout),
+      worker,
+      onFailure,
       stopped: this.#stopping.signal,
     };
   }
@@ -98,7 +123,11 @@ export class Queue {
     return Boolean(await this.#sender.call(["UNSCHEDULE", this.#config.key, id]));
   }
 
-  /** Calls handle for each item until stop. If it throws, the error is reported and the item returns after retryDelay. */
+  /**
+   * Calls handle for each item until stop. If it throws, the error is reported and the item returns later; see also
+   * PermanentError and RetryAfterError. An item that may have killed earlier workers runs alone: the client's other
+   * handlers, in all its queues, finish first and start again afterwards.
+   */
   async work(handle: Work<Item, unknown>, options: WorkOptions = {}): Promise<void> {
     checkCallback(handle);
     if (typeof options !== "object") throw new TypeError("options must be an object, such as { concurrency: 4 }");
@@ -109,7 +138,7 @@ export class Queue {
     await new Worker(this.#sender, this.#config, handle, signal).run(concurrency);
   }
 
-  /** Makes work return once its running handlers have. A stopped queue does not work again. */
+  /** Makes work return at most 7 s after its running handlers have. A stopped queue does not work again. */
   stop(): void {
     this.#stopping.abort();
   }

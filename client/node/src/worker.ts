@@ -1,66 +1,60 @@
-import { randomUUID } from "node:crypto";
-import { LostError, UnavailableError, UnknownOutcomeError } from "./errors";
+import { randomBytes } from "node:crypto";
+import { hostname } from "node:os";
+import { UnavailableError, UnknownOutcomeError } from "./errors";
 import { isPressure, pauseAfter } from "./failover/pressure";
-import { type Arg, codeOf, optional } from "./failover/protocol";
+import { type Arg, isUnknownOption, optional } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import type { Work } from "./held";
-import { type Renewal, startRenewal } from "./renewal";
+import { type Item, Job, type JobConfig, type Reservation, type Workplace } from "./job";
+import { startRenewal } from "./renewal";
 import type { RenewOptions } from "./renewer";
 import { after, controller, ignore, now } from "./time";
 
 const BLOCK = 1000; // also how long an idle worker takes to stop
 const STOP_TIMEOUT = 3 * BLOCK; // then it no longer waits for the reply to a RESERVE
+const OPTIONS_RETRY = 60_000; // how long it does without the options that a cluster has refused
 
-/** An item that stays reserved while its handler runs. */
-export interface Item {
-  readonly value: string;
-  readonly valueBuffer: Buffer;
-  /** The number of deliveries, including this one. */
-  readonly tries: number;
-  /** Whether another worker may have the item. */
-  readonly lost: boolean;
-  /** Aborts when the item is lost, or with the signal of work. */
-  readonly signal: AbortSignal;
-}
-
-export interface WorkerConfig {
-  key: string;
-  ttl: number;
+export interface WorkerConfig extends JobConfig {
   maxTries?: number;
-  retryDelay: number;
+  worker?: string;
   stopped: AbortSignal;
 }
 
-interface Reservation {
-  ticket: number;
-  value: Buffer;
-  tries: number;
-  renewal: Renewal;
-}
+type Reserved = [ticket: number, value: Buffer, tries: number, alone?: number] | null;
 
-/** One call of Queue.work. */
+/** Returns a new name that tells an operator where to find this process. */
+const processName = () => `${hostname()}:${String(process.pid)}:${randomBytes(4).toString("hex")}`;
+
+/** One call of Queue.work. It reserves items, and gives each to a Job. */
 export class Worker {
-  private readonly name = randomUUID();
+  private readonly name: string;
   private readonly cancelled: AbortController;
   private readonly stopping: AbortController;
   private readonly overdue = controller();
+  private readonly place: Workplace;
   private failure?: Error;
   /** Idle loops take turns, so that only one blocks at the server. */
   private turn: Promise<unknown> = Promise.resolve();
+  /** When the cluster last refused the options of feature version 7. */
+  private refusedAt = -Infinity;
 
   constructor(
     private readonly sender: Sender,
     private readonly config: WorkerConfig,
-    private readonly handle: Work<Item, unknown>,
+    handle: Work<Item, unknown>,
     signal?: AbortSignal,
   ) {
+    this.name = config.worker ?? processName();
     this.cancelled = controller(signal);
     this.stopping = controller(this.cancelled.signal, config.stopped);
     this.stopping.signal.addEventListener("abort", () => after(STOP_TIMEOUT, () => this.overdue.abort()).unref());
+    this.place = { sender, config, handle, stopping: this.stopping.signal, cancelled: this.cancelled.signal };
   }
 
   async run(concurrency: number): Promise<void> {
+    this.sender.gate.slots += concurrency;
     await Promise.all(Array.from({ length: concurrency }, () => this.loop()));
+    this.sender.gate.slots -= concurrency;
     this.cancelled.abort();
     if (this.failure) throw this.failure;
   }
@@ -70,7 +64,7 @@ export class Worker {
     while (!this.stopping.signal.aborted) {
       try {
         reservation = await (reservation ? this.reserve() : this.reserveInTurn());
-        if (reservation) await this.settle(reservation, await this.deliver(reservation));
+        if (reservation) await new Job(this.place, reservation).run();
       } catch (error) {
         if (!this.stopping.signal.aborted) {
           this.failure = error as Error;
@@ -87,6 +81,7 @@ export class Worker {
   }
 
   private async reserve(block?: number): Promise<Reservation | undefined> {
+    await this.sender.gate.open(this.stopping.signal);
     if (this.stopping.signal.aborted) return undefined;
     try {
       return await this.request(block);
@@ -104,49 +99,31 @@ export class Worker {
     const { key, ttl, maxTries } = this.config;
     const args = ["RESERVE", key, this.name, "PX", ttl, ...optional("MAXTRIES", maxTries), ...optional("BLOCK", block)];
     const sent = now();
-    const reply = await sender.call<[number, Buffer, number] | null>(args, { signal: this.overdue.signal });
+    const reply = await this.send(args, this.newerOptions());
     if (!reply) return undefined;
-    const [ticket, value, tries] = reply;
+    const [ticket, value, tries, alone] = reply;
     const what = `the reservation of an item in "${key}"`;
     const extend = ["EXTEND", key, ticket, "PX", ttl];
     const renew = (options: RenewOptions) => sender.renewer.renew({ 5: extend, 1: extend }, options);
     const confirm = () => renew({ ttl, early: false, signal: this.overdue.signal });
     const renewal = await startRenewal({ sender, what, ttl, renew }, sent, confirm);
-    return renewal && { ticket, value, tries, renewal };
+    return renewal && { ticket, value, tries, alone: alone === 1, renewal };
   }
 
-  /** Runs the handler, and returns the command and options that end the reservation. */
-  private async deliver({ value, tries, renewal }: Reservation): Promise<Arg[]> {
-    if (this.stopping.signal.aborted || renewal.lost) return ["NACK", "UNTRIED"];
-    const scope = controller(renewal.signal, this.cancelled.signal);
+  /** Sends RESERVE, and again without its options if the cluster lacks them. */
+  private async send(args: Arg[], options: Arg[]): Promise<Reserved> {
     try {
-      await this.handle({
-        value: String(value),
-        valueBuffer: value,
-        tries,
-        signal: scope.signal,
-        get lost() {
-          return renewal.lost;
-        },
-      });
-      return ["ACK"];
+      return await this.sender.call<Reserved>([...args, ...options], { signal: this.overdue.signal });
     } catch (error) {
-      if (this.cancelled.signal.aborted) return ["NACK", "UNTRIED"];
-      this.sender.report(`the handler of an item in "${this.config.key}" failed`, error);
-      return ["NACK", ...optional("DELAY", this.config.retryDelay || undefined)];
+      if (options.length === 0 || !isUnknownOption(error)) throw error;
+      this.refusedAt = now();
+      return this.send(args, []);
     }
   }
 
-  private async settle(reservation: Reservation, [command, ...options]: Arg[]): Promise<void> {
-    const { ticket, renewal } = reservation;
-    try {
-      if (!(await this.sender.release([command, this.config.key, ticket, ...options])))
-        throw new LostError("it was lost");
-    } catch (error) {
-      const olderServer = options[0] === "UNTRIED" && codeOf(error) === "ERR";
-      if (olderServer) await this.settle(reservation, [command]);
-      else this.sender.report(`ending ${renewal.grant.what} failed`, error);
-    }
-    renewal.end(false);
+  /** Returns the options of RESERVE that need feature version 7. */
+  private newerOptions(): Arg[] {
+    if (now() - this.refusedAt < OPTIONS_RETRY) return [];
+    return [...(this.sender.gate.slots > 1 ? ["CONCURRENT"] : []), ...(this.config.retryFirst ? [] : ["BACK"])];
   }
 }

@@ -1,6 +1,6 @@
 // The snippets of the manual that use the package coordd.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect } from '../../../client/node/dist/index.js'
+import { connect, PermanentError } from '../../../client/node/dist/index.js'
 import { addrs, assert, eventually, main } from './rig.mjs'
 
 const NODES = addrs.join()
@@ -89,11 +89,19 @@ async function watching () {
 }
 
 async function queueing () {
-  const sendMail = (mail) => mail === 'welcome:ann' && queue.stop()
+  class BadAddressError extends Error {}
+  const sendMail = async (mail) => mail === 'welcome:ann' && process.kill(process.pid)
+  await db.lpush('mail', 'welcome:ann')
   // doc: queue-js
-  const queue = db.queue('mail', { maxTries: 5 })
-  await queue.push('welcome:ann')
-  await queue.work((item) => sendMail(item.value), { concurrency: 4 }) // until queue.stop()
+  const queue = db.queue('mail', { maxTries: 10, maxRetryDelay: 300_000, timeout: 20_000 })
+  for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => queue.stop())
+  await queue.work(async (item) => {
+    try {
+      await sendMail(item.value, { signal: item.signal })
+    } catch (error) {
+      throw error instanceof BadAddressError ? new PermanentError(error.message) : error
+    }
+  }, { concurrency: 4 })
   // end
   // doc: schedule-js
   const reminder = await queue.schedule('reminder:ann', { delay: 3_600_000 })

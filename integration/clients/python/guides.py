@@ -1,6 +1,8 @@
 """The snippets of the manual that use the package coordd."""
 
 import asyncio
+import os
+import signal
 import threading
 import time
 
@@ -122,15 +124,27 @@ def watching():
         pass
 
 
+class BadAddressError(Exception):
+    pass
+
+
 def working():
     def send_mail(value):
         require(value == "welcome:ann", value)
-        queue.stop()
+        os.kill(os.getpid(), signal.SIGTERM)
+
+    db.lpush("mail", "welcome:ann")
 
     # doc: queue-py
-    queue = db.queue("mail", max_tries=5)
-    queue.push("welcome:ann")
-    queue.work(lambda item: send_mail(item.value), concurrency=4)  # until queue.stop() or Ctrl-C
+    def handle(item):
+        try:
+            send_mail(item.value)
+        except BadAddressError as error:
+            raise coordd.PermanentError(error) from error
+
+    queue = db.queue("mail", max_tries=10, max_retry_delay=300, timeout=20)
+    signal.signal(signal.SIGTERM, lambda *_: queue.stop())
+    queue.work(handle, concurrency=4)  # until SIGTERM or Ctrl-C
     # end
     require(db.execute_command("QUEUEINFO", "mail")[1:8:2] == [0, 0, 0, 0], "the queue is empty")
 

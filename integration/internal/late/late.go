@@ -1,5 +1,5 @@
 // Package late has the scenarios that all clients run: requests that arrive after later ones, cancellation, outages,
-// shutdown, many waiters, error replies and slow commands.
+// shutdown, many waiters, error replies, slow commands and failing jobs.
 package late
 
 import (

@@ -112,7 +112,7 @@ func (r *run) take(step, want string) string {
 		}
 		return want
 	default:
-		return r.holder(step)
+		return r.takeJobStep(args, want)
 	}
 	return ""
 }

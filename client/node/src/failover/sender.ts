@@ -1,6 +1,7 @@
 import { inspect } from "node:util";
 import { Command } from "ioredis";
 import { NoLeaseError } from "../errors";
+import { Gate } from "../gate";
 import { Renewer } from "../renewer";
 import { Waiters } from "../waiters";
 import { Batches } from "./batches";
@@ -11,6 +12,10 @@ import { Session } from "./session";
 
 const MAX_IDLE_SESSIONS = 64;
 const MIN_REPLY_TIMEOUT = 500; // one short TTL must not keep breaking the connection of all renewals
+
+/** Keeps an application's text on one line, and from controlling a terminal. */
+const escapeControls = (text: string) =>
+  text.replace(/\p{Cc}/gu, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`);
 
 export interface CallOptions extends RequestOptions {
   signal?: AbortSignal;
@@ -26,6 +31,7 @@ export class Sender {
   private readonly early: Batches;
   private readonly idle: Session[] = [];
   readonly waiters = new Waiters();
+  readonly gate = new Gate();
   readonly renewer: Renewer = new Renewer(this);
   readonly prefix: string;
 
@@ -110,7 +116,7 @@ export class Sender {
     const error = new Error(`${what}: ${cause instanceof Error ? cause.message : inspect(cause)}`, { cause });
     const { onError } = this.nodes.settings;
     if (onError) process.nextTick(onError, error);
-    else process.emitWarning(error.message, "CoorddWarning");
+    else process.emitWarning(escapeControls(error.message), "CoorddWarning");
   }
 
   private send(args: Arg[], options: CallOptions): Promise<[unknown, Request]> {

@@ -1,6 +1,6 @@
 """The synchronous client."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any, Self, Unpack
 
 import redis
@@ -12,9 +12,10 @@ from ._connection_pool import ConnectionPool
 from ._protocol import Duration
 from ._stopping import Watch
 from ._thread import Background
-from ._wrappers import Election, Lease, Lock, Pool, Queue
+from ._wrappers import Election, Item, Lease, Lock, Pool, Queue
 from .asyncio import _election, _lease, _lock, _pool, _queue
 from .asyncio._held import DEFAULT_TTL
+from .asyncio._job import Settings
 from .asyncio._watch import Update, watch
 
 
@@ -128,9 +129,31 @@ class Client(redis.Redis):
         """Returns a pool: a set, or a sorted set whose scores are weights."""
         return Pool(self._background, lambda sender: _pool.Pool(sender, name))
 
-    def queue(self, name: str, *, ttl: Duration = 30, max_tries: int | None = None, retry_delay: Duration = 1) -> Queue:
-        """Returns a queue. A dead worker's item returns after ttl, and is dead-lettered after max_tries deliveries."""
-        return Queue(self._background, lambda sender: _queue.Queue(sender, name, ttl, max_tries, retry_delay))
+    def queue(
+        self,
+        name: str,
+        *,
+        ttl: Duration = 30,
+        max_tries: int | None = None,
+        retry_delay: Duration = 1,
+        max_retry_delay: Duration | None = None,
+        retry_first: bool = False,
+        timeout: Duration | None = None,
+        worker: str | None = None,
+        on_failure: Callable[[Item, BaseException], object] | None = None,
+    ) -> Queue:
+        """Returns a queue. A dead worker's item returns after ttl, and is dead-lettered after max_tries deliveries.
+
+        A failed item returns after retry_delay. With max_retry_delay that doubles with each try, with jitter. It goes
+        to the back of the queue; with retry_first, a few items that keep failing can hold up all others.
+
+        At the timeout an item fails with TimeLimitError, and counts as lost. A thread cannot be cancelled, so its
+        handler goes on running beside the next items, and its result is ignored.
+
+        worker defaults to the host, the process ID and a random part. on_failure gets each item that has failed.
+        """
+        settings = Settings(name, ttl, max_tries, retry_delay, max_retry_delay, retry_first, timeout, worker)
+        return Queue(self._background, lambda sender: _queue.Queue(sender, settings), on_failure)
 
     def watch_key(self, key: str, *, cursor: str | None = None) -> Watch[Update]:
         """Yields the state of a key, then each change once and in order, and an empty update every few seconds.

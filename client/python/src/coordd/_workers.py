@@ -4,71 +4,123 @@ import asyncio
 import contextlib
 import threading
 from collections.abc import Callable
+from dataclasses import dataclass, field
 
 from ._thread import LoopThread
-from .asyncio._queue import Item, Queue, require_run
+from .asyncio._job import Item, require_run
+from .asyncio._queue import Queue
 from .errors import ClosedError
 
-_Job = tuple[Item, "asyncio.Future[None]"]
+
+@dataclass
+class _Call:
+    """A handler or hook for a thread to run."""
+
+    function: Callable[[], object]
+    done: "asyncio.Future[None]" = field(default_factory=lambda: asyncio.get_running_loop().create_future())
 
 
 class Workers:
-    """One call of work. Its threads, which are greenlets under gevent, fetch their items from the event loop."""
+    """One call of work. Its threads, which are greenlets under gevent, fetch their calls from the event loop."""
 
-    def __init__(self, thread: LoopThread, queue: Queue, handle: Callable[[Item], object], count: int) -> None:
-        self._thread, self._queue, self._handle, self._count = thread, queue, handle, count
-        self._jobs: asyncio.Queue[_Job | None] = asyncio.Queue()
+    def __init__(
+        self,
+        thread: LoopThread,
+        queue: Queue,
+        handle: Callable[[Item], object],
+        on_failure: Callable[[Item, BaseException], object] | None,
+        count: int,
+    ) -> None:
+        self._thread, self._queue, self._count = thread, queue, count
+        self._handle, self._on_failure = handle, on_failure
+        self._calls: asyncio.Queue[_Call | None] = asyncio.Queue()
+        self._wanted: asyncio.Queue[bool] = asyncio.Queue()  # true for each thread to replace, and false at the end
         self._working: asyncio.Task[None] | None = None
         self._exit: BaseException | None = None
 
     def run(self) -> None:
         threads = []
+        has_time_limit = self._queue._settings.timeout is not None
         try:
             for _ in range(self._count):
-                thread = threading.Thread(target=self._serve, name="coordd-worker")
-                thread.start()
-                threads.append(thread)
-            self._thread.run(self._work())
+                threads.append(self._start_thread(has_time_limit))
+            self._supervise()
         except BaseException:
             if not self._working or not self._working.done():  # the caller was interrupted
                 self._queue.stop()
-                self._thread.run(self._work())
+                self._supervise()
             raise
         finally:
-            for thread in threads:
-                thread.join()
+            if not has_time_limit:
+                for thread in threads:
+                    thread.join()
         if self._exit:
             raise self._exit
 
-    async def _work(self) -> None:
+    def _start_thread(self, may_be_abandoned: bool) -> threading.Thread:
+        """A thread that is abandoned must not keep the process from exiting."""
+        thread = threading.Thread(target=self._serve, name="coordd-worker", daemon=may_be_abandoned or None)
+        thread.start()
+        return thread
+
+    def _supervise(self) -> None:
+        """Returns when the work has ended. It starts threads here, because the event loop cannot start greenlets."""
+        while self._thread.run(self._work()):
+            self._start_thread(may_be_abandoned=True)
+
+    async def _work(self) -> bool:
+        """Returns true when a thread is wanted, and otherwise ends like the work."""
         if not self._working:
-            self._working = asyncio.create_task(self._queue._work(self._dispatch, self._count))
-            for _ in range(self._count):
-                self._working.add_done_callback(lambda _: self._jobs.put_nowait(None))
-        await asyncio.shield(self._working)
+            on_failure = self._dispatch_hook if self._on_failure else None
+            self._working = asyncio.create_task(self._queue._work(self._dispatch_handler, on_failure, self._count))
+            self._working.add_done_callback(self._end)
+        if not self._working.done() and await self._wanted.get():
+            return True
+        await self._working
+        return False
 
-    async def _dispatch(self, item: Item) -> None:
-        handled = asyncio.get_running_loop().create_future()
-        self._jobs.put_nowait((item, handled))
-        await handled
+    def _end(self, _: object) -> None:
+        self._wanted.put_nowait(False)
+        for _ in range(self._count):
+            self._calls.put_nowait(None)
 
-    async def _next(self, handled: "asyncio.Future[None]", failure: Exception | None) -> _Job | None:
-        if failure and not handled.done():
-            handled.set_exception(failure)
-        elif not handled.done():
-            handled.set_result(None)
-        return await self._jobs.get()
+    def _dispatch_handler(self, item: Item) -> "asyncio.Future[None]":
+        return self._dispatch(lambda: self._handle(item))
+
+    async def _dispatch_hook(self, item: Item, error: BaseException) -> None:
+        if hook := self._on_failure:
+            await self._dispatch(lambda: hook(item, error))
+
+    def _dispatch(self, function: Callable[[], object]) -> "asyncio.Future[None]":
+        call = _Call(function)
+
+        def replace_if_abandoned(done: "asyncio.Future[None]") -> None:
+            if done.cancelled():
+                self._wanted.put_nowait(True)
+
+        call.done.add_done_callback(replace_if_abandoned)
+        self._calls.put_nowait(call)
+        return call.done
+
+    async def _next(self, call: _Call, failure: Exception | None) -> _Call | None:
+        if call.done.cancelled():  # it has outlasted its time limit, and another thread has taken this one's place
+            return None
+        if failure is None:
+            call.done.set_result(None)
+        else:
+            call.done.set_exception(failure)
+        return await self._calls.get()
 
     def _serve(self) -> None:
         with contextlib.suppress(ClosedError):
-            job = self._thread.run(self._jobs.get())
-            while job:
-                item, handled = job
-                job = self._thread.run(self._next(handled, self._call(item)))
+            call = self._thread.run(self._calls.get())
+            while call:
+                failure = None if call.done.cancelled() else self._run(call.function)
+                call = self._thread.run(self._next(call, failure))
 
-    def _call(self, item: Item) -> Exception | None:
+    def _run(self, function: Callable[[], object]) -> Exception | None:
         try:
-            require_run(self._handle(item))
+            require_run(function())
         except BaseException as error:
             if isinstance(error, Exception) and not isinstance(error, StopIteration):
                 return error

@@ -21,7 +21,7 @@ from ._thread import Background, LoopThread
 from ._workers import Workers
 from .asyncio import _held
 from .asyncio._election import outage_ends_term
-from .asyncio._queue import require_run
+from .asyncio._job import require_run
 from .errors import ClosedError, FencedError, LostError
 
 T = TypeVar("T")
@@ -215,9 +215,25 @@ class Item(_Held[aio.Item]):
         """The number of deliveries, including this one."""
         return self._inner.tries
 
+    @property
+    def ticket(self) -> int:
+        """Identifies this delivery in logs and in coordd queue."""
+        return self._inner.ticket
+
 
 class Queue(_Named[aio.Queue]):
     """A list with at-least-once delivery: an item is removed only after its handler has returned."""
+
+    def __init__(
+        self,
+        background: Background,
+        make: Callable[[Sender], aio.Queue],
+        on_failure: Callable[[Item, BaseException], object] | None = None,
+    ) -> None:
+        super().__init__(background, make)
+        if on_failure is not None:
+            _require_synchronous(on_failure)
+        self._on_failure = on_failure
 
     def push(self, *items: str | bytes) -> None:
         """Adds items to the end of the queue."""
@@ -257,19 +273,24 @@ class Queue(_Named[aio.Queue]):
         return thread.inline(queue.unschedule(id))
 
     def stop(self) -> None:
-        """Makes work return once its running handlers have. Any thread or signal handler may call it."""
+        """Makes work return at most 7 s after its running handlers have. Any thread or signal handler may call it."""
         self._bind()[1].stop()
 
     def work(self, handle: Callable[[Item], object], concurrency: int = 1) -> None:
         """Calls handle for each item, on up to concurrency threads, until stop.
 
-        If handle raises, the error is logged and the item returns after retry_delay. KeyboardInterrupt and SystemExit
-        stop the queue, and are raised once the running handlers have returned.
+        If handle raises, the error is logged and the item returns later; see also PermanentError and RetryAfterError.
+        KeyboardInterrupt and SystemExit stop the queue, and are raised once the running handlers have returned.
+
+        An item that may have killed earlier workers runs alone: the client's other handlers, in all its queues, finish
+        first and start again afterwards.
         """
         thread, queue = self._bind()
         _require_synchronous(handle)
         require_threads()
-        Workers(thread, queue, lambda item: handle(Item(self._background, item)), concurrency).run()
+        background, hook = self._background, self._on_failure
+        on_failure = (lambda item, error: hook(Item(background, item), error)) if hook else None
+        Workers(thread, queue, lambda item: handle(Item(background, item)), on_failure, concurrency).run()
 
 
 class Member(_Owned[aio.Member]):

@@ -1,6 +1,10 @@
-"""The exceptions that coordd adds to those of redis-py. All derive from redis.RedisError."""
+"""The exceptions that coordd adds to those of redis-py. Those that it raises derive from redis.RedisError."""
+
+from datetime import timedelta
 
 import redis
+
+_CENTURY = 100 * 366 * 24 * 3600
 
 
 class UnavailableError(redis.ConnectionError):
@@ -44,3 +48,24 @@ class DeadlockError(redis.ResponseError):
 
 class NoLeaseError(LostError, redis.ResponseError):
     """The server does not have the lease."""
+
+
+class PermanentError(Exception):
+    """A queue handler raises it to have its item dead-lettered at once. It needs feature version 7."""
+
+
+class RetryAfterError(Exception):
+    """A queue handler raises it to have its item retried after delay seconds. The try counts."""
+
+    def __init__(self, delay: float | timedelta, message: str = "") -> None:
+        self.delay = delay.total_seconds() if isinstance(delay, timedelta) else delay
+        if not 0 <= self.delay <= _CENTURY:
+            raise ValueError(f"delay must be a number of seconds, from 0 to 100 years, not {delay!r}")
+        super().__init__(self.delay, message)
+
+    def __str__(self) -> str:
+        return str(self.args[1] or f"the handler asked for a retry after {self.delay:g} s")
+
+
+class TimeLimitError(TimeoutError):
+    """What on_failure gets when a queue handler has reached the timeout of its queue."""

@@ -3,11 +3,12 @@
 from ._client import Client, Pipeline, connect
 from ._connection_pool import ConnectionPool
 from ._election import Election, Leader
+from ._job import Item
 from ._lease import Lease
 from ._lock import Lock
 from ._member import Member
 from ._pool import Pool
-from ._queue import Item, Queue
+from ._queue import Queue
 from ._view import PoolView
 from ._watch import Event, Update
 

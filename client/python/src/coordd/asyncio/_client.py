@@ -1,6 +1,6 @@
 """The asyncio client."""
 
-from collections.abc import AsyncGenerator, Iterable
+from collections.abc import AsyncGenerator, Callable, Iterable
 from typing import Any, Self, Unpack
 
 import redis.asyncio
@@ -13,6 +13,7 @@ from .._sender import Sender
 from ._connection_pool import ConnectionPool
 from ._election import Election
 from ._held import DEFAULT_TTL, Opening
+from ._job import Item, Settings
 from ._lease import Lease
 from ._lock import Lock
 from ._pool import Pool
@@ -111,8 +112,21 @@ class Client(redis.asyncio.Redis):
     def pool(self, name: str) -> Pool:
         return Pool(self._sender, name)
 
-    def queue(self, name: str, *, ttl: Duration = 30, max_tries: int | None = None, retry_delay: Duration = 1) -> Queue:
-        return Queue(self._sender, name, ttl, max_tries, retry_delay)
+    def queue(
+        self,
+        name: str,
+        *,
+        ttl: Duration = 30,
+        max_tries: int | None = None,
+        retry_delay: Duration = 1,
+        max_retry_delay: Duration | None = None,
+        retry_first: bool = False,
+        timeout: Duration | None = None,
+        worker: str | None = None,
+        on_failure: Callable[[Item, BaseException], object] | None = None,
+    ) -> Queue:
+        settings = Settings(name, ttl, max_tries, retry_delay, max_retry_delay, retry_first, timeout, worker)
+        return Queue(self._sender, settings, on_failure)
 
     def watch_key(self, key: str, *, cursor: str | None = None) -> AsyncGenerator[Update, None]:
         return watch(self._sender, "KEY", key, cursor, self._sender.decode)

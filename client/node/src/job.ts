@@ -1,0 +1,204 @@
+import { inspect } from "node:util";
+import { LostError, PermanentError, RetryAfterError, TimeLimitError } from "./errors";
+import { type Arg, codeOf, optional } from "./failover/protocol";
+import type { Sender } from "./failover/sender";
+import type { Work } from "./held";
+import type { Renewal } from "./renewal";
+import { after, controller } from "./time";
+
+// How long a worker that is stopping waits for a reply.
+const SETTLE_GRACE = 5000;
+const HAND_BACK_GRACE = 2000;
+const MAX_GATE_TIME = 60_000; // a handler without a time limit may hang, which must not stop all others
+const MAX_ERROR_LENGTH = 600; // a little more than the server keeps
+const JITTER = 0.25; // the most that is added to a growing delay
+
+/** An item that stays reserved while its handler runs. */
+export interface Item {
+  readonly value: string;
+  readonly valueBuffer: Buffer;
+  /** The number of deliveries, including this one. */
+  readonly tries: number;
+  /** Identifies this delivery in logs and in coordd queue. */
+  readonly ticket: number;
+  /** Whether another worker may have the item. */
+  readonly lost: boolean;
+  /** Aborts when the item is lost, at the timeout, or with the signal of work. */
+  readonly signal: AbortSignal;
+}
+
+export interface JobConfig {
+  key: string;
+  ttl: number;
+  retryDelay: number;
+  maxRetryDelay?: number;
+  retryFirst: boolean;
+  timeout?: number;
+  onFailure?: (item: Item, error: unknown) => unknown;
+}
+
+/** One call of Queue.work, as its jobs see it. */
+export interface Workplace {
+  readonly sender: Sender;
+  readonly config: JobConfig;
+  readonly handle: Work<Item, unknown>;
+  /** Aborts when no more handlers may start. */
+  readonly stopping: AbortSignal;
+  /** Aborts when the running ones should end too. */
+  readonly cancelled: AbortSignal;
+}
+
+export interface Reservation {
+  ticket: number;
+  value: Buffer;
+  tries: number;
+  /** It may have killed earlier workers. */
+  alone: boolean;
+  renewal: Renewal;
+}
+
+/** Returns how long an item waits after the failure of its nth try. */
+function retryDelayOf({ retryDelay, maxRetryDelay }: JobConfig, tries: number, error: unknown): number {
+  if (error instanceof RetryAfterError) return error.delay;
+  if (maxRetryDelay === undefined) return retryDelay;
+  const grown = Math.min(Math.max(retryDelay, 1) * 2 ** (tries - 1), maxRetryDelay / (1 + JITTER));
+  return Math.max(retryDelay, Math.floor(grown * (1 + JITTER * Math.random())));
+}
+
+function describe(error: unknown): string {
+  return (error instanceof Error ? `${error.name}: ${error.message}` : inspect(error)).slice(0, MAX_ERROR_LENGTH);
+}
+
+/** One delivery of an item. */
+export class Job {
+  private readonly scope: AbortController;
+  private readonly item: Item;
+  private overdue = false;
+
+  constructor(
+    private readonly place: Workplace,
+    private readonly reservation: Reservation,
+  ) {
+    const { ticket, value, tries, renewal } = reservation;
+    const isLost = () => renewal.lost || this.overdue;
+    this.scope = controller(renewal.signal, place.cancelled);
+    this.item = {
+      value: String(value),
+      valueBuffer: value,
+      tries,
+      ticket,
+      signal: this.scope.signal,
+      get lost() {
+        return isLost();
+      },
+    };
+  }
+
+  /** Runs the handler and ends the reservation. */
+  async run(): Promise<void> {
+    const { sender, config, stopping, cancelled } = this.place;
+    const { alone, renewal } = this.reservation;
+    const leave = await sender.gate.enter(alone, stopping);
+    const gateTimer = config.timeout === undefined ? after(MAX_GATE_TIME, leave).unref() : undefined;
+    let outcome: () => Promise<void> = () => this.end(HAND_BACK_GRACE, ["NACK", "UNTRIED"], ["NACK"]);
+    try {
+      const admitted = !alone || (await this.confirmAlone());
+      if (admitted && !stopping.aborted && !renewal.lost) {
+        await this.call();
+        outcome = () => this.end(SETTLE_GRACE, ["ACK"]);
+      }
+    } catch (error) {
+      if (!cancelled.aborted) outcome = () => this.fail(error);
+    }
+    clearTimeout(gateTimer);
+    leave();
+    await outcome();
+    renewal.end(false);
+  }
+
+  /** Tells the server that a timeout is now this item's fault. Returns whether the handler may start. */
+  private async confirmAlone(): Promise<boolean> {
+    const { sender, config, stopping } = this.place;
+    try {
+      const extend = ["EXTEND", config.key, this.item.ticket, "ALONE", config.ttl];
+      return Boolean(await sender.callReserved(extend, config.ttl, stopping));
+    } catch (error) {
+      return codeOf(error) === "NOPERM";
+    }
+  }
+
+  /** Settles like the handler, or rejects at its time limit. */
+  private async call(): Promise<void> {
+    const { config, handle } = this.place;
+    const { timeout } = config;
+    let timer: NodeJS.Timeout | undefined;
+    const limit = new Promise((_, reject) => {
+      if (timeout === undefined) return;
+      timer = after(timeout, () => {
+        const error = new TimeLimitError(`the handler exceeded its time limit of ${String(timeout)} ms`);
+        this.overdue = true;
+        reject(error);
+        this.scope.abort(error);
+      });
+    });
+    try {
+      await Promise.race([handle(this.item), limit]);
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  /** Reports the handler's error, and has the item retried or dead-lettered. */
+  private fail(error: unknown): Promise<void> {
+    const { sender, config } = this.place;
+    const { ticket, tries } = this.item;
+    const what = `an item in "${config.key}" failed (ticket ${String(ticket)}, try ${String(tries)})`;
+    sender.report(`the handler of ${what}`, error);
+    Promise.resolve()
+      .then(() => config.onFailure?.(this.item, error))
+      .catch((cause: unknown) => sender.report(`onFailure for ${what}`, cause));
+
+    const reason = ["ERROR", describe(error)];
+    const plain = ["NACK", ...optional("DELAY", retryDelayOf(config, tries, error) || undefined)];
+    const nack = [...plain, ...reason, ...(config.retryFirst ? [] : ["BACK"])];
+    if (error instanceof PermanentError) return this.end(SETTLE_GRACE, ["DEADLETTER", ...reason], nack, plain);
+    return this.end(SETTLE_GRACE, nack, plain);
+  }
+
+  /** Is settle, but gives up a grace period after the work has stopped. */
+  private end(grace: number, ...commands: Arg[][]): Promise<void> {
+    const { sender, stopping } = this.place;
+    return new Promise((resolve) => {
+      let timer: NodeJS.Timeout | undefined;
+      const startGrace = () => {
+        timer = after(grace, () => {
+          sender.report(`ending ${this.reservation.renewal.grant.what} failed`, new Error("the worker has stopped"));
+          resolve();
+        });
+      };
+      if (stopping.aborted) startGrace();
+      else stopping.addEventListener("abort", startGrace);
+      void this.settle(commands).then(() => {
+        stopping.removeEventListener("abort", startGrace);
+        clearTimeout(timer);
+        resolve();
+      });
+    });
+  }
+
+  /** Ends the reservation with the first of some commands that the server accepts. */
+  private async settle([[name, ...options], ...fallbacks]: Arg[][]): Promise<void> {
+    const { sender, config } = this.place;
+    const { what } = this.reservation.renewal.grant;
+    try {
+      if (!(await sender.release([name, config.key, this.item.ticket, ...options]))) throw new LostError("it was lost");
+    } catch (error) {
+      if (fallbacks.length === 0 || codeOf(error) === "") {
+        sender.report(`ending ${what} failed`, error);
+        return;
+      }
+      if (name === "DEADLETTER") sender.report(`an item in "${config.key}" is retried, not dead-lettered`, error);
+      await this.settle(fallbacks);
+    }
+  }
+}

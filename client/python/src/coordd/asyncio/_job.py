@@ -1,0 +1,241 @@
+"""One delivery of a queue item: its handler's time limit, and how its reservation ends."""
+
+import asyncio
+import inspect
+import math
+import random
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from typing import Any
+
+import redis
+
+from .._log import log
+from .._protocol import GRACE, Duration, millis, seconds
+from .._renewer import Forms
+from .._request import Request
+from .._sender import Sender
+from ..errors import PermanentError, RetryAfterError, TimeLimitError
+from ._held import Held
+
+_SETTLE_GRACE = 5.0  # how long a worker that is stopping waits for the reply to an ACK or NACK
+_MAX_GATE_TIME = 60.0  # a handler without a time limit may hang, which must not stop all others
+_MAX_ERROR_LENGTH = 600  # a little more than the server keeps
+_JITTER = 0.25  # the most that is added to a growing delay
+
+_Command = tuple[Any, ...]  # a name, and the options after the ticket
+_HAND_BACK: list[_Command] = [("NACK", "UNTRIED"), ("NACK",)]
+
+
+class NotRunError(TypeError):
+    """Calling a function did not run its body."""
+
+
+def require_run(result: object) -> None:
+    """Raises if a callback returned work that nothing is going to run."""
+    if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
+        if inspect.iscoroutine(result):
+            result.close()
+        raise NotRunError(f"the function returned {result!r} instead of running; async def needs coordd.asyncio")
+
+
+@dataclass(frozen=True)
+class Settings:
+    """The arguments of Client.queue."""
+
+    name: str
+    ttl: Duration
+    max_tries: int | None
+    retry_delay: Duration
+    max_retry_delay: Duration | None
+    retry_first: bool
+    timeout: Duration | None
+    worker: str | None
+
+    def __post_init__(self) -> None:
+        millis("ttl", self.ttl)
+        first = millis("retry_delay", self.retry_delay)
+        if self.max_retry_delay is not None and millis("max_retry_delay", self.max_retry_delay) < first:
+            raise ValueError(f"max_retry_delay must be at least retry_delay, not {self.max_retry_delay!r}")
+        if self.timeout is not None:
+            millis("timeout", self.timeout)
+        if self.worker is not None and not (isinstance(self.worker, str) and self.worker):
+            raise ValueError(f"worker must be a string that is not empty, not {self.worker!r}")
+
+    def delay_after(self, tries: int, error: BaseException) -> float:
+        """Returns how many seconds an item waits after the failure of its nth try."""
+        if isinstance(error, RetryAfterError):
+            return error.delay
+        first = seconds(self.retry_delay)
+        if self.max_retry_delay is None:
+            return first
+        grown = min(math.ldexp(first, min(tries - 1, 64)), seconds(self.max_retry_delay) / (1 + _JITTER))
+        return max(first, grown * (1 + _JITTER * random.random()))
+
+
+class Item(Held):
+    """An item that stays reserved while its handler runs. If it is lost, another worker may have it."""
+
+    def __init__(
+        self, sender: Sender, settings: Settings, ticket: int, value: bytes, tries: int, alone: int = 0
+    ) -> None:
+        super().__init__(sender, f"the reservation of an item in {settings.name!r}", settings.ttl)
+        self._list, self._value = settings.name, value
+        self._alone = bool(alone)  # it may have killed earlier workers
+        self.tries = tries
+        """The number of deliveries, including this one."""
+        self.ticket = ticket
+        """Identifies this delivery in logs and in coordd queue."""
+
+    @property
+    def value(self) -> Any:
+        """A str with decode_responses, and otherwise bytes."""
+        return self._sender.decode(self._value)
+
+    def _renewal(self) -> Forms:
+        command = "EXTEND", self._list, self.ticket, "PX", self._ttl_ms
+        return {5: command, 1: command}
+
+    async def _confirm_alone(self) -> bool:
+        """Tells the server that a timeout is now this item's fault. Returns whether the handler may start."""
+        request = Request(("EXTEND", self._list, self.ticket, "ALONE", self._ttl_ms), idempotent=True)
+        try:
+            return bool(await self._sender.result(request))
+        except redis.RedisError as error:
+            return isinstance(error, redis.ResponseError)
+
+    async def _settle(self, commands: list[_Command]) -> None:
+        """Ends the reservation with the first of some commands that the server accepts."""
+        (name, *options), *fallbacks = commands
+        try:
+            if not await self._sender.release(name, self._list, self.ticket, *options):
+                log.warning("%s was lost", self._what)
+        except redis.RedisError as error:
+            if not fallbacks or not isinstance(error, redis.ResponseError):
+                log.warning("ending %s failed: %s", self._what, error)
+                return
+            if name == "DEADLETTER":
+                log.warning("an item in %r is retried, not dead-lettered: %s", self._list, error)
+            await self._settle(fallbacks)
+
+
+@dataclass(frozen=True)
+class Workplace:
+    """One call of work, as its jobs see it."""
+
+    sender: Sender
+    settings: Settings
+    start: Callable[[Item], "asyncio.Future[Any]"]
+    """Starts the handler. Cancelling the result cancels the handler, if that is possible."""
+    on_failure: Callable[[Item, BaseException], Awaitable[object]] | None
+    is_stopped: Callable[[], bool]
+    stopping: "asyncio.Future[None]"
+    """Is done soon after is_stopped turns true."""
+
+
+def _describe(error: BaseException) -> str:
+    try:
+        message = str(error)
+    except Exception:
+        message = "(its __str__ failed)"
+    return f"{type(error).__name__}: {message}".removesuffix(": ")[:_MAX_ERROR_LENGTH]
+
+
+class Job:
+    """One delivery of an item."""
+
+    def __init__(self, place: Workplace, item: Item) -> None:
+        self._place, self._item = place, item
+
+    async def run(self) -> None:
+        """Runs the handler and ends the reservation."""
+        outcome = _HAND_BACK
+        failure = None
+        try:
+            if await self._call_in_turn():
+                outcome = [("ACK",)]
+        except NotRunError:
+            raise
+        except (Exception, asyncio.CancelledError, BaseExceptionGroup) as error:
+            if (worker := asyncio.current_task()) and worker.cancelling():
+                raise asyncio.CancelledError from None
+            failure = error
+            outcome = self._fail(error)
+        finally:
+            await self._end(outcome)
+        if failure is not None:
+            await self._call_hook(failure)
+
+    async def _call_in_turn(self) -> bool:
+        """Returns whether the handler has run."""
+        place, item = self._place, self._item
+        leave = await place.sender.gate.enter(item._alone, place.stopping)
+        timer = None if place.settings.timeout else asyncio.get_running_loop().call_later(_MAX_GATE_TIME, leave)
+        try:
+            admitted = not item._alone or await self._confirm_alone()
+            if not admitted or place.is_stopped() or item.lost:
+                return False
+            await self._call()
+            return True
+        finally:
+            if timer:
+                timer.cancel()
+            leave()
+
+    async def _confirm_alone(self) -> bool:
+        confirming: asyncio.Future[Any] = self._place.sender.nodes.spawn(self._item._confirm_alone())
+        await asyncio.wait([confirming, self._place.stopping], return_when=asyncio.FIRST_COMPLETED)
+        return confirming.done() and not confirming.cancelled() and bool(confirming.result())
+
+    async def _call(self) -> None:
+        """Ends like the handler, or raises TimeLimitError at its time limit."""
+        handling, timeout = self._place.start(self._item), self._place.settings.timeout
+        if timeout is None:
+            await handling
+            return
+        try:
+            await asyncio.wait([handling], timeout=seconds(timeout))
+        except asyncio.CancelledError:
+            handling.cancel()
+            await asyncio.wait([handling], timeout=seconds(timeout))
+            raise
+        if handling.done():
+            handling.result()
+            return
+        handling.cancel()
+        handling.add_done_callback(lambda late: late.cancelled() or late.exception())
+        self._item._lost = True
+        raise TimeLimitError(f"the handler exceeded its time limit of {seconds(timeout):g} s")
+
+    def _fail(self, error: BaseException) -> list[_Command]:
+        """Logs the handler's error, and returns the commands that have the item retried or dead-lettered."""
+        item, settings, reason = self._item, self._place.settings, _describe(error)
+        message = "the handler of an item in %r failed (ticket %d, try %d): %r"
+        log.exception(message, settings.name, item.ticket, item.tries, reason)
+        option = "ERROR", reason.encode(errors="backslashreplace")
+        plain = "NACK", "DELAY", max(1, math.ceil(settings.delay_after(item.tries, error) * 1000))
+        nack = (*plain, *option) if settings.retry_first else (*plain, *option, "BACK")
+        if isinstance(error, PermanentError):
+            return [("DEADLETTER", *option), nack, plain]
+        return [nack, plain]
+
+    async def _end(self, commands: list[_Command]) -> None:
+        """Settles the item, but gives up a grace period after the work has stopped."""
+        place, item = self._place, self._item
+        settling = place.sender.nodes.spawn(item._settle(commands))
+        settling.add_done_callback(lambda _: item._end(lost=False))
+        if commands is _HAND_BACK:  # its TTL returns it too
+            await asyncio.wait([settling], timeout=GRACE)
+            return
+        await asyncio.wait([settling, place.stopping], return_when=asyncio.FIRST_COMPLETED)
+        if not settling.done():
+            await asyncio.wait([settling], timeout=_SETTLE_GRACE)
+        if not settling.done():
+            log.warning("the worker stopped before the end of %s was confirmed", item._what)
+
+    async def _call_hook(self, error: BaseException) -> None:
+        try:
+            if self._place.on_failure:
+                await self._place.on_failure(self._item, error)
+        except Exception:
+            log.exception("on_failure of %r failed", self._place.settings.name)

@@ -1,0 +1,78 @@
+// Takes the steps of integration/internal/late/jobs.go from standard input.
+import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { connect, PermanentError, RetryAfterError } from '../../../client/node/dist/index.js'
+
+const forever = () => new Promise(() => {})
+
+class Worker {
+  failures = 0
+  log = []
+
+  constructor(address, names, concurrency, options) {
+    Object.assign(this, { address, names, concurrency })
+    const number = (name) => (name in options ? Number(options[name]) : undefined)
+    this.options = {
+      maxTries: number('tries'),
+      retryDelay: number('delay'),
+      maxRetryDelay: number('max-delay'),
+      timeout: number('timeout'),
+      ttl: number('ttl'),
+      retryFirst: 'first' in options,
+      worker: options.worker,
+      onFailure: () => this.failures++,
+    }
+  }
+
+  async start() {
+    const db = await connect(this.address, { onError: ({ message }) => this.log.push(message) })
+    const load = (this.load = { now: 0, most: 0 })
+    this.queues = this.names.map((name) => db.queue(name, this.options))
+    const work = (queue) => queue.work(async (item) => {
+      load.most = Math.max(load.most, ++load.now)
+      await this.handle(db, queue.name, item).finally(() => load.now--)
+    }, { concurrency: this.concurrency })
+    this.working = Promise.allSettled(this.queues.map(work))
+  }
+
+  async handle(db, name, item) {
+    const [word, ms] = item.value.split(':')
+    await db.rpush(`${name}:log`, `${item.value}/${item.tries}`)
+    if (word === 'after') throw new RetryAfterError(Number(ms))
+    await sleep(Number(ms))
+    if (word === 'good' || (word === 'needs' && await db.exists(`${name}:up`))) return
+    if (word === 'final') throw new PermanentError('boom')
+    if (word === 'crash') {
+      db.disconnect()
+      await this.start()
+    }
+    if (word === 'crash' || word === 'hang') await forever()
+    throw word === 'panic' ? 'boom' : new Error('boom')
+  }
+
+  async take(step) {
+    if (step === 'failures') return this.failures
+    if (step === 'most') return this.load.most
+    if (step === 'logged') {
+      const text = this.log.join()
+      return text.includes(this.names[0]) && /ticket \d+, try 2/.test(text) && !text.includes('fail:0') ? 'yes' : 'no'
+    }
+    for (const queue of this.queues) queue.stop()
+    return (await this.working).every(({ status }) => status === 'fulfilled') ? 'stopped' : 'failed'
+  }
+}
+
+const workers = new Map()
+
+async function take(address, step, names, concurrency, ...options) {
+  if (step !== 'work') return workers.get(address).take(step)
+  const worker = new Worker(address, names.split('+'), Number(concurrency), Object.fromEntries(options.map((o) => o.split('='))))
+  workers.set(address, worker)
+  await worker.start()
+  return 'started'
+}
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const words = line.split(' ')
+  take(...words).then((answer) => console.log(words[0], String(answer)))
+}

@@ -1,0 +1,158 @@
+"""Takes the steps of integration/internal/late/jobs.go from standard input. Its argument is sync or asyncio."""
+
+import asyncio
+import concurrent.futures
+import contextlib
+import logging
+import re
+import sys
+import threading
+import time
+
+import coordd
+import coordd.asyncio
+
+log = []
+
+
+class Log(logging.Handler):
+    def emit(self, record):
+        log.append(record.getMessage())
+
+
+class Worker:
+    def __init__(self, address, names, concurrency, options):
+        self.address, self.names, self.concurrency = address, names, concurrency
+        self.failures = []
+        self.options = {
+            "max_tries": int(options["tries"]) if "tries" in options else None,
+            "retry_first": "first" in options,
+            "worker": options.get("worker"),
+            "on_failure": lambda item, error: self.failures.append(item.ticket),
+        }
+        durations = {"delay": "retry_delay", "max-delay": "max_retry_delay", "timeout": "timeout", "ttl": "ttl"}
+        self.options |= {name: int(options[word]) / 1000 for word, name in durations.items() if word in options}
+
+    async def start(self):
+        self.running, self.most = [], 0
+        db = await self.connect()
+        self.queues = [db.queue(name, **self.options) for name in self.names]
+        work = [self.work(db, name, queue) for name, queue in zip(self.names, self.queues, strict=True)]
+        self.working = asyncio.gather(*work, return_exceptions=True)
+
+    @contextlib.contextmanager
+    def handling(self, item):
+        """Yields the item's word and seconds."""
+        word, ms = item.value.split(":")
+        running = self.running
+        running.append(item)
+        self.most = max(self.most, len(running))
+        try:
+            yield word, int(ms) / 1000
+        finally:
+            running.remove(item)
+
+    async def take(self, step):
+        if step == "failures":
+            return len(self.failures)
+        if step == "most":
+            return self.most
+        if step == "logged":
+            text = " ".join(line for line in log if repr(self.names[0]) in line)
+            return "yes" if re.search(r"ticket \d+, try 2", text) and "fail:0" not in text else "no"
+        for queue in self.queues:
+            queue.stop()
+        return "failed" if any(await self.working) else "stopped"
+
+
+def conclude(word, is_up):
+    if word == "final":
+        raise coordd.PermanentError("boom")
+    if word != "good" and not is_up:
+        raise (AssertionError if word == "panic" else ValueError)("boom")
+
+
+class AsyncWorker(Worker):
+    async def connect(self):
+        return await coordd.asyncio.connect(self.address, decode_responses=True)
+
+    async def work(self, db, name, queue):
+        async def handle(item):
+            with self.handling(item) as (word, seconds):
+                await db.rpush(name + ":log", f"{item.value}/{item.tries}")
+                if word == "after":
+                    raise coordd.RetryAfterError(seconds)
+                await asyncio.sleep(seconds)
+                if word == "crash":
+                    await in_background(self.restart(db))
+                while word in ("crash", "hang"):
+                    with contextlib.suppress(asyncio.CancelledError):
+                        await asyncio.sleep(600)
+                conclude(word, word == "needs" and await db.exists(name + ":up"))
+
+        await queue.work(handle, self.concurrency)
+
+    async def restart(self, db):
+        await db.aclose()
+        await self.start()
+
+
+class SyncWorker(Worker):
+    async def connect(self):
+        return await on_thread(lambda: coordd.connect(self.address, decode_responses=True))
+
+    async def work(self, db, name, queue):
+        loop = asyncio.get_running_loop()
+
+        def handle(item):
+            with self.handling(item) as (word, seconds):
+                db.rpush(name + ":log", f"{item.value}/{item.tries}")
+                if word == "after":
+                    raise coordd.RetryAfterError(seconds)
+                time.sleep(seconds)
+                if word == "crash":
+                    db.close()
+                    asyncio.run_coroutine_threadsafe(self.start(), loop)
+                if word in ("crash", "hang"):
+                    threading.Event().wait()
+                conclude(word, word == "needs" and db.exists(name + ":up"))
+
+        await on_thread(lambda: queue.work(handle, self.concurrency))
+
+
+def on_thread(function):
+    """Is asyncio.to_thread without a limit on threads."""
+    executor = concurrent.futures.ThreadPoolExecutor(1)
+    return asyncio.wrap_future(executor.submit(function))
+
+
+tasks = set()
+
+
+def in_background(work):
+    """Runs work in a task that outlives the cancellation of its caller."""
+    task = asyncio.create_task(work)
+    tasks.add(task)
+    return asyncio.shield(task)
+
+
+workers = {}
+
+
+async def answer(address, step, *args):
+    if step == "work":
+        names, concurrency, *options = args
+        kind = SyncWorker if sys.argv[1] == "sync" else AsyncWorker
+        workers[address] = kind(address, names.split("+"), int(concurrency), dict(o.split("=") for o in options))
+        await workers[address].start()
+    print(address, "started" if step == "work" else await workers[address].take(step), flush=True)
+
+
+async def main():
+    logging.getLogger("coordd").addHandler(Log())
+    async with asyncio.TaskGroup() as steps:
+        while line := await asyncio.to_thread(sys.stdin.readline):
+            steps.create_task(answer(*line.split()))
+
+
+asyncio.run(main())

@@ -1,0 +1,186 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"coordd/client"
+	"coordd/integration/internal/late"
+	"coordd/integration/internal/sim"
+)
+
+func TestFailingJobsOfTheGoClient(t *testing.T) {
+	eachGrouping(t, func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.JobCases()) })
+}
+
+func TestFailingJobsOfTheGoClientOnAnOlderCluster(t *testing.T) {
+	simulate(t, 3, "--max-feature-version 6", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.OlderJobCases()) })
+}
+
+func runJobCases(t *testing.T, c *sim.Cluster, cases []late.Case) {
+	var all sync.WaitGroup
+	defer all.Wait()
+	for i, jobCase := range cases {
+		var proxy late.Proxy
+		operator := c.Nodes[i%3].Dial(t)
+		w := goWorker{dial: func() *client.Client { return dialThrough(t, c, c.Nodes[i%2], &proxy) }, ended: make(chan struct{})}
+		all.Go(func() {
+			defer w.close()
+			if err := jobCase.Run(fmt.Sprint("jobs", i), w.do, &proxy, operator); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// goWorker implements late.Holder for late.JobCases.
+type goWorker struct {
+	dial        func() *client.Client
+	ended       chan struct{} // closed at the end of the case
+	names       []string
+	concurrency int
+	cfg         client.QueueConfig
+
+	mu       sync.Mutex // guards all below, and the counts of process
+	process  *workerProcess
+	log      strings.Builder
+	failures int
+}
+
+// workerProcess is a goWorker from one crash to the next.
+type workerProcess struct {
+	db            *client.Client
+	stop          context.CancelFunc
+	results       chan error
+	running, most int
+}
+
+// Write takes the log.
+func (w *goWorker) Write(line []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.log.Write(line)
+}
+
+func (w *goWorker) configure(args []string) {
+	options := map[string]string{}
+	for _, option := range args[2:] {
+		name, value, _ := strings.Cut(option, "=")
+		options[name] = value
+	}
+	w.names = strings.Split(args[0], "+")
+	w.concurrency, _ = strconv.Atoi(args[1])
+	w.cfg = client.QueueConfig{
+		Lease: milliseconds(options["ttl"]), Timeout: milliseconds(options["timeout"]), Worker: options["worker"],
+		RetryDelay: milliseconds(options["delay"]), MaxRetryDelay: milliseconds(options["max-delay"]), RetryFirst: options["first"] != "",
+		ErrorLog: log.New(w, "", 0),
+		OnFailure: func(client.Item, error) {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			w.failures++
+		},
+	}
+	w.cfg.MaxTries, _ = strconv.Atoi(options["tries"])
+}
+
+func milliseconds(text string) time.Duration {
+	n, _ := strconv.Atoi(text)
+	return time.Duration(n) * time.Millisecond
+}
+
+func (w *goWorker) start() {
+	ctx, stop := context.WithCancel(context.Background())
+	p := &workerProcess{db: w.dial(), stop: stop, results: make(chan error, len(w.names))}
+	w.mu.Lock()
+	w.process = p
+	w.mu.Unlock()
+	for _, name := range w.names {
+		go func() {
+			p.results <- client.NewQueue(p.db, name, w.cfg).Work(ctx, w.concurrency, func(ctx context.Context, item client.Item) error {
+				w.count(p, 1)
+				defer w.count(p, -1)
+				return w.handle(ctx, p, name, item)
+			})
+		}()
+	}
+}
+
+func (w *goWorker) count(p *workerProcess, change int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	p.running += change
+	p.most = max(p.most, p.running)
+}
+
+func (w *goWorker) handle(ctx context.Context, p *workerProcess, name string, item client.Item) error {
+	word, ms, _ := strings.Cut(item.Value, ":")
+	p.db.RPush(ctx, name+":log", fmt.Sprint(item.Value, "/", item.Tries))
+	if word == "after" {
+		return client.RetryAfter(milliseconds(ms), nil)
+	}
+	time.Sleep(milliseconds(ms))
+	switch {
+	case word == "good", word == "needs" && p.db.Exists(ctx, name+":up").Val() == 1:
+		return nil
+	case word == "panic":
+		panic("boom")
+	case word == "final":
+		return client.Permanent(errors.New("boom"))
+	case word == "crash":
+		p.db.Close()
+		p.stop()
+		w.start()
+		<-w.ended
+	case word == "hang":
+		<-w.ended
+	}
+	return errors.New("boom")
+}
+
+func (w *goWorker) do(step string) string {
+	args := strings.Fields(step)
+	if args[0] == "work" {
+		w.configure(args[1:])
+		w.start()
+		return "started"
+	}
+	w.mu.Lock()
+	p, text, failures, most := w.process, w.log.String(), w.failures, w.process.most
+	w.mu.Unlock()
+	switch args[0] {
+	case "failures":
+		return strconv.Itoa(failures)
+	case "most":
+		return strconv.Itoa(most)
+	case "logged":
+		if regexp.MustCompile(w.names[0]+`.*ticket \d+, try 2`).MatchString(text) && !strings.Contains(text, "fail:0") {
+			return "yes"
+		}
+		return text
+	}
+	p.stop()
+	for range w.names {
+		if err := <-p.results; err != nil {
+			return err.Error()
+		}
+	}
+	return "stopped"
+}
+
+func (w *goWorker) close() {
+	w.mu.Lock()
+	p := w.process
+	w.mu.Unlock()
+	p.stop()
+	p.db.Close()
+	close(w.ended)
+	time.Sleep(10 * time.Second) // for handlers and replies that the work has not waited for
+}
