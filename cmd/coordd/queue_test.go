@@ -120,6 +120,6 @@ func TestQueueRetryAndDiscard(t *testing.T) {
 func TestQueueNamesTheFeatureVersion(t *testing.T) {
 	r := newQueueRig(t, map[string]string{"max-feature-version": "6"})
 	for _, line := range []string{"list", "dead mail", "retry mail 1"} {
-		r.expect(line, "", `^exit 1: this needs feature version 7`)
+		r.expect(line, "", `^exit 1: .* feature version 7`)
 	}
 }

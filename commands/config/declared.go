@@ -70,6 +70,9 @@ var declared = [...][]Setting{
 		{"report-role", "actual", oneOf("actual", "master"), Local,
 			"Role in INFO, ROLE and HELLO, except on cluster ports. With master every node reports that role, for clients that reach all " +
 				"nodes through one address and refuse a replica."},
+		{"metrics-queues", "", anyText.as("PATTERN"), Local,
+			"Glob pattern of the queues that get Prometheus metrics with their names, such as * or mail:*; at most 500 do. Anyone who can " +
+				"read the metrics sees those names. Default: none."},
 	},
 	Disk: {
 		{"disk-reserve", "0", memory(0, maxLong), Local,
@@ -117,9 +120,6 @@ var declared = [...][]Setting{
 			"Track per-command latency for LATENCY HISTOGRAM and INFO latencystats."},
 		{"latency-tracking-info-percentiles", "50 99 99.9", listOf(percentiles), Local,
 			"Space-separated percentiles for INFO latencystats. Default: 50 99 99.9."},
-		{"metrics-queues", "", anyText.as("PATTERN"), Local,
-			"Glob pattern of the queues that get Prometheus metrics with their names, such as * or mail:*; at most 500 do. Anyone who can " +
-				"read the metrics sees those names. Default: none."},
 		{"notify-keyspace-events", "", &Kind{Syntax: "LETTERS", parse: eventClasses}, Replicated,
 			"Keyspace event classes to publish, as in Redis. Default: none."},
 		{"client-output-buffer-limit", "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60", listOf(bufferLimits), Replicated,

@@ -225,7 +225,7 @@ func TestQueueIsProtectedBetweenReservations(t *testing.T) {
 			r.want(keys, "DBSIZE")
 		}
 		r.do("DEL %s", queue)
-		r.Advance(day)
+		r.Advance(8 * day)
 		r.do("LPUSH %s c", queue)
 		r.want(1, r.eviction("allkeys", queue))
 		empty := newRig(t, "allkeys-lru", 1) // with only the round number

@@ -355,6 +355,20 @@ func TestListsAtFeatureVersion3(t *testing.T) {
 	r.expect("/api/scheduled?limit=1&"+id("q"), 200, `"item":"a"`)
 }
 
+func TestQueuesWithoutTheCommandsOfVersion7(t *testing.T) {
+	for version, rules := range map[string]string{"6": "on", "7": "-deadscan -failedscan"} {
+		t.Run(version, func(t *testing.T) {
+			r := start(t, "3", servertest.WithSetting("max-feature-version", version))
+			r.run("ACL SETUSER default "+rules, "LPUSH q a", "RESERVE q w PX 3600000", "SCHEDULE q b DELAY 3600000", "LPUSH {q}:dead c")
+			r.expectAll("/api/queues?", 50, "q")
+			r.expect("/api/reserved?"+id("q"), 200, `"item":"a"`)
+			r.expect("/api/scheduled?"+id("q"), 200, `"item":"b"`)
+			r.expect("/api/dead-letters?"+id("q"), 200, `[{"item":"c"}]`)
+			r.expect("/api/failures?"+id("q"), 200, `"notice":"Failures need`)
+		})
+	}
+}
+
 func TestFinishedJob(t *testing.T) {
 	r := start(t, "3")
 	lease := grant(r, r.db)

@@ -52,7 +52,7 @@ func (r request) failurePage(command string) (result page, lacking bool, err err
 	}
 	reply, err := r.do(command, queue, strconv.Itoa(from), "COUNT", strconv.Itoa(to-from))
 	if err != nil {
-		return result, strings.HasPrefix(reply.Str, "ERR unknown command") || strings.HasPrefix(reply.Str, "NOPERM User"), err
+		return result, strings.Contains(reply.Str, "requires cluster feature version") || strings.HasPrefix(reply.Str, "NOPERM User"), err
 	}
 	result.Items, result.Cursor = []any{}, reply.Elems[0].Str
 	for _, failure := range reply.Elems[1].Elems {

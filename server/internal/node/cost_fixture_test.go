@@ -82,20 +82,21 @@ func replaced(args []string, old, with string) []string {
 // valueKinds has the commands that build each kind of value: once for each element, and then once. N is the
 // element's number, and TEXT is that number with padding, except for the first.
 var valueKinds = map[string]struct{ each, last string }{
-	"string":    {"APPEND k TEXT; APPEND k " + strings.Repeat("a", 200) + "; PFADD sketch N", "SETRANGE short 5000 x; SET one x; COPY k flat; COPY flat k REPLACE; DEL flat"},
-	"list":      {"RPUSH k TEXT 1", "LOCK lock me 900000"},
-	"set":       {"SADD k TEXT", "PICK k"},
-	"hash":      {"HSET k N TEXT 1 TEXT", ""},
-	"zset":      {"ZADD k 0.5 TEXT", ""},
-	"geo":       {"GEOADD k 1 1 TEXT", ""},
-	"stream":    {"XADD k N a TEXT b N c N", "XGROUP CREATE k new 0; XGROUP CREATE k read 0; XREADGROUP GROUP read c STREAMS k >"},
-	"consumers": {"XGROUP CREATE k TEXT 0 MKSTREAM; XGROUP CREATECONSUMER k 1 TEXT", "XADD k 1 f v; XREADGROUP GROUP 1 1 STREAMS k >"},
-	"queue":     {"RPUSH k TEXT; RESERVE k w PX 900000; SCHEDULE k TEXT DELAY 900000 ID N", "RPUSH k v"},
-	"lock":      {"LOCK k N 900000 SHARED", ""},
-	"keys":      {"SADD TEXT 1", ""},
-	"leases":    {"LEASE GRANT 900000; LEASE DO 1 SADD k TEXT; LEASE DO 1 SET TEXT v", ""},
-	"scripts":   {"FUNCTION LOAD LIBRARY", "SCRIPT LOAD return"},
-	"channels":  {"coordd.subscribers node 1 1 cTEXT 1 pTEXT* 1 sTEXT 1", ""},
+	"string":       {"APPEND k TEXT; APPEND k " + strings.Repeat("a", 200) + "; PFADD sketch N", "SETRANGE short 5000 x; SET one x; COPY k flat; COPY flat k REPLACE; DEL flat"},
+	"list":         {"RPUSH k TEXT 1", "LOCK lock me 900000"},
+	"set":          {"SADD k TEXT", "PICK k"},
+	"hash":         {"HSET k N TEXT 1 TEXT", ""},
+	"zset":         {"ZADD k 0.5 TEXT", ""},
+	"geo":          {"GEOADD k 1 1 TEXT", ""},
+	"stream":       {"XADD k N a TEXT b N c N", "XGROUP CREATE k new 0; XGROUP CREATE k read 0; XREADGROUP GROUP read c STREAMS k >"},
+	"consumers":    {"XGROUP CREATE k TEXT 0 MKSTREAM; XGROUP CREATECONSUMER k 1 TEXT", "XADD k 1 f v; XREADGROUP GROUP 1 1 STREAMS k >"},
+	"queue":        {"RPUSH k TEXT; RESERVE k w PX 900000; SCHEDULE k TEXT DELAY 900000 ID N", "RPUSH k v"},
+	"dead-letters": {"RPUSH k TEXT; RESERVE k w PX 900000; DEADLETTER k N ERROR e", ""},
+	"lock":         {"LOCK k N 900000 SHARED", ""},
+	"keys":         {"SADD TEXT 1", ""},
+	"leases":       {"LEASE GRANT 900000; LEASE DO 1 SADD k TEXT; LEASE DO 1 SET TEXT v", ""},
+	"scripts":      {"FUNCTION LOAD LIBRARY", "SCRIPT LOAD return"},
+	"channels":     {"coordd.subscribers node 1 1 cTEXT 1 pTEXT* 1 sTEXT 1", ""},
 }
 
 // library returns one with the function f<number>.

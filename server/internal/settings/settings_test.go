@@ -53,7 +53,7 @@ func TestDefaults(t *testing.T) {
 		Runtime: map[string]string{
 			"request-max-steps": "1000000000", "script-max-steps": "1000000000", "script-max-memory": "536870912", "changes-retention": "300", "changes-max-bytes": "33554432",
 			"once-retention": "300", "once-max-memory": "67108864", "fence-max-released": "100000", "request-max-memory": "0",
-			"metrics-queues": "", "client-list-scope": "node", "report-role": "actual", "pipeline-order": "yes", "maxclients": "10000", "timeout": "0", "tcp-keepalive": "300",
+			"client-list-scope": "node", "report-role": "actual", "pipeline-order": "yes", "maxclients": "10000", "timeout": "0", "tcp-keepalive": "300",
 			"proto-max-bulk-len": "536870912", "client-query-buffer-limit": "1073741824", "max-feature-version": "0", "disk-reserve": "0",
 			"slowlog-log-slower-than": "10000", "slowlog-max-len": "128", "latency-monitor-threshold": "0",
 			"latency-tracking": "yes", "enable-debug-command": "no", "maxmemory": "0", "protected-mode": "yes",

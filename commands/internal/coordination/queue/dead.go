@@ -16,7 +16,8 @@ import (
 const (
 	deadSuffix      = ":dead"
 	maxDeadFailures = 10_000
-	hashedPerStep   = 64 // bytes
+	hashedPerStep   = 64  // bytes
+	pairingBytes    = 256 // that pairFailures allocates for each record
 )
 
 // deadLettersOf returns a queue's dead-letter list for reading, and its name.
@@ -56,6 +57,7 @@ func pushDeadLetter(tx *store.Tx, list string, dead *store.List, f failure) {
 func pairFailures(tx *store.Tx, log records.Log, dead *store.List, count int) (positions []int) {
 	unpaired := map[uint64][]int{}
 	for at := range log.Len() {
+		tx.Account().Allocate(pairingBytes)
 		digest := parseFailure(log.At(at)).digest
 		unpaired[digest] = append(unpaired[digest], at)
 	}

@@ -65,10 +65,12 @@ func (first frontItem) pop(tx *store.Tx, list string, l *store.List) {
 		return
 	}
 	returned := returnedTo(tx, list)
+	popped := int64(1)
 	if first.member != "" {
+		popped += max(0, positionIn(first.member)-frontIn(returned.read())) // other commands have taken those
 		returned.remove(first.member)
 	}
-	returned.moveFront(1)
+	returned.moveFront(popped)
 }
 
 // returnedItems has the histories of the items that have returned to a list.
@@ -132,7 +134,7 @@ func frontIn(z *store.ZSet) int64 {
 	return int64(binary.BigEndian.Uint64([]byte(member[len(frontTag):])))
 }
 
-// moveFront follows a pop (1) or a push (-1) at the list's front.
+// moveFront follows some pops at the list's front, or a push there if by is -1.
 func (r returnedItems) moveFront(by int64) {
 	if r.read().Len() == 0 {
 		return
