@@ -77,6 +77,7 @@ func seedDashboard(t *testing.T, c *cluster.Client, lease string) {
 		LPUSH mail welcome:ann receipt:bob reset:cy
 		RESERVE mail mailer-1 PX 3600000 COUNT 2
 		SCHEDULE mail <i>digest DELAY 3600000 EVERY 86400000 ID daily
+		SCHEDULE mail sweep DELAY 0 EVERY 500 ID sweep SKIPIFPENDING
 		LPUSH {mail}:dead bad-address
 		LEASE GRANT 3600000 NAME <b>worker-9
 		LEASE DO ` + lease + ` SET status:web-4 up

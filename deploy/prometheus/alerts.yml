@@ -197,7 +197,7 @@ groups:
 
       # It needs metrics-queues. Unlike the sum above, it also fires while other dead letters are retried.
       - alert: CoorddNewDeadLetters
-        expr: time() - max by (job, db, queue) (coordd_named_queue_last_dead_letter_timestamp_seconds > 0) < 15 * 60
+        expr: max by (job, db, queue) (coordd_named_queue_last_dead_letter_timestamp_seconds) + 15 * 60 - time() > 0
         labels: {severity: warning}
         annotations:
           summary: "The queue {{ $labels.queue }} of {{ $labels.job }} has new dead letters."
@@ -205,9 +205,7 @@ groups:
 
       # It names the queue if metrics-queues selects it.
       - alert: CoorddQueueWithoutWorkers
-        expr: |
-          max by (job, db, queue) (coordd_named_queue_without_workers) > 0
-          or on (job) max by (job) (coordd_queues_without_workers) > 0
+        expr: (max by (job, db, queue) (coordd_named_queue_without_workers) > 0 or on (job) max by (job) (coordd_queues_without_workers)) > 0
         for: 2m
         labels: {severity: warning}
         annotations:

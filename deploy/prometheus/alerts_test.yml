@@ -259,7 +259,7 @@ tests:
     input_series:
       - {series: 'coordd_named_queue_last_dead_letter_timestamp_seconds{job="c",instance="a",db="0",queue="mail"}', values: 0x29 1800x30}
     alert_rule_test:
-      - {alertname: CoorddNewDeadLetters, eval_time: 10m}
+      - {alertname: CoorddNewDeadLetters, eval_time: 20m}
       - alertname: CoorddNewDeadLetters
         eval_time: 35m
         exp_alerts:

@@ -21,11 +21,11 @@ const (
 	direct
 )
 
-const repeatableCommands = `bitcount bitfield_ro bitpos changes command dbsize digest dump echo eval_ro evalsha_ro exists
-	expiretime fcall_ro geodist geohash geopos georadius_ro georadiusbymember_ro geosearch get getbit getrange hexists
+const repeatableCommands = `bitcount bitfield_ro bitpos changes command dbsize deadscan digest dump echo eval_ro evalsha_ro exists
+	expiretime failedscan fcall_ro geodist geohash geopos georadius_ro georadiusbymember_ro geosearch get getbit getrange hexists
 	hexpiretime hget hgetall hkeys hlen hmget hpexpiretime hpttl hrandfield hscan hstrlen httl hvals info keys lastsave lcs
 	lindex llen lockinfo lockscan lolwut lpos lrange memory mget object pexpiretime pfcount pickinfo ping poolscan pttl pubsub
-	queueinfo queuescan randomkey reservedscan deadscan failedscan role scan scard schedulescan script sdiff sinter sintercard sismember smembers smismember
+	queueinfo queuescan randomkey reservedscan role scan scard schedulescan script sdiff sinter sintercard sismember smembers smismember
 	sort_ro srandmember sscan strlen substr sunion time touch ttl type wait waitaof xinfo xlen xpending xrange xread xrevrange
 	zcard zcount zdiff zinter zintercard zlexcount zmscore zrandmember zrange zrangebylex zrangebyscore zrank zrevrange
 	zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion`

@@ -9,6 +9,7 @@ import pytest
 from support import WITHIN, Proxy, bulk, in_asyncio
 
 import coordd
+from coordd.asyncio._worker import Worker
 
 TTL = 4
 LONG_TTL = 7.5  # where only a quarter of it is left for a busy machine
@@ -33,7 +34,8 @@ async def acquire(db, key, kind, ttl=TTL):
         return await db.lease(ttl=ttl)
     if kind == "item":
         await db.lpush(key, "a")
-        return await db.queue(key, ttl=ttl)._next()
+        worker = Worker(db._sender, db.queue(key, ttl=ttl)._settings, None, None, lambda: False)
+        return await worker._request(worker._command)
     return await db.fenced_lock(key, ttl=ttl, shared=kind == "shared")
 
 

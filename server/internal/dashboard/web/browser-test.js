@@ -96,6 +96,8 @@ async function poolsAndQueues() {
   await see("[aria-label='Dead letters']", "bad-address");
   await see("[aria-label='Dead letters']", "<b>550 no such mailbox");
   await see("[aria-label='Recent failures']", "mailer-2");
+  await see("[aria-label='Scheduled']", "runs skipped");
+  await see("[aria-label='Queues']", "asked");
   await screenshot("queues");
 }
 

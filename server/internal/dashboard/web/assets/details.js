@@ -6,9 +6,10 @@ import { PagedList } from "./list.js";
  * @template {Named} T
  * @param {ListOptions<T>} options
  * @param {(item: T, query: Query) => View[]} detailsOf
+ * @param {(item: T) => Content[]} noteOf what is shown below a name
  * @returns {View}
  */
-export function withDetails(options, detailsOf) {
+export function withDetails(options, detailsOf, noteOf = () => []) {
   const pane = el("div", { class: "stack" });
   /** @type {T[]} */
   let items = [];
@@ -36,7 +37,7 @@ export function withDetails(options, detailsOf) {
 
   const list = new PagedList({
     ...options,
-    columns: [{ title: "Name", cell: nameCell }, ...options.columns],
+    columns: [{ title: "Name", cell: (item) => [nameCell(item), ...noteOf(item)] }, ...options.columns],
     onItems(page) {
       items = page.filter((item) => item.id !== undefined);
       if (!items.some((item) => item.id === selected)) select(items[0]);

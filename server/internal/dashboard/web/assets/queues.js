@@ -11,9 +11,9 @@ const age = (ms) => (ms < 1000 ? "under 1 s" : duration(ms));
 
 /** @param {Queue} queue */
 function lastAsked({ idle = -1, ready, reserved }) {
-  if (idle < 0) return small("unknown");
-  const text = `${age(idle)} ago`;
-  return ready > 0 && reserved === 0 && idle > WORKER_TIMEOUT ? badge(`no workers: ${text}`, "bad") : text;
+  if (idle < 0) return [];
+  const asked = el("div", {}, small(`asked ${age(idle)} ago`));
+  return ready > 0 && reserved === 0 && idle > WORKER_TIMEOUT ? [el("div", {}, badge("no workers", "bad")), asked] : [asked];
 }
 
 /** @type {Column<Queue>[]} */
@@ -23,7 +23,6 @@ const columns = [
   { title: "Delayed", number: true, cell: (q) => count(q.delayed) },
   { title: "Scheduled", number: true, cell: (q) => count(q.scheduled ?? 0) },
   { title: "Dead", number: true, cell: (q) => (q.dead > 0 ? badge(count(q.dead), "bad") : "0") },
-  { title: "Last asked", cell: lastAsked },
 ];
 
 /** @type {Column<Reservation>[]} */
@@ -50,18 +49,17 @@ function repeats({ cron, tz, every, "skip-if-pending": skips }) {
 }
 
 /** @param {Scheduled} item */
-const lastPush = ({ "last-push": time, skipped }) => [
-  el("div", {}, time ? dateTime(time) : small("none known")),
-  ...(skipped ? [badge(`${plural(skipped, "run")} skipped`, "warn")] : []),
+const pastRuns = ({ "last-push": time, skipped }) => [
+  ...(time ? [el("div", {}, small(`pushed ${dateTime(time)}`))] : []),
+  ...(skipped ? [el("div", {}, badge(`${plural(skipped, "run")} skipped`, "warn"))] : []),
 ];
 
 /** @type {Column<Scheduled>[]} */
 const scheduledColumns = [
   { title: "Item", cell: (s) => code(s.item) },
   { title: "ID", cell: (s) => code(s.id) },
-  { title: "Due", cell: dueTime },
+  { title: "Due", cell: (s) => [...dueTime(s), ...pastRuns(s)] },
   { title: "Repeats", cell: repeats },
-  { title: "Last push", cell: lastPush },
 ];
 
 /** @param {FailedItem} failure */
@@ -89,5 +87,5 @@ const details = ({ name: subtitle }, query) => [
 /** @param {Query} query */
 export function queues(query) {
   const empty = query.match ? "No queues match this filter." : "No queues in this database. A list appears here once RESERVE or SCHEDULE uses it.";
-  return withDetails({ title: "Queues", path: "queues", query, columns, empty }, details);
+  return withDetails({ title: "Queues", path: "queues", query, columns, empty }, details, lastAsked);
 }
