@@ -35,7 +35,8 @@ type QueueConfig struct {
 	// fails with ErrTimeLimit. Work does not wait for a handler that ignores this: it goes on running
 	// beside the next items, and its result is ignored.
 	Timeout time.Duration
-	// OnFailure, if set, is called when a handler has returned an error, panicked or timed out.
+	// OnFailure, if set, is called when a handler has returned an error, panicked or timed out. The worker
+	// waits for it for up to a second.
 	OnFailure func(Item, error)
 	// ErrorLog gets those failures too, without the items' values. nil means the standard logger.
 	ErrorLog *log.Logger

@@ -14,6 +14,8 @@ import (
 const (
 	// settleGrace is how long a worker that is stopping waits for the reply to an ACK or NACK.
 	settleGrace = 5 * time.Second
+	// hookWait is how long a worker waits for OnFailure, which may depend on what has just failed.
+	hookWait = time.Second
 	// maxGateTime is how long a handler without a time limit counts in the gate. One that hangs must not stop all others.
 	maxGateTime = time.Minute
 	// maxErrorBytes is a little more than the server keeps, so that it makes the cut.
@@ -54,9 +56,15 @@ func (j *job) run(working context.Context) {
 	}
 }
 
-// admit waits until the handler may start. It reports false if the work stops first, or the reservation may be lost.
+// admit waits until the handler may start. It reports false if the item should be handed back instead.
 func (j *job) admit(working context.Context) (leave func(), admitted bool) {
-	leave, admitted = j.gate.enter(working, j.alone)
+	if j.alone {
+		j.cfg.ErrorLog.Printf("coordd: queue %q: ticket %d may have killed earlier workers, so it runs alone", j.list, j.Ticket)
+	}
+	if j.sole && j.gate.isShared() { // another queue has started meanwhile
+		return func() {}, false
+	}
+	leave, admitted = j.gate.enter(working, j.alone || j.sole)
 	if !admitted {
 		return func() {}, false
 	}
@@ -104,7 +112,7 @@ func (j *job) call(ctx context.Context) error {
 	}()
 	select {
 	case err := <-result:
-		if errors.Is(err, context.DeadlineExceeded) && context.Cause(ctx) == overdue {
+		if context.Cause(ctx) == overdue { // even nil may mean that the handler gave up
 			return overdue
 		}
 		return err
@@ -123,7 +131,7 @@ func (j *job) fail(working context.Context, err error) {
 	}
 	j.cfg.ErrorLog.Print(line)
 	if j.cfg.OnFailure != nil {
-		j.cfg.OnFailure(j.Item, err)
+		defer j.callHook(err)
 	}
 
 	reason := []any{"ERROR", text[:min(len(text), maxErrorBytes)]}
@@ -136,6 +144,24 @@ func (j *job) fail(working context.Context, err error) {
 		j.end(working, j.command("DEADLETTER", reason...), nack, plain)
 	} else {
 		j.end(working, nack, plain)
+	}
+}
+
+// callHook calls OnFailure, and waits for it up to hookWait.
+func (j *job) callHook(err error) {
+	returned := make(chan struct{})
+	go func() { // ends with the hook
+		defer close(returned)
+		defer func() {
+			if value := recover(); value != nil {
+				j.cfg.ErrorLog.Printf("coordd: queue %q: OnFailure panicked: %q\n%s", j.list, fmt.Sprint(value), debug.Stack())
+			}
+		}()
+		j.cfg.OnFailure(j.Item, err)
+	}()
+	select {
+	case <-returned:
+	case <-time.After(hookWait):
 	}
 }
 

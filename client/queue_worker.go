@@ -32,8 +32,10 @@ type worker struct {
 // reservation is a reply to RESERVE.
 type reservation struct {
 	Item
-	alone bool      // it may have killed earlier workers
-	sent  time.Time // from which its lease is counted
+	alone bool // it may have killed earlier workers
+	// sole is set if no other handler could run when it was reserved, and this is its last try. A crash would dead-letter it.
+	sole bool
+	sent time.Time // from which its lease is counted
 }
 
 // loop handles one item at a time. When ctx ends it still waits for its request, which may be given an item.
@@ -98,7 +100,8 @@ func (w *worker) reserve(ctx context.Context, wait time.Duration) (r reservation
 	if w.cfg.MaxTries != 0 {
 		args = append(args, "MAXTRIES", w.cfg.MaxTries)
 	}
-	options := w.newerOptions()
+	shared := w.gate.isShared()
+	options := w.newerOptions(shared)
 	r.sent = time.Now()
 	reply, err := doOnce(ctx, w.db, slices.Concat(args, options)...).Slice()
 	if len(options) > 0 && redis.HasErrorPrefix(err, "syntax error") {
@@ -112,6 +115,7 @@ func (w *worker) reserve(ctx context.Context, wait time.Duration) (r reservation
 	if err == nil {
 		err = scan(reply, &r.Ticket, &r.Value, &r.Tries)
 	}
+	r.sole = !shared && w.cfg.MaxTries != 0 && r.Tries >= int64(w.cfg.MaxTries)
 	if err == nil && !isTimely(r.sent, w.cfg.Lease) {
 		r.sent, err = w.confirm(ctx, r.Ticket, "PX")
 	}
@@ -119,11 +123,11 @@ func (w *worker) reserve(ctx context.Context, wait time.Duration) (r reservation
 }
 
 // newerOptions returns the options of RESERVE that need feature version 7.
-func (w *worker) newerOptions() (options []any) {
+func (w *worker) newerOptions(shared bool) (options []any) {
 	if refused := w.refused.Load(); refused != nil && time.Since(*refused) < optionsRetry {
 		return nil
 	}
-	if w.gate.isShared() {
+	if shared {
 		options = append(options, "CONCURRENT")
 	}
 	if !w.cfg.RetryFirst {

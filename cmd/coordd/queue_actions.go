@@ -15,9 +15,9 @@ import (
 const selectionHelp = `Name one job by the TICKET that "coordd queue jobs" or "dead" shows, one dead
 letter by --item, or all of a kind by --dead or --delayed.
 
-All means those that exist at the start. They are taken oldest first, 500 at a
-time, so other clients are not held up. Each job is either taken or left where it
-was, so after an interruption just run the command again.`
+All means as many as there are at the start. They are taken oldest first, 500 at
+a time, so other clients are not held up. Each job is either taken or left where
+it was, so after an interruption just run the command again.`
 
 // jobsPerCall keeps each log entry to about a millisecond.
 const jobsPerCall = 500
@@ -37,7 +37,7 @@ func queueActions() []queueAction {
 		send: "QUEUERETRY", done: "retried",
 	}, {
 		name: "discard", short: "Delete dead or delayed jobs",
-		long: "It asks for confirmation first.",
+		long: "It asks for confirmation first. Their failures stay listed.",
 		send: "QUEUEDISCARD", done: "discarded", confirms: true,
 	}}
 }
@@ -165,7 +165,7 @@ func (a queueAction) run(cmd *cobra.Command, db *database, s jobSelection) error
 	}
 	queue := remote.Printable(s.queue)
 	if a.confirms && !s.yes && plan.total > 0 {
-		cmd.PrintErrf("This deletes %d %s of %s for good.\n", plan.total, plan.what, queue)
+		cmd.PrintErrf("This deletes %d %s of %s.\n", plan.total, plan.what, queue)
 		if err := confirm(cmd, cmd.ErrOrStderr()); err != nil {
 			return err
 		}

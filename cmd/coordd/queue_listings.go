@@ -55,7 +55,7 @@ func queueListings() []listing {
 		},
 	}, {
 		use: "failures QUEUE", short: "List the recent failures, newest first",
-		long: "Each failed try is a row, also if the job has succeeded since. A queue keeps up to\n1,000 for a week, with the first 256 bytes of each payload.",
+		long: "Each failed try is a row, also if the job has succeeded since. A queue keeps up to\n1,000 for a week, with the first 256 bytes of each payload. It keeps fewer if\nthere are many queues or little memory.",
 		scan: "FAILEDSCAN", matches: "payload", columns: failureColumns(),
 	}, {
 		use: "dead QUEUE", short: "List the dead letters, newest first",

@@ -84,8 +84,11 @@ func (w *goWorker) configure(args []string) {
 		ErrorLog: log.New(w, "", 0),
 		OnFailure: func(client.Item, error) {
 			w.mu.Lock()
-			defer w.mu.Unlock()
 			w.failures++
+			w.mu.Unlock()
+			if options["hook"] == "hang" {
+				<-w.ended
+			}
 		},
 	}
 	w.cfg.MaxTries, _ = strconv.Atoi(options["tries"])
@@ -129,6 +132,9 @@ func (w *goWorker) handle(ctx context.Context, p *workerProcess, name string, it
 	time.Sleep(milliseconds(ms))
 	switch {
 	case word == "good", word == "needs" && p.db.Exists(ctx, name+":up").Val() == 1:
+		return nil
+	case word == "quit":
+		<-ctx.Done()
 		return nil
 	case word == "panic":
 		panic("boom")

@@ -54,6 +54,8 @@ export interface Reservation {
   tries: number;
   /** It may have killed earlier workers. */
   alone: boolean;
+  /** No other handler could run when it was reserved, and this is its last try. A crash would dead-letter it. */
+  sole: boolean;
   renewal: Renewal;
 }
 
@@ -97,13 +99,18 @@ export class Job {
   /** Runs the handler and ends the reservation. */
   async run(): Promise<void> {
     const { sender, config, stopping, cancelled } = this.place;
-    const { alone, renewal } = this.reservation;
-    const leave = await sender.gate.enter(alone, stopping);
+    const { alone, sole, renewal } = this.reservation;
+    if (alone) {
+      const what = `ticket ${String(this.item.ticket)} in "${config.key}" runs alone`;
+      sender.report(what, new Error("it may have killed earlier workers"));
+    }
+    const exposed = sole && sender.gate.slots > 1; // another queue has started meanwhile
+    const leave = await sender.gate.enter(!exposed && (alone || sole), stopping);
     const gateTimer = config.timeout === undefined ? after(MAX_GATE_TIME, leave).unref() : undefined;
     let outcome: () => Promise<void> = () => this.end(HAND_BACK_GRACE, ["NACK", "UNTRIED"], ["NACK"]);
     try {
       const admitted = !alone || (await this.confirmAlone());
-      if (admitted && !stopping.aborted && !renewal.lost) {
+      if (admitted && !exposed && !stopping.aborted && !renewal.lost) {
         await this.call();
         outcome = () => this.end(SETTLE_GRACE, ["ACK"]);
       }

@@ -99,7 +99,8 @@ export class Worker {
     const { key, ttl, maxTries } = this.config;
     const args = ["RESERVE", key, this.name, "PX", ttl, ...optional("MAXTRIES", maxTries), ...optional("BLOCK", block)];
     const sent = now();
-    const reply = await this.send(args, this.newerOptions());
+    const shared = sender.gate.slots > 1;
+    const reply = await this.send(args, this.newerOptions(shared));
     if (!reply) return undefined;
     const [ticket, value, tries, alone] = reply;
     const what = `the reservation of an item in "${key}"`;
@@ -107,7 +108,8 @@ export class Worker {
     const renew = (options: RenewOptions) => sender.renewer.renew({ 5: extend, 1: extend }, options);
     const confirm = () => renew({ ttl, early: false, signal: this.overdue.signal });
     const renewal = await startRenewal({ sender, what, ttl, renew }, sent, confirm);
-    return renewal && { ticket, value, tries, alone: alone === 1, renewal };
+    const sole = !shared && tries >= (maxTries ?? Infinity);
+    return renewal && { ticket, value, tries, alone: alone === 1, sole, renewal };
   }
 
   /** Sends RESERVE, and again without its options if the cluster lacks them. */
@@ -122,8 +124,8 @@ export class Worker {
   }
 
   /** Returns the options of RESERVE that need feature version 7. */
-  private newerOptions(): Arg[] {
+  private newerOptions(shared: boolean): Arg[] {
     if (now() - this.refusedAt < OPTIONS_RETRY) return [];
-    return [...(this.sender.gate.slots > 1 ? ["CONCURRENT"] : []), ...(this.config.retryFirst ? [] : ["BACK"])];
+    return [...(shared ? ["CONCURRENT"] : []), ...(this.config.retryFirst ? [] : ["BACK"])];
   }
 }

@@ -20,7 +20,7 @@ class Worker {
       ttl: number('ttl'),
       retryFirst: 'first' in options,
       worker: options.worker,
-      onFailure: () => this.failures++,
+      onFailure: () => ++this.failures && options.hook === 'hang' && forever(),
     }
   }
 
@@ -41,6 +41,7 @@ class Worker {
     if (word === 'after') throw new RetryAfterError(Number(ms))
     await sleep(Number(ms))
     if (word === 'good' || (word === 'needs' && await db.exists(`${name}:up`))) return
+    if (word === 'quit') return sleep(600_000, null, { signal: item.signal }).catch(() => {})
     if (word === 'final') throw new PermanentError('boom')
     if (word === 'crash') {
       db.disconnect()

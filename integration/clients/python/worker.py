@@ -28,7 +28,7 @@ class Worker:
             "max_tries": int(options["tries"]) if "tries" in options else None,
             "retry_first": "first" in options,
             "worker": options.get("worker"),
-            "on_failure": lambda item, error: self.failures.append(item.ticket),
+            "on_failure": self.hang if "hook" in options else lambda item, error: self.failures.append(item.ticket),
         }
         durations = {"delay": "retry_delay", "max-delay": "max_retry_delay", "timeout": "timeout", "ttl": "ttl"}
         self.options |= {name: int(options[word]) / 1000 for word, name in durations.items() if word in options}
@@ -68,11 +68,14 @@ class Worker:
 def conclude(word, is_up):
     if word == "final":
         raise coordd.PermanentError("boom")
-    if word != "good" and not is_up:
+    if word not in ("good", "quit") and not is_up:
         raise (AssertionError if word == "panic" else ValueError)("boom")
 
 
 class AsyncWorker(Worker):
+    async def hang(self, item, error):
+        await asyncio.sleep(600)
+
     async def connect(self):
         return await coordd.asyncio.connect(self.address, decode_responses=True)
 
@@ -83,6 +86,9 @@ class AsyncWorker(Worker):
                 if word == "after":
                     raise coordd.RetryAfterError(seconds)
                 await asyncio.sleep(seconds)
+                if word == "quit":
+                    with contextlib.suppress(asyncio.CancelledError):
+                        await asyncio.sleep(600)
                 if word == "crash":
                     await in_background(self.restart(db))
                 while word in ("crash", "hang"):
@@ -98,6 +104,9 @@ class AsyncWorker(Worker):
 
 
 class SyncWorker(Worker):
+    def hang(self, item, error):
+        time.sleep(600)
+
     async def connect(self):
         return await on_thread(lambda: coordd.connect(self.address, decode_responses=True))
 
@@ -110,6 +119,8 @@ class SyncWorker(Worker):
                 if word == "after":
                     raise coordd.RetryAfterError(seconds)
                 time.sleep(seconds)
+                if word == "quit":
+                    item.wait_lost()
                 if word == "crash":
                     db.close()
                     asyncio.run_coroutine_threadsafe(self.start(), loop)

@@ -8,7 +8,7 @@ package late
 //	logged                                  "yes" if the log has a queue, a ticket and a try, but no item
 //	most                                    the most handlers that have run at a time, since the last crash
 //
-// The options are tries, delay, max-delay, timeout, ttl, first and worker. Durations are in milliseconds.
+// The options are tries, delay, max-delay, timeout, ttl, first, worker and hook=hang. Durations are in milliseconds.
 // An item is a word and a number, as in "good:200". Its handler first adds it with its try to the list QUEUE:log,
 // as in "good:200/1", and then does this:
 //
@@ -19,6 +19,7 @@ package late
 //	final:0     fails for good
 //	after:MS    asks for a retry after that time
 //	hang:0      never returns, and cannot be cancelled
+//	quit:0      returns without an error when it is told of its time limit
 //	crash:MS    after that time, acts like a process that dies and is started again: closes the client, and works with a new one
 //
 // The operator has further steps. "push LIST ITEM COUNT" adds equal items, and "soon COMMAND -> N" repeats a command until it
@@ -47,12 +48,15 @@ var jobTable = []row{
 		"LLEN NAME:log -> 1; stop -> stopped"},
 	{"hanging jobs", "jobs", "push NAME hang:0 3; push NAME good:0 1; work NAME 2 tries=2 delay=1 timeout=1500 -> started; " +
 		"settled NAME -> 0/0/0/3; mentions limit DEADSCAN NAME 0; until failures -> 6; promptly stop -> stopped"},
+	{"giving up at the time limit", "jobs", "push NAME quit:0 40; work NAME 20 tries=1 timeout=1000 -> started; settled NAME -> 0/0/0/40; stop -> stopped"},
+	{"a hook that hangs", "jobs", "push NAME fail:0 2; push NAME good:0 1; work NAME 1 tries=1 hook=hang -> started; settled NAME -> 0/0/0/2; " +
+		"promptly stop -> stopped"},
 	{"a crashing job", "jobs", crashing + "work NAME 4 tries=3 ttl=3000 -> started; " + onlyCrashIsDead},
 	{"a crashing job with one try", "jobs", crashing + "work NAME 4 tries=1 ttl=3000 -> started; " + onlyCrashIsDead},
-	{"a job that crashes another queue", "jobs", "push NAME crash:500 1; push NAME:other good:1500 1; work NAME+NAME:other 1 tries=2 ttl=3000 -> started; " +
+	{"a job that crashes another queue", "jobs", "push NAME crash:500 1; push NAME:other good:1500 1; work NAME+NAME:other 1 tries=1 ttl=3000 -> started; " +
 		"settled NAME:other -> 0/0/0/0; " + onlyCrashIsDead},
-	{"an ordinary crash", "jobs", "push NAME good:2000 4; mentions good RESERVE NAME gone PX 1 COUNT 4 MAXTRIES 5 CONCURRENT; " +
-		"work NAME 4 tries=5 -> started; settled NAME -> 0/0/0/0; most -> 4; stop -> stopped"},
+	{"an ordinary crash", "jobs", "push NAME good:2000 4; mentions good RESERVE NAME gone PX 1 COUNT 4 MAXTRIES 2 CONCURRENT; " +
+		"work NAME 4 tries=2 -> started; settled NAME -> 0/0/0/0; most -> 4; stop -> stopped"},
 	{"stopping in an outage", "jobs", "push NAME good:1000 1; push NAME fail:1000 1; work NAME 3 ttl=60000 -> started; soon LLEN NAME:log -> 2; " +
 		"down; promptly stop -> stopped"},
 }

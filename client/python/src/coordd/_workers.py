@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from ._thread import LoopThread
-from .asyncio._job import Item, require_run
+from .asyncio._job import HOOK_WAIT, Item, require_run
 from .asyncio._queue import Queue
 from .errors import ClosedError
 
@@ -40,10 +40,10 @@ class Workers:
 
     def run(self) -> None:
         threads = []
-        has_time_limit = self._queue._settings.timeout is not None
+        may_abandon = self._queue._settings.timeout is not None or self._on_failure is not None
         try:
             for _ in range(self._count):
-                threads.append(self._start_thread(has_time_limit))
+                threads.append(self._start_thread(may_abandon))
             self._supervise()
         except BaseException:
             if not self._working or not self._working.done():  # the caller was interrupted
@@ -51,7 +51,7 @@ class Workers:
                 self._supervise()
             raise
         finally:
-            if not has_time_limit:
+            if not may_abandon:
                 for thread in threads:
                     thread.join()
         if self._exit:
@@ -89,7 +89,10 @@ class Workers:
 
     async def _dispatch_hook(self, item: Item, error: BaseException) -> None:
         if hook := self._on_failure:
-            await self._dispatch(lambda: hook(item, error))
+            done = self._dispatch(lambda: hook(item, error))
+            await asyncio.wait([done], timeout=HOOK_WAIT)
+            if not done.cancel():
+                done.result()
 
     def _dispatch(self, function: Callable[[], object]) -> "asyncio.Future[None]":
         call = _Call(function)

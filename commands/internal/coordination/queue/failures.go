@@ -2,9 +2,11 @@ package queue
 
 import (
 	"strconv"
+	"strings"
 
 	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/coordination/records"
+	"coordd/commands/internal/core"
 	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
 	"coordd/internal/varint"
@@ -17,8 +19,10 @@ import (
 const (
 	maxFailures    = 1000   // of one queue
 	sharedFailures = 50_000 // are divided among the queues of a group's database
-	maxWorkerBytes = 256
-	maxItemBytes   = 256
+	// budgetPerFailure lowers that to about an eighth of request-max-memory, which follows maxmemory.
+	budgetPerFailure = 8 << 10
+	maxWorkerBytes   = 256
+	maxItemBytes     = 256
 )
 
 // The reasons that no worker gives.
@@ -72,21 +76,27 @@ func (f failure) reply() resp.Reply {
 	)
 }
 
-// failureLimit returns how many failures each queue keeps now.
-func failureLimit(tx *store.Tx) int {
+// failureLimit returns how many failures a queue keeps now.
+func failureLimit(tx *store.Tx, list string) int {
+	if strings.HasSuffix(list, deadSuffix) { // a worker of a dead-letter list shares its log
+		return maxDeadFailures
+	}
+	shared := min(sharedFailures, core.LimitsOf(tx).Budget/budgetPerFailure)
 	_, queues := tx.Reserved().Size(registryKey)
-	return max(1, min(maxFailures, sharedFailures/max(1, queues)))
+	return max(1, min(maxFailures, shared/max(1, queues)))
 }
 
 func logFailure(tx *store.Tx, list string, f failure) {
 	if tx.FeatureVersion() >= store.FeatureV7 {
-		records.Of(tx, list).Add(f.record(), failureLimit(tx))
+		records.Of(tx, list).Add(f.record(), failureLimit(tx, list))
 	}
 }
 
 // trimFailures applies the limits to a queue's log.
 func trimFailures(tx *store.Tx, list string) {
-	records.Of(tx, list).Trim(failureLimit(tx), tx.Now()-retention)
+	if log := records.Of(tx, list); log.Len() > 0 && !strings.HasSuffix(list, deadSuffix) {
+		log.Trim(failureLimit(tx, list), tx.Now()-retention)
+	}
 }
 
 // loggedFailure returns how the delivery of a parked item has ended, as far as that is still known.

@@ -88,6 +88,25 @@ func TestFailuresAreLimitedInNumber(t *testing.T) {
 	expect(t, "failures among 500 queues", len(r.column("item", "FAILEDSCAN q", "")), fmt.Sprint(queue.SharedFailures/500))
 }
 
+func TestFailuresFitASmallMemoryLimit(t *testing.T) {
+	r := newRig(t)
+	r.Do(r.now, commands.RequestLimits{Steps: commands.DefaultMaxSteps, Budget: 1 << 20}.Command()...)
+	for range 200 {
+		r.fail("q", "a", "", "e")
+	}
+	expect(t, "failures", len(r.column("item", "FAILEDSCAN q", "")), "128")
+}
+
+func TestWorkerOfADeadLetterListLeavesTheOtherErrors(t *testing.T) {
+	r := newRig(t)
+	for i := range queue.MaxFailures + 10 {
+		r.fail("q", fmt.Sprint(i), "MAXTRIES 1", "e")
+	}
+	r.pass(8 * day)
+	r.do("NACK {q}:dead %d", r.do("RESERVE {q}:dead w PX 100").Elems[0].Int)
+	expect(t, "the first dead letter without its error", slices.Index(r.column("error", "DEADSCAN q", ""), ""), "-1")
+}
+
 func TestFailuresGiveWayWhileTheGroupIsFull(t *testing.T) {
 	r := newRig(t)
 	for range 3 {

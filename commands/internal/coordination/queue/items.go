@@ -26,11 +26,15 @@ type history struct {
 	// suspect is set from feature version 3 on, and only with MAXTRIES: an item that has timed out may have
 	// killed its worker, so it is not delivered in a batch.
 	suspect  bool
-	timeouts uint64 // in a row, up to repeatedTimeouts; from feature version 7
+	timeouts uint64 // in a row, up to isolatingTimeouts; from feature version 7
 }
 
-// repeatedTimeouts in a row point at the item. One is what any crash of its worker causes.
-const repeatedTimeouts = 2
+// Any crash of a worker causes a timeout, and deploys may cause two in a row. An item that runs alone holds up
+// its worker, so that takes more, unless it is the item's last try.
+const (
+	repeatedTimeouts  = 2
+	isolatingTimeouts = 3
+)
 
 // item is a stored reservation.
 type item struct {
@@ -51,7 +55,7 @@ func (i item) isExhausted() bool { return i.maxTries != 0 && i.tries >= i.maxTri
 
 // mustRunAlone reports whether the next timeout has to show if this item kills its worker.
 func (i item) mustRunAlone() bool {
-	return i.timeouts >= repeatedTimeouts || i.timeouts > 0 && i.isExhausted()
+	return i.timeouts >= isolatingTimeouts || i.timeouts >= repeatedTimeouts && i.isExhausted()
 }
 
 // hasFlags takes the place of an item's state from feature version 7 on. The flags, timeouts and since follow it.
@@ -162,8 +166,8 @@ func timeOut(tx *store.Tx, list, ticket string, i item) {
 		i.batched = false
 	}
 	if tx.FeatureVersion() >= store.FeatureV7 {
-		i.timeouts = min(i.timeouts+1, repeatedTimeouts)
-		i.back = i.back && i.timeouts == repeatedTimeouts
+		i.timeouts = min(i.timeouts+1, isolatingTimeouts)
+		i.back = i.back && i.timeouts >= repeatedTimeouts
 	}
 	requeue(tx, list, ticket, i, "lapse", f)
 	logFailure(tx, list, f) // last, because it may review the registration, which must see the item

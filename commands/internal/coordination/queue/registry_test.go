@@ -29,6 +29,16 @@ func TestQueueWithItemsStaysListed(t *testing.T) {
 	}
 }
 
+func TestQueueWhoseWorkerNeverStartedIsWithoutWorkers(t *testing.T) {
+	r := newRig(t)
+	r.do("SCHEDULE q a DELAY 0")
+	for _, want := range []string{"0", "1"} {
+		r.pass(4 * minute)
+		totals, _ := r.Engine.Totals(func() bool { return true })
+		expect(t, "queues without workers", totals.Queue.WithoutWorkers, want)
+	}
+}
+
 func TestShortLivedNamesAreLimitedAndSpareTheOthers(t *testing.T) {
 	r := newRig(t)
 	r.do("RESERVE lasting w PX 100")

@@ -135,14 +135,24 @@ func TestOnlyPoisonItemsAreDeadLetteredByConcurrentWorkers(t *testing.T) {
 	}
 }
 
+func TestOneCrashIsolatesNoItem(t *testing.T) {
+	for maxTries := 1; maxTries <= 3; maxTries++ {
+		r := newRig(t)
+		r.do("LPUSH q a")
+		r.do("RESERVE q w PX 100 MAXTRIES %d CONCURRENT", maxTries)
+		r.pass(100)
+		expect(t, fmt.Sprint("MAXTRIES ", maxTries), r.do("RESERVE q w PX 100 MAXTRIES %d CONCURRENT", maxTries).Elems[3].Int, "0")
+	}
+}
+
 func TestOnlyRepeatedTimeoutsIsolateAnItemAndSendItBack(t *testing.T) {
 	r := newRig(t)
 	r.do("LPUSH q first second")
 	var got []string
-	for range 5 {
+	for range 7 {
 		item := r.do("RESERVE q w PX 100 CONCURRENT BACK").Elems
 		got = append(got, fmt.Sprint(item[1].Str, ":", item[3].Int))
 		r.now += 100
 	}
-	expect(t, "deliveries", got, "[first:0 first:0 second:0 second:0 first:1]")
+	expect(t, "deliveries", got, "[first:0 first:0 second:0 second:0 first:0 second:0 first:1]")
 }

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"strings"
 
 	"coordd/commands/internal/coordination/records"
@@ -13,7 +14,7 @@ import (
 type Totals struct {
 	Queues, Ready, Reserved, Delayed, Dead, Scheduled int
 	// WithoutWorkers counts the queues that have ready items and no reserved ones, and from which
-	// workers have stopped asking.
+	// no worker has asked for some time.
 	WithoutWorkers int
 }
 
@@ -76,7 +77,8 @@ func (t *Totals) add(tx *store.Tx, list string) {
 	t.Delayed += delayed
 	t.Dead += dead.Len()
 	t.Scheduled += scheduledIn(tx, list).Len()
-	if r, _ := registrationOf(tx, list); ready.Len() > 0 && items.Len() == delayed && r.idle(tx) > workerTimeout {
+	r, _ := registrationOf(tx, list)
+	if ready.Len() > 0 && items.Len() == delayed && ageOf(tx, cmp.Or(r.asked, r.first)) > workerTimeout {
 		t.WithoutWorkers++
 	}
 }

@@ -19,6 +19,7 @@ from ..errors import PermanentError, RetryAfterError, TimeLimitError
 from ._held import Held
 
 _SETTLE_GRACE = 5.0  # how long a worker that is stopping waits for the reply to an ACK or NACK
+HOOK_WAIT = 1.0  # how long a worker waits for on_failure, which may depend on what has just failed
 _MAX_GATE_TIME = 60.0  # a handler without a time limit may hang, which must not stop all others
 _MAX_ERROR_LENGTH = 600  # a little more than the server keeps
 _JITTER = 0.25  # the most that is added to a growing delay
@@ -82,6 +83,8 @@ class Item(Held):
         super().__init__(sender, f"the reservation of an item in {settings.name!r}", settings.ttl)
         self._list, self._value = settings.name, value
         self._alone = bool(alone)  # it may have killed earlier workers
+        # No other handler could run when it was reserved, and this is its last try. A crash would dead-letter it.
+        self._sole = False
         self.tries = tries
         """The number of deliveries, including this one."""
         self.ticket = ticket
@@ -163,13 +166,17 @@ class Job:
             outcome = self._fail(error)
         finally:
             await self._end(outcome)
-        if failure is not None:
-            await self._call_hook(failure)
+        if failure is not None and self._place.on_failure:
+            await asyncio.wait([self._place.sender.nodes.spawn(self._call_hook(failure))], timeout=HOOK_WAIT)
 
     async def _call_in_turn(self) -> bool:
         """Returns whether the handler has run."""
         place, item = self._place, self._item
-        leave = await place.sender.gate.enter(item._alone, place.stopping)
+        if item._alone:
+            log.warning("ticket %d in %r may have killed earlier workers, so it runs alone", item.ticket, item._list)
+        if item._sole and place.sender.gate.slots > 1:  # another queue has started meanwhile
+            return False
+        leave = await place.sender.gate.enter(item._alone or item._sole, place.stopping)
         timer = None if place.settings.timeout else asyncio.get_running_loop().call_later(_MAX_GATE_TIME, leave)
         try:
             admitted = not item._alone or await self._confirm_alone()

@@ -109,7 +109,8 @@ class Worker:
         return None
 
     async def _request(self, command: tuple[Any, ...]) -> Item | None:
-        sent, options = time.monotonic(), self._newer_options()
+        shared = self._sender.gate.slots > 1
+        sent, options = time.monotonic(), self._newer_options(shared)
         try:
             reply = await self._sender.result(Request((*command, *options)))
         except redis.ResponseError as error:
@@ -120,12 +121,13 @@ class Worker:
         if reply is None:
             return None
         item = Item(self._sender, self._settings, *reply)
+        item._sole = not shared and item.tries >= (self._settings.max_tries or math.inf)
         accepted = await item._accept(sent, lambda: item._renew(early=False))
         return item if accepted else None
 
-    def _newer_options(self) -> list[str]:
+    def _newer_options(self, shared: bool) -> list[str]:
         """Returns the options of RESERVE that need feature version 7."""
         if time.monotonic() - self._refused_at < _OPTIONS_RETRY:
             return []
-        options = ["CONCURRENT"] if self._sender.gate.slots > 1 else []
+        options = ["CONCURRENT"] if shared else []
         return options if self._settings.retry_first else [*options, "BACK"]

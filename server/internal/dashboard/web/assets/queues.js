@@ -11,7 +11,7 @@ const age = (ms) => (ms < 1000 ? "under 1 s" : duration(ms));
 
 /** @param {Queue} queue */
 function lastAsked({ idle = -1, ready, reserved }) {
-  if (idle < 0) return [];
+  if (idle < 0) return ready > 0 ? [el("div", {}, badge("no worker known", "warn"))] : [];
   const asked = el("div", {}, small(`asked ${age(idle)} ago`));
   return ready > 0 && reserved === 0 && idle > WORKER_TIMEOUT ? [el("div", {}, badge("no workers", "bad")), asked] : [asked];
 }
