@@ -64,7 +64,7 @@ func (j *job) admit(working context.Context) (leave func(), admitted bool) {
 	if j.sole && j.gate.isShared() { // another queue has started meanwhile
 		return func() {}, false
 	}
-	leave, admitted = j.gate.enter(working, j.alone || j.sole)
+	leave, admitted = j.gate.enter(working, j.alone)
 	if !admitted {
 		return func() {}, false
 	}
@@ -125,7 +125,7 @@ func (j *job) call(ctx context.Context) error {
 // fail reports the handler's error, and has the item retried or dead-lettered.
 func (j *job) fail(working context.Context, err error) {
 	text := fmt.Sprint(err) // it survives an Error method that panics
-	line := fmt.Sprintf("coordd: queue %q: ticket %d, try %d failed: %q", j.list, j.Ticket, j.Tries, text)
+	line := fmt.Sprintf("coordd: queue %q: ticket %d, try %d failed: %.4000q", j.list, j.Ticket, j.Tries, text)
 	if panicked, ok := err.(panicError); ok {
 		line += "\n" + string(panicked.stack)
 	}

@@ -59,7 +59,7 @@ func queueListings() []listing {
 		scan: "FAILEDSCAN", matches: "payload", columns: failureColumns(),
 	}, {
 		use: "dead QUEUE", short: "List the dead letters, newest first",
-		long: "The newest 10,000 have their last errors.",
+		long: "The newest 10,000 have their last errors, or fewer if there is little memory.",
 		scan: "DEADSCAN", matches: "payload", columns: failureColumns(),
 	}, {
 		use: "schedules QUEUE", short: "List the scheduled jobs, the next one first",

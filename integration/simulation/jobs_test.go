@@ -58,6 +58,7 @@ type goWorker struct {
 // workerProcess is a goWorker from one crash to the next.
 type workerProcess struct {
 	db            *client.Client
+	ctx           context.Context
 	stop          context.CancelFunc
 	results       chan error
 	running, most int
@@ -101,19 +102,21 @@ func milliseconds(text string) time.Duration {
 
 func (w *goWorker) start() {
 	ctx, stop := context.WithCancel(context.Background())
-	p := &workerProcess{db: w.dial(), stop: stop, results: make(chan error, len(w.names))}
+	p := &workerProcess{db: w.dial(), ctx: ctx, stop: stop, results: make(chan error, len(w.names))}
 	w.mu.Lock()
 	w.process = p
 	w.mu.Unlock()
 	for _, name := range w.names {
-		go func() {
-			p.results <- client.NewQueue(p.db, name, w.cfg).Work(ctx, w.concurrency, func(ctx context.Context, item client.Item) error {
-				w.count(p, 1)
-				defer w.count(p, -1)
-				return w.handle(ctx, p, name, item)
-			})
-		}()
+		go func() { p.results <- w.work(p, name) }()
 	}
+}
+
+func (w *goWorker) work(p *workerProcess, name string) error {
+	return client.NewQueue(p.db, name, w.cfg).Work(p.ctx, w.concurrency, func(ctx context.Context, item client.Item) error {
+		w.count(p, 1)
+		defer w.count(p, -1)
+		return w.handle(ctx, p, name, item)
+	})
 }
 
 func (w *goWorker) count(p *workerProcess, change int) {
@@ -162,6 +165,9 @@ func (w *goWorker) do(step string) string {
 	p, text, failures, most := w.process, w.log.String(), w.failures, w.process.most
 	w.mu.Unlock()
 	switch args[0] {
+	case "also":
+		go w.work(p, args[1])
+		return "started"
 	case "failures":
 		return strconv.Itoa(failures)
 	case "most":

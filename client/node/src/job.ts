@@ -1,14 +1,15 @@
-import { inspect } from "node:util";
+import { format, inspect } from "node:util";
 import { LostError, PermanentError, RetryAfterError, TimeLimitError } from "./errors";
 import { type Arg, codeOf, optional } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import type { Work } from "./held";
 import type { Renewal } from "./renewal";
-import { after, controller } from "./time";
+import { after, controller, settlesWithin } from "./time";
 
 // How long a worker that is stopping waits for a reply.
 const SETTLE_GRACE = 5000;
 const HAND_BACK_GRACE = 2000;
+const HOOK_WAIT = 1000; // for onFailure, which may depend on what has just failed
 const MAX_GATE_TIME = 60_000; // a handler without a time limit may hang, which must not stop all others
 const MAX_ERROR_LENGTH = 600; // a little more than the server keeps
 const JITTER = 0.25; // the most that is added to a growing delay
@@ -67,8 +68,11 @@ function retryDelayOf({ retryDelay, maxRetryDelay }: JobConfig, tries: number, e
   return Math.max(retryDelay, Math.floor(grown * (1 + JITTER * Math.random())));
 }
 
-function describe(error: unknown): string {
-  return (error instanceof Error ? `${error.name}: ${error.message}` : inspect(error)).slice(0, MAX_ERROR_LENGTH);
+/** Includes the first causes, since errors such as "fetch failed" say little without them. */
+function describe(error: unknown, causes = 2): string {
+  if (!(error instanceof Error)) return inspect(error);
+  const own = format("%s: %s", error.name, error.message);
+  return error.cause === undefined || causes === 0 ? own : `${own}: ${describe(error.cause, causes - 1)}`;
 }
 
 /** One delivery of an item. */
@@ -105,7 +109,7 @@ export class Job {
       sender.report(what, new Error("it may have killed earlier workers"));
     }
     const exposed = sole && sender.gate.slots > 1; // another queue has started meanwhile
-    const leave = await sender.gate.enter(!exposed && (alone || sole), stopping);
+    const leave = await sender.gate.enter(alone, stopping);
     const gateTimer = config.timeout === undefined ? after(MAX_GATE_TIME, leave).unref() : undefined;
     let outcome: () => Promise<void> = () => this.end(HAND_BACK_GRACE, ["NACK", "UNTRIED"], ["NACK"]);
     try {
@@ -156,20 +160,21 @@ export class Job {
   }
 
   /** Reports the handler's error, and has the item retried or dead-lettered. */
-  private fail(error: unknown): Promise<void> {
+  private async fail(error: unknown): Promise<void> {
     const { sender, config } = this.place;
     const { ticket, tries } = this.item;
     const what = `an item in "${config.key}" failed (ticket ${String(ticket)}, try ${String(tries)})`;
     sender.report(`the handler of ${what}`, error);
-    Promise.resolve()
+    const hook = Promise.resolve()
       .then(() => config.onFailure?.(this.item, error))
       .catch((cause: unknown) => sender.report(`onFailure for ${what}`, cause));
 
-    const reason = ["ERROR", describe(error)];
+    const reason = ["ERROR", describe(error).slice(0, MAX_ERROR_LENGTH)];
     const plain = ["NACK", ...optional("DELAY", retryDelayOf(config, tries, error) || undefined)];
     const nack = [...plain, ...reason, ...(config.retryFirst ? [] : ["BACK"])];
-    if (error instanceof PermanentError) return this.end(SETTLE_GRACE, ["DEADLETTER", ...reason], nack, plain);
-    return this.end(SETTLE_GRACE, nack, plain);
+    const final = error instanceof PermanentError ? [["DEADLETTER", ...reason]] : [];
+    await this.end(SETTLE_GRACE, ...final, nack, plain);
+    await settlesWithin(HOOK_WAIT, hook);
   }
 
   /** Is settle, but gives up a grace period after the work has stopped. */

@@ -28,11 +28,12 @@ class Worker {
     const db = await connect(this.address, { onError: ({ message }) => this.log.push(message) })
     const load = (this.load = { now: 0, most: 0 })
     this.queues = this.names.map((name) => db.queue(name, this.options))
-    const work = (queue) => queue.work(async (item) => {
+    this.db = db
+    this.work = (queue) => queue.work(async (item) => {
       load.most = Math.max(load.most, ++load.now)
       await this.handle(db, queue.name, item).finally(() => load.now--)
     }, { concurrency: this.concurrency })
-    this.working = Promise.allSettled(this.queues.map(work))
+    this.working = Promise.allSettled(this.queues.map(this.work))
   }
 
   async handle(db, name, item) {
@@ -51,7 +52,11 @@ class Worker {
     throw word === 'panic' ? 'boom' : new Error('boom')
   }
 
-  async take(step) {
+  async take(step, name) {
+    if (step === 'also') {
+      void this.work(this.db.queue(name, this.options))
+      return 'started'
+    }
     if (step === 'failures') return this.failures
     if (step === 'most') return this.load.most
     if (step === 'logged') {
@@ -66,7 +71,7 @@ class Worker {
 const workers = new Map()
 
 async function take(address, step, names, concurrency, ...options) {
-  if (step !== 'work') return workers.get(address).take(step)
+  if (step !== 'work') return workers.get(address).take(step, names)
   const worker = new Worker(address, names.split('+'), Number(concurrency), Object.fromEntries(options.map((o) => o.split('='))))
   workers.set(address, worker)
   await worker.start()

@@ -35,7 +35,7 @@ class Worker:
 
     async def start(self):
         self.running, self.most = [], 0
-        db = await self.connect()
+        db = self.db = await self.connect()
         self.queues = [db.queue(name, **self.options) for name in self.names]
         work = [self.work(db, name, queue) for name, queue in zip(self.names, self.queues, strict=True)]
         self.working = asyncio.gather(*work, return_exceptions=True)
@@ -52,7 +52,10 @@ class Worker:
         finally:
             running.remove(item)
 
-    async def take(self, step):
+    async def take(self, step, name=None):
+        if step == "also":
+            in_background(self.work(self.db, name, self.db.queue(name, **self.options)))
+            return "started"
         if step == "failures":
             return len(self.failures)
         if step == "most":
@@ -156,7 +159,7 @@ async def answer(address, step, *args):
         kind = SyncWorker if sys.argv[1] == "sync" else AsyncWorker
         workers[address] = kind(address, names.split("+"), int(concurrency), dict(o.split("=") for o in options))
         await workers[address].start()
-    print(address, "started" if step == "work" else await workers[address].take(step), flush=True)
+    print(address, "started" if step == "work" else await workers[address].take(step, *args), flush=True)
 
 
 async def main():

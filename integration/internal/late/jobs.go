@@ -3,6 +3,7 @@ package late
 // The cases of this file are about workers whose jobs fail. Their Holder has these steps:
 //
 //	work NAME CONCURRENCY OPTION=VALUE...   "started"; it works on the queues that NAME lists, with "+" between them
+//	also NAME                               "started"; the same client then works on one more queue
 //	stop                                    "stopped" when the work has returned
 //	failures                                how often the failure hook was called
 //	logged                                  "yes" if the log has a queue, a ticket and a try, but no item
@@ -55,6 +56,8 @@ var jobTable = []row{
 	{"a crashing job with one try", "jobs", crashing + "work NAME 4 tries=1 ttl=3000 -> started; " + onlyCrashIsDead},
 	{"a job that crashes another queue", "jobs", "push NAME crash:500 1; push NAME:other good:1500 1; work NAME+NAME:other 1 tries=1 ttl=3000 -> started; " +
 		"settled NAME:other -> 0/0/0/0; " + onlyCrashIsDead},
+	{"a last try holds up no other queue", "jobs", "push NAME hang:0 1; work NAME 1 tries=1 timeout=600000 -> started; await NAME:log; " +
+		"push NAME:other good:0 1; also NAME:other -> started; await NAME:other:log"},
 	{"an ordinary crash", "jobs", "push NAME good:2000 4; mentions good RESERVE NAME gone PX 1 COUNT 4 MAXTRIES 2 CONCURRENT; " +
 		"work NAME 4 tries=2 -> started; settled NAME -> 0/0/0/0; most -> 4; stop -> stopped"},
 	{"stopping in an outage", "jobs", "push NAME good:1000 1; push NAME fail:1000 1; work NAME 3 ttl=60000 -> started; soon LLEN NAME:log -> 2; " +

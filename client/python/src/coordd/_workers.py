@@ -6,6 +6,7 @@ import threading
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
+from ._log import log
 from ._thread import LoopThread
 from .asyncio._job import HOOK_WAIT, Item, require_run
 from .asyncio._queue import Queue
@@ -88,11 +89,18 @@ class Workers:
         return self._dispatch(lambda: self._handle(item))
 
     async def _dispatch_hook(self, item: Item, error: BaseException) -> None:
-        if hook := self._on_failure:
-            done = self._dispatch(lambda: hook(item, error))
-            await asyncio.wait([done], timeout=HOOK_WAIT)
-            if not done.cancel():
-                done.result()
+        done = self._dispatch(lambda: self._call_hook(item, error))
+        await asyncio.wait([done], timeout=HOOK_WAIT)
+        if not done.cancel():
+            done.result()
+
+    def _call_hook(self, item: Item, error: BaseException) -> None:
+        """Logs its own error, because the worker may no longer wait for it."""
+        try:
+            if self._on_failure:
+                require_run(self._on_failure(item, error))
+        except Exception:
+            log.exception("on_failure of %r failed", self._queue._name)
 
     def _dispatch(self, function: Callable[[], object]) -> "asyncio.Future[None]":
         call = _Call(function)

@@ -14,7 +14,6 @@ import (
 // list command can take items out, so the two are paired when they are read: the nth newest item with some
 // value gets the nth newest failure with its digest. The log is deleted with the list.
 const (
-	deadSuffix      = ":dead"
 	maxDeadFailures = 10_000
 	hashedPerStep   = 64  // bytes
 	pairingBytes    = 256 // that pairFailures allocates for each record
@@ -45,10 +44,10 @@ func pushDeadLetter(tx *store.Tx, list string, dead *store.List, f failure) {
 		return
 	}
 	name, _ := core.DeadLetterKey(list)
-	log := records.Of(tx, name)
+	log := records.OfElements(tx, name)
 	f.digest = hashItem(f.value)
 	f.value = ""
-	log.Add(f.record(), maxDeadFailures)
+	log.Add(f.record(), min(maxDeadFailures, affordableFailures(tx)))
 	pruneDeadFailures(tx, log, dead)
 }
 
@@ -103,7 +102,7 @@ func deadScan(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	log, values := records.Of(tx, name), glob.NewMatcher(tx, o.Pattern)
+	log, values := records.OfElements(tx, name), glob.NewMatcher(tx, o.Pattern)
 	from, to, next := pageAtOffset(o, dead.Len())
 	var positions []int
 	if from < maxDeadFailures {

@@ -2,7 +2,6 @@ package queue
 
 import (
 	"strconv"
-	"strings"
 
 	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/coordination/records"
@@ -19,10 +18,8 @@ import (
 const (
 	maxFailures    = 1000   // of one queue
 	sharedFailures = 50_000 // are divided among the queues of a group's database
-	// budgetPerFailure lowers that to about an eighth of request-max-memory, which follows maxmemory.
-	budgetPerFailure = 8 << 10
-	maxWorkerBytes   = 256
-	maxItemBytes     = 256
+	maxWorkerBytes = 256
+	maxItemBytes   = 256
 )
 
 // The reasons that no worker gives.
@@ -76,26 +73,29 @@ func (f failure) reply() resp.Reply {
 	)
 }
 
-// failureLimit returns how many failures a queue keeps now.
-func failureLimit(tx *store.Tx, list string) int {
-	if strings.HasSuffix(list, deadSuffix) { // a worker of a dead-letter list shares its log
-		return maxDeadFailures
-	}
-	shared := min(sharedFailures, core.LimitsOf(tx).Budget/budgetPerFailure)
+// affordableFailures returns how many take about an eighth of request-max-memory, which follows maxmemory.
+func affordableFailures(tx *store.Tx) int {
+	const recordBytes = 1 << 10
+	return core.LimitsOf(tx).Budget / 8 / recordBytes
+}
+
+// failureLimit returns how many failures each queue keeps now.
+func failureLimit(tx *store.Tx) int {
 	_, queues := tx.Reserved().Size(registryKey)
-	return max(1, min(maxFailures, shared/max(1, queues)))
+	share := min(sharedFailures, affordableFailures(tx)) / max(1, queues)
+	return max(1, min(maxFailures, share))
 }
 
 func logFailure(tx *store.Tx, list string, f failure) {
 	if tx.FeatureVersion() >= store.FeatureV7 {
-		records.Of(tx, list).Add(f.record(), failureLimit(tx, list))
+		records.Of(tx, list).Add(f.record(), failureLimit(tx))
 	}
 }
 
 // trimFailures applies the limits to a queue's log.
 func trimFailures(tx *store.Tx, list string) {
-	if log := records.Of(tx, list); log.Len() > 0 && !strings.HasSuffix(list, deadSuffix) {
-		log.Trim(failureLimit(tx, list), tx.Now()-retention)
+	if log := records.Of(tx, list); log.Len() > 0 {
+		log.Trim(failureLimit(tx), tx.Now()-retention)
 	}
 }
 
@@ -122,8 +122,7 @@ func failedScan(tx *store.Tx, args []string) resp.Reply {
 	found := handler.NewReply(tx, resp.ArrayKind, 0)
 	from, to, next := pageAtOffset(o, log.Len())
 	for at := from; at < to; at++ {
-		f := parseFailure(log.At(at))
-		if ofDeadLetter := f.digest != 0; !ofDeadLetter && values.Fits(f.value) {
+		if f := parseFailure(log.At(at)); values.Fits(f.value) {
 			found.Add(f.reply())
 		}
 	}

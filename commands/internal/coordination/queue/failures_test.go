@@ -92,9 +92,10 @@ func TestFailuresFitASmallMemoryLimit(t *testing.T) {
 	r := newRig(t)
 	r.Do(r.now, commands.RequestLimits{Steps: commands.DefaultMaxSteps, Budget: 1 << 20}.Command()...)
 	for range 200 {
-		r.fail("q", "a", "", "e")
+		r.fail("q", "a", "MAXTRIES 1", "e")
 	}
 	expect(t, "failures", len(r.column("item", "FAILEDSCAN q", "")), "128")
+	expect(t, "the first dead letter without its error", slices.Index(r.column("error", "DEADSCAN q", ""), ""), "128")
 }
 
 func TestWorkerOfADeadLetterListLeavesTheOtherErrors(t *testing.T) {
@@ -105,6 +106,9 @@ func TestWorkerOfADeadLetterListLeavesTheOtherErrors(t *testing.T) {
 	r.pass(8 * day)
 	r.do("NACK {q}:dead %d", r.do("RESERVE {q}:dead w PX 100").Elems[0].Int)
 	expect(t, "the first dead letter without its error", slices.Index(r.column("error", "DEADSCAN q", ""), ""), "-1")
+	expect(t, "the worker's failures", r.column("item", "FAILEDSCAN {q}:dead", ""), "[0]")
+	r.do("DEL {q}:dead")
+	expect(t, "those without the list", r.column("item", "FAILEDSCAN {q}:dead", ""), "[0]")
 }
 
 func TestFailuresGiveWayWhileTheGroupIsFull(t *testing.T) {

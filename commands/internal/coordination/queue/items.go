@@ -211,7 +211,5 @@ func OnListLost(tx *store.Tx, list string) {
 		return
 	}
 	tx.Reserved().Delete(returnedPrefix + list)
-	if strings.HasSuffix(list, deadSuffix) {
-		records.Of(tx, list).Delete()
-	}
+	records.OfElements(tx, list).Delete()
 }

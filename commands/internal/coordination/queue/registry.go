@@ -165,7 +165,7 @@ func InUse(tx *store.Tx, list string) bool {
 	if tx.Reserved().Len() == 0 {
 		return false
 	}
-	if name, ok := strings.CutSuffix(list, deadSuffix); ok {
+	if name, ok := strings.CutSuffix(list, ":dead"); ok {
 		for _, queue := range []string{name, strings.TrimSuffix(strings.TrimPrefix(name, "{"), "}")} {
 			if dead, _ := core.DeadLetterKey(queue); dead == list && isQueue(tx, queue) {
 				return true

@@ -80,7 +80,7 @@ func takeDead(tx *store.Tx, list string, selection []string) (values []string, r
 	if refusal.IsError() {
 		return nil, refusal
 	}
-	log := records.Of(tx, name)
+	log := records.OfElements(tx, name)
 	var indexes []int // descending
 	switch option, arg := selection[1], selection[2]; {
 	case handler.IsKeyword(option, "COUNT"):

@@ -40,7 +40,7 @@ func Summarize(tx *store.Tx, pattern string, cursor uint64, count int, visit fun
 		s := Summary{DB: tx.DB(), Name: list, Idle: parseRegistration(text).idle(tx)}
 		s.add(tx, list)
 		deadKey, _ := core.DeadLetterKey(list)
-		if log := records.Of(tx, deadKey); log.Len() > 0 {
+		if log := records.OfElements(tx, deadKey); log.Len() > 0 {
 			s.LastDeadLetter = log.At(0).Time
 		}
 		visit(s)

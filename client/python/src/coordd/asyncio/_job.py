@@ -176,7 +176,7 @@ class Job:
             log.warning("ticket %d in %r may have killed earlier workers, so it runs alone", item.ticket, item._list)
         if item._sole and place.sender.gate.slots > 1:  # another queue has started meanwhile
             return False
-        leave = await place.sender.gate.enter(item._alone or item._sole, place.stopping)
+        leave = await place.sender.gate.enter(item._alone, place.stopping)
         timer = None if place.settings.timeout else asyncio.get_running_loop().call_later(_MAX_GATE_TIME, leave)
         try:
             admitted = not item._alone or await self._confirm_alone()
