@@ -23,8 +23,8 @@ package late
 //	quit:0      returns without an error when it is told of its time limit
 //	crash:MS    after that time, acts like a process that dies and is started again: closes the client, and works with a new one
 //
-// The operator has further steps. "push LIST ITEM COUNT" adds equal items, and "soon COMMAND -> N" repeats a command until it
-// replies N. "settled LIST -> READY/RESERVED/DELAYED/DEAD" waits for those counts. "mentions TEXT COMMAND" requires a reply with that
+// The operator has further steps. "push LIST ITEM COUNT" adds equal items, and
+// "settled LIST -> READY/RESERVED/DELAYED/DEAD" waits for those counts. "mentions TEXT COMMAND" requires a reply with that
 // text, "count LIST ITEM -> N" counts an element, and "until-count" waits for at least N. "promptly STEP" must take less than the stated time to stop.
 var jobTable = []row{
 	{"failing jobs starve no good one", "jobs", "push NAME fail:300 12; push NAME good:0 50; work NAME 4 delay=100 -> started; " +
@@ -60,8 +60,8 @@ var jobTable = []row{
 		"push NAME:other good:0 1; also NAME:other -> started; await NAME:other:log"},
 	{"an ordinary crash", "jobs", "push NAME good:2000 4; mentions good RESERVE NAME gone PX 1 COUNT 4 MAXTRIES 2 CONCURRENT; " +
 		"work NAME 4 tries=2 -> started; settled NAME -> 0/0/0/0; most -> 4; stop -> stopped"},
-	{"stopping in an outage", "jobs", "push NAME good:1000 1; push NAME fail:1000 1; work NAME 3 ttl=60000 -> started; soon LLEN NAME:log -> 2; " +
-		"down; promptly stop -> stopped"},
+	{"stopping in an outage", "jobs", "push NAME good:1000 1; push NAME hang:0 1; work NAME 3 ttl=60000 timeout=2000 -> started; " +
+		"await NAME:log; down; sleep; promptly stop -> stopped"},
 }
 
 // olderJobTable is for a cluster below feature version 7.

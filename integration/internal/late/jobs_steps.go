@@ -26,8 +26,6 @@ func (r *run) takeJobStep(args []string, want string) string {
 	case "until-count":
 		least, _ := strconv.Atoi(want)
 		return r.poll(want, func() string { return strconv.Itoa(min(count(), least)) })
-	case "soon":
-		return r.poll(want, func() string { return fmt.Sprint(r.do(args[1:]...).Int) })
 	case "settled":
 		return r.poll(want, func() string {
 			info := r.do("QUEUEINFO", args[1])

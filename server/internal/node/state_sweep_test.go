@@ -166,7 +166,7 @@ func (s *stateSweep) deleteLists() {
 			s.Fatal(err)
 		}
 	}
-	s.advance(time.Now().Add(time.Hour))
+	s.advance(time.Now().Add(8 * 24 * time.Hour)) // an unused queue stays registered for a week
 }
 
 func (s *stateSweep) checkEnd() {

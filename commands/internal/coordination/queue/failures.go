@@ -18,6 +18,7 @@ import (
 const (
 	maxFailures    = 1000   // of one queue
 	sharedFailures = 50_000 // are divided among the queues of a group's database
+	minShares      = 16     // leave room for queues that come later
 	maxWorkerBytes = 256
 	maxItemBytes   = 256
 )
@@ -82,7 +83,7 @@ func affordableFailures(tx *store.Tx) int {
 // failureLimit returns how many failures each queue keeps now.
 func failureLimit(tx *store.Tx) int {
 	_, queues := tx.Reserved().Size(registryKey)
-	share := min(sharedFailures, affordableFailures(tx)) / max(1, queues)
+	share := min(sharedFailures, affordableFailures(tx)) / max(minShares, queues)
 	return max(1, min(maxFailures, share))
 }
 

@@ -94,7 +94,7 @@ func TestFailuresFitASmallMemoryLimit(t *testing.T) {
 	for range 200 {
 		r.fail("q", "a", "MAXTRIES 1", "e")
 	}
-	expect(t, "failures", len(r.column("item", "FAILEDSCAN q", "")), "128")
+	expect(t, "failures", len(r.column("item", "FAILEDSCAN q", "")), "8")
 	expect(t, "the first dead letter without its error", slices.Index(r.column("error", "DEADSCAN q", ""), ""), "128")
 }
 
