@@ -34,7 +34,7 @@ async def acquire(db, key, kind, ttl=TTL):
         return await db.lease(ttl=ttl)
     if kind == "item":
         await db.lpush(key, "a")
-        worker = Worker(db._sender, db.queue(key, ttl=ttl)._settings, None, None, lambda: False)
+        worker = Worker(db.queue(key, ttl=ttl), None, None)
         return await worker._request(worker._command)
     return await db.fenced_lock(key, ttl=ttl, shared=kind == "shared")
 

@@ -15,7 +15,6 @@ from ._thread import Background
 from ._wrappers import Election, Item, Lease, Lock, Pool, Queue
 from .asyncio import _election, _lease, _lock, _pool, _queue
 from .asyncio._held import DEFAULT_TTL
-from .asyncio._job import Settings
 from .asyncio._watch import Update, watch
 
 
@@ -152,8 +151,8 @@ class Client(redis.Redis):
 
         worker defaults to the host, the process ID and a random part. on_failure gets each item that has failed.
         """
-        settings = Settings(name, ttl, max_tries, retry_delay, max_retry_delay, retry_first, timeout, worker)
-        return Queue(self._background, lambda sender: _queue.Queue(sender, settings), on_failure)
+        settings = name, ttl, max_tries, retry_delay, max_retry_delay, retry_first, timeout, worker
+        return Queue(self._background, lambda sender: _queue.Queue(sender, *settings), on_failure)
 
     def watch_key(self, key: str, *, cursor: str | None = None) -> Watch[Update]:
         """Yields the state of a key, then each change once and in order, and an empty update every few seconds.

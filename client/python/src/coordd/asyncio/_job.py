@@ -6,7 +6,7 @@ import math
 import random
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import redis
 
@@ -17,6 +17,9 @@ from .._request import Request
 from .._sender import Sender
 from ..errors import PermanentError, RetryAfterError, TimeLimitError
 from ._held import Held
+
+if TYPE_CHECKING:
+    from ._queue import Queue
 
 _SETTLE_GRACE = 5.0  # how long a worker that is stopping waits for the reply to an ACK or NACK
 HOOK_WAIT = 1.0  # how long a worker waits for on_failure, which may depend on what has just failed
@@ -77,9 +80,8 @@ class Settings:
 class Item(Held):
     """An item that stays reserved while its handler runs. If it is lost, another worker may have it."""
 
-    def __init__(
-        self, sender: Sender, settings: Settings, ticket: int, value: bytes, tries: int, alone: int = 0
-    ) -> None:
+    def __init__(self, queue: "Queue", ticket: int, value: bytes, tries: int, alone: int = 0) -> None:
+        sender, settings = queue._sender, queue._settings
         super().__init__(sender, f"the reservation of an item in {settings.name!r}", settings.ttl)
         self._list, self._value = settings.name, value
         self._alone = bool(alone)  # it may have killed earlier workers

@@ -18,10 +18,23 @@ OnFailure = Callable[[Item, BaseException], object]
 class Queue:
     """A list with at-least-once delivery: an item is removed only after its handler has returned."""
 
-    def __init__(self, sender: Sender, settings: Settings, on_failure: OnFailure | None = None) -> None:
+    def __init__(
+        self,
+        sender: Sender,
+        name: str,
+        ttl: Duration,
+        max_tries: int | None,
+        retry_delay: Duration,
+        max_retry_delay: Duration | None = None,
+        retry_first: bool = False,
+        timeout: Duration | None = None,
+        worker: str | None = None,
+        on_failure: OnFailure | None = None,
+    ) -> None:
         if on_failure is not None and not callable(on_failure):
             raise TypeError(f"on_failure must be a function, not {on_failure!r}")
-        self._sender, self._name, self._settings = sender, settings.name, settings
+        self._sender, self._name = sender, name
+        self._settings = Settings(name, ttl, max_tries, retry_delay, max_retry_delay, retry_first, timeout, worker)
         self._on_failure = on_failure
         self._stopped = False
 
@@ -108,4 +121,4 @@ class Queue:
         on_failure: Callable[[Item, BaseException], Awaitable[object]] | None,
         concurrency: int,
     ) -> None:
-        await Worker(self._sender, self._settings, start, on_failure, lambda: self._stopped).run(concurrency)
+        await Worker(self, start, on_failure).run(concurrency)

@@ -8,16 +8,18 @@ import secrets
 import socket
 import time
 from collections.abc import Awaitable, Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import redis
 
 from .._pressure import is_pressure, wait_out
 from .._protocol import GRACE, millis
 from .._request import Request
-from .._sender import Sender
 from ..errors import UnavailableError, UnknownOutcomeError
-from ._job import Item, Job, NotRunError, Settings, Workplace
+from ._job import Item, Job, NotRunError, Workplace
+
+if TYPE_CHECKING:
+    from ._queue import Queue
 
 _BLOCK_MS = 1000  # also how long an idle worker takes to stop
 _OPTIONS_RETRY = 60.0  # how long it does without the options that a cluster has refused
@@ -33,17 +35,16 @@ class Worker:
 
     def __init__(
         self,
-        sender: Sender,
-        settings: Settings,
+        queue: "Queue",
         start: Callable[[Item], "asyncio.Future[Any]"],
         on_failure: Callable[[Item, BaseException], Awaitable[object]] | None,
-        is_stopped: Callable[[], bool],
     ) -> None:
-        self._sender, self._settings = sender, settings
+        sender, settings = queue._sender, queue._settings
+        self._queue, self._sender, self._settings = queue, sender, settings
         self._errors: list[Exception] = []
         stopping = asyncio.get_running_loop().create_future()
         self._place = Workplace(
-            sender, settings, start, on_failure, lambda: is_stopped() or bool(self._errors), stopping
+            sender, settings, start, on_failure, lambda: queue._stopped or bool(self._errors), stopping
         )
         self._command: tuple[Any, ...] = (
             *("RESERVE", settings.name, settings.worker or _process_name(), "PX", millis("ttl", settings.ttl)),
@@ -120,7 +121,7 @@ class Worker:
             reply = await self._sender.result(Request(command))
         if reply is None:
             return None
-        item = Item(self._sender, self._settings, *reply)
+        item = Item(self._queue, *reply)
         item._sole = not shared and item.tries >= (self._settings.max_tries or math.inf)
         accepted = await item._accept(sent, lambda: item._renew(early=False))
         return item if accepted else None
