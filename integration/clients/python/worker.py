@@ -93,7 +93,7 @@ class AsyncWorker(Worker):
                     with contextlib.suppress(asyncio.CancelledError):
                         await asyncio.sleep(600)
                 if word == "crash":
-                    await in_background(self.restart(db))
+                    in_background(self.restart(db))
                 while word in ("crash", "hang"):
                     with contextlib.suppress(asyncio.CancelledError):
                         await asyncio.sleep(600)
@@ -144,10 +144,7 @@ tasks = set()
 
 
 def in_background(work):
-    """Runs work in a task that outlives the cancellation of its caller."""
-    task = asyncio.create_task(work)
-    tasks.add(task)
-    return asyncio.shield(task)
+    tasks.add(asyncio.create_task(work))
 
 
 workers = {}
