@@ -132,7 +132,7 @@ func (w *goWorker) handle(ctx context.Context, p *workerProcess, name string, it
 	if word == "after" {
 		return client.RetryAfter(milliseconds(ms), nil)
 	}
-	time.Sleep(milliseconds(ms))
+	time.Sleep(milliseconds(ms)) // the job's work, in simulated time
 	switch {
 	case word == "good", word == "needs" && p.db.Exists(ctx, name+":up").Val() == 1:
 		return nil
@@ -194,5 +194,5 @@ func (w *goWorker) close() {
 	p.stop()
 	p.db.Close()
 	close(w.ended)
-	time.Sleep(10 * time.Second) // for handlers and replies that the work has not waited for
+	time.Sleep(10 * time.Second) // in simulated time: abandoned handlers and requests must end before the simulation does
 }

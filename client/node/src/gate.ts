@@ -31,6 +31,7 @@ export class Gate {
 
   /** Waits for a handler's turn, or until signal aborts. Returns the function by which it leaves. */
   async enter(alone: boolean, signal: AbortSignal): Promise<() => void> {
+    // Not a call of open: another handler could close the gate between its return and the lines below.
     while (this.closed && !signal.aborted) await until(this.closed, signal);
     if (signal.aborted) return ignore;
     let resolve: () => void;

@@ -40,7 +40,7 @@ func TestTriesOfEqualItemsAreExact(t *testing.T) {
 			},
 			"nack": func(t *rapid.T) {
 				if len(reserved) == 0 {
-					t.Skip()
+					t.Skip("nothing is reserved, so rapid draws another action")
 				}
 				ticket := rapid.SampledFrom(slices.Sorted(maps.Keys(reserved))).Draw(t, "ticket")
 				j := reserved[ticket]
