@@ -123,7 +123,11 @@ func (q *Queue) Work(ctx context.Context, concurrency int, handle func(ctx conte
 		return err
 	}
 	concurrency = max(1, concurrency)
-	gate, leave := joinGate(q.db, concurrency)
+	slots := concurrency
+	if q.cfg.Timeout > 0 {
+		slots++ // an overdue handler runs beside the next
+	}
+	gate, leave := joinGate(q.db, slots)
 	defer leave()
 	w := &worker{Queue: q, handle: handle, gate: gate, waiter: make(chan struct{}, 1)}
 

@@ -13,7 +13,7 @@ var gates registry[Doer, *gate]
 // gate lets one handler run without the other queue handlers of its client. If the process then dies, that
 // item is the cause.
 type gate struct {
-	slots   atomic.Int64  // the concurrency of all calls of Work
+	slots   atomic.Int64  // the sum over all calls of Work; above 1 if handlers can overlap
 	entry   chan struct{} // a semaphore of one, kept by a handler that runs alone
 	running atomic.Int64  // the other handlers
 	drained chan struct{} // gets a signal when running has become 0
@@ -22,14 +22,14 @@ type gate struct {
 func newGate() *gate { return &gate{entry: make(chan struct{}, 1), drained: make(chan struct{}, 1)} }
 
 // joinGate returns the gate of db for one call of Work.
-func joinGate(db Doer, concurrency int) (g *gate, leave func()) {
+func joinGate(db Doer, slots int) (g *gate, leave func()) {
 	g, release := newGate(), func() {}
 	if reflect.ValueOf(db).Comparable() {
 		g, release = gates.use(db, newGate)
 	}
-	g.slots.Add(int64(concurrency))
+	g.slots.Add(int64(slots))
 	return g, func() {
-		g.slots.Add(-int64(concurrency))
+		g.slots.Add(-int64(slots))
 		release()
 	}
 }

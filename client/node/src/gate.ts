@@ -18,7 +18,7 @@ function until(wanted: Promise<unknown>, signal: AbortSignal): Promise<void> {
  * cause.
  */
 export class Gate {
-  /** The concurrency of all calls of work. */
+  /** The sum over all calls of work; above 1 if handlers can overlap. */
   slots = 0;
   /** Resolves when the handler that runs alone, or waits to, has left. */
   private closed?: Promise<void>;

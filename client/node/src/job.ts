@@ -1,7 +1,7 @@
-import { format, inspect } from "node:util";
+import { format } from "node:util";
 import { LostError, PermanentError, RetryAfterError, TimeLimitError } from "./errors";
 import { type Arg, codeOf, optional } from "./failover/protocol";
-import type { Sender } from "./failover/sender";
+import { messageOf, type Sender } from "./failover/sender";
 import type { Work } from "./held";
 import type { Renewal } from "./renewal";
 import { after, controller, settlesWithin } from "./time";
@@ -68,12 +68,8 @@ function retryDelayOf({ retryDelay, maxRetryDelay }: JobConfig, tries: number, e
   return Math.max(retryDelay, Math.floor(grown * (1 + JITTER * Math.random())));
 }
 
-/** Includes the first causes, since errors such as "fetch failed" say little without them. */
-function describe(error: unknown, causes = 2): string {
-  if (!(error instanceof Error)) return inspect(error);
-  const own = format("%s: %s", error.name, error.message);
-  return error.cause === undefined || causes === 0 ? own : `${own}: ${describe(error.cause, causes - 1)}`;
-}
+const describe = (error: unknown) =>
+  error instanceof Error ? format("%s: %s", error.name, messageOf(error)) : messageOf(error);
 
 /** One delivery of an item. */
 export class Job {

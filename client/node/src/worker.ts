@@ -52,9 +52,11 @@ export class Worker {
   }
 
   async run(concurrency: number): Promise<void> {
-    this.sender.gate.slots += concurrency;
+    // An overdue handler runs beside the next.
+    const slots = this.config.timeout === undefined ? concurrency : concurrency + 1;
+    this.sender.gate.slots += slots;
     await Promise.all(Array.from({ length: concurrency }, () => this.loop()));
-    this.sender.gate.slots -= concurrency;
+    this.sender.gate.slots -= slots;
     this.cancelled.abort();
     if (this.failure) throw this.failure;
   }

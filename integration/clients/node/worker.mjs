@@ -49,7 +49,7 @@ class Worker {
       await this.start()
     }
     if (word === 'crash' || word === 'hang') await forever()
-    throw word === 'panic' ? 'boom' : new Error('boom')
+    throw word === 'panic' ? 'boom' : new Error('failed', { cause: new Error('boom') })
   }
 
   async take(step, name) {
@@ -61,7 +61,7 @@ class Worker {
     if (step === 'most') return this.load.most
     if (step === 'logged') {
       const text = this.log.join()
-      return text.includes(this.names[0]) && /ticket \d+, try 2/.test(text) && !text.includes('fail:0') ? 'yes' : 'no'
+      return text.includes(this.names[0]) && /ticket \d+, try 2\): failed: boom/.test(text) && !text.includes('fail:0') ? 'yes' : 'no'
     }
     for (const queue of this.queues) queue.stop()
     return (await this.working).every(({ status }) => status === 'fulfilled') ? 'stopped' : 'failed'

@@ -56,7 +56,9 @@ var jobTable = []row{
 	{"a crashing job with one try", "jobs", crashing + "work NAME 4 tries=1 ttl=3000 -> started; " + onlyCrashIsDead},
 	{"a job that crashes another queue", "jobs", "push NAME crash:500 1; push NAME:other good:1500 1; work NAME+NAME:other 1 tries=1 ttl=3000 -> started; " +
 		"settled NAME:other -> 0/0/0/0; " + onlyCrashIsDead},
-	{"a last try holds up no other queue", "jobs", "push NAME hang:0 1; work NAME 1 tries=1 timeout=600000 -> started; await NAME:log; " +
+	{"a job that crashes after its time limit", "jobs", "push NAME crash:3700 1; push NAME good:1500 1; " +
+		"work NAME 1 tries=1 timeout=3000 ttl=3000 -> started; settled NAME -> 0/0/0/1; count {NAME}:dead crash:3700 -> 1; stop -> stopped"},
+	{"a last try holds up no other queue", "jobs", "push NAME hang:0 1; work NAME 1 tries=1 -> started; await NAME:log; " +
 		"push NAME:other good:0 1; also NAME:other -> started; await NAME:other:log"},
 	{"an ordinary crash", "jobs", "push NAME good:2000 4; mentions good RESERVE NAME gone PX 1 COUNT 4 MAXTRIES 2 CONCURRENT; " +
 		"work NAME 4 tries=2 -> started; settled NAME -> 0/0/0/0; most -> 4; stop -> stopped"},

@@ -1,4 +1,4 @@
-import { inspect } from "node:util";
+import { format, inspect } from "node:util";
 import { Command } from "ioredis";
 import { NoLeaseError } from "../errors";
 import { Gate } from "../gate";
@@ -16,6 +16,15 @@ const MIN_REPLY_TIMEOUT = 500; // one short TTL must not keep breaking the conne
 /** Keeps an application's text on one line, and from controlling a terminal. */
 const escapeControls = (text: string) =>
   text.replace(/\p{Cc}/gu, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`);
+
+/** Includes the first causes, since errors such as "fetch failed" say little without them. */
+export function messageOf(error: unknown, causes = 2): string {
+  if (!(error instanceof Error)) return inspect(error);
+  const own = format("%s", error.message);
+  if (error.cause === undefined || causes === 0) return own;
+  const cause = messageOf(error.cause, causes - 1);
+  return own.includes(cause) ? own : `${own}: ${cause}`;
+}
 
 export interface CallOptions extends RequestOptions {
   signal?: AbortSignal;
@@ -113,7 +122,7 @@ export class Sender {
   /** Reports an error that has no caller. */
   report(what: string, cause: unknown): void {
     if (this.nodes.closed.aborted) return;
-    const error = new Error(`${what}: ${cause instanceof Error ? cause.message : inspect(cause)}`, { cause });
+    const error = new Error(`${what}: ${messageOf(cause)}`, { cause });
     const { onError } = this.nodes.settings;
     if (onError) process.nextTick(onError, error);
     else process.emitWarning(escapeControls(error.message), "CoorddWarning");

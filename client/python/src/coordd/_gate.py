@@ -11,7 +11,7 @@ class Gate:
     """
 
     def __init__(self) -> None:
-        self.slots = 0  # the concurrency of all calls of work
+        self.slots = 0  # the sum over all calls of work; above 1 if handlers can overlap
         self._closed: asyncio.Future[None] | None = None  # done when the handler that runs alone has left
         self._running: set[asyncio.Future[None]] = set()
 

@@ -58,13 +58,14 @@ class Worker:
         if concurrency < 1:
             raise ValueError(f"concurrency must be at least 1, not {concurrency!r}")
         watchdog = asyncio.create_task(self._watch_for_stop())
-        self._sender.gate.slots += concurrency
+        slots = concurrency + 1 if self._settings.timeout else concurrency  # an overdue handler runs beside the next
+        self._sender.gate.slots += slots
         try:
             async with asyncio.TaskGroup() as loops:
                 for _ in range(concurrency):
                     loops.create_task(self._loop())
         finally:
-            self._sender.gate.slots -= concurrency
+            self._sender.gate.slots -= slots
             watchdog.cancel()
         if self._errors:
             raise self._errors[0]
