@@ -11,6 +11,7 @@ var (
 	errDeadName    = resp.Error("ERR a queue with MAXTRIES needs a name without '}', or with a hash tag: its dead items go to a list of the same slot")
 	errDelay       = resp.Error("ERR DELAY is not a positive integer or out of range")
 	errBlockMillis = resp.Error("ERR BLOCK is not an integer, or negative")
+	errAlone       = resp.Error("ERR ALONE is not a positive integer or out of range")
 	errPX          = resp.Error("ERR PX is not a positive integer or out of range")
 
 	errNoDeadLetters = resp.Error("ERR a queue whose name has '}' but no hash tag cannot have a dead-letter list")

@@ -20,7 +20,7 @@ const (
 	retention     = 7 * 24 * 3600_000 // ms for which an unused queue and a failure are kept
 	maxIdleQueues = 10_000            // see retentionOf
 	maxIdleName   = 1024              // bytes
-	useResolution = 1000              // ms; spares most calls of RESERVE a write
+	useResolution = 1000              // ms; spares most calls of RESERVE and SCHEDULE a write
 )
 
 // registration has the Unix times in ms at which a queue was first and last in use, and at which a worker last
@@ -67,6 +67,11 @@ func ageOf(tx *store.Tx, time int64) int64 {
 	return max(0, tx.Now()-time)
 }
 
+// isRecent reports whether a time of use is too new to be worth updating.
+func isRecent(tx *store.Tx, time int64) bool {
+	return time != 0 && time <= tx.Now() && tx.Now() < time+useResolution
+}
+
 // putRegistration stores r, and has it reviewed after ms.
 func putRegistration(tx *store.Tx, list string, r registration, ms int64) {
 	names, _ := tx.Reserved().MakeHash(registryKey)
@@ -78,8 +83,9 @@ func putRegistration(tx *store.Tx, list string, r registration, ms int64) {
 func register(tx *store.Tx, list string) {
 	switch version := tx.FeatureVersion(); {
 	case version >= store.FeatureV7:
-		r, _ := registrationOf(tx, list)
-		putRegistration(tx, list, r.usedNow(tx), registryTimeout)
+		if r, _ := registrationOf(tx, list); !isRecent(tx, r.used) {
+			putRegistration(tx, list, r.usedNow(tx), registryTimeout)
+		}
 	case version >= store.FeatureV2:
 		halfway := tx.ExpiryIn(store.LogClock, registryTimeout/2).At
 		if names, _ := tx.Reserved().Hash(registryKey); names == nil || names.MemberDeadline(list) <= halfway {
@@ -95,7 +101,7 @@ func registerWorker(tx *store.Tx, list string) {
 		return
 	}
 	r, _ := registrationOf(tx, list)
-	if isRecent := r.asked != 0 && r.asked <= tx.Now() && tx.Now() < r.asked+useResolution; isRecent {
+	if isRecent(tx, r.asked) {
 		return
 	}
 	r.asked = tx.Now()

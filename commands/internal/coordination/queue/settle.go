@@ -169,6 +169,9 @@ func extend(tx *store.Tx, args []string) resp.Reply {
 	}
 	px, ok := handler.ParseInt(args[4])
 	if !ok || px <= 0 || px > math.MaxInt64-tx.Now() {
+		if alone {
+			return errAlone
+		}
 		return errPX
 	}
 	if !isTicket(args[2]) {
