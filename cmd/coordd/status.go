@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -110,14 +108,8 @@ func upgradedNode(conn *remote.Conn) *remote.Conn {
 }
 
 func printStatus(stdout io.Writer, r health.Report) error {
-	w := tabwriter.NewWriter(stdout, 0, 0, 2, ' ', 0)
-	row := func(cells ...any) {
-		texts := make([]string, len(cells))
-		for i, cell := range cells {
-			texts[i] = cmp.Or(remote.Printable(fmt.Sprint(cell)), "-")
-		}
-		fmt.Fprintln(w, strings.Join(texts, "\t"))
-	}
+	w := remote.NewTable(stdout)
+	row := w.Line
 	row("Cluster:", r.ClusterID)
 	row("State:", r.State+toleranceText(r))
 	row("Feature version:", r.FeatureVersion)

@@ -51,21 +51,35 @@ type Column struct {
 	Cell  func(Row) string
 }
 
-// WriteTable prints rows under their titles. An empty cell becomes a dash.
+// Table aligns lines of cells, and prints them at Flush.
+type Table struct{ *tabwriter.Writer }
+
+// NewTable returns a table that prints to out.
+func NewTable(out io.Writer) Table { return Table{tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)} }
+
+// Line adds a line. An empty cell becomes a dash.
+func (t Table) Line(cells ...any) {
+	texts := make([]string, len(cells))
+	for i, cell := range cells {
+		texts[i] = cmp.Or(Printable(fmt.Sprint(cell)), "-")
+	}
+	fmt.Fprintln(t, strings.Join(texts, "\t"))
+}
+
+// WriteTable prints rows under their titles.
 func WriteTable(out io.Writer, columns []Column, rows []Row) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	line := func(cell func(Column) string) {
-		var cells []string
-		for _, column := range columns {
-			cells = append(cells, cmp.Or(Printable(cell(column)), "-"))
-		}
-		fmt.Fprintln(w, strings.Join(cells, "\t"))
+	table, cells := NewTable(out), make([]any, len(columns))
+	for i, column := range columns {
+		cells[i] = column.Title
 	}
-	line(func(c Column) string { return c.Title })
+	table.Line(cells...)
 	for _, row := range rows {
-		line(func(c Column) string { return c.Cell(row) })
+		for i, column := range columns {
+			cells[i] = column.Cell(row)
+		}
+		table.Line(cells...)
 	}
-	return w.Flush()
+	return table.Flush()
 }
 
 // WriteRows prints rows as a JSON array, with "_" for "-" in their names. Text that is not UTF-8 goes to NAME_base64.
