@@ -21,6 +21,8 @@ const (
 	jobTries = 3
 	// roundLimit is ample for a round: each try of the crashing job costs a reservation's TTL.
 	roundLimit = time.Minute
+	// stopLimit is the time limit of a job, the 7 s that a worker may take to stop, and time to finish dialing.
+	stopLimit = 30 * time.Second
 )
 
 // failingJobs runs the Go client's worker on rounds of jobs, some of which fail, hang or kill it. No job may be
@@ -77,12 +79,18 @@ func (r *jobRound) run() bool {
 		return false
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	var working sync.WaitGroup
 	process := c.recruit(0, 1<<52)
-	working.Go(func() { r.work(ctx, process) })
+	var stopped atomic.Bool
+	go func() { // ends with ctx, unless the client is broken
+		defer stopped.Store(true)
+		r.work(ctx, process)
+	}()
 	settled := c.awaitCalm(roundLimit, r.isSettled)
 	stop()
-	working.Wait()
+	if !c.awaitCalm(stopLimit, stopped.Load) {
+		c.Fault("failing jobs: the worker of %s has not stopped within %v", r.queue, stopLimit)
+		return false
+	}
 	if !settled {
 		c.Fault("failing jobs: %s still has jobs after %v without faults", r.queue, roundLimit)
 		return false
