@@ -2,11 +2,13 @@ package compare
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
 	"coordd/bench/internal/load"
 	"coordd/bench/internal/runner"
+	"coordd/resp"
 )
 
 // driver is the load on one system.
@@ -37,6 +39,9 @@ var (
 	limiter = scripted("limiter script", limiterScript, "1", "limit:__rand_int__", "__rand_int__")
 	job     = scripted("job script", jobScript, "3", "{q}:job:__rand_int__", "{q}:wait", "{q}:events",
 		`{"name":"mail","to":"a@example.com","attempts":3}`)
+
+	schedule = workload{args: []string{"SCHEDULE", "jobs", "item", "DELAY", "3600000", "ID", "__rand_int__"}}
+	addDue   = workload{args: []string{"ZADD", "jobs:due", "__rand_int__", "__rand_int__"}}
 
 	pick       = workload{args: []string{"PICK", "pool"}, prepare: [][]string{addPool("SADD")}}
 	roundRobin = workload{args: roundRobinScript.Call("2", "pool", "turn"), prepare: [][]string{addPool("RPUSH"), roundRobinScript.Load()}}
@@ -116,6 +121,32 @@ func setAndWaitAOF(depth int) load.Work {
 		}
 	}}
 }
+
+// jobs pushes, takes and acknowledges items, in a pipeline of 16 for each step.
+func jobs(take []string, acknowledge func(taken resp.Reply) []string) driver {
+	const depth = 16
+	push := []string{"LPUSH", "jobs", "item"}
+	return timed(load.Clients, load.Work{Depth: depth, Open: func(c *load.Conn, _ int) load.Op {
+		return func(int) {
+			c.Exchange(slices.Repeat([][]string{push}, depth)...)
+			c.Send(slices.Repeat([][]string{take}, depth)...)
+			var commands [][]string
+			for range depth {
+				commands = append(commands, acknowledge(c.Receive()))
+			}
+			c.Exchange(commands...)
+		}
+	}})
+}
+
+var (
+	reservedJobs = jobs([]string{"RESERVE", "jobs", "worker", "PX", "30000"}, func(taken resp.Reply) []string {
+		return []string{"ACK", "jobs", strconv.FormatInt(taken.Elems[0].Int, 10)}
+	})
+	movedJobs = jobs([]string{"LMOVE", "jobs", "jobs:active", "RIGHT", "LEFT"}, func(taken resp.Reply) []string {
+		return []string{"LREM", "jobs:active", "1", taken.Str}
+	})
+)
 
 // lockRecipe is a way to take a lock and to release it.
 type lockRecipe struct {

@@ -105,6 +105,8 @@ func secondaryRows() (all []row) {
 		on(etcdJob("get", load.Clients), etcd))
 	add("one client: SET", on(timed(1, load.Set(1, load.Keyspace)), coordd, redis), on(etcdJob("set", 1), etcd))
 	add("PICK", on(pick.at(1), coordd), on(roundRobin.at(1), redis))
+	add("LPUSH, RESERVE and ACK -P 16", on(reservedJobs, coordd), on(movedJobs, redis.Named("Redis, LMOVE and LREM")))
+	add("SCHEDULE -P 16", on(schedule.at(16), coordd), on(addDue.at(16), redis.Named("Redis, ZADD")))
 	add("LOCK and UNLOCK",
 		on(nativeLock.uncontended(), coordd),
 		on(polledLock.uncontended(), redis, redis8),
