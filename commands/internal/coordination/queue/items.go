@@ -67,7 +67,7 @@ func (i *item) flags() [5]*bool {
 }
 
 func (i item) encode() string {
-	b := varint.AppendUints(nil, i.tries, i.maxTries)
+	b := varint.AppendUints(make([]byte, 0, 128), i.tries, i.maxTries) // on the stack
 	switch {
 	case i.since != 0 || i.timeouts != 0 || i.back || i.parked:
 		var bits uint64
