@@ -49,6 +49,14 @@ func CutFull(tx *store.Tx, args []string) (rest []string, full bool) {
 	return rest, option != nil
 }
 
+// Age returns the ms since a Unix time in ms, or -1 if that is 0, which means unknown.
+func Age(tx *store.Tx, time int64) int64 {
+	if time == 0 {
+		return -1
+	}
+	return max(0, tx.Now()-time)
+}
+
 // Keys is a cursor command that describes keys. Unlike SCAN it reveals their contents,
 // so it omits those that the user may not read.
 type Keys struct {

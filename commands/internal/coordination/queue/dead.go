@@ -47,8 +47,15 @@ func pushDeadLetter(tx *store.Tx, list string, dead *store.List, f failure) {
 	log := records.OfElements(tx, name)
 	f.digest = hashItem(f.value)
 	f.value = ""
-	log.Add(f.record(), min(maxDeadFailures, affordableFailures(tx)))
+	log.Add(f.record(), deadFailureLimit(tx))
 	pruneDeadFailures(tx, log, dead)
+}
+
+// deadFailureLimit returns how many errors of dead letters each queue keeps now.
+func deadFailureLimit(tx *store.Tx) int {
+	const fullShares = 4 // queues that can each have all that is affordable
+	_, queues := tx.Reserved().Size(registryKey)
+	return max(1, min(maxDeadFailures, fullShares*records.Affordable(tx)/max(fullShares, queues)))
 }
 
 // pairFailures returns the position in log for each of the newest items up to a number, or -1 if it has none.

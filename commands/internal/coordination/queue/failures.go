@@ -5,7 +5,6 @@ import (
 
 	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/coordination/records"
-	"coordd/commands/internal/core"
 	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
 	"coordd/internal/varint"
@@ -74,16 +73,10 @@ func (f failure) reply() resp.Reply {
 	)
 }
 
-// affordableFailures returns how many take about an eighth of request-max-memory, which follows maxmemory.
-func affordableFailures(tx *store.Tx) int {
-	const recordBytes = 1 << 10
-	return core.LimitsOf(tx).Budget / 8 / recordBytes
-}
-
 // failureLimit returns how many failures each queue keeps now.
 func failureLimit(tx *store.Tx) int {
 	_, queues := tx.Reserved().Size(registryKey)
-	share := min(sharedFailures, affordableFailures(tx)) / max(minShares, queues)
+	share := min(sharedFailures, records.Affordable(tx)) / max(minShares, queues)
 	return max(1, min(maxFailures, share))
 }
 

@@ -96,6 +96,11 @@ func TestFailuresFitASmallMemoryLimit(t *testing.T) {
 	}
 	expect(t, "failures", len(r.column("item", "FAILEDSCAN q", "")), "8")
 	expect(t, "the first dead letter without its error", slices.Index(r.column("error", "DEADSCAN q", ""), ""), "128")
+	for i := range 15 {
+		r.do("RESERVE other%d w PX 1", i)
+	}
+	r.fail("q", "a", "MAXTRIES 1", "e")
+	expect(t, "the same among 16 queues", slices.Index(r.column("error", "DEADSCAN q", ""), ""), "32")
 }
 
 func TestWorkerOfADeadLetterListLeavesTheOtherErrors(t *testing.T) {

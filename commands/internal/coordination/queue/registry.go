@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/coordination/records"
 	"coordd/commands/internal/core"
 	"coordd/internal/varint"
@@ -57,15 +58,7 @@ func (r registration) usedNow(tx *store.Tx) registration {
 }
 
 // idle returns the ms since a worker last asked, or -1.
-func (r registration) idle(tx *store.Tx) int64 { return ageOf(tx, r.asked) }
-
-// ageOf returns the ms since a time, or -1 if that is unknown.
-func ageOf(tx *store.Tx, time int64) int64 {
-	if time == 0 {
-		return -1
-	}
-	return max(0, tx.Now()-time)
-}
+func (r registration) idle(tx *store.Tx) int64 { return listing.Age(tx, r.asked) }
 
 // isRecent reports whether a time of use is too new to be worth updating.
 func isRecent(tx *store.Tx, time int64) bool {

@@ -72,7 +72,7 @@ func reservedScan(tx *store.Tx, args []string) resp.Reply {
 			resp.Bulk("ttl"), resp.Int(handler.TimeLeft(tx.WallTime(items.MemberExpiry(ticket)), tx.Now(), 1)),
 		}
 		if full {
-			fields = append(fields, resp.Bulk("age"), resp.Int(ageOf(tx, i.since)))
+			fields = append(fields, resp.Bulk("age"), resp.Int(listing.Age(tx, i.since)))
 		}
 		found.Add(resp.Map(fields...))
 	})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/coordination/records"
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/glob"
@@ -78,7 +79,7 @@ func (t *Totals) add(tx *store.Tx, list string) {
 	t.Dead += dead.Len()
 	t.Scheduled += scheduledIn(tx, list).Len()
 	r, _ := registrationOf(tx, list)
-	if ready.Len() > 0 && items.Len() == delayed && ageOf(tx, cmp.Or(r.asked, r.first)) > workerTimeout {
+	if ready.Len() > 0 && items.Len() == delayed && listing.Age(tx, cmp.Or(r.asked, r.first)) > workerTimeout {
 		t.WithoutWorkers++
 	}
 }

@@ -24,12 +24,14 @@ type Record struct {
 	Data   string // encoded by the log's owner
 }
 
-func (r Record) encode() string {
+// Encode is for a record that is kept outside a Log.
+func (r Record) Encode() string {
 	head := varint.AppendUints(nil, uint64(r.Time))
 	return string(varint.AppendBytes(head, Cut(r.Reason, MaxReason))) + r.Data
 }
 
-func parse(text string) Record {
+// Parse is the inverse of Encode.
+func Parse(text string) Record {
 	time, text := handler.MustCutUvarint(text)
 	size, text := handler.MustCutUvarint(text)
 	return Record{Time: int64(time), Reason: text[:size], Data: text[size:]}
@@ -45,6 +47,20 @@ func Cut(text string, n int) string {
 		end--
 	}
 	return text[:end]
+}
+
+// Affordable returns how many records take about an eighth of request-max-memory, which follows maxmemory.
+func Affordable(tx *store.Tx) int {
+	const recordBytes = 1 << 10
+	return core.LimitsOf(tx).Budget / 8 / recordBytes
+}
+
+// LimitNow lowers a limit on records to less than their present count while memory or disk space is short.
+func LimitNow(tx *store.Tx, limit, count int) int {
+	if core.IsGroupFull(tx) || core.ShortageOf(tx) != 0 {
+		return min(limit, count-1)
+	}
+	return limit
 }
 
 // Log has the records of one name. The newest is at position 0.
@@ -73,15 +89,13 @@ func (l Log) open() *store.List {
 func (l Log) Len() int { return l.read().Len() }
 
 // At returns the record at a position below Len.
-func (l Log) At(i int) Record { return parse(l.read().At(i)) }
+func (l Log) At(i int) Record { return Parse(l.read().At(i)) }
 
 // Add appends a record, and drops the oldest beyond a limit. It never fails: in a shortage the log gets shorter instead.
 func (l Log) Add(r Record, limit int) {
-	if core.IsGroupFull(l.hidden) || core.ShortageOf(l.hidden) != 0 {
-		limit = min(limit, l.Len()-1)
-	}
+	limit = LimitNow(l.hidden, limit, l.Len())
 	if limit > 0 {
-		l.open().PushFront(r.encode())
+		l.open().PushFront(r.Encode())
 	}
 	l.Trim(limit, 0)
 }
