@@ -18,6 +18,8 @@ const (
 	hookWait = time.Second
 	// maxGateTime is how long a handler without a time limit counts in the gate. One that hangs must not stop all others.
 	maxGateTime = time.Minute
+	// overdueGateTime is how long a handler counts in the gate after its time limit. It may yet kill the process.
+	overdueGateTime = 10 * time.Second
 	// maxErrorBytes is a little more than the server keeps, so that it makes the cut.
 	maxErrorBytes = 600
 )
@@ -46,7 +48,11 @@ func (j *job) run(working context.Context) {
 	}
 	// If a server below feature version 3 has refused to take the item back, it is handled after all.
 	err := j.call(context.WithoutCancel(working))
-	leave()
+	if errors.Is(err, ErrTimeLimit) && !j.alone {
+		time.AfterFunc(overdueGateTime, leave)
+	} else {
+		leave()
+	}
 	stopped := working.Err() != nil && (errors.Is(err, working.Err()) || errors.Is(err, context.Cause(working)))
 	switch {
 	case err == nil:

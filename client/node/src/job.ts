@@ -11,6 +11,7 @@ const SETTLE_GRACE = 5000;
 const HAND_BACK_GRACE = 2000;
 const HOOK_WAIT = 1000; // for onFailure, which may depend on what has just failed
 const MAX_GATE_TIME = 60_000; // a handler without a time limit may hang, which must not stop all others
+const OVERDUE_GATE_TIME = 10_000; // after its time limit, in which a handler may yet kill the process
 const MAX_ERROR_LENGTH = 600; // a little more than the server keeps
 const JITTER = 0.25; // the most that is added to a growing delay
 
@@ -118,7 +119,8 @@ export class Job {
       if (!cancelled.aborted) outcome = () => this.fail(error);
     }
     clearTimeout(gateTimer);
-    leave();
+    if (this.overdue && !alone) after(OVERDUE_GATE_TIME, leave).unref();
+    else leave();
     await outcome();
     renewal.end(false);
   }

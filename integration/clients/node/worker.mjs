@@ -49,7 +49,7 @@ class Worker {
       await this.start()
     }
     if (word === 'crash' || word === 'hang') await forever()
-    throw word === 'panic' ? 'boom' : new Error('failed', { cause: new Error('boom') })
+    throw word === 'panic' ? 'boom' : new Error('failed', { cause: new AggregateError([new Error('boom', { cause: item })]) })
   }
 
   async take(step, name) {

@@ -25,7 +25,7 @@ class Worker:
         self.address, self.names, self.concurrency = address, names, concurrency
         self.failures = []
         self.options = {
-            "max_tries": int(options["tries"]) if "tries" in options else None,
+            "max_tries": options.get("tries"),  # as text, like a setting from the environment
             "retry_first": "first" in options,
             "worker": options.get("worker"),
             "on_failure": self.hang if "hook" in options else lambda item, error: self.failures.append(item.ticket),

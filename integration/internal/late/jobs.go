@@ -58,6 +58,8 @@ var jobTable = []row{
 		"settled NAME:other -> 0/0/0/0; " + onlyCrashIsDead},
 	{"a job that crashes after its time limit", "jobs", "push NAME crash:3700 1; push NAME good:1500 1; " +
 		"work NAME 1 tries=1 timeout=3000 ttl=3000 -> started; settled NAME -> 0/0/0/1; count {NAME}:dead crash:3700 -> 1; stop -> stopped"},
+	{"a job runs alone only well after another's time limit", "jobs", "push NAME good:1500 1; " + twoCrashes + "RPUSH NAME crash:3700 -> 2; " +
+		"work NAME 1 tries=3 delay=600000 timeout=3000 ttl=3000 -> started; settled NAME -> 0/0/1/0; stop -> stopped"},
 	{"a last try holds up no other queue", "jobs", "push NAME hang:0 1; work NAME 1 tries=1 -> started; await NAME:log; " +
 		"push NAME:other good:0 1; also NAME:other -> started; await NAME:other:log"},
 	{"an ordinary crash", "jobs", "push NAME good:2000 4; mentions good RESERVE NAME gone PX 1 COUNT 4 MAXTRIES 2 CONCURRENT; " +
@@ -74,6 +76,8 @@ var olderJobTable = []row{
 
 const (
 	crashing        = "push NAME good:1500 1; push NAME crash:500 1; push NAME good:1500 2; "
+	twoCrashes      = crash + crash
+	crash           = "mentions good RESERVE NAME gone PX 1 MAXTRIES 3 CONCURRENT; settled NAME -> 1/0/0/0; "
 	onlyCrashIsDead = "settled NAME -> 0/0/0/1; count {NAME}:dead crash:500 -> 1; mentions expired DEADSCAN NAME 0; stop -> stopped"
 )
 

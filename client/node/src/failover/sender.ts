@@ -17,13 +17,19 @@ const MIN_REPLY_TIMEOUT = 500; // one short TTL must not keep breaking the conne
 const escapeControls = (text: string) =>
   text.replace(/\p{Cc}/gu, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`);
 
-/** Includes the first causes, since errors such as "fetch failed" say little without them. */
+/**
+ * Includes the first causes, since errors such as "fetch failed" say little without them. A cause that is no Error is
+ * left out, because it is often the application's data.
+ */
 export function messageOf(error: unknown, causes = 2): string {
   if (!(error instanceof Error)) return inspect(error);
   const own = format("%s", error.message);
-  if (error.cause === undefined || causes === 0) return own;
-  const cause = messageOf(error.cause, causes - 1);
-  return own.includes(cause) ? own : `${own}: ${cause}`;
+  // A connection to a host with several addresses fails with an AggregateError without a message.
+  const cause: unknown =
+    error instanceof AggregateError ? error.errors[0] : Object.getOwnPropertyDescriptor(error, "cause")?.value;
+  if (!(cause instanceof Error) || causes === 0) return own;
+  const inner = messageOf(cause, causes - 1);
+  return own.includes(inner) ? own : [own, inner].filter(Boolean).join(": ");
 }
 
 export interface CallOptions extends RequestOptions {

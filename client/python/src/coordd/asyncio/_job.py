@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 _SETTLE_GRACE = 5.0  # how long a worker that is stopping waits for the reply to an ACK or NACK
 HOOK_WAIT = 1.0  # how long a worker waits for on_failure, which may depend on what has just failed
 _MAX_GATE_TIME = 60.0  # a handler without a time limit may hang, which must not stop all others
+_OVERDUE_GATE_TIME = 10.0  # after its time limit, in which a handler may yet kill the process
 _MAX_ERROR_LENGTH = 600  # a little more than the server keeps
 _JITTER = 0.25  # the most that is added to a growing delay
 
@@ -140,7 +141,7 @@ class Workplace:
 
 def _describe(error: BaseException) -> str:
     try:
-        message = str(error)
+        message = str(error) or str(error.__cause__ or "")
     except Exception:
         message = "(its __str__ failed)"
     return f"{type(error).__name__}: {message}".removesuffix(": ")[:_MAX_ERROR_LENGTH]
@@ -151,6 +152,7 @@ class Job:
 
     def __init__(self, place: Workplace, item: Item) -> None:
         self._place, self._item = place, item
+        self._overdue = False
 
     async def run(self) -> None:
         """Runs the handler and ends the reservation."""
@@ -189,7 +191,10 @@ class Job:
         finally:
             if timer:
                 timer.cancel()
-            leave()
+            if self._overdue and not item._alone:
+                asyncio.get_running_loop().call_later(_OVERDUE_GATE_TIME, leave)
+            else:
+                leave()
 
     async def _confirm_alone(self) -> bool:
         confirming: asyncio.Future[Any] = self._place.sender.nodes.spawn(self._item._confirm_alone())
@@ -213,7 +218,7 @@ class Job:
             return
         handling.cancel()
         handling.add_done_callback(lambda late: late.cancelled() or late.exception())
-        self._item._lost = True
+        self._item._lost = self._overdue = True
         raise TimeLimitError(f"the handler exceeded its time limit of {seconds(timeout):g} s")
 
     def _fail(self, error: BaseException) -> list[_Command]:
