@@ -1,10 +1,10 @@
 package leadership
 
 import (
+	"errors"
 	"time"
 
 	"coordd/internal/wait"
-	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/monitor"
 )
 
@@ -61,16 +61,31 @@ func (b *Balancer) Spread() {
 	if !ok {
 		return
 	}
-	if p, able := g.probeSuccessor(next); able && p.CPU != monitor.CPUStarved && b.caughtUp() {
-		b.record(g.Transfer(next))
+	if next.ID == g.Env.NodeID || !b.caughtUp() { // first, so that the successor must have finished a slow command too
+		return
 	}
+	if p, able := g.probeSuccessor(next); able && p.CPU != monitor.CPUStarved {
+		b.record(g.transfer(next, b.checkApplied))
+	}
+}
+
+var errSlowCommand = errors.New("a slow command is running")
+
+// checkApplied calls a transfer off if a slow command has entered the log since Spread looked. The log is paused.
+func (b *Balancer) checkApplied() error {
+	g := b.group
+	committed := func() bool { return g.Raft.CommitIndex() >= g.Raft.LastIndex() }
+	if !wait.Until(g.Context, g.Env.ElectionTimeout, transferPoll, committed) || !b.caughtUp() {
+		return errSlowCommand
+	}
+	return nil
 }
 
 // caughtUp reports whether this node soon applies what is committed. During a slow command a new
 // leader could not serve, and would confirm no renewals.
 func (b *Balancer) caughtUp() bool {
 	g, commit := b.group, b.group.Raft.CommitIndex()
-	return wait.Until(g.Context, replayGrace, cluster.RetryDelay, func() bool { return g.Applied() >= commit })
+	return wait.Until(g.Context, replayGrace, transferPoll, func() bool { return g.Applied() >= commit })
 }
 
 // YieldIfUnreachable resigns if most voters cannot connect to this node. Its own connections may

@@ -44,7 +44,10 @@ const (
 //
 // There is no leader lease in this term afterwards: the election does not wait for it, and may
 // start even if the transfer seems to have failed.
-func (g *Group) Transfer(to cluster.Member) error {
+func (g *Group) Transfer(to cluster.Member) error { return g.transfer(to, nil) }
+
+// transfer is Transfer with a last check, which may be nil. That runs when the log has stopped growing.
+func (g *Group) transfer(to cluster.Member, check func() error) error {
 	term, timeout := g.Term(), g.Raft.ReloadableConfig().ElectionTimeout
 	if !g.IsLeader() {
 		return raft.ErrNotLeader
@@ -70,6 +73,11 @@ func (g *Group) Transfer(to cluster.Member) error {
 	}
 	if deposed() {
 		return raft.ErrLeadershipLost
+	}
+	if check != nil {
+		if err := check(); err != nil {
+			return err
+		}
 	}
 	var failure atomic.Pointer[error]
 	go func() { // ends within transport.RPCTimeout

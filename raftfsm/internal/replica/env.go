@@ -52,6 +52,7 @@ type Env struct {
 	Journal     *storage.Journal
 	Descriptors storage.Descriptors
 
+	elections           electionLog
 	shared              *transport.Shared
 	entries, heartbeats rpc.Client // separate, so that entries cannot delay heartbeats
 }

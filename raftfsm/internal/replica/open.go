@@ -144,6 +144,9 @@ func (r *Replica) openRaft(stable storage.Stable, found storage.State, voters []
 func (r *Replica) Start() {
 	// Unlike an observer's channel, its filter misses nothing.
 	r.Raft.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
+		if o.Data == raft.Candidate {
+			r.Env.elections.log(r, o.Raft)
+		}
 		if r.Stats.observe(o) {
 			r.Changed.Notify()
 			r.Env.Activity.Notify()

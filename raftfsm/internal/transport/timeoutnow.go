@@ -49,8 +49,22 @@ func (t *Transport) timeoutNow(r *raft.Raft, rpc raft.RPC) {
 	if isStale(rpc.Command.(*raft.TimeoutNowRequest), r.CurrentTerm()) {
 		rpc.Respond(nil, errStaleTransfer)
 	} else {
+		t.toldTerm.Store(r.CurrentTerm())
 		t.deliver(rpc)
 	}
+}
+
+// ElectionCause says why raft has just become a candidate, or "" if it has not heard of a leader since its start.
+func (t *Transport) ElectionCause(r *raft.Raft) string {
+	switch term := r.CurrentTerm(); {
+	case r.LastContact().IsZero():
+		return ""
+	case t.campaignTerm.Load() == term+1:
+		return "the leader's process has ended"
+	case t.toldTerm.Load() == term:
+		return "the leader is handing over"
+	}
+	return "no heartbeat from a leader"
 }
 
 func (t *Transport) header() raft.RPCHeader {

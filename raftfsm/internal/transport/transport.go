@@ -80,6 +80,7 @@ type Transport struct {
 	served       atomic.Pointer[raft.Raft] // nil until Serve runs
 	transferTerm atomic.Uint64             // see TransferTerm
 	campaignTerm atomic.Uint64             // of the last election that Campaign has started
+	toldTerm     atomic.Uint64             // in which the last TimeoutNow arrived
 	installing   bool                      // see logEndUnknown; used by Serve's goroutine only
 
 	idleGate  *idleGate
