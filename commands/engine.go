@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"coordd/commands/internal/coordination/pick"
 	"coordd/commands/internal/coordination/queue"
 	"coordd/commands/internal/rollback"
 	"coordd/resp"
@@ -55,6 +56,7 @@ func NewEngine(t *Table, s *store.Store) *Engine {
 	s.OnReturn(queue.OnExpiry)
 	s.OnScheduled(queue.PushScheduled)
 	s.OnLoss(queue.OnListLost)
+	s.OnMemberExpiry(pick.OnExpiry)
 	queue.MoveWithLists(s)
 	e := &Engine{table: t, store: s, journal: rollback.New(s), views: newViewLimits(), onCommand: func(uint64, int) {}}
 	e.applier.Engine, e.journal.EndCommand = e, e.applier.endCommand

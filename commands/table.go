@@ -215,6 +215,8 @@ func hasAddedOption(s *Spec, args []string, version int) bool {
 	switch s.Name {
 	case "unlock":
 		return len(args) == 5 && handler.IsKeyword(args[3], "TOKEN") && version >= store.FeatureV5
+	case "pickinfo":
+		return len(args) == 3 && (handler.IsKeyword(args[2], "FULL") || handler.IsKeyword(args[2], "MARKED")) && version >= store.FeatureV7
 	case "pexpiremember":
 		return len(args) == 6 && handler.IsKeyword(args[4], "LEASE") && version >= store.FeatureV6
 	}

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"coordd/commands/internal/coordination/lock"
+	"coordd/commands/internal/coordination/pick"
 	"coordd/commands/internal/coordination/queue"
 	"coordd/store"
 )
@@ -12,6 +13,7 @@ type Totals struct {
 	Keys, ExpiringKeys int
 	LockWaiters        int
 	Queue              QueueTotals
+	Pool               PoolTotals // unlike store.Totals, by the states and pools that POOLSCAN FULL shows
 
 	Leases, Watches, HistoryBytes int // left to the packages of those features
 	OnceSessions, OnceBytes       int // see OnceUsage
@@ -22,6 +24,12 @@ type QueueTotals = queue.Totals
 
 // QueueSummary describes one queue.
 type QueueSummary = queue.Summary
+
+// PoolTotals are sums of what POOLSCAN FULL reports.
+type PoolTotals = pick.Totals
+
+// PoolSummary describes one pool.
+type PoolSummary = pick.Summary
 
 // totalsPage is the number of keys that Totals visits while apply waits.
 const totalsPage = 256
@@ -34,7 +42,7 @@ func (e *Engine) Totals(proceed func() bool) (t Totals, complete bool) {
 	for db := range store.Databases {
 		keys, expiring := e.Keys(db)
 		t.Keys, t.ExpiringKeys = t.Keys+keys, t.ExpiringKeys+expiring
-		if !walk(db, addKeys) || !walk(db, t.Queue.AddRegistered) || !walk(db, t.Queue.AddUnregistered) {
+		if !walk(db, addKeys) || !walk(db, t.Pool.AddPage) || !walk(db, t.Queue.AddRegistered) || !walk(db, t.Queue.AddUnregistered) {
 			return t, false
 		}
 	}
@@ -49,6 +57,18 @@ func (e *Engine) Queues(pattern string, proceed func() bool, visit func(QueueSum
 	page := func(tx *store.Tx, cursor uint64, count int) uint64 {
 		return queue.Summarize(tx, pattern, cursor, count, visit)
 	}
+	return e.walkAll(page, proceed)
+}
+
+// Pools is Queues for pools. Any set or sorted set in database 0 that starts with prefix counts as one, unless that is empty.
+func (e *Engine) Pools(pattern, prefix string, proceed func() bool, visit func(PoolSummary)) (complete bool) {
+	page := func(tx *store.Tx, cursor uint64, count int) uint64 {
+		return pick.Summarize(tx, pick.Selection{Pattern: pattern, Prefix: prefix}, cursor, count, visit)
+	}
+	return e.walkAll(page, proceed)
+}
+
+func (e *Engine) walkAll(page pageFunc, proceed func() bool) (complete bool) {
 	for db := range store.Databases {
 		if !e.walk(db, page, proceed) {
 			return false

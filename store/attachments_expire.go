@@ -30,6 +30,13 @@ func (as Attachments) Expire(ids []string, fail func(waiters []string)) int {
 	return len(all) + len(waiters)
 }
 
+// Revoke is Expire for leases that their holders have ended. OnMemberExpiry does not hear of their members.
+func (as Attachments) Revoke(ids []string, fail func(waiters []string)) int {
+	as.tx.turn.revoking = true
+	defer func() { as.tx.turn.revoking = false }()
+	return as.Expire(ids, fail)
+}
+
 func (as Attachments) withoutHeld(all []Attachment) (free, held []Attachment) {
 	free = slices.DeleteFunc(all, func(a Attachment) bool {
 		isHeld := as.tx.s.isHeld(&as.tx.s.dbs[a.database()], a.Key)

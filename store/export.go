@@ -43,6 +43,7 @@ const (
 	opDropWindow   // no arguments
 	opMessage      // producer, name, number, deadline, entry ID
 	opDropMessage  // producer, name
+	opSince        // lock holder, time; from feature version 7
 )
 
 // A chunk ends after the operation that reaches one of these limits.

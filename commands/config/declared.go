@@ -70,6 +70,9 @@ var declared = [...][]Setting{
 		{"report-role", "actual", oneOf("actual", "master"), Local,
 			"Role in INFO, ROLE and HELLO, except on cluster ports. With master every node reports that role, for clients that reach all " +
 				"nodes through one address and refuse a replica."},
+		{"metrics-pools", "", anyText.as("PATTERN"), Local,
+			"Glob pattern of the pools that get Prometheus metrics with their names, such as * or svc:*; at most 500 do. Anyone who can " +
+				"read the metrics sees those names. Default: none."},
 		{"metrics-queues", "", anyText.as("PATTERN"), Local,
 			"Glob pattern of the queues that get Prometheus metrics with their names, such as * or mail:*; at most 500 do. Anyone who can " +
 				"read the metrics sees those names. Default: none."},

@@ -47,10 +47,19 @@ type following struct {
 	term     uint64
 	missed   bool                // effects may have been lost, so all foreign leases are doubtful
 	ended    []string            // to release
+	revoked  []string            // likewise, but their members have not failed
 	doubtful map[string]struct{} // to ask for at home
 	asking   commands.GroupSet   // homes with a question under way
 	wake     wait.Signal
 	retry    *time.Timer // runs after a failure
+}
+
+func (w *following) addEnded(ids []string) {
+	if leases.AreRevoked(ids) {
+		w.revoked = append(w.revoked, ids[:len(ids)-1]...)
+	} else {
+		w.ended = append(w.ended, ids...)
+	}
 }
 
 // NewFollower returns a Follower that does nothing until Run.
@@ -71,7 +80,7 @@ func (f *Follower) Effects(group int, e *commands.Effects) {
 		case leases.Ended:
 			f.tell(func(index int, w *following) {
 				if index != group {
-					w.ended = append(w.ended, effect.IDs()...)
+					w.addEnded(effect.IDs())
 				}
 			})
 		case commands.SlotsChanged: // the leases of attachments that arrived may have ended on the way
@@ -129,10 +138,11 @@ func (f *Follower) lead(ctx context.Context, index int, w *following) {
 	ctx, cancel := context.WithCancel(ctx)
 	for g := f.cfg.Cluster.Group(index); ctx.Err() == nil && f.cfg.Term(index) == w.term; {
 		f.mu.Lock()
-		missed, ended := w.missed, w.ended
-		w.missed, w.ended = false, nil
+		missed, ended, revoked := w.missed, w.ended, w.revoked
+		w.missed, w.ended, w.revoked = false, nil, nil
 		f.mu.Unlock()
-		if !f.release(ctx, g, ended) || missed && !f.doubtAll(ctx, g, w) {
+		released := f.release(ctx, g, revoked, true) && f.release(ctx, g, ended, false)
+		if !released || missed && !f.doubtAll(ctx, g, w) {
 			f.mu.Lock()
 			w.missed = true
 			f.mu.Unlock()
@@ -157,7 +167,7 @@ func (f *Follower) lead(ctx context.Context, index int, w *following) {
 
 // release ends the attachments that leases have in g, and reports whether it succeeded. One that the
 // replica has not applied yet will make its lease doubtful.
-func (f *Follower) release(ctx context.Context, g shard.Group, ids []string) bool {
+func (f *Follower) release(ctx context.Context, g shard.Group, ids []string, revoked bool) bool {
 	e := g.Engine()
 	if e == nil {
 		return false
@@ -167,6 +177,9 @@ func (f *Follower) release(ctx context.Context, g shard.Group, ids []string) boo
 		present := leases.ParseIDs(peek(e, leases.PresentQuery(batch...)))
 		if len(present) == 0 {
 			continue
+		}
+		if revoked {
+			present = leases.MarkRevoked(present)
 		}
 		ctx, cancel := context.WithTimeout(ctx, f.cfg.RequestTimeout)
 		_, err := log.Submit(ctx, releaseCommand(present), submit.Options{Renewal: true}).Wait()

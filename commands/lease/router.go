@@ -55,7 +55,7 @@ func (r Router) Revoked(ctx context.Context, id string) {
 		if len(leases.ParseIDs(p.reply)) == 0 {
 			return p
 		}
-		if err := release(ctx, g, []string{id}); err != nil {
+		if err := release(ctx, g, leases.MarkRevoked([]string{id})); err != nil {
 			return part{err: err}
 		}
 		return viewSlots(ctx, g, p.covered, leases.PresentQuery(id)) // slots may have left before the release

@@ -20,6 +20,7 @@ type Collection interface {
 	ExpiringMembers
 	SetMark(m string, mark int64)
 	Marked() bool
+	EachMarked(f func(m string))
 	HasMemberState() bool
 	Encoding() string
 	MemberDeadlines() int

@@ -11,7 +11,7 @@ type Ended struct {
 	ids []byte // encoded like a command
 }
 
-// IDs returns the leases.
+// IDs returns the leases. From feature version 7 they are marked if they were revoked; see AreRevoked.
 func (e Ended) IDs() []string {
 	_, ids, _ := commands.DecodeCommand(e.ids) // checked when the effect was decoded
 	return ids

@@ -168,9 +168,19 @@ func foreign(tx *store.Tx, args []string) resp.Reply {
 // Release returns the log command that ends a group's attachments to leases that have ended at home.
 func Release(ids []string) []string { return append([]string{logcmd.LeaseRelease}, ids...) }
 
+// revokedMark ends a list of leases that were revoked, so that their members do not count as failed. Earlier
+// releases take it for a lease without attachments.
+const revokedMark = "revoked"
+
+// MarkRevoked returns a list for Release that says that its leases were revoked.
+func MarkRevoked(ids []string) []string { return append(slices.Clip(ids), revokedMark) }
+
+// AreRevoked reports whether a list is a result of MarkRevoked.
+func AreRevoked(ids []string) bool { return ids[len(ids)-1] == revokedMark }
+
 func (h *handlers) releaseEnded(tx *store.Tx, args []string) resp.Reply {
 	for ids := range slices.Chunk(args[1:], store.WarmAtOnce) {
-		h.release(tx, ids)
+		h.release(tx, ids, AreRevoked(args[1:]))
 	}
 	return resp.OK
 }

@@ -120,7 +120,7 @@ func (h *handlers) expire(tx *store.Tx) {
 		default:
 			ids := takeDue(tx)
 			ended += len(ids)
-			attachments += h.end(tx, ids...)
+			attachments += h.end(tx, ids, false)
 			continue
 		}
 		tx.Done()
@@ -156,10 +156,13 @@ func takeDue(tx *store.Tx) []string {
 }
 
 // end ends leases that this group keeps, and returns how many attachments they had.
-func (h *handlers) end(tx *store.Tx, ids ...string) (attachments int) {
-	attachments = h.release(tx, ids)
+func (h *handlers) end(tx *store.Tx, ids []string, revoked bool) (attachments int) {
+	attachments = h.release(tx, ids, revoked)
 	for _, id := range ids {
 		forget(tx, id)
+	}
+	if revoked && tx.FeatureVersion() >= store.FeatureV7 {
+		ids = MarkRevoked(ids)
 	}
 	tx.Emit(Ended{commands.EncodeCommand(nil, 0, ids)})
 	return attachments
@@ -167,8 +170,12 @@ func (h *handlers) end(tx *store.Tx, ids ...string) (attachments int) {
 
 // release ends what is attached to leases in this group. Waiters leave first, so that none of them
 // is granted what the others held.
-func (h *handlers) release(tx *store.Tx, ids []string) (attachments int) {
-	return tx.Attachments().Expire(ids, func(waiters []string) {
+func (h *handlers) release(tx *store.Tx, ids []string, revoked bool) (attachments int) {
+	end := tx.Attachments().Expire
+	if revoked {
+		end = tx.Attachments().Revoke
+	}
+	return end(ids, func(waiters []string) {
 		h.FailWaiters(tx, waiters, resp.Error("NOLEASE the lease ended while the command was waiting"))
 	})
 }

@@ -38,8 +38,9 @@ func eligible(tx *store.Tx, args []string) resp.Reply {
 	}
 	var found []resp.Reply
 	examined := 0
+	drains, _ := tx.Reserved().Hash(store.DrainsPrefix + key)
 	visit := func(m string, weight float64, s store.Standing) bool {
-		if weight > 0 && s.Mark == 0 && len(m) <= MaxAddressLen {
+		if _, drained := drains.Get(m); weight > 0 && s.Mark == 0 && !drained && len(m) <= MaxAddressLen {
 			found = append(found, resp.Bulk(m), resp.Double(weight))
 		}
 		examined++

@@ -160,6 +160,9 @@ func (p *player) describe(db int, key string) (lines []string) {
 		if hasHiddenItems(tx, key) {
 			reads += "; RESERVEDSCAN k 0 COUNT 9999; SCHEDULESCAN k 0 COUNT 9999"
 		}
+		if tx.Reserved().Type(store.DrainsPrefix+key) != store.NoneType {
+			reads += "; PICKINFO k MARKED"
+		}
 		if tx.Reserved().Type(store.RecordsPrefix+key) != store.NoneType {
 			reads += "; FAILEDSCAN k 0 COUNT 9999; DEADSCAN k 0 COUNT 9999"
 		}

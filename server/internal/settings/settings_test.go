@@ -174,6 +174,7 @@ func valueOf(t *testing.T, row setting) string {
 		"advertise-cluster-tls-port": "543",
 		"pipeline-order":             "no",
 		"client-list-scope":          "cluster",
+		"metrics-pools":              "svc:*",
 		"metrics-queues":             "mail:*",
 		"report-role":                "master",
 		"cluster-enabled":            "no",

@@ -12,7 +12,7 @@ import (
 
 // Specs are the lock commands. LOCK is not DenyOOM, because a holder must be
 // able to renew when memory is short.
-var Specs = handler.WithUsage([]core.Spec{
+var Specs = handler.WithExtendedUsage([]core.Spec{
 	{
 		Name: "lock", Arity: -4, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.Acquires | trait.Renews, EarlySince: earlySince, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: lock,
 		Renewal: &core.Renewal{TTLAt: 3, Lost: handler.MemberLost},
@@ -25,8 +25,8 @@ var Specs = handler.WithUsage([]core.Spec{
 		Summary: "Returns a lock's holders, with their tokens and TTLs, and its waiters.",
 	},
 	{
-		Name: "lockscan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Categories: []string{"keyspace"}, Since: "coordd", Data: lockScan.Run,
-		Syntax:  "cursor [MATCH pattern] [COUNT count]",
+		Name: "lockscan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Categories: []string{"keyspace"}, Since: "coordd", Data: lockScan,
+		Syntax:  "cursor [MATCH pattern] [COUNT count] [FULL]",
 		Summary: "Iterates over the held locks, with their holders and waiters.",
 	},
 	{
@@ -34,7 +34,7 @@ var Specs = handler.WithUsage([]core.Spec{
 		Syntax:  "name owner [TOKEN token]",
 		Summary: "Releases a lock.",
 	},
-}, tokenConflicts...)
+}, map[string]string{"lockscan": "cursor [MATCH pattern] [COUNT count]"}, tokenConflicts...)
 
 // lock grants or renews a lock. Each grant has a larger token than all earlier ones,
 // so a service can reject an expired holder. New requests do not overtake waiters,

@@ -97,13 +97,17 @@ func (r lockRequest) renews(held *store.Lock) bool {
 func (r lockRequest) take(tx *store.Tx) (token uint64) {
 	l, _ := tx.MakeLock(r.name) // the type was checked
 	h, holds := l.Holder(r.owner)
-	if !holds || l.Mode() != r.mode && l.Mode() != store.Exclusive {
+	isNew := !holds || l.Mode() != r.mode && l.Mode() != store.Exclusive
+	if isNew {
 		h.Token = tx.NextToken()
 		fence.NoteGrant(tx, r.name, h.Token)
 		core.Notify(tx, core.GenericEvents, "lock", r.name)
 	}
 	l.SetMode(r.mode)
 	l.Hold(store.Holder{Owner: r.owner, Token: h.Token, Permits: r.permits})
+	if isNew && tx.FeatureVersion() >= store.FeatureV7 {
+		l.SetSince(r.owner, tx.Now())
+	}
 	l.SetMemberExpiry(r.owner, core.HoldExpiry(tx, r.ttlMillis))
 	return h.Token
 }

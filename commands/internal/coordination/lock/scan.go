@@ -12,16 +12,24 @@ import (
 // maxListedOwners bounds the holders and the waiters that LOCKSCAN names for one lock.
 const maxListedOwners = 16
 
-var lockScan = listing.Keys{Command: "lockscan", Names: listing.KeysOfType(store.LockType), Describe: describeLock}
+func lockScan(tx *store.Tx, args []string) resp.Reply {
+	args, full := listing.CutFull(tx, args)
+	describe := func(tx *store.Tx, name string) []resp.Reply { return describeLock(tx, name, full) }
+	return listing.Keys{Command: "lockscan", Names: listing.KeysOfType(store.LockType), Describe: describe}.Run(tx, args)
+}
 
-func describeLock(tx *store.Tx, name string) []resp.Reply {
+func describeLock(tx *store.Tx, name string, full bool) []resp.Reply {
 	held, _ := tx.Lock(name)
 	if held == nil {
 		return nil
 	}
 	var holders, waiters []resp.Reply
 	for _, h := range holdersByToken(held, maxListedOwners) {
-		holders = append(holders, resp.Map(holderFields(tx, held, h)...))
+		fields := holderFields(tx, held, h)
+		if full {
+			fields = append(fields, resp.Bulk("age"), resp.Int(listing.Age(tx, held.Since(h.Owner))))
+		}
+		holders = append(holders, resp.Map(fields...))
 	}
 	queue := waitQueuesOf(tx).read(queuePrefix + lockID{tx.DB(), name}.text())
 	for i := range min(queue.Len(), maxListedOwners) {

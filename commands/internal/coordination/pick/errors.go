@@ -11,5 +11,7 @@ var (
 	errTickets     = resp.Error("ERR too many picks of this pool are outstanding: give them back with PICKDONE, or shorten PX")
 	errExclude     = resp.Error("ERR EXCLUDE must be followed by a count that is not negative and by as many members")
 	errPickSize    = resp.Error("ERR COUNT is too large for a pool of this size")
+	errDrains      = resp.Error("ERR the pool has 10000 drains already: end some with POOLUNDRAIN")
+	errLongName    = resp.Error("ERR the names of the pool and of the member must not be longer than 1024 bytes")
 	errPickWeights = resp.Error("ERR the weight of a member must not be infinite")
 )

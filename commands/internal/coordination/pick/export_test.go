@@ -8,3 +8,8 @@ var ErrTickets = errTickets
 const DefaultPX = defaultPX
 
 var ErrPickSize = errPickSize
+
+const (
+	MaxAbsences = maxAbsences
+	MaxDrains   = maxDrains
+)

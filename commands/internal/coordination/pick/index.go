@@ -15,12 +15,13 @@ import (
 const maxPending = 256
 
 // poolOf returns the up-to-date pool of a collection.
-func poolOf(of handler.Collection) *pool {
-	if p, ok := of.Derived().(*pool); ok && p.catchUp(of) {
+func poolOf(of handler.Collection, drains *store.Hash) *pool {
+	if p, ok := of.Derived().(*pool); ok && p.drained.matches(drains) && p.catchUp(of) {
 		return p
 	}
 	n := of.Len()
 	p := &pool{state: of, before: orderOf(of), names: make([]string, 0, n), weights: make([]float64, 0, n), hashes: make([]uint64, 0, n)}
+	p.drained = newDrainSet(drains)
 	of.EachWeighted(func(m string, weight float64) {
 		switch {
 		case weight > math.MaxFloat64:
@@ -49,7 +50,7 @@ func orderOf(of handler.Collection) func(a, b string) bool {
 }
 
 func (p *pool) eligible(m string, weight float64) bool {
-	return weight > 0 && p.state.Standing(m).Mark == 0
+	return weight > 0 && p.state.Standing(m).Mark == 0 && !p.drained[m]
 }
 
 // MemberChanged implements store.MemberIndex. The work is left to the next PICK.

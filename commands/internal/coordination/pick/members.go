@@ -97,40 +97,15 @@ func oddMark(args []string) int {
 	return 1
 }
 
-// pickInfo describes every member of a pool.
-func pickInfo(tx *store.Tx, args []string) resp.Reply {
-	of, refusal := handler.CollectionAt(tx, args[1], false)
-	if refusal.IsError() {
-		return refusal
+// poolConvert replies 0 if there is no set to convert.
+func poolConvert(tx *store.Tx, args []string) resp.Reply {
+	switch tx.Type(args[1]) {
+	case store.NoneType, store.ZSetType:
+		return resp.Int(0)
+	case store.SetType:
+		tx.SortSet(args[1])
+		core.Notify(tx, core.GenericEvents, "poolconvert", args[1])
+		return resp.Int(1)
 	}
-	members := handler.NewReply(tx, resp.MapKind, 0)
-	if of != nil {
-		of.EachWeighted(func(m string, weight float64) {
-			members.AddBulk(m)
-			members.Add(memberInfo(tx, of, m, weight))
-		})
-	}
-	return members.Reply()
-}
-
-// memberInfo is one member's PICKINFO entry. Times are in ms, -1 for never.
-func memberInfo(tx *store.Tx, of handler.Collection, m string, weight float64) resp.Reply {
-	s := of.Standing(m)
-	state, back := "up", int64(0)
-	switch {
-	case s.Mark == store.Down:
-		state, back = "down", -1
-	case s.Mark != 0:
-		state, back = "down", max(tx.WallTime(store.Expiry{Clock: store.LeaseClock, At: s.Mark})-tx.Now(), 0)
-	case !(weight > 0):
-		state = "drained"
-	}
-	return resp.Map(
-		resp.Bulk("weight"), resp.Double(weight),
-		resp.Bulk("state"), resp.Bulk(state),
-		resp.Bulk("outstanding"), resp.Int(s.Out),
-		resp.Bulk("picks"), resp.Int(s.Picks),
-		resp.Bulk("up-in"), resp.Int(back),
-		resp.Bulk("ttl"), resp.Int(handler.TimeLeft(tx.WallTime(of.MemberExpiry(m)), tx.Now(), 1)),
-	)
+	return errs.WrongType
 }

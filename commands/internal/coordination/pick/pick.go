@@ -10,7 +10,7 @@ import (
 )
 
 // Specs are the load-balancing commands.
-var Specs = handler.WithUsage([]core.Spec{
+var Specs = handler.WithExtendedUsage([]core.Spec{
 	{
 		Name: "pick", Arity: -2, Flags: core.Write | core.NonDeterministic | core.MayRead, Keys: core.OneKey, Categories: []string{"set", "sortedset"}, OnlyReads: isReadOnly, Since: "coordd", Data: pick,
 		Syntax:  "pool [RR | RANDOM | LEAST [PX ms] | HASH subject [BOUND percent [PX ms]]] [COUNT n] [EXCLUDE n member [member ...]]",
@@ -23,7 +23,7 @@ var Specs = handler.WithUsage([]core.Spec{
 	},
 	{
 		Name: "pickinfo", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: pickInfo,
-		Syntax:  "pool",
+		Syntax:  "pool [FULL | MARKED]",
 		Summary: "Returns each pool member's weight, state, outstanding tickets, pick count and timeouts.",
 	},
 	{
@@ -32,11 +32,36 @@ var Specs = handler.WithUsage([]core.Spec{
 		Summary: "Marks a pool member DOWN, optionally with a timeout, or UP again.",
 	},
 	{
+		Name: "poolconvert", Arity: 2, Flags: core.Write | core.DenyOOM | core.SinceV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolConvert,
+		Syntax:  "pool",
+		Summary: "Turns a set into a sorted set with weights of 1. Its members keep their expiry, leases and marks.",
+	},
+	{
+		Name: "pooldrain", Arity: -3, Flags: core.Write | core.Fast | core.SinceV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolDrain,
+		Syntax:  "pool member [REASON text]",
+		Summary: "Keeps a member out of rotation until POOLUNDRAIN, also if it leaves and registers again.",
+	},
+	{
+		Name: "poolfail", Arity: 4, Flags: core.Write | core.Fast | core.SinceV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolFail,
+		Syntax:  "pool member reason",
+		Summary: "Records why a member is not in its pool, such as a failed health check.",
+	},
+	{
+		Name: "poolforget", Arity: 3, Flags: core.Write | core.Fast | core.SinceV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolForget,
+		Syntax:  "pool member",
+		Summary: "Deletes the record of a member that has failed or expired.",
+	},
+	{
 		Name: "poolscan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolScan,
-		Syntax:  "cursor [MATCH pattern] [COUNT count] [INCLUDE prefix]",
+		Syntax:  "cursor [MATCH pattern] [COUNT count] [INCLUDE prefix] [FULL]",
 		Summary: "Iterates over the sets and sorted sets that are used as pools.",
 	},
-})
+	{
+		Name: "poolundrain", Arity: 3, Flags: core.Write | core.Fast | core.SinceV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolUndrain,
+		Syntax:  "pool member",
+		Summary: "Ends a member's drain.",
+	},
+}, map[string]string{"pickinfo": "pool", "poolscan": "cursor [MATCH pattern] [COUNT count] [INCLUDE prefix]"})
 
 // chooser chooses a member. out, if not nil, marks the excluded ones; at least one
 // is eligible.
@@ -57,7 +82,9 @@ func pick(tx *store.Tx, args []string) resp.Reply {
 		_, members := tx.Size(args[1])
 		tx.Account().Spend(min(int(min(o.count, int64(members)))*members, maxPickSteps) * stepsPerMember)
 	}
-	tx.UsingDerived(func() { reply = pickFrom(tx, args, o) })
+	drains := drainsOf(tx, args[1])
+	tx.Account().Spend(drains.Len() * stepsPerMember)
+	tx.UsingDerived(func() { reply = pickFrom(tx, args[1], drains, o) })
 	return reply
 }
 
@@ -72,8 +99,8 @@ func chargeTicket(tx *store.Tx, member string) {
 	tx.Account().Write(ticketPrice + len(member))
 }
 
-func pickFrom(tx *store.Tx, args []string, o pickOptions) resp.Reply {
-	p, refusal := poolAt(tx, args[1], !o.reads())
+func pickFrom(tx *store.Tx, key string, drains *store.Hash, o pickOptions) resp.Reply {
+	p, refusal := poolAt(tx, key, drains, !o.reads())
 	if refusal.IsError() {
 		return refusal
 	}
@@ -88,7 +115,7 @@ func pickFrom(tx *store.Tx, args []string, o pickOptions) resp.Reply {
 	core.Searched(tx, n*len(p.names), stepsPerMember)
 	picked := p.pick(tx, o, n, out)
 	if n > 0 && !o.reads() {
-		core.Notify(tx, core.GenericEvents, "pick", args[1])
+		core.Notify(tx, core.GenericEvents, "pick", key)
 	}
 	if o.counted {
 		return resp.Array(picked...)

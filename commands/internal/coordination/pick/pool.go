@@ -14,8 +14,9 @@ import (
 // follows its changes (index.go), so a pick scans a slice and does no lookups. A
 // restored node rebuilds it and must make the same picks.
 type pool struct {
-	state  handler.Collection
-	before func(a, b string) bool // see orderOf
+	state   handler.Collection
+	before  func(a, b string) bool // see orderOf
+	drained drainSet               // that it was built for
 
 	mu      sync.Mutex // lets only the first of several concurrent views run catchUp
 	pending []string   // members changed since then
@@ -37,7 +38,7 @@ type pool struct {
 
 // poolAt returns the pool at key, or an empty one. Set changing to write its state.
 // The reply is zero on success.
-func poolAt(tx *store.Tx, key string, changing bool) (*pool, resp.Reply) {
+func poolAt(tx *store.Tx, key string, drains *store.Hash, changing bool) (*pool, resp.Reply) {
 	of, refusal := handler.CollectionAt(tx, key, changing)
 	switch {
 	case refusal.IsError():
@@ -45,7 +46,7 @@ func poolAt(tx *store.Tx, key string, changing bool) (*pool, resp.Reply) {
 	case of == nil:
 		return &pool{}, resp.Reply{}
 	}
-	p := poolOf(of)
+	p := poolOf(of, drains)
 	if len(p.infinite) > 0 {
 		return nil, errPickWeights
 	}

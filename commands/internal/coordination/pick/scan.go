@@ -11,23 +11,88 @@ import (
 
 func poolScan(tx *store.Tx, args []string) resp.Reply {
 	args, include := listing.CutOption(tx, args, "include", 2)
-	return listing.Keys{
-		Command: "poolscan", Names: listing.KeysOfType(store.SetType, store.ZSetType),
-		Describe: func(tx *store.Tx, name string) []resp.Reply {
-			return describePool(tx, name, include != nil && strings.HasPrefix(name, include[1]))
-		},
-	}.Run(tx, args)
+	args, full := listing.CutFull(tx, args)
+	if include == nil { // it may have followed FULL
+		args, include = listing.CutOption(tx, args, "include", 2)
+	}
+	keys := listing.Keys{Command: "poolscan", Names: listing.KeysOfType(store.SetType, store.ZSetType)}
+	if full {
+		keys.Names = func(tx *store.Tx, o handler.ScanOptions, visit func(string)) uint64 {
+			return handler.ScanPage(tx, o, candidates{tx}.scan, visit)
+		}
+	}
+	keys.Describe = func(tx *store.Tx, name string) []resp.Reply {
+		return describePool(tx, name, include != nil && strings.HasPrefix(name, include[1]), full)
+	}
+	return keys.Run(tx, args)
 }
 
 // describePool omits collections that show no sign of being used as a pool, unless they are included.
-func describePool(tx *store.Tx, name string, included bool) []resp.Reply {
-	of, _ := handler.CollectionAt(tx, name, false)
-	leased := tx.FeatureVersion() >= store.FeatureV4 && tx.Attachments().AnyIn(name)
-	if of == nil || !included && !leased && !of.HasMemberState() {
+func describePool(tx *store.Tx, name string, included, full bool) []resp.Reply {
+	s, refusal := statusOf(tx, name)
+	exists := s.members != nil && (included || isUsed(tx, name))
+	if refusal.IsError() || !exists && !(full && isRemembered(tx, name)) {
 		return nil
 	}
-	return []resp.Reply{
-		resp.Bulk("members"), resp.Int(int64(of.Len())),
-		resp.Bulk("outstanding"), resp.Int(int64(of.Tickets())),
+	var size, tickets int
+	if s.members != nil {
+		size, tickets = s.members.Len(), s.members.Tickets()
 	}
+	fields := []resp.Reply{resp.Bulk("members"), resp.Int(int64(size)), resp.Bulk("outstanding"), resp.Int(int64(tickets))}
+	if full {
+		for state, n := range s.counts(tx, name).Members {
+			fields = append(fields, resp.Bulk(state), resp.Int(int64(n)))
+		}
+	}
+	return fields
+}
+
+// isUsed reports whether a set or sorted set shows a sign of being a pool.
+func isUsed(tx *store.Tx, name string) bool {
+	leased := tx.FeatureVersion() >= store.FeatureV4 && tx.Attachments().AnyIn(name)
+	return leased || tx.HasMemberState(name)
+}
+
+func isRemembered(tx *store.Tx, name string) bool {
+	return drainsOf(tx, name) != nil || absencesOf(tx, name) != nil
+}
+
+// candidates are the sets and sorted sets of a database, and the pools of which only drains or records are left.
+type candidates struct{ tx *store.Tx }
+
+// scan works like store.Tx.Scan. The keyspace and the hidden keys are both in the order of slots, so one cursor serves for both.
+func (c candidates) scan(cursor uint64, count int, visit func(name string)) (next uint64) {
+	var keys, hiddenKeys []string
+	tx, hidden := c.tx, c.tx.Reserved()
+	next = tx.Scan(cursor, count, func(key string, t store.Type) {
+		if t == store.SetType || t == store.ZSetType {
+			keys = append(keys, key)
+		}
+	})
+	nextHidden := hidden.Scan(cursor, count, func(key string, _ store.Type) { hiddenKeys = append(hiddenKeys, key) })
+	if next == 0 || nextHidden != 0 && nextHidden < next {
+		next = nextHidden
+	}
+	isOnPage := func(in *store.Tx, key string) bool { return next == 0 || in.ScanPosition(key) < next }
+	for _, key := range keys {
+		if isOnPage(tx, key) {
+			visit(key)
+		}
+	}
+	for _, key := range hiddenKeys {
+		if name, ok := c.emptyPoolOf(key); ok && isOnPage(hidden, key) {
+			visit(name)
+		}
+	}
+	return next
+}
+
+// emptyPoolOf returns the name of a pool without a key, for just one of its hidden keys.
+func (c candidates) emptyPoolOf(hiddenKey string) (name string, ok bool) {
+	name, ok = strings.CutPrefix(hiddenKey, store.DrainsPrefix)
+	if !ok {
+		name, ok = strings.CutPrefix(hiddenKey, store.AbsencesPrefix)
+		ok = ok && drainsOf(c.tx, name) == nil
+	}
+	return name, ok && c.tx.Serves(name) && c.tx.Type(name) == store.NoneType
 }

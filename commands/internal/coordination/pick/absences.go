@@ -1,0 +1,117 @@
+package pick
+
+import (
+	"coordd/commands/internal/coordination/records"
+	"coordd/commands/internal/handler"
+	"coordd/internal/varint"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// A member that has failed or expired has a record until it is back, or for a day. store.AbsenceIndex names the
+// latest records of a group's database, and only serves to drop the oldest. It may name some that have ended, and
+// lacks those that have arrived with a slot.
+const (
+	absenceRetention = 24 * 3600_000 // ms
+	maxAbsences      = 1000          // of one pool
+	maxAllAbsences   = 20_000        // in the index
+	// minAbsenceAge is the ms for which a record of a full pool is not replaced. So a mass expiry costs little.
+	minAbsenceAge = 60_000
+)
+
+// The kinds of absence, which are the Data of its record.
+const (
+	failedCheck    = "f"
+	expiredLeased  = "l" // in a pool that has members under leases
+	expiredWithTTL = "t"
+)
+
+const reasonExpired = "its heartbeats stopped"
+
+func absencesOf(tx *store.Tx, pool string) *store.Hash {
+	return hiddenHash(tx, store.AbsencesPrefix, pool)
+}
+
+// OnExpiry records members that have expired.
+func OnExpiry(tx *store.Tx, pool string, members []string, leased bool) {
+	absence := records.Record{Time: tx.Now(), Reason: reasonExpired, Data: expiredWithTTL}
+	if leased {
+		absence.Data = expiredLeased
+	}
+	for _, member := range members {
+		if max(len(pool), len(member)) <= maxNameBytes && !recordAbsence(tx, pool, member, absence) {
+			return
+		}
+	}
+}
+
+// poolFail replies 0 if the member is in the pool, or if there is no room. A repeated report keeps the time of the first.
+func poolFail(tx *store.Tx, args []string) resp.Reply {
+	pool, member := args[1], args[2]
+	of, refusal := checkNames(tx, pool, member)
+	if refusal.IsError() {
+		return refusal
+	}
+	absence := records.Record{Time: tx.Now(), Reason: args[3], Data: failedCheck}
+	if earlier, _ := recordIn(absencesOf(tx, pool), member); earlier.Data == failedCheck {
+		absence.Time = earlier.Time
+	}
+	if _, present := weightIn(of, member); present || !recordAbsence(tx, pool, member, absence) {
+		return resp.Int(0)
+	}
+	return resp.Int(1)
+}
+
+func poolForget(tx *store.Tx, args []string) resp.Reply {
+	tx.Type(args[1]) // the lookup records members that have just expired
+	if !removeHidden(tx, store.AbsencesPrefix, args[1], args[2]) {
+		return resp.Int(0)
+	}
+	return resp.Int(1)
+}
+
+// recordAbsence reports whether there was room.
+func recordAbsence(tx *store.Tx, pool, member string, absence records.Record) bool {
+	name := string(varint.AppendBytes(nil, pool)) + member
+	if !makeRoomInPool(tx, pool, member) || !makeRoomInIndex(tx, name) {
+		return false
+	}
+	put := func(key, field, value string) {
+		h, _ := tx.Reserved().MakeHash(key)
+		h.Put(field, value)
+		h.SetMemberExpiry(field, tx.ExpiryIn(store.LogClock, absenceRetention))
+	}
+	put(store.AbsencesPrefix+pool, member, absence.Encode())
+	put(store.AbsenceIndex, name, "")
+	return true
+}
+
+func makeRoomInPool(tx *store.Tx, pool, member string) bool {
+	absences := absencesOf(tx, pool)
+	if _, exists := absences.Get(member); exists || absences.Len() < maxAbsences {
+		return true
+	}
+	oldest := absences.FirstToExpire(store.LogClock)
+	if absences.MemberDeadline(oldest) > tx.ExpiryIn(store.LogClock, absenceRetention-minAbsenceAge).At {
+		return false
+	}
+	return removeHidden(tx, store.AbsencesPrefix, pool, oldest)
+}
+
+// makeRoomInIndex drops up to two records, so that too many of them shrink by one.
+func makeRoomInIndex(tx *store.Tx, name string) bool {
+	index, _ := tx.Reserved().MakeHash(store.AbsenceIndex)
+	if _, exists := index.Get(name); exists {
+		return true
+	}
+	limit := records.LimitNow(tx, min(maxAllAbsences, records.Affordable(tx)), index.Len())
+	for dropped := 0; dropped < 2 && index.Len() > 0 && index.Len() >= limit; dropped++ {
+		oldest := index.FirstToExpire(store.LogClock)
+		index.Remove(oldest)
+		size, names := handler.MustCutUvarint(oldest)
+		if pool, member := names[:size], names[size:]; !tx.Held(pool) { // or it stays for its day
+			removeHidden(tx, store.AbsencesPrefix, pool, member)
+		}
+	}
+	return limit > 0
+}

@@ -1,0 +1,99 @@
+package store
+
+import "coordd/store/internal/trie"
+
+// From feature version 7, a pool has two hashes in the Reserved database, which outlive its key: its drains and
+// the records of its absent members. Package pick writes them. The store tells it of expiries, and drops
+// a record when its member is back, so that no command needs code for that.
+
+// AbsenceIndex is the key in a Reserved database that limits the records of all its pools. It does not move.
+const AbsenceIndex = "p"
+
+// OnMemberExpiry sets what is done when members of a set or sorted set have expired, from feature version 7.
+// leased says that the pool has members under leases. f may change only the Reserved database. For the rest
+// it is as OnReturn.
+func (s *Store) OnMemberExpiry(f func(tx *Tx, pool string, members []string, leased bool)) {
+	s.onMemberExpiry = f
+}
+
+func (tx *Tx) keepsAbsences(kind Type) bool {
+	return isPool(kind) && tx.db.number < Databases && tx.FeatureVersion() >= FeatureV7
+}
+
+func (tx *Tx) reportsExpiries(kind Type) bool {
+	return tx.keepsAbsences(kind) && !tx.turn.revoking && tx.s.onMemberExpiry != nil
+}
+
+func (tx *Tx) hasAbsences(key string, kind Type) bool {
+	return tx.keepsAbsences(kind) && trie.Len(&tx.Reserved().db.keys) > 0 && tx.Reserved().stored(AbsencesPrefix+key) != nil
+}
+
+func (tx *Tx) endAbsence(pool, m string) {
+	absences, _ := tx.Reserved().Hash(AbsencesPrefix + pool)
+	if _, ok := absences.Get(m); ok {
+		absences, _ = tx.Reserved().MakeHash(AbsencesPrefix + pool)
+		absences.Remove(m)
+	}
+}
+
+// endAbsencesIn is for a value that has arrived whole.
+func (tx *Tx) endAbsencesIn(pool string, e *entry) {
+	if !tx.hasAbsences(pool, e.kind()) {
+		return
+	}
+	var back []string
+	members := e.collection().self
+	absences, _ := tx.Reserved().Hash(AbsencesPrefix + pool)
+	absences.Each(func(m, _ string) bool {
+		if _, ok := scoreIn(members, m); ok {
+			back = append(back, m)
+		}
+		return true
+	})
+	for _, m := range back {
+		tx.endAbsence(pool, m)
+	}
+}
+
+// scoreIn looks up a member of a sorted set, or of a set, where its score is 0.
+func scoreIn(pool collection, m string) (score float64, ok bool) {
+	if z, isSorted := pool.(*ZSet); isSorted {
+		return z.Score(m)
+	}
+	return 0, pool.(*Set).Has(m)
+}
+
+// HasMemberState reports whether a key is a set or sorted set with member deadlines or PICK state. It decodes nothing.
+func (tx *Tx) HasMemberState(key string) bool {
+	e := tx.find(key)
+	return e != nil && isPool(e.kind()) && e.obj.notes != nil && !e.obj.notes.empty()
+}
+
+// RepeatMember has the watchers of a pool told of a member again, if it exists. The key does not change.
+func (tx *Tx) RepeatMember(pool, m string) {
+	e := tx.find(pool)
+	if e == nil || !isPool(e.kind()) || !tx.watched(pool) {
+		return
+	}
+	if score, ok := scoreIn(e.collection().self, m); ok {
+		tx.turn.record(Change{Kind: Written, DB: tx.db.number, Key: pool, Type: e.kind(), HasMember: true, Member: m, Score: score})
+	}
+}
+
+// SortSet replaces a set, which must exist, by a sorted set in which every score is 1. The key and its members
+// keep their deadlines, attachments and PICK state.
+func (tx *Tx) SortSet(key string) {
+	_, e := tx.live(key)
+	tx.indexWork(e.obj.self.Len() * rewriteSteps)
+	sorted, attached := e.copyAs(key, tx.s.epoch), tx.leasedIn(key)
+	set, z := sorted.obj.self.(*Set), newZSet().self.(*ZSet)
+	set.Each(func(m string) bool {
+		tx.account().Write(rankPrice + len(m))
+		z.insert(ranked{1, m}, true)
+		return true
+	})
+	z.epoch, z.notes = tx.s.epoch, set.notes
+	sorted.obj = &z.object
+	tx.replace(key, sorted)
+	tx.attachCopy(key, attached)
+}
