@@ -64,6 +64,7 @@ func seedDashboard(t *testing.T, c *cluster.Client, lease string) {
 	t.Helper()
 	cmds := [][]string{{"LOCK", "<img src=x>\xff", "worker-7", "3600000"}, {"LOCK", strings.Repeat("long", 5000), "worker-8", "3600000"}}
 	cmds = append(cmds, []string{"SCHEDULE", "mail", "report", "CRON", "30 7 1 1 *", "TZ", "Europe/Berlin", "SKIPIFPENDING"})
+	cmds = append(cmds, []string{"POOLFAIL", "payments", "10.0.3.1:80", "<b>status 503"})
 	for line := range strings.Lines(`LOCK invoices billing-1 3600000
 		LOCK catalog web-1 3600000 SHARED
 		LOCK catalog web-2 3600000 SHARED
@@ -73,6 +74,9 @@ func seedDashboard(t *testing.T, c *cluster.Client, lease string) {
 		EXPIREMEMBER backends 10.0.0.2:80 3600
 		SADD svc:api 10.0.1.1:80
 		SADD caches 10.0.2.1:80
+		ZADD payments 1 10.0.3.2:80 1 10.0.3.3:80
+		PEXPIREMEMBER payments 10.0.3.2:80 1
+		POOLDRAIN payments 10.0.3.3:80 REASON kernel-upgrade
 		RESERVE images resizer-1 PX 3600000
 		LPUSH mail welcome:ann receipt:bob reset:cy
 		RESERVE mail mailer-1 PX 3600000 COUNT 2

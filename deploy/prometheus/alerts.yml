@@ -211,3 +211,12 @@ groups:
         annotations:
           summary: "A queue of {{ $labels.job }} has a backlog, and no worker has asked for over 5 minutes."
           description: coordd queue list shows when a worker last asked.
+
+      # It names the pool if metrics-pools selects it.
+      - alert: CoorddPoolUnavailable
+        expr: (max by (job, db, pool) (coordd_named_pool_unavailable) > 0 or on (job) max by (job) (coordd_pools_unavailable)) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A pool of {{ $labels.job }} has no member that is up."
+          description: coordd pool list shows it, and coordd pool show says why.

@@ -320,3 +320,23 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: "c"}
             exp_annotations: {summary: "The reshard of c makes no progress.", description: "coordd status names the two groups. Check the logs of their leaders."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'coordd_pools_unavailable{job="c",instance="a",group="1"}', values: 0x10 1x30 0x20}
+      - {series: 'coordd_named_pool_unavailable{job="c",instance="a",db="0",pool="web"}', values: 0x25 1x15 0x20}
+    alert_rule_test:
+      - {alertname: CoorddPoolUnavailable, eval_time: 10m}
+      - alertname: CoorddPoolUnavailable
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c"}
+            exp_annotations: &no-member
+              summary: A pool of c has no member that is up.
+              description: coordd pool list shows it, and coordd pool show says why.
+      - alertname: CoorddPoolUnavailable
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", db: "0", pool: web}
+            exp_annotations: *no-member
+      - {alertname: CoorddPoolUnavailable, eval_time: 50m}

@@ -129,10 +129,14 @@ func (r request) do(args ...string) (resp.Reply, error) {
 // doWithOption leaves the option out if the cluster's feature version does not have it yet.
 func (r request) doWithOption(args []string, option ...string) (resp.Reply, error) {
 	reply, err := r.do(slices.Concat(args, option)...)
-	if err != nil && strings.HasPrefix(reply.Str, "ERR syntax error") {
+	if err != nil && lacksOption(reply) {
 		return r.do(args...)
 	}
 	return reply, err
+}
+
+func lacksOption(refusal resp.Reply) bool {
+	return strings.HasPrefix(refusal.Str, "ERR syntax error") || strings.HasPrefix(refusal.Str, "ERR wrong number of arguments")
 }
 
 func intParam(r *http.Request, name string, fallback, least, most int) (int, error) {

@@ -21,7 +21,8 @@ type CountFunc func(proceed func() bool) (totals commands.Totals, complete bool)
 // asks, and then rests in proportion to the work done, so frequent scrapes add no load.
 type Keyspace struct {
 	groups func() map[int]CountFunc
-	queues QueuesFunc
+	queues VisitFunc[commands.QueueSummary]
+	pools  VisitFunc[commands.PoolSummary]
 	wanted chan struct{} // capacity 1
 
 	mu        sync.Mutex    // guards all below
@@ -33,13 +34,14 @@ type Keyspace struct {
 // keyCount is the result of one count.
 type keyCount struct {
 	totals map[int]commands.Totals
-	named  namedQueues
+	queues selection[commands.QueueSummary]
+	pools  selection[commands.PoolSummary]
 	time   time.Time
 }
 
 // NewKeyspace returns a Keyspace over the groups that are hosted at each count.
-func NewKeyspace(groups func() map[int]CountFunc, queues QueuesFunc) *Keyspace {
-	return &Keyspace{groups: groups, queues: queues, wanted: make(chan struct{}, 1)}
+func NewKeyspace(groups func() map[int]CountFunc, queues VisitFunc[commands.QueueSummary], pools VisitFunc[commands.PoolSummary]) *Keyspace {
+	return &Keyspace{groups: groups, queues: queues, pools: pools, wanted: make(chan struct{}, 1)}
 }
 
 // Run counts on request until ctx ends.
@@ -61,25 +63,24 @@ func (k *Keyspace) count(ctx context.Context) {
 		runtime.Gosched()
 		return ctx.Err() == nil
 	}
-	totals := map[int]commands.Totals{}
+	result := keyCount{totals: map[int]commands.Totals{}}
 	for id, count := range k.groups() {
 		t, complete := count(proceed)
 		if !complete {
 			return
 		}
-		totals[id] = t
+		result.totals[id] = t
 	}
-	named, complete := countQueues(k.queues, proceed)
-	if !complete {
+	if !k.queues(proceed, result.queues.add) || !k.pools(proceed, result.pools.add) {
 		return
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	close(k.pending)
-	now := time.Now()
+	result.time = time.Now()
 	k.pending = nil
-	k.last = keyCount{totals, named, now}
-	k.restUntil = now.Add(rest)
+	k.last = result
+	k.restUntil = result.time.Add(rest)
 }
 
 // latest requests a count if one is due, and returns the newest that is complete.
@@ -105,7 +106,8 @@ func (k *Keyspace) latest() keyCount {
 // Collect adds the totals to a scrape.
 func (k *Keyspace) Collect(s *Scrape) {
 	count := k.latest()
-	count.named.collect(s)
+	collectQueues(s, count.queues)
+	collectPools(s, count.pools)
 	s.Timestamp("keyspace_count_timestamp_seconds", "When keys, locks, queues and pools were last counted, or 0.", count.time)
 	for id, t := range count.totals {
 		gauge := func(name, help string, n int, labels ...string) {
@@ -121,11 +123,7 @@ func (k *Keyspace) Collect(s *Scrape) {
 		for state, n := range itemsByState(t.Queue) {
 			gauge("queue_items", "Items in all queues.", n, "state", state)
 		}
-		gauge("pools", "Sets and sorted sets with PICK state or member deadlines.", t.Pools)
-		for state, n := range map[string]int{"up": t.PoolMembers - t.PoolMembersDown, "down": t.PoolMembersDown} {
-			gauge("pool_members", "Members of all pools.", n, "state", state)
-		}
-		gauge("pool_tickets", "Picks that await PICKDONE.", t.PoolTickets)
+		collectPoolTotals(s, id, t.Pool)
 		gauge("leases", "Leases that the group keeps.", t.Leases)
 		gauge("watches", "Keys and prefixes whose changes are recorded.", t.Watches)
 		gauge("changes_history_bytes", "Size of the history of CHANGES.", t.HistoryBytes)

@@ -8,6 +8,8 @@ import (
 	"coordd/commands"
 )
 
+func visitNone[T any](func() bool, func(Named[T])) bool { return true }
+
 func TestSlowCountNeitherBlocksScrapesNorRepeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		counts := 0
@@ -19,7 +21,7 @@ func TestSlowCountNeitherBlocksScrapesNorRepeats(t *testing.T) {
 			counts++
 			return commands.Totals{Keys: counts}, true
 		}}
-		k := NewKeyspace(func() map[int]CountFunc { return groups }, func(func() bool, func(int, commands.QueueSummary)) bool { return true })
+		k := NewKeyspace(func() map[int]CountFunc { return groups }, visitNone[commands.QueueSummary], visitNone[commands.PoolSummary])
 		go k.Run(t.Context())
 		for i, want := range []int{0, 1, 1, 1, 1, 1, 2} {
 			began := time.Now()

@@ -121,7 +121,8 @@ func (n *Node) Handler() http.Handler {
 // completeRoutes adds the handlers and metrics that need a started node.
 func (n *Node) completeRoutes() {
 	queues := n.status.QueueCounter(func() string { return n.live.Get("metrics-queues") })
-	r, keys := n.http.metrics, metrics.NewKeyspace(n.status.KeyCounters, queues)
+	pools := n.status.PoolCounter(func() string { return n.live.Get("metrics-pools") })
+	r, keys := n.http.metrics, metrics.NewKeyspace(n.status.KeyCounters, queues, pools)
 	n.background(keys.Run)
 	r.AddRaft(n.raft, n.topology.ActiveGroups)
 	r.ObserveReplicas(n.raft)

@@ -82,17 +82,35 @@ func (r *Reporter) KeyCounters() map[int]metrics.CountFunc {
 }
 
 // QueueCounter returns a function that visits the queues of the hosted groups. pattern selects them, and none if it is empty.
-func (r *Reporter) QueueCounter(pattern func() string) metrics.QueuesFunc {
-	return func(proceed func() bool, visit func(int, commands.QueueSummary)) bool {
-		selected := pattern()
-		if selected == "" {
-			return true
-		}
-		for replica := range r.Raft.Hosted() {
-			if !replica.Engine.Queues(selected, proceed, func(q commands.QueueSummary) { visit(replica.ID, q) }) {
-				return false
-			}
-		}
+func (r *Reporter) QueueCounter(pattern func() string) metrics.VisitFunc[commands.QueueSummary] {
+	return func(proceed func() bool, visit func(metrics.Named[commands.QueueSummary])) bool {
+		return r.inHostedGroups(pattern(), func(group int, e *commands.Engine, pattern string) bool {
+			return e.Queues(pattern, proceed, func(q commands.QueueSummary) {
+				visit(metrics.Named[commands.QueueSummary]{Group: group, DB: q.DB, Name: q.Name, Summary: q})
+			})
+		})
+	}
+}
+
+// PoolCounter is QueueCounter for pools.
+func (r *Reporter) PoolCounter(pattern func() string) metrics.VisitFunc[commands.PoolSummary] {
+	return func(proceed func() bool, visit func(metrics.Named[commands.PoolSummary])) bool {
+		return r.inHostedGroups(pattern(), func(group int, e *commands.Engine, pattern string) bool {
+			return e.Pools(pattern, r.Settings.DNSPrefix, proceed, func(p commands.PoolSummary) {
+				visit(metrics.Named[commands.PoolSummary]{Group: group, DB: p.DB, Name: p.Name, Summary: p})
+			})
+		})
+	}
+}
+
+func (r *Reporter) inHostedGroups(pattern string, count func(group int, e *commands.Engine, pattern string) bool) (complete bool) {
+	if pattern == "" {
 		return true
 	}
+	for replica := range r.Raft.Hosted() {
+		if !count(replica.ID, replica.Engine, pattern) {
+			return false
+		}
+	}
+	return true
 }

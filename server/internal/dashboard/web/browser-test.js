@@ -52,7 +52,7 @@ async function overview() {
 
 async function locks() {
   await open("Locks");
-  await see("#lists tr", /invoices.*exclusive.*billing-1.*token \d+.*1\. billing-2/);
+  await see("#lists tr", /invoices.*exclusive.*billing-1 held for.*token \d+.*1\. billing-2/);
   await see("#lists code", String.raw`<img src=x>\xff`);
   assert.equal(await page.locator("#lists img").count(), 0);
   await see("#lists tr", /nightly.*job finished/);
@@ -82,6 +82,12 @@ async function poolsAndQueues() {
   await see("#lists tr", /10\.0\.0\.1:80.*75\.0%75\.0%/);
   await screenshot("pools");
   await see("#lists tr", /frontends1 up/);
+  await see("#lists tr", /paymentsnone up1 drained1 failed1 expired/);
+  await page.getByRole("button", { name: "payments" }).press("Enter");
+  await see("[aria-label='Members'] tr", /10\.0\.3\.1:80 not in the pool<b>status 503since \d.*failed/);
+  await see("[aria-label='Members'] tr", /10\.0\.3\.2:80 not in the poolits heartbeats stoppedsince \d.*expired/);
+  await see("[aria-label='Members'] tr", /10\.0\.3\.3:80 kernel-upgradesince \d.*drained/);
+  await screenshot("sick-pool");
   await page.getByRole("button", { name: "svc:api" }).press("Enter");
   await see("[aria-label='Members']", /api\.coordd in DNS.*100\.0%–not counted/);
   await page.getByLabel("All sets").check();

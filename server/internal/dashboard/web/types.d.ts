@@ -6,10 +6,10 @@ type Page<T> = { items: T[]; cursor: string; notice?: string };
 /** id is absent if the name is too long for a URL. */
 type Named = { name: string; id?: string };
 
-type Holder = { owner: string; token: Int64; ttl: Int64; permits?: Int64 };
+type Holder = { owner: string; token: Int64; ttl: Int64; permits?: Int64; age?: number };
 type HeldLock = Named & { mode: string; holding: number; holders: Holder[]; waiting: number; waiters: string[]; finished: boolean };
 /** states is absent if the members were not read. */
-type Pool = Named & { members: number; outstanding: number; states?: Record<PoolMember["state"], number>; dns?: { name: string; queries: number } };
+type Pool = Named & { members: number; outstanding: number; states?: Partial<Record<PoolMember["state"], number>>; dns?: { name: string; queries: number } };
 type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number; scheduled?: number; idle?: number };
 type Scheduled = { id: string; item: string; every: number; ttl: Int64; due: number; late?: number; cron?: string; tz?: string; "skip-if-pending"?: 1 } & Runs;
 type Runs = { "last-push"?: number; skipped?: number };
@@ -22,10 +22,14 @@ type Attachment = { kind: string; db: number; key: string; name?: string };
 
 interface PoolMember {
   name: string;
-  state: "up" | "down" | "drained";
+  state: "up" | "down" | "drained" | "failed" | "expired";
+  reason: string;
+  /** When it was drained or failed; absent or 0 if that is not known. */
+  since?: number;
   weight: string;
   outstanding: number;
   picks: number;
+  /** -2 if it is not in the pool. */
   ttl: Int64;
   target: number;
   /** Absent if no picks were counted. */

@@ -24,6 +24,9 @@ export function duration(ms) {
   return hours > 0 ? `${hours}h ${minutes % 60}m` : `${minutes}m ${seconds % 60}s`;
 }
 
+/** @param {number} ms */
+export const age = (ms) => (ms < 1000 ? "under 1 s" : duration(ms));
+
 /** @param {number} n */
 export const bytes = (n) => scaled(n, { B: 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 });
 

@@ -1,5 +1,5 @@
 import { badge, code, el, small } from "./dom.js";
-import { count, timeLeft } from "./format.js";
+import { age, count, timeLeft } from "./format.js";
 import { PagedList } from "./list.js";
 
 /** @type {(shown: Content[][], total: number) => Content[]} */
@@ -15,15 +15,17 @@ function mode({ mode, holding, holders, finished }) {
   return badge(mode, mode === "shared" ? "good" : "accent");
 }
 
+/** @param {Holder} holder */
+function holderLine({ owner, token, ttl, age: ms = -1 }) {
+  const held = ms < 0 ? "" : `held for ${age(ms)} · `;
+  return [code(owner), " ", small(`${held}token ${token} · ${timeLeft(ttl)}`)];
+}
+
 /** @type {Column<HeldLock>[]} */
 const columns = [
   { title: "Name", cell: (lock) => code(lock.name) },
   { title: "Mode", cell: mode },
-  {
-    title: "Holders",
-    cell: ({ holders, holding }) =>
-      lines(holders.map((h) => [code(h.owner), " ", small(`token ${h.token} · ${timeLeft(h.ttl)}`)]), holding),
-  },
+  { title: "Holders", cell: ({ holders, holding }) => lines(holders.map(holderLine), holding) },
   {
     title: "Wait queue",
     cell: ({ waiters, waiting }) =>

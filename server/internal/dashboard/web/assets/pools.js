@@ -1,6 +1,6 @@
 import { messageView, withDetails } from "./details.js";
 import { badge, code, el, small } from "./dom.js";
-import { count, percent, timeLeft } from "./format.js";
+import { count, dateTime, percent, timeLeft } from "./format.js";
 import { PagedList } from "./list.js";
 
 // Shares need the whole pool, which would be read on every refresh.
@@ -15,15 +15,31 @@ function shareBar({ actual, target }) {
   return bar;
 }
 
+const tones = { up: "good", down: "bad", drained: "warn", failed: "bad", expired: "bad" };
+
 /** @param {Pool} pool */
 function health({ states }) {
   if (!states) return "–";
-  const { up, down, drained } = states;
-  const badges = [up > 0 ? badge(`${count(up)} up`, "good") : badge("none up", "bad")];
-  if (down > 0) badges.push(badge(`${count(down)} down`, "bad"));
-  if (drained > 0) badges.push(badge(`${count(drained)} drained`, "warn"));
+  const badges = states.up ? [] : [badge("none up", "bad")];
+  for (const state of /** @type {PoolMember["state"][]} */ (Object.keys(tones))) {
+    if (states[state]) badges.push(badge(`${count(states[state])} ${state}`, tones[state]));
+  }
   return el("div", { class: "badges" }, ...badges);
 }
+
+/** @param {PoolMember} member */
+const isAbsent = ({ ttl }) => ttl === -2;
+
+/** @param {PoolMember} member */
+function nameCell(member) {
+  const { name, ttl, reason, since } = member;
+  const note = isAbsent(member) ? "not in the pool" : ttl === -1 ? "" : timeLeft(ttl);
+  const why = [reason, since ? `since ${dateTime(since)}` : ""].filter(Boolean).map((text) => el("div", {}, small(text)));
+  return [code(name), " ", small(note), ...why];
+}
+
+/** @type {(cell: (member: PoolMember) => Content) => (member: PoolMember) => Content} */
+const ifPresent = (cell) => (member) => (isAbsent(member) ? "" : cell(member));
 
 /** @type {Column<Pool>[]} */
 const columns = [
@@ -35,14 +51,14 @@ const columns = [
 
 /** @type {Column<PoolMember>[]} */
 const memberColumns = [
-  { title: "Member", cell: (m) => [code(m.name), " ", m.ttl === -1 ? "" : small(timeLeft(m.ttl))] },
-  { title: "State", cell: (m) => badge(m.state, { up: "good", down: "bad", drained: "warn" }[m.state]) },
-  { title: "Weight", number: true, cell: (m) => m.weight },
-  { title: "Tickets", number: true, cell: (m) => count(m.outstanding) },
-  { title: "Picks", number: true, cell: (m) => count(m.picks) },
-  { title: "Target", number: true, cell: (m) => percent(m.target) },
-  { title: "Actual", number: true, cell: (m) => (m.actual === undefined ? "–" : percent(m.actual)) },
-  { title: "Share", cell: shareBar },
+  { title: "Member", cell: nameCell },
+  { title: "State", cell: (m) => badge(m.state, tones[m.state]) },
+  { title: "Weight", number: true, cell: ifPresent((m) => m.weight) },
+  { title: "Tickets", number: true, cell: ifPresent((m) => count(m.outstanding)) },
+  { title: "Picks", number: true, cell: ifPresent((m) => count(m.picks)) },
+  { title: "Target", number: true, cell: ifPresent((m) => percent(m.target)) },
+  { title: "Actual", number: true, cell: ifPresent((m) => (m.actual === undefined ? "–" : percent(m.actual))) },
+  { title: "Share", cell: ifPresent(shareBar) },
 ];
 
 /** @type {(pool: Pool, query: Query) => View[]} */

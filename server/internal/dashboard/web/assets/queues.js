@@ -1,13 +1,10 @@
 import { withDetails } from "./details.js";
 import { badge, code, el, small } from "./dom.js";
-import { count, dateTime, duration, plural, timeLeft } from "./format.js";
+import { age, count, dateTime, duration, plural, timeLeft } from "./format.js";
 import { PagedList } from "./list.js";
 
 /** As for the metric queues_without_workers. */
 const WORKER_TIMEOUT = 5 * 60e3;
-
-/** @param {number} ms */
-const age = (ms) => (ms < 1000 ? "under 1 s" : duration(ms));
 
 /** @param {Queue} queue */
 function lastAsked({ idle = -1, ready, reserved }) {
