@@ -8,7 +8,9 @@ import (
 	"syscall"
 	"testing"
 
+	"coordd/internal/resputil"
 	"coordd/internal/testrig/cluster"
+	"coordd/internal/testwait"
 )
 
 func TestShellRegisterFollowsHealth(t *testing.T) {
@@ -28,9 +30,42 @@ func TestShellRegisterFollowsHealth(t *testing.T) {
 		awaitReply(t, node, "ZSCORE web a", "= 2.5")
 		status.Store(http.StatusInternalServerError)
 		awaitReply(t, node, "EXISTS web", "= 0")
+		awaitReason(t, node, "health check failed: status 500")
 	}
 	member.signal(syscall.SIGINT)
 	member.expectExit(0)
+	awaitReason(t, node, "")
+}
+
+// awaitReason waits until the reason of member a in the pool web starts with want, or until it is gone if that is empty.
+func awaitReason(t *testing.T, node *cluster.Node, want string) {
+	t.Helper()
+	testwait.Until(t, "the reason "+want, func() bool {
+		member := resputil.Field(node.Do(t, "PICKINFO", "web", "FULL"), "a")
+		return (member.Elems == nil) == (want == "") && strings.HasPrefix(resputil.Field(member, "reason").Str, want)
+	})
+}
+
+func TestShellRegisterTellsACrashFromACleanExit(t *testing.T) {
+	t.Parallel()
+	node := singleNode(t)
+	register := func(script string) shellCommand {
+		member := startShell(t, node, "register", "--ttl", "2s", "web", "a", "--", "sh", "-c", script)
+		member.await("registered")
+		return member
+	}
+	member := register("trap 'exit 3' HUP; sleep 600 & wait")
+	member.signal(syscall.SIGHUP)
+	member.expectExit(3)
+	awaitReason(t, node, "its command exited with status 3")
+
+	member = register("exec sleep 600")
+	member.signal(syscall.SIGTERM)
+	member.expectExit(128 + int(syscall.SIGTERM))
+	awaitReason(t, node, "")
+
+	register("exec sleep 600").signal(syscall.SIGKILL)
+	awaitReason(t, node, "its heartbeats stopped")
 }
 
 func TestShellRegisterKeepsADrain(t *testing.T) {

@@ -87,7 +87,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root.AddCommand(backupCommand(), restoreCommand())
 	root.AddCommand(clusterCommand(), healthCommand(), preStopCommand())
 	root.AddCommand(lockCommand(), registerCommand(), watchCommand(), guardCommand())
-	root.AddCommand(queueCommand())
+	root.AddCommand(queueCommand(), poolCommand(), locksCommand())
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	// By default these two succeed on an unknown argument.

@@ -80,7 +80,7 @@ func TestUsageErrors(t *testing.T) {
 	for line, want := range map[string]string{
 		"serv":               "did you mean serve?",
 		"recovr --help":      "did you mean recover?",
-		"locl --nodes 3":     "did you mean local or lock?",
+		"locl --nodes 3":     "did you mean local or lock or locks",
 		"-gruops 3":          "did you mean --groups?",
 		"--groups":           "needs an argument",
 		"-groups=0":          `--groups: "0"`,

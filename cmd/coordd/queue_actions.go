@@ -188,7 +188,7 @@ func (a queueAction) run(cmd *cobra.Command, db *database, s jobSelection) error
 // execute makes the calls of a plan. The session applies each once, also through a failover.
 func (a queueAction) execute(cmd *cobra.Command, db *database, queue string, plan jobPlan) (taken int64, err error) {
 	ctx := cmd.Context()
-	session, err := db.OpenSession(ctx, remote.SessionConfig{DB: db.number, Timeout: db.Timeout, Log: stderrLog(cmd)})
+	session, err := db.openSession(cmd)
 	if err != nil {
 		return 0, err
 	}

@@ -14,20 +14,21 @@ import (
 	"coordd/server/servertest"
 )
 
-type queueRig struct {
-	t    *testing.T
-	addr string
-	db   *redis.Client
+type cliRig struct {
+	t       *testing.T
+	command string // the first argument of each run
+	addr    string
+	db      *redis.Client
 }
 
-func newQueueRig(t *testing.T, settings map[string]string) queueRig {
+func newCLIRig(t *testing.T, command string, settings map[string]string) cliRig {
 	node := servertest.Start(t, func(c *server.Config) { c.Settings = settings })
 	db := redis.NewClient(&redis.Options{Addr: node.Addr(), DB: 2})
 	t.Cleanup(func() { db.Close() })
-	return queueRig{t, node.Addr(), db}
+	return cliRig{t, command, node.Addr(), db}
 }
 
-func (r queueRig) do(args ...any) any {
+func (r cliRig) do(args ...any) any {
 	r.t.Helper()
 	reply, err := r.db.Do(r.t.Context(), args...).Result()
 	if err != nil {
@@ -37,32 +38,32 @@ func (r queueRig) do(args ...any) any {
 }
 
 // reserve pushes an item to the queue "mail", and returns its ticket.
-func (r queueRig) reserve(item string) any {
+func (r cliRig) reserve(item string) any {
 	r.do("RPUSH", "mail", item)
 	return r.do("RESERVE", "mail", "host:1", "PX", 600_000).([]any)[0]
 }
 
-// run returns the output and the error of coordd queue, which gets an answer as its input.
-func (r queueRig) run(line, answer string) string {
+// run returns the output and the error of the command, which gets an answer as its input.
+func (r cliRig) run(line, answer string) string {
 	var out strings.Builder
 	root := rootCommand(&out, io.Discard)
 	root.SetIn(strings.NewReader(answer))
-	root.SetArgs(append(strings.Fields("queue "+line), "--addr", r.addr, "--db", "2"))
+	root.SetArgs(append(strings.Fields(r.command+" "+line), "--addr", r.addr, "--db", "2"))
 	if err := root.ExecuteContext(r.t.Context()); err != nil {
 		fmt.Fprintf(&out, "exit %d: %v", exitStatusOf(err), err)
 	}
 	return out.String()
 }
 
-func (r queueRig) expect(line, answer, pattern string) {
+func (r cliRig) expect(line, answer, pattern string) {
 	r.t.Helper()
 	if got := r.run(line, answer); !regexp.MustCompile(pattern).MatchString(got) {
-		r.t.Errorf("coordd queue %s: got\n%s\nwant %s", line, got, pattern)
+		r.t.Errorf("coordd %s %s: got\n%s\nwant %s", r.command, line, got, pattern)
 	}
 }
 
 func TestQueueListings(t *testing.T) {
-	r := newQueueRig(t, map[string]string{"groups": "3"})
+	r := newCLIRig(t, "queue", map[string]string{"groups": "3"})
 	r.reserve("running")
 	r.do("NACK", "mail", r.reserve("later"), "DELAY", 600_000, "ERROR", "timed out")
 	r.do("DEADLETTER", "mail", r.reserve("bad\xff"), "ERROR", "\x1b[2Jtwo\nlines")
@@ -91,7 +92,7 @@ func TestQueueListings(t *testing.T) {
 }
 
 func TestQueueRetryAndDiscard(t *testing.T) {
-	r := newQueueRig(t, nil)
+	r := newCLIRig(t, "queue", nil)
 	dead, delayed := r.reserve("dead"), r.reserve("delayed")
 	r.do("DEADLETTER", "mail", dead)
 	r.do("NACK", "mail", delayed, "DELAY", 600_000)
@@ -118,7 +119,7 @@ func TestQueueRetryAndDiscard(t *testing.T) {
 }
 
 func TestQueueNamesTheFeatureVersion(t *testing.T) {
-	r := newQueueRig(t, map[string]string{"max-feature-version": "6"})
+	r := newCLIRig(t, "queue", map[string]string{"max-feature-version": "6"})
 	for _, line := range []string{"list", "dead mail", "retry mail 1"} {
 		r.expect(line, "", `^exit 1: .* feature version 7`)
 	}

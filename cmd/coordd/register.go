@@ -16,7 +16,8 @@ Both are optional. Without a command, it runs until it is interrupted.
 The member is removed when the check fails, the command ends or a signal asks it to
 stop, and within --ttl if this process dies. It is added again when the check
 recovers, or if the lease or the member is lost. An outage of the cluster does not
-stop the command.
+stop the command. "coordd pool show" lists a member whose check fails or whose command
+has exited with an error, with the reason.
 
 Standard input, output, signals and the exit status are passed on. The command and
 its children are killed if this process is.`

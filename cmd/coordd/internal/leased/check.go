@@ -19,10 +19,10 @@ type Check struct {
 	Failures int           // in a row, until a healthy service counts as unhealthy
 }
 
-// run reports the first result and each change of health, nil for healthy, until ctx ends.
-func (c Check) run(ctx context.Context, report func(error)) {
+// run reports each result until ctx ends, nil for a pass, and whether it is the first or changes the health.
+func (c Check) run(ctx context.Context, report func(problem error, changed bool)) {
 	if c.URL == "" {
-		report(nil)
+		report(nil, true)
 		return
 	}
 	client := &http.Client{
@@ -34,8 +34,8 @@ func (c Check) run(ctx context.Context, report func(error)) {
 	state := health{limit: c.Failures}
 	for {
 		started := time.Now()
-		if err := c.probe(ctx, client); ctx.Err() == nil && state.record(err == nil) {
-			report(err)
+		if err := c.probe(ctx, client); ctx.Err() == nil {
+			report(err, state.record(err == nil))
 		}
 		if !wait.Sleep(ctx, c.Interval-time.Since(started)) {
 			return

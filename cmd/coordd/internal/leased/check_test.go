@@ -37,7 +37,7 @@ func TestCheckFailures(t *testing.T) {
 		"no response within 10ms": {URL: service.URL + "/hang", Interval: 10 * time.Millisecond},
 	} {
 		ctx, cancel := context.WithCancel(t.Context())
-		check.run(ctx, func(err error) {
+		check.run(ctx, func(err error, _ bool) {
 			if cancel(); fmt.Sprint(err) != want {
 				t.Errorf("%s: got %v, want %s", check.URL, err, want)
 			}

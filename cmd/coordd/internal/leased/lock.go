@@ -132,6 +132,7 @@ func (l *Lock) acquire(ctx context.Context, session *remote.Session) (*hold, err
 	interval := min(l.renewInterval(), (l.TTL*9/10-l.Grace)/3) // a long grace leaves less time for a confirmation
 	cfg := client.LeaseConfig{
 		TTL: l.TTL, RenewInterval: interval, Name: strings.ToValidUTF8(name[:min(len(name), maxLeaseName)], ""),
+		ErrorLog: l.Log,
 	}
 	for {
 		h := &hold{feed: remote.Feed{Session: session, Key: l.Name, Cursor: remote.FromState}}

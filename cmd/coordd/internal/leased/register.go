@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -27,6 +28,7 @@ type Registration struct {
 
 	session *remote.Session
 	member  *client.Member // the latest registration; nil before the first
+	failing bool           // the last result of the check
 }
 
 // Run returns the exit status for this process.
@@ -49,7 +51,24 @@ func (r *Registration) Run() (int, error) {
 		return r.runCommand(signals)
 	}
 	defer cancelOnSignal(signals, cancel)()
-	return 0, r.followHealth(ctx)
+	err = r.followHealth(ctx)
+	r.reportExit(0)
+	return 0, err
+}
+
+func (r *Registration) report() failureReport {
+	return failureReport{session: r.session, pool: r.Pool, member: r.Member, timeout: r.replyTimeout()}
+}
+
+// reportExit follows followHealth. The status is 0 for a service that was asked to stop, which is no failure.
+func (r *Registration) reportExit(status int) {
+	switch {
+	case status != 0:
+		r.report().once(fmt.Sprintf("its command exited with status %d", status))
+	case r.failing:
+		r.failing = false
+		r.report().withdraw()
+	}
 }
 
 func (r *Registration) runCommand(signals <-chan os.Signal) (int, error) {
@@ -69,11 +88,12 @@ func (r *Registration) runCommand(signals <-chan os.Signal) (int, error) {
 		cancel()
 		registrar.Wait()
 	}
-	for {
+	for stopping := false; ; {
 		select {
 		case sig := <-signals:
 			if sig == syscall.SIGTERM || sig == syscall.SIGINT || sig == syscall.SIGQUIT {
 				deregister() // first, so that no new requests arrive while the command shuts down
+				stopping = true
 			}
 			j.Forward(sig)
 		case err := <-failed:
@@ -81,12 +101,17 @@ func (r *Registration) runCommand(signals <-chan os.Signal) (int, error) {
 			return 0, errors.Join(err, j.Stop(registerGrace))
 		case <-j.Exited():
 			deregister()
+			if stopping {
+				r.reportExit(0)
+			} else {
+				r.reportExit(j.Status())
+			}
 			return j.Status(), j.Stop(registerGrace)
 		}
 	}
 }
 
-// followHealth keeps the member registered during each healthy period, until ctx ends.
+// followHealth keeps the member registered during each healthy period, and reported during the others, until ctx ends.
 func (r *Registration) followHealth(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -94,17 +119,28 @@ func (r *Registration) followHealth(ctx context.Context) error {
 		failure   error
 		keeper    sync.WaitGroup
 		endPeriod = func() {}
+		reason    atomic.Value // of the latest failed check
 	)
-	r.Check.run(ctx, func(problem error) {
+	r.Check.run(ctx, func(problem error, changed bool) {
 		if problem != nil {
-			r.Log.Printf("health check failed: %v; waiting for it to pass", problem)
-			endPeriod()
-			keeper.Wait()
+			reason.Store("health check failed: " + problem.Error())
+		}
+		if !changed {
 			return
 		}
+		r.failing = problem != nil
+		if r.failing {
+			r.Log.Printf("health check failed: %v; waiting for it to pass", problem)
+		}
+		endPeriod()
+		keeper.Wait()
 		period, end := context.WithCancel(ctx)
 		endPeriod = end
 		keeper.Go(func() {
+			if problem != nil {
+				r.report().keep(period, r.TTL, reason.Load)
+				return
+			}
 			if err := r.keepRegistered(period); err != nil {
 				failure = err
 				cancel()
@@ -131,7 +167,8 @@ func (r *Registration) keepRegistered(ctx context.Context) error {
 			r.Log.Printf("%v; retrying", err)
 			wait.Sleep(ctx, r.renewInterval())
 		case r.Weight != nil && remote.Code(err) == "WRONGTYPE":
-			return fmt.Errorf("--weight needs a pool that is a sorted set: %w", err)
+			return fmt.Errorf("--weight needs a pool that is a sorted set; \"coordd pool convert\" makes one of a plain set, "+
+				"and keeps its members' expiry: %w", err)
 		default:
 			return err
 		}

@@ -27,6 +27,9 @@ func (r Row) Text(name string) string { return resputil.Field(r.Reply, name).Str
 // Number returns a field, or 0.
 func (r Row) Number(name string) int64 { return resputil.Field(r.Reply, name).Int }
 
+// List returns the elements of a field.
+func (r Row) List(name string) []resp.Reply { return resputil.Field(r.Reply, name).Elems }
+
 // Scan iterates a cursor command until visit returns false. command precedes the cursor, and options follow it.
 func (c *Conn) Scan(command, options []string, visit func(Row) bool) error {
 	for cursor := "0"; ; {
@@ -86,19 +89,38 @@ func WriteTable(out io.Writer, columns []Column, rows []Row) error {
 func WriteRows(out io.Writer, rows []Row) error {
 	objects := make([]map[string]any, len(rows))
 	for i, row := range rows {
-		objects[i] = map[string]any{}
-		for field := range slices.Chunk(row.Elems, 2) {
-			switch name, value := strings.ReplaceAll(field[0].Str, "-", "_"), field[1]; {
-			case value.Kind == resp.IntKind:
-				objects[i][name] = value.Int
-			case utf8.ValidString(value.Str):
-				objects[i][name] = value.Str
-			default:
-				objects[i][name+"_base64"] = []byte(value.Str)
-			}
-		}
+		objects[i] = objectOf(row.Reply)
 	}
 	return WriteJSON(out, objects)
+}
+
+func objectOf(row resp.Reply) map[string]any {
+	object := map[string]any{}
+	for field := range slices.Chunk(row.Elems, 2) {
+		switch name, value := strings.ReplaceAll(field[0].Str, "-", "_"), field[1]; {
+		case value.Kind == resp.IntKind:
+			object[name] = value.Int
+		case value.Kind == resp.ArrayKind:
+			object[name] = listOf(value.Elems)
+		case utf8.ValidString(value.Str):
+			object[name] = value.Str
+		default:
+			object[name+"_base64"] = []byte(value.Str)
+		}
+	}
+	return object
+}
+
+// listOf converts maps, and texts, in which JSON replaces what is not UTF-8.
+func listOf(elements []resp.Reply) []any {
+	list := make([]any, len(elements))
+	for i, element := range elements {
+		list[i] = element.Str
+		if element.Kind == resp.ArrayKind {
+			list[i] = objectOf(element)
+		}
+	}
+	return list
 }
 
 // TextCell shows a field in full.

@@ -1,0 +1,57 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"coordd/cmd/coordd/internal/remote"
+)
+
+// database is what coordd queue, pool and locks connect to.
+type database struct {
+	remote.Options
+	number int
+}
+
+// newDatabase gives a command and its subcommands the flags that choose it.
+func newDatabase(cmd *cobra.Command) *database {
+	db := new(database)
+	db.AddFlags(cmd.PersistentFlags())
+	cmd.PersistentFlags().IntVar(&db.number, "db", 0, "use database `N`")
+	cmd.PersistentPreRunE = func(sub *cobra.Command, _ []string) error { return checkDatabase(sub, db.number) }
+	cmd.Flags().AddFlagSet(cmd.PersistentFlags()) // normalizeFlags must know which take a value
+	return db
+}
+
+// openSession returns a client that applies each write once, also through a failover.
+func (db *database) openSession(cmd *cobra.Command) (*remote.Session, error) {
+	return db.OpenSession(cmd.Context(), remote.SessionConfig{DB: db.number, Timeout: db.Timeout, Log: stderrLog(cmd)})
+}
+
+// dial returns a connection that has selected the database.
+func (db *database) dial(ctx context.Context) (*remote.Conn, error) {
+	conn, err := db.Dial(ctx)
+	if err != nil || db.number == 0 {
+		return conn, err
+	}
+	if _, err := conn.Call("SELECT", strconv.Itoa(db.number)); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+// explainOldCluster adds the cause to the refusal of a command or option that the cluster does not have yet.
+func explainOldCluster(err error) error {
+	reply, ok := errors.AsType[*remote.ReplyError](err)
+	lacksOption := ok && (strings.HasPrefix(reply.Reply, "ERR syntax error") || strings.HasPrefix(reply.Reply, "ERR wrong number of arguments"))
+	if lacksOption || errors.Is(err, remote.ErrUnknownCommand) {
+		return fmt.Errorf("this needs feature version 7, and coordd status shows the cluster's: %w", err)
+	}
+	return err
+}

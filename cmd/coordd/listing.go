@@ -1,0 +1,110 @@
+package main
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"coordd/cmd/coordd/internal/remote"
+)
+
+const defaultListingLimit = 100
+
+// listing is a subcommand that prints rows.
+type listing struct {
+	use, short, long string // use names the operands
+	source           rowSource
+	matches          string                    // what --match applies to
+	compare          func(a, b remote.Row) int // nil keeps the server's order
+	columns          []remote.Column
+	// lines, if set, turns a row into several of the table.
+	lines func(remote.Row) []remote.Row
+}
+
+// rowSource visits the rows that match a pattern, until visit returns false.
+type rowSource func(conn *remote.Conn, operands []string, match string, visit func(remote.Row) bool) error
+
+// cursorCommand returns the rowSource of a command whose keys are the operands.
+func cursorCommand(name string, options ...string) rowSource {
+	return func(conn *remote.Conn, operands []string, match string, visit func(remote.Row) bool) error {
+		return conn.Scan(append([]string{name}, operands...), append([]string{"MATCH", match}, options...), visit)
+	}
+}
+
+func column(title string, cell func(remote.Row) string) remote.Column {
+	return remote.Column{Title: title, Cell: cell}
+}
+
+// checkOperands compares the arguments with the names in a command's usage line.
+func checkOperands(cmd *cobra.Command, args []string) error {
+	operands := strings.Fields(cmd.Use)[1:]
+	if len(args) < len(operands) {
+		return usagef(cmd, "%s needs a %s", cmd.Name(), strings.Join(operands, " and a "))
+	}
+	return noArguments(cmd, args[len(operands):])
+}
+
+func (l listing) command(db *database) *cobra.Command {
+	cmd := l.newCommand()
+	l.attach(cmd, db)
+	return cmd
+}
+
+func (l listing) newCommand() *cobra.Command {
+	return &cobra.Command{Use: l.use, Short: l.short, Long: l.short + ".\n\n" + l.long, ValidArgsFunction: cobra.NoFileCompletions}
+}
+
+// attach makes cmd run the listing.
+func (l listing) attach(cmd *cobra.Command, db *database) {
+	match := cmd.Flags().String("match", "*", "show only the rows whose "+l.matches+" matches a glob `PATTERN`")
+	limit := cmd.Flags().Uint("limit", defaultListingLimit, "show at most `N` rows; 0 means all")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := checkOperands(cmd, args); err != nil {
+			return err
+		}
+		conn, err := db.dial(cmd.Context())
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		rows, more, err := l.fetch(conn, args, *match, *limit)
+		if err != nil {
+			return explainOldCluster(err)
+		}
+		if more {
+			defer cmd.PrintErrf("There are more than %d rows; --limit 0 shows all.\n", *limit)
+		}
+		if db.JSON {
+			return remote.WriteRows(cmd.OutOrStdout(), rows)
+		}
+		return remote.WriteTable(cmd.OutOrStdout(), l.columns, l.tableLines(rows))
+	}
+}
+
+func (l listing) tableLines(rows []remote.Row) (lines []remote.Row) {
+	if l.lines == nil {
+		return rows
+	}
+	for _, row := range rows {
+		lines = append(lines, l.lines(row)...)
+	}
+	return lines
+}
+
+// fetch returns the first rows up to a limit, unless that is 0, and whether there are more.
+func (l listing) fetch(conn *remote.Conn, args []string, match string, limit uint) (rows []remote.Row, more bool, err error) {
+	isOver := func() bool { return limit > 0 && uint(len(rows)) > limit }
+	err = l.source(conn, args, match, func(row remote.Row) bool {
+		rows = append(rows, row)
+		return l.compare != nil || !isOver()
+	})
+	if l.compare != nil {
+		slices.SortFunc(rows, l.compare)
+		rows = slices.CompactFunc(rows, func(a, b remote.Row) bool { return l.compare(a, b) == 0 }) // a scan may repeat rows
+	}
+	if isOver() {
+		return rows[:limit], true, err
+	}
+	return rows, false, err
+}

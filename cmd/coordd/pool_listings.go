@@ -1,0 +1,90 @@
+package main
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"coordd/cmd/coordd/internal/remote"
+	"coordd/commands"
+	"coordd/internal/resputil"
+	"coordd/resp"
+)
+
+// absentTTL is the TTL of a member that is not in its pool.
+const absentTTL = -2
+
+const poolListHelp = `FAILED and EXPIRED members have left their pool, and stay listed for a day or until
+they are back. A set shows as a pool once it has leases, heartbeats, drains or
+counted picks, or if its name starts with the node's dns-prefix.`
+
+const poolShowHelp = `A member is up, down (marked by PICKMARK), drained (by "coordd pool drain" or a
+weight of 0), failed or expired. One that is not in the pool has no WEIGHT. OPEN
+counts the tickets of PICK LEAST and BOUND; other picks have none.`
+
+func poolListCommand(db *database) *cobra.Command {
+	var all bool
+	source := func(conn *remote.Conn, _ []string, match string, visit func(remote.Row) bool) error {
+		options := []string{"MATCH", match, "FULL"}
+		if all {
+			options = append(options, "INCLUDE", "")
+		} else if prefix, err := conn.Call("CONFIG", "GET", "dns-prefix"); err == nil && db.number == 0 { // CONFIG may be forbidden
+			options = append(options, "INCLUDE", resputil.Field(prefix, "dns-prefix").Str)
+		}
+		return conn.Scan([]string{"POOLSCAN"}, options, visit)
+	}
+	cmd := listing{
+		use: "list", short: "List the pools, first those in which no member is up", long: poolListHelp, source: source, matches: "name",
+		compare: func(a, b remote.Row) int {
+			return cmp.Or(cmp.Compare(min(a.Number("up"), 1), min(b.Number("up"), 1)), cmp.Compare(a.Text("name"), b.Text("name")))
+		},
+		columns: []remote.Column{
+			column("POOL", remote.TextCell("name")), column("UP", remote.IntCell("up")), column("DOWN", remote.IntCell("down")),
+			column("DRAINED", remote.IntCell("drained")), column("FAILED", remote.IntCell("failed")), column("EXPIRED", remote.IntCell("expired")),
+		},
+	}.command(db)
+	cmd.Flags().BoolVar(&all, "all", false, "list every set and sorted set")
+	return cmd
+}
+
+func memberListing() listing {
+	ifPresent := func(cell func(remote.Row) string) func(remote.Row) string {
+		return func(r remote.Row) string {
+			if r.Number("ttl") == absentTTL {
+				return ""
+			}
+			return cell(r)
+		}
+	}
+	rank := func(r remote.Row) int {
+		if r.Text("state") == "up" {
+			return 1
+		}
+		return 0
+	}
+	return listing{
+		use: "show POOL", short: "List the members of a pool, first those that are not up", long: poolShowHelp,
+		source: poolMembers, matches: "member",
+		compare: func(a, b remote.Row) int {
+			return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Text("member"), b.Text("member")))
+		},
+		columns: []remote.Column{
+			column("MEMBER", remote.TextCell("member")), column("STATE", remote.TextCell("state")),
+			column("WEIGHT", ifPresent(remote.TextCell("weight"))), column("PICKS", ifPresent(remote.IntCell("picks"))),
+			column("OPEN", ifPresent(remote.IntCell("outstanding"))), column("EXPIRES IN", remote.DurationCell("ttl")),
+			column("SINCE", remote.TimeCell("since")), column("REASON", remote.TextCell("reason")),
+		},
+	}
+}
+
+func poolMembers(conn *remote.Conn, operands []string, match string, visit func(remote.Row) bool) error {
+	info, err := conn.Call("PICKINFO", operands[0], "FULL")
+	for member := range slices.Chunk(info.Elems, 2) {
+		row := resp.Map(slices.Concat([]resp.Reply{resp.Bulk("member"), member[0]}, member[1].Elems)...)
+		if commands.Match(match, member[0].Str) && !visit(remote.Row{Reply: row}) {
+			break
+		}
+	}
+	return err
+}
