@@ -17,12 +17,12 @@ import (
 // ElectionConfig configures a candidate. The zero value is valid.
 type ElectionConfig struct {
 	// ID identifies the candidate in Leader, for example as host:port. It need not be unique.
-	// Empty means a random name.
+	// Empty means HOST:PID:RANDOM.
 	ID string
 	// TTL is how long a leader keeps its term without a renewal. 0 means 10 s.
 	TTL time.Duration
-	// ErrorLog is told when a campaign continues after OOM, DISKFULL or BUSY. nil means the
-	// standard logger.
+	// ErrorLog is told why a term was lost, and when a campaign continues after OOM, DISKFULL or
+	// BUSY. nil means the standard logger.
 	ErrorLog *log.Logger
 }
 
@@ -40,7 +40,7 @@ type Election struct {
 // NewElection returns a candidate. It does not contact the server.
 func NewElection(db Doer, name string, cfg ElectionConfig) *Election {
 	if cfg.ID == "" {
-		cfg.ID = rand.Text()
+		cfg.ID = processName()
 	}
 	if cfg.TTL == 0 {
 		cfg.TTL = defaultTTL
@@ -57,6 +57,7 @@ func (e *Election) Campaign(ctx context.Context) (*Lock, error) {
 	// share the token of one that is still about.
 	term := newLock(e.db, e.name, LockConfig{TTL: e.cfg.TTL, Owner: e.cfg.ID + "/" + rand.Text(), ErrorLog: e.cfg.ErrorLog})
 	term.unique = true
+	term.lease.onLoss = logLoss(e.cfg.ErrorLog, "the leadership of", e.name)
 	if err := term.acquire(ctx, true); err != nil {
 		return nil, err
 	}

@@ -106,7 +106,7 @@ func ExamplePool() {
 	db := redis.NewClient(&redis.Options{Addr: addr})
 	pool := client.NewPool(db, "servers")
 	// In each server:
-	member, err := pool.Register(ctx, "10.0.0.1:8080", client.MemberConfig{})
+	member, err := pool.Register(ctx, "10.0.0.1:8080", client.MemberConfig{Weight: 1})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -1,7 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"log"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +25,8 @@ type lease struct {
 	late func()
 	// parent, if set, ends this lease when it ends.
 	parent *lease
+	// onLoss is told once why the lease was lost. May be nil.
+	onLoss func(cause string)
 
 	fallback    fallback
 	ctx         context.Context
@@ -28,10 +34,12 @@ type lease struct {
 	outcomes    chan outcome
 	attempts    sync.WaitGroup
 	followingUp atomic.Bool
+	reported    atomic.Bool // to onLoss
 
-	mu    sync.Mutex  // guards what follows
-	until time.Time   // when it counts as lost
-	timer *time.Timer // fires then
+	mu      sync.Mutex  // guards what follows
+	until   time.Time   // when it counts as lost
+	timer   *time.Timer // fires then
+	failure error       // of the last renewal that ended
 }
 
 // outcome is that of one attempt to renew.
@@ -52,7 +60,7 @@ func (l *lease) keep(sent time.Time) {
 	l.outcomes = make(chan outcome)
 	l.mu.Lock()
 	l.until = l.end(sent)
-	l.timer = time.AfterFunc(time.Until(l.until), func() { l.cancel(ErrLost) })
+	l.timer = time.AfterFunc(time.Until(l.until), l.expire)
 	l.mu.Unlock()
 	l.attempts.Go(func() { l.run(sent) }) // counted, so that release cannot miss an attempt that is starting
 }
@@ -69,16 +77,20 @@ func (l *lease) run(sent time.Time) {
 	for {
 		select {
 		case <-l.ctx.Done():
+			l.lose("its lease was lost") // unless it has ended by itself
 			return
 		case <-pace.timer.C:
 			l.attempts.Go(l.attempt)
 			pace.sent()
 		case o := <-l.outcomes:
+			l.mu.Lock()
+			l.failure = o.err
+			l.mu.Unlock()
 			switch {
 			case o.err != nil:
 				pace.failed()
 			case !o.held:
-				l.stop(ErrLost)
+				l.lose(causeGone)
 			default:
 				l.prolong(o.sent)
 			}
@@ -111,7 +123,7 @@ func (l *lease) runFollowUp(ctx context.Context) {
 	}
 	defer l.followingUp.Store(false)
 	if held, err := l.followUp(ctx); err == nil && !held {
-		l.stop(ErrLost)
+		l.lose(causeGone)
 	}
 }
 
@@ -123,6 +135,37 @@ func (l *lease) prolong(sent time.Time) {
 		l.until = end
 		l.timer.Reset(time.Until(end))
 	}
+}
+
+// causeGone explains a loss that a reply has shown.
+const causeGone = "the server no longer has it: it expired, or another client removed it"
+
+// expire ends a lease whose time is up.
+func (l *lease) expire() {
+	l.mu.Lock()
+	failure := l.failure
+	l.mu.Unlock()
+	if failure != nil {
+		l.lose(fmt.Sprintf("no renewal was confirmed within its TTL of %v; the last failed with: %v", l.ttl, failure))
+	} else {
+		l.lose(fmt.Sprintf("no renewal was confirmed within its TTL of %v: no node answered, or this process was paused", l.ttl))
+	}
+}
+
+// lose is stop with ErrLost. It reports the cause first, since a program may exit at a loss, but a
+// log that blocks does not delay the end for long.
+func (l *lease) lose(cause string) {
+	released := errors.Is(context.Cause(l.ctx), ErrReleased)
+	if l.onLoss != nil && !released && l.reported.CompareAndSwap(false, true) {
+		defer time.AfterFunc(l.ttl/100, func() { l.cancel(ErrLost) }).Stop()
+		l.onLoss(cause)
+	}
+	l.stop(ErrLost)
+}
+
+// logLoss returns an onLoss for a thing with a name. A nil logger means the standard one.
+func logLoss(logger *log.Logger, what, name string) func(cause string) {
+	return func(cause string) { cmp.Or(logger, log.Default()).Printf("coordd: lost %s %q: %s", what, name, cause) }
 }
 
 // stop ends the lease on this side; the first cause counts.
@@ -162,7 +205,7 @@ func (l *lease) err() error {
 	over := !time.Now().Before(l.until)
 	l.mu.Unlock()
 	if over {
-		l.cancel(ErrLost)
+		l.expire()
 	}
 	return context.Cause(l.ctx)
 }

@@ -23,7 +23,7 @@ type LockConfig struct {
 	// frees a dead owner's lock sooner, but one below a few seconds may not outlast a
 	// failover.
 	TTL time.Duration
-	// Owner is the holder's name in LOCKINFO. Empty means a random name for each Lock.
+	// Owner is the holder's name in LOCKINFO. Empty means HOST:PID:RANDOM, new for each Lock.
 	// Acquiring a lock again with the same owner shares the existing hold, which lets a
 	// program resume after a restart. Doing so with Shared or Permits downgrades an exclusive
 	// hold, whose Lock is then lost (from feature version 6).
@@ -36,8 +36,8 @@ type LockConfig struct {
 	// Lease, if set, ends the lock together with the lease, and gives it the lease's TTL; TTL
 	// must be 0. Owner gets a random suffix, unless it ends in "/" and the lease's ID.
 	Lease *Lease
-	// ErrorLog is told when Acquire keeps waiting after OOM, DISKFULL or BUSY. nil means the
-	// standard logger.
+	// ErrorLog is told why the lock was lost, and when Acquire keeps waiting after OOM, DISKFULL
+	// or BUSY. nil means the standard logger.
 	ErrorLog *log.Logger
 }
 
@@ -127,10 +127,11 @@ func newLock(db Doer, name string, cfg LockConfig) *Lock {
 		}
 	}
 	if l.cfg.Owner == "" {
-		l.cfg.Owner, l.unique = crand.Text(), true
+		l.cfg.Owner, l.unique = processName(), true
 	}
 	l.lease.ttl, l.lease.renew, l.lease.late = l.cfg.TTL, l.renew, l.late
 	l.lease.followUp = l.followUp
+	l.lease.onLoss = logLoss(cfg.ErrorLog, "lock", name)
 	return l
 }
 
@@ -272,7 +273,7 @@ func (l *Lock) KeepUntil(ctx context.Context, t time.Time) error {
 		return l.renewByToken(ctx, doIdempotent, max(l.cfg.TTL, time.Until(t)), true, "DETACH")
 	}, func() (bool, error) { return l.extend(ctx, doIdempotent) })
 	if err == nil && !held {
-		l.lease.stop(ErrLost)
+		l.lease.lose(causeGone)
 		return ErrLost
 	}
 	return err
@@ -321,7 +322,7 @@ func (l *Lock) Fence(ctx context.Context, args ...any) *redis.Cmd {
 	}
 	if redis.HasErrorPrefix(cmd.Err(), fmt.Sprintf("FENCED token %d ", l.token)) {
 		l.fenced.Store(true)
-		l.lease.stop(ErrLost)
+		l.lease.lose("a write under its token was fenced")
 	}
 	if err := cmd.Err(); failover.SafeToRetry(err) || errors.Is(err, ErrUnknownOutcome) {
 		cmd.SetErr(outageError{err})
@@ -364,6 +365,7 @@ func (l *Lock) Unlock() error {
 		released, err := l.lease.fallback.run(byToken, unlock())
 		if l.unlocked = err; err == nil && !released {
 			l.unlocked = ErrNotHeld
+			l.lease.onLoss(causeGone)
 		}
 	})
 	return l.unlocked

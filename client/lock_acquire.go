@@ -16,6 +16,8 @@ import (
 
 const (
 	shortestPollPause = 250 * time.Millisecond
+	// shortestWait leaves a waiter time to send its next request, whatever its TTL.
+	shortestWait = time.Second
 	// probeTimeout exceeds the time that COMMITTED can take.
 	probeTimeout = 2 * time.Second
 	// unusedTokens is where the tokens begin that no lock reaches.
@@ -61,8 +63,10 @@ func (l *Lock) acquire(ctx context.Context, patient bool) error {
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+	// The waits of a process that falls silent are granted until they end, so they last at most a TTL.
+	wait := min(waitOf(l.db), max(l.cfg.TTL, shortestWait))
 	a := &acquisition{
-		lock: l, wait: waitOf(l.db), next: time.NewTimer(longestWait), patient: patient,
+		lock: l, wait: wait, next: time.NewTimer(longestWait), patient: patient,
 		answers: make(chan grant), answered: time.Now(), mayBlock: make(chan bool),
 	}
 	defer a.end()

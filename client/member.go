@@ -21,7 +21,8 @@ const (
 // MemberConfig configures a Member. The zero value is valid.
 type MemberConfig struct {
 	// Weight is the member's relative share of picks. 0 means none: a new pool is then a plain
-	// set, and in a weighted pool the member gets weight 1. A plain set takes only 0 and 1.
+	// set, and in a weighted pool the member gets weight 1. A plain set takes only 0 and 1,
+	// so set it to 1 if weights may be needed later.
 	Weight float64
 	// Drained registers the member with weight 0, so that it gets no picks until its weight is
 	// raised. Weight must be 0.
@@ -104,8 +105,8 @@ func (p *Pool) Register(ctx context.Context, member string, cfg MemberConfig) (*
 }
 
 // Rejoin registers the member again after Leave, for example when its health check recovers.
-// The new registration has the weight and the mark that the member had when it left, so an
-// operator's drain still holds.
+// The new registration has the weight and the mark that the member had when it left, so a
+// PICKMARK or weight of 0 still holds.
 func (m *Member) Rejoin(ctx context.Context) (*Member, error) {
 	return (&Member{pool: m.pool, name: m.name, cfg: m.cfg, standing: m.standing}).start(ctx)
 }
@@ -150,8 +151,7 @@ func (m *Member) grant(ctx context.Context) (sent time.Time, err error) {
 	if m.cfg.Lease != nil {
 		return time.Now(), nil
 	}
-	host, _ := os.Hostname()
-	name := fmt.Sprintf("%s:%d register %s %s", host, os.Getpid(), m.pool.name, m.name)
+	name := fmt.Sprintf("%s:%d register %s %s", hostName(), os.Getpid(), m.pool.name, m.name)
 	id, sent, err := grantLease(ctx, m.pool.db, m.cfg.TTL, strings.ToValidUTF8(name[:min(len(name), maxLeaseName)], ""))
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -182,6 +182,10 @@ func (m *Member) add(ctx context.Context) error {
 	}
 	if err == nil {
 		m.standing = standing{}
+	}
+	if takesWeight := weight != "" && weight != "1"; takesWeight && isWrongType(err) {
+		return fmt.Errorf("%w: pool %q takes no weight, because it is not a sorted set. If it was created without weights, "+
+			"\"coordd pool convert\" or POOLCONVERT converts it and keeps its members' expiry", err, m.pool.name)
 	}
 	return err
 }
@@ -222,6 +226,7 @@ func (s standing) markMillis() int64 {
 
 // OnError sets a function that is called when a heartbeat fails, and with ErrLost when one has
 // had to add the member again. If that takes long, it also gets ErrLost beforehand. It must not block.
+// Without one, losses and the first of a series of failures go to the standard logger.
 func (m *Member) OnError(f func(error)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

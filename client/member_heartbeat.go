@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"sync"
 	"time"
 )
@@ -68,14 +69,22 @@ func (m *Member) run(ctx context.Context, granted time.Time) {
 
 func (m *Member) report(added bool, err error) {
 	m.mu.Lock()
-	onError := m.onError
+	onError, previous := m.onError, m.err
 	m.err = err
 	m.mu.Unlock()
 	if added {
 		err = fmt.Errorf("%w: %q was missing from pool %q and has been added again", ErrLost, m.name, m.pool.name)
 	}
-	if onError != nil && err != nil {
+	switch {
+	case err == nil:
+	case onError != nil:
 		onError(err)
+	case added && previous != nil:
+		log.Printf("coordd: %v; the last heartbeat before that: %v", err, previous)
+	case added:
+		log.Printf("coordd: %v; another client removed it, or it expired while this process was paused", err)
+	case previous == nil:
+		log.Printf("coordd: the heartbeat of %q in pool %q failed: %v", m.name, m.pool.name, err)
 	}
 }
 

@@ -8,21 +8,25 @@ import (
 	"maps"
 	"strconv"
 	"sync"
+	"time"
 )
 
 // PoolView is a local copy of a pool's members that follows the server. It always
 // shows a state that the pool has had: during an outage or a reload it keeps the
-// last one. It includes members that are marked down.
+// last one. It includes members that are marked down; States tells them apart.
 type PoolView struct {
 	pool *Pool
 	stop context.CancelFunc
 	done chan struct{}
+	// refused is when the cluster last refused to list the marks. Only follow uses it.
+	refused time.Time
 
 	mu      sync.Mutex // guards the fields below
 	members map[string]float64
-	changed chan struct{} // closed and replaced when members changes
-	typeErr error         // set while the key is not a pool
-	err     error         // of the last request
+	marked  map[string]string // the states that CHANGES does not report, by member
+	changed chan struct{}     // closed and replaced when members or marked changes
+	typeErr error             // set while the key is not a pool
+	err     error             // of the last request
 }
 
 // View loads the pool and keeps the copy current until Close. It retries until the
@@ -64,12 +68,33 @@ func (v *PoolView) follow(ctx context.Context, loaded chan<- error) {
 	}
 	for update, err := range WatchKey(ctx, v.pool.db, v.pool.name, WatchConfig{OnError: onError}) {
 		if err == nil {
-			v.apply(update)
+			marked, err := v.readMarks(ctx)
+			v.apply(update, marked, err)
 		} else {
 			v.setErr(err)
 		}
 		endLoading(cmp.Or(err, v.typeErr)) // only this goroutine writes typeErr
 	}
+}
+
+// readMarks returns the members that are marked down or have a drain, or the earlier ones after a temporary
+// error. It follows each update, so that a drained member never appears with its weight.
+func (v *PoolView) readMarks(ctx context.Context) (map[string]string, error) {
+	if time.Since(v.refused) < optionsRetry {
+		return nil, nil
+	}
+	info, err := await(ctx, func() (map[string]any, error) { return v.pool.info(ctx, "MARKED") }, nil)
+	if isTemporary(err) || isPressure(err) {
+		return v.marked, err // only this goroutine writes it
+	}
+	if err != nil && !isWrongType(err) {
+		v.refused = time.Now()
+	}
+	marked := map[string]string{}
+	for member, info := range info {
+		marked[member], _ = fields(info)["state"].(string)
+	}
+	return marked, nil
 }
 
 func (v *PoolView) setErr(err error) {
@@ -78,10 +103,12 @@ func (v *PoolView) setErr(err error) {
 	v.err = err
 }
 
-func (v *PoolView) apply(update Update) {
+func (v *PoolView) apply(update Update, marked map[string]string, marksErr error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.err = nil
+	v.err = marksErr
+	remarked := !maps.Equal(marked, v.marked)
+	v.marked = marked
 	if update.Reset {
 		clear(v.members)
 		v.typeErr = nil
@@ -102,17 +129,40 @@ func (v *PoolView) apply(update Update) {
 			v.typeErr = fmt.Errorf("client: pool %q is a %s, not a set or sorted set", v.pool.name, e.Type)
 		}
 	}
-	if update.Reset || len(update.Events) > 0 {
+	if update.Reset || len(update.Events) > 0 || remarked {
 		close(v.changed)
 		v.changed = make(chan struct{})
 	}
 }
 
-// Members returns a copy of the members with their weights, which are 1 in a set.
+// Members returns a copy of the members with their weights, which are 1 in a set. A drained
+// member has weight 0.
 func (v *PoolView) Members() map[string]float64 {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return maps.Clone(v.members)
+	members := maps.Clone(v.members)
+	for member, state := range v.marked {
+		if _, present := members[member]; present && state == stateDrained {
+			members[member] = 0
+		}
+	}
+	return members
+}
+
+// States returns the state of each member as PICKINFO reports it: "up", "down" or "drained". A mark
+// of PICKMARK shows within 3 s. Marks and drains need feature version 7, and permission for PICKINFO.
+func (v *PoolView) States() map[string]string {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	states := make(map[string]string, len(v.members))
+	for member, weight := range v.members {
+		state := stateDrained
+		if weight > 0 {
+			state = stateUp
+		}
+		states[member] = cmp.Or(v.marked[member], state)
+	}
+	return states
 }
 
 // Changed returns a channel that is closed at the next change or reload. Call it

@@ -2,10 +2,8 @@ package client
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
 	"log"
-	"os"
 	"sync"
 	"time"
 )
@@ -79,12 +77,6 @@ func NewQueue(db Doer, list string, cfg QueueConfig) *Queue {
 		cfg.OnError = func(err error) { cfg.ErrorLog.Printf("coordd: queue %q: %v", list, err) }
 	}
 	return &Queue{db, list, cfg}
-}
-
-// processName returns a new name that tells an operator where to find this process.
-func processName() string {
-	host, _ := os.Hostname()
-	return fmt.Sprintf("%s:%d:%s", host, os.Getpid(), rand.Text()[:8])
 }
 
 // Push adds items to the end of the queue. If it returns nil, a majority of the servers has

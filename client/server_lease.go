@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"sync"
 	"time"
 
@@ -16,11 +17,14 @@ type LeaseConfig struct {
 	// TTL is how long the server keeps the lease without a renewal. 0 means 10 s.
 	// A TTL below a few seconds may not outlast a failover.
 	TTL time.Duration
-	// Name labels the lease in LEASE INFO and LEASE LIST. It need not be unique.
+	// Name labels the lease in LEASE INFO and LEASE LIST. It need not be unique. Empty means
+	// HOST:PID:RANDOM.
 	Name string
 	// RenewInterval is the time between renewals of the lease and of its locks. 0 means a third
 	// of the TTL, which is also the most. A shorter one outlasts longer outages.
 	RenewInterval time.Duration
+	// ErrorLog is told why the lease was lost. nil means the standard logger.
+	ErrorLog *log.Logger
 }
 
 // Lease is a server-side lease that is renewed in the background until it is
@@ -45,28 +49,26 @@ func Grant(ctx context.Context, db Doer, cfg LeaseConfig) (*Lease, error) {
 	if cfg.RenewInterval < 0 || cfg.RenewInterval > ttl/3 {
 		return nil, fmt.Errorf("client: the RenewInterval %v is not between 0 and a third of the TTL", cfg.RenewInterval)
 	}
-	id, sent, err := grantLease(ctx, db, ttl, cfg.Name)
+	name := cmp.Or(cfg.Name, processName())
+	id, sent, err := grantLease(ctx, db, ttl, name)
 	if err != nil {
 		return nil, err
 	}
 	l := &Lease{db: db, id: id}
 	l.renewal.ttl, l.renewal.every, l.renewal.renew = ttl, cmp.Or(cfg.RenewInterval, ttl/3), l.renew
+	l.renewal.onLoss = logLoss(cfg.ErrorLog, "lease", name)
 	l.renewal.keep(sent)
 	return l, nil
 }
 
 func grantLease(ctx context.Context, db Doer, ttl time.Duration, name string) (id string, sent time.Time, err error) {
-	args := []any{"LEASE", "GRANT", millis(ttl)}
-	if name != "" {
-		args = append(args, "NAME", name)
-	}
 	sent, err = timelyGrant(ttl, func() (err error) {
 		if id != "" { // unlike a grant, a renewal runs between slow commands
 			if held, _ := wasHeld(doRenewal(ctx, db, "LEASE", "RENEW", id)); held {
 				return nil
 			}
 		}
-		id, err = doIdempotent(ctx, db, args...).Text() // a duplicate is empty and expires
+		id, err = doIdempotent(ctx, db, "LEASE", "GRANT", millis(ttl), "NAME", name).Text() // a duplicate is empty and expires
 		return err
 	})
 	return id, sent, err
@@ -106,7 +108,7 @@ func (l *Lease) attach(ctx context.Context, db Doer, send sender, args []any) *r
 	}
 	cmd := send(ctx, db, args...)
 	if err := cmd.Err(); isNoLease(err) {
-		l.renewal.stop(ErrLost)
+		l.renewal.lose(causeGone)
 		cmd.SetErr(fmt.Errorf("%w: %w", l.Err(), err))
 	} else {
 		cmd.SetErr(typed(err))

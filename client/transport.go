@@ -35,8 +35,9 @@ type TransportConfig struct {
 	Attempts int
 	// DownFor is how long a failing member is out of rotation. 0 means 5 s.
 	DownFor time.Duration
-	// OnError, if set, is called when a member cannot be marked down or a ticket
-	// cannot be returned. It may be called from several goroutines at once.
+	// OnError, if set, is called when a member cannot be marked down or a ticket cannot be
+	// returned, and when an outage begins, which otherwise goes to the standard logger. It
+	// may be called from several goroutines at once.
 	OnError func(error)
 }
 
@@ -51,8 +52,10 @@ type TransportConfig struct {
 //
 // A failed request is sent to another member if no connection was made or if it is
 // idempotent by net/http's rule: GET, HEAD, OPTIONS, TRACE or an Idempotency-Key
-// header. A request with a body also needs GetBody, which http.NewRequest sets for
-// in-memory readers.
+// header. A request whose body may have been read also needs GetBody, which
+// http.NewRequest sets for in-memory readers.
+//
+// While the cluster does not answer, requests go to the members last seen; see Pool.WithFallback.
 type Transport struct {
 	pool *Pool
 	cfg  TransportConfig
@@ -66,7 +69,7 @@ func NewTransport(pool *Pool, cfg TransportConfig) *Transport {
 	if cfg.Base == nil {
 		cfg.Base = http.DefaultTransport
 	}
-	return &Transport{pool, cfg}
+	return &Transport{pool.WithFallback(cfg.OnError), cfg}
 }
 
 // RoundTrip implements http.RoundTripper. The error matches ErrNoMember if no member
@@ -77,22 +80,22 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	var tried []string
 	var failures error
-	for body := req.Body; ; {
+	for body := newSharedBody(req.Body); ; {
 		load, err := t.pick(req.Context(), tried)
 		if err != nil {
-			if body != nil {
-				body.Close()
-			}
+			body.giveUp()
 			return nil, errors.Join(failures, fmt.Errorf("picking from pool %q: %w", t.pool.name, err))
 		}
 		attempt := &httpAttempt{req: req}
 		resp, err := t.cfg.Base.RoundTrip(attempt.request(load.Member, body))
 		if err == nil {
+			body.giveUp()
 			t.releaseOnClose(resp, load)
 			return resp, nil
 		}
 		t.release(load)
 		if attempt.callerFailed(err) {
+			body.giveUp()
 			return nil, err
 		}
 		if attempt.memberFailed(err) {
@@ -101,13 +104,21 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		tried = append(tried, load.Member)
 		failures = errors.Join(failures, fmt.Errorf("member %q: %w", load.Member, err))
 		if len(tried) >= t.cfg.Attempts || !attempt.canRetry(err) {
+			body.giveUp()
 			return nil, failures
 		}
-		if hasBody(body) {
-			if body, err = req.GetBody(); err != nil {
-				return nil, errors.Join(failures, err)
-			}
+		if body.takeBack() {
+			continue
 		}
+		body.giveUp()
+		if req.GetBody == nil {
+			return nil, failures
+		}
+		fresh, err := req.GetBody()
+		if err != nil {
+			return nil, errors.Join(failures, err)
+		}
+		body = newSharedBody(fresh)
 	}
 }
 
@@ -116,34 +127,24 @@ func (t *Transport) CloseIdleConnections() {
 	(&http.Client{Transport: t.cfg.Base}).CloseIdleConnections()
 }
 
-// pick chooses a member. Without Least, the Load has no ticket. A pick whose reply
-// was lost is repeated: it costs only a turn, or a ticket that expires.
+// pick chooses a member. Without Least, the Load has no ticket.
 func (t *Transport) pick(ctx context.Context, except []string) (*Load, error) {
-	return await(ctx, func() (load *Load, err error) {
-		retrying, cancel := context.WithTimeout(ctx, poolTimeout)
-		defer cancel()
-		err = repeat(retrying, func() (err error) {
-			if t.cfg.Least {
-				load, err = t.pool.PickLeast(retrying, t.cfg.TicketTTL, except...)
-			} else {
-				load = new(Load)
-				load.Member, err = t.pool.Pick(retrying, except...)
-			}
-			return err
-		})
-		return load, err
-	}, t.release)
+	r := pickRequest{least: t.cfg.Least, ticketTTL: t.cfg.TicketTTL, except: except}
+	return fallbackOf(t.pool).pick(ctx, t.pool, r, t.pool.askRepeatedly)
 }
 
 // release returns load's ticket in the background, to keep a write off the caller's path.
 func (t *Transport) release(load *Load) {
-	if t.cfg.Least {
+	if load.ticket != 0 {
 		go t.maintain("returning a ticket of", load.Member, load.Done)
 	}
 }
 
-// markDown returns when the member is marked or ctx ends. Marking continues then.
+// markDown returns when the member is marked, ctx ends or the cluster is slow. Marking continues then.
 func (t *Transport) markDown(ctx context.Context, member string, received bool) {
+	if outage := fallbackOf(t.pool).markDown(member, t.cfg.DownFor); outage {
+		return
+	}
 	marked := make(chan struct{})
 	go func() {
 		defer close(marked)
@@ -154,6 +155,7 @@ func (t *Transport) markDown(ctx context.Context, member string, received bool) 
 	select {
 	case <-marked:
 	case <-ctx.Done():
+	case <-time.After(fallbackAfter):
 	}
 }
 

@@ -22,7 +22,7 @@ type httpAttempt struct {
 }
 
 // request returns a copy of the caller's request, addressed to member.
-func (a *httpAttempt) request(member string, body io.ReadCloser) *http.Request {
+func (a *httpAttempt) request(member string, body *sharedBody) *http.Request {
 	out := a.req.Clone(httptrace.WithClientTrace(a.req.Context(), &httptrace.ClientTrace{
 		GetConn: func(string) {
 			a.started.Store(true)
@@ -37,8 +37,8 @@ func (a *httpAttempt) request(member string, body io.ReadCloser) *http.Request {
 		out.Host = out.URL.Host
 	}
 	out.URL.Host = member
-	if hasBody(body) {
-		out.Body = &observedBody{ReadCloser: body, attempt: a}
+	if body != nil {
+		out.Body = &observedBody{ReadCloser: body.lend(), attempt: a}
 	}
 	return out
 }
@@ -64,9 +64,6 @@ func (a *httpAttempt) memberFailed(err error) bool {
 
 // canRetry reports whether the request can be sent again without a second effect.
 func (a *httpAttempt) canRetry(err error) bool {
-	if hasBody(a.req.Body) && a.req.GetBody == nil {
-		return false
-	}
 	unsent := !a.connected.Load() && (a.started.Load() || failedOp(err) == "dial")
 	return unsent || isIdempotent(a.req)
 }

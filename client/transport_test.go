@@ -105,7 +105,7 @@ func TestTransport(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *redis.Client){
 		"retries": testRetries, "caller faults": testCallerFaults, "tickets": testTickets, "upgrade": testUpgrade,
 		"responses": testResponses, "attempts": testAttempts, "reused connection": testReusedConnection, "operator mark": testOperatorMark,
-		"last members": testLastMembers,
+		"last members": testLastMembers, "body is closed": testBodyIsClosed,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, db) })
 	}
@@ -120,7 +120,8 @@ func testRetries(t *testing.T, db *redis.Client) {
 		want                string // empty: not retried
 	}{
 		"unsent POST":     {refusing, "POST", "", strings.NewReader("x"), "web x"},
-		"streamed POST":   {refusing, "POST", "", iotest.HalfReader(strings.NewReader("x")), ""},
+		"streamed POST":   {refusing, "POST", "", iotest.HalfReader(strings.NewReader("x")), "web x"},
+		"streamed GET":    {aborting, "GET", "", iotest.HalfReader(strings.NewReader("x")), ""},
 		"received GET":    {aborting, "GET", "", nil, "web "},
 		"received POST":   {aborting, "POST", "", strings.NewReader("x"), ""},
 		"idempotency key": {aborting, "POST", "Idempotency-Key", strings.NewReader("x"), "web x"},
@@ -285,5 +286,36 @@ func testOperatorMark(t *testing.T, db *redis.Client) {
 	b := newBalancer(t, db, client.TransportConfig{Attempts: 1}, member, "b:80", "c:80")
 	if _, err := b.send(b.request("GET", nil)); err == nil || b.info(member, "up-in") != int64(-1) {
 		t.Errorf("error %v, up-in %v", err, b.info(member, "up-in"))
+	}
+}
+
+// streamedBody has no GetBody, like the body of a proxied request.
+type streamedBody struct {
+	io.Reader
+	closes atomic.Int64
+}
+
+func (b *streamedBody) Close() error {
+	b.closes.Add(1)
+	return nil
+}
+
+func testBodyIsClosed(t *testing.T, db *redis.Client) {
+	port := cluster.FreePorts(t, 2)
+	refusing, refusingToo := fmt.Sprintf("127.0.0.1:%d", port), fmt.Sprintf("127.0.0.1:%d", port+1)
+	for name, members := range map[string][]string{
+		"no member": nil, "answered": {serve(t, echo)}, "passed on": {refusing, serve(t, echo)}, "refused by all": {refusing, refusingToo},
+		"read in vain": {serve(t, hangUp), serve(t, echo)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b, body := newBalancer(t, db, client.TransportConfig{}, members...), &streamedBody{Reader: strings.NewReader("x")}
+			_, _ = b.send(b.request("POST", body))
+			cluster.Poll(t, within, "the body to be closed once", func() error {
+				if n := body.closes.Load(); n != 1 {
+					return fmt.Errorf("it was closed %d times", n)
+				}
+				return nil
+			})
+		})
 	}
 }

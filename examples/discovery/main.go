@@ -37,7 +37,7 @@ func register(ctx context.Context, db client.Doer, pool *client.Pool, addr strin
 		return err
 	}
 	defer lease.Revoke()
-	if _, err := pool.Register(ctx, addr, client.MemberConfig{Lease: lease}); err != nil {
+	if _, err := pool.Register(ctx, addr, client.MemberConfig{Weight: 1, Lease: lease}); err != nil {
 		return err
 	}
 	alive := lease.Context(ctx)

@@ -1,4 +1,3 @@
-import { randomUUID } from "node:crypto";
 import { FencedError, LostError, UnavailableError, UnknownOutcomeError } from "./errors";
 import { isPressure, pauseAfter } from "./failover/pressure";
 import { fields } from "./failover/protocol";
@@ -6,10 +5,11 @@ import type { Sender } from "./failover/sender";
 import { checkCallback, holding, type Work } from "./held";
 import { ttlOf } from "./lease";
 import { Claim, type Lock } from "./lock";
+import { processName } from "./names";
 import { watch } from "./watch";
 
 export interface ElectionOptions {
-  /** The name that others see. Random by default. */
+  /** The name that others see. HOST:PID:RANDOM by default. */
   candidate?: string;
   /** How long a term outlives this process: 10,000 ms by default. */
   ttl?: number;
@@ -37,7 +37,7 @@ export class Election {
   ) {
     this.#sender = sender;
     this.#ttl = ttlOf(options);
-    this.candidate = options.candidate ?? randomUUID();
+    this.candidate = options.candidate ?? processName();
   }
 
   /** Waits until elected, also through outages, or until signal aborts. The term is a lock: release it to resign. */
@@ -46,7 +46,7 @@ export class Election {
       signal?.throwIfAborted();
       try {
         // Each term has its own owner, so that a restarted process does not share its predecessor's token.
-        return await new Claim(this.#sender, this.name, { ttl: this.#ttl, signal }, `${this.candidate}/`).acquire();
+        return await new Claim(this.#sender, this.name, { ttl: this.#ttl, signal }, this.candidate).acquire();
       } catch (error) {
         if (!(error instanceof UnavailableError || isPressure(error))) throw error;
         this.#sender.report(`the election "${this.name}" is waiting for the cluster`, error);

@@ -1,6 +1,6 @@
 import { inspect, types } from "node:util";
 import { LostError } from "./errors";
-import type { Renewal } from "./renewal";
+import { GONE, type Renewal } from "./renewal";
 import { ignore, settlesWithin } from "./time";
 
 const GRACE = 2000; // how long an exception waits for a release
@@ -53,6 +53,7 @@ export abstract class Held {
     // After a loss no node may be in reach, and the caller need not wait for one.
     if (this.lost) this.giveBack().catch(ignore);
     else this.#missing = !(await this.giveBack());
+    if (this.#missing) this.#renewal.reportLoss(GONE);
     if (this.lost) throw new LostError(`${this.#renewal.grant.what} was lost`);
   }
 }

@@ -1,15 +1,16 @@
 import { NoLeaseError } from "./errors";
-import { type Arg, optional } from "./failover/protocol";
+import type { Arg } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import { Held } from "./held";
-import { DEFAULT_TTL, type Renewal, startRenewal } from "./renewal";
+import { processName } from "./names";
+import { DEFAULT_TTL, GONE, type Renewal, startRenewal } from "./renewal";
 import type { RenewOptions } from "./renewer";
 import { millis, now } from "./time";
 
 export interface LeaseOptions {
   /** 10,000 ms by default. */
   ttl?: number;
-  /** A label for LEASE LIST and the dashboard. */
+  /** A label for LEASE LIST and the dashboard: HOST:PID:RANDOM by default. */
   name?: string;
 }
 
@@ -17,7 +18,7 @@ const renewals = new WeakMap<Lease, Renewal>();
 
 /** Ends a lease if the error of a command under it shows that it is lost. */
 export function checkLease(lease: Lease | undefined, error: unknown): void {
-  if (lease && error instanceof NoLeaseError) renewals.get(lease)?.end(true);
+  if (lease && error instanceof NoLeaseError) renewals.get(lease)?.lose(GONE);
 }
 
 /** A lease that renews itself. Everything attached to it is removed when it is released or lost. */
@@ -58,15 +59,20 @@ export function renewLease(sender: Sender, id: string, options: RenewOptions): P
 
 export async function grantLease(sender: Sender, options: LeaseOptions): Promise<Lease> {
   const ttl = ttlOf(options);
-  const command = ["LEASE", "GRANT", ttl, ...optional("NAME", options.name)];
+  const name = options.name ?? processName();
+  const command = ["LEASE", "GRANT", ttl, "NAME", name];
   const grant = async () => String(await sender.callReserved(command, Infinity)); // a duplicate expires
   const sent = now();
   let id = await grant();
   const renew = (how: RenewOptions) => renewLease(sender, id, how);
-  const renewal = await startRenewal({ sender, what: "the lease", ttl, renew }, sent, async () => {
-    if (!(await renew({ ttl, early: false }))) id = await grant();
-    return true;
-  });
+  const renewal = await startRenewal(
+    { sender, what: "the lease", role: `the lease "${name}"`, ttl, renew },
+    sent,
+    async () => {
+      if (!(await renew({ ttl, early: false }))) id = await grant();
+      return true;
+    },
+  );
   return new Lease(id, renewal!); // its confirmation is never false
 }
 

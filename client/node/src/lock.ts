@@ -5,12 +5,14 @@ import { type Arg, codeOf, fields, isUnknownOption, optional } from "./failover/
 import type { Sender } from "./failover/sender";
 import { Held } from "./held";
 import { checkLease, type Lease, ttlOf } from "./lease";
+import { processName } from "./names";
 import { type Grant, type Renewal, startRenewal } from "./renewal";
 import { type Forms, isCommitted, type RenewOptions } from "./renewer";
 import { after, controller, ignore, millis, now, settlesWithin } from "./time";
 
 const MIN_REPLY_WAIT = 1000; // a shorter wait must not fail on a free lock
 const MIN_CONFIRM_WAIT = 2000; // nor discard a late grant
+const MIN_WAIT = 1000; // of one request; it leaves time to send the next, whatever the TTL
 const WITHDRAW_TIMEOUT = 2000; // how long an acquisition that has failed waits for its withdrawal
 
 /** The ONCE session of one acquisition at a time. Each request acknowledges the earlier ones, which then never run. */
@@ -32,7 +34,7 @@ export interface LockOptions {
   wait?: number;
   /** Cancels the acquisition. It has no effect afterwards. */
   signal?: AbortSignal;
-  /** Random by default. Acquisitions with the same owner share the lock. */
+  /** HOST:PID:RANDOM by default. Acquisitions with the same owner share the lock. */
   owner?: string;
   /** Makes it a read lock. */
   shared?: boolean;
@@ -68,7 +70,7 @@ export class Lock extends Held {
       return await this.#claim.sender.callWrapped(["FENCE", this.#claim.key, this.token], command, args);
     } catch (error) {
       this.#fenced ||= error instanceof FencedError && error.message.startsWith(`FENCED token ${this.token} `);
-      if (this.#fenced) this.#renewal.end(true);
+      if (this.#fenced) this.#renewal.lose("a write under its token was fenced");
       throw error;
     }
   }
@@ -93,6 +95,7 @@ export class Lock extends Held {
 export class Claim implements Grant {
   readonly key: string;
   readonly what: string;
+  readonly role: string;
   readonly owner: string;
   /** No other acquisition has this owner. */
   readonly unique: boolean;
@@ -109,12 +112,13 @@ export class Claim implements Grant {
     readonly sender: Sender,
     readonly name: string,
     private readonly options: LockOptions,
-    ownerPrefix = "",
+    candidate?: string,
   ) {
     const { owner, lease, shared, permits } = options;
     this.key = sender.key(name);
     this.what = `the lock "${name}"`;
-    this.owner = owner ?? ownerPrefix + randomUUID();
+    this.role = candidate === undefined ? this.what : `the leadership of "${name}"`;
+    this.owner = owner ?? (candidate === undefined ? processName() : `${candidate}/${randomUUID()}`);
     this.unique = owner === undefined;
     this.ttl = ttlOf(options);
     this.lease = lease;
@@ -164,7 +168,7 @@ export class Claim implements Grant {
         return await this.sender.waiters.wait(this.key, {
           signal,
           poll: () => this.request([], numbering, signal),
-          block: (scope) => this.request(["WAIT", 0], numbering, scope),
+          block: (scope) => this.blockInQueue(numbering, scope),
           newestToken: () => this.newestToken(signal),
         });
       } catch (error) {
@@ -172,6 +176,29 @@ export class Claim implements Grant {
         this.sender.report(`${this.what} is waiting for the cluster`, error);
         await pauseAfter(error, signal);
       }
+    }
+  }
+
+  /**
+   * Waits at the server, with requests that each last a TTL. So a process that falls silent leaves the queue.
+   * They overlap, which keeps the owner's position. Each acknowledges the one before it, which then cannot be granted,
+   * so only the last reply counts.
+   */
+  private async blockInQueue(numbering: Numbering, signal: AbortSignal): Promise<number | null> {
+    const wait = Math.max(this.ttl, MIN_WAIT);
+    const scope = controller(signal);
+    let previous: Promise<unknown> = Promise.resolve();
+    try {
+      for (;;) {
+        const latest = this.request(["WAIT", wait], numbering, scope.signal);
+        if (await settlesWithin((wait * 2) / 3, latest)) return await latest;
+        const outcome = await Promise.race([latest.then(() => true), previous]);
+        if (outcome instanceof UnavailableError) throw outcome;
+        if (outcome) return await latest;
+        previous = latest.then(ignore, (error: unknown) => (error instanceof UnavailableError ? error : undefined));
+      }
+    } finally {
+      scope.abort(null);
     }
   }
 
@@ -214,7 +241,7 @@ export class Claim implements Grant {
     try {
       const options = { wrap: true, once: numbering.next(), idempotent: true, signal };
       const token = await this.sender.call<number | null>([...this.command, ...wait], options);
-      this.token = token ?? 0;
+      this.token = token ?? this.token;
       this.mayHold ||= token !== null;
       return token;
     } catch (error) {

@@ -1,7 +1,7 @@
 // Registration in a pool. It uses the same commands as the Go client and "coordd register".
 
 import { hostname } from "node:os";
-import { LostError, NoLeaseError } from "./errors";
+import { LostError, NoLeaseError, ReplyError } from "./errors";
 import { type Arg, codeOf, fields, tolerate } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import { checkLease, type Lease, renewLease, ttlOf } from "./lease";
@@ -82,7 +82,7 @@ export class Member {
     });
   }
 
-  /** Undoes leave. The member gets back the weight and mark that it had, so an operator's drain survives. */
+  /** Undoes leave. The member gets back the weight and mark that it had, so a PICKMARK survives. */
   rejoin(): Promise<void> {
     return this.#inTurn(async () => {
       if (this.#joined) return;
@@ -150,7 +150,13 @@ export class Member {
       await this.#addWith(first);
     } catch (error) {
       checkLease(this.#callersLease, error);
-      if (codeOf(error) !== "WRONGTYPE" || (this.#weight ?? 1) !== 1) throw error;
+      if (codeOf(error) !== "WRONGTYPE") throw error;
+      if ((this.#weight ?? 1) !== 1) {
+        throw new ReplyError(
+          `WRONGTYPE the pool "${this.#pool}" takes no weight, because it is not a sorted set. If it was created ` +
+            `without weights, "coordd pool convert" or POOLCONVERT converts it and keeps its members' expiry`,
+        );
+      }
       await this.#addWith(second);
     }
     this.#downFor = 0;
@@ -228,7 +234,7 @@ export class Member {
     if (lostLeaseId === this.#leaseId) await this.#grant();
     if (!(await this.#removed())) return;
     await this.#add();
-    throw new LostError("the member was removed, and has been added again");
+    throw new LostError("the member was removed, and has been added again; it had expired, or was deleted");
   }
 
   async #removeUnlessReplaced(): Promise<void> {

@@ -1,6 +1,7 @@
 import { NoMemberError } from "./errors";
 import { type Arg, optional } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
+import { Fallback, type Picked } from "./fallback";
 import { checkCallback, type Work } from "./held";
 import { Member, type MemberOptions } from "./member";
 import { millis } from "./time";
@@ -11,9 +12,11 @@ export interface PickOptions {
   subject?: string;
   /** Members to skip. */
   exclude?: Iterable<string>;
+  /** Chooses among the members last seen while the cluster does not answer within a second. */
+  fallback?: boolean;
 }
 
-export interface PickLeastOptions extends Pick<PickOptions, "exclude"> {
+export interface PickLeastOptions extends Pick<PickOptions, "exclude" | "fallback"> {
   /** The longest that the pick counts as load: 30,000 ms by default. */
   ttl?: number;
 }
@@ -39,20 +42,19 @@ export class Pool {
   }
 
   /** Returns the next member by weighted round robin, or the member for a subject. */
-  async pick({ subject, exclude }: PickOptions = {}): Promise<string> {
-    return String(await this.#pick(optional("HASH", subject), exclude));
+  async pick(options: PickOptions = {}): Promise<string> {
+    return (await this.#pick(optional("HASH", options.subject), options)).member;
   }
 
   /** Calls work with the member that has the least load. It counts as load until work ends. */
-  async pickLeast<T>(work: Work<string, T>, { ttl = 30_000, exclude }: PickLeastOptions = {}): Promise<T> {
+  async pickLeast<T>(work: Work<string, T>, { ttl = 30_000, exclude, fallback }: PickLeastOptions = {}): Promise<T> {
     checkCallback(work);
-    const [member, ticket] = (await this.#pick(["LEAST", "PX", millis("ttl", ttl)], exclude)) as [Buffer, number];
+    const picked = await this.#pick(["LEAST", "PX", millis("ttl", ttl)], { exclude, fallback });
     try {
-      return await work(String(member));
+      return await work(picked.member);
     } finally {
-      await this.#sender
-        .call(["PICKDONE", this.#key, ticket])
-        .catch((error: unknown) => this.#sender.report(`returning a ticket of "${this.name}" failed`, error));
+      const returning = this.#done(picked);
+      if (!fallback) await returning; // or an outage would delay the caller
     }
   }
 
@@ -61,11 +63,24 @@ export class Pool {
     return PoolView.open(this.#sender, this.name);
   }
 
-  async #pick(strategy: Arg[], exclude: Iterable<string> = []): Promise<unknown> {
+  #pick(strategy: Arg[], { subject, exclude = [], fallback }: PickOptions): Promise<Picked> {
     const skipped = typeof exclude === "string" ? [exclude] : [...exclude];
     const exclusion = skipped.length > 0 ? ["EXCLUDE", skipped.length, ...skipped] : [];
-    const reply = await this.#sender.call(["PICK", this.#key, ...strategy, ...exclusion]);
-    if (reply === null) throw new NoMemberError(`the pool "${this.name}" has no member to pick`);
-    return reply;
+    const ask = async () => {
+      const command = ["PICK", this.#key, ...strategy, ...exclusion];
+      const reply = await this.#sender.call<Buffer | [Buffer, number] | null>(command);
+      if (reply === null) throw new NoMemberError(`the pool "${this.name}" has no member to pick`);
+      return Array.isArray(reply) ? { member: String(reply[0]), ticket: reply[1] } : { member: String(reply) };
+    };
+    if (!fallback) return ask();
+    const discard = (late: Picked) => this.#done(late);
+    return Fallback.of(this.#sender, this.#key).pick({ subject, exclude: skipped, ask, discard });
+  }
+
+  async #done({ ticket }: Picked): Promise<void> {
+    if (ticket === undefined) return;
+    await this.#sender
+      .call(["PICKDONE", this.#key, ticket])
+      .catch((error: unknown) => this.#sender.report(`returning a ticket of "${this.name}" failed`, error));
   }
 }

@@ -1,9 +1,11 @@
 import { LostError, UnavailableError } from "./errors";
-import type { Sender } from "./failover/sender";
+import { messageOf, type Sender } from "./failover/sender";
 import type { RenewOptions } from "./renewer";
 import { after, controller, now, repeat } from "./time";
 
 export const DEFAULT_TTL = 10_000;
+export const GONE = "the server no longer has it: it expired, or another client removed it";
+const LEASE_ENDED = "its lease has ended"; // or the client was closed, which reports nothing
 const PROMPT_REPLY = 100; // asking again would not help a TTL that is too short for this
 
 /** Something that the server grants for a TTL. */
@@ -11,6 +13,8 @@ export interface Grant {
   readonly sender: Sender;
   /** For messages. */
   readonly what: string;
+  /** If it is set, a loss is reported under this name. */
+  readonly role?: string;
   readonly ttl: number;
   /** The grant is lost when this ends. */
   readonly lease?: { readonly signal: AbortSignal };
@@ -25,6 +29,8 @@ export class Renewal {
   private wasLost = false;
   private deadline = 0;
   private timer?: NodeJS.Timeout;
+  /** Of the last renewal. */
+  private failure?: unknown;
   /** Whether the server has answered a renewal with its loss. */
   refused = false;
 
@@ -36,14 +42,16 @@ export class Renewal {
     this.confirm(sent);
     grant.sender.prepareRenewals();
     this.parents = controller(grant.sender.nodes.closed, grant.lease?.signal);
-    this.parents.signal.addEventListener("abort", () => this.end(true));
-    if (this.parents.signal.aborted) this.end(true);
+    this.parents.signal.addEventListener("abort", () => this.lose(LEASE_ENDED));
+    if (this.parents.signal.aborted) this.lose(LEASE_ENDED);
     void repeat(sent, grant.ttl / 3, this.signal, () => this.attempt());
   }
 
   /** Aborts with a LostError at the end. It reads the clock, because timers do not fire in a busy process. */
   get signal(): AbortSignal {
-    if (now() >= this.deadline || this.grant.lease?.signal.aborted) this.end(true);
+    if (this.ended.signal.aborted) return this.ended.signal;
+    if (now() >= this.deadline) this.expire();
+    else if (this.grant.lease?.signal.aborted) this.lose(LEASE_ENDED);
     return this.ended.signal;
   }
 
@@ -58,6 +66,24 @@ export class Renewal {
     clearTimeout(this.timer);
     this.ended.abort(new LostError(`${this.grant.what} was ${lost ? "lost" : "released"}`));
     this.parents.abort(null);
+  }
+
+  /** Ends it as lost, and reports why. */
+  lose(cause: string): void {
+    if (this.ended.signal.aborted) return;
+    this.reportLoss(cause);
+    this.end(true);
+  }
+
+  reportLoss(cause: string): void {
+    const { sender, role } = this.grant;
+    if (role) sender.report(`lost ${role}`, new LostError(cause));
+  }
+
+  private expire(): void {
+    const failure = this.failure ?? this.grant.sender.nodes.outage;
+    const why = failure ? messageOf(failure) : "no node answered, or this process was paused or busy";
+    this.lose(`no renewal was confirmed within its TTL of ${String(this.grant.ttl)} ms: ${why}`);
   }
 
   private confirm(sent: number): void {
@@ -76,12 +102,14 @@ export class Renewal {
     const sent = now();
     try {
       if (!(await this.grant.renew({ ttl, signal: this.signal }))) this.refused = true;
+      this.failure = undefined;
     } catch (error) {
+      this.failure = error;
       if (!this.signal.aborted) sender.report(`renewing ${what} failed`, error);
       return false;
     }
     if (this.refused || this.signal.aborted) {
-      this.end(true);
+      this.lose(GONE);
       return false;
     }
     this.confirm(sent);

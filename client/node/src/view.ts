@@ -1,10 +1,20 @@
 import { EventEmitter, once } from "node:events";
+import { isDeepStrictEqual } from "node:util";
 import { ClosedError, ReplyError } from "./errors";
+import { isPressure } from "./failover/pressure";
+import { codeOf, fields } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
+import { now } from "./time";
 import { type Update, watch } from "./watch";
 
-/** The members of a pool and their weights, which are 1 in a set. */
+/** The members of a pool and their weights, which are 1 in a set. A drained member has weight 0. */
 export type Members = ReadonlyMap<string, number>;
+
+/** As in PICKINFO. */
+export type MemberState = "up" | "down" | "drained";
+type States = ReadonlyMap<string, MemberState>;
+
+const REFUSAL_PAUSE = 60_000; // an older cluster may be upgraded meanwhile
 
 /** A local copy of a pool. It always shows a state that the pool has had, including members marked down. */
 export class PoolView {
@@ -12,6 +22,13 @@ export class PoolView {
   readonly #closing = new AbortController();
   readonly #changes = new EventEmitter().setMaxListeners(0);
   #members: Members = new Map();
+  /** As stored. */
+  #weights: Members = new Map();
+  #states: States = new Map();
+  /** The states that CHANGES does not report. */
+  #marked: States = new Map();
+  /** When the cluster last refused to list those. */
+  #refusedAt = -Infinity;
   #error?: Error;
   #wrongType?: Error;
 
@@ -35,6 +52,11 @@ export class PoolView {
   /** A snapshot, which later changes replace. */
   get members(): Members {
     return this.#members;
+  }
+
+  /** A snapshot of each member's state. A mark of PICKMARK shows within about 5 s. */
+  get states(): ReadonlyMap<string, MemberState> {
+    return this.#states;
   }
 
   /** Why members is out of date: no node can serve, the key is not a pool, or the view has stopped. */
@@ -73,14 +95,28 @@ export class PoolView {
   async #follow(): Promise<void> {
     const { signal } = this.#closing;
     for await (const update of watch(this.#sender, "KEY", this.name, { signal }, (error) => this.#fail(error))) {
-      if (!signal.aborted) this.#apply(update);
+      const marked = await this.#readMarks(signal);
+      if (!signal.aborted) this.#apply(update, marked);
     }
   }
 
-  #apply({ reset, events }: Update): void {
+  /** Follows each update, so that a drained member never appears with its weight. */
+  async #readMarks(signal: AbortSignal): Promise<States> {
+    if (now() < this.#refusedAt + REFUSAL_PAUSE) return new Map();
+    try {
+      const info = fields(await this.#sender.call(["PICKINFO", this.#sender.key(this.name), "MARKED"], { signal }));
+      return new Map([...info].map(([member, about]) => [member, String(fields(about).get("state")) as MemberState]));
+    } catch (error) {
+      if (!codeOf(error) || isPressure(error)) return this.#marked;
+      if (codeOf(error) !== "WRONGTYPE") this.#refusedAt = now();
+      return new Map();
+    }
+  }
+
+  #apply({ reset, events }: Update, marked: States): void {
     this.#error = undefined;
-    if (!reset && events.length === 0) return;
-    const members = new Map(reset ? [] : this.#members);
+    if (!reset && events.length === 0 && isDeepStrictEqual(marked, this.#marked)) return;
+    const members = new Map(reset ? [] : this.#weights);
     if (reset) this.#wrongType = undefined;
     for (const { kind, type, member, value } of events) {
       if (kind !== "del" && kind !== "expire") {
@@ -93,7 +129,10 @@ export class PoolView {
         members.delete(member);
       }
     }
-    this.#members = members;
+    this.#weights = members;
+    this.#marked = marked;
+    this.#members = new Map([...members].map(([m, weight]) => [m, marked.get(m) === "drained" ? 0 : weight]));
+    this.#states = new Map([...members].map(([m, weight]) => [m, marked.get(m) ?? (weight > 0 ? "up" : "drained")]));
     this.#changes.emit("change");
   }
 }

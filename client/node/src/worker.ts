@@ -1,11 +1,10 @@
-import { randomBytes } from "node:crypto";
-import { hostname } from "node:os";
 import { UnavailableError, UnknownOutcomeError } from "./errors";
 import { isPressure, pauseAfter } from "./failover/pressure";
 import { type Arg, isUnknownOption, optional } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import type { Work } from "./held";
 import { type Item, Job, type JobConfig, type Reservation, type Workplace } from "./job";
+import { processName } from "./names";
 import { startRenewal } from "./renewal";
 import type { RenewOptions } from "./renewer";
 import { after, controller, ignore, now } from "./time";
@@ -21,9 +20,6 @@ export interface WorkerConfig extends JobConfig {
 }
 
 type Reserved = [ticket: number, value: Buffer, tries: number, alone?: number] | null;
-
-/** Returns a new name that tells an operator where to find this process. */
-const processName = () => `${hostname()}:${String(process.pid)}:${randomBytes(4).toString("hex")}`;
 
 /** One call of Queue.work. It reserves items, and gives each to a Job. */
 export class Worker {

@@ -1,5 +1,6 @@
+import { hostname } from "node:os";
 import { FencedError, HeldError, LostError, UnavailableError } from "coordd";
-import { aborted, assert, env, eventually, sleep, test } from "./support.mjs";
+import { aborted, acquire, assert, env, eventually, sleep, test } from "./support.mjs";
 
 const ttl = 3000;
 
@@ -143,4 +144,20 @@ test("an exception does not wait for an outage to end", async ({ key, proxied })
   const [client, proxy] = await proxied({ timeout: 1e6 });
   const fail = () => (proxy.cut({ down: true }), assert.fail("failed"));
   await assert.rejects(client.withLock(key, { ttl: 1e6 }, fail), /failed/);
+});
+
+test("holds are named after their process and report their loss", async ({ db, key, reported }) => {
+  const lock = await acquire.lock(db, key, 3000);
+  const term = await acquire.term(db, `${key}e`, 3000);
+  const lease = await acquire.lease(db, key, 3000);
+  const name = (await db.call("LEASE", "INFO", lease.id))[3];
+  for (const text of [lock.owner, term.owner, name]) assert(text.startsWith(`${hostname()}:${process.pid}:`), text);
+  await db.withLock(`${key}released`, () => {});
+  await db.pipeline().del(key, `${key}e`).call("LEASE", "REVOKE", lease.id).exec();
+  await eventually(() => reported.length === 3 && lock.lost && term.lost && lease.lost);
+  assert.deepEqual(reported.map(({ message }) => message.split(": the server no longer has it")[0]).sort(), [
+    `lost the leadership of "${key}e"`,
+    `lost the lease "${name}"`,
+    `lost the lock "${key}"`,
+  ]);
 });

@@ -1,5 +1,5 @@
 import { ClosedError, NoMemberError } from "coordd";
-import { assert, eventually, test } from "./support.mjs";
+import { assert, count, eventually, sleep, test } from "./support.mjs";
 
 test("picking", async ({ db, key }) => {
   const pool = db.pool(key);
@@ -71,4 +71,50 @@ test("a watch starts over after COMPACTED", async ({ key, proxied }) => {
   await updates.next();
   proxy.refuse("CHANGES", "COMPACTED too old");
   assert((await updates.next()).value.reset);
+});
+
+test("a refused weight names the way to convert the pool", async ({ db, key }) => {
+  await db.pool(key).register("a");
+  await assert.rejects(db.pool(key).register("canary", { weight: 0.1 }), /WRONGTYPE .* weight.*POOLCONVERT/);
+  await db.call("POOLCONVERT", key);
+  await db.pool(key).register("canary", { weight: 0.1 });
+});
+
+test("a view shows drains and marks", async ({ db, key }) => {
+  await db.call("POOLDRAIN", key, "a");
+  const view = await db.pool(key).view();
+  await db.zadd(key, 2, "a", 1, "b", 1, "c", 0, "d");
+  assert.deepEqual(Object.fromEntries(await view.waitFor((members) => members.size)), { a: 0, b: 1, c: 1, d: 0 });
+  await db.call("PICKMARK", key, "b", "DOWN");
+  await db.call("POOLUNDRAIN", key, "a");
+  await view.waitFor((members) => members.get("a") === 2);
+  assert.deepEqual(Object.fromEntries(view.states), { a: "up", b: "down", c: "up", d: "drained" });
+  view.close();
+});
+
+test("picks outlive the cluster", async ({ db, key, proxied, reported }) => {
+  const [client, proxy] = await proxied();
+  await db.zadd(key, 3, "large", 1, "small", 1, "drained", 1, "marked");
+  await db.pipeline().call("POOLDRAIN", key, "drained").call("PICKMARK", key, "marked", "DOWN").exec();
+  const pick = (options) => client.pool(key).pick({ fallback: true, ...options });
+  await pick();
+  await eventually(() => count(proxy, "PICKINFO") >= 2);
+  proxy.cut({ down: true });
+  const picks = [await pick()];
+  const later = Promise.all(Array.from({ length: 7 }, () => pick()));
+  picks.push(...(await Promise.race([later, sleep(0, [])])));
+  assert.deepEqual(picks.sort(), [...Array(6).fill("large"), "small", "small"]);
+  assert.equal(await client.pool(key).pickLeast((member) => member, { fallback: true, exclude: ["large"] }), "small");
+  assert.deepEqual(await Promise.all([..."abcdef"].map((subject) => pick({ subject }))), [
+    "small",
+    "large",
+    "large",
+    "large",
+    "large",
+    "small",
+  ]);
+  proxy.down = false;
+  const before = count(proxy, "PICK");
+  await eventually(async () => (await pick()) && count(proxy, "PICK") > before + 5);
+  assert.equal(reported.filter(({ message }) => message.includes("members last seen")).length, 1);
 });

@@ -1,4 +1,4 @@
-import { assert, eventually, sleep, test } from "./support.mjs";
+import { assert, count, eventually, sleep, test } from "./support.mjs";
 
 const CONNECTIONS = 64 + 16;
 const STANDING = CONNECTIONS + 4;
@@ -32,3 +32,19 @@ for (const mayAsk of [true, false]) {
     await Promise.all([rivals, campaigns]);
   });
 }
+
+test("waiters keep their order while they live", async ({ db, key, proxied }) => {
+  const [client, proxy] = await proxied();
+  const queue = async () => (await db.call("LOCKINFO", key)).slice(-3).join();
+  await db.call("LOCK", key, "holder", 600_000);
+  for (const [i, owner] of ["first", "second"].entries()) {
+    client.fencedLock(key, { ttl: 3000, owner }).catch(() => {});
+    await eventually(async () => (await queue()) === `${i + 1},next,first`);
+  }
+  await eventually(async () => {
+    assert.equal(await queue(), "2,next,first");
+    return count(proxy, "WAIT") >= 6;
+  });
+  proxy.intercept = () => new Promise(() => {}); // the connections stay open
+  await eventually(async () => (await queue()) === "0,next,");
+});

@@ -2,7 +2,9 @@
 
 import concurrent.futures
 import contextlib
+import os
 import signal
+import socket
 import sys
 import threading
 
@@ -223,3 +225,16 @@ def test_a_fenced_leader_campaigns_again(db, key):
 
     assert db.election(key).run(lead) == 1
     assert len(set(tokens)) == 2
+
+
+def test_holds_are_named_after_their_process_and_log_their_loss(db, key, caplog):
+    process = f"{socket.gethostname()}:{os.getpid()}:"
+    lock, term, lease = db.fenced_lock(key, ttl=3), db.election(key + "e", ttl=3).campaign(), db.lease(ttl=3)
+    name = info(db, "LEASE", "INFO", lease.id)["name"]
+    assert all(text.startswith(process) for text in (lock.owner, term.owner, name))
+    db.fenced_lock(key + "released").release()
+    db.delete(key, key + "e")
+    db.execute_command("LEASE", "REVOKE", lease.id)
+    for what in f"lock {key!r}", f"leadership of {key + 'e'!r}", f"lease {name!r}":
+        eventually(lambda what=what: f"lost the {what}: the server no longer has it" in caplog.text)
+    assert key + "released" not in caplog.text

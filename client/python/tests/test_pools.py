@@ -1,11 +1,15 @@
 """Registration and picks."""
 
+import asyncio
+
 import pytest
 import redis
-from support import eventually, info
+from support import bulk, done, eventually, in_asyncio, info, until
 
 import coordd
 from coordd._protocol import fields
+
+BY_SUBJECT = ["small", "large", "large", "large", "large", "small"]  # the other packages choose the same
 
 
 def test_picks(nodes, options, key):
@@ -86,3 +90,51 @@ def test_closing_the_client_in_a_block_keeps_the_exit_status(db, key):
     pool = db.pool(key)
     with pytest.raises(SystemExit), pool.register("a"), pool.pick_least(), pool.view(), db.lease(), db:
         raise SystemExit(7)
+
+
+def test_a_refused_weight_names_the_way_to_convert_the_pool(db, key):
+    with db.pool(key).register("a", ttl=600):
+        with pytest.raises(redis.ResponseError, match=r"^WRONGTYPE .* weight.*POOLCONVERT"):
+            db.pool(key).register("canary", weight=0.1)
+        db.execute_command("POOLCONVERT", key)
+        with db.pool(key).register("canary", weight=0.1):
+            assert db.execute_command("PTTL", key, "a") > 0
+    assert info(db, "PICKINFO", key, "FULL") == {}
+
+
+def test_a_view_shows_drains_and_marks(db, key):
+    db.execute_command("POOLDRAIN", key, "a")
+    with db.pool(key).view() as view:
+        db.zadd(key, {"a": 2, "b": 1, "c": 1, "d": 0})
+        view.wait_for(bool)
+        assert view.members == {"a": 0, "b": 1, "c": 1, "d": 0}
+        db.execute_command("PICKMARK", key, "b", "DOWN")
+        db.execute_command("POOLUNDRAIN", key, "a")
+        view.wait_for(lambda members: members["a"] == 2)
+        assert view.states == {"a": "up", "b": "down", "c": "up", "d": "drained"}
+
+
+@in_asyncio
+async def test_picks_outlive_the_cluster(connect, proxy, db, key, caplog):
+    db.zadd(key, {"large": 3, "small": 1, "drained": 1, "marked": 1})
+    db.execute_command("POOLDRAIN", key, "drained")
+    db.execute_command("PICKMARK", key, "marked", "DOWN")
+    async with connect(proxy.address) as client:
+
+        async def pick(**options):
+            return await done(client.pool(key).pick(fallback=True, **options))
+
+        await pick()
+        await until(lambda: sum(bulk("PICKINFO") in data for data in proxy.requests) >= 2)
+        proxy.silent = True
+        assert sorted([await pick() for _ in range(8)]) == ["large"] * 6 + ["small"] * 2
+        assert await pick(exclude=["large"]) == "small"
+        assert [await pick(subject=subject) for subject in "abcdef"] == BY_SUBJECT
+        assert sum(bulk("PICK") in data for data in proxy.requests) < 8  # the later ones have not waited
+        await until(lambda: "members last seen" in caplog.text)
+
+        proxy.recover()
+        while fields(info(db, "PICKINFO", key)["small"])["picks"] < 5:
+            await pick()
+            await asyncio.sleep(0.01)  # for the client's background work
+        assert caplog.text.count("members last seen") == 1

@@ -7,6 +7,7 @@ import pytest
 from support import WITHIN, bulk, in_asyncio, info, until
 
 import coordd
+from coordd._protocol import fields
 
 BLOCKED = 2
 TURNS = 2
@@ -59,3 +60,27 @@ async def test_waiters_that_nobody_passes_end_no_turn(db, proxy, key):
     async with coordd.asyncio.connect(proxy.address) as client, standing_campaigns(db, client, key, 8):
         await until(lambda: sum(bulk("LOCKINFO") in data for data in proxy.requests) >= 20)
         assert sum(bulk("WAIT") in data for data in proxy.requests) == BLOCKED + TURNS
+
+
+@in_asyncio
+async def test_waiters_keep_their_order_while_they_live(nodes, db, proxy, key):
+    def waiters():
+        cursor, locks = 0, []
+        while not locks:
+            cursor, locks = db.execute_command("LOCKSCAN", cursor, "MATCH", key, "COUNT", 10_000)
+        return fields(locks[0])["waiters"]
+
+    db.execute_command("LOCK", key, "holder", 600_000)
+    async with coordd.asyncio.connect(proxy.address) as client:
+        waits = []
+        for owner in "first", "second":
+            waits.append(asyncio.ensure_future(client.fenced_lock(key, ttl=3, owner=owner)))
+            await until(lambda: len(waiters()) == len(waits))
+        while sum(bulk("WAIT") in data for data in proxy.requests) < 6:
+            assert waiters() == ["first", "second"]
+            await asyncio.sleep(0.02)
+        proxy.silent = True
+        await until(lambda: not waiters())
+        for wait in waits:
+            wait.cancel()
+        await asyncio.wait(waits)

@@ -45,7 +45,7 @@ async function electing () {
 async function registering () {
   const serve = () => Promise.all([picking(), viewing()])
   // doc: register-js
-  const member = await db.pool('web').register('10.0.0.1:80', { ttl: 10_000 })
+  const member = await db.pool('web').register('10.0.0.1:80', { weight: 1, ttl: 10_000 })
   await serve()
   await member.leave()
   // end

@@ -90,7 +90,7 @@ def balancing():
         # end
 
     # doc: register-py
-    with db.pool("web").register("10.0.0.1:80", ttl=10):
+    with db.pool("web").register("10.0.0.1:80", weight=1, ttl=10):
         serve()
     # end
     require(not db.exists("web"), "the member has left")

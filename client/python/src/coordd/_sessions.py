@@ -53,7 +53,7 @@ class Sessions:
         reply = requests[0].reply
         small = reply is None or type(reply) is int or (type(reply) is bytes and len(reply) <= _SMALL_REPLY)
         if len(requests) > 1 or not requests[0].done or not small:
-            session.to_acknowledge = session.seq
+            session.to_acknowledge = max(session.to_acknowledge, requests[-1].seq)  # a lock's waits overlap
             if session not in self._unacknowledged:
                 self._unacknowledged.add(session)
                 self._nodes.soon(self._start_sweeper)

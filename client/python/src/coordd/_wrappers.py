@@ -324,9 +324,15 @@ class PoolView(_Owned[aio.PoolView]):
 
     @property
     def members(self) -> dict[str, float]:
-        """The members and their weights, which are 1 in a set."""
+        """The members and their weights, which are 1 in a set. A drained member has weight 0."""
         self._thread.check_owner()
         return self._inner.members
+
+    @property
+    def states(self) -> dict[str, str]:
+        """Each member's state as in PICKINFO: "up", "down" or "drained". A mark of PICKMARK shows within about 5 s."""
+        self._thread.check_owner()
+        return self._inner.states
 
     @property
     def error(self) -> redis.RedisError | None:
@@ -364,21 +370,26 @@ class Pool(_Named[aio.Pool]):
         inner = lease._inner if lease else None
         return Member(self._background, thread.open(lambda: pool.register(member, weight=weight, ttl=ttl, lease=inner)))
 
-    def pick(self, *, subject: str | None = None, exclude: Iterable[str] = ()) -> str:
-        """Returns the next member by weighted round robin, or always the same one for a subject."""
+    def pick(self, *, subject: str | None = None, exclude: Iterable[str] = (), fallback: bool = False) -> str:
+        """Returns the next member by weighted round robin, or always the same one for a subject.
+
+        With fallback, it chooses among the members last seen while the cluster does not answer within a second.
+        """
         thread, pool = self._bind()
-        return thread.inline(pool.pick(subject=subject, exclude=exclude))
+        picking = pool.pick(subject=subject, exclude=exclude, fallback=fallback)
+        return thread.run(picking) if fallback else thread.inline(picking)
 
     @contextlib.contextmanager
-    def pick_least(self, *, ttl: Duration = 30, exclude: Iterable[str] = ()) -> Iterator[str]:
+    def pick_least(self, *, ttl: Duration = 30, exclude: Iterable[str] = (), fallback: bool = False) -> Iterator[str]:
         """Yields the member with the least load. It counts as load until the block ends, or for at most ttl."""
         thread, pool = self._bind()
-        member, ticket = thread.inline(pool._take(ttl, exclude))
+        taking = pool._take(ttl, exclude, fallback)
+        member, ticket = thread.run(taking) if fallback else thread.inline(taking)
         try:
             yield member
         finally:
             with contextlib.suppress(ClosedError):  # then the ticket expires
-                thread.clean_up(pool._done(ticket), inline=True)
+                thread.clean_up(pool._done(ticket, fallback), inline=not fallback)
 
     def view(self) -> PoolView:
         """Loads the pool and keeps the copy current."""

@@ -7,6 +7,7 @@ from typing import NamedTuple, TypeVar
 
 import redis
 
+from .._names import process_name
 from .._pressure import is_pressure, wait_out
 from .._protocol import Duration, fields, millis, text
 from .._sender import Sender
@@ -41,7 +42,7 @@ class Election:
     def __init__(self, sender: Sender, name: str, candidate: str | None, ttl: Duration) -> None:
         millis("ttl", ttl)
         self._sender, self._name, self._ttl = sender, name, ttl
-        self._candidate = candidate or secrets.token_hex(8)
+        self._candidate = candidate or process_name()
 
     def campaign(self) -> Opening[Lock]:
         """Waits until elected, also through outages. The term is a lock: release it to resign."""
@@ -52,7 +53,9 @@ class Election:
             try:
                 # Each term has its own owner, so that a restarted process does not share its predecessor's token.
                 owner = f"{self._candidate}/{secrets.token_hex(16)}"
-                return await Lock(self._sender, self._name, self._ttl, owner, unique=True)._acquire(None)
+                term = Lock(self._sender, self._name, self._ttl, owner, unique=True)
+                term._role = f"the leadership of {self._name!r}"
+                return await term._acquire(None)
             except redis.RedisError as error:
                 if not isinstance(error, UnavailableError) and not is_pressure(error):
                     raise

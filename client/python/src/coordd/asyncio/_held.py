@@ -19,6 +19,7 @@ from ..errors import LostError, UnavailableError
 T = TypeVar("T")
 
 DEFAULT_TTL = 10.0
+GONE = "the server no longer has it: it expired, or another client removed it"
 _PROMPT_REPLY = 0.1  # asking again would not help a TTL that is too short for this
 
 
@@ -60,6 +61,9 @@ class Held:
     def __init__(self, sender: Sender, what: str, ttl: Duration, parent: "Held | None" = None) -> None:
         self._sender = sender
         self._what = what  # for messages
+        self._role: str | None = None  # for the log of its loss, if that is wanted
+        self._cause = ""  # of a loss that a reply has shown
+        self._failure = ""  # of the last renewal
         self._ttl, self._ttl_ms = seconds(ttl), millis("ttl", ttl)
         self._parent = parent  # ends this too when it ends
         self._children: set[Held] = set()
@@ -94,8 +98,9 @@ class Held:
         self._start(sent)
         return True
 
-    def _lose(self) -> None:
+    def _lose(self, cause: str) -> None:
         """Follows a reply that shows the loss. Any thread may call it."""
+        self._cause = cause
         self._lost |= not self._ended.is_set()
         self._sender.nodes.soon(lambda: self._end(lost=True))
 
@@ -135,10 +140,12 @@ class Held:
         """Renews once, and returns whether that succeeded."""
         try:
             if not await self._renew():
-                self._refused = True
+                self._refused, self._cause = True, GONE
         except redis.RedisError as error:
-            log.warning("renewing %s failed: %s", self._what, str(error))
+            self._failure = str(error)
+            log.warning("renewing %s failed: %s", self._what, self._failure)
             return False
+        self._failure = ""
         if self._refused or self.lost:
             self._end(lost=True)
             return False
@@ -151,12 +158,25 @@ class Held:
             return
         self._lost = self._ended.lost = self.lost or lost
         self._ended.set()
+        if self._lost and self._role and not self._sender.nodes.closed and (cause := self._cause_of_loss()):
+            log.warning("lost %s: %s", self._role, cause)
         for task in self._renewer, *self._attempts:
             task.cancel()
         if self._parent:
             self._parent._children.discard(self)
         for child in list(self._children):
             child._end(lost=True)
+
+    def _cause_of_loss(self) -> str:
+        """Returns "" if it has only been abandoned."""
+        if self._cause:
+            return self._cause
+        if self._parent and self._parent._over:
+            return "its lease has ended"
+        if time.monotonic() < self._deadline:
+            return ""
+        failure = self._failure or self._sender.nodes.outage or "no node answered, or this process was paused"
+        return f"no renewal was confirmed within its TTL of {self._ttl:g} s: {failure}"
 
     @property
     def lost(self) -> bool:
@@ -237,6 +257,8 @@ class Releasable(Held):
         if not self._lost:  # otherwise no node may be in reach, and the caller need not wait for one
             await asyncio.wait([self._releasing])  # it continues if the caller is cancelled
             self._lost = self._releasing.cancelled() or not self._releasing.result()
+            if self._lost and not self._releasing.cancelled():
+                log.warning("lost %s: %s", self._role, GONE)
         if self._lost:
             raise self._lost_error()
 

@@ -3,12 +3,13 @@
 import time
 from typing import Any, Self
 
+from .._names import process_name
 from .._protocol import Duration, split_name, text
 from .._renewer import Forms
 from .._request import Request
 from .._sender import Sender
 from ..errors import NoLeaseError
-from ._held import Releasable
+from ._held import GONE, Releasable
 
 
 def lease_renewal(lease_id: str) -> Forms:
@@ -25,8 +26,11 @@ class Lease(Releasable):
         super().__init__(sender, "the lease", ttl)
 
     async def _grant(self, name: str | None) -> Self:
+        name = name or process_name()
+        self._role = f"the lease {name!r}"
+
         async def grant() -> None:
-            args = ("LEASE", "GRANT", self._ttl_ms, *(("NAME", name) if name else ()))
+            args = ("LEASE", "GRANT", self._ttl_ms, "NAME", name)
             self.id = text(await self._sender.result(Request(args, wrap=False, idempotent=True)))  # a duplicate expires
 
         async def confirm() -> bool:
@@ -51,7 +55,7 @@ class Lease(Releasable):
         try:
             return await self._sender.result(request)
         except NoLeaseError:
-            self._lose()
+            self._lose(GONE)
             raise
 
     async def do(self, *command: Any) -> Any:

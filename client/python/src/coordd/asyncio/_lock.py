@@ -10,6 +10,7 @@ from typing import Any, Self
 
 import redis
 
+from .._names import process_name
 from .._pressure import is_pressure, wait_out
 from .._protocol import Args, Duration, fields, is_unknown_option, millis, seconds, split_name
 from .._renewer import COMMITTED, Forms
@@ -24,6 +25,7 @@ from ._lease import Lease
 _MIN_REPLY_TIMEOUT = 1.0  # however little of wait is left
 _MIN_CONFIRM_TIMEOUT = 2.0  # the same, for confirming a late grant
 _TRY_TIMEOUT = 3.0  # for wait=0; long enough for a failover
+_MIN_WAIT = 1.0  # of one request; it leaves time to send the next, whatever the TTL
 _WITHDRAW_TIMEOUT = 2.0  # how long an acquisition that has failed waits for its withdrawal
 
 
@@ -49,8 +51,9 @@ class Lock(Releasable):
         if ttl is None:
             ttl = lease._ttl if lease else DEFAULT_TTL
         super().__init__(sender, f"the lock {name!r}", ttl, lease)
+        self._role = self._what
         self.name = name
-        self.owner = owner or secrets.token_hex(16)
+        self.owner = owner or process_name()
         self._unique = unique or not owner  # no other holder has this owner
         self._lease = lease
         self._mode = (*(("SHARED",) if shared else ()), *(() if permits is None else ("PERMITS", permits)))
@@ -113,7 +116,7 @@ class Lock(Releasable):
     async def _wait(self, session: Session) -> bool:
         """Returns False if the server ends the wait, as for CLIENT UNBLOCK, or has no room for it."""
         poll = functools.partial(self._lock, session)
-        waiter = Waiter(poll, functools.partial(poll, "WAIT", 0), self._newest_token)
+        waiter = Waiter(poll, functools.partial(self._block_in_queue, session), self._newest_token)
         try:
             self.token = await self._sender.waiters.wait(self.name, waiter) or 0
         except redis.ResponseError as error:
@@ -122,6 +125,29 @@ class Lock(Releasable):
             await wait_out(self._what, error)
             return False
         return bool(self.token)
+
+    async def _block_in_queue(self, session: Session) -> int | None:
+        """Waits at the server, with requests that each last a TTL. So a process that falls silent leaves the queue.
+
+        They overlap, which keeps the owner's position. Each acknowledges the one before it, which then cannot be
+        granted, so only the last reply counts.
+        """
+        wait = max(self._ttl, _MIN_WAIT)
+        requests: list[asyncio.Task[int | None]] = []  # the latest, and the one before it
+        try:
+            while True:
+                requests.append(latest := asyncio.create_task(self._lock(session, "WAIT", millis("ttl", wait))))
+                await asyncio.wait([latest], timeout=wait * 2 / 3)
+                if len(requests) > 1 and not latest.done():
+                    await asyncio.wait(requests, return_when=asyncio.FIRST_COMPLETED)
+                    if not latest.done() and isinstance(outage := requests.pop(0).exception(), UnavailableError):
+                        raise outage
+                if latest.done():
+                    return latest.result()
+        finally:
+            for request in requests:
+                request.cancel()
+                request.add_done_callback(lambda task: task.cancelled() or task.exception())
 
     async def _newest_token(self) -> int | None:
         try:
@@ -185,5 +211,5 @@ class Lock(Releasable):
         except FencedError as error:
             if str(error).startswith(f"FENCED token {self.token} "):
                 self._fenced = True
-                self._lose()
+                self._lose("a write under its token was fenced")
             raise

@@ -16,7 +16,7 @@ from .._request import Request
 from .._sender import Sender
 from ..errors import ClosedError, LostError, NoLeaseError
 from ._heartbeat import Heartbeat
-from ._held import DEFAULT_TTL, clean_up
+from ._held import DEFAULT_TTL, GONE, clean_up
 from ._lease import Lease, lease_renewal
 
 _NO_LEASE = "0"
@@ -80,9 +80,15 @@ class Member:
             await self._add_with(first)
         except redis.ResponseError as error:
             if isinstance(error, NoLeaseError) and self._callers_lease:
-                self._callers_lease._lose()
-            if code_of(error) != "WRONGTYPE" or self._weight not in (None, 1):
+                self._callers_lease._lose(GONE)
+            if code_of(error) != "WRONGTYPE":
                 raise
+            if self._weight not in (None, 1):
+                raise redis.ResponseError(
+                    f"WRONGTYPE the pool {self._pool!r} takes no weight, because it is not a sorted set. If it was "
+                    "created without weights, 'coordd pool convert' or POOLCONVERT converts it and keeps its members' "
+                    "expiry"
+                ) from error
             await self._add_with(second)
         self._down_ms = 0
         self._extended = await self._extend()
@@ -151,7 +157,7 @@ class Member:
                 await self._grant()
             if await self._removed():
                 await self._add()
-                raise LostError("the member was removed, and has been added again")
+                raise LostError("the member was removed, and has been added again; it had expired, or was deleted")
 
     def _report(self, error: redis.RedisError | None) -> None:
         if not self._heartbeat:  # it has left, or not joined yet
@@ -178,7 +184,7 @@ class Member:
             leaving.result()
 
     async def rejoin(self) -> None:
-        """Undoes leave. The member gets back the weight and mark that it had, so an operator's drain survives."""
+        """Undoes leave. The member gets back the weight and mark that it had, so a PICKMARK survives."""
         if not self._heartbeat:
             await self._join()
 

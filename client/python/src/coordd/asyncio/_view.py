@@ -2,15 +2,20 @@
 
 import asyncio
 import contextlib
+import math
+import time
 from collections.abc import Callable
 from typing import Self
 
 import redis
 
-from .._protocol import Duration, seconds, text
+from .._pressure import is_pressure
+from .._protocol import Duration, code_of, fields, seconds, text
 from .._sender import Sender
-from ..errors import ClosedError
+from ..errors import ClosedError, UnavailableError
 from ._watch import Update, watch
+
+_REFUSAL_PAUSE = 60.0  # an older cluster may be upgraded meanwhile
 
 
 class PoolView:
@@ -19,14 +24,23 @@ class PoolView:
     def __init__(self, sender: Sender, name: str) -> None:
         self._sender, self._name = sender, name
         self._members: dict[str, float] = {}  # replaced, never changed, so that any thread can read it
+        self._weights: dict[str, float] = {}  # as stored
+        self._states: dict[str, str] = {}  # replaced like _members
+        self._marked: dict[str, str] = {}  # the states that CHANGES does not report
+        self._refused_at = -math.inf  # when the cluster last refused to list those
         self._error: redis.RedisError | None = None
         self._wrong_type: redis.RedisError | None = None
         self._changed = asyncio.Event()  # set and replaced at each change
 
     @property
     def members(self) -> dict[str, float]:
-        """The members and their weights, which are 1 in a set."""
+        """The members and their weights, which are 1 in a set. A drained member has weight 0."""
         return dict(self._members)
+
+    @property
+    def states(self) -> dict[str, str]:
+        """Each member's state as in PICKINFO: "up", "down" or "drained". A mark of PICKMARK shows within about 5 s."""
+        return dict(self._states)
 
     @property
     def error(self) -> redis.RedisError | None:
@@ -48,9 +62,23 @@ class PoolView:
     async def _follow(self) -> None:
         try:
             async for update in watch(self._sender, "KEY", self._name, None, lambda raw: raw, self._fail):
-                self._apply(update)
+                self._apply(update, await self._read_marks())
         except redis.RedisError as error:
             self._error = error
+
+    async def _read_marks(self) -> dict[str, str]:
+        """Follows each update, so that a drained member never appears with its weight."""
+        if time.monotonic() < self._refused_at + _REFUSAL_PAUSE:
+            return {}
+        try:
+            info = await self._sender.call("PICKINFO", self._name, "MARKED")
+        except redis.RedisError as error:
+            if isinstance(error, UnavailableError) or is_pressure(error):
+                return self._marked
+            if code_of(error) != "WRONGTYPE":
+                self._refused_at = time.monotonic()
+            return {}
+        return {member: text(fields(about)["state"]) for member, about in fields(info).items()}
 
     def _fail(self, error: redis.RedisError) -> None:
         self._error = error
@@ -60,11 +88,11 @@ class PoolView:
         self._changed.set()
         self._changed = asyncio.Event()
 
-    def _apply(self, update: Update) -> None:
+    def _apply(self, update: Update, marked: dict[str, str]) -> None:
         self._error = None
-        if not update.reset and not update.events:
+        if not update.reset and not update.events and marked == self._marked:
             return
-        members, wrong_type = ({}, None) if update.reset else (self.members, self._wrong_type)
+        members, wrong_type = ({}, None) if update.reset else (dict(self._weights), self._wrong_type)
         for event in update.events:
             if event.kind not in ("del", "expire"):
                 if event.type in ("set", "zset"):
@@ -75,7 +103,9 @@ class PoolView:
                 members, wrong_type = {}, None
             else:
                 members.pop(text(event.member), None)
-        self._members, self._wrong_type = members, wrong_type
+        self._weights, self._marked, self._wrong_type = members, marked, wrong_type
+        self._members = {m: 0.0 if marked.get(m) == "drained" else weight for m, weight in members.items()}
+        self._states = {m: marked.get(m, "up" if weight > 0 else "drained") for m, weight in members.items()}
         self._notify()
 
     async def wait_for(self, ready: Callable[[dict[str, float]], object], timeout: Duration | None = None) -> bool:

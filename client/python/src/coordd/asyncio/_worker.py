@@ -3,15 +3,13 @@
 import asyncio
 import contextlib
 import math
-import os
-import secrets
-import socket
 import time
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
 
 import redis
 
+from .._names import process_name
 from .._pressure import is_pressure, wait_out
 from .._protocol import GRACE, millis
 from .._request import Request
@@ -23,11 +21,6 @@ if TYPE_CHECKING:
 
 _BLOCK_MS = 1000  # also how long an idle worker takes to stop
 _OPTIONS_RETRY = 60.0  # how long it does without the options that a cluster has refused
-
-
-def _process_name() -> str:
-    """Returns a new name that tells an operator where to find this process."""
-    return f"{socket.gethostname()}:{os.getpid()}:{secrets.token_hex(4)}"
 
 
 class Worker:
@@ -47,7 +40,7 @@ class Worker:
             sender, settings, start, on_failure, lambda: queue._stopped or bool(self._errors), stopping
         )
         self._command: tuple[Any, ...] = (
-            *("RESERVE", settings.name, settings.worker or _process_name(), "PX", millis("ttl", settings.ttl)),
+            *("RESERVE", settings.name, settings.worker or process_name(), "PX", millis("ttl", settings.ttl)),
             *(() if settings.max_tries is None else ("MAXTRIES", settings.max_tries)),
         )
         self._waiting = asyncio.Lock()  # only one idle loop blocks at the server
@@ -123,7 +116,7 @@ class Worker:
         if reply is None:
             return None
         item = Item(self._queue, *reply)
-        item._sole = not shared and item.tries >= (self._settings.max_tries or math.inf)
+        item._sole = not shared and item.tries >= float(self._settings.max_tries or math.inf)
         accepted = await item._accept(sent, lambda: item._renew(early=False))
         return item if accepted else None
 

@@ -1,0 +1,161 @@
+"""Picks that continue while the cluster does not answer. Use it on the event loop."""
+
+import asyncio
+import contextlib
+import dataclasses
+import hashlib
+import math
+import time
+from collections.abc import Awaitable, Callable, Coroutine
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import redis
+
+from ._log import log
+from ._pressure import is_pressure
+from ._protocol import code_of, fields, text
+from .errors import NoMemberError, UnavailableError, UnknownOutcomeError
+
+if TYPE_CHECKING:
+    from ._sender import Sender
+
+T = TypeVar("T")
+
+_FALLBACK_AFTER = 1.0  # it outlasts most failovers
+_MIN_REFRESH = 0.5
+_REFRESH_PER_MEMBER = 0.001
+_IDLE_REFRESH_RATIO = 10  # an unused pool is read ten times less often than it has been unused
+_REFUSAL_PAUSE = 60.0
+_FORGET_AFTER = 24 * 3600.0  # without a pick
+
+
+def _is_unavailable(error: BaseException) -> bool:
+    return isinstance(error, UnavailableError | UnknownOutcomeError) or is_pressure(error)
+
+
+@dataclasses.dataclass
+class _Member:
+    name: str
+    weight: float
+    down_until: float
+    credit: float  # of the smooth weighted round robin
+
+    def score(self, subject: str) -> float:
+        """Weighted rendezvous hashing, with the same results as in the Go and Node packages."""
+        digest = hashlib.sha256(f"{subject}\0{self.name}".encode(errors="replace")).digest()
+        return self.weight / -math.log((int.from_bytes(digest[:4]) + 0.5) / 2**32)
+
+
+class Fallback:
+    """The members of one pool as they were last seen, and whether picks have to make do with them."""
+
+    def __init__(self, sender: "Sender", name: str) -> None:
+        self._sender, self._name = sender, name
+        self._members: list[_Member] = []  # without those that are out of rotation until further notice
+        self._last_pick = time.monotonic()
+        self._picked = asyncio.Event()
+        self._outage = False
+        self._probe: asyncio.Task[None] | None = None
+        sender.nodes.spawn(self._refresh())
+
+    @staticmethod
+    def of(sender: "Sender", name: str) -> "Fallback":
+        sender.nodes.bind()
+        if name not in sender.fallbacks:
+            sender.fallbacks[name] = Fallback(sender, name)
+        return sender.fallbacks[name]
+
+    async def _refresh(self) -> None:
+        while (idle := time.monotonic() - self._last_pick) < _FORGET_AFTER:
+            pause = await self._read()
+            await asyncio.sleep(pause)
+            if idle / _IDLE_REFRESH_RATIO > pause:
+                self._picked.clear()
+                with contextlib.suppress(TimeoutError):
+                    async with asyncio.timeout(idle / _IDLE_REFRESH_RATIO - pause):
+                        await self._picked.wait()
+        del self._sender.fallbacks[self._name]
+
+    async def _read(self) -> float:
+        """Returns the pause before the next read."""
+        try:
+            info = fields(await self._sender.call("PICKINFO", self._name))
+        except redis.RedisError as error:
+            if not _is_unavailable(error):
+                self._members = []
+            return _REFUSAL_PAUSE if code_of(error) == "NOPERM" else _MIN_REFRESH
+        earned = {member.name: member.credit for member in self._members}
+        members = []
+        for name in sorted(info):
+            about = fields(info[name])
+            weight, up_in = float(about["weight"]), about["up-in"]
+            if text(about["state"]) != "drained" and up_in >= 0 and weight > 0:
+                members.append(_Member(name, weight, time.monotonic() + up_in / 1000, earned.get(name, 0.0)))
+        self._members = members
+        return max(_MIN_REFRESH, len(info) * _REFRESH_PER_MEMBER)
+
+    async def pick(
+        self,
+        ask: Callable[[], Coroutine[Any, Any, T]],
+        discard: Callable[[T], Awaitable[object]],
+        subject: str | None,
+        exclude: list[str],
+    ) -> T | str:
+        """Returns the result of ask, or a member of its own choice. discard gets the results that come too late."""
+        self._last_pick = time.monotonic()
+        self._picked.set()
+        if not self._members:
+            return await ask()
+        if self._outage:
+            if not self._probe or self._probe.done():  # a read would not show that the outage is over
+                self._probe = self._sender.nodes.spawn(self._finish(self._sender.nodes.spawn(ask()), discard))
+            return self._choose(subject, exclude)
+        # The request outlives a caller with a shorter deadline, or the outage would never be noticed.
+        asking = self._sender.nodes.spawn(ask())
+        waiting = self._sender.nodes.spawn(self._is_answered(asking))
+        answered = False
+        try:
+            await asyncio.wait([waiting])
+            self._sender.nodes.bind()  # the client may have been closed
+            answered = waiting.result()
+        finally:
+            if not answered:
+                self._probe = self._sender.nodes.spawn(self._finish(asking, discard))
+        return asking.result() if answered else self._choose(subject, exclude)
+
+    async def _is_answered(self, asking: "asyncio.Task[Any]") -> bool:
+        """Waits for the cluster, and begins the outage if it does not answer in time."""
+        await asyncio.wait([asking], timeout=_FALLBACK_AFTER)
+        error = asking.exception() if asking.done() else UnavailableError("no node answered within a second")
+        if not error or not _is_unavailable(error):
+            return True
+        if not self._outage:
+            self._outage = True
+            message = "the pool %r is balanced over the members last seen until the cluster answers: %s"
+            log.warning(message, self._name, error)
+        return False
+
+    async def _finish(self, asking: "asyncio.Task[T]", discard: Callable[[T], Awaitable[object]]) -> None:
+        """Awaits a pick that no caller waits for. Its answer ends the outage."""
+        try:
+            result = await asking
+        except redis.RedisError as error:
+            self._outage &= _is_unavailable(error)
+            return
+        self._outage = False
+        await discard(result)
+
+    def _choose(self, subject: str | None, exclude: list[str]) -> str:
+        """Takes a member that is down for a while only if there is no other."""
+        now = time.monotonic()
+        allowed = [member for member in self._members if member.name not in exclude]
+        members = [member for member in allowed if member.down_until <= now] or allowed
+        if not members:
+            raise NoMemberError(f"the cluster does not answer, and the pool {self._name!r} had no member to pick")
+        if subject is not None:
+            return max(members, key=lambda member: member.score(subject)).name
+        for member in members:
+            member.credit += member.weight
+        best = max(members, key=lambda member: member.credit)
+        best.credit -= sum(member.weight for member in members)
+        return best.name
