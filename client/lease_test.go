@@ -110,7 +110,7 @@ func TestTimeIsCountedFromTheRequest(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer lock.Unlock()
-				want := []string{"LOCK door me 1000 WAIT 1500"}
+				want := []string{"LOCK door me 1000 WAIT 1000"}
 				if held > ttl*2/3 {
 					want = append(want, "LOCK door me 1000")
 				}

@@ -16,7 +16,7 @@ type Pool struct {
 	db   Doer
 	name string
 	// onOutage is set if picks continue without the cluster.
-	onOutage func(error)
+	onOutage *func(error) // a pointer keeps Pool comparable
 }
 
 // The states of a member that the client tells apart.
@@ -38,7 +38,7 @@ func (p *Pool) WithFallback(onOutage func(error)) *Pool {
 	if onOutage == nil {
 		onOutage = func(err error) { log.Print(err) }
 	}
-	return &Pool{db: p.db, name: p.name, onOutage: onOutage}
+	return &Pool{db: p.db, name: p.name, onOutage: &onOutage}
 }
 
 // Pick returns the next member by weighted round robin, or ErrNoMember if there is none. It
@@ -131,8 +131,8 @@ func (p *Pool) args(how []any, except []string) []any {
 }
 
 // info returns the reply to PICKINFO, by member.
-func (p *Pool) info(ctx context.Context, options ...any) (map[string]any, error) {
-	reply, err := doIdempotent(ctx, p.db, append([]any{"PICKINFO", p.name}, options...)...).Result()
+func (p *Pool) info(ctx context.Context) (map[string]any, error) {
+	reply, err := doIdempotent(ctx, p.db, "PICKINFO", p.name).Result()
 	return fields(reply), err
 }
 

@@ -111,7 +111,7 @@ func (f *poolFallback) pick(ctx context.Context, p *Pool, r pickRequest, plain f
 			return load, err
 		}
 		if f.setOutage(err) {
-			p.onOutage(fmt.Errorf("coordd: pool %q is balanced over the members last seen until the cluster answers: %w", p.name, err))
+			(*p.onOutage)(fmt.Errorf("coordd: pool %q is balanced over the members last seen until the cluster answers: %w", p.name, err))
 		}
 		return f.choose(p, r, err)
 	}, (*Load).discard)

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 )
 
 // PoolView is a local copy of a pool's members that follows the server. It always
@@ -83,7 +85,8 @@ func (v *PoolView) readMarks(ctx context.Context) (map[string]string, error) {
 	if time.Since(v.refused) < optionsRetry {
 		return nil, nil
 	}
-	info, err := await(ctx, func() (map[string]any, error) { return v.pool.info(ctx, "MARKED") }, nil)
+	send := func(db Doer) *redis.Cmd { return doSingle(ctx, db, false, []any{"PICKINFO", v.pool.name, "MARKED"}) }
+	reply, err := await(ctx, func() (any, error) { return withStandby(ctx, v.pool.db, 0, send).Result() }, nil) // like the watch
 	if isTemporary(err) || isPressure(err) {
 		return v.marked, err // only this goroutine writes it
 	}
@@ -91,7 +94,7 @@ func (v *PoolView) readMarks(ctx context.Context) (map[string]string, error) {
 		v.refused = time.Now()
 	}
 	marked := map[string]string{}
-	for member, info := range info {
+	for member, info := range fields(reply) {
 		marked[member], _ = fields(info)["state"].(string)
 	}
 	return marked, nil

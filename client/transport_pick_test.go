@@ -29,8 +29,9 @@ func TestTransportReturnsTheTicketOfAnAbandonedPick(t *testing.T) {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
 		time.Sleep(time.Minute)
-		if !slices.Equal(s.asked(), []string{"PICK web LEAST", "PICKDONE web 5"}) {
-			t.Errorf("requests %q", s.asked())
+		writes := slices.DeleteFunc(s.asked(), func(request string) bool { return request == "PICKINFO web" })
+		if !slices.Equal(writes, []string{"PICK web LEAST", "PICKDONE web 5"}) {
+			t.Errorf("requests %q", writes)
 		}
 	})
 }

@@ -25,7 +25,10 @@ func page(cursor string, events ...any) []any { return []any{cursor, events} }
 
 // replay answers with the replies sent on a channel. An error fails the request.
 func replay(t *testing.T, replies <-chan any) *script {
-	return play(func(int, string) (any, error) {
+	return play(func(_ int, request string) (any, error) {
+		if request == "PICKINFO web MARKED" {
+			return []any{}, nil
+		}
 		select {
 		case reply := <-replies:
 			if err, ok := reply.(error); ok {

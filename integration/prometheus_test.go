@@ -89,7 +89,7 @@ func runPrometheus(t *testing.T, dir, config string) (hasData func(query string)
 func TestPrometheusQueriesHaveData(t *testing.T) {
 	slow(t)
 	t.Parallel()
-	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--maxmemory", "1gb", "--backup-interval", "1s", "--dns-addr", "127.0.0.1:0", "--metrics-queues", "*"}})
+	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--maxmemory", "1gb", "--backup-interval", "1s", "--dns-addr", "127.0.0.1:0", "--metrics-queues", "*", "--metrics-pools", "*"}})
 	var targets []string
 	for _, n := range c.Nodes {
 		targets = append(targets, enableHTTPPort(t, n))
@@ -105,6 +105,7 @@ func TestPrometheusQueriesHaveData(t *testing.T) {
 				// Rates need traffic. Failures show as missing data.
 				_, _ = client.Do("SET", "k", "v")
 				_, _ = client.Do("INCR", "k") // an error reply
+				_, _ = client.Do("POOLDRAIN", "web", "a")
 				_, _ = client.Do("RESERVE", "jobs", "w", "PX", "1")
 				return hasData(query)
 			})

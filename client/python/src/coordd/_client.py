@@ -9,6 +9,7 @@ import redis.client
 from . import _commands
 from ._config import DEFAULT_TIMEOUT, Config, Options
 from ._connection_pool import ConnectionPool
+from ._names import process_name
 from ._protocol import Duration
 from ._stopping import Watch
 from ._thread import Background
@@ -108,11 +109,12 @@ class Client(redis.Redis):
         """Acquires a lock, waiting in order of arrival. Raises HeldError after wait seconds, if wait is given.
 
         ttl is how long the server keeps it without a renewal, by default 10. With a lease instead, it also ends
-        with the lease. Holders with the same owner share one hold; the default is a random name. shared makes it a
+        with the lease. Holders with the same owner share one hold; the default is HOST:PID:RANDOM. shared makes it a
         read lock, and permits a semaphore.
         """
         thread = self._background.thread
-        lock = _lock.Lock(thread.sender, name, ttl, owner, shared, permits, lease._inner if lease else None)
+        inner = lease._inner if lease else None
+        lock = _lock.Lock(thread.sender, name, ttl, owner or process_name(), shared, permits, inner, unique=not owner)
         return Lock(self._background, thread.open(lambda: lock._acquire(wait)))
 
     def lease(self, *, ttl: Duration = DEFAULT_TTL, name: str | None = None) -> Lease:

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"log"
 	"os"
 	"strconv"
 	"strings"
@@ -132,7 +134,7 @@ func (l *Lock) acquire(ctx context.Context, session *remote.Session) (*hold, err
 	interval := min(l.renewInterval(), (l.TTL*9/10-l.Grace)/3) // a long grace leaves less time for a confirmation
 	cfg := client.LeaseConfig{
 		TTL: l.TTL, RenewInterval: interval, Name: strings.ToValidUTF8(name[:min(len(name), maxLeaseName)], ""),
-		ErrorLog: l.Log,
+		ErrorLog: log.New(io.Discard, "", 0), // supervise explains a loss
 	}
 	for {
 		h := &hold{feed: remote.Feed{Session: session, Key: l.Name, Cursor: remote.FromState}}
@@ -195,7 +197,9 @@ func (l *Lock) take(ctx context.Context, h *hold, waitEnd time.Time) error {
 	session := h.feed.Session
 	waiting, stopWaiting := context.WithCancel(ctx)
 	go l.explainWait(waiting, session)
-	cfg := client.LockConfig{Owner: processName() + "/" + h.lease.ID(), Lease: h.lease, ErrorLog: l.Log}
+	whileWaiting := log.New(l.Log.Writer(), l.Log.Prefix(), l.Log.Flags())
+	defer whileWaiting.SetOutput(io.Discard) // supervise explains a loss
+	cfg := client.LockConfig{Owner: processName() + "/" + h.lease.ID(), Lease: h.lease, ErrorLog: whileWaiting}
 	err := l.retry(ctx, session, waitEnd, func() (err error) {
 		h.lock, err = l.lock(ctx, session.Client, cfg, waitEnd)
 		return err

@@ -1,6 +1,8 @@
 package pick
 
 import (
+	"slices"
+
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
@@ -52,7 +54,7 @@ func memberInfo(tx *store.Tx, s status, m member, full bool) resp.Reply {
 	if upIn > 0 {
 		upIn = max(tx.WallTime(store.Expiry{Clock: store.LeaseClock, At: standing.Mark})-tx.Now(), 0)
 	}
-	fields := []resp.Reply{
+	fields := [...]resp.Reply{
 		resp.Bulk("weight"), resp.Double(m.weight),
 		resp.Bulk("state"), resp.Bulk(state.String()),
 		resp.Bulk("outstanding"), resp.Int(standing.Out),
@@ -60,8 +62,9 @@ func memberInfo(tx *store.Tx, s status, m member, full bool) resp.Reply {
 		resp.Bulk("up-in"), resp.Int(upIn),
 		resp.Bulk("ttl"), resp.Int(ttl),
 	}
+	var more []resp.Reply
 	if full {
-		fields = append(fields, resp.Bulk("reason"), resp.Bulk(record.Reason), resp.Bulk("since"), resp.Int(record.Time))
+		more = []resp.Reply{resp.Bulk("reason"), resp.Bulk(record.Reason), resp.Bulk("since"), resp.Int(record.Time)}
 	}
-	return resp.Map(fields...)
+	return resp.Map(slices.Concat(fields[:], more)...)
 }

@@ -29,11 +29,12 @@ func poolScan(tx *store.Tx, args []string) resp.Reply {
 
 // describePool omits collections that show no sign of being used as a pool, unless they are included.
 func describePool(tx *store.Tx, name string, included, full bool) []resp.Reply {
-	s, refusal := statusOf(tx, name)
-	exists := s.members != nil && (included || isUsed(tx, name))
-	if refusal.IsError() || !exists && !(full && isRemembered(tx, name)) {
+	exists := tx.Type(name) != store.NoneType && (included || isUsed(tx, name))
+	remembered := full && isRemembered(tx, name)
+	if !exists && !remembered {
 		return nil
 	}
+	s, _ := statusOf(tx, name) // candidates have no other type
 	var size, tickets int
 	if s.members != nil {
 		size, tickets = s.members.Len(), s.members.Tickets()

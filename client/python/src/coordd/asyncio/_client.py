@@ -8,6 +8,7 @@ import redis.asyncio.client
 
 from .. import _commands
 from .._config import DEFAULT_TIMEOUT, Config, Options
+from .._names import process_name
 from .._protocol import Duration
 from .._sender import Sender
 from ._connection_pool import ConnectionPool
@@ -101,7 +102,8 @@ class Client(redis.asyncio.Redis):
         permits: int | None = None,
         lease: Lease | None = None,
     ) -> Opening[Lock]:
-        return Opening(Lock(self._sender, name, ttl, owner, shared, permits, lease)._acquire(wait))
+        lock = Lock(self._sender, name, ttl, owner or process_name(), shared, permits, lease, unique=not owner)
+        return Opening(lock._acquire(wait))
 
     def lease(self, *, ttl: Duration = DEFAULT_TTL, name: str | None = None) -> Opening[Lease]:
         return Opening(Lease(self._sender, ttl)._grant(name))

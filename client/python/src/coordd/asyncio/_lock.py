@@ -10,7 +10,6 @@ from typing import Any, Self
 
 import redis
 
-from .._names import process_name
 from .._pressure import is_pressure, wait_out
 from .._protocol import Args, Duration, fields, is_unknown_option, millis, seconds, split_name
 from .._renewer import COMMITTED, Forms
@@ -53,7 +52,7 @@ class Lock(Releasable):
         super().__init__(sender, f"the lock {name!r}", ttl, lease)
         self._role = self._what
         self.name = name
-        self.owner = owner or process_name()
+        self.owner = owner or secrets.token_hex(16)
         self._unique = unique or not owner  # no other holder has this owner
         self._lease = lease
         self._mode = (*(("SHARED",) if shared else ()), *(() if permits is None else ("PERMITS", permits)))
