@@ -20,7 +20,7 @@ type PoolView struct {
 	pool *Pool
 	stop context.CancelFunc
 	done chan struct{}
-	// refused is when the cluster last refused to list the marks. Only follow uses it.
+	// refused is when the user was last denied the marks, which fills the ACL log. Only follow uses it.
 	refused time.Time
 
 	mu      sync.Mutex // guards the fields below
@@ -90,7 +90,7 @@ func (v *PoolView) readMarks(ctx context.Context) (map[string]string, error) {
 	if isTemporary(err) || isPressure(err) {
 		return v.marked, err // only this goroutine writes it
 	}
-	if err != nil && !isWrongType(err) {
+	if isDenied(err) {
 		v.refused = time.Now()
 	}
 	marked := map[string]string{}

@@ -163,6 +163,7 @@ export class Claim implements Grant {
   }
 
   private async wait(numbering: Numbering, signal: AbortSignal): Promise<number | null> {
+    this.sender.prepareRenewals(); // before the waiters use up the node's connections
     for (;;) {
       try {
         return await this.sender.waiters.wait(this.key, {
@@ -180,18 +181,18 @@ export class Claim implements Grant {
   }
 
   /**
-   * Waits at the server, with requests that each last a TTL. So a process that falls silent leaves the queue.
-   * They overlap, which keeps the owner's position. Each acknowledges the one before it, which then cannot be granted,
-   * so only the last reply counts.
+   * Waits at the server, with requests that each last 1.5 TTLs. So a process that falls silent leaves the queue.
+   * They overlap by two thirds of a TTL, which keeps the owner's position through any stall that a holder survives.
+   * Each acknowledges the one before it, which then cannot be granted, so only the last reply counts.
    */
   private async blockInQueue(numbering: Numbering, signal: AbortSignal): Promise<number | null> {
-    const wait = Math.max(this.ttl, MIN_WAIT);
+    const wait = Math.max(Math.ceil(1.5 * this.ttl), MIN_WAIT);
     const scope = controller(signal);
     let previous: Promise<unknown> = Promise.resolve();
     try {
       for (;;) {
         const latest = this.request(["WAIT", wait], numbering, scope.signal);
-        if (await settlesWithin((wait * 2) / 3, latest)) return await latest;
+        if (await settlesWithin((wait * 5) / 9, latest)) return await latest;
         const outcome = await Promise.race([latest.then(() => true), previous]);
         if (outcome instanceof UnavailableError) throw outcome;
         if (outcome) return await latest;

@@ -14,7 +14,7 @@ export type Members = ReadonlyMap<string, number>;
 export type MemberState = "up" | "down" | "drained";
 type States = ReadonlyMap<string, MemberState>;
 
-const REFUSAL_PAUSE = 60_000; // an older cluster may be upgraded meanwhile
+const REFUSAL_PAUSE = 60_000; // after NOPERM, which fills the ACL log
 
 /** A local copy of a pool. It always shows a state that the pool has had, including members marked down. */
 export class PoolView {
@@ -108,7 +108,7 @@ export class PoolView {
       return new Map([...info].map(([member, about]) => [member, String(fields(about).get("state")) as MemberState]));
     } catch (error) {
       if (!codeOf(error) || isPressure(error)) return this.#marked;
-      if (codeOf(error) !== "WRONGTYPE") this.#refusedAt = now();
+      if (codeOf(error) === "NOPERM") this.#refusedAt = now();
       return new Map();
     }
   }

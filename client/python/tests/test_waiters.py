@@ -84,3 +84,17 @@ async def test_waiters_keep_their_order_while_they_live(nodes, db, proxy, key):
         for wait in waits:
             wait.cancel()
         await asyncio.wait(waits)
+
+
+@in_asyncio
+async def test_a_waiter_outlasts_a_silent_server(nodes, db, proxy, key):
+    db.execute_command("LOCK", key, "holder", 600_000)
+    async with coordd.asyncio.connect(proxy.address, timeout=1) as client:
+        wait = asyncio.ensure_future(client.fenced_lock(key, ttl=2))
+        await until(lambda: any(bulk("WAIT") in data for data in proxy.requests))
+        proxy.silent = True
+        done, _ = await asyncio.wait([wait], timeout=6)  # longer than a request with the client's timeout
+        assert not done
+        proxy.silent = False
+        db.delete(key)
+        await (await asyncio.wait_for(wait, WITHIN)).release()

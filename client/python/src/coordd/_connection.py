@@ -51,6 +51,10 @@ def _pack(encoder: Any, commands: list[Args]) -> list[bytes]:
     return [b"".join(parts)]
 
 
+class NoReplyError(redis.ConnectionError):
+    """The node is silent, as when it is frozen."""
+
+
 class AsyncConnection(redis.asyncio.Connection):
     """A connection that closes without waiting for the node, which may be frozen."""
 
@@ -108,7 +112,7 @@ class AsyncConnection(redis.asyncio.Connection):
                     except redis.ResponseError as error:
                         replies.append(error.with_traceback(None))
         except TimeoutError:
-            raise redis.ConnectionError(f"no reply from {self.address}") from None
+            raise NoReplyError(f"no reply from {self.address}") from None
         finally:
             self._scope = None
 
@@ -183,7 +187,7 @@ class BlockingConnection(redis.Connection):
             early = time.monotonic() - started < timeout - _TIMER_SLACK
             if early and isinstance(cause, TimeoutError) and not cause.errno:
                 raise cause from None  # a signal handler's, which redis-py took for the socket's
-            raise redis.ConnectionError(f"no reply from {self.address}") from None
+            raise NoReplyError(f"no reply from {self.address}") from None
 
 
 Connection = AsyncConnection | BlockingConnection

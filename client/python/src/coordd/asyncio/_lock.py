@@ -11,6 +11,7 @@ from typing import Any, Self
 import redis
 
 from .._pressure import is_pressure, wait_out
+from .._connection import NoReplyError
 from .._protocol import Args, Duration, fields, is_unknown_option, millis, seconds, split_name
 from .._renewer import COMMITTED, Forms
 from .._request import Request
@@ -113,7 +114,7 @@ class Lock(Releasable):
                 return False
 
     async def _wait(self, session: Session) -> bool:
-        """Returns False if the server ends the wait, as for CLIENT UNBLOCK, or has no room for it."""
+        """Returns False if the server ends the wait, as for CLIENT UNBLOCK, has no room for it or is silent."""
         poll = functools.partial(self._lock, session)
         waiter = Waiter(poll, functools.partial(self._block_in_queue, session), self._newest_token)
         try:
@@ -123,20 +124,24 @@ class Lock(Releasable):
                 raise
             await wait_out(self._what, error)
             return False
+        except UnavailableError as error:
+            if not isinstance(error.__cause__, NoReplyError):
+                raise
+            return False
         return bool(self.token)
 
     async def _block_in_queue(self, session: Session) -> int | None:
-        """Waits at the server, with requests that each last a TTL. So a process that falls silent leaves the queue.
+        """Waits at the server, with requests that each last 1.5 TTLs. So a process that falls silent leaves the queue.
 
-        They overlap, which keeps the owner's position. Each acknowledges the one before it, which then cannot be
-        granted, so only the last reply counts.
+        They overlap by two thirds of a TTL, which keeps the owner's position through any stall that a holder survives.
+        Each acknowledges the one before it, which then cannot be granted, so only the last reply counts.
         """
-        wait = max(self._ttl, _MIN_WAIT)
+        wait = max(1.5 * self._ttl, _MIN_WAIT)
         requests: list[asyncio.Task[int | None]] = []  # the latest, and the one before it
         try:
             while True:
                 requests.append(latest := asyncio.create_task(self._lock(session, "WAIT", millis("ttl", wait))))
-                await asyncio.wait([latest], timeout=wait * 2 / 3)
+                await asyncio.wait([latest], timeout=wait * 5 / 9)
                 if len(requests) > 1 and not latest.done():
                     await asyncio.wait(requests, return_when=asyncio.FIRST_COMPLETED)
                     if not latest.done() and isinstance(outage := requests.pop(0).exception(), UnavailableError):

@@ -15,7 +15,7 @@ from .._sender import Sender
 from ..errors import ClosedError, UnavailableError
 from ._watch import Update, watch
 
-_REFUSAL_PAUSE = 60.0  # an older cluster may be upgraded meanwhile
+_REFUSAL_PAUSE = 60.0  # after NOPERM, which fills the ACL log
 
 
 class PoolView:
@@ -75,7 +75,7 @@ class PoolView:
         except redis.RedisError as error:
             if isinstance(error, UnavailableError) or is_pressure(error):
                 return self._marked
-            if code_of(error) != "WRONGTYPE":
+            if code_of(error) == "NOPERM":
                 self._refused_at = time.monotonic()
             return {}
         return {member: text(fields(about)["state"]) for member, about in fields(info).items()}
