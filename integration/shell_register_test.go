@@ -64,8 +64,16 @@ func TestShellRegisterTellsACrashFromACleanExit(t *testing.T) {
 	member.expectExit(128 + int(syscall.SIGTERM))
 	awaitReason(t, node, "")
 
+	member = register("trap 'kill $$' USR1; sleep 600 & wait") // only the command gets SIGTERM
+	member.signal(syscall.SIGUSR1)
+	member.expectExit(128 + int(syscall.SIGTERM))
+	awaitReason(t, node, "")
+
 	register("exec sleep 600").signal(syscall.SIGKILL)
 	awaitReason(t, node, "its heartbeats stopped")
+
+	node.Do(t, "ACL", "SETUSER", "default", "-poolfail")
+	startShell(t, node, "register", "web", "a", "--", "false").await("will not show why")
 }
 
 func TestShellRegisterKeepsADrain(t *testing.T) {

@@ -6,13 +6,16 @@ import "coordd/store/internal/trie"
 // the records of its absent members. Package pick writes them. The store tells it of expiries, and drops
 // a record when its member is back, so that no command needs code for that.
 
-// AbsenceIndex is the key in a Reserved database that limits the records of all its pools. It does not move.
-const AbsenceIndex = "p"
+// These keys of a Reserved database limit the records of all its pools. They do not move.
+const (
+	AbsenceIndex       = "p"
+	UnsureAbsenceIndex = AbsenceIndex + "?" // for sets with no sign of being a pool but their members' TTLs
+)
 
 // OnMemberExpiry sets what is done when members of a set or sorted set have expired, from feature version 7.
-// leased says that the pool has members under leases. f may change only the Reserved database. For the rest
+// inUse says that it had PICK state or members under leases. f may change only the Reserved database. For the rest
 // it is as OnReturn.
-func (s *Store) OnMemberExpiry(f func(tx *Tx, pool string, members []string, leased bool)) {
+func (s *Store) OnMemberExpiry(f func(tx *Tx, pool string, members []string, inUse bool)) {
 	s.onMemberExpiry = f
 }
 
@@ -67,6 +70,12 @@ func scoreIn(pool collection, m string) (score float64, ok bool) {
 func (tx *Tx) HasMemberState(key string) bool {
 	e := tx.find(key)
 	return e != nil && isPool(e.kind()) && e.obj.notes != nil && !e.obj.notes.empty()
+}
+
+// HasPickState is HasMemberState without the deadlines.
+func (tx *Tx) HasPickState(key string) bool {
+	e := tx.find(key)
+	return e != nil && isPool(e.kind()) && e.obj.notes.hasPickState()
 }
 
 // RepeatMember has the watchers of a pool told of a member again, if it exists. The key does not change.

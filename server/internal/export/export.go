@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 
 	"coordd/commands"
 	"coordd/commands/block"
@@ -118,6 +119,12 @@ func (e *exporter) database(view *store.Tx) {
 	for _, list := range commands.ScheduledLists(view) {
 		e.omit("scheduled items", view, list)
 	}
+	view.Reserved().Each(func(key string, _ store.Type) bool {
+		if pool, ok := strings.CutPrefix(key, store.DrainsPrefix); ok {
+			e.omit("drains (the members are kept)", view, pool)
+		}
+		return true
+	})
 	hidden := commands.HiddenItems(view)
 	view.Each(func(key string, t store.Type) bool {
 		if (t == store.SetType || t == store.ZSetType) && commands.HasMemberState(view, key) {

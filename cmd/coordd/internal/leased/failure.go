@@ -2,7 +2,11 @@ package leased
 
 import (
 	"context"
+	"log"
+	"sync"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/wait"
@@ -14,16 +18,20 @@ type failureReport struct {
 	session      *remote.Session
 	pool, member string
 	timeout      time.Duration
+	log          *log.Logger
+	logDenial    sync.Once
 }
 
 // send tries once.
-func (f failureReport) send(ctx context.Context, args ...any) {
+func (f *failureReport) send(ctx context.Context, args ...any) {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
 	sent := make(chan struct{})
 	go func() { // ends with the session at the latest
 		defer close(sent)
-		f.session.Do(ctx, args...)
+		if err := f.session.Do(ctx, args...).Err(); redis.HasErrorPrefix(err, "NOPERM") {
+			f.logDenial.Do(func() { f.log.Printf("the pool will not show why this member is absent: %v", err) })
+		}
 	}()
 	select {
 	case <-sent:
@@ -32,12 +40,12 @@ func (f failureReport) send(ctx context.Context, args ...any) {
 }
 
 // once is for a member that this process has given up.
-func (f failureReport) once(reason string) {
+func (f *failureReport) once(reason string) {
 	f.send(context.Background(), "POOLFAIL", f.pool, f.member, reason)
 }
 
 // keep repeats the report until ctx ends, so that it outlasts an outage and the record's retention.
-func (f failureReport) keep(ctx context.Context, every time.Duration, reason func() any) {
+func (f *failureReport) keep(ctx context.Context, every time.Duration, reason func() any) {
 	for {
 		// It is not interrupted, or it could arrive after the member's return or the withdrawal.
 		f.send(context.WithoutCancel(ctx), "POOLFAIL", f.pool, f.member, reason())
@@ -47,4 +55,4 @@ func (f failureReport) keep(ctx context.Context, every time.Duration, reason fun
 	}
 }
 
-func (f failureReport) withdraw() { f.send(context.Background(), "POOLFORGET", f.pool, f.member) }
+func (f *failureReport) withdraw() { f.send(context.Background(), "POOLFORGET", f.pool, f.member) }

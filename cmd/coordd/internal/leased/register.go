@@ -27,6 +27,7 @@ type Registration struct {
 	Check        Check
 
 	session *remote.Session
+	report  *failureReport
 	member  *client.Member // the latest registration; nil before the first
 	failing bool           // the last result of the check
 }
@@ -47,6 +48,7 @@ func (r *Registration) Run() (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	r.report = &failureReport{session: r.session, log: r.Log, pool: r.Pool, member: r.Member, timeout: r.replyTimeout()}
 	if len(r.Command) > 0 {
 		return r.runCommand(signals)
 	}
@@ -56,19 +58,21 @@ func (r *Registration) Run() (int, error) {
 	return 0, err
 }
 
-func (r *Registration) report() failureReport {
-	return failureReport{session: r.session, pool: r.Pool, member: r.Member, timeout: r.replyTimeout()}
-}
-
 // reportExit follows followHealth. The status is 0 for a service that was asked to stop, which is no failure.
 func (r *Registration) reportExit(status int) {
 	switch {
 	case status != 0:
-		r.report().once(fmt.Sprintf("its command exited with status %d", status))
+		r.report.once(fmt.Sprintf("its command exited with status %d", status))
 	case r.failing:
 		r.failing = false
-		r.report().withdraw()
+		r.report.withdraw()
 	}
+}
+
+// isStopSignal reports whether an exit status is that of a process that was asked to stop.
+func isStopSignal(status int) bool {
+	signal := syscall.Signal(status - 128)
+	return signal == syscall.SIGTERM || signal == syscall.SIGINT || signal == syscall.SIGHUP
 }
 
 func (r *Registration) runCommand(signals <-chan os.Signal) (int, error) {
@@ -101,7 +105,7 @@ func (r *Registration) runCommand(signals <-chan os.Signal) (int, error) {
 			return 0, errors.Join(err, j.Stop(registerGrace))
 		case <-j.Exited():
 			deregister()
-			if stopping {
+			if stopping || isStopSignal(j.Status()) { // systemd signals the command too, and it may be faster
 				r.reportExit(0)
 			} else {
 				r.reportExit(j.Status())
@@ -138,7 +142,7 @@ func (r *Registration) followHealth(ctx context.Context) error {
 		endPeriod = end
 		keeper.Go(func() {
 			if problem != nil {
-				r.report().keep(period, r.TTL, reason.Load)
+				r.report.keep(period, r.TTL, reason.Load)
 				return
 			}
 			if err := r.keepRegistered(period); err != nil {

@@ -19,7 +19,7 @@ func TestExportReturnsItemsAndReportsLosses(t *testing.T) {
 	ticket, _, _ := strings.Cut(cluster.run("RESERVE later"+hold), " ")
 	cluster.run("NACK later "+ticket+" DELAY 600000", "LPUSH retyped x", "RESERVE retyped"+hold, "SET retyped 1",
 		"FENCE lock "+cluster.run("LOCK lock me 600000")+" SADD pool m", "EXPIREMEMBER pool m 600", "ACL SETUSER alice", "SCRIPT LOAD return",
-		"LEASE DO "+cluster.run("LEASE GRANT 600000")+" SET leased v", "SCHEDULE later y DELAY 600000")
+		"LEASE DO "+cluster.run("LEASE GRANT 600000")+" SET leased v", "SCHEDULE later y DELAY 600000", "POOLDRAIN web a")
 	for _, step := range [][]string{
 		{"REDIS0009"},
 		{"REDIS0010", "XADD s 1 f v", "XGROUP CREATE s g 0"},
@@ -36,7 +36,7 @@ func TestExportReturnsItemsAndReportsLosses(t *testing.T) {
 	}
 	for target, version := range map[string]int{"redis-6": 9, "redis-7.0": 10} {
 		file, summary := cluster.export(target)
-		expectText(t, summary.Omitted, `locks: "lock"`, `scheduled items: "later"`, "fence records", `"pool"`, `"retyped"`, `"leased"`, `"alice"`, "SCRIPT LOAD", "field TTLs", "XNACK", "active times")
+		expectText(t, summary.Omitted, `locks: "lock"`, `scheduled items: "later"`, "fence records", `"pool"`, `"web"`, `"retyped"`, `"leased"`, `"alice"`, "SCRIPT LOAD", "field TTLs", "XNACK", "active times")
 		if summary.Version != version || summary.Requeued != 12 || summary.Keys != 7 {
 			t.Errorf("%s: %+v", target, summary)
 		}

@@ -8,13 +8,13 @@ import (
 	"coordd/store"
 )
 
-// A member that has failed or expired has a record until it is back, or for a day. store.AbsenceIndex names the
+// A member that has failed or expired has a record until it is back, or for a day. An absenceIndex names the
 // latest records of a group's database, and only serves to drop the oldest. It may name some that have ended, and
 // lacks those that have arrived with a slot.
 const (
 	absenceRetention = 24 * 3600_000 // ms
 	maxAbsences      = 1000          // of one pool
-	maxAllAbsences   = 20_000        // in the index
+	maxAllAbsences   = 20_000        // in the index of pools
 	// minAbsenceAge is the ms for which a record of a full pool is not replaced. So a mass expiry costs little.
 	minAbsenceAge = 60_000
 )
@@ -22,8 +22,19 @@ const (
 // The kinds of absence, which are the Data of its record.
 const (
 	failedCheck    = "f"
-	expiredLeased  = "l" // in a pool that has members under leases
-	expiredWithTTL = "t"
+	expiredInPool  = "l" // of a set that has leased members, PICK state or drains
+	expiredWithTTL = "t" // of any other set, which may be a cache
+)
+
+type absenceIndex struct {
+	key     string
+	divisor int // of the limit on records
+}
+
+// There are two, so that caches cannot displace the records of pools.
+var (
+	poolIndex   = absenceIndex{store.AbsenceIndex, 1}
+	unsureIndex = absenceIndex{store.UnsureAbsenceIndex, 20}
 )
 
 const reasonExpired = "its heartbeats stopped"
@@ -33,10 +44,10 @@ func absencesOf(tx *store.Tx, pool string) *store.Hash {
 }
 
 // OnExpiry records members that have expired.
-func OnExpiry(tx *store.Tx, pool string, members []string, leased bool) {
+func OnExpiry(tx *store.Tx, pool string, members []string, inUse bool) {
 	absence := records.Record{Time: tx.Now(), Reason: reasonExpired, Data: expiredWithTTL}
-	if leased {
-		absence.Data = expiredLeased
+	if inUse || drainsOf(tx, pool) != nil {
+		absence.Data = expiredInPool
 	}
 	for _, member := range members {
 		if max(len(pool), len(member)) <= maxNameBytes && !recordAbsence(tx, pool, member, absence) {
@@ -73,16 +84,21 @@ func poolForget(tx *store.Tx, args []string) resp.Reply {
 // recordAbsence reports whether there was room.
 func recordAbsence(tx *store.Tx, pool, member string, absence records.Record) bool {
 	name := string(varint.AppendBytes(nil, pool)) + member
-	if !makeRoomInPool(tx, pool, member) || !makeRoomInIndex(tx, name) {
+	index, other := poolIndex, unsureIndex
+	if absence.Data == expiredWithTTL {
+		index, other = other, index
+	}
+	if !makeRoomInPool(tx, pool, member) || !index.makeRoom(tx, name) {
 		return false
 	}
+	removeHidden(tx, other.key, "", name)
 	put := func(key, field, value string) {
 		h, _ := tx.Reserved().MakeHash(key)
 		h.Put(field, value)
 		h.SetMemberExpiry(field, tx.ExpiryIn(store.LogClock, absenceRetention))
 	}
 	put(store.AbsencesPrefix+pool, member, absence.Encode())
-	put(store.AbsenceIndex, name, "")
+	put(index.key, name, "")
 	return true
 }
 
@@ -98,13 +114,13 @@ func makeRoomInPool(tx *store.Tx, pool, member string) bool {
 	return removeHidden(tx, store.AbsencesPrefix, pool, oldest)
 }
 
-// makeRoomInIndex drops up to two records, so that too many of them shrink by one.
-func makeRoomInIndex(tx *store.Tx, name string) bool {
-	index, _ := tx.Reserved().MakeHash(store.AbsenceIndex)
+// makeRoom drops up to two records, so that too many of them shrink by one.
+func (x absenceIndex) makeRoom(tx *store.Tx, name string) bool {
+	index, _ := tx.Reserved().MakeHash(x.key)
 	if _, exists := index.Get(name); exists {
 		return true
 	}
-	limit := records.LimitNow(tx, min(maxAllAbsences, records.Affordable(tx)), index.Len())
+	limit := records.LimitNow(tx, min(maxAllAbsences, records.Affordable(tx))/x.divisor, index.Len())
 	for dropped := 0; dropped < 2 && index.Len() > 0 && index.Len() >= limit; dropped++ {
 		oldest := index.FirstToExpire(store.LogClock)
 		index.Remove(oldest)

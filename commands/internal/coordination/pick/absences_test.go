@@ -167,6 +167,28 @@ func TestRecordsOfManyPoolsAreLimitedAndGiveWay(t *testing.T) {
 	c.expectStates("kept", "a=drained")
 }
 
+func TestCachesNeitherDisplaceNorPassForPools(t *testing.T) {
+	const affordable = 128
+	c := newClocked(t)
+	c.Do(c.now, commands.RequestLimits{Steps: commands.DefaultMaxSteps, Budget: affordable * 8 << 10}.Command()...)
+	c.do("SADD picked a; PICK picked; SADD drained a; POOLDRAIN drained b; SADD checked a")
+	c.do("PEXPIREMEMBER picked a 1; PEXPIREMEMBER drained a 1; PEXPIREMEMBER checked a 1")
+	c.pass(1)
+	c.do("POOLFAIL checked a sick; ZADD index 0 a; EXPIREMEMBER index a 100")
+	for i := range 2 * affordable {
+		c.do("SADD cache%d a; PEXPIREMEMBER cache%[1]d a 1", i)
+		c.pass(1)
+	}
+	c.expectStates("picked", "a=expired")
+	c.expectStates("drained", "a=expired b=drained")
+	c.expectStates("checked", "a=failed")
+	var totals pick.Totals
+	c.Engine.Inspect(c.now, func(tx *store.Tx) { totals.AddPage(tx, 0, 10_000) })
+	if totals.Unavailable != 3 || totals.Pools != 4+affordable/20 {
+		t.Errorf("%d of %d pools are unavailable", totals.Unavailable, totals.Pools)
+	}
+}
+
 func TestEachPoolIsListedOnce(t *testing.T) {
 	c := newClocked(t)
 	var want []string

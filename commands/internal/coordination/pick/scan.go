@@ -49,9 +49,10 @@ func describePool(tx *store.Tx, name string, included, full bool) []resp.Reply {
 }
 
 // isUsed reports whether a set or sorted set shows a sign of being a pool.
-func isUsed(tx *store.Tx, name string) bool {
-	leased := tx.FeatureVersion() >= store.FeatureV4 && tx.Attachments().AnyIn(name)
-	return leased || tx.HasMemberState(name)
+func isUsed(tx *store.Tx, name string) bool { return isLeased(tx, name) || tx.HasMemberState(name) }
+
+func isLeased(tx *store.Tx, name string) bool {
+	return tx.FeatureVersion() >= store.FeatureV4 && tx.Attachments().AnyIn(name)
 }
 
 func isRemembered(tx *store.Tx, name string) bool {

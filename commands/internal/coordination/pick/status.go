@@ -128,7 +128,7 @@ func (s status) counts(tx *store.Tx, pool string) (t Totals) {
 		t.members[stateUp] = s.members.Len() - t.members[stateDrained]
 		t.Tickets = s.members.Tickets()
 	}
-	isService := s.members != nil
+	isService := s.members != nil && (isLeased(tx, pool) || tx.HasPickState(pool))
 	count := func(name string) {
 		m := s.find(name)
 		state, record := s.stateOf(m)

@@ -10,8 +10,8 @@ import (
 // Totals are sums over pools.
 type Totals struct {
 	Pools, Tickets int
-	// Unavailable counts the pools in which no member is up. It leaves out those that only remember members with
-	// TTLs and without leases, which may be caches.
+	// Unavailable counts the pools in which no member is up. It leaves out sets whose only sign of being a pool
+	// is their members' TTLs, which may be caches.
 	Unavailable int
 	members     [numStates]int
 }
