@@ -137,7 +137,6 @@ var owners = []struct {
 	why     string
 }{
 	{"github.com/tidwall/redcon", append(slices.Clone(proofs), "resp"), "resp guards its parser against invalid lengths"},
-	{"github.com/tidwall/btree", []string{"store"}, "the shape of the data is the store's secret"},
 	{"github.com/hashicorp/golang-lru", []string{"internal/renewal"}, "a cache is local to a node, so apply must not read one"},
 	{"github.com/hashicorp", []string{"raftfsm"}, "nobody else may know which Raft runs"},
 	{"github.com/coreos/etcd", []string{"raftfsm"}, "it preallocates log segments as raft-wal does"},
@@ -291,7 +290,6 @@ func TestImportsLawBites(t *testing.T) {
 		{"integration", "coordd/bench", true, false},
 		{"cmd/coordd", "github.com/tidwall/redcon", false, false},
 		{"resp", "github.com/tidwall/redcon", false, true},
-		{"commands", "github.com/tidwall/btree", false, false},
 		{"cmd/coordd", "github.com/hashicorp/raft", false, false},
 		{"cmd/coordd", "github.com/hashicorp/go-hclog", false, false},
 		{"raftfsm/log", "go.etcd.io/bbolt", false, true},

@@ -8,17 +8,11 @@ const ttlSamples = 128
 func (s *Store) TotalTTL(db int, now int64) (total float64) {
 	for _, c := range []Clock{LogClock, WallClock} {
 		index := &s.dbs[db].due[c]
-		if index.n == 0 {
-			continue
+		samples := index.Sample(ttlSamples)
+		for _, d := range samples {
+			ttl := max(s.head.convert(Expiry{c, d.At}, LogClock)-now, 0)
+			total += float64(ttl) * (float64(index.Len()) / float64(len(samples)))
 		}
-		tree := index.sampled()
-		size := tree.Len()
-		samples, sum := min(size, ttlSamples), 0.0
-		for i := range samples {
-			d, _ := tree.GetAt((2*i + 1) * size / (2 * samples))
-			sum += float64(max(s.head.convert(Expiry{c, d.ms}, LogClock)-now, 0))
-		}
-		total += sum * float64(index.n) / float64(samples)
 	}
 	return total
 }
@@ -26,5 +20,5 @@ func (s *Store) TotalTTL(db int, now int64) (total float64) {
 // KeysWithExpiringMembers estimates how many collections of a database have a field or member
 // whose deadline does not pause like a lease. One with both kinds of those counts twice.
 func (s *Store) KeysWithExpiringMembers(db int) int {
-	return s.dbs[db].lapses[LogClock].n + s.dbs[db].lapses[WallClock].n
+	return s.dbs[db].lapses[LogClock].Len() + s.dbs[db].lapses[WallClock].Len()
 }

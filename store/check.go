@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"coordd/store/internal/deadline"
 	"coordd/store/internal/dict"
 	"coordd/store/internal/seq"
 	"coordd/store/internal/trie"
@@ -93,7 +94,7 @@ func checkCollection(c collection) error {
 		for i := range c.Len() {
 			packed += packedLen(c.At(i))
 		}
-		ok = packed == c.packed
+		ok = packed == c.listpackBytes
 	case *ZSet:
 		ok = !c.large || dict.Len(&c.scores) == c.Len()
 		for i := range c.Len() {
@@ -104,7 +105,7 @@ func checkCollection(c collection) error {
 	case *Stream:
 		entries := 0
 		for _, n := range c.nodes {
-			entries += len(n.entries)
+			entries += n.entries.Len()
 		}
 		ok = entries == c.n
 		for i := range seq.Len(&c.groups) {
@@ -175,7 +176,7 @@ func (d *database) checkDeadlines() error {
 	want, ok := database{keys: d.keys}, true
 	want.buildIndexes()
 	for c := range allClocks {
-		ok = ok && d.lapses[c].equal(&want.lapses[c]) && (c >= numClocks || d.due[c].equal(&want.due[c]))
+		ok = ok && equalIndexes(&d.lapses[c], &want.lapses[c]) && (c >= numClocks || equalIndexes(&d.due[c], &want.due[c]))
 	}
 	if !ok {
 		return fmt.Errorf("database %d: the index of deadlines disagrees with the keys", d.number)
@@ -183,19 +184,8 @@ func (d *database) checkDeadlines() error {
 	return nil
 }
 
-func (d *deadlines) equal(other *deadlines) bool {
-	return d.n == other.n && (d.n == 0 || maps.Equal(d.counts(), other.counts()))
-}
-
-func (d *deadlines) counts() map[due]int32 {
-	counts := map[due]int32{}
-	for _, tree := range append([]dueTree{d.tree}, d.adopted...) {
-		for i := range tree.Len() {
-			at, _ := tree.GetAt(i)
-			counts[due{ms: at.ms, pos: at.pos}] += at.n
-		}
-	}
-	return counts
+func equalIndexes(a, b *deadline.Index) bool {
+	return a.Len() == b.Len() && (a.Len() == 0 || maps.Equal(a.Counts(), b.Counts()))
 }
 
 func (s *Store) checkAttachments() error {

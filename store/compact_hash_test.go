@@ -7,13 +7,15 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"coordd/store/internal/packed"
 )
 
 // One store sets fields with SetFields on compact keys, the other with MakeHash on expanded ones.
 func TestSetFieldsIsMakeHashAndSet(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		direct, plain := New(testSlot), New(testSlot)
-		key := strings.Repeat("k", rapid.SampledFrom([]int{0, 8, compactMaxBytes - 20}).Draw(t, "key"))
+		key := strings.Repeat("k", rapid.SampledFrom([]int{0, 8, packed.MaxBytes - 20}).Draw(t, "key"))
 		run := func(s *Store, command func(tx *Tx) string) string {
 			s.Listen(1, func(_ int, key string) any { return key })
 			tx := s.Begin(s.head.index+1, s.head.now+1)
@@ -23,7 +25,7 @@ func TestSetFieldsIsMakeHashAndSet(t *testing.T) {
 		}
 		for range 12 {
 			var pairs []string
-			for _, n := range rapid.SliceOfN(rapid.IntRange(0, compactMaxElements+1), 1, 9).Draw(t, "fields") {
+			for _, n := range rapid.SliceOfN(rapid.IntRange(0, maxRewrittenFields+1), 1, 9).Draw(t, "fields") {
 				size := rapid.SampledFrom([]int{0, 1, 1, 1, 1, listWordMax, listWordMax, listWordMax + 1}).Draw(t, "size")
 				pairs = append(pairs, strconv.Itoa(n), strings.Repeat("v", size))
 			}

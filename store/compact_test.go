@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"coordd/store/internal/packed"
 )
 
 // coolDown compacts the hot keys, as writes to other keys would.
@@ -66,7 +68,7 @@ func observe(s *Store, key string) string {
 	seen := []any{s.Hash(), s.NextDeadline(), s.turn.cost, tx.Type(key), tx.Encoding(key), tx.Memory(key, 5), deadline}
 	see := func(v ...any) bool { seen = append(seen, v); return true }
 	l, _ := tx.List(key)
-	l.Range(0, l.Len(), func(v string) bool { return see(v, l.packed) })
+	l.Range(0, l.Len(), func(v string) bool { return see(v, listpackBytes(tx, key)) })
 	set, _ := tx.SetOf(key)
 	set.Each(func(m string) bool { return see(m) })
 	h, _ := tx.Hash(key)
@@ -86,7 +88,7 @@ func TestCompactionIsInvisible(t *testing.T) {
 			cold, hot := New(testSlot), New(testSlot)
 			cold.head.feature = rapid.IntRange(FeatureV1, FeatureV2).Draw(t, "feature")
 			hot.head.feature = cold.head.feature
-			key := strings.Repeat("k", rapid.SampledFrom([]int{0, 8, compactMaxBytes - 20}).Draw(t, "key"))
+			key := strings.Repeat("k", rapid.SampledFrom([]int{0, 8, packed.MaxBytes - 20}).Draw(t, "key"))
 			prefix := rapid.SampledFrom([]string{"", "-", "-92233720368547758", "m", strings.Repeat("\xff", 63), strings.Repeat("x", 200)}).Draw(t, "prefix")
 			run := func(f func(tx *Tx)) {
 				frozen, hash := cold.Freeze(), hot.Hash()
@@ -213,4 +215,9 @@ func TestSizeOfEitherForm(t *testing.T) {
 			coolDown(s)
 		}
 	}
+}
+
+// listpackBytes returns the size that decides about a list's encoding, whatever its state.
+func listpackBytes(tx *Tx, key string) int {
+	return tx.find(key).collection().self.(*List).listpackBytes
 }

@@ -98,7 +98,7 @@ func (tx *Tx) priceOf(e *entry, limit int) int {
 		c.Each(func(h Holder) bool { return add(memberPrice + len(h.Owner)) })
 	case *Stream:
 		for i := 0; i < len(c.nodes) && add(c.nodes[i].price()); i++ {
-			elements += len(c.nodes[i].entries)
+			elements += c.nodes[i].entries.Len()
 		}
 		c.EachGroup(func(g *Group) { add(g.price()) })
 	}
@@ -148,7 +148,7 @@ func (tx *Tx) refund(e *entry) {
 	}
 }
 
-func (n *streamNode) price() int { return n.namesPrice() + entriesPrice(n.entries) }
+func (n *streamNode) price() int { return n.namesPrice() + n.entriesPrice(0, n.entries.Len()) }
 
 func (n *streamNode) namesPrice() (price int) {
 	for _, name := range n.fields {
@@ -157,9 +157,9 @@ func (n *streamNode) namesPrice() (price int) {
 	return price
 }
 
-func entriesPrice(entries []streamEntry) (price int) {
-	for i := range entries {
-		price += entryPrice + len(entries[i].text)
+func (n *streamNode) entriesPrice(from, to int) (price int) {
+	for i := from; i < to; i++ {
+		price += entryPrice + len(n.entries.Text(i))
 	}
 	return price
 }

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"coordd/internal/budget"
+	"coordd/store/internal/packed"
 )
 
 // entry is a key with its value, as it stands in a leaf of the keyspace. It is
@@ -47,6 +48,14 @@ func (e *entry) kind() Type {
 		return StringType
 	}
 	return e.obj.self.kind()
+}
+
+// elements counts those of a collection that is not a lock.
+func (e *entry) elements() int {
+	if e.compact() {
+		return e.block().Len()
+	}
+	return e.obj.self.Len()
 }
 
 func (e *entry) encoding() string {
@@ -111,6 +120,7 @@ type object struct {
 
 	marker bool // one of markers; self is a nil pointer
 
+	packed  packed.Block        // the elements, unless it is zero; see compact.go
 	notes   *notes              // of members; nil when there are none
 	tap     *tap                // only while it is open, and usually nil
 	account *budget.Account     // only while it is open, and in a handle

@@ -1,9 +1,11 @@
 package store
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 
@@ -201,5 +203,52 @@ func TestReleaseLetsGo(t *testing.T) {
 	f.Release()
 	if f.Hash() != new(Frozen).Hash() {
 		t.Error("a released view still holds data")
+	}
+}
+
+// oldValueWatcher replaces every value at the first write, and measures the heap at the last.
+type oldValueWatcher struct {
+	bytes.Buffer
+	replace func()
+	size    int
+	late    int64
+}
+
+func (w *oldValueWatcher) Write(b []byte) (int, error) {
+	if w.Len() == 0 {
+		w.replace()
+	}
+	if w.late == 0 && w.Len() > w.size*9/10 {
+		w.late = heap()
+	}
+	return w.Buffer.Write(b)
+}
+
+func TestDrainToFreesWhatItHasWritten(t *testing.T) {
+	const keys, size = 2000, 10_000
+	s := New(testSlot)
+	fill := func(char string) {
+		tx := s.Begin(s.head.index+1, 1)
+		for _, key := range keysOf16(keys) {
+			tx.Set(key, strings.Repeat(char, size))
+		}
+		tx.Done()
+	}
+	fill("a")
+	var want bytes.Buffer
+	if _, err := s.Freeze().WriteTo(&want); err != nil {
+		t.Fatal(err)
+	}
+	w := &oldValueWatcher{replace: func() { fill("b") }, size: want.Len()}
+	w.Grow(want.Len())
+	before := heap()
+	if _, err := s.Freeze().DrainTo(w); err != nil || !bytes.Equal(w.Bytes(), want.Bytes()) {
+		t.Fatalf("it differs from WriteTo; error %v", err)
+	}
+	if kept := w.late - before; kept > keys*size/4 {
+		t.Errorf("%d bytes are kept near the end", kept)
+	}
+	if s.View(0).Len() != keys {
+		t.Error("the store has lost keys")
 	}
 }

@@ -24,12 +24,12 @@ func (tx *Tx) forReading(o *object) *object {
 }
 
 func (o *object) asHandle(self collection, of *object, a *budget.Account) *object {
-	o.self, o.notes, o.account = self, of.notes, a
+	o.self, o.packed, o.notes, o.account = self, of.packed, of.notes, a
 	return o
 }
 
 func (l *List) handle(a *budget.Account) *object {
-	c := &List{items: seq.ReadOnly(&l.items), packed: l.packed, quick: l.quick}
+	c := &List{items: seq.ReadOnly(&l.items), listpackBytes: l.listpackBytes, quick: l.quick}
 	return c.asHandle(c, &l.object, a)
 }
 
@@ -39,7 +39,7 @@ func (s *Set) handle(a *budget.Account) *object {
 }
 
 func (h *Hash) handle(a *budget.Account) *object {
-	c := &Hash{large: h.large, list: h.list, table: dict.ReadOnly(&h.table)}
+	c := &Hash{large: h.large, list: h.list, packedTTLs: h.packedTTLs, table: dict.ReadOnly(&h.table)}
 	return c.asHandle(c, &h.object, a)
 }
 

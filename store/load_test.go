@@ -82,7 +82,7 @@ func contentsOf(s *Store) storeContents {
 	c := storeContents{hash: (&Frozen{head: head{feature: FeatureV2}, keys: f.keys}).Hash(), next: s.NextDeadline()}
 	for i := range s.dbs {
 		for clock := range numClocks {
-			c.deadlines += s.dbs[i].due[clock].n + s.dbs[i].lapses[clock].n
+			c.deadlines += s.dbs[i].due[clock].Len() + s.dbs[i].lapses[clock].Len()
 		}
 	}
 	return c

@@ -11,7 +11,7 @@ type Loan struct{ entry entry }
 func (tx *Tx) Lendable(key string) bool {
 	const large = 16 << 10
 	_, e := tx.peek(key)
-	return e != nil && (e.obj == nil || !e.compact() && e.obj.notes == nil && e.obj.window() == nil) && tx.Memory(key, 8) > large
+	return e != nil && (e.obj == nil || e.obj.notes == nil && e.firstCompactDeadline().At == 0 && e.obj.window() == nil) && tx.Memory(key, 8) > large
 }
 
 // Lend clones a key if it is Lendable and still has a version. Writer only, between entries.
@@ -22,7 +22,9 @@ func (s *Store) Lend(db int, key string, version uint64) (l Loan, ok bool) {
 	if e == nil || e.version != version || !tx.Lendable(key) {
 		return l, false
 	}
-	if e.obj != nil {
+	if e.compact() {
+		e = new(e.unindexed(0))
+	} else if e.obj != nil {
 		e.obj.epoch = s.epoch - 1 // the groups of a stream point to it, so the next write must replace it
 	}
 	return Loan{e.asPaged(0).copyAs(key, 0)}, true

@@ -239,8 +239,8 @@ func compareValue(t *rapid.T, tx *Tx, key string, v *modelValue) {
 		for _, w := range v.words {
 			size += packedLen(w)
 		}
-		if l.packed != size {
-			t.Fatalf("%q takes %d bytes, want %d", key, l.packed, size)
+		if got := listpackBytes(tx, key); got != size {
+			t.Fatalf("%q takes %d bytes, want %d", key, got, size)
 		}
 	case SetType:
 		s, _ := tx.SetOf(key)

@@ -61,6 +61,7 @@ func TestMemoryIsNearTheTruth(t *testing.T) {
 			fill(tx, "key"+strconv.Itoa(i))
 			tx.Done()
 		}
+		coolDown(s) // the estimate is that of an idle key
 		used := float64(heap()-before) / float64(keys)
 		estimate := float64(tx.Memory("key1", 5))
 		runtime.KeepAlive(s)

@@ -3,6 +3,7 @@ package store
 import (
 	"strings"
 
+	"coordd/store/internal/deadline"
 	"coordd/store/internal/trie"
 )
 
@@ -124,9 +125,9 @@ func (tx *Tx) checkAllKeys() {
 func (tx *Tx) WillRepeat() bool { return tx.turn.check.tentative && tx.turn.check.met }
 
 // anyPassed takes an index for each clock, and reports whether one has a deadline within the check.
-func (tx *Tx) anyPassed(indexes []deadlines) bool {
+func (tx *Tx) anyPassed(indexes []deadline.Index) bool {
 	for c := range numClocks {
-		if index := &indexes[c]; index.n > 0 && tx.passed(Expiry{c, index.first().ms}) {
+		if index := &indexes[c]; index.Len() > 0 && tx.passed(Expiry{c, index.First().At}) {
 			return true
 		}
 	}
@@ -159,7 +160,7 @@ func (tx *Tx) expires(e *entry) bool {
 }
 
 func (tx *Tx) hasPassedDeadline(e *entry) bool {
-	return e != nil && (tx.passed(e.expiry()) || tx.passed(e.compactLease()) || tx.membersExpire(e))
+	return e != nil && (tx.passed(e.expiry()) || tx.passed(e.firstCompactDeadline()) || tx.membersExpire(e))
 }
 
 func (tx *Tx) membersExpire(e *entry) bool {

@@ -1,6 +1,9 @@
 package store
 
-import "coordd/internal/slots"
+import (
+	"coordd/internal/slots"
+	"coordd/store/internal/trie"
+)
 
 // A restricted store's snapshot has one more section after its last database:
 //
@@ -22,7 +25,7 @@ func (st *slotState) encode(w *encoder) {
 			w.int(*ms)
 		}
 		for i := range data.dbs {
-			encodeDatabase(w, i, &data.dbs[i].keys)
+			encodeDatabase(w, i, new(trie.ReadOnly(&data.dbs[i].keys)))
 		}
 		w.uint(noMore)
 	}

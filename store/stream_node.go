@@ -1,12 +1,11 @@
 package store
 
 import (
-	"encoding/binary"
-	"slices"
 	"sort"
 	"strings"
 
 	"coordd/store/internal/cow"
+	"coordd/store/internal/packed"
 )
 
 // streamNode is a run of entries. Most entries of a stream have the same fields,
@@ -14,20 +13,12 @@ import (
 // their values only.
 type streamNode struct {
 	own     *cow.Owner
-	first   StreamID // of the entry that it was made for
-	last    StreamID // the highest that it was ever given
-	bytes   int      // its size as a listpack of Redis, which is never given back
-	gone    int      // entries taken out again, which Redis only marks
-	fields  []string // of the first entry
-	entries []streamEntry
-}
-
-// streamEntry is lean because there are millions: fields and values are one
-// allocation. It begins with the number of fields, or with 0 when they are those
-// of the node; each word is its length and its bytes.
-type streamEntry struct {
-	id   StreamID
-	text string
+	first   StreamID       // of the entry that it was made for
+	last    StreamID       // the highest that it was ever given
+	bytes   int            // its size as a listpack of Redis, which is never given back
+	gone    int            // entries taken out again, which Redis only marks
+	fields  []string       // of the first entry
+	entries packed.Entries // see pack; the milliseconds of their IDs count from first
 }
 
 // newNode makes a node for an entry; the names of the fields are cloned.
@@ -49,7 +40,7 @@ func packedInt(i int64) int { return packedIntLen(i) + 1 }
 // copyFor copies a node for a new owner.
 func (n *streamNode) copyFor(own *cow.Owner) *streamNode {
 	c := *n
-	c.own, c.entries = own, cow.Copy(n.entries)
+	c.own, c.entries = own, n.entries.Clone()
 	return &c
 }
 
@@ -59,45 +50,43 @@ func (n *streamNode) full(fields []string, limits StreamNodeLimits) bool {
 	for _, word := range fields {
 		size += len(word)
 	}
-	return limits.exceededBy(len(n.entries)+n.gone+1, n.bytes+size)
+	return limits.exceededBy(n.entries.Len()+n.gone+1, n.bytes+size)
 }
 
 // add puts an entry behind the others; it is cloned.
 func (n *streamNode) add(id StreamID, fields []string) {
-	text, size := n.pack(fields)
+	text, size := n.pack(make([]byte, 0, 256), fields)
 	// Before the words: flags and the distance to the first id; behind them: how
 	// many words there are.
 	size += packedInt(0) + packedInt(int64(id.Millis-n.first.Millis)) + packedInt(int64(id.Seq-n.first.Seq))
 	n.bytes += size
 	n.last = id
-	n.entries = append(n.entries, streamEntry{id, text})
+	n.entries.Append(id.Millis-n.first.Millis, id.Seq, text)
 }
 
-// pack gives the text of an entry, and the size that its words have in Redis.
-func (n *streamNode) pack(fields []string) (text string, size int) {
-	same := n.hasFieldsOf(fields)
+// id returns the ID of an entry.
+func (n *streamNode) id(at int) StreamID {
+	millis, seq := n.entries.ID(at)
+	return StreamID{n.first.Millis + millis, seq}
+}
+
+// pack appends the text of an entry, and returns the size that its words have in Redis. The text
+// begins with the number of fields, or with 0 if they are those of the node. The words follow.
+func (n *streamNode) pack(b []byte, fields []string) (text []byte, size int) {
 	from, step, count := 0, 1, len(fields)/2
-	room := binary.MaxVarintLen64
-	if same {
+	if n.hasFieldsOf(fields) {
 		from, step = 1, 2
-	}
-	for i := from; i < len(fields); i += step {
-		room += len(fields[i]) + 2
-	}
-	b := make([]byte, 0, room)
-	if same {
 		b = append(b, 0)
 		size = packedInt(int64(count + 3))
 	} else {
-		b = binary.AppendUvarint(b, uint64(count))
+		b = packed.AppendUint(b, uint64(count))
 		size = packedInt(int64(count)) + packedInt(int64(2*count+4))
 	}
 	for i := from; i < len(fields); i += step {
-		b = binary.AppendUvarint(b, uint64(len(fields[i])))
-		b = append(b, fields[i]...)
+		b = packed.AppendString(b, fields[i])
 		size += packedLen(fields[i])
 	}
-	return string(b), size
+	return b, size
 }
 
 func (n *streamNode) hasFieldsOf(fields []string) bool {
@@ -114,47 +103,30 @@ func (n *streamNode) hasFieldsOf(fields []string) bool {
 
 // search is the index of the first entry that is not before id.
 func (n *streamNode) search(id StreamID) int {
-	return sort.Search(len(n.entries), func(i int) bool { return !n.entries[i].id.Before(id) })
+	return sort.Search(n.entries.Len(), func(i int) bool { return !n.id(i).Before(id) })
 }
 
 // fieldsAt are the fields and values of an entry.
 func (n *streamNode) fieldsAt(at int) []string {
-	count, rest := cutUvarint(n.entries[at].text)
+	r := packed.Reader{Text: n.entries.Text(at)}
+	count := int(r.Uint())
 	same := count == 0
 	if same {
-		count = uint64(len(n.fields))
+		count = len(n.fields)
 	}
 	fields := make([]string, 0, 2*count)
-	for i := range int(count) {
+	for i := range count {
 		if same {
-			fields = append(fields, n.fields[i])
+			fields = append(fields, n.fields[i], r.Next())
 		} else {
-			fields, rest = appendWord(fields, rest)
+			fields = append(fields, r.Next(), r.Next())
 		}
-		fields, rest = appendWord(fields, rest)
 	}
 	return fields
 }
 
-// appendWord takes a word off a text that pack has made.
-func appendWord(words []string, text string) (longer []string, rest string) {
-	size, rest := cutUvarint(text)
-	return append(words, rest[:size]), rest[size:]
-}
-
-// cutUvarint is binary.Uvarint of a string.
-func cutUvarint(text string) (u uint64, rest string) {
-	for i, shift := 0, 0; ; i, shift = i+1, shift+7 {
-		b := text[i]
-		u |= uint64(b&0x7f) << shift
-		if b < 0x80 {
-			return u, text[i+1:]
-		}
-	}
-}
-
 // take removes the entries [from, to).
 func (n *streamNode) take(from, to int) {
-	n.entries = slices.Delete(n.entries, from, to)
+	n.entries.Delete(from, to)
 	n.gone += to - from
 }

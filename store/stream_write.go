@@ -28,7 +28,7 @@ func (s *Stream) Append(id StreamID, fields []string) {
 	}
 	node := s.mutable(last)
 	node.add(id, fields)
-	s.account.Write(entriesPrice(node.entries[len(node.entries)-1:]))
+	s.account.Write(node.entriesPrice(node.entries.Len()-1, node.entries.Len()))
 	s.n++
 	s.added++
 	s.last = id
@@ -37,7 +37,7 @@ func (s *Stream) Append(id StreamID, fields []string) {
 // seal gives back the room of a node that takes no more.
 func (s *Stream) seal(i int) {
 	if n := s.nodes[i]; n.own == s.own {
-		n.entries = slices.Clone(n.entries)
+		n.entries.Shrink()
 	}
 }
 
@@ -48,7 +48,7 @@ func (s *Stream) Remove(id StreamID) bool {
 		return false
 	}
 	s.change()
-	if len(s.nodes[node].entries) == 1 {
+	if s.nodes[node].entries.Len() == 1 {
 		s.account.Remove(1, s.nodes[node].price())
 		s.nodes = slices.Delete(s.nodes, node, node+1)
 	} else {
@@ -63,7 +63,7 @@ func (s *Stream) Remove(id StreamID) bool {
 
 // take removes the entries [from, to) of a node.
 func (s *Stream) take(node, from, to int) {
-	s.account.Remove(to-from, entriesPrice(s.nodes[node].entries[from:to]))
+	s.account.Remove(to-from, s.nodes[node].entriesPrice(from, to))
 	s.mutable(node).take(from, to)
 }
 
@@ -84,7 +84,7 @@ func (s *Stream) Trim(t StreamTrim) (removed int) {
 		return s.trimEntries(t)
 	}
 	for len(s.nodes) > 0 && (t.ByID || s.n > t.MaxLen) {
-		live := len(s.nodes[0].entries)
+		live := s.nodes[0].entries.Len()
 		if t.Limit > 0 && removed+live > t.Limit {
 			break
 		}
@@ -112,7 +112,7 @@ func (t *StreamTrim) whole(s *Stream, n *streamNode) bool {
 	if t.ByID {
 		return n.last.Before(t.MinID)
 	}
-	return s.n-len(n.entries) >= t.MaxLen
+	return s.n-n.entries.Len() >= t.MaxLen
 }
 
 // trimFirst takes away the head of the first node.
@@ -140,7 +140,7 @@ func (s *Stream) SetID(last StreamID, added int64, deleted StreamID) {
 	// A node may have had higher ids, which are gone; those that come must not be
 	// put behind them.
 	for i := len(s.nodes) - 1; i >= 0 && last.Before(s.nodes[i].last); i-- {
-		if len(s.nodes[i].entries) == 0 {
+		if s.nodes[i].entries.Len() == 0 {
 			s.nodes = s.nodes[:i]
 		} else {
 			s.mutable(i).last = last

@@ -1,0 +1,235 @@
+package packed
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+const prefix = "key"
+
+func empty() Block { return Open(prefix+"\x00", len(prefix)) }
+
+var words = rapid.OneOf(rapid.StringMatching(`[ab\x00\x7f]{0,3}`), rapid.Just(strings.Repeat("\xff", MaxWord)))
+
+// check compares a block with its model, also after Open. each and back must visit [from, to).
+func check[T comparable](t *rapid.T, b Block, want []T, at func(Block, int) T, each, back func(b Block, from, to int, f func(T) bool)) {
+	text, offset := b.Text()
+	if text[:offset] != prefix {
+		t.Fatalf("the text begins with %q", text[:offset])
+	}
+	for _, b := range []Block{b, Open(text, offset)} {
+		if b.Len() != len(want) {
+			t.Fatalf("%d records, want %d", b.Len(), len(want))
+		}
+		for i := range want {
+			if got := at(b, i); got != want[i] {
+				t.Fatalf("record %d is %v, want %v", i, got, want[i])
+			}
+		}
+	}
+	from := rapid.IntRange(0, len(want)).Draw(t, "from")
+	to := rapid.IntRange(from, len(want)).Draw(t, "to")
+	for i, visit := range []func(Block, int, int, func(T) bool){each, back} {
+		if visit == nil {
+			continue
+		}
+		var got []T
+		visit(b, from, to, func(v T) bool { got = append(got, v); return true })
+		if i == 1 {
+			slices.Reverse(got)
+		}
+		if !slices.Equal(got, want[from:to]) {
+			t.Fatalf("visited %v, want %v", got, want[from:to])
+		}
+	}
+}
+
+func TestStrings(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		b, want := empty(), []string{}
+		for range rapid.SampledFrom([]int{0, 126}).Draw(t, "start") { // the count grows to two bytes
+			b, want = b.Strings().Insert(0, "x"), append(want, "x")
+		}
+		for range 20 {
+			v := rapid.OneOf(words, rapid.Just(strings.Repeat("long", 70))).Draw(t, "v")
+			i, old := rapid.IntRange(0, len(want)).Draw(t, "i"), ""
+			switch op := rapid.IntRange(0, 9).Draw(t, "op"); {
+			case op < 5 || i == len(want):
+				b, want = b.Strings().Insert(i, v), slices.Insert(want, i, v)
+			case op < 7:
+				if b, old = b.Strings().Replace(i, v); old != want[i] {
+					t.Fatalf("replaced %q, want %q", old, want[i])
+				}
+				want[i] = v
+			case op < 9:
+				if b, old = b.Strings().Remove(i); old != want[i] {
+					t.Fatalf("removed %q, want %q", old, want[i])
+				}
+				want = slices.Delete(want, i, i+1)
+			default:
+				to := rapid.IntRange(i, len(want)).Draw(t, "keep")
+				b, want = b.Strings().Keep(i, to), want[i:to]
+			}
+			if !slices.ContainsFunc(want, func(v string) bool { return len(v) > MaxWord }) && b.Strings().Index(v) != slices.Index(want, v) {
+				t.Fatalf("%q is at %d in %q", v, b.Strings().Index(v), want)
+			}
+			check(t, b, want, func(b Block, i int) string { return b.Strings().At(i) },
+				func(b Block, from, to int, f func(string) bool) { b.Strings().Each(from, to, f) },
+				func(b Block, from, to int, f func(string) bool) { b.Strings().EachBack(from, to, f) })
+		}
+	})
+}
+
+func TestPairs(t *testing.T) {
+	type pair struct{ name, value string }
+	rapid.Check(t, func(t *rapid.T) {
+		b, want := empty(), []pair{}
+		for range 25 {
+			p := pair{words.Draw(t, "name"), words.Draw(t, "value")}
+			i := slices.IndexFunc(want, func(at pair) bool { return at.name == p.name })
+			if v, ok := b.Pairs().Get(p.name); b.Pairs().Index(p.name) != i || ok != (i >= 0) || ok && v != want[i].value {
+				t.Fatalf("%q has %q, %v in %q", p.name, v, ok, want)
+			}
+			var added, removed bool
+			if rapid.Bool().Draw(t, "put") {
+				b, added = b.Pairs().Put(p.name, p.value)
+				if added {
+					want = append(want, p)
+				} else {
+					want[i] = p
+				}
+			} else if b, removed = b.Pairs().Remove(p.name); i >= 0 {
+				want = slices.Delete(want, i, i+1)
+			}
+			if added && i >= 0 || removed && i < 0 {
+				t.Fatalf("added %v, removed %v, at %d", added, removed, i)
+			}
+			var all []pair
+			b.Pairs().Each(func(name, value string) bool { all = append(all, pair{name, value}); return true })
+			check(t, b, want, func(b Block, i int) pair { name, value := b.Pairs().At(i); return pair{name, value} }, nil, nil)
+			if !slices.Equal(all, want) {
+				t.Fatalf("visited %q, want %q", all, want)
+			}
+		}
+	})
+}
+
+func TestInts(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		b, want := empty(), []int64{}
+		for range 40 {
+			v := rapid.OneOf(rapid.Int64Range(-3, 3), rapid.Int64()).Draw(t, "v")
+			i, found := slices.BinarySearch(want, v)
+			has, add, changed := b.Ints().Has(v), rapid.Bool().Draw(t, "add"), false
+			if add {
+				b, changed = b.Ints().Add(v)
+			} else {
+				b, changed = b.Ints().Remove(v)
+			}
+			if has != found || changed != (add != found) {
+				t.Fatalf("%d in %d: has %v, changed %v", v, want, has, changed)
+			}
+			if changed && add {
+				want = slices.Insert(want, i, v)
+			} else if changed {
+				want = slices.Delete(want, i, i+1)
+			}
+			var all []int64
+			b.Ints().Each(func(v int64) bool { all = append(all, v); return true })
+			check(t, b, want, func(b Block, i int) int64 { return b.Ints().At(i) }, nil, nil)
+			if !slices.Equal(all, want) {
+				t.Fatalf("visited %d, want %d", all, want)
+			}
+		}
+	})
+}
+
+func TestScores(t *testing.T) {
+	type scored struct {
+		m     string
+		score float64
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		b, want := empty(), []scored{}
+		for range 40 {
+			s := scored{words.Draw(t, "m"), rapid.SampledFrom([]float64{math.Inf(-1), -1, 0, 5e-324, 0.1, 1, 1, math.Inf(1)}).Draw(t, "score")}
+			i := slices.IndexFunc(want, func(at scored) bool { return at.m == s.m })
+			if rank, score := b.Scores().Find(s.m); rank != i || i >= 0 && score != want[i].score {
+				t.Fatalf("%q has rank %d and score %v in %v", s.m, rank, score, want)
+			}
+			if i >= 0 && rapid.IntRange(0, 3).Draw(t, "op") == 0 {
+				to := rapid.IntRange(i, len(want)).Draw(t, "end")
+				b, want = b.Scores().Remove(i, to), slices.Delete(want, i, to)
+			} else {
+				b = b.Scores().Put(s.m, s.score)
+				want = append(slices.DeleteFunc(want, func(at scored) bool { return at.m == s.m }), s)
+				slices.SortFunc(want, func(a, b scored) int { return cmp.Or(cmp.Compare(a.score, b.score), cmp.Compare(a.m, b.m)) })
+			}
+			above := slices.IndexFunc(append(want, scored{score: math.Inf(1)}), func(at scored) bool { return at.score >= s.score })
+			if got := b.Scores().Search(func(_ string, score float64) bool { return score < s.score }); got != above {
+				t.Fatalf("score %v begins at rank %d in %v", s.score, got, want)
+			}
+			adapt := func(each func(Scores, int, int, func(string, float64) bool)) func(Block, int, int, func(scored) bool) {
+				return func(b Block, from, to int, f func(scored) bool) {
+					each(b.Scores(), from, to, func(m string, score float64) bool { return f(scored{m, score}) })
+				}
+			}
+			check(t, b, want, func(b Block, i int) scored { m, score := b.Scores().At(i); return scored{m, score} }, adapt(Scores.Each), adapt(Scores.EachBack))
+		}
+	})
+}
+
+// Every version that was cloned, and every text that was read, stays as it was.
+func TestEntries(t *testing.T) {
+	type entry struct {
+		millis, seq uint64
+		text        string
+	}
+	read := func(e *Entries) (all []entry) {
+		for i := range e.Len() {
+			millis, seq := e.ID(i)
+			all = append(all, entry{millis, seq, e.Text(i)})
+		}
+		return all
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		e, want := &Entries{}, []entry{}
+		var checks []func() bool
+		for range 40 {
+			switch op := rapid.IntRange(0, 7).Draw(t, "op"); {
+			case op < 5:
+				added := entry{rapid.Uint64().Draw(t, "millis"), rapid.Uint64().Draw(t, "seq"), strings.Repeat(words.Draw(t, "text"), 2)}
+				e.Append(added.millis, added.seq, []byte(added.text))
+				want = append(want, added)
+			case op == 5:
+				from := rapid.IntRange(0, len(want)).Draw(t, "from")
+				to := rapid.IntRange(from, len(want)).Draw(t, "to")
+				e.Delete(from, to)
+				want = slices.Delete(want, from, to)
+			case op == 6:
+				e.Shrink()
+			default:
+				old, had := e, slices.Clone(want)
+				other := old.Clone()
+				e = new(old.Clone())
+				other.Append(1, 2, []byte("other"))
+				checks = append(checks, func() bool { return slices.Equal(read(old), had) && other.Text(len(had)) == "other" })
+			}
+			got, had := read(e), slices.Clone(want)
+			checks = append(checks, func() bool { return slices.Equal(got, had) })
+			if 2*e.deleted > len(e.data) {
+				t.Fatalf("%d of %d bytes are deleted", e.deleted, len(e.data))
+			}
+		}
+		for i, ok := range checks {
+			if !ok() {
+				t.Fatalf("check %d has failed", i)
+			}
+		}
+	})
+}

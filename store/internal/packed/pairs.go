@@ -1,0 +1,68 @@
+package packed
+
+// Pairs is a Block of names with values, in the order of insertion. Neither may exceed MaxWord.
+type Pairs struct{ Block }
+
+// Pairs views b as that.
+func (b Block) Pairs() Pairs { return Pairs{b} }
+
+// find returns the index of a name, or -1, and the offsets of its record and its value.
+func (p Pairs) find(name string) (i, record, value int) {
+	for record = int(p.body); record < len(p.text); i++ {
+		value = skipWord(p.text, record)
+		if isWord(p.text, record, value, name) {
+			return i, record, value
+		}
+		record = skipWord(p.text, value)
+	}
+	return -1, record, record
+}
+
+// Index returns the index of a name, or -1.
+func (p Pairs) Index(name string) int {
+	i, _, _ := p.find(name)
+	return i
+}
+
+// Get returns the value of a name.
+func (p Pairs) Get(name string) (value string, ok bool) {
+	i, _, at := p.find(name)
+	if i < 0 {
+		return "", false
+	}
+	return p.text[at+1 : skipWord(p.text, at)], true
+}
+
+// At returns pair i, which must be in range.
+func (p Pairs) At(i int) (name, value string) {
+	r := p.reader()
+	for range 2 * i {
+		r.Offset = skipWord(p.text, r.Offset)
+	}
+	return r.Next(), r.Next()
+}
+
+// Each visits all pairs until f returns false.
+func (p Pairs) Each(f func(name, value string) bool) {
+	for r := p.reader(); r.More() && f(r.Next(), r.Next()); {
+	}
+}
+
+// Put sets the value of a name.
+func (p Pairs) Put(name, value string) (b Block, added bool) {
+	record := make([]byte, 0, recordSize)
+	i, _, at := p.find(name)
+	if i < 0 {
+		return p.splice(at, at, AppendString(AppendString(record, name), value), 1), true
+	}
+	return p.splice(at, skipWord(p.text, at), AppendString(record, value), 0), false
+}
+
+// Remove deletes a name, if it exists.
+func (p Pairs) Remove(name string) (b Block, removed bool) {
+	i, record, value := p.find(name)
+	if i < 0 {
+		return p.Block, false
+	}
+	return p.splice(record, skipWord(p.text, value), nil, -1), true
+}
