@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/metadb"
-	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 
 	"coordd/internal/atomicfile"
@@ -55,7 +54,7 @@ func openWALOn(dir string, files types.VFS, meta types.MetaStore, logger hclog.L
 			return err
 		}
 		log.WAL, err = wal.Open(dir, wal.WithLogger(logger), wal.WithMetaStore(meta),
-			wal.WithSegmentFiler(trimmingFiler{sizingFiler{segment.NewFiler(dir, recovered), dir}}))
+			wal.WithSegmentFiler(trimmingFiler{sizingFiler{newFiler(dir, recovered), dir}}))
 		return err
 	})
 	if err != nil {

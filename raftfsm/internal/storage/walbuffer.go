@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 )
 
@@ -18,6 +19,18 @@ const (
 
 // sharedBuffers serve the larger appends of all groups, so that their memory does not add up or outlast a burst.
 var sharedBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// readBuffer is how much is read of an entry before its size is known. A larger one takes a second read.
+const readBuffer = 2 << 10
+
+// newFiler replaces raft-wal's read buffers. It fills 64 KB for each entry, which is most of the time
+// of a replay. TestSmallEntriesTakeSmallReads checks the unexported field against the library.
+func newFiler(dir string, files types.VFS) *segment.Filer {
+	f := segment.NewFiler(dir, files)
+	buffers := (*sync.Pool)(reflect.ValueOf(f).Elem().FieldByName("bufPool").Addr().UnsafePointer())
+	buffers.New = func() any { return make([]byte, readBuffer) }
+	return f
+}
 
 // trimmingFiler frees the write buffers of segments. raft-wal keeps each at the size of its
 // largest append, rounded up to a power of two, until the segment is deleted. It also keeps
