@@ -60,6 +60,11 @@ type Config struct {
 	SnapshotEntries  int64         // log entries after which a snapshot is taken
 	SnapshotBytes    int64         // bytes of log after which a snapshot is taken
 
+	// ScaleSnapshotEntries and ScaleSnapshotBytes make those thresholds minimums. A snapshot then waits until
+	// the log is as large as the last snapshot, or until replaying it would take twice as long as loading that,
+	// plus a part of SnapshotApplyTime. As much log is kept behind a snapshot.
+	ScaleSnapshotEntries, ScaleSnapshotBytes bool
+
 	// SnapshotApplyTime is the time spent applying entries after which a snapshot is taken, which
 	// bounds the replay at the next start. A large state takes longer. 0 means no limit.
 	SnapshotApplyTime time.Duration
@@ -68,6 +73,10 @@ type Config struct {
 	// default. The node then reports Disk, and compacts its logs early when space is short
 	// and for Idle groups.
 	DiskReserve func() int64
+
+	// DataSize, if not nil, estimates the bytes of a group's state in memory. It is called every few seconds while
+	// that is large. With DiskReserve, the node takes a snapshot to free disk space once the state has halved.
+	DataSize func(group uint32) (bytes int64, ok bool)
 
 	// MaxFeatureVersion keeps the cluster from raising its feature version above this
 	// value, so that nodes can return to an older binary. 0 means no limit.

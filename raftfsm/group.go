@@ -53,7 +53,10 @@ func (n *Node) openGroup(id uint32, file storage.NodeFile) (*Group, error) {
 	g.time = logtime.NewKeeper(r, logtime.Config{
 		Surveys: n.monitor, NextVersion: n.versions.Next, Placed: n.routes.Placed, Skipped: n.registry.Skipped, StaleReads: g.staleReads,
 	})
-	g.snapshots = compaction.NewSnapshotter(r, compaction.Limits{Entries: n.cfg.SnapshotEntries, Bytes: n.cfg.SnapshotBytes, ApplyTime: n.cfg.SnapshotApplyTime}, n.disk)
+	g.snapshots = compaction.NewSnapshotter(r, compaction.Limits{
+		Entries: n.cfg.SnapshotEntries, Bytes: n.cfg.SnapshotBytes, ApplyTime: n.cfg.SnapshotApplyTime,
+		ScaleEntries: n.cfg.ScaleSnapshotEntries, ScaleBytes: n.cfg.ScaleSnapshotBytes,
+	}, n.disk)
 	g.leadership = &leadership.Group{Replica: r, Registry: n.registry.Registry, Progress: n.monitor.Progress, Peers: n.peers}
 	g.balancer = leadership.NewBalancer(g.leadership, &n.monitor.Inbound, func() bool { return n.Groups() > 1 && !n.routes.Placed() })
 	g.reconciler = &membership.Reconciler{View: n.view, Replica: r, Leadership: g.leadership}

@@ -189,7 +189,7 @@ func (n *Node) wireReplicas() {
 		checkDir: n.directory.Check,
 	}
 	n.disk = &compaction.DiskMonitor{
-		Dir: cfg.Dir, Log: cfg.Log, Reserve: cfg.DiskReserve, Idle: cfg.Idle,
+		Dir: cfg.Dir, Log: cfg.Log, Reserve: cfg.DiskReserve, Idle: cfg.Idle, DataSize: cfg.DataSize,
 		Groups: func() []*compaction.Snapshotter {
 			return collect(n.host, func(g *Group) *compaction.Snapshotter { return g.snapshots })
 		},

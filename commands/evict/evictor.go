@@ -120,16 +120,11 @@ func (e *Evictor) supported() bool {
 func (e *Evictor) Used() (total int64) {
 	var coordination, history int64
 	for _, g := range e.hosted() {
-		for complete := false; !complete; {
-			g.withMeter(func(m *store.Meter, tx *store.Tx) {
-				var bytes int64
-				if bytes, complete = m.Measure(tx); complete {
-					total += bytes - m.ChangeHistory()
-					coordination += m.Coordination()
-					history += m.ChangeHistory()
-				}
-			})
-		}
+		g.measure(func(m *store.Meter, bytes int64) {
+			total += bytes - m.ChangeHistory()
+			coordination += m.Coordination()
+			history += m.ChangeHistory()
+		})
 	}
 	e.coordination.Store(coordination)
 	e.history.Store(history)

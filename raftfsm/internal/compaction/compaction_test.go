@@ -10,7 +10,6 @@ import (
 )
 
 func TestAssessDisk(t *testing.T) {
-	const mb = 1 << 20
 	for name, c := range map[string]struct {
 		wasLow                          bool
 		free, total, reserve, snapshots int64

@@ -48,15 +48,18 @@ func assessDisk(previous DiskStatus, free, total, reserve, snapshots int64) Disk
 	return s
 }
 
-// DiskMonitor watches free disk space, and compacts logs early when it is short.
+// DiskMonitor watches free disk space, and compacts logs early when it is short or data has been deleted.
 type DiskMonitor struct {
 	Dir     string
 	Log     *slog.Logger
 	Reserve func() int64 // 0 selects the default; if the function is nil, the monitor does nothing
 	Idle    cluster.Idle
 	Groups  func() []*Snapshotter
+	// DataSize, if not nil, returns the bytes of a group's data in memory.
+	DataSize func(group uint32) (bytes int64, ok bool)
 
 	status atomic.Pointer[DiskStatus]
+	inUse  atomic.Int64 // groups that are not idle
 }
 
 // Start checks once, and then runs on goroutines from spawn until ctx ends. Checks do not wait for snapshots.
@@ -81,11 +84,12 @@ func (m *DiskMonitor) Status() DiskStatus {
 func (m *DiskMonitor) check() {
 	free, total := storage.DiskSpace(m.Dir)
 	previous := m.Status()
-	var snapshots int64
+	var snapshots, logs int64
 	var inUse int
 	for _, g := range m.Groups() {
 		backlog := g.replica.Backlog()
 		snapshots += g.replica.Snapshots.SpaceNeeded(backlog.Bytes + backlog.UnsavedBytes)
+		logs += backlog.Bytes
 		if !m.Idle.Has(g.replica.ID) {
 			inUse++
 		}
@@ -98,7 +102,9 @@ func (m *DiskMonitor) check() {
 		storage.SizeBallast(m.Dir, free, inUse)
 	}
 	s := assessDisk(previous, free, total, m.Reserve(), snapshots)
+	s.tight = s.tight || total > 0 && free < s.Required+logs // a long log leaves time for a long snapshot
 	m.status.Store(&s)
+	m.inUse.Store(int64(inUse))
 	switch {
 	case s.Low && !previous.Low:
 		m.Log.Warn("disk space is low, rejecting writes that add data", "free", s.Free, "required", s.Required, "dir", m.Dir)
@@ -106,6 +112,8 @@ func (m *DiskMonitor) check() {
 		m.Log.Info("disk space has recovered, accepting all writes", "free", s.Free, "required", s.Required)
 	}
 }
+
+func (m *DiskMonitor) groupsInUse() int { return int(max(m.inUse.Load(), 1)) }
 
 // savesSpace reports whether a group should keep only one snapshot and little log.
 func (m *DiskMonitor) savesSpace(group uint32) bool { return m.Status().tight || m.isIdle(group) }
@@ -119,7 +127,10 @@ func (m *DiskMonitor) isIdle(group uint32) bool {
 func (m *DiskMonitor) compact(paused map[uint32]time.Time) {
 	for _, s := range m.Groups() {
 		g := s.replica
-		if g.Closed() || !m.savesSpace(g.ID) {
+		if g.Closed() {
+			continue
+		}
+		if m.compactAfterDeletion(s); !m.savesSpace(g.ID) {
 			continue
 		}
 		if m.isIdle(g.ID) {
@@ -134,9 +145,18 @@ func (m *DiskMonitor) compact(paused map[uint32]time.Time) {
 			continue
 		}
 		began := time.Now()
-		g.Snapshots.DropOlder()
-		_ = s.Take() // it logs a failure
-		g.Snapshots.DropOlder()
+		_ = s.takeToFreeSpace(tightTrailingBytes) // it logs a failure
 		paused[g.ID] = time.Now().Add(max(time.Second, min(4*time.Since(began), time.Minute)))
+	}
+}
+
+func (m *DiskMonitor) compactAfterDeletion(s *Snapshotter) {
+	if m.DataSize == nil {
+		return
+	}
+	measure := func() (int64, bool) { return m.DataSize(s.replica.ID) }
+	shrank := s.shrink.shrank(time.Now(), s.replica.Backlog(), measure)
+	if shrank && s.Running.Load() == 0 && s.takeToFreeSpace(max(s.shrink.size/2, tightTrailingBytes)) == nil {
+		s.shrink.reset()
 	}
 }

@@ -59,8 +59,8 @@ type FSM struct {
 	wallOffset  atomic.Int64 // wall time minus log time (ms)
 	skipped     atomic.Int64 // see Skipped
 
-	entries, bytes, work atomic.Int64 // see Backlog
-	stateBytes, unsaved  atomic.Int64
+	entries, bytes, work          atomic.Int64 // see Backlog
+	stateBytes, loadTime, unsaved atomic.Int64
 }
 
 // New returns the FSM of an empty machine.

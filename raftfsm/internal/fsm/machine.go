@@ -50,6 +50,11 @@ type Frozen interface {
 	Release()
 }
 
+// drainer is a Frozen that can free its state while it writes it. Only Release may follow.
+type drainer interface {
+	DrainTo(w io.Writer) (int64, error)
+}
+
 // TracedMachine is a Machine that reports its progress within an entry, so that a crash can be
 // attributed to one command.
 type TracedMachine interface {

@@ -24,12 +24,16 @@ type Backlog struct {
 	Entries, Bytes int64
 	Work           time.Duration // spent applying them
 	StateBytes     int64         // size of the last snapshot
+	LoadTime       time.Duration // of that snapshot; estimated unless this process has loaded it
 	UnsavedBytes   int64         // of earlier entries that only a running or failed snapshot covers
 }
 
 // Backlog returns the current Backlog.
 func (f *FSM) Backlog() Backlog {
-	return Backlog{f.entries.Load(), f.bytes.Load(), time.Duration(f.work.Load()), f.stateBytes.Load(), f.unsaved.Load()}
+	return Backlog{
+		Entries: f.entries.Load(), Bytes: f.bytes.Load(), Work: time.Duration(f.work.Load()),
+		StateBytes: f.stateBytes.Load(), LoadTime: time.Duration(f.loadTime.Load()), UnsavedBytes: f.unsaved.Load(),
+	}
 }
 
 // SnapshotSaved must be called when a snapshot is on disk.
@@ -66,7 +70,7 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 
 // Persist implements raft.FSMSnapshot. Raft closes or cancels the sink.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
-	w := storage.NewSnapshotWriter(sink, s.fsm.Applied)
+	w := storage.NewSnapshotWriter(sink, s.fsm.bytes.Load)
 	defer w.Close()
 	size, err := headerSize(uint64(len(s.header)))
 	if err != nil {
@@ -77,11 +81,34 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 			return err
 		}
 	}
-	n, err := s.WriteTo(w)
+	write := s.WriteTo
+	if d, ok := s.Frozen.(drainer); ok {
+		write = d.DrainTo
+	}
+	began, timed := time.Now(), &timedWriter{w: w}
+	n, err := write(timed)
 	if err == nil {
 		s.fsm.stateBytes.Store(n)
+		s.fsm.loadTime.Store(int64(loadFactor * (time.Since(began) - timed.spent)))
 	}
 	return err
+}
+
+// loadFactor is a low estimate of how much longer it takes to load a state than to encode it.
+const loadFactor = 4
+
+// timedWriter adds up the time that its writes take.
+type timedWriter struct {
+	w     io.Writer
+	spent time.Duration
+}
+
+// Write implements io.Writer.
+func (t *timedWriter) Write(b []byte) (int, error) {
+	began := time.Now()
+	n, err := t.w.Write(b)
+	t.spent += time.Since(began)
+	return n, err
 }
 
 func headerSize(n uint64) ([]byte, error) {
@@ -136,11 +163,14 @@ func (f *FSM) Restore(src io.ReadCloser) error {
 	if err != nil {
 		return fmt.Errorf("snapshot header: %w", err)
 	}
-	state := &io.LimitedReader{R: src, N: math.MaxInt64}
+	began, state := time.Now(), &io.LimitedReader{R: src, N: math.MaxInt64}
 	if err := f.Machine.Restore(state); err != nil {
 		return fmt.Errorf("snapshot state: %w", err)
 	}
 	f.stateBytes.Store(math.MaxInt64 - state.N)
+	f.loadTime.Store(int64(time.Since(began)))
+	f.entries.Store(0)
+	f.bytes.Store(0)
 	f.work.Store(0)
 	f.windows = h.windows
 	f.listOrigins()

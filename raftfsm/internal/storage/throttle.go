@@ -19,6 +19,13 @@ const (
 	sleepFactor = 7
 )
 
+// A snapshot keeps the values that are replaced while it runs. So it does not sleep while the log has
+// grown by more than freeLogBytes plus a share of what the snapshot has written.
+const (
+	freeLogBytes = 4 << 20
+	logShare     = 16
+)
+
 // throttledWriter limits a snapshot to an eighth of a core and syncs it as it grows. One large
 // flush at the end would block the log's syncs, which file systems queue behind it.
 type throttledWriter struct {
@@ -26,15 +33,17 @@ type throttledWriter struct {
 	file    *os.File // a second descriptor for the sink's file, or nil
 	pending int      // bytes since the last sync
 
-	applied func() uint64 // the group's applied index
-	seen    uint64        // its value at the start of the work slice
-	began   time.Time     // start of the work slice
+	written int64
+
+	logged func() int64 // see NewSnapshotWriter
+	seen   int64        // its value at the start of the work slice
+	began  time.Time    // start of the work slice
 }
 
-// NewSnapshotWriter returns the writer for a snapshot of the local state. applied returns
-// the group's applied index. Closing the writer leaves sink open.
-func NewSnapshotWriter(sink raft.SnapshotSink, applied func() uint64) io.WriteCloser {
-	w := &throttledWriter{sink: sink, applied: applied, seen: applied(), began: time.Now()}
+// NewSnapshotWriter returns the writer for a snapshot of the local state. logged returns the bytes of log
+// that were applied since the snapshot began. Closing the writer leaves sink open.
+func NewSnapshotWriter(sink raft.SnapshotSink, logged func() int64) io.WriteCloser {
+	w := &throttledWriter{sink: sink, logged: logged, seen: logged(), began: time.Now()}
 	if s, ok := sink.(*snapshotSink); ok {
 		s.local = true // raft copies the leader's snapshots into the sink itself
 		if s.store.dir != "" {
@@ -49,7 +58,7 @@ func NewSnapshotWriter(sink raft.SnapshotSink, applied func() uint64) io.WriteCl
 func (w *throttledWriter) Write(b []byte) (int, error) {
 	w.throttle()
 	n, err := w.sink.Write(b)
-	w.pending += n
+	w.pending, w.written = w.pending+n, w.written+int64(n)
 	if err == nil && w.pending >= syncEvery && w.file != nil {
 		w.pending = 0
 		err = syncData(w.file)
@@ -63,7 +72,7 @@ func (w *throttledWriter) throttle() {
 	if worked < workSlice {
 		return
 	}
-	if now := w.applied(); now != w.seen {
+	if now := w.logged(); now != w.seen && now <= freeLogBytes+w.written/logShare {
 		time.Sleep(sleepFactor * min(worked, 4*workSlice)) // anything longer was I/O or scheduling delay
 		w.seen = now
 	}

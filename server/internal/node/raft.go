@@ -35,6 +35,9 @@ func (n *Node) raftConfig() raftfsm.Config {
 		FixedPeerAddr: !hasEphemeralPort(n.opts.PeerListener), OwnsProcess: n.opts.GC != nil,
 		HeartbeatTimeout: s.HeartbeatTimeout, ElectionTimeout: s.ElectionTimeout,
 		SnapshotEntries: int64(s.SnapshotEntries), SnapshotBytes: s.SnapshotBytes, SnapshotApplyTime: snapshotApplyTime,
+		// An ephemeral node keeps its log in memory.
+		ScaleSnapshotEntries: s.DefaultSnapshotEntries && s.Durable(), ScaleSnapshotBytes: s.DefaultSnapshotBytes && s.Durable(),
+		DataSize:    func(group uint32) (int64, bool) { return n.evictor.GroupSize(shards.Index(int(group))) },
 		DiskReserve: func() int64 { return n.live.Int("disk-reserve") },
 		NewMachine:  n.newMachine,
 		DropMachine: n.dropMachine, OnPlacement: n.raft.SetPlaced, OnMeta: n.metaChanged, GroupCalls: n.groupCalls(),

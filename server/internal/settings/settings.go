@@ -70,6 +70,8 @@ type Settings struct {
 	ElectionTimeout  time.Duration
 	LogLevel         string // "debug", "info", "warn" or "error"
 
+	DefaultSnapshotEntries, DefaultSnapshotBytes bool // the user has not set them
+
 	Backups Backups
 	Sockets
 	Process
@@ -207,11 +209,11 @@ func (s *Settings) raftRows() []setting {
 		{"raft-log", "", "wal|bolt", "wal", oneOf(&s.RaftLog, "wal", "bolt"),
 			"Storage format of the Raft log. wal is faster. It cannot be changed for an existing data directory."},
 		{"snapshot-entries", "", "N", "16384", integer(&s.SnapshotEntries, 1, 1<<30),
-			"Snapshot a group and compact its log after this many entries. Larger values mean fewer snapshots, more disk use and " +
-				"slower restarts. A snapshot also follows 5 s spent applying entries, or a second per 32 MB of data if that is longer."},
+			"Snapshot a group and compact its log after this many entries. Unless it is set, this is only a minimum, and the interval " +
+				"grows with the data. A snapshot also follows 5 s spent applying entries, or a second per 32 MB of data if that is longer."},
 		{"snapshot-bytes", "", "SIZE", "64mb", size(&s.SnapshotBytes, 1<<10),
-			"Snapshot a group and compact its log after this many bytes; at least 1kb. Larger values mean fewer snapshots, more disk " +
-				"use and slower restarts."},
+			"Snapshot a group and compact its log after this many bytes; at least 1kb. Unless it is set, this is only a minimum, " +
+				"and the interval grows with the data."},
 	}, s.runtimeRows(config.Disk), []setting{
 		{"heartbeat-timeout", "", "DURATION", "500ms", duration(&s.HeartbeatTimeout, 10*time.Millisecond, time.Minute),
 			"Time without contact from the leader before a follower starts an election, 10ms to 1m. Lower values replace a frozen or " +

@@ -163,6 +163,7 @@ func (v Values) Parse(external ExternalTLS) (Settings, error) {
 	if err := joinProblems(s.set(values)); err != nil {
 		return Settings{}, err
 	}
+	s.DefaultSnapshotEntries, s.DefaultSnapshotBytes = v["snapshot-entries"].Text == "", v["snapshot-bytes"].Text == ""
 	s.defaultRedisPeerAddr(values)
 	if err := cmp.Or(s.complete(values), s.completeUsers(values)); err != nil {
 		return Settings{}, err
