@@ -38,3 +38,11 @@ func TestIdleGC(t *testing.T) {
 		t.Error("a little garbage was worth a collection")
 	}
 }
+
+func TestGarbageIsAQuarterOfALargeHeap(t *testing.T) {
+	for live, want := range map[uint64]int{0: 100, 50 << 20: 100, 100 << 20: 65, 400 << 20: 35, 4 << 30: 25} {
+		if got := gcPercent(live); got != want {
+			t.Errorf("GOGC is %d for %d MB, want %d", got, live>>20, want)
+		}
+	}
+}

@@ -106,6 +106,7 @@ func runServe(cmd *cobra.Command, args []string) error {
 	}
 	ctx, cancel := context.WithCancel(cmd.Context())
 	defer cancel()
+	limitGarbage()
 	goMemLimit := debug.SetMemoryLimit(-1)
 	return standalone.Run(ctx, cfg, standalone.Process{
 		Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr(), Exit: exit, GC: runtime.GC,

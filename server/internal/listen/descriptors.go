@@ -54,7 +54,9 @@ type ClientLimit struct {
 	Log       *slog.Logger
 	Container int64 // see memory.ContainerLimit
 
-	budget fdBudget // set by Start
+	// Set by Start.
+	budget fdBudget
+	tls    bool
 }
 
 // Start applies the open file limit, and returns how many TLS handshakes may run at once.
@@ -63,7 +65,8 @@ func (l *ClientLimit) Start(s *settings.Settings) (handshakes int, err error) {
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		return 0, fmt.Errorf("reading the open file limit: %w", err)
 	}
-	if l.budget = newFDBudget(limit.Cur, s.TLSPort > 0); s.HTTPAddr != "" {
+	l.tls = s.TLSPort > 0
+	if l.budget = newFDBudget(limit.Cur, l.tls); s.HTTPAddr != "" {
 		l.budget.clients -= httpd.MaxConns
 	}
 	if s.DNSAddr != "" {
@@ -96,7 +99,7 @@ func (l *ClientLimit) lower(floor int64) {
 
 // FitMemory lowers maxclients to the connections that fit in the node's container.
 func (l *ClientLimit) FitMemory() {
-	if requested, fit := l.Live.Int("maxclients"), memory.MaxConnections(l.Container); requested > fit {
+	if requested, fit := l.Live.Int("maxclients"), memory.MaxConnections(l.Container, l.tls); requested > fit {
 		l.Log.Info("maxclients is lowered to fit the container's memory limit", "asked", requested, "maxclients", fit, "limit", l.Container)
 		l.Live.Reflect("maxclients", strconv.FormatInt(fit, 10))
 	}

@@ -11,7 +11,10 @@ const (
 func ConnectionHeap(open, blocked int) int64 { return int64(open*connectionHeap + blocked*blockedHeap) }
 
 // MaxConnections returns how many blocked connections, with their stacks and garbage, fill half of a container.
-func MaxConnections(container int64) int64 {
-	const blockedBytes = 32 << 10
+func MaxConnections(container int64, tls bool) int64 {
+	const blockedBytes, blockedTLSBytes = 32 << 10, 56 << 10
+	if tls {
+		return container / 2 / blockedTLSBytes
+	}
 	return container / 2 / blockedBytes
 }

@@ -16,7 +16,7 @@ import (
 
 // Limiter reports whether the live heap of the process exceeds maxmemory.
 //
-// Client buffers, log entries and snapshots count as well as keys, but see Exclude. Nodes may disagree,
+// Client buffers and log entries count as well as keys, but see Exclude and AllowFor. Nodes may disagree,
 // which is safe because each rejects commands before they reach the log.
 //
 // Garbage does not count. The Limiter forces a GC when the total heap is over the limit,
@@ -30,12 +30,16 @@ type Limiter struct {
 	full  atomic.Bool
 	spike atomic.Pointer[time.Time] // see NoteSpike
 
-	changed wait.Signal // signals a new limit
+	changed   wait.Signal // signals a new limit
+	collected wait.Signal // signals a new result of the GC, while the heap decides
+	views     *FrozenViews
 
 	mu      sync.Mutex // guards the rest
 	limit   uint64     // bytes; 0: none
 	next    time.Time  // no collection before this
 	gcLimit int64      // last value passed to setGCLimit
+
+	signalled uint64 // the live heap at the last signal of collected
 
 	excluded struct{ live, bytes uint64 } // what exclude has returned at most, while the live heap was that
 
@@ -73,7 +77,7 @@ func NewLimiter(log *slog.Logger, collect func(), setGCLimit func(bytes int64)) 
 		read, collect = func() heap { return heap{live: EmptyNode, all: EmptyNode} }, func() {}
 	}
 	return &Limiter{
-		log: log, changed: wait.NewSignal(), gcLimit: math.MaxInt64,
+		log: log, changed: wait.NewSignal(), collected: wait.NewSignal(), views: new(FrozenViews), gcLimit: math.MaxInt64,
 		read: read, collect: collect, setGCLimit: setGCLimit, now: time.Now,
 		evicting: func() bool { return false }, exclude: func() uint64 { return 0 },
 	}
@@ -85,6 +89,12 @@ func (l *Limiter) YieldTo(evicting func() bool) { l.evicting = evicting }
 
 // Exclude keeps so many bytes of the heap from counting against the limit. Call it before any other method.
 func (l *Limiter) Exclude(bytes func() uint64) { l.exclude = bytes }
+
+// AllowFor keeps frozen views from making the Limiter full. Call it before any other method.
+func (l *Limiter) AllowFor(views *FrozenViews) { l.views = views }
+
+// exceeds reports whether the live heap is above the limit, which must be set. mu must be held.
+func (l *Limiter) exceeds(h heap) bool { return l.views.count(h.live) > l.limit }
 
 // counted returns the heap with the excluded bytes as overhead. Those that were freed since the last GC
 // are still part of its result. mu must be held.
@@ -108,12 +118,13 @@ func (l *Limiter) Full() bool { return l.full.Load() }
 // SetLimit sets the limit, 0 for none, and compares it with the result of the last GC.
 func (l *Limiter) SetLimit(bytes uint64) {
 	l.mu.Lock()
-	l.limit, l.next = bytes, time.Time{}
+	l.limit, l.next, l.signalled = bytes, time.Time{}, 0
+	l.views.ceiling.Store(0) // it is not kept up to date without a limit
 	h := l.counted()
 	if h.live == 0 {
 		h.live = h.all // nothing was ever collected
 	}
-	l.setFull(bytes > 0 && h.all > bytes && h.live > bytes && !l.evicting(), h)
+	l.setFull(bytes > 0 && h.all > bytes && l.exceeds(h) && !l.evicting(), h)
 	l.updateGCLimit(h)
 	l.mu.Unlock()
 	l.changed.Notify()
@@ -121,6 +132,11 @@ func (l *Limiter) SetLimit(bytes uint64) {
 
 // Run checks memory use until ctx ends.
 func (l *Limiter) Run(ctx context.Context, activity *wait.Activity) {
+	if l.views.DataSize != nil {
+		var sampler sync.WaitGroup
+		sampler.Go(func() { l.views.run(ctx, l.collected, l.live) })
+		defer sampler.Wait()
+	}
 	for {
 		activity.Poll(ctx, checkInterval, l.changed, l.check)
 		select {
@@ -139,7 +155,7 @@ func (l *Limiter) check() (again bool) {
 	switch {
 	case limit == 0 || h.all <= limit || l.evicting():
 		l.setFull(false, h)
-	case h.live > limit && !l.full.Load():
+	case l.exceeds(h) && !l.full.Load():
 		l.setFull(true, h)
 	case due:
 		l.mu.Unlock() // others may set another limit meanwhile
@@ -149,10 +165,14 @@ func (l *Limiter) check() (again bool) {
 		l.mu.Lock()
 		h = l.counted()
 		l.next = l.now().Add(max(minGCInterval, 9*took))
-		l.setFull(l.limit > 0 && h.live > l.limit, h)
+		l.setFull(l.limit > 0 && l.exceeds(h), h)
 	}
 	l.updateGCLimit(h)
 	again = l.limit > 0
+	if again && !l.evicting() && h.live != l.signalled {
+		l.signalled = h.live
+		l.collected.Notify()
+	}
 	l.mu.Unlock()
 	return again
 }
@@ -206,13 +226,15 @@ func readHeap() heap {
 func (l *Limiter) Refresh() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if h := l.counted(); l.limit > 0 && h.all > l.limit && h.live > l.limit && !l.evicting() {
+	if h := l.counted(); l.limit > 0 && h.all > l.limit && l.exceeds(h) && !l.evicting() {
 		l.setFull(true, h)
 	}
 }
 
 // Used returns the bytes that count against the limit: of the live heap, or of the whole heap before the first GC.
-func (l *Limiter) Used() uint64 {
+func (l *Limiter) Used() uint64 { return l.views.count(l.live()) }
+
+func (l *Limiter) live() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	h := l.counted()

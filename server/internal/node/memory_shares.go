@@ -53,3 +53,12 @@ func (m *memoryShares) overhead() uint64 {
 	caches := m.scriptCache.Load() + int64(m.n.tracker.Bytes())
 	return uint64(connections + histories + caches)
 }
+
+func (m *memoryShares) hasFrozenViews() bool {
+	for r := range m.n.raft.Hosted() {
+		if r.Engine.HasFrozenViews() {
+			return true
+		}
+	}
+	return false
+}

@@ -137,6 +137,9 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 	n.memory = memory.NewLimiter(n.log, opts.GC, opts.SetMemoryLimit)
 	n.shares.n = n
 	n.memory.Exclude(n.shares.overhead)
+	if !opts.embedded() {
+		n.memory.AllowFor(&memory.FrozenViews{Exist: n.shares.hasFrozenViews, DataSize: func() int64 { return n.evictor.Used() }})
+	}
 	n.blocker, n.observed = block.New(n.commandTable), observe.New(n.commandTable, time.Now)
 	shown := s.RedisConfig()
 	shown["requirepass"] = "" // CONFIG GET only shows whether there is one
