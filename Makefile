@@ -62,7 +62,7 @@ GO_TEST = go test -vet=off -parallel 4 -timeout $(TEST_TIMEOUT) $(TEST_FLAGS)
 test-all race: GO_TEST += -count=1
 
 BENCHMARKS = $(addprefix bench-,scale slow failover idle latency scaleout isolation backup reshard watch once renewal \
-	crossgroup schedule throttle reads dns miniredis fewclients roundtrips)
+	crossgroup schedule throttle reads dns miniredis fewclients roundtrips size)
 INSTALLERS = redis redis-conda etcd deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
 RELEASE_TESTS = $(addprefix release-,deploy upgrade processes liveness planted)
 
@@ -288,6 +288,7 @@ bench-quick: redis integration/clients/node/node_modules/.package-lock.json
 ### bench-schedule measure SCHEDULE beside a polled sorted set on Redis (about 2 minutes; SCHEDULE="-run burst")
 ### bench-throttle measure CL.THROTTLE beside a script on coordd and Redis (about 1 minute)
 ### bench-reads measure reads of whole collections beside Redis; updates bench/COSTS.md (about 3 minutes; READS="-run LRANGE")
+### bench-size  measure memory, disk traffic and latency with millions of keys, beside Redis 8.8 and Valkey; updates bench/COSTS.md (about 20 minutes; SIZE="-run sessions")
 ### bench-dns   measure DNS answers beside GET and dnsmasq (about 1 minute; DNS="-rounds 9")
 ### bench-miniredis measure the test mode beside miniredis (about 2 minutes)
 # A suite also takes flags from the variable with its name in capitals.
@@ -296,8 +297,9 @@ $(BENCHMARKS): bench-%:
 	@go run ./bench $* $(SUITE_FLAGS) $(BENCH)
 bench-scale: SUITE_FLAGS = $(addprefix -run ,$(filter-out all,$(SCALE)))
 bench-backup: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" $(BACKUP)
+bench-size: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" -valkey "$(CACHE_DIR)/valkey-9/bin/valkey-server" $(SIZE)
 bench-fewclients: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" $(FEWCLIENTS)
-$(addprefix bench-,scale failover idle scaleout isolation backup reshard once crossgroup schedule throttle reads fewclients): redis
+$(addprefix bench-,scale failover idle scaleout isolation backup reshard once crossgroup schedule throttle reads fewclients size): redis
 $(addprefix bench-,slow failover idle watch roundtrips): etcd
 bench-crossgroup: integration/clients/node/node_modules/.package-lock.json
 bench-dns: dns-tools

@@ -16,6 +16,7 @@ import (
 	"coordd/bench/internal/suites/reshard"
 	"coordd/bench/internal/suites/scale"
 	"coordd/bench/internal/suites/scaleout"
+	"coordd/bench/internal/suites/size"
 	"coordd/bench/internal/suites/slow"
 )
 
@@ -25,7 +26,7 @@ func main() {
 		fewclients.Rates(), fewclients.RoundTrips(),
 		idle.Cost(), idle.Latency(), scaleout.Suite(),
 		isolation.Suite(), reshard.Suite(), crossgroup.Suite(), backup.Suite(),
-		costs.Complexity(), costs.Footprint(), costs.Cache(),
+		costs.Complexity(), costs.Footprint(), costs.Cache(), size.Suite(),
 		commands.Once(), commands.Renewal(), commands.Schedule(), commands.Throttle(), commands.Reads(), commands.DNS(),
 		runner.Suite{Name: "watch", About: "leases and CHANGES, beside etcd", Module: "bench/etcd"},
 		runner.Suite{Name: "miniredis", About: "the test mode, beside miniredis", Module: "bench/miniredis"},

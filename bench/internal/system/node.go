@@ -52,6 +52,13 @@ func (n *Node) Gauge(section, field string) float64 {
 
 func (n *Node) saving() bool { return n.Gauge("persistence", "rdb_bgsave_in_progress") != 0 }
 
+// AwaitSaved returns when neither a snapshot nor a rewrite of the append-only file is running.
+func (n *Node) AwaitSaved() {
+	for n.saving() || n.Gauge("persistence", "aof_rewrite_in_progress") != 0 {
+		time.Sleep(50 * time.Millisecond)
+	}
+}
+
 func (n *Node) requireRunning() {
 	n.b.Check(n.b.Context().Err())
 	if !n.Proc.Running() {

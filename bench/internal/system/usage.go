@@ -40,6 +40,19 @@ func (n *Node) ResidentBytes() float64 { return 1024 * numberAfter(n.procFile("s
 // PeakMB returns the highest RSS so far.
 func (n *Node) PeakMB() float64 { return numberAfter(n.procFile("status"), "VmHWM:", 0) / 1024 }
 
+// ResetPeak makes PeakMB start again from the present RSS.
+func (n *Node) ResetPeak() { n.b.Check(os.WriteFile(n.procFile("clear_refs"), []byte("5"), 0)) }
+
+// WrittenBytes returns what anybody has written to the device of the node's directory. The counter of
+// a process would count a large folio of the page cache in full for each small write.
+func (n *Node) WrittenBytes() float64 {
+	const sectorsWritten, sectorBytes = 6, 512
+	var dir unix.Stat_t
+	n.b.Check(unix.Stat(n.Dir, &dir))
+	device := uint64(dir.Dev) // its type differs between systems
+	return sectorBytes * numberAfter(fmt.Sprintf("/sys/dev/block/%d:%d/stat", unix.Major(device), unix.Minor(device)), "", sectorsWritten)
+}
+
 // CPUMicros returns the CPU time of the process and of its children that have ended, such as Redis's
 // AOF rewrites.
 func (n *Node) CPUMicros() float64 {

@@ -30,7 +30,7 @@ Median [failover](bench/RESULTS.md#failover) after a crash/freeze: coordd %s, et
 `
 
 const readmeMemory = `
-A million small strings take %s resident bytes each, against %s in Redis %s.
+Four million [sessions](bench/COSTS.md#sessions-under-load) take %.0f MB at rest and %.0f MB under load; Redis takes %.0f.
 `
 
 // TestReadmeFigures checks that the README's figures and versions are those of the result page.
@@ -42,12 +42,11 @@ func TestReadmeFigures(t *testing.T) {
 	pauses := func(system string) string {
 		return fmt.Sprintf("%.2f/%.2f s", results.number(system, "kill -9", "median, s"), results.number(system, "SIGSTOP", "median, s"))
 	}
-	bytesPerKey := func(system string) string {
-		return results.match(`(?s)\| bytes per key \|.*?\n\| ` + system + ` \| (\d+)`)[1]
-	}
+	costs := readResults(t, "bench/COSTS.md")
+	sessions := func(system, column string) float64 { return costs.number("4000000", system, column) }
 	want := fmt.Sprintf(readmeRates, cores, versions[1], versions[2], versions[3]) + rateRows(results)
 	want += fmt.Sprintf(readmeFailover, pauses("coordd, 1 group"), pauses("etcd, 3 nodes"), downAfter, pauses("Redis Sentinel"))
-	want += fmt.Sprintf(readmeMemory, bytesPerKey("coordd, 1 node"), bytesPerKey("Redis"), versions[1])
+	want += fmt.Sprintf(readmeMemory, sessions("coordd, 1 node", "RSS at rest, MB"), sessions("coordd, 1 node", "peak, MB"), sessions("Redis", "peak, MB"))
 	Block(t, readme, want, *update)
 }
 
