@@ -8,11 +8,14 @@ const ttlSamples = 128
 func (s *Store) TotalTTL(db int, now int64) (total float64) {
 	for _, c := range []Clock{LogClock, WallClock} {
 		index := &s.dbs[db].due[c]
-		samples := index.Sample(ttlSamples)
-		for _, d := range samples {
-			ttl := max(s.head.convert(Expiry{c, d.At}, LogClock)-now, 0)
-			total += float64(ttl) * (float64(index.Len()) / float64(len(samples)))
+		if index.Len() == 0 {
+			continue
 		}
+		samples, sum := index.Sample(ttlSamples), 0.0
+		for _, d := range samples {
+			sum += float64(max(s.head.convert(Expiry{c, d.At}, LogClock)-now, 0))
+		}
+		total += sum * float64(index.Len()) / float64(len(samples))
 	}
 	return total
 }

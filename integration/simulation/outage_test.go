@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -93,12 +94,18 @@ func sweepOutage(t *testing.T, c *sim.Cluster, restart bool) {
 			conns = append(conns, connect(t, n).send(strings.Split(first+call+"; SET last 1", "; ")...))
 		}
 	}
-	time.Sleep(outageTime) // all replies must have arrived by then
+	// All are read at once, since the reply to CLIENT LIST does not fit in a socket's buffer.
+	deadline := time.Now().Add(outageTime)
+	var readers sync.WaitGroup
 	for _, conn := range conns {
-		if err := conn.receiveFailure(); err != nil {
-			t.Errorf("%s: %v", conn.sent, err)
-		}
+		readers.Go(func() {
+			if err := conn.receiveFailure(deadline); err != nil {
+				t.Errorf("%s: %v", conn.sent, err)
+			}
+		})
 	}
+	readers.Wait()
+	time.Sleep(time.Until(deadline))
 	if t.Failed() {
 		return
 	}
@@ -113,12 +120,12 @@ func sweepOutage(t *testing.T, c *sim.Cluster, restart bool) {
 	}
 }
 
-// receiveFailure reads the replies to the last pipeline. They must have arrived, and the last must be a failure.
-func (c *testConn) receiveFailure() error {
-	c.Timeout = time.Microsecond
+// receiveFailure reads the replies to the last pipeline. They must arrive in time, and the last must be a failure.
+func (c *testConn) receiveFailure(deadline time.Time) error {
 	defer func() { c.Timeout = cluster.OpTimeout }()
 	var replies []string
 	for range strings.SplitSeq(c.sent, "; ") {
+		c.Timeout = max(time.Until(deadline), time.Microsecond)
 		reply, err := c.Receive()
 		if err != nil {
 			return fmt.Errorf("still waiting after %.40q", replies)

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -16,6 +17,7 @@ import (
 
 	"coordd/client"
 	"coordd/integration/internal/sim"
+	"coordd/internal/simnet"
 	"coordd/internal/testrig/cluster"
 )
 
@@ -122,6 +124,12 @@ func TestPicksOutliveTheCluster(t *testing.T) {
 	}
 }
 
+func pauseLink(c *sim.Cluster, paused bool) func(*cluster.Node, cluster.T) {
+	return func(n *cluster.Node, _ cluster.T) {
+		c.Machines()[slices.Index(c.Nodes, n)].ChangeLink(func(l *simnet.Link) { l.Paused = paused })
+	}
+}
+
 func checkPicksInOutage(t *testing.T, c *sim.Cluster, outage string, pick func(context.Context) (string, error)) {
 	picks := func(n int, limit time.Duration) map[string]int {
 		t.Helper()
@@ -151,7 +159,8 @@ func checkPicksInOutage(t *testing.T, c *sim.Cluster, outage string, pick func(c
 	case "no quorum":
 		victims = c.Nodes[1:]
 	case "all frozen":
-		stop, start = (*cluster.Node).Pause, (*cluster.Node).Resume
+		// Node.Pause would also hold a write to the disk, and a node exits if that lasts 20 s.
+		stop, start = pauseLink(c, true), pauseLink(c, false)
 	}
 	for _, n := range victims {
 		stop(n, t)

@@ -11,7 +11,8 @@ for (const mayAsk of [true, false]) {
     const waits = () => proxy.seen.split("\nWAIT\r").length - 1;
     const names = Array.from({ length: STANDING }, (_, i) => key + i);
     await Promise.all(names.map((each) => db.call("LOCK", each, "leader", 600_000)));
-    const campaigns = Promise.all(names.map((each) => client.election(each).campaign()));
+    const ttl = 600_000; // so that no wait is renewed, which would count as a turn
+    const campaigns = Promise.all(names.map((each) => client.election(each, { ttl }).campaign()));
     await eventually(() => waits() >= CONNECTIONS);
 
     let grants = 0;
@@ -24,7 +25,7 @@ for (const mayAsk of [true, false]) {
     };
     const rivals = Promise.all([takeTurns(), takeTurns(), takeTurns()]);
     await eventually(() => grants > 0);
-    await client.withLock(key, { wait: 20_000 }, () => {
+    await client.withLock(key, { ttl, wait: 20_000 }, () => {
       served = true;
       if (mayAsk) assert(waits() <= CONNECTIONS + 1, "a waiter that nobody passed has ended a turn");
     });

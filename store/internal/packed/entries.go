@@ -49,8 +49,12 @@ func (e *Entries) Delete(from, to int) {
 	}
 }
 
-// Shrink frees spare capacity and the bytes of deleted entries.
+// Shrink frees spare capacity and the bytes of deleted entries, unless they are not worth a copy.
 func (e *Entries) Shrink() {
+	if spare := cap(e.data) - len(e.data); e.deleted == 0 && spare <= len(e.data)/64 {
+		e.starts = slices.Clone(e.starts)
+		return
+	}
 	kept := Entries{data: make([]byte, 0, len(e.data)-e.deleted), starts: make([]uint32, e.Len())}
 	for i := range e.starts {
 		kept.starts[i] = uint32(len(kept.data))

@@ -6,8 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/wait"
 )
@@ -29,7 +27,7 @@ func (f *failureReport) send(ctx context.Context, args ...any) {
 	sent := make(chan struct{})
 	go func() { // ends with the session at the latest
 		defer close(sent)
-		if err := f.session.Do(ctx, args...).Err(); redis.HasErrorPrefix(err, "NOPERM") {
+		if err := f.session.Do(ctx, args...).Err(); remote.Code(f.session.Explain(err)) == "NOPERM" {
 			f.logDenial.Do(func() { f.log.Printf("the pool will not show why this member is absent: %v", err) })
 		}
 	}()

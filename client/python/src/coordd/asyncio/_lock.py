@@ -10,8 +10,8 @@ from typing import Any, Self
 
 import redis
 
-from .._pressure import is_pressure, wait_out
 from .._connection import NoReplyError
+from .._pressure import is_pressure, wait_out
 from .._protocol import Args, Duration, fields, is_unknown_option, millis, seconds, split_name
 from .._renewer import COMMITTED, Forms
 from .._request import Request
