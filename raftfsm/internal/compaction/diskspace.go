@@ -156,7 +156,11 @@ func (m *DiskMonitor) compactAfterDeletion(s *Snapshotter) {
 	}
 	measure := func() (int64, bool) { return m.DataSize(s.replica.ID) }
 	shrank := s.shrink.shrank(time.Now(), s.replica.Backlog(), measure)
-	if shrank && s.Running.Load() == 0 && s.takeToFreeSpace(max(s.shrink.size/2, tightTrailingBytes)) == nil {
+	retained := s.replica.Snapshots.RetainsLog // then a snapshot would not shorten the log
+	if !shrank || s.Running.Load() > 0 || retained() {
+		return
+	}
+	if s.takeToFreeSpace(max(s.shrink.size/2, tightTrailingBytes)) == nil && !retained() {
 		s.shrink.reset()
 	}
 }

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"io"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -55,14 +56,25 @@ func (r *retention) limit(to, last, maxEntries uint64) uint64 {
 	if r.newest > 0 { // it may be sent later
 		to = min(to, r.newest-1)
 	}
-	for id, p := range r.pins {
-		if p.readers == 0 && time.Now().After(p.until) {
-			delete(r.pins, id)
-		} else if last <= p.index+maxEntries || r.unlimited.Load() {
+	r.dropExpired()
+	for _, p := range r.pins {
+		if last <= p.index+maxEntries || r.unlimited.Load() {
 			to = min(to, p.index-1)
 		}
 	}
 	return to
+}
+
+func (r *retention) dropExpired() {
+	maps.DeleteFunc(r.pins, func(_ string, p pin) bool { return p.readers == 0 && time.Now().After(p.until) })
+}
+
+// RetainsLog reports whether a compaction may be held back now, for a reader of a snapshot or a follower.
+func (s *SnapshotStore) RetainsLog() bool {
+	s.retention.mu.Lock()
+	defer s.retention.mu.Unlock()
+	s.retention.dropExpired()
+	return len(s.retention.pins) > 0
 }
 
 // Retain keeps the log from index on for a follower, for retentionGrace.
