@@ -3,10 +3,13 @@ package store
 import (
 	"fmt"
 	"math"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"unsafe"
+	"weak"
 
 	"pgregory.net/rapid"
 
@@ -216,6 +219,25 @@ func TestOneEditLeavesACollectionPacked(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// The collection may never be compacted again, and one element would keep the whole text in memory.
+func TestUnpackingReleasesALongText(t *testing.T) {
+	for name, steps := range packedSteps {
+		s := New(testSlot)
+		tx := s.Begin(1, 1)
+		for i := range 100 {
+			steps[0](tx, operands{m: strings.Repeat("m", 30) + strconv.Itoa(i)}, func(...any) bool { return true })
+			tx.Done()
+		}
+		coolDown(s)
+		text := weak.Make(unsafe.StringData(trie.Get(&tx.db.keys, s.position("k"), "k").text))
+		unpackKey(s)
+		if runtime.GC(); text.Value() != nil {
+			t.Errorf("the %s keeps its text", name)
+		}
+		runtime.KeepAlive(s)
 	}
 }
 

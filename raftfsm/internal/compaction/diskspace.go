@@ -161,6 +161,6 @@ func (m *DiskMonitor) compactAfterDeletion(s *Snapshotter) {
 		return
 	}
 	if s.takeToFreeSpace(max(s.shrink.size/2, tightTrailingBytes)) == nil && !retained() {
-		s.shrink.reset()
+		s.shrink.reset(s.replica.Backlog())
 	}
 }

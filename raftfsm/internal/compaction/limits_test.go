@@ -88,7 +88,7 @@ func TestShrinkDetector(t *testing.T) {
 		for i, size := range c.sizes {
 			if d.shrank(now, b, func() (int64, bool) { return size * mb, true }) {
 				got, b = append(got, i), fsm.Backlog{StateBytes: size * mb}
-				d.reset()
+				d.reset(b)
 			}
 			d.shrank(now.Add(time.Second), b, nil) // too early to measure
 			now = now.Add(shrinkInterval)
@@ -106,5 +106,28 @@ func TestShrinkDetectorRemembersALargeSnapshot(t *testing.T) {
 	d.shrank(now, fsm.Backlog{StateBytes: 300 * mb}, func() (int64, bool) { return 0, false })
 	if !d.shrank(now.Add(shrinkInterval), fsm.Backlog{}, func() (int64, bool) { return 0, true }) {
 		t.Error("no snapshot follows")
+	}
+}
+
+// However wrong the measurements are, constant data costs at most one snapshot, and its deletion is noticed.
+func TestShrinkDetectorSurvivesWrongMeasurements(t *testing.T) {
+	for _, measured := range []int64{0, 5, 60, 99, 101, 300, 3000} {
+		var d shrinkDetector
+		b, now := fsm.Backlog{StateBytes: 300 * mb}, time.Now()
+		snapshots := func(size int64) (n int) {
+			for range 20 {
+				if now = now.Add(shrinkInterval); d.shrank(now, b, func() (int64, bool) { return size * mb, true }) {
+					n++
+					d.reset(b)
+				}
+			}
+			return n
+		}
+		if n := snapshots(measured); n > 1 {
+			t.Errorf("%d MB measured: %d snapshots of constant data", measured, n)
+		}
+		if measured > 0 && snapshots(0) == 0 {
+			t.Errorf("%d MB measured: no snapshot follows the deletion", measured)
+		}
 	}
 }

@@ -94,7 +94,7 @@ func (l *Limiter) Exclude(bytes func() uint64) { l.exclude = bytes }
 func (l *Limiter) AllowFor(views *FrozenViews) { l.views = views }
 
 // exceeds reports whether the live heap is above the limit, which must be set. mu must be held.
-func (l *Limiter) exceeds(h heap) bool { return l.views.count(h.live) > l.limit }
+func (l *Limiter) exceeds(h heap) bool { return l.views.count(h.live, l.limit) > l.limit }
 
 // counted returns the heap with the excluded bytes as overhead. Those that were freed since the last GC
 // are still part of its result. mu must be held.
@@ -232,7 +232,12 @@ func (l *Limiter) Refresh() {
 }
 
 // Used returns the bytes that count against the limit: of the live heap, or of the whole heap before the first GC.
-func (l *Limiter) Used() uint64 { return l.views.count(l.live()) }
+func (l *Limiter) Used() uint64 {
+	live := l.live()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.views.count(live, l.limit)
+}
 
 func (l *Limiter) live() uint64 {
 	l.mu.Lock()

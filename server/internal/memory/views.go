@@ -22,10 +22,11 @@ type FrozenViews struct {
 // sampleShare limits measuring the data to a part of the time.
 const sampleShare = 20
 
-// count returns how much of the live heap counts.
-func (v *FrozenViews) count(live uint64) uint64 {
-	if ceiling := v.ceiling.Load(); ceiling > 0 && v.Exist() {
-		return min(live, ceiling)
+// count returns how much of the live heap counts against limit. One view can retain all the data, and
+// the sizing rule has room for that. What several retain beyond it counts.
+func (v *FrozenViews) count(live, limit uint64) uint64 {
+	if ceiling := v.ceiling.Load(); ceiling > 0 && live > ceiling && v.Exist() {
+		return live - min(live-ceiling, limit)
 	}
 	return live
 }
