@@ -84,3 +84,33 @@ func heap() int64 {
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc)
 }
+
+// The Meter samples a long collection. Where its large elements are must not matter.
+func TestMeterFindsLargeElementsAnywhere(t *testing.T) {
+	const large, size = 10_000, 2000
+	for name, add := range map[string]func(tx *Tx, i int, v string){
+		"list":       func(tx *Tx, _ int, v string) { l, _ := tx.MakeList("k"); l.PushBack(v) },
+		"sorted set": func(tx *Tx, i int, v string) { z, _ := tx.MakeZSet("k"); z.Put(v, float64(i)) },
+		"stream":     func(tx *Tx, _ int, v string) { s, _ := tx.MakeStream("k"); s.Append(next(s.Last()), []string{"f", v}) },
+	} {
+		measure := func(firstLarge int) float64 {
+			tx, padding := New(testSlot).Begin(1, 1), strings.Repeat("x", size)
+			for i := range longestWalk + 2*large {
+				v := strconv.Itoa(i)
+				if i >= firstLarge && i < firstLarge+large {
+					v += padding
+				}
+				add(tx, i, v)
+				tx.Done()
+			}
+			bytes, _ := new(Meter).Measure(tx)
+			return float64(bytes)
+		}
+		without := measure(-large)
+		for _, firstLarge := range []int{0, longestWalk + large} {
+			if share := (measure(firstLarge) - without) / (large * size); share < 0.85 || share > 1.25 {
+				t.Errorf("%s: large elements from %d on count %.2f times their size", name, firstLarge, share)
+			}
+		}
+	}
+}
