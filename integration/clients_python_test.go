@@ -49,8 +49,14 @@ func TestPythonPackage(t *testing.T) {
 	env := append(pythonEnv(t), "TEST_NODES="+strings.Join(addrs(c), ","), "TEST_TLS_NODE="+secure.secure[0],
 		"TEST_CA="+secure.ca.File, "TEST_CERT="+secure.own.File, "TEST_KEY="+secure.own.KeyFile, "TEST_V2_NODE="+pinned.Nodes[0].Addr)
 	eachPython(t, func(t *testing.T, python string) {
-		args := []string{"-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider"}
-		t.Log(mustRun(t, cluster.Spec{Path: python, Args: args, Dir: pythonPackage, Env: env}))
+		const waiting = "test_processes.py or test_waiters.py" // they take half of the time
+		for name, selection := range map[string]string{"waiting": waiting, "others": "not (" + waiting + ")"} {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				args := []string{"-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", "-k", selection}
+				t.Log(mustRun(t, cluster.Spec{Path: python, Args: args, Dir: pythonPackage, Env: env}))
+			})
+		}
 	})
 }
 
