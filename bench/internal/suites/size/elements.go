@@ -45,7 +45,7 @@ func elements(b *runner.B, setups []system.Setup) {
 	keys := b.Size(load.Keyspace)
 	b.Section("Single elements of many collections", b.RedisVersion(b.Redis))
 	b.Text("Commands a second on one node, each on a random element of one of %d collections, from %d clients with pipelines of %d. "+
-		"Ratios divide the first rate by each other one.", keys, load.Clients, depth)
+		"Ratios divide the first rate by each other one; † marks a 95%% interval wider than %.0f%%.", keys, load.Clients, depth, 100*b.Rule.Within)
 	b.Table(1, "command | elements | "+columns(setups)+strings.Repeat(" | ratio", len(setups)-1))
 	for _, kind := range elementCases {
 		for _, n := range []int{20, 100} {

@@ -29,7 +29,7 @@ func sessions(b *runner.B, setups []system.Setup) {
 	b.Section("Sessions under load", b.RedisVersion(b.Redis))
 	b.Text("One node holds strings of %d bytes with TTLs, and gets %d requests a second at random times, every fifth a SET and the others GETs. "+
 		"CPU time and the bytes that reach the disk are those of the first %v, for each request. The load goes on through a forced snapshot or AOF rewrite, "+
-		"and then a forced GC. Peak memory and GET's latency cover all of it. The restart follows `kill -9`. "+
+		"and then a forced GC. Peak memory and GET's latency cover all of it; the phases are those three. The restart follows `kill -9`. "+
 		"Redis and Valkey have `appendfsync always`, and their peak leaves out the child process of the rewrite.",
 		sessionBytes, requestsPerSecond, b.Span(steadySpan))
 	b.Table(2, "keys | system | RSS at rest, MB | peak, MB | CPU, us | bytes written | snapshot, MB | p99, ms | p99.9, ms | slowest by phase, ms | restart, s")
