@@ -62,7 +62,7 @@ func (s *Server) newConn(nc net.Conn) *Conn {
 	s.setKeepAlive(nc)
 	s.open.Add(1)
 	s.strangers.unopened.Add(1)
-	c := &Conn{id: s.stat.total.Load(), server: s, nc: nc, created: time.Now(), gone: make(chan struct{})}
+	c := &Conn{id: s.BaseID + s.stat.total.Load(), server: s, nc: nc, created: time.Now(), gone: make(chan struct{})}
 	c.active.Store(c.created.UnixMilli())
 	c.guard = &guard{conn: c, src: newSource(nc), progress: -1}
 	c.watch.news.L = &c.watch.mu

@@ -46,6 +46,8 @@ type Server struct {
 	RequestMemory func() int
 	// NoEventLoops may be set before Serve if no connection is a socket.
 	NoEventLoops bool
+	// BaseID is the number after which Conn.ID counts. It may be set before Serve is called.
+	BaseID uint64
 
 	ln      net.Listener
 	limits  atomic.Pointer[Limits] // never nil, and what it points to never changes

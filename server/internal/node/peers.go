@@ -86,7 +86,7 @@ func (n *Node) remoteClients(filter []string) string {
 			continue
 		}
 		for line := range strings.Lines(string(r.Reply)) {
-			// IDs are per node. Negated, they cannot make CLIENT KILL ID hit a local connection.
+			// A negative ID marks a connection that CLIENT KILL cannot reach from here.
 			list.WriteString("id=-" + strings.TrimPrefix(strings.TrimSuffix(line, "\n"), "id=") + " node=" + r.Node.ID + "\n")
 		}
 	}

@@ -169,6 +169,7 @@ func (s *startup) openClientPorts() error {
 	}
 	s.wire = resp.NewServer(ln, s.wireLimits(), s.handler)
 	s.wire.Log, s.wire.RequestMemory, s.wire.NoEventLoops = s.log, s.budget.Bytes, s.settings.NoPorts()
+	s.wire.BaseID = baseClientID(s.runID)
 	s.watchSettings()
 	s.rebalancer.Reflect()
 	if limit, err := os.ReadFile("/proc/sys/net/core/somaxconn"); err == nil { // Go listens with the maximum
