@@ -44,7 +44,8 @@ func TestRevokedPasswordOverHTTPAfterARestart(t *testing.T) {
 func TestLostDirectoryIsAMetric(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
-	srv := start(t, server.Config{Dir: dir, HTTPAddr: anyPort})
+	// Just after the start, the raise to version 6 would replace a file, which stops a node without a directory.
+	srv := start(t, server.Config{Dir: dir, HTTPAddr: anyPort, Settings: map[string]string{"max-feature-version": "5"}})
 	awaitPage(t, srv, "/metrics", "coordd_data_directory_lost 0")
 	must(t, srv.WaitReady(t.Context()))
 	must(t, os.Rename(dir, dir+".old"))
