@@ -175,6 +175,10 @@ func (g *Group) Advance(ctx context.Context, now int64) error {
 	return g.local.Reads.Advance(ctx, now)
 }
 
+// Busy reports whether only a slow command keeps reads waiting: the leader confirms a read before ctx
+// ends, and this replica has its entries, but is still applying a recent one.
+func (g *Group) Busy(ctx context.Context) bool { return g.local.Reads.Busy(ctx) }
+
 // Now returns this node's estimate of log time in ms. WallTime gives the time of day.
 func (g *Group) Now() int64 { return g.replica.Clock.Now() + g.replica.Skipped() }
 

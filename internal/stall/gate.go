@@ -68,10 +68,7 @@ type Gate struct {
 }
 
 // Stalled reports whether a slow command is running. An entry that is appended now would follow it without a gap.
-func (g *Gate) Stalled() bool {
-	began, _ := g.Machine.Stall().state()
-	return !began.IsZero() && time.Since(began) >= slow
-}
+func (g *Gate) Stalled() bool { return g.Machine.Stall().Slow() > 0 }
 
 // Filter returns the commands to propose now instead of cmds, and whether it has deferred any.
 func (g *Gate) Filter(cmds [][]byte) (_ [][]byte, deferred bool) {

@@ -86,6 +86,15 @@ func (t *Timer) EndEntry(m Timed, cmds [][]byte) {
 	t.End()
 }
 
+// Slow returns how long the running command has taken if it is slow, and otherwise 0.
+func (t *Timer) Slow() time.Duration {
+	began, _ := t.state()
+	if took := time.Since(began); !began.IsZero() && took >= slow {
+		return took
+	}
+	return 0
+}
+
 func (t *Timer) state() (began time.Time, last series) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

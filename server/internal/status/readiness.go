@@ -8,12 +8,17 @@ import (
 	"time"
 
 	"coordd/internal/health"
+	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/server/internal/shards"
 )
 
-// readyTimeout lets /readyz answer within Kubernetes' default probe timeout of one second.
-const readyTimeout = 800 * time.Millisecond
+const (
+	// readyTimeout lets /readyz answer within Kubernetes' default probe timeout of one second.
+	readyTimeout = 800 * time.Millisecond
+	// busyCheck is how often a read that waits is checked for a slow command ahead of it.
+	busyCheck = 50 * time.Millisecond
+)
 
 // CheckStoppable returns why stopping this node would cost a quorum, or nil.
 func (r *Reporter) CheckStoppable(ctx context.Context) error {
@@ -26,7 +31,8 @@ func (r *Reporter) CheckStoppable(ctx context.Context) error {
 
 // CheckReadable does a linearizable read in the registry and in each hosted group that owns
 // slots, and explains each failure. The loss of one placed group does not count, since the
-// node still serves the others. That includes the registry.
+// node still serves the others. That includes the registry. Nor does a slow command count: it delays
+// all replicas alike, and a load balancer that closed their connections would have it sent again.
 func (r *Reporter) CheckReadable(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
@@ -37,26 +43,29 @@ func (r *Reporter) CheckReadable(ctx context.Context) error {
 		}
 		return !slices.Contains(active, int(g.ID)) || len(active) > 1 && r.lostQuorum(g)
 	})
-	succeeded := make(chan int, len(groups))
-	for i, g := range groups {
+	succeeded := make(chan *raftfsm.Group, 2*len(groups))
+	for _, g := range groups {
 		r.Go(func() { // can outlast ctx if the disk stalls
 			if r.Raft.ReadIndex(ctx, int(g.ID)) == nil {
-				succeeded <- i
+				succeeded <- g
+			}
+		})
+		r.Go(func() {
+			if wait.Until(ctx, readyTimeout, busyCheck, func() bool { return g.Busy(ctx) }) {
+				succeeded <- g
 			}
 		})
 	}
-	for range groups {
+	for len(groups) > 0 && ctx.Err() == nil {
 		select {
-		case i := <-succeeded:
-			groups[i] = nil
+		case ready := <-succeeded:
+			groups = slices.DeleteFunc(groups, func(g *raftfsm.Group) bool { return g == ready })
 		case <-ctx.Done():
 		}
 	}
 	var causes []error
 	for _, g := range groups {
-		if g != nil {
-			causes = append(causes, fmt.Errorf("group %d %s", g.ID, whyUnreadable(g)))
-		}
+		causes = append(causes, fmt.Errorf("group %d %s", g.ID, whyUnreadable(g)))
 	}
 	return errors.Join(causes...)
 }
