@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -43,12 +44,19 @@ func installNodeModules(dir string) (diag string) {
 // may ask for its death; the node is started again when the program has ended.
 func runScript(t *testing.T, c *cluster.Cluster, dir string, command ...string) {
 	t.Helper()
-	program := filepath.Base(command[len(command)-1])
-	args := append(command[1:len(command):len(command)], masterName)
 	leader := c.Leader(t)
+	var addrs []string
 	for _, n := range append(c.Others(leader), leader) {
-		args = append(args, n.Addr)
+		addrs = append(addrs, n.Addr)
 	}
+	runScriptAt(t, c, leader, addrs, dir, command...)
+}
+
+// runScriptAt is runScript with the addresses to give, and the node whose death it may ask for.
+func runScriptAt(t *testing.T, c *cluster.Cluster, leader *cluster.Node, addrs []string, dir string, command ...string) {
+	t.Helper()
+	program := filepath.Base(command[len(command)-1])
+	args := slices.Concat(command[1:], []string{masterName}, addrs)
 	killed := false
 	out := cluster.Converse(t, cluster.Spec{Name: program, Path: command[0], Args: args, Dir: dir}, scriptWithin, func(request string) string {
 		switch request {
@@ -135,13 +143,19 @@ func TestRedisPyAfterReshard(t *testing.T) {
 func TestGoLibraries(t *testing.T) {
 	slow(t)
 	t.Parallel()
-	dir := t.TempDir()
-	build := cluster.Spec{Name: "go build", Path: "go", Args: []string{"build", "-o", dir, "./..."}, Dir: goPrograms}
-	if out, diag, code, err := cluster.Run(build, "", 5*time.Minute); err != nil || code != 0 {
-		t.Fatalf("go build: %v\n%s%s", err, out, diag)
-	}
+	dir := buildGoPrograms(t)
 	c := startGroups(t, 3, manyGroups)
 	for _, program := range []string{"rueidis", "redsync", "redislock", "asynq"} {
 		t.Run(program, func(t *testing.T) { runScript(t, c, goPrograms, filepath.Join(dir, program)) })
 	}
+}
+
+func buildGoPrograms(t *testing.T) (dir string) {
+	dir = t.TempDir()
+	build := cluster.Spec{Name: "go build", Path: "go", Args: []string{"build", "-o", dir, "./..."}, Dir: goPrograms}
+	out, diag, code, err := cluster.Run(build, "", 5*time.Minute)
+	if err != nil || code != 0 {
+		t.Fatalf("go build: %v\n%s%s", err, out, diag)
+	}
+	return dir
 }

@@ -3,15 +3,18 @@
 package integration
 
 import (
-	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"coordd/internal/testrig/cluster"
 )
+
+var oneAddressFlags = []string{"--report-role", "master", "--cluster-enabled", "no", "--http-addr", "127.0.0.1:0"}
 
 // startLoadBalancer runs the manual's HAProxy configuration, and returns its address.
 func startLoadBalancer(t *testing.T, c *cluster.Cluster) string {
@@ -34,17 +37,95 @@ func startLoadBalancer(t *testing.T, c *cluster.Cluster) string {
 	return addr
 }
 
-// raftLeader is Cluster.Leader for nodes that all report the role of a master.
-func raftLeader(t *testing.T, c *cluster.Cluster) (leader *cluster.Node) {
-	cluster.Poll(t, cluster.LeaderWithin, "a leader", func() error {
-		for _, leader = range c.Nodes {
-			if strings.Contains(leader.Do(t, "INFO", "raft").Str, "raft_group_1:role=leader") {
-				return nil
-			}
+// reachedNode returns the node that a new connection from a loopback address gets.
+func reachedNode(t *testing.T, c *cluster.Cluster, front, source string) *cluster.Node {
+	t.Helper()
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(source)}}
+	conn, err := cluster.DialWith(dialer.DialContext, front)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	info, err := conn.Do("CLIENT", "INFO")
+	for _, n := range c.Nodes {
+		if strings.Contains(info.Str, " laddr="+n.Addr+" ") {
+			return n
 		}
-		return errors.New("there is none")
-	})
-	return leader
+	}
+	t.Fatalf("%s reached no node: %q, %v", source, info.Str, err)
+	return nil
+}
+
+// leadAt is Cluster.MakeLeader for nodes that all report the role of a master.
+func leadAt(t *testing.T, c *cluster.Cluster, leader *cluster.Node) {
+	for _, action := range []string{"drain", "undrain"} {
+		for _, n := range c.Others(leader) {
+			leader.Admin(t, action, n.Addr)
+		}
+	}
+}
+
+func TestOneAddressKeepsAHostAtOneNode(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: oneAddressFlags})
+	front := startLoadBalancer(t, c)
+	nodeOf := map[string]*cluster.Node{}
+	requireSameNodes := func() {
+		t.Helper()
+		for host := range 30 {
+			source := fmt.Sprint("127.0.1.", host+1)
+			n := reachedNode(t, c, front, source)
+			if earlier := nodeOf[source]; earlier != nil && earlier.Running() && earlier != n {
+				t.Errorf("%s went from %s to %s", source, earlier.Name, n.Name)
+			}
+			nodeOf[source] = n
+		}
+	}
+	requireSameNodes()
+	requireSameNodes()
+	for _, n := range c.Nodes {
+		if !slices.Contains(slices.Collect(maps.Values(nodeOf)), n) {
+			t.Errorf("no host uses %s", n.Name)
+		}
+	}
+	c.Nodes[0].Stop(t)
+	requireSameNodes() // before the balancer has noticed
+	c.Nodes[0].Start(t)
+	c.Nodes[0].WaitReady(t)
+	requireSameNodes()
+}
+
+// The programs that expect one Redis lose the leader, which has all their connections.
+func TestApplicationsBehindOneAddress(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	node, python, built := cluster.Require(t, "node", "nodejs"), requirePython(t), buildGoPrograms(t)
+	if diag := nodeModules(); diag != "" {
+		t.Fatal(diag)
+	}
+	for _, program := range [][]string{
+		{nodePrograms, node, "redlock.mjs"},
+		{nodePrograms, node, "bullmq.mjs"},
+		{nodePrograms, node, "socketio.mjs"},
+		{goPrograms, filepath.Join(built, "redsync")},
+		{goPrograms, filepath.Join(built, "redislock")},
+		{goPrograms, filepath.Join(built, "asynq")},
+		{pythonPrograms, python, "recipes.py"},
+		slices.Concat([]string{pythonPrograms, "env"}, pythonEnv(t), []string{cluster.CondaPython(t), "frameworks.py"}),
+	} {
+		name := filepath.Base(program[len(program)-1])
+		t.Run(name, func(t *testing.T) {
+			c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: oneAddressFlags})
+			c.WaitUpgraded(t)
+			front := startLoadBalancer(t, c)
+			leader := reachedNode(t, c, front, "127.0.0.1")
+			if name == "recipes.py" { // it checks that a wait outlasts another node, and its client never reconnects
+				leader = c.Others(leader)[0]
+			}
+			leadAt(t, c, leader)
+			runScriptAt(t, c, leader, []string{front, front, front}, program[0], program[1:]...)
+		})
+	}
 }
 
 // A leader that is cut off still answers PING, so only the check of /readyz takes its clients away.
@@ -58,14 +139,17 @@ func TestClientsBehindOneAddress(t *testing.T) {
 	}
 	for _, fault := range []string{"kill", "partition"} {
 		t.Run(fault, func(t *testing.T) {
-			c, isolate := newBehindProxies(t, "--report-role", "master", "--cluster-enabled", "no", "--http-addr", "127.0.0.1:0")
+			c, isolate := newBehindProxies(t, oneAddressFlags...)
 			c.StartAll(t)
-			program := cluster.Spec{Name: "one-address", Path: node, Dir: nodePrograms, Args: []string{"one-address.mjs", masterName, startLoadBalancer(t, c)}}
+			front := startLoadBalancer(t, c)
+			leader := reachedNode(t, c, front, "127.0.0.1")
+			leadAt(t, c, leader)
+			program := cluster.Spec{Name: "one-address", Path: node, Dir: nodePrograms, Args: []string{"one-address.mjs", masterName, front}}
 			out := cluster.Converse(t, program, scriptWithin, func(string) string {
 				if fault == "kill" {
-					raftLeader(t, c).Kill(t)
+					leader.Kill(t)
 				} else {
-					isolate(raftLeader(t, c))
+					isolate(leader)
 				}
 				return "killed"
 			})

@@ -32,6 +32,7 @@ type object struct {
 	Data     map[string]string
 	Spec     struct {
 		ServiceName string `yaml:"serviceName"`
+		Affinity    string `yaml:"sessionAffinity"`
 		Ports       []servicePort
 		Template    struct {
 			Metadata struct{ Annotations map[string]string }
@@ -76,6 +77,7 @@ type release struct {
 	env          []string          // from the ConfigMap
 	service      string            // the DNS name for clients
 	servicePorts []servicePort
+	affinity     string                       // of that Service
 	hosts        []string                     // of the first three pods
 	volumes      map[string]map[string]string // file contents, by volume and file name
 }
@@ -101,6 +103,7 @@ func render(t *testing.T, values string) release {
 		case "Service":
 			if !strings.HasSuffix(o.Metadata.Name, "-headless") {
 				r.service, r.servicePorts = o.Metadata.Name+".prod.svc.cluster.local", o.Spec.Ports
+				r.affinity = o.Spec.Affinity
 			}
 		case "ConfigMap":
 			for name, value := range o.Data {
@@ -261,6 +264,9 @@ func TestChartForOneAddress(t *testing.T) {
 	}
 	if path := one.Readiness.Get.Path; path != "/readyz" {
 		t.Errorf("the Service chooses its pods by %s", path)
+	}
+	if plain.affinity != "ClientIP" || one.affinity != "ClientIP" {
+		t.Errorf("the Service spreads a client's connections: its affinity is %q, and %q with oneAddress", plain.affinity, one.affinity)
 	}
 }
 

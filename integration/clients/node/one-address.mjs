@@ -16,16 +16,11 @@ const libraries = {
 }
 const clients = []
 
-async function reachesEveryNode () {
-  for (const [name, connect] of Object.entries(libraries)) {
-    const reached = new Set()
-    await eventually(`${name} at three nodes`, async () => {
-      const client = await connect()
-      reached.add((await client.info()).match(/tcp_port:(\d+)/)[1])
-      clients.push(client)
-      assert.equal(await client.incr('clients'), clients.length)
-      return reached.size === 3
-    })
+async function connects () {
+  for (const connect of Object.values(libraries)) {
+    const client = await connect()
+    clients.push(client)
+    assert.equal(await client.incr('clients'), clients.length)
   }
 }
 
@@ -41,4 +36,4 @@ async function survivesTheLeader () {
   }
 }
 
-await main(reachesEveryNode, survivesTheLeader)
+await main(connects, survivesTheLeader)

@@ -4,6 +4,10 @@ metadata:
   name: {{ include "coordd.name" . }}
   {{- include "coordd.metadata" . | nindent 2 }}
 spec:
+  # A client's connections share a pod, so that its PUBLISH cannot overtake its SUBSCRIBE.
+  sessionAffinity: ClientIP
+  sessionAffinityConfig:
+    clientIP: {timeoutSeconds: 86400}
   selector:
     {{- include "coordd.selector" . | nindent 4 }}
   ports:
