@@ -108,6 +108,10 @@ type Config struct {
 	// NewMachine returns the empty state for each replica of a data group that is opened. It is
 	// told Node.InitialGroups, since entries are applied before Open returns.
 	NewMachine func(group uint32, groups int) Machine
+	// BeforeRemoval, if not nil, is called when this node is being removed, before it stops getting
+	// entries and replies. The removal waits up to 3 s for it. It may be called several times, also
+	// at once, and is not called by leaders of releases up to 0.6.0.
+	BeforeRemoval func()
 	// Fatal is called at most once, after an unrecoverable error has stopped the node: it
 	// no longer votes, acknowledges, applies or serves anything. Fatal may exit the
 	// process or return, but must not wait for Close. If it is called during Open, Open

@@ -235,7 +235,7 @@ func (n *Node) wireMembership() {
 	n.view = &membership.View{
 		Context: n.ctx, Self: n.self, Join: cfg.Join, Registry: n.registry, Groups: n.routes, Health: n.monitor, Peers: n.peers, Log: cfg.Log,
 	}
-	n.departure = membership.NewDeparture(n.view, n.server)
+	n.departure = membership.NewDeparture(n.view, n.server, cfg.BeforeRemoval)
 	n.admin = membership.NewAdmin(n.view, n.departure, n.drain.Sync, func() bool {
 		meta := n.routes.Local(MetaGroup)
 		return meta != nil && meta.Leads()

@@ -219,7 +219,7 @@ func (c *Conn) reserve(bytes int) {
 	if granted == nil {
 		return
 	}
-	if s, ok := c.session.(BudgetSession); ok {
+	if s, ok := c.session.(BudgetSession); ok && !c.Draining() {
 		s.Suspend(func() { <-granted })
 	} else {
 		<-granted
@@ -233,7 +233,7 @@ func (c *Conn) readLimit() int {
 	if c.server.budget.contended.Load() && c.claim.size() == 0 {
 		return smallRequest + 1
 	}
-	return pieceAhead
+	return readSize
 }
 
 // serveDiscarded answers a command that was too large.

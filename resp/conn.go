@@ -16,6 +16,7 @@ type Conn struct {
 	guard   *guard
 	created time.Time
 	gone    chan struct{}
+	ending  ending
 
 	active        atomic.Int64 // when a command came last, in ms since 1970
 	query         atomic.Int64 // bytes of commands that are not whole
@@ -77,8 +78,8 @@ func (c *Conn) SetAuthenticated(yes bool) {
 	}
 }
 
-// CloseAfterFlush ends the connection once what is written has been sent:
-// after the Serve that is running, or else at the next Flush.
+// CloseAfterFlush ends the connection in good order, as End does: after the Serve that is
+// running, or else at the next Flush.
 func (c *Conn) CloseAfterFlush() { c.closing.Store(true) }
 
 // turnAwayWithin is how long a client that is turned away may take to read why.
@@ -102,6 +103,7 @@ func (c *Conn) Kill() {
 		// An error here changes nothing: nobody will use the connection again.
 		_ = c.nc.Close()
 		c.discardOutput()
+		close(c.ending.killed)
 	}
 	c.leave()
 }
@@ -114,4 +116,4 @@ func (c *Conn) leave() {
 }
 
 // over tells whether nothing more is to be read.
-func (c *Conn) over() bool { return c.dead.Load() || c.closing.Load() }
+func (c *Conn) over() bool { return c.dead.Load() || c.closing.Load() || c.Draining() }

@@ -6,7 +6,7 @@
 // request.go and scan.go (where a command ends, and which may not pass), inline.go, guard.go
 // with segments.go and source.go (reading), budget.go (backpressure on large requests), pipeline.go (arguments), server.go,
 // listen.go and tls.go (connections come), serve.go, ending.go and drain.go (are served, and go),
-// conn.go, output.go and watch.go (one connection), batch.go, lend.go and
+// conn.go, output.go and watch.go (one connection), arrivals.go and mark.go (when its input came), batch.go, lend.go and
 // eventloop_linux.go (many connections at once), client.go.
 //
 // # Parsing

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"sync/atomic"
 	"time"
 )
 
@@ -16,6 +17,7 @@ type guard struct {
 	socket *polledSource // src, if an event loop can watch it
 	scan   scanner
 	mark   inputMark
+	reads  atomic.Int64 // that skipRead has dropped
 
 	lent     bool     // ready may point into the source's buffer
 	held     segments // bytes of a command that is not whole
@@ -122,8 +124,11 @@ func (g *guard) receive() ([]byte, error) {
 			return nil, err
 		}
 	}
-	piece := g.mark.limit(g.conn.piece())
-	b, err, ahead := g.conn.watch.collect(piece)
+	piece := g.conn.piece()
+	if g.mark.ahead > 0 { // a read crosses neither the mark nor a pause in the input
+		piece = min(piece, g.mark.ahead, g.conn.watch.oldestSize())
+	}
+	b, arrived, err, ahead := g.conn.watch.collect(piece)
 	if ahead {
 		g.conn.server.budget.ahead.Add(-int64(len(b)))
 	} else {
@@ -131,7 +136,7 @@ func (g *guard) receive() ([]byte, error) {
 		g.lent = true
 		g.conn.server.stat.bytesIn.Add(uint64(len(b)))
 	}
-	g.mark.advance(len(b))
+	g.mark.advance(len(b), arrived)
 	return b, err
 }
 
@@ -140,6 +145,7 @@ func (g *guard) skipRead() error {
 	g.held = segments{}
 	g.giveBack()
 	_, err := g.receive()
+	g.reads.Add(1)
 	g.giveBack()
 	return err
 }

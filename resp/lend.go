@@ -74,7 +74,7 @@ func (c *Conn) lend() {
 // registers it and starts the idle timeout.
 func (c *Conn) mayLend() bool {
 	p, g := &c.poll, c.guard
-	if p.loop == nil || c.over() || c.Draining() || !g.empty() || !c.authenticated.Load() || !c.watch.quiet() || c.claim.retained > smallRequest {
+	if p.loop == nil || c.over() || !g.empty() || !c.authenticated.Load() || !c.watch.quiet() || c.claim.retained > smallRequest {
 		return false
 	}
 	if p.declined >= maxDeclined {

@@ -63,6 +63,7 @@ func (s *Server) newConn(nc net.Conn) *Conn {
 	s.open.Add(1)
 	s.strangers.unopened.Add(1)
 	c := &Conn{id: s.BaseID + s.stat.total.Load(), server: s, nc: nc, created: time.Now(), gone: make(chan struct{})}
+	c.ending.sessionClosed, c.ending.killed = make(chan struct{}), make(chan struct{})
 	c.active.Store(c.created.UnixMilli())
 	c.guard = &guard{conn: c, src: newSource(nc), progress: -1}
 	c.watch.news.L = &c.watch.mu
@@ -73,6 +74,9 @@ func (s *Server) newConn(nc net.Conn) *Conn {
 		c.poll.loop, c.poll.wake = s.loops[c.id%uint64(len(s.loops))], make(chan func(), 1)
 	}
 	s.conns.Store(c, nil)
+	if s.Draining() { // which may have missed it
+		c.Kill()
+	}
 	return c
 }
 

@@ -23,6 +23,10 @@ type inputMark struct {
 	// extension is 0 unless there was no memory to read ahead to the end of the input. The mark then
 	// moves on, by at most this many bytes, once the guard has reached it.
 	extension int
+	extended  bool // it has moved on, over input that has waited in the socket
+
+	arrived time.Time // of the guard's latest input
+	latest  time.Time // of the last input before the mark
 }
 
 // MarkInput marks all commands that have arrived, including the rest of a pipeline that the client is
@@ -33,6 +37,13 @@ func (c *Conn) MarkInput() { c.markUpTo(c.watch.aheadSize() + maxMarkBytes) }
 // InputMarked reports whether MarkInput has marked the commands that are being served. It may only be
 // called by the goroutine that serves them.
 func (c *Conn) InputMarked() bool { return c.guard.mark.covers }
+
+// MarkedArrivals returns when the marked commands that are being served have arrived, and when the last of all
+// marked input has. The times are early by up to twice Server.ReadAheadAfter, and by more for input that
+// backpressure has kept waiting. It may only be called like InputMarked.
+func (c *Conn) MarkedArrivals() (served, last time.Time) {
+	return c.guard.mark.arrived, c.guard.mark.latest
+}
 
 func (c *Conn) markUpTo(limit int) {
 	began, counted := time.Now(), c.watch.aheadSize()
@@ -49,7 +60,7 @@ func (c *Conn) markUpTo(limit int) {
 			break
 		}
 	}
-	c.guard.mark = inputMark{covers: true, ahead: size}
+	c.guard.mark = inputMark{covers: true, ahead: size, arrived: c.guard.mark.arrived, latest: c.watch.lastArrival()}
 	if !reading && !ended {
 		c.guard.mark.extension = max(0, limit-size)
 	}
@@ -59,19 +70,15 @@ func (c *Conn) markUpTo(limit int) {
 func (c *Conn) extendMark() {
 	if m := c.guard.mark; m.extension > 0 && m.ahead == 0 {
 		c.markUpTo(m.extension)
+		c.guard.mark.extended, c.guard.mark.latest = true, m.latest
 	}
 }
 
-// limit shortens a read of n bytes, so that it does not cross the mark.
-func (m *inputMark) limit(n int) int {
-	if m.ahead > 0 {
-		return min(n, m.ahead)
+// advance follows a read of n bytes, and takes the time at which they arrived.
+func (m *inputMark) advance(n int, arrived time.Time) {
+	if m.ahead > 0 && !m.extended {
+		m.arrived = arrived
 	}
-	return n
-}
-
-// advance follows a read of n bytes.
-func (m *inputMark) advance(n int) {
 	m.covers = m.ahead > 0 || m.extension > 0
 	m.ahead = max(0, m.ahead-n)
 }

@@ -219,8 +219,8 @@ func (c *Conn) flush() error {
 	for buf != nil {
 		buf = c.send(buf)
 	}
-	if last && !c.watch.busy() {
-		c.Kill()
+	if last && !c.watch.busy() && !c.Draining() {
+		c.End(lingerMax)
 	}
 	if c.dead.Load() {
 		return net.ErrClosed

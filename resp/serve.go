@@ -29,22 +29,26 @@ func (c *Conn) open() {
 		c.server.strangers.add(c)
 	}
 	c.server.strangers.unopened.Add(-1)
+	c.ending.opened.Store(true)
 }
 
 // begin starts to serve the commands that the guard has ready.
 func (c *Conn) begin() {
 	c.pipeline = c.guard.take()
-	c.active.Store(time.Now().UnixMilli())
-	c.watch.setServing(true)
+	now := time.Now()
+	c.active.Store(now.UnixMilli())
+	c.watch.beginServing(now)
+	c.server.watchSlowPipelines()
 }
 
 func (c *Conn) serve() {
+	if c.Draining() { // its session may be closed
+		return
+	}
 	c.extendMark()
-	switch {
-	case c.Draining(): // the reply might not get out, so the commands must not run
-	case len(c.pipeline.cmds) == 0:
+	if len(c.pipeline.cmds) == 0 {
 		c.serveDiscarded()
-	default:
+	} else {
 		c.session.Serve(c.pipeline.cmds)
 	}
 }
@@ -59,8 +63,5 @@ func (c *Conn) answer(rest func()) {
 	// An error has ended the connection, which is seen at the next read.
 	_ = c.Flush()
 	c.watch.setServing(false)
-	if c.closing.Load() {
-		_ = c.Flush() // which ends it, now that nothing is served
-	}
 	c.countStranger(served)
 }

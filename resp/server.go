@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Command is one command of a client: Args[0] is its name, and there is one.
@@ -23,14 +24,15 @@ type Handler interface {
 }
 
 // Session is the server's side of one connection. Its methods are called by
-// one goroutine, the connection's own.
+// one goroutine at a time.
 type Session interface {
 	// Serve carries out a whole pipeline, in order. Replies are written with
 	// Conn.Write; the Server flushes them once when Serve returns. While it runs
 	// nothing further of this client is served.
 	Serve(cmds []Command)
-	// Close tells that the connection has ended. It is called exactly once,
-	// never during Serve, and nothing is called after it.
+	// Close tells that the connection is ending. It is called exactly once,
+	// never during Serve, and nothing is called after it. What is written until
+	// it returns is still sent, unless the connection has been killed.
 	Close()
 }
 
@@ -46,6 +48,9 @@ type Server struct {
 	RequestMemory func() int
 	// NoEventLoops may be set before Serve if no connection is a socket.
 	NoEventLoops bool
+	// ReadAheadAfter is how long a pipeline is served before the input behind it is read, so that
+	// Conn.MarkedArrivals knows when that came. 0 means never. It may be set before Serve is called.
+	ReadAheadAfter time.Duration
 	// BaseID is the number after which Conn.ID counts. It may be set before Serve is called.
 	BaseID uint64
 
@@ -63,6 +68,8 @@ type Server struct {
 	strangers strangers
 	budget    budget
 	backlog   backlog
+
+	slowCheckDue atomic.Bool // see watchSlowPipelines
 
 	writes    sync.Pool // of *writeBuffer
 	pipelines sync.Pool // of *pipeline

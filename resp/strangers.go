@@ -21,10 +21,8 @@ const strangerPiece = 1 << 10
 // until they are served.
 const strangerAhead = 16 << 10
 
-// pieceAhead is how much is looked at at a time of what others have sent ahead.
-const pieceAhead = 1 << 20
-
-// piece is how many bytes the guard takes at a time.
+// piece is how many bytes the guard takes at a time, also of what was read ahead. So a client that has given
+// up is noticed by a failed write before the rest of its pipeline runs, which it may send again.
 func (c *Conn) piece() int {
 	if c.authenticated.Load() {
 		return c.readLimit()

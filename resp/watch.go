@@ -12,33 +12,69 @@ import (
 // and would wait for ever if the server did, too. What is read is never lost: the
 // guard collects it before it reads on.
 type watch struct {
-	mu      sync.Mutex // guards all below
-	serving bool       // Session.Serve is running
-	served  bool       // it has returned, and Gone has not been called since
-	reading bool       // a goroutine reads ahead; nobody else may read
-	ahead   []byte     // what it has read
-	err     error      // why it has ended
-	news    sync.Cond  // of the last three; its lock is mu
+	mu      sync.Mutex  // guards all below
+	serving bool        // Session.Serve is running
+	served  bool        // it has returned, and Gone has not been called since
+	wanted  inputAmount // how much to read behind it
+	reading bool        // a goroutine reads ahead; nobody else may read
+	ahead   []byte      // what it has read
+	err     error       // why it has ended
+	news    sync.Cond   // of the last three; its lock is mu
+
+	arrivals arrivals // of ahead
 }
 
+// inputAmount is how much input is read behind a pipeline.
+type inputAmount uint8
+
+const (
+	noInput   inputAmount = iota
+	someInput             // one buffer
+	allInput              // as much as there is memory for
+)
+
 // Gone returns a channel that is closed when the connection has ended: the
-// peer has gone away or closed its sending side, or Kill or Drain was called.
+// peer has gone away or closed its sending side, or Kill or End was called.
 // While Serve runs, the first call starts a goroutine that reads ahead, so a Session
 // had better ask only when it has waited for a while; it costs nothing
 // otherwise. Safe from any goroutine.
 func (c *Conn) Gone() <-chan struct{} {
+	c.watch.mu.Lock()
+	c.watch.served = false // a stalled flush needs reading ahead to continue
+	c.watch.mu.Unlock()
+	c.readBehind(allInput)
+	return c.gone
+}
+
+// readBehind starts to read ahead, if a pipeline is being served.
+func (c *Conn) readBehind(wanted inputAmount) {
 	w, most := &c.watch, c.maxAhead()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.served = false // a stalled flush needs reading ahead to continue
-	if w.serving && !w.reading && w.err == nil && len(w.ahead) < most {
+	w.wanted = max(w.wanted, wanted)
+	if !w.reading && w.wantsMore(most) {
 		w.reading = true
+		w.arrivals.resume()
 		// A deadline there may be was for the client's next command. The guard sets a
 		// new one; an error is the end of the connection, and reading shows it.
 		_ = c.nc.SetReadDeadline(time.Time{})
 		go c.readAhead()
 	}
-	return c.gone
+}
+
+// wantsMore reports whether to read ahead, if so many bytes may wait. mu is held.
+func (w *watch) wantsMore(most int) bool {
+	if w.wanted != allInput {
+		most = min(most, readSize)
+	}
+	return w.serving && !w.served && w.err == nil && len(w.ahead) < most
+}
+
+// mayReadMore reports whether a pipeline is being served, behind which not all input is wanted yet.
+func (w *watch) mayReadMore() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.serving && w.wanted != allInput
 }
 
 // Abandoned reports, once Gone is closed, whether a reply is no longer worth waiting for. A client that has
@@ -77,30 +113,46 @@ func (w *watch) add(b []byte, err error, src source, most int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ahead = append(w.ahead, b...)
+	w.arrivals.add(len(b))
 	src.release()
 	w.err = err
-	w.reading = err == nil && w.serving && !w.served && len(w.ahead) < most
+	w.reading = w.wantsMore(most)
 	w.news.Broadcast()
 	return w.reading
 }
 
-// collect takes what has been read ahead, at most so many bytes. While somebody reads
-// it waits for news; if there is nothing, and nobody reads, ok is false.
-func (w *watch) collect(most int) (b []byte, err error, ok bool) {
+// collect takes what has been read ahead, at most so many bytes, and says when it arrived. While somebody
+// reads it waits for news; if there is nothing, and nobody reads, ok is false.
+func (w *watch) collect(most int) (b []byte, arrived time.Time, err error, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for w.reading && len(w.ahead) == 0 {
 		w.news.Wait()
 	}
+	arrived = w.arrivals.remove(min(len(w.ahead), most))
 	if len(w.ahead) > most {
 		b, w.ahead = w.ahead[:most:most], w.ahead[most:]
-		return b, nil, true
+		return b, arrived, nil, true
 	}
 	b, w.ahead = w.ahead, nil
 	if !w.reading {
 		err = w.err
 	}
-	return b, err, len(b) > 0 || err != nil
+	return b, arrived, err, len(b) > 0 || err != nil
+}
+
+// oldestSize is how many of the bytes ahead arrived together with the first. There must be some.
+func (w *watch) oldestSize() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.arrivals.parts[0].size
+}
+
+// noteEndOfInput is called when the guard has met it, for Abandoned.
+func (w *watch) noteEndOfInput() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.err = io.EOF
 }
 
 // wait returns when nobody reads any more.
@@ -110,6 +162,14 @@ func (w *watch) wait() {
 	for w.reading {
 		w.news.Wait()
 	}
+}
+
+// beginServing is setServing(true) for a new pipeline.
+func (w *watch) beginServing(now time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.serving, w.served, w.wanted = true, false, noInput
+	w.arrivals.begin(now)
 }
 
 // setServing notes that Serve begins or has ended.
@@ -150,6 +210,16 @@ func (w *watch) aheadSize() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return len(w.ahead)
+}
+
+// lastArrival is when the latest input was read ahead, or else when the pipeline began.
+func (w *watch) lastArrival() time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if n := len(w.arrivals.parts); n > 0 {
+		return w.arrivals.parts[n-1].at
+	}
+	return w.arrivals.last
 }
 
 // progress returns aheadSize, whether reading ahead goes on, and whether the input has ended.

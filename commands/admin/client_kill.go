@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -33,35 +34,48 @@ func (a *admin) clientControl() []commands.Spec {
 // with filters, which counts.
 func (a *admin) clientKill(self *commands.Client, args []string) resp.Reply {
 	if len(args) == 3 {
-		for _, c := range a.Clients() {
-			if c.Addr() == args[2] {
-				end(c, self)
-				return resp.OK
-			}
+		if a.disconnect(self, func(c *commands.Client) bool { return c.Addr() == args[2] }, 1) == 0 {
+			return resp.Error("ERR No such client")
 		}
-		return resp.Error("ERR No such client")
+		return resp.OK
 	}
 	wanted, refusal := a.killFilter(self, args[2:])
 	if refusal.IsError() {
 		return refusal
 	}
-	ended := 0
-	for _, c := range a.Clients() {
-		if wanted(c) {
-			end(c, self)
-			ended++
-		}
-	}
-	return resp.Int(int64(ended))
+	return resp.Int(int64(a.disconnect(self, wanted, math.MaxInt)))
 }
 
-// end ends a connection; the caller's own gets its reply first.
-func end(c, self *commands.Client) {
-	if c == self {
-		c.Change(func(s *commands.ClientState) { s.Closing = true })
-		return
+// killTimeout bounds the wait of CLIENT KILL for connections whose commands are slow or lack a quorum.
+const killTimeout = 1200 * time.Millisecond
+
+// disconnect ends at most so many of the wanted connections, waits for them, and returns how many
+// those were. The caller's own gets its reply first.
+func (a *admin) disconnect(self *commands.Client, wanted func(*commands.Client) bool, most int) (count int) {
+	var ending []<-chan struct{}
+	for _, c := range a.Clients() {
+		if count == most || !wanted(c) {
+			continue
+		}
+		count++
+		if c == self {
+			c.Change(func(s *commands.ClientState) { s.Closing = true })
+		} else {
+			ending = append(ending, c.Disconnect())
+		}
 	}
-	c.Kill()
+	if self.Leaving() { // one of them may be waiting for this connection
+		return count
+	}
+	timeout := time.After(killTimeout)
+	for _, ended := range ending {
+		select {
+		case <-ended:
+		case <-timeout:
+			return count
+		}
+	}
+	return count
 }
 
 // killFilter reads the filters, all of which must fit.

@@ -141,6 +141,6 @@ func (a *admin) shutdown(c *commands.Client, args []string) resp.Reply {
 		return resp.Error("ERR Errors trying to SHUTDOWN. Check logs.")
 	}
 	a.Stop()
-	c.Kill()
-	return resp.OK
+	c.Change(func(s *commands.ClientState) { s.Closing = true })
+	return resp.Several() // as in Redis, it has no reply
 }

@@ -2,9 +2,12 @@ package admin
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"coordd/resp"
 )
 
 // One snapshot at a time, whoever asks; INFO and LASTSAVE tell of it.
@@ -79,8 +82,10 @@ func TestShutdown(t *testing.T) {
 			}
 			return nil
 		}
-		got := r.ask(t, "", c.command)
-		if ended := r.stopped == 1 && len(r.Killed()) == 1; ended != (c.reply == "") || !ended && got != c.reply || saves != c.saves {
+		client := r.Conn("", resp.RESP2).Client
+		got := r.Run(client, strings.Fields(c.command)).Append(nil, resp.RESP2)
+		ended := r.stopped == 1 && client.State().Closing
+		if ended != (c.reply == "") || strings.Trim(string(got), "-\r\n") != c.reply || saves != c.saves {
 			t.Errorf("%s: ended %v, answered %s, %d snapshots", c.command, ended, got, saves)
 		}
 	}

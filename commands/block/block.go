@@ -77,6 +77,8 @@ func (b *Blocker) Start(n Node) {
 
 // DisconnectAll closes the connection of every client that is blocked, now or later. A client
 // either gets its reply or takes nothing. Call it at most once.
+//
+// Deprecated: resp.Conn.End ends a wait, and also sends the connection's other replies.
 func (b *Blocker) DisconnectAll() { close(b.dropped) }
 
 // closeGrace is how long Close waits for the logs to remove this node's clients. After that the leaders do.

@@ -65,12 +65,15 @@ func (s *subscriber) settle() {
 // finish returns when every group has counted a client's changes. After the request
 // timeout they take effect regardless. Changes that need no group come last, so that they
 // too begin with the reply.
-func (h *Hub) finish(s *subscriber) {
+func (h *Hub) finish(s *subscriber) { h.finishOrGiveUp(s, nil) }
+
+// finishOrGiveUp is finish, whose wait also ends when giveUp is closed.
+func (h *Hub) finishOrGiveUp(s *subscriber, giveUp <-chan struct{}) {
 	p := h.place.Load()
 	if p == nil {
 		return
 	}
-	counted := p.await(s)
+	counted := p.await(s, giveUp)
 	if h.cfg.RefreshOwn != nil && s.needsRefresh {
 		h.cfg.RefreshOwn()
 	}
@@ -88,7 +91,7 @@ func (h *Hub) finish(s *subscriber) {
 }
 
 // await reports whether all begun changes were counted in time.
-func (p *place) await(s *subscriber) bool {
+func (p *place) await(s *subscriber, giveUp <-chan struct{}) bool {
 	late, check := time.NewTimer(p.hub.cfg.RequestTimeout), time.NewTicker(idleWait)
 	defer late.Stop()
 	defer check.Stop()
@@ -100,6 +103,8 @@ func (p *place) await(s *subscriber) bool {
 				return false
 			}
 		case <-late.C:
+			return false
+		case <-giveUp:
 			return false
 		case <-p.ctx.Done():
 			return false

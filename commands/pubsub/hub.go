@@ -2,6 +2,7 @@ package pubsub
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"log/slog"
 	"maps"
@@ -179,6 +180,22 @@ func (h *Hub) Topics(c *commands.Client) (names, globs []string) {
 		}
 	})
 	return names, globs
+}
+
+// UnsubscribeAll begins to end all subscriptions of a client. wait returns when the groups no longer count
+// it, and it has been pushed every message for which they did, or else when ctx ends.
+func (h *Hub) UnsubscribeAll(c *commands.Client) (wait func(ctx context.Context)) {
+	s, p := h.of(c), h.place.Load()
+	h.finish(s) // a panic may have ended the connection before Finish
+	for k, topics := range s.topics {
+		h.beginChange(p, c, s, subscribers.Kind(k), slices.Collect(maps.Keys(topics)), false)
+		for name := range topics {
+			h.memory.charge(s, -subscriptionPrice(name))
+		}
+		clear(topics)
+	}
+	s.show(c, s.topics)
+	return func(ctx context.Context) { h.finishOrGiveUp(s, ctx.Done()) }
 }
 
 // Leave ends all subscriptions of a client: at once if its connection has ended,

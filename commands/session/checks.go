@@ -14,7 +14,6 @@ import (
 	"coordd/commands/shard"
 	"coordd/commands/trait"
 	"coordd/internal/runaway"
-	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -291,24 +290,9 @@ func (c checks) confirmRead() error {
 		c.confirmation = confirmation{through: c.lastNumber(), now: g.Now(), stale: true}
 		return nil
 	}
-	ctx, cancel := context.WithCancel(c.ctx)
+	ctx, cancel := whileAwaited(c.ctx, c.wire)
 	defer cancel()
-	go func() {
-		defer cancel()
-		awaitAbandoned(ctx, c.wire)
-	}()
 	return confirm(ctx)
-}
-
-// awaitAbandoned also returns when ctx ends.
-func awaitAbandoned(ctx context.Context, w wire) {
-	const poll = 100 * time.Millisecond
-	select {
-	case <-w.Gone():
-		for !w.Abandoned() && wait.Sleep(ctx, poll) {
-		}
-	case <-ctx.Done():
-	}
 }
 
 // storedScripts gives the group those scripts that the ops run by digest and only other groups have.

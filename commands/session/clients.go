@@ -30,6 +30,11 @@ func (c *Clients) All() []*commands.Client {
 	return all
 }
 
+// Listed is All without the connections that have been told to end.
+func (c *Clients) Listed() []*commands.Client {
+	return slices.DeleteFunc(c.All(), (*commands.Client).Leaving)
+}
+
 // Find returns the open connection of that number, or nil.
 func (c *Clients) Find(id int64) *commands.Client {
 	c.mu.Lock()

@@ -15,7 +15,8 @@
 //  7. The queue records the outcome. The ops that have not run stay in it.
 //
 // After a moved slot or a held key, the queue waits (backoff.go) and plans again. After a timeout in any
-// step, the commands that have already arrived fail too, so that none runs ahead (outage.go). The runners are:
+// step, the commands that have already arrived fail too or end the connection, so that none runs ahead (outage.go).
+// The runners are:
 //
 //	byGroup            one proposal or read in each group      propose.go, read.go
 //	orderedReads       the same, for reads in several groups   ordered_reads.go

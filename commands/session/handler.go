@@ -71,6 +71,9 @@ func (h *Handler) Listen(ln net.Listener, secure bool) (net.Listener, error) {
 // client cannot reach other nodes, so it sees all groups and is never redirected.
 const inProcessAddr = "127.0.0.1:0"
 
+// disconnectTimeout is how long a client that another has disconnected may take to get its last replies.
+const disconnectTimeout = time.Second
+
 // Open implements resp.Handler.
 func (h *Handler) Open(c *resp.Conn) resp.Session {
 	if h.protects(c.RemoteAddr()) {
@@ -82,6 +85,7 @@ func (h *Handler) Open(c *resp.Conn) resp.Session {
 		Buffers: func() (query, output int) { return c.QueryBuffer(), c.OutputBuffer() },
 		Push:    c.PushShared, AwaitPushed: c.AwaitPushed, Kill: c.Kill, FD: c.FD, Stream: streamWriter{c},
 		Origin: h.node.Users.Origin(), Authenticated: h.node.Users.Open(),
+		Disconnect: func() <-chan struct{} { return c.End(disconnectTimeout) },
 	}
 	inProcess := c.LocalAddr() == inProcessAddr
 	if !inProcess {
@@ -100,7 +104,8 @@ func (h *Handler) open(w wire, client *commands.Client) *Session {
 	node.Users.Enter(client) // it is registered by now, so no change of users misses it
 	s := &Session{h: h}
 	s.connection = connection{
-		node: node, wire: w, client: client, state: client.State(), replies: h.replies.Open(client.Kill), outage: outage{input: w},
+		node: node, wire: w, client: client, state: client.State(), replies: h.replies.Open(client.Kill),
+		outage: outage{input: w, timeout: node.RequestTimeout},
 	}
 	s.router = routing.Router{Node: &h.routes, Layout: h.routes.Current(), Scope: client.Scope(), State: &s.state}
 	s.tx = txn.State{Budget: w, Watchers: &h.watchers, Client: client, ClientState: &s.state}

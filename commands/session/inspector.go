@@ -150,3 +150,5 @@ func (*replyBuffer) ReleaseInput()           {}
 func (*replyBuffer) WriteInParts(_ int, write func()) { write() }
 func (*replyBuffer) MarkInput()                       {}
 func (*replyBuffer) InputMarked() bool                { return false }
+
+func (*replyBuffer) MarkedArrivals() (served, last time.Time) { return served, last }

@@ -23,13 +23,13 @@ func (s *Session) lease(p *pipeline, spec *commands.Spec, args []string) {
 	writes := spec.Flags&commands.Write != 0
 	follow := func(reply resp.Reply, _ error) resp.Reply {
 		switch {
-		case reply.IsError():
+		case reply.IsError(), reply.Kind == resp.SeveralKind: // the latter if it has not run
 		case writes:
 			s.node.Leases.Revoked(s.exec.requestContext(), args[2])
 		default:
 			info, err := s.node.Leases.CompleteInfo(s.exec.requestContext(), args[2], reply)
 			if err != nil {
-				p.fail(0, err)
+				p.fail(0, err, true)
 				return s.node.failures().Reply(err, false)
 			}
 			reply = info

@@ -39,6 +39,9 @@ func (s *Session) local(spec *commands.Spec, args []string) resp.Reply {
 		s.tx.End()
 		s.leave(false) // first, so that the last messages are in the old protocol
 	}
+	if spec.Is(trait.Quits) {
+		s.deliverLastMessages(s.turn.Release) // a client stops reading at the reply
+	}
 	if pushes := spec.Is(trait.FollowsPushes) && s.state.Told(); pushes || spec.Is(trait.ShowsApplied) {
 		s.h.backend.catchUp()
 		if pushes {
@@ -59,7 +62,7 @@ func (x *executor) callWithQuorum(spec *commands.Spec, args []string) resp.Reply
 	reply := spec.Conn(x.client, args)
 	timedOut := reply.IsError() && time.Since(began) >= x.node.RequestTimeout
 	if timedOut || failure.IsOutage(reply) {
-		x.outage.add(x.stoppedByFailure(), x.node.Unavailable)
+		x.outage.add(x.stoppedByFailure(0, false), x.node.Unavailable)
 	}
 	return reply
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"coordd/commands"
@@ -16,8 +17,8 @@ import (
 	"coordd/resp"
 )
 
-// Node is the rest of the server as its sessions see it. All fields but Runaways, Quorum and Stopped are
-// required, and all methods must be safe for concurrent use. Group indexes refer to Cluster.
+// Node is the rest of the server as its sessions see it. All fields but Runaways, Quorum, Unsubscriber and
+// Stopped are required, and all methods must be safe for concurrent use. Group indexes refer to Cluster.
 type Node struct {
 	Table    *commands.Table
 	Clients  *Clients
@@ -35,6 +36,7 @@ type Node struct {
 	Transactions Coordinator
 	Evictor      Eviction
 	PubSub       PubSub
+	Unsubscriber Unsubscriber
 	Tracker      Caching
 	Waiters      Waiters
 	Scripts      Scripts
@@ -57,7 +59,7 @@ type Node struct {
 
 func (n *Node) validate() error {
 	for field, v := range reflect.ValueOf(*n).Fields() {
-		optional := v.Kind() == reflect.Bool || field.Name == "Quorum" || field.Name == "Stopped"
+		optional := v.Kind() == reflect.Bool || slices.Contains([]string{"Quorum", "Unsubscriber", "Stopped"}, field.Name)
 		missing, negative := v.IsZero() && !optional, v.CanInt() && v.Int() < 0
 		if missing || negative {
 			return fmt.Errorf("session: Node.%s is missing or invalid", field.Name)
@@ -158,6 +160,13 @@ type PubSub interface {
 	LocalReply(spec *commands.Spec, args []string) resp.Reply
 	// Leave ends the subscriptions of a connection that has closed or sent RESET.
 	Leave(c *commands.Client, closed bool)
+}
+
+// Unsubscriber gives a connection that ends its last messages. *pubsub.Hub implements it.
+type Unsubscriber interface {
+	// UnsubscribeAll begins to end a client's subscriptions. wait returns when it has been pushed every
+	// message that was counted for it, or when ctx ends.
+	UnsubscribeAll(c *commands.Client) (wait func(ctx context.Context))
 }
 
 // Caching is client-side caching. *tracking.Tracker implements it.

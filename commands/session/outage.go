@@ -2,32 +2,97 @@ package session
 
 import (
 	"cmp"
+	"time"
 
 	"coordd/commands"
 )
 
-// outage is the failure of a command for lack of a quorum. The later commands that had arrived by then must not
-// run ahead of it, so those that need one of its groups fail at once.
+// The later commands that a connection has received when one fails for lack of a quorum must not run ahead of it.
+// They may be the rest of its pipeline, or independent requests that a client multiplexes. Only their age tells:
+//
+//   - If all of them came in the first half of its timeout, they are taken for a pipeline. They fail too, each once it
+//     has waited about as long. Closing the connection instead could make the client resend the pipeline's beginning.
+//   - Otherwise only those that came together with it fail. The younger ones must neither fail nor run, so the
+//     connection ends at the first of them that the failure concerns. A client can safely resend what has no reply.
+
+// These are fractions of the request timeout.
+const (
+	readAheadFraction    = 64  // after which the input behind a command is read
+	togetherFraction     = 256 // within which that input counts as sent together with it
+	earlyFailureFraction = 8   // by which a command may fail before its own timeout
+)
+
+// ReadAheadAfter returns the resp.Server.ReadAheadAfter that lets sessions tell the age of waiting commands.
+func (h *Handler) ReadAheadAfter() time.Duration {
+	return max(h.node.RequestTimeout/readAheadFraction, 10*time.Millisecond)
+}
+
+// outage is the failure of a command for lack of a quorum, for as long as it concerns the connection's later commands.
 type outage struct {
-	err    error // nil if there is none
-	groups commands.GroupSet
-	input  markedInput // nil for the parts of a single command
+	err    error             // nil if the commands that are being served need not fail
+	groups commands.GroupSet // whose commands fail with err
+	closes commands.GroupSet // whose commands are too young for that, and end the connection
+
+	input   markedInput // nil for the parts of a single command
+	timeout time.Duration
+	began   time.Time     // of the commands that are being served
+	cutoff  time.Time     // later arrivals are too young
+	minWait time.Duration // before an older one fails
 }
 
 // markedInput tells the commands that had arrived at some time from later ones. *resp.Conn implements it.
 type markedInput interface {
 	MarkInput()
 	InputMarked() bool
+	MarkedArrivals() (served, last time.Time)
 }
 
 // add must precede the reply to the command that has failed. It may block.
 func (o *outage) add(groups commands.GroupSet, err error) {
-	isNew := o.err == nil || groups&^o.groups != 0
+	first := o.err == nil
+	isNew := first || groups&^o.groups != 0
 	o.err = cmp.Or(o.err, err)
-	o.groups |= groups
-	if isNew && o.input != nil {
-		o.input.MarkInput()
+	o.groups |= groups | o.closes
+	o.closes = 0
+	if !isNew || o.input == nil {
+		return
 	}
+	failed := time.Now()
+	o.input.MarkInput()
+	if first {
+		o.setCutoff(failed)
+	}
+}
+
+// setCutoff decides which of the marked commands share a failure.
+func (o *outage) setCutoff(failed time.Time) {
+	_, last := o.input.MarkedArrivals()
+	waited := min(failed.Sub(o.began), o.timeout)
+	o.cutoff, o.minWait = last, o.timeout-o.timeout/earlyFailureFraction
+	switch {
+	case waited < o.timeout/2: // it was no timeout, so they need none either
+		o.minWait = 0
+	case failed.Sub(last) < o.timeout/2:
+		o.cutoff = failed.Add(o.timeout/togetherFraction - waited)
+	}
+}
+
+// advance precedes the commands of each read, and returns how long they must wait before they fail.
+func (o *outage) advance() time.Duration {
+	if o.err == nil && o.closes == 0 {
+		return 0
+	}
+	arrived, _ := o.input.MarkedArrivals()
+	switch {
+	case !o.input.InputMarked():
+		o.err, o.groups, o.closes = nil, 0, 0
+	case o.err != nil && !arrived.After(o.cutoff):
+		return o.minWait - time.Since(arrived)
+	default:
+		o.closes |= o.groups
+		o.err, o.groups = nil, 0
+	}
+	return 0
 }
 
 // covers reports whether a command on some groups must fail. One that has none finds its groups later.
@@ -38,19 +103,18 @@ func (o *outage) covers(groups commands.GroupSet) bool {
 // coversAll reports whether none of the groups is left.
 func (o *outage) coversAll(groups commands.GroupSet) bool { return groups&^o.groups == 0 }
 
-// expire ends the outage if the commands that are being served have arrived after it.
-func (o *outage) expire() {
-	if o.err != nil && !o.input.InputMarked() {
-		o.err, o.groups = nil, 0
+// stoppedByFailure returns the groups that the failure of a command on some groups stops. On an ordered connection
+// a write stops all. A read has no effect that later commands could miss, so it spares those that have a leader.
+func (x *executor) stoppedByFailure(groups commands.GroupSet, isRead bool) commands.GroupSet {
+	down := x.leaderless()
+	if !isRead || groups&down == 0 {
+		down |= groups
 	}
-}
-
-// stoppedByFailure returns the groups that any failure stops. On an ordered connection those are all.
-func (x *executor) stoppedByFailure() commands.GroupSet {
-	if x.keepsOrder() {
+	noneLeft := x.router.Active&^down == 0
+	if x.keepsOrder() && (!isRead || noneLeft) {
 		return commands.AllGroups
 	}
-	return x.leaderless()
+	return down
 }
 
 func (x *executor) leaderless() (groups commands.GroupSet) {
@@ -60,4 +124,22 @@ func (x *executor) leaderless() (groups commands.GroupSet) {
 		}
 	}
 	return groups
+}
+
+// followOutage precedes the commands of each read, and reports whether to serve them.
+func (s *Session) followOutage() bool {
+	if left := s.outage.advance(); left > 0 {
+		s.Suspend(func() {
+			select {
+			case <-time.After(left):
+			case <-s.wire.Gone():
+			}
+		})
+	}
+	if s.outage.closes == commands.AllGroups {
+		s.end()
+		s.wire.CloseAfterFlush()
+		return false
+	}
+	return true
 }

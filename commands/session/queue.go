@@ -45,7 +45,7 @@ func (q *queue) next() *op {
 		q.step(o)
 	}
 	if o.err != nil {
-		q.fail(o.groups, o.err)
+		q.fail(o.groups, o.err, !o.writes())
 	}
 	q.backoff.reset()
 	q.ctx = nil
@@ -103,7 +103,7 @@ func (q *queue) record() {
 		if s.outcome.waited {
 			q.backoff.reset()
 		}
-		q.recordParts(&s.outcome)
+		q.recordParts(&s.outcome, s.ops[0].spec.Flags&commands.Read != 0)
 	}
 	if q.plan.runner == orderedReads {
 		q.dropUnorderedReads()
@@ -130,12 +130,12 @@ func (q *queue) recordStop(o *op, why *stop) {
 }
 
 // recordParts takes what the parts of a command have found out about the cluster.
-func (q *queue) recordParts(found *outcome) {
+func (q *queue) recordParts(found *outcome, isRead bool) {
 	if found.rerouted {
 		q.reroute()
 	}
 	if found.outage != nil {
-		q.fail(found.outage.groups, found.outage.err)
+		q.fail(found.outage.groups, found.outage.err, isRead)
 	}
 }
 
@@ -206,15 +206,15 @@ func (q *queue) reroute() {
 	}
 }
 
-// fail records that groups have failed.
-func (q *queue) fail(groups commands.GroupSet, err error) {
+// fail records that a command has failed in some groups.
+func (q *queue) fail(groups commands.GroupSet, err error, isRead bool) {
 	if q.x.node.failures().Unknown(err) {
 		err = q.x.node.Unavailable // the later ops have not run
 	}
 	if q.parts {
 		q.outage.add(groups|q.x.leaderless(), err)
 	} else {
-		q.outage.add(groups|q.x.stoppedByFailure(), err)
+		q.outage.add(q.x.stoppedByFailure(groups, isRead), err)
 	}
 }
 

@@ -93,7 +93,7 @@ func (p *parts) Await(group int, refusal resp.Reply) error {
 	clear(p.confirmed)
 	err := p.wait.await(p.x, group, refusedBy(refusal))
 	if err != nil {
-		p.fail(1<<group, err)
+		p.fail(1<<group, err, false)
 	}
 	return err
 }

@@ -65,6 +65,9 @@ var _ resp.BudgetSession = (*Session)(nil)
 
 // Serve implements resp.Session. It ignores what follows a command that ends the connection.
 func (s *Session) Serve(cmds []resp.Command) {
+	if !s.followOutage() {
+		return
+	}
 	p := s.h.pipelines.Get().(*pipeline)
 	p.specs = p.specs[:0]
 	for i := range cmds {
@@ -94,6 +97,9 @@ func (s *Session) Serve(cmds []resp.Command) {
 
 // Discarded implements resp.BudgetSession.
 func (s *Session) Discarded() {
+	if !s.followOutage() {
+		return
+	}
 	s.turn.Skip()
 	p := s.h.pipelines.Get().(*pipeline)
 	s.beginPipeline(p)
@@ -109,22 +115,6 @@ func (s *Session) Suspend(wait func()) {
 	s.turn.Begin(0)
 	defer s.turn.End()
 	wait()
-}
-
-// Close implements resp.Session.
-func (s *Session) Close() {
-	defer s.turn.Close()
-	s.replies.Release(s.replies.Held()) // after a panic
-	s.tx.Close()
-	s.client.End()
-	s.leave(true)
-	s.node.Clients.remove(s.client)
-}
-
-// leave ends the client's tracking and subscriptions.
-func (s *Session) leave(closed bool) {
-	s.node.Tracker.Leave(s.client)
-	s.node.PubSub.Leave(s.client, closed)
 }
 
 // awaitTurn orders commands with those of other connections. It reports false for an
@@ -147,7 +137,7 @@ func (s *Session) beginPipeline(p *pipeline) {
 	now := time.Now()
 	s.client.Seen(now)
 	s.exec.loop.request(now)
-	s.outage.expire()
+	s.outage.began = now
 	p.begin(&s.exec)
 	p.stats.Begin(s.node.Observer, s.client, now)
 	p.out.Begin(output.Target{Conn: s.wire, Client: s.client, State: &s.state, Memory: s.replies, Errors: &p.stats})

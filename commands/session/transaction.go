@@ -58,7 +58,7 @@ func (s *Session) watch(p *pipeline, spec *commands.Spec, args []string) resp.Re
 	parts := newParts(&p.queue, &op{number: p.number, spec: spec, args: args, rules: s.auth.judge})
 	defer parts.wait.reset()
 	reply := s.tx.Watch(args[1:], func(key string) resp.Reply { return s.exec.fanout.ReadKey(parts, commands.KeyVersion, key) })
-	p.recordParts(new(parts.findings()))
+	p.recordParts(new(parts.findings()), false) // EXEC depends on it
 	return reply
 }
 
@@ -67,7 +67,7 @@ func (s *Session) queue(p *pipeline, spec *commands.Spec, args []string) {
 	spans := !s.router.Sole && routing.SpansGroups(spec)
 	if spans && !s.isStrict() && s.outage.err == nil {
 		if err := s.h.backend.awaitVersion(); err != nil {
-			p.fail(commands.AllGroups, err) // which EXEC reports
+			p.fail(commands.AllGroups, err, false) // which EXEC reports
 		}
 	}
 	switch refusal := s.tx.Reserve(args, size(args), s.node.MaxCommand); {
@@ -98,7 +98,7 @@ func (s *Session) execTransaction(p *pipeline, exec *commands.Spec) resp.Reply {
 		}
 		switch refusal, err := s.exec.confirmLease(s.auth.judge, q.Args); {
 		case err != nil:
-			p.fail(1<<s.router.GroupOfKey(q.Args[2]), err)
+			p.fail(1<<s.router.GroupOfKey(q.Args[2]), err, false)
 			return s.node.failures().Reply(err, false)
 		case refusal.IsError():
 			q.Denied = refusal.Str

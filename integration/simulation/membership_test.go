@@ -166,3 +166,38 @@ func TestRemovedNodeDisconnectsWaitingClients(t *testing.T) {
 		})
 	}
 }
+
+// Behind a load balancer, a client may take an ID to another node, or to one that has restarted.
+func TestClientIDsMatchOnlyInTheirProcess(t *testing.T) {
+	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
+		const connections = 20
+		processes := map[int64]bool{}
+		var ids []int64
+		for _, n := range []*cluster.Node{c.Nodes[0], c.Nodes[1], c.Nodes[0]} {
+			n.Restart(t)
+			var own []int64
+			for range connections {
+				conn := connect(t, n)
+				own = append(own, conn.id())
+				conn.block("BLPOP list 0")
+			}
+			admin := connect(t, n)
+			for _, id := range ids {
+				admin.expect(fmt.Sprint("CLIENT KILL ID ", id), ":0")
+				admin.expect(fmt.Sprint("CLIENT UNBLOCK ", id), ":0")
+				admin.expect(fmt.Sprint("CLIENT TRACKING ON REDIRECT ", id), "-ERR The client ID you want redirect to does not exist")
+			}
+			admin.expect(fmt.Sprint("CLIENT UNBLOCK ", own[0]), ":1")
+			ids = append(ids, own...)
+		}
+		for _, id := range ids {
+			processes[id>>24] = true // as the client packages do
+			if id >= 1<<53 {
+				t.Errorf("%d is not exact in JavaScript", id)
+			}
+		}
+		if len(processes) != 3 {
+			t.Errorf("the IDs of three processes name %d", len(processes))
+		}
+	})
+}

@@ -29,6 +29,7 @@ type Client struct {
 	fd          func() int
 	push        func(p []byte)
 	kill        func()
+	disconnect  func() <-chan struct{}
 	awaitPushed func()
 	stream      io.Writer
 
@@ -37,6 +38,7 @@ type Client struct {
 
 	seen    atomic.Int64 // when it last sent something, in ms since 1970
 	running atomic.Pointer[Spec]
+	leaving atomic.Bool
 	ended   atomic.Bool
 	judge   atomic.Pointer[Judge] // nil: unrestricted
 
@@ -64,6 +66,8 @@ type ClientConfig struct {
 	// does nothing.
 	Push func(p []byte)
 	Kill func()
+	// Disconnect is what Client.Disconnect calls; nil means Kill.
+	Disconnect func() <-chan struct{}
 	// AwaitPushed returns when what Push was given has been sent; nil does nothing.
 	AwaitPushed func()
 	// Stream is what Client.Stream returns.
@@ -145,7 +149,8 @@ func NewClient(c ClientConfig) *Client {
 	client := &Client{
 		id: c.ID, addr: c.Addr, localAddr: c.LocalAddr, tls: c.TLS, created: c.Created, origin: c.Origin,
 		buffers: c.Buffers, fd: c.FD, push: c.Push, kill: c.Kill, awaitPushed: c.AwaitPushed, stream: c.Stream, scope: c.Scope,
-		state: ClientState{User: DefaultUser, Authenticated: c.Authenticated, Proto: resp.RESP2},
+		disconnect: c.Disconnect,
+		state:      ClientState{User: DefaultUser, Authenticated: c.Authenticated, Proto: resp.RESP2},
 	}
 	client.seen.Store(c.Created.UnixMilli())
 	return client
@@ -226,10 +231,27 @@ func (c *Client) Proto() resp.Proto {
 
 // Kill ends the connection at once.
 func (c *Client) Kill() {
+	c.leaving.Store(true)
 	if c.kill != nil {
 		c.kill()
 	}
 }
+
+// Disconnect ends the connection in good order: it gets the replies to its running commands, and the
+// messages that were counted for it. The channel is closed when its waits and subscriptions have ended.
+func (c *Client) Disconnect() <-chan struct{} {
+	c.leaving.Store(true)
+	if c.disconnect != nil {
+		return c.disconnect()
+	}
+	c.Kill()
+	ended := make(chan struct{})
+	close(ended)
+	return ended
+}
+
+// Leaving reports whether Kill or Disconnect was called.
+func (c *Client) Leaving() bool { return c.leaving.Load() }
 
 // Stream returns the writer through which an Exports command sends raw bytes ahead of its
 // reply; resp.Several() is an empty reply. Writes wait for the client, and fail once it has

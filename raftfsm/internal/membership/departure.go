@@ -16,8 +16,15 @@ type Departure struct {
 	Left chan struct{} // closed then
 }
 
-// NewDeparture returns a Departure that answers other nodes through s.
-func NewDeparture(v *View, s *rpc.Server) *Departure {
+// NewDeparture returns a Departure that answers other nodes through s. withdraw is
+// raftfsm.Config.BeforeRemoval.
+func NewDeparture(v *View, s *rpc.Server, withdraw func()) *Departure {
+	s.Handle(rpc.Withdraw, func(rpc.Request) ([]byte, error) {
+		if withdraw != nil {
+			withdraw()
+		}
+		return nil, nil
+	})
 	s.Handle(rpc.HasLeft, func(r rpc.Request) ([]byte, error) { // succeeds only if the caller's removal is complete
 		ctx, cancel := context.WithTimeout(v.Context, cluster.ChangeTimeout)
 		defer cancel()

@@ -11,8 +11,10 @@ import (
 
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/registry"
 	"coordd/raftfsm/internal/replica"
+	"coordd/raftfsm/internal/rpc"
 )
 
 // Leadership is what a Reconciler needs of a group's leadership; see leadership.Group.
@@ -66,6 +68,7 @@ func (c *Reconciler) dropRemoved() (changed bool, err error) {
 			continue
 		}
 		if err = c.checkQuorumWithout(r.ID, id, r.Voters()); err == nil {
+			c.awaitWithdrawal(id)
 			return true, r.Await(r.Raft.RemoveServer(raft.ServerID(id), 0, cluster.ChangeTimeout))
 		}
 		err = fmt.Errorf("node %s keeps its vote for now: %w", id, err)
@@ -75,6 +78,19 @@ func (c *Reconciler) dropRemoved() (changed bool, err error) {
 		return err == nil, err
 	}
 	return false, err
+}
+
+// withdrawalTimeout is how long a node that is being removed may take to answer its clients.
+const withdrawalTimeout = 3 * time.Second
+
+// awaitWithdrawal lets a running node stop serving before it is cut off from this group. With a placement
+// it needs no replicas to serve, so only the meta group waits.
+func (c *Reconciler) awaitWithdrawal(id string) {
+	m, known := c.Groups.Nodes()[id]
+	cutsOff := c.Replica.ID == meta || !c.Groups.Placed()
+	if known && cutsOff && c.Health.Silent(id) <= monitor.DownAfter {
+		_, _ = c.Peers.Call(m, rpc.Withdraw, nil, withdrawalTimeout) // it may be down, or of an earlier release
+	}
 }
 
 // awaitsHandover reports whether a node that is being removed is up and has not been replaced yet.

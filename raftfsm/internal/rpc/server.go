@@ -29,6 +29,7 @@ const (
 	Drain     peer.Verb = 16
 	SyncDrain peer.Verb = 17
 	Reaches   peer.Verb = 18
+	Withdraw  peer.Verb = 25
 	Query     peer.Verb = 13 // for the application
 	Broadcast peer.Verb = 15
 	GroupCall peer.Verb = 19 // package route

@@ -52,7 +52,7 @@ func (n *Node) adminConfig() admin.Config {
 	cfg := admin.Config{
 		Table: n.commandTable, Users: n.users, Pauses: n.pauses, Statistics: n.observed, Now: time.Now, WallTime: n.wallTime,
 		AwaitUsers: n.shared.RefreshIfBehind,
-		Clients:    n.clients.All, RemoteClients: n.remoteClients, Unblock: n.blocker.Unblock, BlockingKeys: n.blocker.BlockingKeys,
+		Clients:    n.clients.Listed, RemoteClients: n.remoteClients, Unblock: n.blocker.Unblock, BlockingKeys: n.blocker.BlockingKeys,
 		Cluster: n.status, Scoped: status.Scoped{Reporter: n.status}, Standalone: topology.StandaloneClients(&n.settings),
 		Keys: n.keyspace.LocalKeys, Keyspace: n.keyspace.Counts, Read: n.keyspace.ReadKey,
 		Node: n.nodeInfo, Stats: n.counters.Info, CachedBytes: n.cachedBytes, SharedProcess: n.opts.GC == nil, Save: n.saveAll, Stop: n.shutDown,

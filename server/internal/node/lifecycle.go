@@ -18,11 +18,12 @@ var (
 
 // lifecycle is the state of a node between Start and Close.
 type lifecycle struct {
-	running context.Context // ends when the node should stop
-	stop    context.CancelCauseFunc
-	tasks   sync.WaitGroup // background goroutines; all end after Close
-	fatal   atomic.Pointer[error]
-	wired   atomic.Bool // every component has started
+	running       context.Context // ends when the node should stop
+	stop          context.CancelCauseFunc
+	tasks         sync.WaitGroup // background goroutines; all end after Close
+	fatal         atomic.Pointer[error]
+	wired         atomic.Bool // every component has started
+	stopRequested atomic.Bool
 }
 
 // background runs loops until the node stops.

@@ -212,7 +212,7 @@ func (n *Node) buildCluster() (err error) {
 		Raft: n.raft, Rebalancer: n.rebalancer, SyncShared: n.shared.Sync, Pressure: &n.pressure,
 		CrossSlot: func() []session.CrossSlotCount { return n.handler.CrossSlot() },
 	}
-	n.maintainer = &rebalance.Maintainer{Raft: n.raft, Topology: n.topology, Clients: n.clients.All, DisconnectBlocked: n.blocker.DisconnectAll}
+	n.maintainer = &rebalance.Maintainer{Raft: n.raft, Topology: n.topology, Clients: n.clients.All}
 	n.keyspace = &keyspace.Reader{Raft: n.raft, Topology: n.topology, Table: n.commandTable, Running: n.running, ConfirmUsers: n.shared.ConfirmRead}
 	n.backups = &backup.Service{
 		Raft: n.raft, Running: n.running, Version: Version, Users: n.users, Authorize: n.shared.Reauthorize,

@@ -67,7 +67,7 @@ func (n *Node) serveCrossSlot(string, []byte) ([]byte, error) {
 }
 
 func (n *Node) serveClientList(_ string, filter []byte) ([]byte, error) {
-	reply := admin.ListClients(n.clients.All(), strings.Fields(string(filter)), time.Now())
+	reply := admin.ListClients(n.clients.Listed(), strings.Fields(string(filter)), time.Now())
 	if reply.IsError() {
 		return nil, errors.New(reply.Str)
 	}

@@ -170,6 +170,7 @@ func (s *startup) openClientPorts() error {
 	s.wire = resp.NewServer(ln, s.wireLimits(), s.handler)
 	s.wire.Log, s.wire.RequestMemory, s.wire.NoEventLoops = s.log, s.budget.Bytes, s.settings.NoPorts()
 	s.wire.BaseID = baseClientID(s.runID)
+	s.wire.ReadAheadAfter = s.handler.ReadAheadAfter()
 	s.watchSettings()
 	s.rebalancer.Reflect()
 	if limit, err := os.ReadFile("/proc/sys/net/core/somaxconn"); err == nil { // Go listens with the maximum
@@ -185,7 +186,7 @@ const leadershipCheck = 50 * time.Millisecond
 func (s *startup) startTasks() error {
 	s.wired.Store(true)
 	for _, loop := range []func(context.Context, *wait.Activity){
-		s.raft.Run, s.logged.Run, s.memory.Run, s.exchange.Run, s.sentinel.Run, s.maintainer.DisconnectWhenLeaving,
+		s.raft.Run, s.logged.Run, s.memory.Run, s.exchange.Run, s.sentinel.Run, s.drainWhenLeaving,
 		func(ctx context.Context, a *wait.Activity) {
 			a.Every(ctx, leadershipCheck, s.leases.CheckLeadership)
 		},

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"coordd/internal/wait"
 )
 
 // drainTimeout bounds how long a stopping node waits for running commands and for clients
@@ -30,6 +32,7 @@ func (n *Node) withdraw(reason error) {
 // stopServing gives up leadership while it answers the running commands and disconnects the clients.
 // Both precede a removal: discovery names leaders, and a node that has left can answer nothing.
 func (n *Node) stopServing() {
+	n.stopRequested.Store(true)
 	n.raft.BeginShutdown()
 	n.wire.Drain(drainTimeout)
 }
@@ -85,15 +88,34 @@ func (n *Node) Abort() {
 	n.raft.Abort()
 }
 
+// drainForRemoval is stopServing for a node that others remove. Its groups replace it as their leader
+// themselves. The client that has asked this node for the removal stays, to get the reply.
+func (n *Node) drainForRemoval() {
+	if n.wired.Load() {
+		n.leaver.leaving.Store(true)
+		n.wire.DrainExcept(drainTimeout, n.maintainer.RemoverID())
+	}
+}
+
+// drainWhenLeaving is for a removal by the leaders of earlier releases, which do not wait for the node.
+func (n *Node) drainWhenLeaving(ctx context.Context, activity *wait.Activity) {
+	activity.Every(ctx, leaveCheckInterval, func() {
+		if n.raft.Leaving() && !n.wire.Draining() {
+			n.drainForRemoval()
+		}
+	})
+}
+
 // watchRemoval stops a node that others have removed.
 func (n *Node) watchRemoval(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 	case <-n.raft.Left():
-		if n.wire.Draining() { // it is stopping already
+		if n.stopRequested.Load() {
 			return
 		}
 		n.log.Error("this node was removed from the cluster (by CLUSTER FORGET, leave-on-shutdown or remove-dead-after) and is stopping; to add it again, keep its data directory and start it with --join and another --dir")
+		n.drainForRemoval()
 		n.maintainer.AwaitRemover(ctx)
 		n.stop(ErrRemoved)
 	}

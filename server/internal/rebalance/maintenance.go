@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,10 +31,9 @@ const (
 
 // Maintainer drains and removes nodes. It implements cluster.Maintainer.
 type Maintainer struct {
-	Raft              *shards.Raft
-	Topology          *topology.View
-	Clients           func() []*commands.Client
-	DisconnectBlocked func()
+	Raft     *shards.Raft
+	Topology *topology.View
+	Clients  func() []*commands.Client
 
 	remover atomic.Pointer[commands.Client] // the client that asked this node to remove itself
 }
@@ -155,20 +153,10 @@ func (m *Maintainer) AwaitRemover(ctx context.Context) {
 	wait.Until(ctx, leaveGrace, pollInterval, func() bool { return !slices.Contains(m.Clients(), m.remover.Load()) })
 }
 
-// DisconnectWhenLeaving closes the connections that wait for other clients' commands, from
-// the moment at which a node that is being removed may no longer hear of those.
-func (m *Maintainer) DisconnectWhenLeaving(ctx context.Context, activity *wait.Activity) {
-	const interval = 100 * time.Millisecond
-	disconnectBlocked := sync.OnceFunc(m.DisconnectBlocked)
-	activity.Every(ctx, interval, func() {
-		if !m.Raft.Leaving() {
-			return
-		}
-		disconnectBlocked()
-		for _, c := range m.Clients() {
-			if s := c.State(); s.Told() && !s.Blocked && c != m.remover.Load() {
-				c.Kill()
-			}
-		}
-	})
+// RemoverID returns the ID of the connection that has asked this node to remove itself, or 0.
+func (m *Maintainer) RemoverID() uint64 {
+	if c := m.remover.Load(); c != nil {
+		return c.ID()
+	}
+	return 0
 }
