@@ -45,7 +45,8 @@ type DialConfig struct {
 
 // Client is a go-redis client for a whole cluster. It uses one node at a time, and moves to
 // another within about a second when that one dies, freezes or is cut off from the majority.
-// While its node is at maxclients, further connections go to the others.
+// While its node is at maxclients, further connections go to the others. Behind a load balancer
+// it probes each node that it waits for, and closes only the connections to one that fails.
 //
 // Commands, pipelines and transactions that fail with their node are sent again, for up to 30 s
 // or until their context ends. Writes are sent with ONCE, so they are applied once. A write

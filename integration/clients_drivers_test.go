@@ -22,20 +22,28 @@ import (
 
 // A driver uses one client for TestClientsSurviveFaults. From its start it holds the lock
 // NAME:lock, is the member NAME of "pool", views that pool, watches NAME:incr, and counts the
-// items of the queue NAME:jobs in NAME:handled. It answers two requests:
+// items of the queue NAME:jobs in NAME:handled. It answers three requests:
 //
 //   - "write" pushes an item and adds driverStep to NAME:incr, twice to NAME:pipeline, twice to
 //     NAME:transaction, and under its lock to NAME:fence, all at once. It returns the six sums.
 //   - "status" returns "held" or "lost", the members in its view, and the values it has watched.
+//   - "wait" returns "waiting", and starts to wait for the lock NAME:gate, the election NAME:election,
+//     an item of NAME:list and a message on "news". It then adds "lock", "election", "list" and
+//     "subscriber" to NAME:woken.
 type driver func(request string) string
 
 // startDrivers returns a driver for each client, connected to addr.
 func startDrivers(t *testing.T, addr string) map[string]driver {
+	return startDriversAt(t, func(string) string { return addr })
+}
+
+// startDriversAt is startDrivers with an address for each.
+func startDriversAt(t *testing.T, addr func(name string) string) map[string]driver {
 	drivers := map[string]driver{
-		"go":      startGoDriver(t, "go", addr),
-		"node":    startNodeDriver(t, "node", addr),
-		"sync":    startPythonDriver(t, requirePython(t), "sync", addr),
-		"asyncio": startPythonDriver(t, cluster.CondaPython(t), "asyncio", addr),
+		"go":      startGoDriver(t, "go", addr("go")),
+		"node":    startNodeDriver(t, "node", addr("node")),
+		"sync":    startPythonDriver(t, requirePython(t), "sync", addr("sync")),
+		"asyncio": startPythonDriver(t, cluster.CondaPython(t), "asyncio", addr("asyncio")),
 	}
 	for name, d := range drivers {
 		if got := d("status"); !strings.HasPrefix(got, "held ") {
@@ -123,11 +131,41 @@ func startGoDriver(t *testing.T, name, addr string) driver {
 		d.queue.Work(ctx, 1, func(ctx context.Context, _ client.Item) error { return db.Incr(ctx, name+":handled").Err() })
 	})
 	return func(request string) string {
-		if request == "write" {
+		switch request {
+		case "write":
 			return d.write(ctx)
+		case "wait":
+			d.wait(ctx, &background)
+			return "waiting"
 		}
 		return d.status()
 	}
+}
+
+func (d *goDriver) wait(ctx context.Context, background *sync.WaitGroup) {
+	start := func(waiter string, wait func() error) {
+		background.Go(func() {
+			err := wait()
+			if err == nil {
+				d.db.SAdd(ctx, d.name+":woken", waiter)
+			}
+		})
+	}
+	start("lock", func() error {
+		_, err := client.Acquire(ctx, d.db, d.name+":gate", client.LockConfig{})
+		return err
+	})
+	start("election", func() error {
+		_, err := client.NewElection(d.db, d.name+":election", client.ElectionConfig{}).Campaign(ctx)
+		return err
+	})
+	start("list", func() error { return d.db.BLPop(ctx, 0, d.name+":list").Err() })
+	start("subscriber", func() error {
+		subscription := d.db.Subscribe(ctx, "news")
+		context.AfterFunc(ctx, func() { subscription.Close() })
+		<-subscription.Channel()
+		return ctx.Err()
+	})
 }
 
 func (d *goDriver) watch(ctx context.Context, started func()) {

@@ -94,6 +94,11 @@ func (m *Monitor) Close() {
 // run ends with Close.
 func (m *Monitor) run() {
 	defer close(m.done)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	if !m.cfg.Local {
+		watching.Go(m.watchBackends)
+	}
 	for wait.Sleep(m.ctx, minProbePause) {
 		select {
 		case <-time.After(probeInterval - minProbePause):
@@ -118,7 +123,8 @@ func (m *Monitor) currentServes() bool {
 	ctx, cancel := context.WithTimeout(m.ctx, m.timeout)
 	defer cancel()
 	began := time.Now()
-	if m.probes[0].serves(ctx) != nil || m.refuses() {
+	err := m.current().backends.askOrdinary(ctx, m.probes[0])
+	if err != nil || m.refuses() {
 		return false
 	}
 	if time.Since(began) < minProbeTimeout/4 {
@@ -194,6 +200,7 @@ func (m *Monitor) use(addr string, cause error) {
 	}
 	m.node = &node{addr: addr}
 	m.node.ctx, m.node.leave = context.WithCancelCause(m.ctx)
+	m.node.backends = newBackends(m.cfg, m.node)
 }
 
 func (m *Monitor) current() *node {
@@ -268,6 +275,9 @@ func (m *Monitor) dial(ctx context.Context) (net.Conn, error) {
 		conn, err := n.connect(ctx, m.cfg, n.addr)
 		if err == nil || errors.Is(err, redis.ErrClosed) {
 			return conn, err
+		}
+		if errors.Is(err, errBackend) {
+			continue
 		}
 		m.probeSoon()
 		select {

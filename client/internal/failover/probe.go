@@ -33,7 +33,7 @@ type probe struct {
 	cfg  Config
 	addr string
 	db   *redis.Client // nil while there is no connection
-	conn net.Conn
+	conn *probeConn
 
 	// A command that the node has refused is not sent again, to keep it out of ACL LOG.
 	check               int // index into checks
@@ -44,10 +44,11 @@ type probe struct {
 func (p *probe) do(ctx context.Context, args ...any) *redis.Cmd {
 	if p.db == nil {
 		// Dialing here avoids the log line and the pause that follow a failed dial in go-redis.
-		conn, err := p.cfg.Dial(ctx, p.addr)
+		socket, err := p.cfg.Dial(ctx, p.addr)
 		if err != nil {
 			return redis.NewCmdResult(nil, err)
 		}
+		conn := &probeConn{Conn: socket}
 		p.conn = conn
 		p.db = newPool(redis.Options{
 			Username: p.cfg.Username, Password: p.cfg.Password, Protocol: 2, DisableIdentity: true,

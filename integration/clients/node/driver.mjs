@@ -1,6 +1,7 @@
 // The Node driver of TestClientsSurviveFaults. integration/clients_drivers_test.go says what it does.
 //
 // Usage: node driver.mjs NAME ADDRESS TTL STEP
+import { once } from 'node:events'
 import readline from 'node:readline'
 import { connect } from '../../../client/node/dist/index.js'
 
@@ -34,9 +35,22 @@ async function write () {
   return sums.flat().join(' ')
 }
 
+function wait () {
+  const blocking = db.duplicate()
+  const waiters = {
+    lock: db.fencedLock(`${name}:gate`),
+    election: db.election(`${name}:election`).campaign(),
+    list: blocking.blpop(`${name}:list`, 0),
+    subscriber: db.subscribe('news').then(() => once(db, 'message'))
+  }
+  for (const [waiter, woken] of Object.entries(waiters)) woken.then(() => db.sadd(`${name}:woken`, waiter))
+  return 'waiting'
+}
+
 async function answer () {
   for await (const request of readline.createInterface({ input: process.stdin })) {
     if (request === 'write') console.log(await write())
+    else if (request === 'wait') console.log(wait())
     else console.log(lock.lost ? 'lost' : 'held', [...view.members.keys()].sort().join(), watched.join())
   }
   process.exit(0)

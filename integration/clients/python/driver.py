@@ -5,13 +5,17 @@ Usage: driver.py sync|asyncio ADDRESS TTL STEP
 
 import asyncio
 import concurrent.futures
+import contextlib
 import sys
 import threading
+
+import redis
 
 import coordd
 
 NAME, ADDRESS, TTL, STEP = sys.argv[1], sys.argv[2], float(sys.argv[3]), int(sys.argv[4])
 watched = []
+kept = []  # the results of waiters
 
 
 def writes(db, lock, queue):
@@ -27,6 +31,16 @@ def writes(db, lock, queue):
         lambda: lock.fence("INCRBY", f"{NAME}:fence", STEP),
         lambda: queue.push(str(STEP)),
     ]
+
+
+def waiters(db, receive):
+    """Returns functions that wait, or that return something to await."""
+    return {
+        "lock": lambda: db.fenced_lock(f"{NAME}:gate"),
+        "election": lambda: db.election(f"{NAME}:election").campaign(),
+        "list": lambda: db.blpop(f"{NAME}:list"),
+        "subscriber": receive,
+    }
 
 
 def print_sums(incr, pipeline, transaction, fence, _):
@@ -47,12 +61,28 @@ def drive():
         for update in updates:
             watched.extend(event.value for event in update.events)
 
+    def receive():
+        subscriber = db.pubsub(ignore_subscribe_messages=True)
+        subscriber.subscribe("news")
+        while True:
+            with contextlib.suppress(redis.ConnectionError):
+                next(subscriber.listen())
+                return subscriber
+
+    def wait(waiter, until):
+        kept.append(until())
+        db.sadd(f"{NAME}:woken", waiter)
+
     threading.Thread(target=watch, daemon=True).start()
     threading.Thread(target=queue.work, args=[lambda item: db.incr(f"{NAME}:handled")], daemon=True).start()
     with pool.register(NAME, ttl=TTL), pool.view() as view, concurrent.futures.ThreadPoolExecutor(5) as threads:
         for request in sys.stdin:
             if request == "write\n":
                 print_sums(*threads.map(lambda write: write(), writes(db, lock, queue)))
+            elif request == "wait\n":
+                for waiter in waiters(db, receive).items():
+                    threading.Thread(target=wait, args=waiter, daemon=True).start()
+                print("waiting", flush=True)
             else:
                 print_status(lock, view)
 
@@ -67,11 +97,26 @@ async def drive_asyncio():
         async for update in updates:
             watched.extend(event.value for event in update.events)
 
+    async def receive():
+        subscriber = db.pubsub(ignore_subscribe_messages=True)
+        await subscriber.subscribe("news")
+        while True:
+            with contextlib.suppress(redis.ConnectionError):
+                await anext(subscriber.listen())
+                return subscriber
+
+    async def wait(waiter, until):
+        kept.append(await until())
+        await db.sadd(f"{NAME}:woken", waiter)
+
     background = asyncio.gather(watch(), queue.work(lambda item: db.incr(f"{NAME}:handled")))
     async with pool.register(NAME, ttl=TTL), pool.view() as view:
         while request := await asyncio.to_thread(sys.stdin.readline):
             if request == "write\n":
                 print_sums(*await asyncio.gather(*(write() for write in writes(db, lock, queue))))
+            elif request == "wait\n":
+                background = asyncio.gather(background, *(wait(*waiter) for waiter in waiters(db, receive).items()))
+                print("waiting", flush=True)
             else:
                 print_status(lock, view)
     background.cancel()

@@ -2,7 +2,26 @@ import Denque from "denque";
 import { Command, Redis, type RedisOptions } from "ioredis";
 import { splitAddress } from "../options";
 import { ignore } from "../time";
-import { type Arg, codeOf, upper } from "./protocol";
+import { type Arg, codeOf, fields, upper } from "./protocol";
+
+const IDS_PER_PROCESS = 2 ** 24;
+
+/** A connection, as far as Backends needs to know it. */
+export interface Link {
+  readonly address: string;
+  /** The server process that it has reached: undefined while it opens, and 0 for earlier releases and Redis. */
+  process?: number;
+  close(): void;
+}
+
+/** Asks for the server process behind a connection. HELLO without arguments keeps the protocol. */
+export async function identify(redis: Redis): Promise<number> {
+  const reply = await redis.call("HELLO").catch(ignore);
+  const id: unknown = Array.isArray(reply) ? fields(reply).get("id") : (reply as { id?: unknown } | undefined)?.id;
+  return Math.floor(Number(id) / IDS_PER_PROCESS) || 0;
+}
+
+export const isFull = (failure: Error): boolean => failure.message.includes("max number of clients");
 
 /** The options for reaching a node and logging in. Replies are in RESP2. */
 export function dialOptions(options: RedisOptions): Omit<RedisOptions, "replyMapping"> {
@@ -26,10 +45,11 @@ class RawCommand extends Command {
 }
 
 /** One connection to one node. It never reconnects or resends. */
-export class Connection {
+export class Connection implements Link {
   /** Resolves when it is ready or has failed. */
   readonly opened: Promise<void>;
   ready = false;
+  process?: number;
   failure?: Error;
   /** Called once it has failed or was closed. */
   onClosed: () => void = ignore;
@@ -51,9 +71,11 @@ export class Connection {
   private async open(): Promise<void> {
     await this.redis.connect();
     // ioredis 5 is ready before AUTH and SELECT have been answered.
-    await this.redis.ping().catch((error: unknown) => {
+    const pinged = this.redis.ping().catch((error: unknown) => {
       if (codeOf(error) !== "NOPERM") throw error;
     });
+    // PING is first, so that it gets the greeting of a full node.
+    [, this.process] = await Promise.all([pinged, identify(this.redis)]);
     this.ready = !this.failure;
   }
 

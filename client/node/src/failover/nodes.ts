@@ -1,7 +1,8 @@
 import { ClosedError, UnavailableError } from "../errors";
 import { joinAddress, type Settings, splitAddress } from "../options";
 import { controller, ignore, now, settlesWithin, sleep } from "../time";
-import { Connection, dialOptions, isPermanent } from "./connection";
+import { Backends } from "./backends";
+import { Connection, dialOptions, isFull, isPermanent, type Link } from "./connection";
 import { type Arg, codeOf, fields } from "./protocol";
 
 // The first that the user may run is the probe. Each answer depends on the node's contact with a leader.
@@ -13,12 +14,12 @@ const PROBE_TIMEOUT = 3000;
 const DISCOVER_EVERY = 5000;
 const AVOID_FOR = 30_000; // a node that has failed is the last choice beside a full one
 
-const isFull = (failure: Error) => failure.message.includes("max number of clients");
-
 /** Something that has connections to nodes. */
 export interface Dependent {
   /** The node that it is waiting for. */
   readonly waitingAt: string | undefined;
+  /** Its connections that are open or opening. */
+  readonly links: Link[];
   /** Closes its connections to that node. */
   leave(address: string): void;
   close(): Promise<void> | void;
@@ -33,6 +34,10 @@ export class Nodes {
   private readonly closing = controller();
   readonly closed: AbortSignal = this.closing.signal;
   private readonly connections = new Map<string, Connection>();
+  private readonly backends = new Backends(
+    () => new Connection(this.current, dialOptions(this.settings)),
+    (connection) => this.serves(connection, PROBE_TIMEOUT),
+  );
   private discovered: string[] = [];
   private discoverAt = 0;
   /** Short while no other node is known, because a new cluster learns its addresses gradually. */
@@ -80,6 +85,7 @@ export class Nodes {
     const closing = [...this.dependents].map(async (dependent) => dependent.close());
     this.closing.abort(new ClosedError());
     for (const connection of this.connections.values()) connection.close();
+    this.backends.reset();
     await Promise.all(closing);
   }
 
@@ -102,11 +108,15 @@ export class Nodes {
   private moveTo(address: string): void {
     const left = this.current;
     this.current = address;
-    if (address !== left) this.leave(left);
+    if (address === left) return;
+    this.backends.reset();
+    this.leave(left);
   }
 
   private async monitor(): Promise<void> {
     this.monitoring = true;
+    const monitoring = controller(this.closed);
+    void this.watchBackends(monitoring.signal);
     while (await sleep(PROBE_EVERY, this.closed)) {
       const awaited = new Set([...this.dependents].flatMap((dependent) => dependent.waitingAt ?? []));
       const idle = awaited.size === 0 && !this.outage && !this.checking;
@@ -115,7 +125,18 @@ export class Nodes {
       const targets = [...awaited].map((target) => this.checkTarget(target));
       await Promise.all([this.check(), ...targets]);
     }
+    monitoring.abort();
     this.monitoring = false;
+  }
+
+  private async watchBackends(stopped: AbortSignal): Promise<void> {
+    const linksOf = (dependents: Dependent[]) =>
+      dependents.flatMap(({ links }) => links).filter(({ address }) => address === this.current);
+    while (await sleep(PROBE_EVERY, stopped)) {
+      const all = [...this.dependents];
+      const waiting = all.filter(({ waitingAt }) => waitingAt === this.current);
+      this.backends.step(linksOf(waiting), linksOf(all));
+    }
   }
 
   /** Restarts the requests at a node that cannot serve. One that has no room for the probe is alive. */
@@ -179,38 +200,44 @@ export class Nodes {
     });
   }
 
-  private async ask(address: string, timeout: number, args: Arg[]): Promise<unknown> {
+  /** Returns the connection for the probes of an address. */
+  private connect(address: string): Connection {
     this.closed.throwIfAborted();
     let connection = this.connections.get(address);
     if (!connection || connection.failure) {
       connection = new Connection(address, dialOptions(this.settings), () => this.suspect());
       this.connections.set(address, connection);
     }
-    const reply = connection.ask(args);
-    if (!(await settlesWithin(timeout, reply))) connection.close();
-    return reply;
+    return connection;
   }
 
   /** Fails unless the node answers and reaches a majority, as far as the user may find that out. */
   private async probe(address: string, timeout: number): Promise<void> {
     this.leaderless.delete(address);
-    let reply: unknown;
-    for (let i = this.firstProbe; i < PROBES.length; i++) {
-      this.firstProbe = i;
-      reply = await this.ask(address, timeout, PROBES[i]);
-      if (codeOf(reply) !== "NOPERM") break;
-    }
-    const cutOff = Array.isArray(reply) && String(reply[0]) === "slave" && String(reply[3]) !== "connected";
-    if (cutOff || codeOf(reply) === "CLUSTERDOWN") {
+    const connection = this.connect(address);
+    const probing = this.serves(connection, timeout);
+    const serves = await (address === this.current ? this.backends.askOrdinary(connection, probing) : probing);
+    if (!serves) {
       this.leaderless.add(address);
       throw new Error(`${address} has no leader`);
     }
   }
 
+  private async serves(connection: Connection, timeout: number): Promise<boolean> {
+    let reply: unknown;
+    for (let i = this.firstProbe; i < PROBES.length; i++) {
+      this.firstProbe = i;
+      reply = await ask(connection, timeout, PROBES[i]);
+      if (codeOf(reply) !== "NOPERM") break;
+    }
+    const cutOff = Array.isArray(reply) && String(reply[0]) === "slave" && String(reply[3]) !== "connected";
+    return !cutOff && codeOf(reply) !== "CLUSTERDOWN";
+  }
+
   /** Learns the addresses of the nodes. If the user may not ask for them, the seeds have to do. */
   private async discover(address: string, timeout: number): Promise<void> {
     const sentinel = async (...args: Arg[]) => {
-      const reply = await this.ask(address, timeout, ["SENTINEL", ...args]);
+      const reply = await ask(this.connect(address), timeout, ["SENTINEL", ...args]);
       return Array.isArray(reply) ? reply.map(fields) : [];
     };
     const [master] = await sentinel("MASTERS");
@@ -218,7 +245,7 @@ export class Nodes {
     let found = peers.map((peer) => joinAddress(String(peer.get("ip")), String(peer.get("port"))));
     if (found.length === 0) {
       // The second choice, because it lists cluster ports if the nodes have them.
-      const page = await this.ask(address, timeout, ["CLUSTER", "NODES"]);
+      const page = await ask(this.connect(address), timeout, ["CLUSTER", "NODES"]);
       if (!codeOf(page)) found = [...String(page).matchAll(/^\S+ (\S+)@/gm)].map((match) => match[1]);
     }
     found = found.filter(splitAddress);
@@ -229,4 +256,11 @@ export class Nodes {
     );
     this.discoverAt = now() + this.discoverAfter;
   }
+}
+
+async function ask(connection: Connection, timeout: number, args: Arg[]): Promise<unknown> {
+  const reply = connection.ask(args);
+  const answered = await settlesWithin(timeout, reply);
+  if (!answered) connection.close();
+  return reply;
 }

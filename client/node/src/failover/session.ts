@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import Denque from "denque";
 import type { RedisOptions } from "ioredis";
 import { ignore, now, settlesWithin } from "../time";
-import { Connection, dialOptions, isPermanent } from "./connection";
+import { Connection, dialOptions, isPermanent, type Link } from "./connection";
 import type { Dependent, Nodes } from "./nodes";
 import { codeOf, maySpanGroups } from "./protocol";
 import type { Request } from "./request";
@@ -65,6 +65,10 @@ export class Session implements Dependent {
 
   get waitingAt(): string | undefined {
     return this.oldest && this.address;
+  }
+
+  get links(): Link[] {
+    return [...this.connections.values()].filter((connection) => !connection.failure);
   }
 
   /** Infinity if it is idle. */

@@ -3,7 +3,7 @@ import { type Command, Redis } from "ioredis";
 import { ClosedError } from "../errors";
 import { splitAddress } from "../options";
 import { ignore } from "../time";
-import { type Connection, dialOptions, isPermanent } from "./connection";
+import { type Connection, dialOptions, identify, isPermanent, type Link } from "./connection";
 import type { Dependent, Nodes } from "./nodes";
 
 export const INVALIDATIONS = "__redis__:invalidate";
@@ -15,6 +15,9 @@ export class Subscriber extends Redis implements Dependent {
   waitingAt: string | undefined;
   private readonly unanswered = new Set<Command>();
   private adopted?: Connection;
+  /** The latest attempt to connect, until it is closed. */
+  private link?: Link;
+  private identified?: Link;
 
   constructor(
     private readonly nodes: Nodes,
@@ -30,6 +33,8 @@ export class Subscriber extends Redis implements Dependent {
     });
     for (const event of EVENTS) this.on(event, (...args: unknown[]) => client.emit(event, ...args));
     this.on("reconnecting", () => nodes.suspect());
+    this.on("ready", () => this.identify());
+    this.on("close", () => (this.link = undefined));
     // The client's own status may stay ready, but the application must learn that it has missed messages.
     const forward = (...events: string[]) => events.forEach((event) => nodes.closed.aborted || client.emit(event));
     this.once("ready", () => this.on("ready", () => forward("connect", "ready")));
@@ -42,13 +47,28 @@ export class Subscriber extends Redis implements Dependent {
     nodes.watch();
   }
 
+  get links(): Link[] {
+    const adopted = this.adopted?.failure ? undefined : this.adopted;
+    return [this.link, adopted].filter((link) => link !== undefined);
+  }
+
   override connect(): Promise<void> {
     this.waitingAt = this.nodes.current;
+    this.link = { address: this.waitingAt, close: () => this.stream?.destroy() };
     Object.assign(this.options, dialOptions(this.nodes.settings), splitAddress(this.waitingAt));
     return super.connect();
   }
 
+  /** Sends HELLO once on each connection. It must precede the subscriptions, which ioredis renews before "ready". */
+  private identify(): void {
+    const { link } = this;
+    if (!link || link === this.identified || this.status !== "ready") return;
+    this.identified = link;
+    void identify(this).then((process) => (link.process = process));
+  }
+
   override sendCommand(command: Command): unknown {
+    this.identify();
     const channels = command.args.map(String);
     if (/^unsubscribe$/i.test(command.name) && (channels.length === 0 || channels.includes(INVALIDATIONS)))
       this.dropAdopted();

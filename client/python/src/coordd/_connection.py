@@ -12,10 +12,12 @@ import redis.asyncio
 
 from ._config import Address
 from ._native import readable, shut_down
-from ._protocol import CLUSTER_ERRORS, Args
+from ._protocol import CLUSTER_ERRORS, Args, fields
 
 _MAX_TIMEOUT = 1e6  # seconds; poll cannot wait much longer
 _TIMER_SLACK = 0.1  # green timers can fire early
+_PROCESS_SHIFT = 24  # turns a client ID into the number of its server process
+_NOAUTH = "NOAUTH Authentication required."  # what commands other than HELLO get
 
 
 @functools.cache
@@ -63,7 +65,11 @@ class AsyncConnection(redis.asyncio.Connection):
     idle_list: list[Any]  # where it is kept between calls
     sent = False  # whether the last exchange may have reached the node
     following = False  # whether its node is probed while it is idle
+    process: int | None = None  # the server's; None while it opens, and 0 for earlier releases and Redis
     _scope: asyncio.Timeout | None = None
+
+    def __init__(self, **kwargs: Any) -> None:
+        super().__init__(redis_connect_func=AsyncConnection._log_in, **kwargs)
 
     def __del__(self, *args: Any) -> None:
         """Does nothing, because in a forked child redis-py would end the parent's connection."""
@@ -77,6 +83,16 @@ class AsyncConnection(redis.asyncio.Connection):
             _tune(self._writer.get_extra_info("socket"), self.socket_keepalive_options)
         except OSError as error:
             raise redis.ConnectionError(f"connecting to {self.address} failed: {error}") from error
+
+    async def _log_in(self) -> None:
+        await self.on_connect()
+        await self.send_command("HELLO", check_health=False)
+        try:
+            self.process = _process_of(await self.read_response())
+        except redis.ResponseError:
+            self.process = 0
+        except redis.AuthenticationError:
+            raise self._parser.parse_error(_NOAUTH) from None
 
     def interrupt(self) -> None:
         """Makes the current or next use fail."""
@@ -125,9 +141,13 @@ class BlockingConnection(redis.Connection):
     idle_list: list[Any]
     sent = False
     following = False
+    process: int | None = None
     _sock: Any
     _timeout: float | None = None
     _latest_socket: Any = None  # also while it connects
+
+    def __init__(self, **kwargs: Any) -> None:
+        super().__init__(redis_connect_func=BlockingConnection._log_in, **kwargs)  # type: ignore[no-untyped-call]
 
     def set_parser(self, parser_class: Any) -> None:
         super().set_parser(_keeping_errors(parser_class))  # type: ignore[no-untyped-call]
@@ -157,6 +177,16 @@ class BlockingConnection(redis.Connection):
             sock.close()
             raise
         return sock
+
+    def _log_in(self) -> None:
+        self.on_connect()  # type: ignore[no-untyped-call]
+        self.send_command("HELLO", check_health=False)  # type: ignore[no-untyped-call]
+        try:
+            self.process = _process_of(self.read_response())  # type: ignore[no-untyped-call]
+        except redis.ResponseError:
+            self.process = 0
+        except redis.AuthenticationError:
+            raise self._parser.parse_error(_NOAUTH) from None
 
     def interrupt(self) -> None:
         shut_down(self._latest_socket)
@@ -191,6 +221,10 @@ class BlockingConnection(redis.Connection):
 
 
 Connection = AsyncConnection | BlockingConnection
+
+
+def _process_of(hello: Any) -> int:
+    return int(fields(hello).get("id", 0)) >> _PROCESS_SHIFT
 
 
 def _tune(sock: Any, keepalive: Any) -> None:

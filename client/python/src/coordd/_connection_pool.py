@@ -23,7 +23,7 @@ class PooledConnection(BlockingConnection):
 
     def __init__(self, **kwargs: Any) -> None:
         self._config = Config.from_pool(type(self), kwargs)
-        super().__init__(**self._config.connection_options(self._config.seeds[0]))  # type: ignore[no-untyped-call]
+        super().__init__(**self._config.connection_options(self._config.seeds[0]))
 
     @functools.cached_property
     def background(self) -> Background:
@@ -73,6 +73,8 @@ class PooledConnection(BlockingConnection):
             super().send_packed_command(command, check_health)  # type: ignore[no-untyped-call]
 
     def read_response(self, disable_decoding: bool = False, **kwargs: Any) -> Any:
+        if self._connect_callbacks and not self._sock:  # PubSub.listen does not reconnect in redis-py 4.3
+            self.connect()
         if self._direct:
             return super().read_response(disable_decoding, **kwargs)  # type: ignore[no-untyped-call]
         return self._relay.read(disable_decoding)

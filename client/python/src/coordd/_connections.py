@@ -1,6 +1,7 @@
 """The connections of a client to all nodes."""
 
 import contextlib
+from collections.abc import Callable
 from typing import Any
 
 from ._config import Address, Config
@@ -32,10 +33,16 @@ class Connections:
         except IndexError:
             if not blocking and not probe:
                 self.redials.admit(address)
-            options = self._config.connection_options(address) | {"decode_responses": False}
-            conn = BlockingConnection(**options) if blocking else AsyncConnection(**options)  # type: ignore[no-untyped-call]
-            conn.address, conn.idle_list, conn.tls = address, idle, self.certificates.context()
+            conn = self.create(address, blocking)
+            conn.idle_list = idle
         conn.sent = False
+        return conn
+
+    def create(self, address: Address, blocking: bool) -> Connection:
+        """Returns a connection that opens when it is first used."""
+        options = self._config.connection_options(address) | {"decode_responses": False}
+        conn = BlockingConnection(**options) if blocking else AsyncConnection(**options)
+        conn.address, conn.tls = address, self.certificates.context()
         return conn
 
     def put(self, conn: Connection) -> None:
@@ -44,11 +51,11 @@ class Connections:
         else:
             conn.idle_list.append(conn)
 
-    def interrupt(self, address: Address | None) -> None:
-        """Breaks the connections to one node, or to all. Call it on the event loop."""
+    def interrupt(self, selects: Callable[[Connection], bool]) -> None:
+        """Breaks some connections. Call it on the event loop."""
         for group in self.busy, *self._idle.copy().values():
             for conn in list(group):
-                if address in (None, conn.address):
+                if selects(conn):
                     conn.interrupt()
 
     def close_blocking(self) -> None:

@@ -3,15 +3,17 @@
 import asyncio
 import contextlib
 import dataclasses
+import functools
 import math
 import random
 import time
 import weakref
-from collections.abc import Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, TypeVar
 
 import redis
 
+from ._backends import Backend, Backends, backend_of
 from ._config import Address, Config
 from ._connection import Connection
 from ._connections import Connections
@@ -39,6 +41,13 @@ class Nodes:
         self.connections = Connections(config)
         self._followers: weakref.WeakSet[Connection] = weakref.WeakSet()  # subscribers and dedicated connections
         self.current = config.seeds[0]
+        self._backends = Backends(
+            create=lambda: self.connections.create(self.current, blocking=False),
+            serves=lambda conn: self._serves(conn.exchange),
+            disconnect=self._interrupt_backend,
+            spawn=self.spawn,
+        )
+        self._refused: dict[Connection, float] = {}  # when each last got CLUSTERDOWN
         self._discovered: list[Address] = []
         self.closed = False
         self.loop: asyncio.AbstractEventLoop | None = None
@@ -105,6 +114,7 @@ class Nodes:
     async def close(self) -> None:
         self.closed = self.connections.closed = True
         self._interrupt(None)
+        self._backends.reset()
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
@@ -112,6 +122,7 @@ class Nodes:
     async def disconnect(self) -> None:
         """Closes the connections. A later call opens new ones."""
         self._interrupt(None)
+        self._backends.reset()
         if self._monitor and self._monitor.cancel():
             await asyncio.wait([self._monitor])
         self._used = False
@@ -124,14 +135,22 @@ class Nodes:
         await self._check()
         conn.host, conn.port = conn.address = self.current
         conn.tls = self.connections.certificates.context()
-        conn.following = True
+        conn.following, conn.process = True, None
         self._followers.add(conn)
         self.watch()
 
     def _interrupt(self, address: Address | None) -> None:
-        self.connections.interrupt(address)
+        """Breaks the connections to one address, or to all."""
+        self._interrupt_where(lambda conn: address in (None, conn.address))
+
+    def _interrupt_backend(self, backend: Backend) -> None:
+        log.info("closing the connections to a node behind %s that does not serve", self.current)
+        self._interrupt_where(lambda conn: conn.address == self.current and backend_of(conn) == backend)
+
+    def _interrupt_where(self, selects: Callable[[Connection], bool]) -> None:
+        self.connections.interrupt(selects)
         for conn in self._followers:
-            if address in (None, conn.address):
+            if selects(conn):
                 conn.following = False
                 conn.interrupt()
 
@@ -229,15 +248,30 @@ class Nodes:
     async def _probe(self, address: Address) -> None:
         """Fails unless the node answers and reaches a majority, as far as the user may find that out."""
         self._leaderless.discard(address)
+        conn = self.connections.take(address, blocking=False, reserved=True, probe=True)
+        probing = self._serves(functools.partial(self.exchange, conn, watched=False))
+        if address == self.current:
+            probing = self._backends.ask_ordinary(conn, probing)
+        serves = await probing
+        self.connections.put(conn)
+        if not serves:
+            self._leaderless.add(address)
+            raise redis.ConnectionError(f"{address} has no leader")
+
+    async def _serves(self, exchange: Callable[[list[Args], list[Any], float], Awaitable[None]]) -> bool:
+        replies: list[Any] = []
         for index in range(self._first_probe, len(_PROBES)):
-            reply = await self._ask(address, _PROBE_TIMEOUT, *_PROBES[index])
+            await exchange([_PROBES[index]], replies, _PROBE_TIMEOUT)
+            reply = replies[-1]
             if code_of(reply) != "NOPERM":
                 break
         self._first_probe = index
         no_leader = isinstance(reply, list) and reply[0] == b"slave" and reply[3] != b"connected"
-        if no_leader or code_of(reply) == "CLUSTERDOWN":
-            self._leaderless.add(address)
-            raise redis.ConnectionError(f"{address} has no leader")
+        return not no_leader and code_of(reply) != "CLUSTERDOWN"
+
+    def note_refusal(self, conn: Connection) -> None:
+        """Counts conn as waiting while its request pauses before the next attempt. Any thread may call it."""
+        self._refused[conn] = time.monotonic()
 
     def watch(self, failed: bool = False) -> None:
         """Probes nodes for as long as anything depends on them; at once if a command failed. Any thread may call it."""
@@ -254,6 +288,25 @@ class Nodes:
                 self._suspect.set()
 
     async def _keep_watch(self) -> None:
+        stepping = self.spawn(self._watch_backends())
+        try:
+            await self._watch_addresses()
+        finally:
+            stepping.cancel()
+
+    async def _watch_backends(self) -> None:
+        while True:
+            await asyncio.sleep(_PROBE_EVERY)
+            now = time.monotonic()
+            for conn, refused_at in self._refused.copy().items():
+                if now - refused_at > _SUSPECT_AFTER:
+                    del self._refused[conn]
+            slow = [conn for conn, since in self.connections.busy.copy().items() if now - since > _SLOW_CALL]
+            following = [conn for conn in self._followers if conn.following]
+            waiting = [*slow, *following, *self._refused.copy()]
+            self._backends.step(conn for conn in waiting if conn.address == self.current)
+
+    async def _watch_addresses(self) -> None:
         while True:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(_PROBE_EVERY):
@@ -322,6 +375,7 @@ class Nodes:
             self.current = address
             self._discovered_at = -math.inf
             self._interrupt(left)
+            self._backends.reset()
 
 
 def is_temporary(error: BaseException) -> bool:

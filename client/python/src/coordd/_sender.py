@@ -222,6 +222,8 @@ class Sender:
                     request.fail(error, may_have_run=sent)
             return sent
         _deliver(requests, replies)
+        if not requests[-1].done and code_of(requests[-1].reply) == "CLUSTERDOWN":
+            nodes.note_refusal(conn)
         if first.queued is not None and code_of(replies[-1]):
             conn.abort()  # if ONCE was refused, the transaction is still open
         elif first.args[0] == "WATCH" and not code_of(replies[0]):
