@@ -158,7 +158,7 @@ func TestClientsDialSlowlyBehindABalancerInAnOutage(t *testing.T) {
 	for _, n := range c.Nodes {
 		n.Pause(t)
 	}
-	time.Sleep(outage)
+	time.Sleep(outage) // dials are counted meanwhile
 	for name, dials := range b.dials() {
 		dials -= before[name]
 		closed := b.fronts[name].closed.Load()
@@ -249,7 +249,7 @@ func requireNoDials(t *testing.T, b *balancer) {
 	t.Helper()
 	cluster.Poll(t, cluster.LeaderWithin, "the clients to stop dialing", func() error {
 		before := b.dials()
-		time.Sleep(1500 * time.Millisecond)
+		time.Sleep(1500 * time.Millisecond) // longer than the pause between dials
 		after := b.dials()
 		if !maps.Equal(before, after) {
 			return fmt.Errorf("their dials went from %v to %v", before, after)

@@ -138,7 +138,7 @@ func checkEnding(t *testing.T, n, other *cluster.Node, e ending) {
 		traffic.Go(func() { checkMessages(subscriber, publisher, publish, &ended) })
 		traffic.Go(func() { checkWrites(writer.testConn, connect(t, other), channel) })
 	}
-	time.Sleep(10 * slowLink)
+	time.Sleep(10 * slowLink) // the traffic gets under way
 	e.end(t, n, other, conns)
 
 	admin := connect(t, other)
@@ -182,7 +182,7 @@ func checkMessages(subscriber *endingConn, publisher *testConn, publish string, 
 		if publisher.ask(fmt.Sprint(publish, " ", i)) == ":1" {
 			counted = append(counted, strconv.Itoa(i))
 		}
-		time.Sleep(slowLink / 4)
+		time.Sleep(slowLink / 4) // its pace
 	}
 	subscriber.reading.Wait()
 	if len(counted) == 0 || !slices.Equal(counted, received) {
@@ -196,7 +196,7 @@ func checkWrites(writer, reader *testConn, key string) {
 	var sending sync.WaitGroup
 	sending.Go(func() {
 		for !done.Load() && writer.Send("INCR", key) == nil {
-			time.Sleep(slowLink / 2)
+			time.Sleep(slowLink / 2) // its pace
 		}
 	})
 	replies := slices.DeleteFunc(writer.receiveAll(), func(reply string) bool { return reply[0] != ':' })
@@ -219,7 +219,7 @@ func TestDeletedUserGetsItsLastReplies(t *testing.T) {
 			writer.expect("AUTH app secret", "OK")
 			writers.Go(func() { checkWrites(writer, connect(t, leader), key) })
 		}
-		time.Sleep(10 * slowLink)
+		time.Sleep(10 * slowLink) // the traffic gets under way
 		expect(t, leader, "ACL DELUSER app", ":1")
 		writers.Wait()
 	})

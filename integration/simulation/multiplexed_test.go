@@ -33,7 +33,7 @@ func multiplexThroughOutage(t *testing.T, c *sim.Cluster, value string) {
 	began := time.Now()
 	background.Go(func() {
 		for i := 0; !closed.Load() && conn.Send("RPUSH", fmt.Sprint("jobs", i%3), value) == nil; i++ {
-			time.Sleep(interval)
+			time.Sleep(interval) // the client's pace
 		}
 	})
 	for i := 0; !closed.Load(); i++ {
@@ -65,7 +65,7 @@ func TestSlowPipelineFailsWithoutAClose(t *testing.T) {
 		began := time.Now()
 		for range parts {
 			conn.send("INCR n", "SET k v")
-			time.Sleep(interval)
+			time.Sleep(interval) // the client's pace
 		}
 		var restoring sync.WaitGroup
 		for i := range parts {
@@ -105,7 +105,7 @@ func TestFailureSparesHealthyGroups(t *testing.T) {
 				time.Sleep(failoverTime) // group 0 may have lost its leader
 				for delay, replies := range map[time.Duration][]string{0: test.together, layoutTimeout * 3 / 4: test.late} {
 					conn := connect(t, first).send(twoGroupKeys.Replace(test.first))
-					time.Sleep(delay)
+					time.Sleep(delay) // the first command waits meanwhile
 					conn.send(strings.Split(twoGroupKeys.Replace(test.later), "; ")...).receive(failed)
 					for _, reply := range replies {
 						if reply == closed {

@@ -105,7 +105,7 @@ func TestSearchForAProcessWithoutAProbe(t *testing.T) {
 					db.BLPop(t.Context(), 0, "list")
 					closed.Store(true)
 				}()
-				time.Sleep(length)
+				time.Sleep(length) // in simulated time
 				if closed.Load() != test.wantClosed || dials.Load() > test.maxDials {
 					t.Errorf("after %d dials, its connection is closed: %v", dials.Load(), closed.Load())
 				}
