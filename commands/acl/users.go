@@ -201,12 +201,8 @@ func (u *Users) follow(c *commands.Client, revoked bool) {
 		// What the connection has sent already, nobody may do any more.
 		c.SetJudge(revokedUser{users.DenyAll(state.User)})
 		c.Change(func(s *commands.ClientState) { s.User, s.Authenticated = commands.DefaultUser, false })
-		switch {
-		case state.Closing: // it ends after the reply under way
-		case state.Listens() || state.Told(): // it must hear nothing more
+		if !state.Closing { // else it ends after the reply under way
 			c.Kill()
-		default:
-			c.Disconnect()
 		}
 		return
 	}

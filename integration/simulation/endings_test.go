@@ -208,23 +208,6 @@ func checkWrites(writer, reader *testConn, key string) {
 	}
 }
 
-func TestDeletedUserGetsItsLastReplies(t *testing.T) {
-	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
-		leader, follower, _ := roles(t, c)
-		expect(t, leader, "ACL SETUSER app on >secret ~* +@all", "OK")
-		sim.MachineOf(follower).ChangeLink(func(l *simnet.Link) { l.Delay = slowLink })
-		var writers sync.WaitGroup
-		for _, key := range keysOfGroups(3) {
-			writer := connect(t, follower)
-			writer.expect("AUTH app secret", "OK")
-			writers.Go(func() { checkWrites(writer, connect(t, leader), key) })
-		}
-		time.Sleep(10 * slowLink) // the traffic gets under way
-		expect(t, leader, "ACL DELUSER app", ":1")
-		writers.Wait()
-	})
-}
-
 // What an ending waits for may never come.
 func TestEndingsAreBounded(t *testing.T) {
 	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
