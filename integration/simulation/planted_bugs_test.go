@@ -165,7 +165,7 @@ var plantedBugs = []plantedBug{
 	}},
 	// Later commands of a pipeline run although an earlier one failed.
 	{"pipeline-continues", byHistories("groups=1 workloads=jobs actions=outage episodes=6"), []build.Edit{
-		{File: "commands/session/queue.go", Old: "q.fail(o.groups, o.err)", New: "if !PLANTED { q.fail(o.groups, o.err) }"},
+		{File: "commands/session/queue.go", Old: "q.fail(o.groups, o.err, !o.writes())", New: "if !PLANTED { q.fail(o.groups, o.err, !o.writes()) }"},
 	}},
 	// A queued transaction adds data to a group that has become full.
 	{"exec-skips-memory-check", byTest("commands/session", "TestMemoryIsCheckedWithinAPipeline"), []build.Edit{

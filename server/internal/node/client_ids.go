@@ -1,6 +1,6 @@
 package node
 
-import "github.com/cespare/xxhash/v2"
+import "hash/crc32"
 
 // Behind a load balancer a client can take an ID from one node to another, so each process counts
 // from a number of its own. The client packages tell nodes apart by the bits above the counter.
@@ -12,6 +12,6 @@ const (
 
 // baseClientID returns the number after which the process with a run ID counts its connections.
 func baseClientID(runID string) uint64 {
-	process := 1 + xxhash.Sum64String(runID)%processNumbers // 0 is that of earlier releases
+	process := 1 + uint64(crc32.ChecksumIEEE([]byte(runID)))%processNumbers // 0 is that of earlier releases
 	return process << clientCounterBits
 }
