@@ -3,11 +3,16 @@ package resp
 import "time"
 
 const (
-	// arrivalGrain is the time within which input counts as having arrived together.
-	arrivalGrain = 20 * time.Millisecond
-	// fullReadFactor gives, as a multiple of Server.ReadAheadAfter, the age from which all input behind a
-	// pipeline is read. Until then it is one buffer, so that a short stall does not suspend backpressure.
-	fullReadFactor = 8
+	// Input is divided into parts that arrived together. A part spans at least arrivalGrain, and then ends at a
+	// pause, so that it splits no burst of commands. Without one it ends after maxPartFactor times Server.ReadAheadAfter.
+	arrivalGrain  = 20 * time.Millisecond
+	arrivalPause  = 2 * time.Millisecond
+	maxPartFactor = 4
+
+	// Behind a slow pipeline one buffer is read at first, and up to maxTimedInput from laterReadFactor times
+	// Server.ReadAheadAfter on. So a stall hardly suspends backpressure.
+	maxTimedInput   = 8 << 20
+	laterReadFactor = 8
 )
 
 // arrivals records when the input that was read ahead has arrived.
@@ -31,16 +36,21 @@ func (a *arrivals) begin(now time.Time) { a.last, a.lag = now, 0 }
 // resume is called when reading ahead starts.
 func (a *arrivals) resume() { a.lag = time.Since(a.last) }
 
-func (a *arrivals) add(size int) {
+func (a *arrivals) add(size int, maxPart time.Duration) {
 	if size == 0 {
 		return
 	}
-	a.last = time.Now().Add(-a.lag)
-	if n := len(a.parts); n > 0 && a.last.Sub(a.parts[n-1].at) < arrivalGrain {
-		a.parts[n-1].size += size
-	} else {
-		a.parts = append(a.parts, arrival{size, a.last})
+	now := time.Now().Add(-a.lag)
+	paused := now.Sub(a.last) >= arrivalPause
+	a.last = now
+	if n := len(a.parts); n > 0 {
+		open := &a.parts[n-1]
+		if age := now.Sub(open.at); age < arrivalGrain || !paused && age < maxPart {
+			open.size += size
+			return
+		}
 	}
+	a.parts = append(a.parts, arrival{size, now})
 }
 
 // remove forgets the oldest bytes, and returns when the last of them arrived.
@@ -74,15 +84,15 @@ func (s *Server) readBehindSlowPipelines() {
 	now := time.Now()
 	for key := range s.conns.Range {
 		c := key.(*Conn)
-		if !c.watch.mayReadMore() {
+		if !c.watch.wantsLessThan(maxTimedInput) {
 			continue
 		}
 		s.watchSlowPipelines()
 		switch age := now.Sub(c.LastActive()); {
-		case age >= fullReadFactor*s.ReadAheadAfter:
-			c.readBehind(allInput)
+		case age >= laterReadFactor*s.ReadAheadAfter:
+			c.readBehind(maxTimedInput)
 		case age >= s.ReadAheadAfter:
-			c.readBehind(someInput)
+			c.readBehind(readSize)
 		}
 	}
 }

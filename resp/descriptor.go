@@ -4,14 +4,20 @@ import "syscall"
 
 // FD returns the socket's file descriptor, for display, or -1 if it has none.
 func (c *Conn) FD() int {
-	nc, fd := c.nc, -1
+	fd := -1
+	c.withDescriptor(func(open int) { fd = open })
+	return fd
+}
+
+// withDescriptor calls f if the connection has an open socket.
+func (c *Conn) withDescriptor(f func(fd int)) {
+	nc := c.nc
 	if secure, ok := nc.(tlsConn); ok {
 		nc = secure.raw
 	}
 	if sc, ok := nc.(syscall.Conn); ok {
 		if raw, err := sc.SyscallConn(); err == nil {
-			_ = raw.Control(func(open uintptr) { fd = int(open) }) // fails once closed
+			_ = raw.Control(func(open uintptr) { f(int(open)) }) // fails once closed
 		}
 	}
-	return fd
 }

@@ -15,14 +15,14 @@ import (
 //  1. It starts no further pipeline, and the running one is answered.
 //  2. Its session is closed, and may still write.
 //  3. The output is sent, and the sending side is closed.
-//  4. Input is discarded until the client pauses or closes. Unread input would reset the
+//  4. Input is discarded until the client closes, or has all output and pauses. Unread input would reset the
 //     connection, which discards the replies that are still on their way.
 
 const (
 	// lingerIdle is the pause of step 4, and lingerAfterError that for a client which may be in the middle of a request.
 	lingerIdle       = 20 * time.Millisecond
 	lingerAfterError = 500 * time.Millisecond
-	// lingerMax bounds each of the last two steps.
+	// lingerMax bounds that step.
 	lingerMax = 10 * time.Second
 )
 
@@ -95,8 +95,8 @@ func (c *Conn) shutDown(idle time.Duration) {
 	c.ending.once.Do(func() {
 		c.leave()
 		c.closeSession()
+		c.server.strangers.add(c) // at the limit of clients, the next one takes its place
 		close(c.ending.sessionClosed)
-		defer time.AfterFunc(lingerMax, c.Kill).Stop()
 		half, canHalfClose := c.nc.(interface{ CloseWrite() error })
 		lingers := idle > 0 && canHalfClose && c.authenticated.Load() // an unauthenticated client is not worth it
 		if c.Flush() == nil && lingers && half.CloseWrite() == nil {
@@ -110,12 +110,14 @@ func (c *Conn) shutDown(idle time.Duration) {
 // killWhenIdle returns when the connection is dead.
 func (c *Conn) killWhenIdle(idle time.Duration) {
 	defer c.Kill()
-	began := time.Now()
-	for seen := int64(-1); seen != c.guard.reads.Load() && time.Since(began) < lingerMax; {
-		seen = c.guard.reads.Load()
+	for began := time.Now(); time.Since(began) < lingerMax; {
+		reads := c.guard.reads.Load()
 		select {
 		case <-time.After(idle):
 		case <-c.ending.killed:
+			return
+		}
+		if reads == c.guard.reads.Load() && !c.hasUnacknowledgedOutput() {
 			return
 		}
 	}

@@ -57,7 +57,7 @@ func (c *Conn) countStranger(served int) {
 	}
 }
 
-// strangers are the connections that have not logged in. When there are as many
+// strangers are the connections that have not logged in, or whose session has ended. When there are as many
 // clients as may be, the next one takes the place of the stranger that has been here
 // for longest: who knows a password is not kept out by those who do not.
 type strangers struct {
@@ -115,7 +115,7 @@ func (s *strangers) makeRoom() bool {
 	for deadline := time.Now().Add(roomWithin); ; time.Sleep(roomLook) {
 		c, soon := s.oldest()
 		if c != nil {
-			c.server.Log.Debug("unauthenticated connection closed: maxclients reached", "client", c.id, "addr", c.RemoteAddr())
+			c.server.Log.Debug("unauthenticated or ending connection closed: maxclients reached", "client", c.id, "addr", c.RemoteAddr())
 			c.Kill()
 			return true
 		}

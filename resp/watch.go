@@ -2,6 +2,7 @@ package resp
 
 import (
 	"io"
+	"math"
 	"sync"
 	"time"
 )
@@ -12,26 +13,17 @@ import (
 // and would wait for ever if the server did, too. What is read is never lost: the
 // guard collects it before it reads on.
 type watch struct {
-	mu      sync.Mutex  // guards all below
-	serving bool        // Session.Serve is running
-	served  bool        // it has returned, and Gone has not been called since
-	wanted  inputAmount // how much to read behind it
-	reading bool        // a goroutine reads ahead; nobody else may read
-	ahead   []byte      // what it has read
-	err     error       // why it has ended
-	news    sync.Cond   // of the last three; its lock is mu
+	mu      sync.Mutex // guards all below
+	serving bool       // Session.Serve is running
+	served  bool       // it has returned, and Gone has not been called since
+	wanted  int        // bytes to read behind it
+	reading bool       // a goroutine reads ahead; nobody else may read
+	ahead   []byte     // what it has read
+	err     error      // why it has ended
+	news    sync.Cond  // of the last three; its lock is mu
 
 	arrivals arrivals // of ahead
 }
-
-// inputAmount is how much input is read behind a pipeline.
-type inputAmount uint8
-
-const (
-	noInput   inputAmount = iota
-	someInput             // one buffer
-	allInput              // as much as there is memory for
-)
 
 // Gone returns a channel that is closed when the connection has ended: the
 // peer has gone away or closed its sending side, or Kill or End was called.
@@ -42,12 +34,12 @@ func (c *Conn) Gone() <-chan struct{} {
 	c.watch.mu.Lock()
 	c.watch.served = false // a stalled flush needs reading ahead to continue
 	c.watch.mu.Unlock()
-	c.readBehind(allInput)
+	c.readBehind(math.MaxInt)
 	return c.gone
 }
 
-// readBehind starts to read ahead, if a pipeline is being served.
-func (c *Conn) readBehind(wanted inputAmount) {
+// readBehind starts to read ahead up to so many bytes, if a pipeline is being served.
+func (c *Conn) readBehind(wanted int) {
 	w, most := &c.watch, c.maxAhead()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -64,17 +56,14 @@ func (c *Conn) readBehind(wanted inputAmount) {
 
 // wantsMore reports whether to read ahead, if so many bytes may wait. mu is held.
 func (w *watch) wantsMore(most int) bool {
-	if w.wanted != allInput {
-		most = min(most, readSize)
-	}
-	return w.serving && !w.served && w.err == nil && len(w.ahead) < most
+	return w.serving && !w.served && w.err == nil && len(w.ahead) < min(most, w.wanted)
 }
 
-// mayReadMore reports whether a pipeline is being served, behind which not all input is wanted yet.
-func (w *watch) mayReadMore() bool {
+// wantsLessThan reports whether a pipeline is being served, behind which fewer bytes are to be read.
+func (w *watch) wantsLessThan(bytes int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.serving && w.wanted != allInput
+	return w.serving && w.wanted < bytes
 }
 
 // Abandoned reports, once Gone is closed, whether a reply is no longer worth waiting for. A client that has
@@ -102,18 +91,18 @@ func (c *Conn) readAhead() {
 		if err != nil {
 			c.leave()
 		}
-		more = c.watch.add(b, err, c.guard.src, c.maxAhead())
+		more = c.watch.add(b, err, c.guard.src, c.maxAhead(), maxPartFactor*c.server.ReadAheadAfter)
 	}
 }
 
 // add notes the outcome of a read, gives the buffer back, and tells whether to
 // go on, which is as long as less than most waits. If not, the source is free for
 // others.
-func (w *watch) add(b []byte, err error, src source, most int) bool {
+func (w *watch) add(b []byte, err error, src source, most int, maxPart time.Duration) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ahead = append(w.ahead, b...)
-	w.arrivals.add(len(b))
+	w.arrivals.add(len(b), maxPart)
 	src.release()
 	w.err = err
 	w.reading = w.wantsMore(most)
@@ -168,7 +157,7 @@ func (w *watch) wait() {
 func (w *watch) beginServing(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.serving, w.served, w.wanted = true, false, noInput
+	w.serving, w.served, w.wanted = true, false, 0
 	w.arrivals.begin(now)
 }
 

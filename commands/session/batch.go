@@ -32,7 +32,7 @@ func (b *batch) Add(session resp.Session, cmds []resp.Command) bool {
 	if !ok || len(cmds) > maxBatchedCommands || !s.mayBatch() || !b.resolve(cmds) {
 		return false
 	}
-	s.outage.advance() // an event loop reads no marked input
+	s.outage.advance(false) // an event loop reads no marked input
 	ordered := s.turn.Register(s.number+1, b.specs)
 	p := b.h.pipelines.Get().(*pipeline)
 	s.beginPipeline(p)

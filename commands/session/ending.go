@@ -34,7 +34,28 @@ func (s *Session) deliverLastMessages(passTurn func()) {
 	passTurn()
 	ctx, cancel := whileAwaited(context.Background(), s.wire)
 	defer cancel()
+	go func() { // ends with ctx
+		defer cancel()
+		s.awaitLeaderless(ctx)
+	}()
 	awaitMessages(ctx)
+}
+
+// leaderlessChecks in a row, at intervals of leaderlessPoll, outlast a leadership transfer.
+const (
+	leaderlessChecks = 5
+	leaderlessPoll   = 50 * time.Millisecond
+)
+
+// awaitLeaderless returns when a group has been without a leader for a moment, or when ctx ends. A
+// client that is shutting down must not wait for the end of an outage.
+func (s *Session) awaitLeaderless(ctx context.Context) {
+	for checks := 0; checks < leaderlessChecks && wait.Sleep(ctx, leaderlessPoll); {
+		checks++
+		if layout := s.h.routes.Current(); s.node.leaderless(layout)&layout.Active == 0 {
+			checks = 0
+		}
+	}
 }
 
 // abandonedPoll is how often a connection whose input has ended is checked.

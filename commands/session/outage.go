@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/routing"
+	"coordd/resp"
 )
 
 // The later commands that a connection has received when one fails for lack of a quorum must not run ahead of it.
@@ -14,6 +16,7 @@ import (
 //     has waited about as long. Closing the connection instead could make the client resend the pipeline's beginning.
 //   - Otherwise only those that came together with it fail. The younger ones must neither fail nor run, so the
 //     connection ends at the first of them that the failure concerns. A client can safely resend what has no reply.
+//     With watched keys they fail instead, since it would resend a transaction without its WATCH.
 
 // These are fractions of the request timeout.
 const (
@@ -78,7 +81,7 @@ func (o *outage) setCutoff(failed time.Time) {
 }
 
 // advance precedes the commands of each read, and returns how long they must wait before they fail.
-func (o *outage) advance() time.Duration {
+func (o *outage) advance(watching bool) time.Duration {
 	if o.err == nil && o.closes == 0 {
 		return 0
 	}
@@ -86,7 +89,7 @@ func (o *outage) advance() time.Duration {
 	switch {
 	case !o.input.InputMarked():
 		o.err, o.groups, o.closes = nil, 0, 0
-	case o.err != nil && !arrived.After(o.cutoff):
+	case o.err != nil && (watching || !arrived.After(o.cutoff)):
 		return o.minWait - time.Since(arrived)
 	default:
 		o.closes |= o.groups
@@ -106,7 +109,7 @@ func (o *outage) coversAll(groups commands.GroupSet) bool { return groups&^o.gro
 // stoppedByFailure returns the groups that the failure of a command on some groups stops. On an ordered connection
 // a write stops all. A read has no effect that later commands could miss, so it spares those that have a leader.
 func (x *executor) stoppedByFailure(groups commands.GroupSet, isRead bool) commands.GroupSet {
-	down := x.leaderless()
+	down := x.node.leaderless(x.router.Layout)
 	if !isRead || groups&down == 0 {
 		down |= groups
 	}
@@ -117,9 +120,9 @@ func (x *executor) stoppedByFailure(groups commands.GroupSet, isRead bool) comma
 	return down
 }
 
-func (x *executor) leaderless() (groups commands.GroupSet) {
-	for group := range x.router.Owned {
-		if !x.node.Replication.HasLeader(group) {
+func (n *Node) leaderless(layout *routing.Layout) (groups commands.GroupSet) {
+	for group := range layout.Owned {
+		if !n.Replication.HasLeader(group) {
 			groups |= 1 << group
 		}
 	}
@@ -128,7 +131,7 @@ func (x *executor) leaderless() (groups commands.GroupSet) {
 
 // followOutage precedes the commands of each read, and reports whether to serve them.
 func (s *Session) followOutage() bool {
-	if left := s.outage.advance(); left > 0 {
+	if left := s.outage.advance(len(s.tx.Watched) > 0); left > 0 {
 		s.Suspend(func() {
 			select {
 			case <-time.After(left):
@@ -142,4 +145,17 @@ func (s *Session) followOutage() bool {
 		return false
 	}
 	return true
+}
+
+// stopIfTooYoung ends the connection at an op that may neither run nor fail yet.
+func (s *Session) stopIfTooYoung(o *op) {
+	if !o.writes() || o.groups&s.outage.closes == 0 {
+		return
+	}
+	if len(s.tx.Watched) > 0 || o.tx != nil && len(o.tx.Watched) > 0 {
+		o.fail(s.node.Unavailable)
+		return
+	}
+	o.answer(resp.Several()) // no reply
+	s.end()
 }

@@ -70,10 +70,7 @@ func (s *Session) enqueue(p *pipeline, o *op) bool {
 		return false
 	}
 	p.scripts += min(o.call.script, 1)
-	if o.writes() && o.groups&s.outage.closes != 0 {
-		o.answer(resp.Several()) // no reply
-		s.end()
-	}
+	s.stopIfTooYoung(o)
 	return true
 }
 

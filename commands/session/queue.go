@@ -212,7 +212,7 @@ func (q *queue) fail(groups commands.GroupSet, err error, isRead bool) {
 		err = q.x.node.Unavailable // the later ops have not run
 	}
 	if q.parts {
-		q.outage.add(groups|q.x.leaderless(), err)
+		q.outage.add(groups|q.x.node.leaderless(q.x.router.Layout), err)
 	} else {
 		q.outage.add(q.x.stoppedByFailure(groups, isRead), err)
 	}

@@ -223,8 +223,9 @@ func TestEndingsAreBounded(t *testing.T) {
 		})
 
 		subscriber := subscribe(t, n, "news")
-		writer := connect(t, n)
+		writer, quitting := connect(t, n), subscribe(t, n, "news")
 		loseQuorum(t, c)
+		requireDuration(t, 0, time.Second/2, func() { quitting.expect("QUIT", "OK") })
 		writer.block("INCR n")
 		requireDuration(t, 0, 1500*time.Millisecond, func() {
 			connect(t, n).send("CLIENT KILL TYPE normal", "CLIENT LIST TYPE normal").receive(":...", "id=...cmd=client|list...")

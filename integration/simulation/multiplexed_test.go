@@ -122,3 +122,18 @@ func TestFailureSparesHealthyGroups(t *testing.T) {
 		})
 	}
 }
+
+// A client would resend the transaction on a new connection, which watches nothing.
+func TestWatchingConnectionIsNotClosed(t *testing.T) {
+	eachLayout(t, func(t *testing.T, c *sim.Cluster) {
+		conn := connect(t, c.Nodes[0])
+		conn.expect("WATCH k", "OK")
+		restore := loseQuorum(t, c)
+		conn.send("SET k 1")
+		time.Sleep(layoutTimeout * 3 / 4) // the first command waits meanwhile
+		conn.send("MULTI", "SET k 2", "EXEC").receive("-CLUSTERDOWN...")
+		restore()
+		conn.receive("OK", "QUEUED", "-CLUSTERDOWN...")
+		conn.expect("GET k", "nil")
+	})
+}

@@ -154,3 +154,15 @@ test("replies are acknowledged when idle and at close", async ({ key, open }) =>
   await fill(5);
   assert((await Promise.all(Array.from({ length: 5 }, () => db.lpopBuffer(key)))).every(Boolean));
 });
+
+test("a PUBLISH is repeated if the node closes its connection after a timeout", async ({ key, proxied }) => {
+  const [client, proxy] = await proxied();
+  await client.ping();
+  proxy.refuse("incr", NO_LEADER);
+  proxy.intercept = (data) => (data.includes("PUBLISH") ? data.slice(0, data.lastIndexOf("*3")) : data);
+  const replies = Promise.all([client.incr(key), client.publish(key, "news")]);
+  await eventually(() => proxy.replies.includes("unknown command 'XXXX'"));
+  proxy.intercept = (data) => data;
+  proxy.cut();
+  assert.deepEqual(await replies, [1, 0]);
+});

@@ -1,10 +1,13 @@
 import Denque from "denque";
 import { Command, Redis, type RedisOptions } from "ioredis";
+import { ReplyError } from "../errors";
 import { splitAddress } from "../options";
-import { ignore } from "../time";
+import { ignore, now } from "../time";
 import { type Arg, codeOf, fields, upper } from "./protocol";
 
 const IDS_PER_PROCESS = 2 ** 24;
+// A node that closes a connection so soon after a timeout has run none of its remaining commands.
+const OUTAGE_CLOSE_WITHIN = 1000;
 
 /** A connection, as far as Backends needs to know it. */
 export interface Link {
@@ -37,6 +40,9 @@ export function isPermanent(error: Error): boolean {
   return codeOf(error) !== "" && !/^(LOADING|CLUSTERDOWN|ERR max number of clients)/.test(error.message);
 }
 
+const isTimeout = (reply: unknown) =>
+  reply instanceof ReplyError && /^(CLUSTERDOWN no leader|UNKNOWN the outcome) /.test(reply.message);
+
 /** The application's own Command transforms the reply. */
 class RawCommand extends Command {
   override transformReply(reply: Buffer | Buffer[]): Buffer | Buffer[] {
@@ -56,6 +62,9 @@ export class Connection implements Link {
   readonly redis: Redis;
   /** The callbacks of send. ioredis fails the commands of a broken connection out of order. */
   private readonly unanswered = new Denque<(reply: unknown) => void>();
+
+  /** When the last reply came, if it was a timeout for lack of a quorum. */
+  private timedOutAt = -Infinity;
 
   constructor(
     readonly address: string,
@@ -83,6 +92,10 @@ export class Connection implements Link {
     if (this.failure) return;
     Reflect.deleteProperty(error, "command"); // that of a failed login has the password
     const wasReady = this.ready;
+    if (now() - this.timedOutAt < OUTAGE_CLOSE_WITHIN) {
+      const refusal = new ReplyError(`CLUSTERDOWN no leader accepted the request before ${this.address} closed`);
+      queueMicrotask(() => this.failUnanswered(() => refusal));
+    }
     this.close(error instanceof AggregateError ? (error.errors[0] as Error) : error);
     if (wasReady) this.onBroken();
   }
@@ -96,8 +109,12 @@ export class Connection implements Link {
     }
     const command = new RawCommand(upper(args[0]), args.slice(1)); // ioredis transforms the arguments of lower-case commands
     const settle = (reply: unknown) => {
-      if (reply instanceof Error && !codeOf(reply)) this.broke(new Error(`${this.address} closed the connection`));
-      else if (!this.failure) this.unanswered.shift()?.(reply);
+      if (reply instanceof Error && !codeOf(reply)) {
+        this.broke(new Error(`${this.address} closed the connection`));
+      } else if (!this.failure) {
+        this.timedOutAt = isTimeout(reply) ? now() : -Infinity;
+        this.unanswered.shift()?.(reply);
+      }
     };
     this.unanswered.push(done);
     command.promise.then(settle, settle);
@@ -120,8 +137,12 @@ export class Connection implements Link {
     this.redis.disconnect();
     this.redis.stream?.destroy();
     queueMicrotask(() => {
-      while (!this.unanswered.isEmpty()) this.unanswered.shift()?.(new Error(reason.message));
+      this.failUnanswered(() => new Error(reason.message));
       this.onClosed();
     });
+  }
+
+  private failUnanswered(error: () => Error): void {
+    while (!this.unanswered.isEmpty()) this.unanswered.shift()?.(error());
   }
 }
