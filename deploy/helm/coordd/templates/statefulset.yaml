@@ -151,8 +151,9 @@ spec:
             terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
-            periodSeconds: 3
-            timeoutSeconds: 3
+            # The clients of a frozen pod reach no other through the Service until this has failed three times.
+            periodSeconds: 1
+            timeoutSeconds: 1
           resources: {{ toJson .Values.resources }}
           securityContext:
             allowPrivilegeEscalation: false
