@@ -8,6 +8,8 @@ const (
 	arrivalGrain  = 20 * time.Millisecond
 	arrivalPause  = 2 * time.Millisecond
 	maxPartFactor = 4
+	// longPauseFactor gives the time between the starts of two parts from which the client has paused for long.
+	longPauseFactor = 2 * maxPartFactor
 
 	// Behind a slow pipeline one buffer is read at first, and up to maxTimedInput from laterReadFactor times
 	// Server.ReadAheadAfter on. So a stall hardly suspends backpressure.

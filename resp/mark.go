@@ -25,8 +25,7 @@ type inputMark struct {
 	extension int
 	extended  bool // it has moved on, over input that has waited in the socket
 
-	arrived time.Time // of the guard's latest input
-	latest  time.Time // of the last input before the mark
+	arrivals Arrivals
 }
 
 // MarkInput marks all commands that have arrived, including the rest of a pipeline that the client is
@@ -38,12 +37,16 @@ func (c *Conn) MarkInput() { c.markUpTo(c.watch.aheadSize() + maxMarkBytes) }
 // called by the goroutine that serves them.
 func (c *Conn) InputMarked() bool { return c.guard.mark.covers }
 
-// MarkedArrivals returns when the marked commands that are being served have arrived, and when the last of all
-// marked input has. The times are early by up to twice Server.ReadAheadAfter, and by more for input that
-// backpressure has kept waiting. It may only be called like InputMarked.
-func (c *Conn) MarkedArrivals() (served, last time.Time) {
-	return c.guard.mark.arrived, c.guard.mark.latest
+// Arrivals are the times at which marked input has come. They are early by up to twice Server.ReadAheadAfter,
+// and by more for input that backpressure has kept waiting.
+type Arrivals struct {
+	Served      time.Time // the commands that are being served
+	BeforePause time.Time // the last input before the client first paused for long, or else Last
+	Last        time.Time
 }
+
+// MarkedArrivals may only be called like InputMarked.
+func (c *Conn) MarkedArrivals() Arrivals { return c.guard.mark.arrivals }
 
 func (c *Conn) markUpTo(limit int) {
 	began, counted := time.Now(), c.watch.aheadSize()
@@ -60,7 +63,9 @@ func (c *Conn) markUpTo(limit int) {
 			break
 		}
 	}
-	c.guard.mark = inputMark{covers: true, ahead: size, arrived: c.guard.mark.arrived, latest: c.watch.lastArrival()}
+	arrivals := c.guard.mark.arrivals
+	arrivals.BeforePause, arrivals.Last = c.watch.lastArrivals(c.LastActive(), longPauseFactor*c.server.ReadAheadAfter)
+	c.guard.mark = inputMark{covers: true, ahead: size, arrivals: arrivals}
 	if !reading && !ended {
 		c.guard.mark.extension = max(0, limit-size)
 	}
@@ -70,14 +75,14 @@ func (c *Conn) markUpTo(limit int) {
 func (c *Conn) extendMark() {
 	if m := c.guard.mark; m.extension > 0 && m.ahead == 0 {
 		c.markUpTo(m.extension)
-		c.guard.mark.extended, c.guard.mark.latest = true, m.latest
+		c.guard.mark.extended, c.guard.mark.arrivals = true, m.arrivals
 	}
 }
 
 // advance follows a read of n bytes, and takes the time at which they arrived.
 func (m *inputMark) advance(n int, arrived time.Time) {
 	if m.ahead > 0 && !m.extended {
-		m.arrived = arrived
+		m.arrivals.Served = arrived
 	}
 	m.covers = m.ahead > 0 || m.extension > 0
 	m.ahead = max(0, m.ahead-n)

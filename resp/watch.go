@@ -201,14 +201,18 @@ func (w *watch) aheadSize() int {
 	return len(w.ahead)
 }
 
-// lastArrival is when the latest input was read ahead, or else when the pipeline began.
-func (w *watch) lastArrival() time.Time {
+// lastArrivals returns Arrivals.BeforePause and Last for a pipeline that began at some time.
+func (w *watch) lastArrivals(began time.Time, pause time.Duration) (beforePause, last time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if n := len(w.arrivals.parts); n > 0 {
-		return w.arrivals.parts[n-1].at
+	beforePause, last = began, began
+	for _, part := range w.arrivals.parts {
+		if beforePause.Equal(last) && part.at.Sub(last) < pause {
+			beforePause = part.at
+		}
+		last = part.at
 	}
-	return w.arrivals.last
+	return beforePause, last
 }
 
 // progress returns aheadSize, whether reading ahead goes on, and whether the input has ended.

@@ -150,5 +150,4 @@ func (*replyBuffer) ReleaseInput()           {}
 func (*replyBuffer) WriteInParts(_ int, write func()) { write() }
 func (*replyBuffer) MarkInput()                       {}
 func (*replyBuffer) InputMarked() bool                { return false }
-
-func (*replyBuffer) MarkedArrivals() (served, last time.Time) { return served, last }
+func (*replyBuffer) MarkedArrivals() resp.Arrivals    { return resp.Arrivals{} }

@@ -14,9 +14,10 @@ import (
 //
 //   - If all of them came in the first half of its timeout, they are taken for a pipeline. They fail too, each once it
 //     has waited about as long. Closing the connection instead could make the client resend the pipeline's beginning.
-//   - Otherwise only those that came together with it fail. The younger ones must neither fail nor run, so the
-//     connection ends at the first of them that the failure concerns. A client can safely resend what has no reply.
-//     With watched keys they fail instead, since it would resend a transaction without its WATCH.
+//   - Otherwise those before a long pause in that half fail, or else those that came together with it. The younger ones
+//     must neither fail nor run, so the connection ends at the first of them that the failure concerns. A client
+//     can safely resend what has no reply. With watched keys they fail instead, since it would resend
+//     a transaction without its WATCH.
 
 // These are fractions of the request timeout.
 const (
@@ -47,7 +48,7 @@ type outage struct {
 type markedInput interface {
 	MarkInput()
 	InputMarked() bool
-	MarkedArrivals() (served, last time.Time)
+	MarkedArrivals() resp.Arrivals
 }
 
 // add must precede the reply to the command that has failed. It may block.
@@ -69,13 +70,17 @@ func (o *outage) add(groups commands.GroupSet, err error) {
 
 // setCutoff decides which of the marked commands share a failure.
 func (o *outage) setCutoff(failed time.Time) {
-	_, last := o.input.MarkedArrivals()
+	arrivals := o.input.MarkedArrivals()
 	waited := min(failed.Sub(o.began), o.timeout)
-	o.cutoff, o.minWait = last, o.timeout-o.timeout/earlyFailureFraction
-	switch {
+	o.minWait = o.timeout - o.timeout/earlyFailureFraction
+	switch firstHalf := failed.Add(-o.timeout / 2); {
 	case waited < o.timeout/2: // it was no timeout, so they need none either
-		o.minWait = 0
-	case failed.Sub(last) < o.timeout/2:
+		o.cutoff, o.minWait = arrivals.Last, 0
+	case !arrivals.Last.After(firstHalf):
+		o.cutoff = arrivals.Last
+	case !arrivals.BeforePause.After(firstHalf):
+		o.cutoff = arrivals.BeforePause
+	default:
 		o.cutoff = failed.Add(o.timeout/togetherFraction - waited)
 	}
 }
@@ -85,7 +90,7 @@ func (o *outage) advance(watching bool) time.Duration {
 	if o.err == nil && o.closes == 0 {
 		return 0
 	}
-	arrived, _ := o.input.MarkedArrivals()
+	arrived := o.input.MarkedArrivals().Served
 	switch {
 	case !o.input.InputMarked():
 		o.err, o.groups, o.closes = nil, 0, 0

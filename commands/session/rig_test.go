@@ -55,7 +55,7 @@ func (w *memoryWire) Draining() bool                   { return false }
 func (w *memoryWire) Gone() <-chan struct{}            { return w.gone }
 func (w *memoryWire) MarkInput()                       {}
 func (w *memoryWire) InputMarked() bool                { return false }
-func (w *memoryWire) MarkedArrivals() (_, _ time.Time) { return }
+func (w *memoryWire) MarkedArrivals() resp.Arrivals    { return resp.Arrivals{} }
 func (w *memoryWire) Abandoned() bool                  { return wait.IsClosed(w.gone) }
 func (w *memoryWire) Retain(int) bool                  { return true }
 func (w *memoryWire) ReleaseInput()                    {}

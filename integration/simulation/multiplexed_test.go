@@ -137,3 +137,23 @@ func TestWatchingConnectionIsNotClosed(t *testing.T) {
 		conn.expect("GET k", "nil")
 	})
 }
+
+// If the connection ended within the stream, a client would resend its end without its beginning.
+func TestStreamBeforeAPauseFailsAsAWhole(t *testing.T) {
+	eachLayout(t, func(t *testing.T, c *sim.Cluster) {
+		const commands, interval = 50, layoutTimeout / 200
+		restore, conn := loseQuorum(t, c), connect(t, c.Nodes[0])
+		for range commands {
+			conn.send("INCR n")
+			time.Sleep(interval) // the client's pace
+		}
+		time.Sleep(layoutTimeout / 2) // the pause
+		conn.send("INCR late")
+		for range commands {
+			conn.receive("-CLUSTERDOWN...")
+		}
+		conn.requireClosed()
+		restore()
+		expect(t, c.Nodes[0], "DBSIZE", ":0")
+	})
+}
