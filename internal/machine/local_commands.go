@@ -71,6 +71,7 @@ var localCommands = []commands.Group{
 		{Name: "ping", Arity: -1, Flags: commands.Fast | commands.AllShards, Conn: needsNode},
 		{Name: "quit", Arity: -1, Flags: commands.Fast | commands.NoScript | commands.NoAuth, Conn: needsNode},
 		{Name: "reset", Arity: 1, Flags: commands.Fast | commands.NoScript | commands.NoAuth, Conn: needsNode},
+		{Name: "routes", Arity: -1, Flags: commands.Fast | commands.NoScript | commands.SinceV7, Conn: needsNode},
 		{Name: "select", Arity: 2, Flags: commands.Fast, Conn: needsNode},
 	}),
 	placeholders("generic", []commands.Spec{

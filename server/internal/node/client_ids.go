@@ -10,8 +10,17 @@ const (
 	processNumbers    = 1 << 27
 )
 
-// baseClientID returns the number after which the process with a run ID counts its connections.
-func baseClientID(runID string) uint64 {
-	process := 1 + uint64(crc32.ChecksumIEEE([]byte(runID)))%processNumbers // 0 is that of earlier releases
-	return process << clientCounterBits
+// processNumber returns what the client IDs of the process with a run ID have above their counter. 0 is
+// that of earlier releases.
+func processNumber(runID string) uint64 {
+	return 1 + uint64(crc32.ChecksumIEEE([]byte(runID)))%processNumbers
+}
+
+// peerProcess returns the processNumber of another node, or 0 if that is not known.
+func (n *Node) peerProcess(id string) uint64 {
+	runID := n.exchange.PeerRunID(id)
+	if runID == "" {
+		return 0
+	}
+	return processNumber(runID)
 }

@@ -169,7 +169,7 @@ func (s *startup) openClientPorts() error {
 	}
 	s.wire = resp.NewServer(ln, s.wireLimits(), s.handler)
 	s.wire.Log, s.wire.RequestMemory, s.wire.NoEventLoops = s.log, s.budget.Bytes, s.settings.NoPorts()
-	s.wire.BaseID = baseClientID(s.runID)
+	s.wire.BaseID = processNumber(s.runID) << clientCounterBits
 	s.wire.ReadAheadAfter = s.handler.ReadAheadAfter()
 	s.watchSettings()
 	s.rebalancer.Reflect()

@@ -126,6 +126,9 @@ func New(cfg Config) *Exchange {
 // PeerPorts returns the cluster ports of another node.
 func (x *Exchange) PeerPorts(id string) Ports { return x.peer(id).Ports }
 
+// PeerRunID returns the Config.RunID of another node, or "" if it has not been heard yet.
+func (x *Exchange) PeerRunID(id string) string { return x.peer(id).Run }
+
 // PeerIsLeaving returns the Status.Leaving of another node.
 func (x *Exchange) PeerIsLeaving(id string) bool { return x.peer(id).Leaving }
 

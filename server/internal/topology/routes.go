@@ -1,0 +1,90 @@
+package topology
+
+import (
+	"slices"
+
+	"coordd/commands"
+	"coordd/internal/resputil"
+	"coordd/resp"
+	"coordd/ring"
+	"coordd/store"
+)
+
+// Routes answers ROUTES, by which the client packages send writes to the leaders.
+type Routes struct {
+	View           *View
+	FeatureVersion func() int
+	// Process returns what the client IDs of another node have above their counter, or 0 if that is not known.
+	Process func(node string) uint64
+}
+
+// Specs returns the command.
+func (r Routes) Specs() commands.Group {
+	const flags = commands.Loading | commands.Stale | commands.NoScript | commands.Fast | commands.SinceV7
+	return commands.Group{Name: "connection", Specs: []commands.Spec{{
+		Name: "routes", Arity: -1, Flags: flags, Since: "coordd", Conn: r.reply,
+		Syntax: "[epoch]", Summary: "Returns where writes take the fewest hops: the group of each slot, and the leader of each group.",
+	}}}
+}
+
+func (r Routes) reply(c *commands.Client, args []string) resp.Reply {
+	if len(args) > 2 {
+		return resputil.ErrSyntax
+	}
+	m, known := r.View.Raft.Map(), int64(-1)
+	if len(args) == 2 {
+		var isNumber bool
+		known, isNumber = commands.ParseInt(args[1])
+		if !isNumber {
+			return resputil.ErrNotInteger
+		}
+	}
+	slots := resp.Null
+	if known != int64(m.Epoch) {
+		slots = resp.Bulk(groupsOfSlots(m.Ring))
+	}
+	leaders := slices.Repeat([]resp.Reply{resp.Null}, m.Ring.Groups())
+	if r.mayRoute(c) {
+		t := r.View.Current().For(c.TLS())
+		for i := range leaders {
+			leaders[i] = r.leader(t, i+1, c.TLS())
+		}
+	}
+	return resp.Array(resp.Int(int64(m.Epoch)), slots, resp.Array(leaders...))
+}
+
+// groupsOfSlots has a byte for each slot, with the index of its group. It is empty for a single group.
+func groupsOfSlots(r ring.Ring) string {
+	if r.Groups() == 1 {
+		return ""
+	}
+	groups := make([]byte, ring.Slots)
+	for slot := range groups {
+		groups[slot] = byte(r.Owner(uint16(slot)) - 1)
+	}
+	return string(groups)
+}
+
+// mayRoute reports whether a client's writes mean the same at another node's ordinary port. With stale
+// reads, the client would no longer see them at once.
+func (r Routes) mayRoute(c *commands.Client) bool {
+	s := r.View.Settings
+	onClusterPort := c.Scope() != nil && s.Redirect == "no"
+	return !onClusterPort && s.Reads != "stale" && r.FeatureVersion() >= store.FeatureV7
+}
+
+// leader returns null if a group's writes should stay at this node.
+func (r Routes) leader(t ring.Topology, group int, tls bool) resp.Reply {
+	id, _ := r.View.Raft.Leader(group)
+	node, known := t.Node(id)
+	if !known || id == t.Self {
+		return resp.Null
+	}
+	process := r.Process(id)
+	hasPort := !node.NoClientPort && (!tls || node.TLSPort != 0)
+	if process == 0 || !hasPort || r.View.PeerIsLeaving(id) {
+		return resp.Null
+	}
+	host, port := node.Client()
+	return resp.Array(resp.Bulk(host), resp.Int(int64(port)), resp.Int(int64(process)))
+}
