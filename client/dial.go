@@ -41,12 +41,18 @@ type DialConfig struct {
 	// OnOutage, if set, is called with the reason when the node in use fails or is full, and
 	// with nil when a node serves again. It must not block or call Close.
 	OnOutage func(error)
+	// NoRouting sends all writes to the node in use, which forwards them. That costs each a round trip
+	// between nodes, but relieves a leader that is short of CPU time.
+	NoRouting bool
 }
 
 // Client is a go-redis client for a whole cluster. It uses one node at a time, and moves to
 // another within about a second when that one dies, freezes or is cut off from the majority.
 // While its node is at maxclients, further connections go to the others. Behind a load balancer
 // it probes each node that it waits for, and closes only the connections to one that fails.
+//
+// Single writes that do not block go straight to their group's leader if the Client can reach it, and
+// fall back to that node. They stay there with Watch, Conn and WithTimeout, and after AddHook.
 //
 // Commands, pipelines and transactions that fail with their node are sent again, for up to 30 s
 // or until their context ends. Writes are sent with ONCE, so they are applied once. A write
@@ -90,7 +96,7 @@ func (cfg DialConfig) connect(ctx context.Context, addrs []string, local bool) (
 		cfg.Dialer = new(net.Dialer).DialContext
 	}
 	monitor, err := failover.Start(ctx, failover.Config{
-		Addrs: slices.Clone(addrs), Local: local,
+		Addrs: slices.Clone(addrs), Local: local, NoRouting: cfg.NoRouting,
 		Username: cfg.Username, Password: cfg.Password, Dial: cfg.dial, OnOutage: cfg.OnOutage,
 	})
 	if err != nil {

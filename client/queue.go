@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log"
-	"sync"
 	"time"
 )
 
@@ -121,25 +120,5 @@ func (q *Queue) Work(ctx context.Context, concurrency int, handle func(ctx conte
 	}
 	gate, leave := joinGate(q.db, slots)
 	defer leave()
-	w := &worker{Queue: q, handle: handle, gate: gate, waiter: make(chan struct{}, 1)}
-
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	var loops sync.WaitGroup
-	failed := make(chan error, concurrency)
-	for range concurrency {
-		loops.Go(func() {
-			if err := w.loop(ctx); err != nil {
-				failed <- err
-				stop(err)
-			}
-		})
-	}
-	loops.Wait()
-	select {
-	case err := <-failed:
-		return err
-	default:
-		return nil
-	}
+	return newWorker(q, handle, gate, concurrency).run(ctx)
 }

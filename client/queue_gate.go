@@ -16,6 +16,7 @@ type gate struct {
 	slots   atomic.Int64  // the sum over all calls of Work; above 1 if handlers can overlap
 	entry   chan struct{} // a semaphore of one, kept by a handler that runs alone
 	running atomic.Int64  // the other handlers
+	alone   atomic.Int64  // 1 while a handler has entry to run alone
 	drained chan struct{} // gets a signal when running has become 0
 }
 
@@ -37,6 +38,9 @@ func joinGate(db Doer, slots int) (g *gate, leave func()) {
 // isShared reports whether handlers can run at the same time.
 func (g *gate) isShared() bool { return g.slots.Load() > 1 }
 
+// isOpen reports whether no handler runs alone or waits to.
+func (g *gate) isOpen() bool { return g.alone.Load() == 0 }
+
 // awaitOpen returns when no handler runs alone or waits to, or when ctx ends.
 func (g *gate) awaitOpen(ctx context.Context) {
 	if leave, ok := g.enter(ctx, false); ok {
@@ -56,15 +60,20 @@ func (g *gate) enter(ctx context.Context, alone bool) (leave func(), ok bool) {
 		<-g.entry
 		return sync.OnceFunc(g.leaveOthers), true
 	}
+	g.alone.Add(1)
+	leave = sync.OnceFunc(func() {
+		g.alone.Add(-1)
+		<-g.entry
+	})
 	for g.running.Load() > 0 {
 		select {
 		case <-g.drained:
 		case <-ctx.Done():
-			<-g.entry
+			leave()
 			return nil, false
 		}
 	}
-	return sync.OnceFunc(func() { <-g.entry }), true
+	return leave, true
 }
 
 func (g *gate) leaveOthers() {

@@ -28,7 +28,8 @@ const (
 type job struct {
 	*worker
 	reservation
-	lease lease
+	lease  lease
+	shared *settlement // its part in a request that may bring the next item; may be nil
 }
 
 func (w *worker) start(r reservation) *job {
@@ -40,8 +41,27 @@ func (w *worker) start(r reservation) *job {
 	return j
 }
 
-// run calls the handler and ends the reservation. working is the context of Work.
-func (j *job) run(working context.Context) {
+// run calls the handler and ends the reservation. It returns the next item for its slot, or nil. working
+// is the context of Work.
+func (j *job) run(working context.Context) (next *reservation) {
+	j.execute(working)
+	s := j.shared
+	switch {
+	case s == nil:
+		return nil
+	case wait.IsClosed(s.done):
+		return s.next
+	}
+	go func() { // the worker has stopped; this ends with the request
+		<-s.done
+		if s.next != nil {
+			j.handBackLate([]*reservation{s.next})
+		}
+	}()
+	return nil
+}
+
+func (j *job) execute(working context.Context) {
 	leave, admitted := j.admit(working)
 	if !admitted && j.handBack(working) {
 		return
@@ -56,7 +76,7 @@ func (j *job) run(working context.Context) {
 	stopped := working.Err() != nil && (errors.Is(err, working.Err()) || errors.Is(err, context.Cause(working)))
 	switch {
 	case err == nil:
-		j.end(working, j.command("ACK"))
+		j.end(working, true, j.command("ACK"))
 	case !stopped || !j.handBack(working):
 		j.fail(working, err)
 	}
@@ -147,9 +167,9 @@ func (j *job) fail(working context.Context, err error) {
 		nack = append(nack, "BACK")
 	}
 	if _, ok := errors.AsType[permanentError](err); ok {
-		j.end(working, j.command("DEADLETTER", reason...), nack, plain)
+		j.end(working, j.cfg.OnFailure == nil, j.command("DEADLETTER", reason...), nack, plain)
 	} else {
-		j.end(working, nack, plain)
+		j.end(working, j.cfg.OnFailure == nil, nack, plain)
 	}
 }
 
@@ -177,7 +197,7 @@ func (j *job) command(name string, options ...any) []any {
 
 // handBack returns the item without using up a try. It reports false if the server refuses that.
 func (j *job) handBack(working context.Context) bool {
-	err := j.settleWithin(working, stopGrace, j.command("NACK", "UNTRIED"))
+	err := j.settleWithin(working, stopGrace, j.command("NACK", "UNTRIED"), nil)
 	if isRefusal(err) {
 		return false
 	}
@@ -185,13 +205,17 @@ func (j *job) handBack(working context.Context) bool {
 	return true
 }
 
-// end ends the reservation with the first of some commands that the server accepts.
-func (j *job) end(working context.Context, commands ...[]any) {
+// end ends the reservation with the first of some commands that the server accepts. free says that its slot has nothing left to do.
+func (j *job) end(working context.Context, free bool, commands ...[]any) {
+	j.shared = j.exchange.submit(working, commands[0], free)
 	var err error
+	first := j.shared
 	for _, command := range commands {
-		if err = j.settleWithin(working, settleGrace, command); !isRefusal(err) {
+		err = j.settleWithin(working, settleGrace, command, first)
+		if !isRefusal(err) {
 			break
 		}
+		first = nil
 		if command[0] == "DEADLETTER" {
 			j.cfg.OnError(fmt.Errorf("ticket %d cannot be dead-lettered, so it is retried: %w", j.Ticket, err))
 		}
@@ -208,11 +232,11 @@ func (j *job) finish(err error) {
 }
 
 // settleWithin is settle, but gives up a grace period after the work has stopped.
-func (j *job) settleWithin(working context.Context, grace time.Duration, command []any) error {
+func (j *job) settleWithin(working context.Context, grace time.Duration, command []any, first *settlement) error {
 	ctx, cancel := withGrace(working, grace)
 	defer cancel()
 	result := make(chan error, 1)
-	go func() { result <- j.settle(context.WithoutCancel(working), command) }() // ends soon after the lease
+	go func() { result <- j.settle(context.WithoutCancel(working), command, first) }() // ends soon after the lease
 	select {
 	case err := <-result:
 		return err
@@ -222,17 +246,32 @@ func (j *job) settleWithin(working context.Context, grace time.Duration, command
 }
 
 // settle sends a command that ends the reservation. Its lease may be lost by this clock and yet not be
-// over, so one attempt is made in any case.
-func (j *job) settle(ctx context.Context, command []any) error {
+// over, so one attempt is made in any case. first, unless nil, is an attempt that is under way.
+func (j *job) settle(ctx context.Context, command []any, first *settlement) error {
 	cmd := releaseCmd{db: j.db, args: command}
+	if first != nil {
+		<-first.done
+		released, err := wasHeld(first.result)
+		if err == nil {
+			return j.lostUnless(released)
+		}
+		cmd.mayHaveRun = errors.Is(err, ErrUnknownOutcome)
+	}
 	for {
 		released, err := cmd.send(ctx)
 		switch {
-		case err == nil && !released:
-			return fmt.Errorf("%w: reservation of an item in %s", ErrLost, j.list)
-		case err == nil || isFinal(err) || j.lease.err() != nil:
+		case err == nil:
+			return j.lostUnless(released)
+		case isFinal(err) || j.lease.err() != nil:
 			return err
 		}
 		wait.Sleep(j.lease.ctx, j.cfg.Lease/20)
 	}
+}
+
+func (j *job) lostUnless(released bool) error {
+	if released {
+		return nil
+	}
+	return fmt.Errorf("%w: reservation of an item in %s", ErrLost, j.list)
 }

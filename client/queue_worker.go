@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 	"errors"
-	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,19 +17,24 @@ const (
 	confirmTimeout = time.Minute
 	// optionsRetry is how long a worker does without the options that a cluster has refused. It may be upgraded meanwhile.
 	optionsRetry = time.Minute
+	// One RESERVE asks for items of about so many bytes, and for no more items than the server allows.
+	maxReplyBytes   = 1 << 20
+	maxReserveCount = 10_000
 )
 
-// worker is one call of Work. It reserves items, and gives each to a job.
+// worker is one call of Work. It waits for items while it has idle slots. A slot that has got one goes on
+// taking the next with each ACK, until there is none.
 type worker struct {
 	*Queue
-	handle func(ctx context.Context, item Item) error
-	gate   *gate
-	// waiter is held by the idle loop that waits in the server, so that all need one connection between them.
-	waiter  chan struct{}
-	refused atomic.Pointer[time.Time] // when the cluster last refused the options of feature version 7
+	handle   func(ctx context.Context, item Item) error
+	gate     *gate
+	exchange exchange
+	idle     chan struct{}             // has an element for each idle slot
+	most     atomic.Int64              // items in one RESERVE
+	refused  atomic.Pointer[time.Time] // when the cluster last refused the options of feature version 7
 }
 
-// reservation is a reply to RESERVE.
+// reservation is an item in the reply to RESERVE.
 type reservation struct {
 	Item
 	alone bool // it may have killed earlier workers
@@ -38,88 +43,173 @@ type reservation struct {
 	sent time.Time // from which its lease is counted
 }
 
-// loop handles one item at a time. When ctx ends it still waits for its request, which may be given an item.
-func (w *worker) loop(ctx context.Context) error {
+func newWorker(q *Queue, handle func(context.Context, Item) error, g *gate, concurrency int) *worker {
+	w := &worker{Queue: q, handle: handle, gate: g, idle: make(chan struct{}, concurrency)}
+	w.exchange.worker = w
+	w.most.Store(1)
+	w.release(concurrency)
+	return w
+}
+
+// run returns when ctx has ended or a request has failed for good, and the jobs have ended.
+func (w *worker) run(ctx context.Context) error {
+	var slots sync.WaitGroup
+	defer slots.Wait()
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
 	backoff := retry.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
-	for failures, idle := 0, true; ctx.Err() == nil; {
-		r, err := w.next(ctx, idle)
-		idle = err != nil
+	for failures := 0; ctx.Err() == nil; {
+		items, err := w.awaitItems(ctx)
+		for _, r := range items {
+			slots.Go(func() { w.serve(ctx, r) })
+		}
 		switch {
-		case errors.Is(err, redis.Nil):
+		case err == nil, errors.Is(err, redis.Nil):
 			failures = 0
 		case isFinal(err) && !isPressure(err):
+			stop(err)
 			return err
-		case err != nil:
+		default:
 			w.cfg.OnError(err)
 			backoff.Wait(ctx, failures)
 			failures++
-		default:
-			failures = 0
-			w.start(r).run(ctx)
 		}
 	}
 	return nil
 }
 
-// next reserves an item. A loop that has just had one does not wait.
-func (w *worker) next(ctx context.Context, idle bool) (reservation, error) {
-	var wait time.Duration
-	if idle {
-		w.waiter <- struct{}{}
-		defer func() { <-w.waiter }()
-		wait = waitOf(w.db)
+// serve occupies a slot with one job after another.
+func (w *worker) serve(ctx context.Context, r *reservation) {
+	defer w.release(1)
+	for r != nil && w.confirmIfLate(ctx, r) {
+		r = w.start(*r).run(ctx)
+	}
+}
+
+func (w *worker) release(slots int) {
+	for range slots {
+		w.idle <- struct{}{}
+	}
+}
+
+// awaitItems waits in the server for the idle slots, and occupies one for each item. When ctx ends it
+// still waits for its request, and gives up with redis.Nil if that is overdue. Later items are handed back.
+func (w *worker) awaitItems(ctx context.Context) (items []*reservation, err error) {
+	select {
+	case <-w.idle:
+	case <-ctx.Done():
+		return nil, redis.Nil
 	}
 	w.gate.awaitOpen(ctx)
 	if ctx.Err() != nil {
-		return reservation{}, redis.Nil
+		return nil, redis.Nil
 	}
-	return w.awaitItem(ctx, wait)
-}
-
-// awaitItem is reserve, but gives up with redis.Nil when ctx has ended and the reply is overdue.
-// An item that arrives later is handed back.
-func (w *worker) awaitItem(ctx context.Context, wait time.Duration) (reservation, error) {
+	count := min(1+len(w.idle), int(w.most.Load()))
+	for range count - 1 {
+		<-w.idle // nobody else takes any
+	}
+	defer func() { w.release(count - len(items)) }()
+	wait := waitOf(w.db)
 	ctx, cancel := withGrace(ctx, wait+stopGrace)
 	defer cancel()
-	r, err := await(ctx, func() (reservation, error) { return w.reserve(ctx, wait) }, func(r reservation) {
-		doUrgent(context.WithoutCancel(ctx), w.db, "NACK", w.list, r.Ticket, "UNTRIED") // or it expires
-	})
+	items, err = await(ctx, func() ([]*reservation, error) { return w.reserve(ctx, count, wait) }, w.handBackLate)
 	if err != nil && ctx.Err() != nil {
 		err = redis.Nil
 	}
-	return r, err
+	return items, err
 }
 
-// reserve asks for an item. A reservation whose reply took long is extended.
-func (w *worker) reserve(ctx context.Context, wait time.Duration) (r reservation, err error) {
+// handBackLate returns items that nobody waits for any more. If that fails, they expire.
+func (w *worker) handBackLate(items []*reservation) {
+	for _, r := range items {
+		doUrgent(context.Background(), w.db, "NACK", w.list, r.Ticket, "UNTRIED")
+	}
+}
+
+// reserve waits in the server for up to count items. It asks again for less if that is refused.
+func (w *worker) reserve(ctx context.Context, count int, wait time.Duration) ([]*reservation, error) {
 	defer findLeader(w.db, wait)()
+	request := w.newRequest(count, wait)
+	items, err := w.read(request, doOnce(ctx, w.db, request.args...))
+	switch {
+	case request.hasOptions && redis.HasErrorPrefix(err, "syntax error"):
+		w.refused.Store(new(time.Now()))
+		return w.reserve(ctx, count, wait)
+	case count > 1 && isRefusal(err):
+		return w.reserve(ctx, 1, wait)
+	}
+	return items, err
+}
+
+// reserveRequest is a RESERVE that is about to be sent.
+type reserveRequest struct {
+	args       []any
+	count      int
+	shared     bool // other handlers can run beside its items
+	hasOptions bool // of feature version 7
+	sent       time.Time
+}
+
+func (w *worker) newRequest(count int, wait time.Duration) reserveRequest {
 	args := []any{"RESERVE", w.list, w.cfg.Worker, "PX", millis(w.cfg.Lease)}
 	if wait > 0 {
 		args = append(args, "BLOCK", millis(wait))
+	}
+	if count > 1 {
+		args = append(args, "COUNT", count)
 	}
 	if w.cfg.MaxTries != 0 {
 		args = append(args, "MAXTRIES", w.cfg.MaxTries)
 	}
 	shared := w.gate.isShared()
 	options := w.newerOptions(shared)
-	r.sent = time.Now()
-	reply, err := doOnce(ctx, w.db, slices.Concat(args, options)...).Slice()
-	if len(options) > 0 && redis.HasErrorPrefix(err, "syntax error") {
-		w.refused.Store(new(time.Now()))
-		reply, err = doOnce(ctx, w.db, args...).Slice()
+	return reserveRequest{args: append(args, options...), count: count, shared: shared, hasOptions: len(options) > 0, sent: time.Now()}
+}
+
+// read returns the items in a reply. Their size limits the next request.
+func (w *worker) read(request reserveRequest, cmd *redis.Cmd) (items []*reservation, err error) {
+	reply, err := cmd.Slice()
+	if err != nil {
+		if isRefusal(err) {
+			w.most.Store(1)
+		}
+		return nil, err
 	}
-	if len(reply) == 4 {
-		r.alone = reply[3] == int64(1)
-		reply = reply[:3]
+	if request.count == 1 {
+		reply = []any{reply}
 	}
-	if err == nil {
-		err = scan(reply, &r.Ticket, &r.Value, &r.Tries)
+	largest := 1
+	for _, element := range reply {
+		fields, _ := element.([]any)
+		r := &reservation{sent: request.sent}
+		if len(fields) == 4 {
+			r.alone = fields[3] == int64(1)
+			fields = fields[:3]
+		}
+		if err := scan(fields, &r.Ticket, &r.Value, &r.Tries); err != nil {
+			return nil, err
+		}
+		r.sole = !request.shared && w.cfg.MaxTries != 0 && r.Tries >= int64(w.cfg.MaxTries)
+		largest = max(largest, len(r.Value))
+		items = append(items, r)
 	}
-	r.sole = !shared && w.cfg.MaxTries != 0 && r.Tries >= int64(w.cfg.MaxTries)
-	if err == nil && !isTimely(r.sent, w.cfg.Lease) {
-		r.sent, err = w.confirm(ctx, r.Ticket, "PX")
+	w.most.Store(int64(min(max(maxReplyBytes/largest, 1), maxReserveCount)))
+	return items, nil
+}
+
+// confirmIfLate extends a reservation whose reply took long, and reports whether it still holds.
+func (w *worker) confirmIfLate(working context.Context, r *reservation) bool {
+	if isTimely(r.sent, w.cfg.Lease) {
+		return true
 	}
-	return r, err
+	ctx, cancel := withGrace(working, stopGrace)
+	defer cancel()
+	sent, err := await(ctx, func() (time.Time, error) { return w.confirm(ctx, r.Ticket, "PX") }, nil)
+	if err != nil && !errors.Is(err, redis.Nil) && ctx.Err() == nil {
+		w.cfg.OnError(err)
+	}
+	r.sent = sent
+	return err == nil
 }
 
 // newerOptions returns the options of RESERVE that need feature version 7.

@@ -85,6 +85,32 @@ func doSingle(ctx context.Context, db Doer, pipelined bool, args []any) *redis.C
 	return failedCmd(ctx, args, ctx.Err())
 }
 
+// doTogether runs writes on one key in order, each at most once, and in one round trip if db has pipelines. They must not
+// block. Like a release, they do not wait behind blocked commands.
+func doTogether(ctx context.Context, db Doer, commands [][]any) []*redis.Cmd {
+	defer findLeader(db, 0)()
+	results, pipeline := make([]*redis.Cmd, len(commands)), make([]redis.Cmder, len(commands))
+	for i, args := range commands {
+		results[i] = redis.NewCmd(ctx, args...)
+		pipeline[i] = noRetryCmd{results[i]}
+	}
+	switch db := db.(type) {
+	case *Client:
+		db.sender.RunTogether(ctx, pipeline)
+	case *redis.Client, *redis.ClusterClient:
+		_, err := db.(redis.Cmdable).Pipelined(ctx, func(p redis.Pipeliner) error { return p.BatchProcess(ctx, pipeline...) })
+		reloadSlots(ctx, db, err)
+	default:
+		for i, args := range commands {
+			results[i] = doUrgent(ctx, db, args...)
+		}
+	}
+	for _, cmd := range results {
+		markUnknown(cmd)
+	}
+	return results
+}
+
 // failedCmd returns the result of a command that was not run.
 func failedCmd(ctx context.Context, args []any, err error) *redis.Cmd {
 	cmd := redis.NewCmd(ctx, args...)

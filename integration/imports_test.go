@@ -91,6 +91,9 @@ func ownImport(from, to string, test bool) string {
 	if from == "store/rdb" && to == "internal/rdb" { // its implementation
 		return ""
 	}
+	if to == "internal/keyslot" && a == "ring" {
+		return ""
+	}
 	if (to == "internal/slots" || to == "internal/budget") && (a == "store" || a == "ring" || within(a, "commands")) {
 		return ""
 	}
@@ -178,7 +181,7 @@ func outsideImport(from, library string, test bool) string {
 
 // sharedWithClient lists the internal packages that client may import. They may import only
 // each other and the standard library.
-var sharedWithClient = []string{module + "/internal/retry", module + "/internal/wait"}
+var sharedWithClient = []string{module + "/internal/keyslot", module + "/internal/retry", module + "/internal/wait"}
 
 // judgeImport returns why an import breaks the import rules, or "" if it is allowed.
 func judgeImport(from, imported string, test bool) string {
@@ -198,7 +201,7 @@ func judgeImport(from, imported string, test bool) string {
 	if (shared || within(from, "client")) && slices.Contains(sharedWithClient, imported) {
 		return ""
 	}
-	if shared && (within(imported, module) || strings.Contains(top(imported), ".")) {
+	if shared && !test && (within(imported, module) || strings.Contains(top(imported), ".")) {
 		return "client depends on " + from + ", which must add no dependency to it"
 	}
 	if imported == module+"/commands/trait" && within(from, "commands") { // constants that every row may name

@@ -1,30 +1,22 @@
 package ring
 
-import "strings"
+import (
+	"strings"
+
+	"coordd/internal/keyslot"
+)
 
 // Slots is the number of slots, as in Redis Cluster: clients compute them too.
 const Slots = 16384
 
 // SlotOf returns the slot of key, 0 to Slots-1: CRC16 of its HashTag, modulo
 // Slots, exactly as Redis Cluster's CLUSTER KEYSLOT. It allocates nothing.
-func SlotOf(key string) uint16 {
-	return crc16(HashTag(key)) % Slots
-}
+func SlotOf(key string) uint16 { return keyslot.Of(key) }
 
 // HashTag returns the part of key that decides its slot: what stands between
 // the first "{" and the first "}" after it or, where there is no such pair or
 // nothing between them, the whole key.
-func HashTag(key string) string {
-	open := strings.IndexByte(key, '{')
-	if open < 0 {
-		return key
-	}
-	size := strings.IndexByte(key[open+1:], '}')
-	if size <= 0 {
-		return key
-	}
-	return key[open+1 : open+1+size]
-}
+func HashTag(key string) string { return keyslot.HashTag(key) }
 
 // SlotOfPattern returns the slot of every key that a pattern of SORT stands for,
 // whatever takes the place of its first star; one is false where they may be of
@@ -32,43 +24,4 @@ func HashTag(key string) string {
 func SlotOfPattern(pattern string) (slot uint16, one bool) {
 	before, _, _ := strings.Cut(pattern, "*")
 	return SlotOf(before), HashTag(before) != before
-}
-
-// crcTable[n][b] is the CRC16 of byte b followed by n zero bytes. It is never written again.
-var crcTable = makeCRCTable()
-
-// polynomial is that of CRC-16/XMODEM (x^16 + x^12 + x^5 + 1), the variant that
-// the Redis Cluster specification names: start 0, nothing reflected, no final xor.
-const polynomial = 0x1021
-
-func makeCRCTable() (table [4][256]uint16) {
-	for i := range table[0] {
-		crc := uint16(i) << 8
-		for range 8 {
-			carry := crc&0x8000 != 0
-			crc <<= 1
-			if carry {
-				crc ^= polynomial
-			}
-		}
-		table[0][i] = crc
-	}
-	for n := 1; n < len(table); n++ {
-		for i, crc := range table[n-1] {
-			table[n][i] = crc<<8 ^ table[0][crc>>8]
-		}
-	}
-	return table
-}
-
-// crc16 takes four bytes at a time, whose table lookups do not wait for each other.
-func crc16(s string) uint16 {
-	var crc uint16
-	for ; len(s) >= 4; s = s[4:] {
-		crc = crcTable[3][byte(crc>>8)^s[0]] ^ crcTable[2][byte(crc)^s[1]] ^ crcTable[1][s[2]] ^ crcTable[0][s[3]]
-	}
-	for i := 0; i < len(s); i++ {
-		crc = crc<<8 ^ crcTable[0][byte(crc>>8)^s[i]]
-	}
-	return crc
 }

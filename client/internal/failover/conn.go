@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net"
@@ -27,9 +28,23 @@ type node struct {
 	ctx      context.Context
 	leave    context.CancelCauseFunc
 	backends *backends // nil unless it is the Monitor's node
+	process  int64     // that its connections must reach; 0 for any
+
+	subscribedAt atomic.Pointer[time.Time] // when one of them last sent a subscription change
 
 	fullAt atomic.Pointer[time.Time] // when addr last had no room for a connection
 	open   sync.Map                  // the set of its *conn, from the start of their dials
+}
+
+func (n *node) subscribedWithin(d time.Duration) bool {
+	at := n.subscribedAt.Load()
+	return at != nil && time.Since(*at) < d
+}
+
+// changesSubscription reports whether a request begins with SUBSCRIBE or one of its kind, as go-redis writes them.
+func changesSubscription(request []byte) bool {
+	const nameEnd = len("*1000\r\n$12\r\npunsubscribe\r\n")
+	return bytes.Contains(request[:min(len(request), nameEnd)], []byte("subscribe"))
 }
 
 // conns yields the connections that are open or being dialed.
@@ -105,6 +120,9 @@ func (c *conn) Read(b []byte) (int, error) {
 	if c.full.Load() {
 		c.node.fullAt.Store(new(time.Now()))
 	}
+	if wanted := c.node.process; n > 0 && wanted != 0 && c.process.Load() != wanted && !c.full.Load() {
+		return 0, errOtherProcess
+	}
 	if err != nil && c.ctx.Err() != nil {
 		err = context.Cause(c.ctx)
 	}
@@ -117,6 +135,9 @@ func (c *conn) Write(b []byte) (int, error) {
 	}
 	if c.ctx.Err() != nil { // it may not be closed yet
 		return 0, context.Cause(c.ctx)
+	}
+	if changesSubscription(b) {
+		c.node.subscribedAt.Store(new(time.Now()))
 	}
 	c.used.Store(true)
 	c.waiting.Add(1)

@@ -36,6 +36,7 @@ var errNoAnswer = errors.New("the node did not answer in time")
 type Config struct {
 	Addrs              []string
 	Local              bool // Addrs is one node in this process, and no other is used
+	NoRouting          bool
 	Username, Password string
 	Dial               func(ctx context.Context, addr string) (net.Conn, error)
 	OnOutage           func(error) // gets the reason when an outage begins, and nil when it ends
@@ -50,6 +51,7 @@ type Monitor struct {
 	wake chan struct{}
 
 	addrs     atomic.Pointer[[]string] // of all known nodes
+	routes    atomic.Pointer[routes]   // nil without routing
 	hasOnce   atomic.Bool
 	refusedAt atomic.Pointer[time.Time] // when the current node last said that it has no leader
 
@@ -216,7 +218,7 @@ func (m *Monitor) report(err error) {
 	}
 }
 
-// refresh asks the current node, when it is time, for its peers and whether it has ONCE.
+// refresh asks the current node, when it is time, for its peers, the routes and whether it has ONCE.
 func (m *Monitor) refresh(ctx context.Context, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -226,6 +228,9 @@ func (m *Monitor) refresh(ctx context.Context, timeout time.Duration) {
 	if !m.hasOnce.Load() && time.Since(m.onceAsked) > onceInterval {
 		m.hasOnce.Store(m.probes[0].hasOnce(ctx))
 		m.onceAsked = time.Now()
+	}
+	if routes := m.routes.Load(); routes != nil {
+		routes.refresh(ctx, m.probes[0])
 	}
 	if !m.cfg.Local && time.Since(m.discovered) > discoveryInterval {
 		if peers := m.probes[0].peers(ctx); peers != nil {

@@ -59,3 +59,9 @@ func (p pools) close() {
 		pool.Close()
 	}
 }
+
+// sendTogether sends a pipeline on the connections for releases.
+func (p pools) sendTogether(ctx context.Context, cmds []redis.Cmder) error {
+	_, err := p[Urgent].Pipelined(ctx, func(pipe redis.Pipeliner) error { return pipe.BatchProcess(ctx, cmds...) })
+	return err
+}

@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"context"
 	"net"
 	"strings"
 	"sync"
@@ -20,17 +19,15 @@ type redirects struct {
 	targets map[string]*target
 }
 
-// follow sends cmd with process, and then to the nodes that MOVED names.
-func (r *redirects) follow(ctx context.Context, cmd redis.Cmder, process redis.ProcessHook) error {
-	err := process(ctx, cmd)
+// follow takes the error of an attempt, and repeats that with send at the nodes that MOVED names.
+func (r *redirects) follow(err error, send func(*target) error) error {
 	for range maxRedirects {
 		addr, moved := MovedTo(err)
 		if !moved {
 			break
 		}
-		err = r.target(addr).process(ctx, cmd)
+		err = send(r.target(addr))
 	}
-	cmd.SetErr(err)
 	return err
 }
 
@@ -44,7 +41,7 @@ func (r *redirects) target(addr string) *target {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.targets[addr] == nil {
-		r.targets[addr] = newTarget(r.monitor, addr, r.opt)
+		r.targets[addr] = newTarget(r.monitor.ctx, r.monitor, addr, 0, r.opt)
 	}
 	return r.targets[addr]
 }

@@ -42,6 +42,9 @@ func (c sentCmd) SetErr(err error) {
 	c.Cmder.SetErr(err)
 }
 
+// hasOnce reports whether the request has a number, from its Sender or from its caller.
+func (r *request) hasOnce() bool { return r.once != nil || r.last().Name() == "once" }
+
 func (r *request) last() redis.Cmder { return r.cmds[len(r.cmds)-1] }
 
 // err returns the outcome of the latest attempt.
@@ -53,10 +56,15 @@ func (r *request) setErr(err error) {
 	}
 }
 
-// appendTo adds the commands of the next attempt to batch.
-func (r *request) appendTo(batch []redis.Cmder) []redis.Cmder {
+// reset forgets the latest attempt.
+func (r *request) reset() {
 	r.setErr(nil)
 	r.answered = false
+}
+
+// appendTo adds the commands of the next attempt to batch.
+func (r *request) appendTo(batch []redis.Cmder) []redis.Cmder {
+	r.reset()
 	batch = append(batch, r.cmds...)
 	if r.once != nil || r.pinned != nil || r.kind != repeatable && len(r.cmds) == 1 {
 		batch[len(batch)-1] = sentCmd{r.last(), r}
@@ -104,7 +112,7 @@ func (r *request) finish(ctx context.Context) {
 	if r.unfinished && ctx.Err() != nil {
 		r.setErr(fmt.Errorf("%w: %w", ctx.Err(), r.err()))
 	}
-	if err := r.err(); err != nil && r.mayHaveRun && r.kind != repeatable && (r.once == nil || !isCommandResult(err) && !ScriptError(r.last())) {
+	if err := r.err(); err != nil && r.mayHaveRun && r.kind != repeatable && (!r.hasOnce() || !isCommandResult(err) && !ScriptError(r.last())) {
 		r.setErr(UnknownOutcome(err))
 	}
 }

@@ -49,6 +49,7 @@ type Sender struct {
 	pools     pools
 	redirects *redirects
 	sessions  sessions
+	hooked    atomic.Bool // ProcessHook has been called
 }
 
 // NewClient returns a go-redis client that follows m, and its hook. Both must be closed.
@@ -56,6 +57,9 @@ func NewClient(m *Monitor, opt redis.Options) (*redis.Client, *Sender) {
 	opt.Addr = m.current().addr // only a label: the dialer chooses
 	r := &redirects{monitor: m, opt: opt, targets: map[string]*target{}}
 	s := &Sender{monitor: m, pools: newPools(opt, r.dial), redirects: r}
+	if !m.cfg.Local && !m.cfg.NoRouting {
+		m.routes.Store(newRoutes(m, opt))
+	}
 	go wait.Every(m.ctx, acknowledgeAfter/2, func() { s.sessions.acknowledge(m.ctx, s.pools[Urgent], acknowledgeAfter) })
 	db := newPool(opt, r.dial)
 	db.AddHook(s)
@@ -74,6 +78,8 @@ func (s *Sender) DialHook(next redis.DialHook) redis.DialHook { return next }
 
 // ProcessHook implements redis.Hook. go-redis calls it again for each redis.Tx and redis.Conn.
 func (s *Sender) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	// Later calls are for one connection, another timeout or the application's hooks, which a routed command would miss.
+	plain := !s.hooked.Swap(true)
 	var queuing atomic.Bool // the caller has sent a MULTI of its own
 	return func(ctx context.Context, cmd redis.Cmder) error {
 		switch name := cmd.Name(); name {
@@ -84,17 +90,67 @@ func (s *Sender) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 		if kindOf(cmd) == direct && !numbered || queuing.Load() {
 			return next(ctx, cmd)
 		}
-		return s.runCommand(ctx, cmd, s.pools.choose(ctx, next))
+		return s.runCommand(ctx, cmd, s.pools.choose(ctx, next), plain || s.pools[modeOf(ctx)] != nil)
 	}
 }
 
-func (s *Sender) runCommand(ctx context.Context, cmd redis.Cmder, process redis.ProcessHook) error {
+func (s *Sender) runCommand(ctx context.Context, cmd redis.Cmder, process redis.ProcessHook, mayRoute bool) error {
 	r := &request{cmds: []redis.Cmder{cmd}, kind: kindOf(cmd)}
-	if err := r.pinStreams(ctx, func(ctx context.Context, lookup redis.Cmder) error { return s.runCommand(ctx, lookup, process) }); err != nil {
+	lookUp := func(ctx context.Context, lookup redis.Cmder) error { return s.runCommand(ctx, lookup, process, false) }
+	if err := r.pinStreams(ctx, lookUp); err != nil {
 		return err
 	}
-	s.run(ctx, []*request{r}, func(ctx context.Context, cmds []redis.Cmder) error { return s.redirects.follow(ctx, cmds[0], process) })
+	requests := []*request{r}
+	s.run(ctx, requests, func(ctx context.Context, cmds []redis.Cmder) error {
+		routes := mayRoute && isRoutable(ctx, r)
+		mayRoute = false
+		err := s.deliver(requests, routes, func(t *target) error {
+			if t == nil {
+				return process(ctx, cmds[0])
+			}
+			return t.send(ctx, cmds[0])
+		})
+		cmds[0].SetErr(err)
+		return err
+	})
 	return cmd.Err()
+}
+
+// RunTogether sends writes on one key as a pipeline with ONCE, to their leader if it can, and sets their results. They
+// must not block. They use the connections for releases, so hooks do not see them.
+func (s *Sender) RunTogether(ctx context.Context, cmds []redis.Cmder) {
+	requests := make([]*request, len(cmds))
+	for i := range cmds {
+		requests[i] = &request{cmds: cmds[i : i+1]}
+	}
+	first := true
+	s.run(ctx, requests, func(ctx context.Context, attempt []redis.Cmder) error {
+		routes := first && requests[0].hasOnce()
+		first = false
+		return s.deliver(requests, routes, func(t *target) error {
+			if t == nil {
+				return s.pools.sendTogether(ctx, attempt)
+			}
+			return t.sendTogether(ctx, attempt)
+		})
+	})
+}
+
+// deliver makes one attempt at requests on one key. send takes a nil target for the client's own node.
+func (s *Sender) deliver(requests []*request, routable bool, send func(*target) error) error {
+	var to *leader
+	if routes := s.monitor.routes.Load(); routable && routes != nil {
+		to = routes.leaderOf(requests[0].last().Args())
+	}
+	if to != nil {
+		if stands, err := to.try(requests, send); stands {
+			return err
+		}
+		for _, r := range requests {
+			r.reset()
+		}
+	}
+	return s.redirects.follow(send(nil), send)
 }
 
 // ProcessPipelineHook implements redis.Hook.
