@@ -2,6 +2,7 @@ package block
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"coordd/commands"
@@ -112,10 +113,12 @@ func (w *acrossWait) check() Outcome {
 	} else {
 		o = w.tryKeys(w.b.node.Cluster.Map())
 	}
-	w.first = false
-	if w.poll {
+	if w.first { // the groups do not report changes yet
+		w.watcher.changed.Notify()
+	} else if w.poll {
 		w.timer.Reset(rerouteAfter)
 	}
+	w.first = false
 	return o
 }
 
@@ -136,8 +139,8 @@ func (w *acrossWait) tryGroup(g *group) Outcome {
 func (w *acrossWait) tryKeys(m *shard.Map) Outcome {
 	w.poll = commands.ClaimProbe(w.Spec, w.command()) != nil
 	parts := splitByKey(w.Spec, w.Args)
-	for _, part := range parts {
-		w.wantTouched(w.home(m, part))
+	if !w.first { // a busy consumer is served at once, and never needs them
+		w.wantTouched(m, parts)
 	}
 	w.Reread()
 	if w.startsWithTransaction(m) {
@@ -197,11 +200,27 @@ func (w *acrossWait) pop(g *group, part []string, state keyState) Outcome {
 	case g == nil: // BLMOVE, for a client that sees Redis Cluster
 		return servedWith(resp.Error("CROSSSLOT Keys in request don't hash to the same slot"))
 	}
-	attempt := w.rejoin(g, part)
+	attempt, o := w.enroll(g, part)
 	defer attempt.stop()
+	if o.State != Empty {
+		return o
+	}
 	w.b.timeOut(attempt.enrollment)
 	w.sleeper.sleep(attempt.changed())
 	return attempt.check()
+}
+
+// enroll queues the client for one key. In the first attempt it takes an element at once, as it would with
+// all its keys in one group. Later it needs the escrow, since it may have disconnected.
+func (w *acrossWait) enroll(g *group, part []string) (*logWait, Outcome) {
+	w.sleeper.poll()
+	if !w.first || w.sleeper.ended != notEnded {
+		return w.rejoin(g, part), Outcome{State: Empty}
+	}
+	onKey := *w.client
+	onKey.Args = part
+	attempt := &logWait{client: &onKey, group: g}
+	return attempt, attempt.start()
 }
 
 // find returns the first of parts, from one on, whose key has something or is held, or else keyEmpty. In the
@@ -219,16 +238,37 @@ func (w *acrossWait) find(m *shard.Map, parts [][]string, from int) (at int, sta
 	return at, state, reply
 }
 
-// scan is one pass of find.
+// scanWidth is how many keys of a pop are probed at once, so that they share a round trip.
+const scanWidth = 32
+
+// scan is one pass of find. It does not wait for the keys behind the one that it returns.
 func (w *acrossWait) scan(m *shard.Map, parts [][]string, from int) (int, keyState, resp.Reply) {
+	type result struct {
+		state keyState
+		reply resp.Reply
+	}
+	width := scanWidth
+	if !w.writes() { // a probe is the read itself
+		width = 1
+	}
+	var probes []chan result // of the parts from i on
 	for i := from; i < len(parts); i++ {
-		state, reply := w.probeKeys(w.home(m, parts[i]), parts[i])
-		if state == keyUnknown || state == keyHeld {
+		for next := i + len(probes); next < min(i+width, len(parts)); next++ {
+			probe, g := make(chan result, 1), w.home(m, parts[next])
+			probes = append(probes, probe)
+			go func() { // ends within the request timeout
+				state, reply := w.probeKeys(g, parts[next])
+				probe <- result{state, reply}
+			}()
+		}
+		found := <-probes[0]
+		probes = probes[1:]
+		if found.state == keyUnknown || found.state == keyHeld {
 			w.poll = true
 		}
-		fails := state == keyWrongType && w.first
-		if state == keyReady || state == keyHeld || fails {
-			return i, state, reply
+		fails := found.state == keyWrongType && w.first
+		if found.state == keyReady || found.state == keyHeld || fails {
+			return i, found.state, found.reply
 		}
 	}
 	return 0, keyEmpty, resp.Reply{}
@@ -276,21 +316,34 @@ func (w *acrossWait) home(m *shard.Map, args []string) *group {
 // delay a client by a further request timeout.
 const confirmTouchedWithin = time.Second
 
-// wantTouched makes a group report the keys that change from now on. Until it has confirmed that, the
-// client polls.
-func (w *acrossWait) wantTouched(g *group) {
-	if w.touched[g] != nil {
+// wantTouched makes the groups of some parts report the keys that change from now on. Until all have
+// confirmed that, the client polls.
+func (w *acrossWait) wantTouched(m *shard.Map, parts [][]string) {
+	var added []*group
+	for _, part := range parts {
+		if g := w.home(m, part); w.touched[g] == nil {
+			w.touched[g] = g.WantTouched()
+			added = append(added, g)
+		}
+	}
+	if len(added) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(w.b.ctx, confirmTouchedWithin)
 	defer cancel()
-	release := g.WantTouched()
-	if _, err := g.ReadIndex(ctx); err != nil {
-		release()
-		w.poll = true
-		return
+	errs := make([]error, len(added))
+	var confirming sync.WaitGroup
+	for i, g := range added {
+		confirming.Go(func() { _, errs[i] = g.ReadIndex(ctx) })
 	}
-	w.touched[g] = release
+	confirming.Wait()
+	for i, g := range added {
+		if errs[i] != nil {
+			w.touched[g]()
+			delete(w.touched, g)
+			w.poll = true
+		}
+	}
 }
 
 func (w *acrossWait) releaseTouched() {
