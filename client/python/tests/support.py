@@ -126,7 +126,7 @@ class Proxy:
                     if self._faults and self._faults[0][0] in data and b"ONCX" not in data
                     else None
                 )
-                if self.hides_nodes and (bulk("SENTINEL") in data or bulk("NODES") in data):
+                if self.hides_nodes and any(bulk(word) in data for word in ("SENTINEL", "NODES", "ROUTES")):
                     fault = b"-NOPERM hidden\r\n"
                 if fault == "delay":
                     self.delayed.append(data)

@@ -30,7 +30,7 @@ _MANAGED = (
 
 
 class Options(TypedDict, total=False):
-    """The options of connect, which mean what they do in redis.Redis. Some need a recent redis-py."""
+    """The options of connect. All but routing mean what they do in redis.Redis, and some need a recent redis-py."""
 
     client_name: str | None
     credential_provider: Any
@@ -41,6 +41,7 @@ class Options(TypedDict, total=False):
     legacy_responses: bool
     password: str | None
     protocol: int
+    routing: bool
     username: str | None
     ssl: bool
     ssl_ca_certs: str | None
@@ -80,12 +81,14 @@ class _Host(str):
 
     seeds: tuple[Address, ...]
     timeout: float
+    routing: bool
 
 
 @dataclasses.dataclass(frozen=True)
 class Config:
     seeds: tuple[Address, ...]
     timeout: float
+    routing: bool
     options: dict[str, Any] = dataclasses.field(hash=False, repr=False)
 
     @classmethod
@@ -107,13 +110,14 @@ class Config:
         for name in options:
             if name not in Options.__annotations__:
                 raise TypeError(f"unsupported option {name!r}; use timeout, {', '.join(Options.__annotations__)}")
+        routing = bool(options.pop("routing", True))
         if options.pop("ssl", False):
             options = {"ssl": True, "ssl_check_hostname": True, **options}  # off by default before redis-py 6
         elif any(name.startswith("ssl_") for name in options):
             raise ValueError("the ssl_ options need ssl=True")
         if int(redis.__version__.partition(".")[0]) >= 5:
             options["protocol"] = int(options.get("protocol") or 2)  # redis-py 8 would choose 3
-        return cls(tuple(seeds), seconds(timeout), options)
+        return cls(tuple(seeds), seconds(timeout), routing, options)
 
     @classmethod
     def from_url(cls, url: str, options: Mapping[str, Any]) -> Self:
@@ -125,7 +129,7 @@ class Config:
         if not options.get("ssl"):
             options.pop("ssl_cert_reqs", None)  # often passed with its default
         if isinstance(host, _Host):
-            return cls.parse(map(str, host.seeds), host.timeout, _without_managed(options))
+            return cls.parse(map(str, host.seeds), host.timeout, {"routing": host.routing} | _without_managed(options))
         return cls.parse([f"{host}:{port}"], DEFAULT_TIMEOUT, _without_managed(options))
 
     @classmethod
@@ -140,7 +144,9 @@ class Config:
 
     def to_kwargs(self) -> dict[str, Any]:
         host = _Host(self.seeds[0].host)
-        host.seeds, host.timeout = self.seeds, self.timeout
+        host.seeds = self.seeds
+        host.timeout = self.timeout
+        host.routing = self.routing
         return {"host": host, "port": self.seeds[0].port, "db": 0, **self.options}
 
     def connection_options(self, address: Address) -> dict[str, Any]:

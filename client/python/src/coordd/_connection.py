@@ -66,6 +66,7 @@ class AsyncConnection(redis.asyncio.Connection):
     sent = False  # whether the last exchange may have reached the node
     following = False  # whether its node is probed while it is idle
     process: int | None = None  # the server's; None while it opens, and 0 for earlier releases and Redis
+    required_process = 0  # if set, nothing is sent to any other
     _scope: asyncio.Timeout | None = None
 
     def __init__(self, **kwargs: Any) -> None:
@@ -120,6 +121,7 @@ class AsyncConnection(redis.asyncio.Connection):
             async with asyncio.timeout(timeout if timeout < _MAX_TIMEOUT else None) as self._scope:
                 if not self.is_connected:
                     await self.connect()  # type: ignore[no-untyped-call]
+                _check_process(self)
                 self.sent = True
                 await self.send_packed_command(_pack(self.encoder, commands))
                 for _ in commands:
@@ -142,6 +144,7 @@ class BlockingConnection(redis.Connection):
     sent = False
     following = False
     process: int | None = None
+    required_process = 0
     _sock: Any
     _timeout: float | None = None
     _latest_socket: Any = None  # also while it connects
@@ -205,6 +208,7 @@ class BlockingConnection(redis.Connection):
                 self.connect()  # type: ignore[no-untyped-call]
             elif self._timeout != previous:
                 self._sock.settimeout(self._timeout)
+            _check_process(self)
             self.sent = True
             self.send_packed_command(_pack(self.encoder, commands), False)  # type: ignore[no-untyped-call]
             for _ in commands:
@@ -221,6 +225,11 @@ class BlockingConnection(redis.Connection):
 
 
 Connection = AsyncConnection | BlockingConnection
+
+
+def _check_process(conn: Connection) -> None:
+    if conn.required_process not in (0, conn.process):
+        raise redis.ConnectionError(f"{conn.address} is not the expected server process")
 
 
 def _process_of(hello: Any) -> int:

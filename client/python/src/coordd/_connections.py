@@ -36,6 +36,7 @@ class Connections:
             conn = self.create(address, blocking)
             conn.idle_list = idle
         conn.sent = False
+        conn.required_process = 0
         return conn
 
     def create(self, address: Address, blocking: bool) -> Connection:

@@ -219,7 +219,8 @@ class Nodes:
                 raise error
         raise UnavailableError("no node can serve: " + "; ".join(map(str, errors.values())))
 
-    async def _ask(self, address: Address, timeout: float, *args: str) -> Any:
+    async def ask(self, address: Address, timeout: float, *args: str) -> Any:
+        """Sends a command once, on the probes' connection, and returns its reply or error reply."""
         conn = self.connections.take(address, blocking=False, reserved=True, probe=True)
         replies: list[Any] = []
         await self.exchange(conn, [args], replies, timeout, watched=False)
@@ -228,15 +229,15 @@ class Nodes:
 
     async def _discover(self, address: Address, timeout: float) -> None:
         """Learns the addresses of the nodes. If the user may not ask for them, the seeds have to do."""
-        masters = await self._ask(address, timeout, "SENTINEL", "MASTERS")
+        masters = await self.ask(address, timeout, "SENTINEL", "MASTERS")
         peers = masters
         if masters and not code_of(masters):
-            peers = await self._ask(address, timeout, "SENTINEL", "SENTINELS", text(fields(masters[0])["name"]))
+            peers = await self.ask(address, timeout, "SENTINEL", "SENTINELS", text(fields(masters[0])["name"]))
         includes_itself = not peers or bool(code_of(peers))
         if not includes_itself:
             found = [f"{text(peer['ip'])}:{text(peer['port'])}" for peer in map(fields, peers)]
         else:  # the second choice, because it lists cluster ports if the nodes have them
-            page = await self._ask(address, timeout, "CLUSTER", "NODES")
+            page = await self.ask(address, timeout, "CLUSTER", "NODES")
             found = [] if code_of(page) else [line.split()[1].partition("@")[0] for line in text(page).splitlines()]
         self._discovered, self._discovered_at = [address], time.monotonic()
         for node in found:

@@ -26,6 +26,7 @@ class Request:
     queued: Sequence[Args] | None = None  # between MULTI and EXEC
     wrap: bool = True  # in ONCE
     idempotent: bool = False  # may be repeated without ONCE
+    routable: bool = True  # may go to its leader, if it is a single write
     resolved: bool = False  # an XREAD whose positions were looked up
     lent: Any = None  # a Session of the caller's
     session: bytes = b""

@@ -22,6 +22,7 @@ from ._protocol import Args, code_of
 from ._redials import NotDialedError
 from ._renewer import Renewer
 from ._request import Request, keep_order
+from ._routes import Leader, Routes
 from ._sessions import Session, Sessions
 from ._waiters import Waiters
 
@@ -36,6 +37,7 @@ class Sender:
     def __init__(self, config: Config) -> None:
         self.nodes = Nodes(config)
         self.sessions = Sessions(self.nodes, lambda requests: self._repeat(requests, _ACKNOWLEDGE_TIMEOUT, 0, True))
+        self.routes = Routes(self.nodes)
         self.waiters = Waiters()
         self.gate = Gate()
         self.fallbacks: dict[str, Fallback] = {}  # by pool
@@ -112,13 +114,13 @@ class Sender:
         if len(requests) == 1:
             if requests[0].args[0] == "XREAD":
                 await self._resolve_positions(requests[0])
-            await self._send_batch(requests, reserved)
+            await self._send_batch(requests, reserved, requests[0].routable)
             return
         start = 0
         for end, request in enumerate(requests, 1):
             # A command that may have to be resent without ONCE ends its batch, so that none overtakes it.
             if end == len(requests) or protocol.may_span_groups(request.args):
-                await self._send_batch(requests[start:end], reserved)
+                await self._send_batch(requests[start:end], reserved, routable=False)
                 start = end
 
     async def send_on(self, conn: Connection, commands: list[Args]) -> list[Any]:
@@ -147,7 +149,7 @@ class Sender:
                 args[index] = lookup.reply[0][0]
         xread.args, xread.resolved = args, True
 
-    async def _send_batch(self, requests: list[Request], reserved: bool) -> None:
+    async def _send_batch(self, requests: list[Request], reserved: bool, routable: bool) -> None:
         block, wrapped = 0.0, False
         for request in requests:
             block += protocol.block_time(request.args)
@@ -160,12 +162,29 @@ class Sender:
             timeout -= time.monotonic() - queued
         try:
             session = self.sessions.begin(requests) if wrapped else None
-            await self._repeat(requests, timeout, block, reserved)
+            leader = self.routes.leader_for(requests[0].args) if routable and wrapped and not block else None
+            pending = requests
+            if leader and timeout > 0:
+                started = time.monotonic()
+                pending = await self._try_leader(requests, leader, min(_REPLY_TIMEOUT, timeout / 2))
+                timeout -= time.monotonic() - started
+            if pending:
+                await self._repeat(pending, timeout, block, reserved)
         finally:
             if session:
                 self.sessions.end(session, requests)
             if limit:
                 limit.release()
+
+    async def _try_leader(self, requests: list[Request], leader: Leader, timeout: float) -> list[Request]:
+        """Returns the requests that have to be repeated at the current node."""
+        try:
+            await self._attempt(requests, leader.address, timeout, reserved=False, process=leader.process)
+        finally:  # also after a cancellation, or callers with short deadlines would never leave a silent leader
+            pending = [request for request in requests if not request.done]
+            if pending:
+                leader.drop()
+        return pending
 
     async def _repeat(self, pending: list[Request], timeout: float, block: float, reserved: bool) -> None:
         moved, pause, full_for = None, 0.01, 0.0
@@ -203,8 +222,10 @@ class Sender:
         for request in pending:
             request.give_up(self.nodes.closed)
 
-    async def _attempt(self, requests: list[Request], address: Address, timeout: float, reserved: bool) -> bool:
-        """Tries requests once. Returns whether they were sent."""
+    async def _attempt(
+        self, requests: list[Request], address: Address, timeout: float, reserved: bool, process: int = 0
+    ) -> bool:
+        """Tries requests once, and returns whether they were sent. process is the leader's, if they are routed."""
         nodes, first, conn = self.nodes, requests[0], None
         commands: list[Args] = []
         replies: list[Any] = []
@@ -212,11 +233,13 @@ class Sender:
             commands += request.commands(acked=first.seq - 1)
         try:
             conn = nodes.connections.take(address, nodes.blocking(), reserved)
+            conn.required_process = process
             await nodes.exchange(conn, commands, replies, timeout)
         except (redis.ConnectionError, redis.TimeoutError, redis.ResponseError) as error:  # the last, of AUTH or SELECT
             sent = conn is not None and conn.sent and not protocol.is_full(error)
+            final = not process and not is_temporary(error)
             for request in _deliver(requests, replies):
-                if not is_temporary(error) and not request.may_have_run:
+                if final and not request.may_have_run:
                     request.finish(error)
                 else:
                     request.fail(error, may_have_run=sent)
