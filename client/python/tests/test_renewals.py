@@ -35,7 +35,7 @@ async def acquire(db, key, kind, ttl=TTL):
     if kind == "item":
         await db.lpush(key, "a")
         worker = Worker(db.queue(key, ttl=ttl), None, None)
-        return await worker._request(worker._command)
+        return await worker._receive(worker._dispatcher.claim_idle())
     return await db.fenced_lock(key, ttl=ttl, shared=kind == "shared")
 
 

@@ -15,6 +15,10 @@ class Gate:
         self._closed: asyncio.Future[None] | None = None  # done when the handler that runs alone has left
         self._running: set[asyncio.Future[None]] = set()
 
+    @property
+    def is_open(self) -> bool:
+        return self._closed is None
+
     async def wait_open(self, stopping: "asyncio.Future[None]") -> None:
         """Returns when no handler runs alone or waits to, or when stopping is done."""
         while self._closed and not stopping.done():

@@ -27,6 +27,7 @@ class Request:
     wrap: bool = True  # in ONCE
     idempotent: bool = False  # may be repeated without ONCE
     routable: bool = True  # may go to its leader, if it is a single write
+    ordered: bool = True  # the earlier requests of its pipeline must not run after it
     resolved: bool = False  # an XREAD whose positions were looked up
     lent: Any = None  # a Session of the caller's
     session: bytes = b""
@@ -35,6 +36,10 @@ class Request:
     done: bool = False
     reply: Any = None  # until done, the last failure
     connection: Any = None  # of a successful WATCH, for the caller to keep
+
+    @property
+    def may_have_run_twice(self) -> bool:
+        return self.may_have_run and not self.wrap
 
     def commands(self, acked: int) -> list[Args]:
         last = (b"ONCE", self.session, self.seq, acked, *self.args) if self.wrap else self.args
@@ -110,6 +115,6 @@ def keep_order(requests: list[Request]) -> None:
     for request in reversed(requests):
         if request.done:
             failed = isinstance(request.reply, Exception) and not protocol.is_script(request.args)
-            overtaken |= not request.idempotent and not failed
+            overtaken |= request.ordered and not request.idempotent and not failed
         elif overtaken and code_of(request.reply) in ("BUSY", "CLUSTERDOWN", "OOM", "TRYAGAIN", "UNKNOWN"):
             request.give_up()

@@ -85,7 +85,7 @@ class Sender:
         request = Request(args, idempotent=True, lent=session)
         await self.send([request])
         if request.reply == 0 or code_of(request.reply) == "NOLEASE":
-            return request.may_have_run and not request.wrap  # an earlier attempt may have released it
+            return request.may_have_run_twice  # an earlier attempt may have released it
         if isinstance(request.reply, Exception):
             raise request.reply
         return True
@@ -122,6 +122,11 @@ class Sender:
             if end == len(requests) or protocol.may_span_groups(request.args):
                 await self._send_batch(requests[start:end], reserved, routable=False)
                 start = end
+
+    async def send_to_one_leader(self, requests: list[Request]) -> None:
+        """Like send, for writes to one key whose order does not matter. Unlike other pipelines, they are routed."""
+        self.nodes.bind()
+        await self._send_batch(requests, reserved=False, routable=True)
 
     async def send_on(self, conn: Connection, commands: list[Args]) -> list[Any]:
         """Sends commands once, on the connection of a WATCH."""

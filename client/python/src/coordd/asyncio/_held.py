@@ -71,6 +71,7 @@ class Held:
         self._lost = False
         self._ended = End()
         self._block: weakref.ref[Any] | None = None  # dies when the with statement is left
+        self._renewer: asyncio.Task[None] | None = None
         self._attempts: set[asyncio.Task[bool]] = set()  # the unanswered renewals
         self._refused = False  # the server has answered a renewal with its loss
 
@@ -160,7 +161,9 @@ class Held:
         self._ended.set()
         if self._lost and self._role and not self._sender.nodes.closed and (cause := self._cause_of_loss()):
             log.warning("lost %s: %s", self._role, cause)
-        for task in self._renewer, *self._attempts:
+        if self._renewer:
+            self._renewer.cancel()
+        for task in self._attempts:
             task.cancel()
         if self._parent:
             self._parent._children.discard(self)

@@ -28,8 +28,11 @@ _OVERDUE_GATE_TIME = 10.0  # after its time limit, in which a handler may yet ki
 _MAX_ERROR_LENGTH = 600  # a little more than the server keeps
 _JITTER = 0.25  # the most that is added to a growing delay
 
-_Command = tuple[Any, ...]  # a name, and the options after the ticket
-_HAND_BACK: list[_Command] = [("NACK", "UNTRIED"), ("NACK",)]
+Outcome = list[tuple[Any, ...]]
+"""The commands that can end a reservation, best first. Each is a name, and the options after the ticket."""
+
+ACK: Outcome = [("ACK",)]
+HAND_BACK: Outcome = [("NACK", "UNTRIED"), ("NACK",)]
 
 
 class NotRunError(TypeError):
@@ -81,10 +84,13 @@ class Settings:
 class Item(Held):
     """An item that stays reserved while its handler runs. If it is lost, another worker may have it."""
 
-    def __init__(self, queue: "Queue", ticket: int, value: bytes, tries: int, alone: int = 0) -> None:
+    def __init__(
+        self, queue: "Queue", requested_at: float, ticket: int, value: bytes, tries: int, alone: int = 0
+    ) -> None:
         sender, settings = queue._sender, queue._settings
         super().__init__(sender, f"the reservation of an item in {settings.name!r}", settings.ttl)
         self._list, self._value = settings.name, value
+        self._requested_at = requested_at
         self._alone = bool(alone)  # it may have killed earlier workers
         # No other handler could run when it was reserved, and this is its last try. A crash would dead-letter it.
         self._sole = False
@@ -102,6 +108,10 @@ class Item(Held):
         command = "EXTEND", self._list, self.ticket, "PX", self._ttl_ms
         return {5: command, 1: command}
 
+    async def _confirm(self) -> bool:
+        """Starts renewing it. Returns False if it has expired."""
+        return await self._accept(self._requested_at, lambda: self._renew(early=False))
+
     async def _confirm_alone(self) -> bool:
         """Tells the server that a timeout is now this item's fault. Returns whether the handler may start."""
         request = Request(("EXTEND", self._list, self.ticket, "ALONE", self._ttl_ms), idempotent=True)
@@ -109,20 +119,6 @@ class Item(Held):
             return bool(await self._sender.result(request))
         except redis.RedisError as error:
             return isinstance(error, redis.ResponseError)
-
-    async def _settle(self, commands: list[_Command]) -> None:
-        """Ends the reservation with the first of some commands that the server accepts."""
-        (name, *options), *fallbacks = commands
-        try:
-            if not await self._sender.release(name, self._list, self.ticket, *options):
-                log.warning("%s was lost", self._what)
-        except redis.RedisError as error:
-            if not fallbacks or not isinstance(error, redis.ResponseError):
-                log.warning("ending %s failed: %s", self._what, error)
-                return
-            if name == "DEADLETTER":
-                log.warning("an item in %r is retried, not dead-lettered: %s", self._list, error)
-            await self._settle(fallbacks)
 
 
 @dataclass(frozen=True)
@@ -134,9 +130,15 @@ class Workplace:
     start: Callable[[Item], "asyncio.Future[Any]"]
     """Starts the handler. Cancelling the result cancels the handler, if that is possible."""
     on_failure: Callable[[Item, BaseException], Awaitable[object]] | None
+    settle: Callable[[Item, Outcome], "asyncio.Future[None]"]
     is_stopped: Callable[[], bool]
     stopping: "asyncio.Future[None]"
     """Is done soon after is_stopped turns true."""
+
+
+def _is_cancelling() -> bool:
+    task = asyncio.current_task()
+    return task is not None and task.cancelling() > 0
 
 
 def _describe(error: BaseException) -> str:
@@ -154,23 +156,27 @@ class Job:
         self._place, self._item = place, item
         self._overdue = False
 
-    async def run(self) -> None:
-        """Runs the handler and ends the reservation."""
-        outcome = _HAND_BACK
+    async def run(self, claim_next: Callable[[], None]) -> None:
+        """Runs the handler and ends the reservation. It calls claim_next if its loop has nothing else to wait for."""
+        outcome = HAND_BACK
         failure = None
         try:
             if await self._call_in_turn():
-                outcome = [("ACK",)]
+                outcome = ACK
         except NotRunError:
             raise
         except (Exception, asyncio.CancelledError, BaseExceptionGroup) as error:
-            if (worker := asyncio.current_task()) and worker.cancelling():
+            if _is_cancelling():
                 raise asyncio.CancelledError from None
             failure = error
             outcome = self._fail(error)
         finally:
-            await self._end(outcome)
-        if failure is not None and self._place.on_failure:
+            calls_hook = failure is not None and self._place.on_failure is not None
+            settling = self._place.settle(self._item, outcome)
+            if outcome is not HAND_BACK and not calls_hook:
+                claim_next()
+            await self._wait_settled(settling, outcome)
+        if failure is not None and calls_hook:
             await asyncio.wait([self._place.sender.nodes.spawn(self._call_hook(failure))], timeout=HOOK_WAIT)
 
     async def _call_in_turn(self) -> bool:
@@ -221,7 +227,7 @@ class Job:
         self._item._lost = self._overdue = True
         raise TimeLimitError(f"the handler exceeded its time limit of {seconds(timeout):g} s")
 
-    def _fail(self, error: BaseException) -> list[_Command]:
+    def _fail(self, error: BaseException) -> Outcome:
         """Logs the handler's error, and returns the commands that have the item retried or dead-lettered."""
         item, settings, reason = self._item, self._place.settings, _describe(error)
         message = "the handler of an item in %r failed (ticket %d, try %d): %r"
@@ -233,13 +239,12 @@ class Job:
             return [("DEADLETTER", *option), nack, plain]
         return [nack, plain]
 
-    async def _end(self, commands: list[_Command]) -> None:
-        """Settles the item, but gives up a grace period after the work has stopped."""
+    async def _wait_settled(self, settling: "asyncio.Future[None]", outcome: Outcome) -> None:
+        """Gives up a grace period after the work has stopped."""
         place, item = self._place, self._item
-        settling = place.sender.nodes.spawn(item._settle(commands))
-        settling.add_done_callback(lambda _: item._end(lost=False))
-        if commands is _HAND_BACK:  # its TTL returns it too
-            await asyncio.wait([settling], timeout=GRACE)
+        if outcome is HAND_BACK:  # its TTL returns it too
+            if not _is_cancelling():  # a cancelled worker waits for all of its items together
+                await asyncio.wait([settling], timeout=GRACE)
             return
         await asyncio.wait([settling, place.stopping], return_when=asyncio.FIRST_COMPLETED)
         if not settling.done():

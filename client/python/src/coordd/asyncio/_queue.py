@@ -112,8 +112,9 @@ class Queue:
             if self._on_failure and inspect.isawaitable(result := self._on_failure(item, error)):
                 await result
 
+        hook = on_failure if self._on_failure else None
         # In a task of its own, a handler cannot cancel its worker.
-        await self._work(lambda item: asyncio.create_task(call(item)), on_failure, concurrency)
+        await self._work(lambda item: asyncio.create_task(call(item)), hook, concurrency)
 
     async def _work(
         self,

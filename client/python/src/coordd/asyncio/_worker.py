@@ -1,30 +1,22 @@
-"""The loops that reserve a queue's items."""
+"""The loops that run a queue's items."""
 
 import asyncio
 import contextlib
-import math
-import time
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
 
 import redis
 
-from .._names import process_name
-from .._pressure import is_pressure, wait_out
-from .._protocol import GRACE, millis
-from .._request import Request
-from ..errors import UnavailableError, UnknownOutcomeError
+from .._protocol import GRACE
+from ._dispatcher import BLOCK_MS, Claim, Dispatcher, wait_out_or_raise
 from ._job import Item, Job, NotRunError, Workplace
 
 if TYPE_CHECKING:
     from ._queue import Queue
 
-_BLOCK_MS = 1000  # also how long an idle worker takes to stop
-_OPTIONS_RETRY = 60.0  # how long it does without the options that a cluster has refused
-
 
 class Worker:
-    """One call of work. It reserves items, and gives each to a Job."""
+    """One call of work. Each of its loops claims an item from the Dispatcher, and gives it to a Job."""
 
     def __init__(
         self,
@@ -34,18 +26,14 @@ class Worker:
     ) -> None:
         sender, settings = queue._sender, queue._settings
         self._queue, self._sender, self._settings = queue, sender, settings
-        self._errors: list[Exception] = []
+        self._errors: list[BaseException] = []
         stopping = asyncio.get_running_loop().create_future()
+        self._dispatcher = Dispatcher(queue, self._is_stopped, stopping, self._errors.append)
         self._place = Workplace(
-            sender, settings, start, on_failure, lambda: queue._stopped or bool(self._errors), stopping
+            sender, settings, start, on_failure, self._dispatcher.settle, self._is_stopped, stopping
         )
-        self._command: tuple[Any, ...] = (
-            *("RESERVE", settings.name, settings.worker or process_name(), "PX", millis("ttl", settings.ttl)),
-            *(() if settings.max_tries is None else ("MAXTRIES", settings.max_tries)),
-        )
-        self._waiting = asyncio.Lock()  # only one idle loop blocks at the server
-        self._reserving: set[asyncio.Timeout] = set()
-        self._refused_at = -math.inf  # when the cluster last refused the options of feature version 7
+        self._receiving: set[asyncio.Timeout] = set()
+        self._receive_until: float | None = None  # in the event loop's time; set at the stop
 
     async def run(self, concurrency: int) -> None:
         if concurrency < 1:
@@ -57,72 +45,63 @@ class Worker:
             async with asyncio.TaskGroup() as loops:
                 for _ in range(concurrency):
                     loops.create_task(self._loop())
+        except asyncio.CancelledError:
+            self._dispatcher.stop_waiting()
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(GRACE):
+                    await self._dispatcher.drain()
+            raise
         finally:
+            self._dispatcher.stop_waiting()
             self._sender.gate.slots -= slots
             watchdog.cancel()
         if self._errors:
             raise self._errors[0]
 
+    def _is_stopped(self) -> bool:
+        return self._queue._stopped or bool(self._errors)
+
     async def _watch_for_stop(self) -> None:
         """Polls, because a signal handler or another thread may call stop."""
-        while not self._place.is_stopped():
-            await asyncio.sleep(_BLOCK_MS / 1000)
+        while not self._is_stopped():
+            await asyncio.sleep(BLOCK_MS / 1000)
         self._place.stopping.set_result(None)
-        await asyncio.sleep(GRACE)
-        for scope in self._reserving:
-            scope.reschedule(0)
+        self._receive_until = asyncio.get_running_loop().time() + GRACE
+        for scope in self._receiving:
+            scope.reschedule(self._receive_until)
 
     async def _loop(self) -> None:
-        item = None
-        while not self._place.is_stopped():
-            try:
-                if item:
-                    item = await self._reserve()
-                else:
-                    async with self._waiting:
-                        item = await self._reserve("BLOCK", _BLOCK_MS)
-                if item:
-                    await Job(self._place, item).run()
-            except (redis.RedisError, NotRunError) as error:
-                self._errors.append(error)
+        ahead: list[Claim] = []  # the claim that went out with the last job's settlement, if any
 
-    async def _reserve(self, *options: Any) -> Item | None:
-        await self._sender.gate.wait_open(self._place.stopping)
-        if self._place.is_stopped():
-            return None
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(None) as scope:
-                self._reserving.add(scope)
-                try:
-                    return await self._request((*self._command, *options))
-                except redis.RedisError as error:
-                    if not isinstance(error, UnavailableError | UnknownOutcomeError) and not is_pressure(error):
-                        raise
-                    await wait_out(f"a worker of {self._settings.name!r}", error)
-                finally:
-                    self._reserving.remove(scope)
-        return None
+        def claim_next() -> None:
+            ahead.append(self._dispatcher.claim_next())
 
-    async def _request(self, command: tuple[Any, ...]) -> Item | None:
-        shared = self._sender.gate.slots > 1
-        sent, options = time.monotonic(), self._newer_options(shared)
         try:
-            reply = await self._sender.result(Request((*command, *options)))
-        except redis.ResponseError as error:
-            if not options or not str(error).startswith("syntax error"):
-                raise
-            self._refused_at = time.monotonic()
-            reply = await self._sender.result(Request(command))
-        if reply is None:
-            return None
-        item = Item(self._queue, *reply)
-        item._sole = not shared and item.tries >= float(self._settings.max_tries or math.inf)
-        accepted = await item._accept(sent, lambda: item._renew(early=False))
-        return item if accepted else None
+            while ahead or not self._is_stopped():
+                try:
+                    if item := await self._receive(ahead.pop() if ahead else self._dispatcher.claim_idle()):
+                        await Job(self._place, item).run(claim_next)
+                except (redis.RedisError, NotRunError) as error:
+                    self._errors.append(error)
+        finally:
+            if ahead:
+                self._dispatcher.withdraw(ahead.pop())
 
-    def _newer_options(self, shared: bool) -> list[str]:
-        """Returns the options of RESERVE that need feature version 7."""
-        if time.monotonic() - self._refused_at < _OPTIONS_RETRY:
-            return []
-        options = ["CONCURRENT"] if shared else []
-        return options if self._settings.retry_first else [*options, "BACK"]
+    async def _receive(self, claim: Claim) -> Item | None:
+        """Returns the claim's item once it is being renewed."""
+        try:
+            async with asyncio.timeout_at(self._receive_until) as scope:
+                self._receiving.add(scope)
+                try:
+                    item = await claim
+                    return item if item and await item._confirm() else None
+                except BaseException:
+                    self._dispatcher.withdraw(claim)
+                    raise
+                finally:
+                    self._receiving.remove(scope)
+        except TimeoutError:
+            pass
+        except redis.RedisError as error:
+            await wait_out_or_raise(self._settings.name, error)
+        return None

@@ -1,0 +1,158 @@
+"""The requests that the loops of a worker share."""
+
+import asyncio
+import contextlib
+import functools
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+import redis
+
+from .._pressure import is_pressure, wait_out
+from ..errors import UnavailableError, UnknownOutcomeError
+from ._job import HAND_BACK, Item, Outcome
+from ._reserver import Reserve, Reserver
+from ._settling import Settle, Settlement
+
+if TYPE_CHECKING:
+    from ._queue import Queue
+
+BLOCK_MS = 1000  # also how long an idle worker takes to stop
+_MAX_IN_FLIGHT = 4
+
+Claim = asyncio.Future[Item | None]
+"""A free loop's wish for its next item. The result is None if the worker stops first."""
+
+
+async def wait_out_or_raise(queue: str, error: redis.RedisError) -> None:
+    """Raises an error that ends the work."""
+    if not isinstance(error, UnavailableError | UnknownOutcomeError) and not is_pressure(error):
+        raise error
+    await wait_out(f"a worker of {queue!r}", error)
+
+
+class Dispatcher:
+    """Settles the jobs that end together, and reserves their loops' next items, in one request to the leader.
+
+    It never waits to fill a request. The loops that get no item are idle, and share one blocking RESERVE.
+    """
+
+    def __init__(
+        self,
+        queue: "Queue",
+        is_stopped: Callable[[], bool],
+        stopping: "asyncio.Future[None]",
+        fail: Callable[[BaseException], None],
+    ) -> None:
+        self._sender, self._name = queue._sender, queue._name
+        self._is_stopped, self._stopping, self._fail = is_stopped, stopping, fail
+        self._loop = asyncio.get_running_loop()
+        self._reserver = Reserver(queue)
+        self._settlements: list[Settlement] = []  # for the next request
+        self._claims: list[Claim] = []  # likewise
+        self._in_flight: set[asyncio.Task[None]] = set()
+        self._idle: list[Claim] = []
+        self._waiting: asyncio.Task[None] | None = None  # serves the idle loops
+
+    def settle(self, item: Item, outcome: Outcome) -> "asyncio.Future[None]":
+        """Ends a reservation. The result is done when that has succeeded or failed, and must not be cancelled."""
+        settlement = Settlement(item, outcome, self._loop.create_future())
+        if not self._settlements:
+            self._loop.call_soon(self._flush)
+        self._settlements.append(settlement)
+        return settlement.done
+
+    def claim_next(self) -> Claim:
+        """Asks for an item in the request of the caller's settlement."""
+        claim: Claim = self._loop.create_future()
+        self._claims.append(claim)
+        return claim
+
+    def claim_idle(self) -> Claim:
+        claim: Claim = self._loop.create_future()
+        self._add_idle([claim])
+        return claim
+
+    def withdraw(self, claim: Claim) -> None:
+        """Hands back the item of a claim, now or when it arrives."""
+        claim.cancel()
+        if not claim.cancelled() and (item := claim.result()):
+            self.settle(item, HAND_BACK)
+
+    def stop_waiting(self) -> None:
+        if self._waiting:
+            self._waiting.cancel()
+
+    async def drain(self) -> None:
+        """Waits for the requests, and for the return of the items that they bring."""
+        while self._settlements or self._in_flight:
+            pending: list[asyncio.Future[None]] = [*self._in_flight, *(each.done for each in self._settlements)]
+            await asyncio.wait(pending)
+
+    def _flush(self) -> None:
+        if not self._settlements or len(self._in_flight) >= _MAX_IN_FLIGHT:
+            return
+        settles = Settle.commands(self._settlements)
+        claims = [claim for claim in self._claims if not claim.done()]
+        self._settlements = []
+        self._claims = []
+        may_reserve = not self._is_stopped() and self._sender.gate.is_open
+        reserves = self._reserver.commands(len(claims)) if may_reserve else []
+        requests = [settle.request for settle in settles] + [reserve.request for reserve in reserves]
+        sending = self._sender.nodes.spawn(self._sender.send_to_one_leader(requests))
+        self._in_flight.add(sending)
+        sending.add_done_callback(functools.partial(self._receive, settles, reserves, claims))
+
+    def _receive(
+        self, settles: list[Settle], reserves: list[Reserve], claims: list[Claim], sending: "asyncio.Task[None]"
+    ) -> None:
+        self._in_flight.remove(sending)
+        self._note_failure(sending)
+        for settle in settles:
+            if refused := settle.conclude():
+                self._settlements.append(refused)
+        items: list[Item] = []
+        for reserve in reserves:
+            with contextlib.suppress(redis.RedisError):  # if it lasts, the blocking RESERVE reports it
+                items += self._reserver.items(reserve)
+        self._add_idle(self._deliver(items, claims))
+        self._flush()
+
+    def _deliver(self, items: list[Item], claims: list[Claim]) -> list[Claim]:
+        """Returns the claims that are left. It hands back the items that no loop waits for any more."""
+        claims = [claim for claim in claims if not claim.done()]
+        for claim, item in zip(claims, items, strict=False):
+            claim.set_result(item)
+        for item in items[len(claims) :]:
+            self.settle(item, HAND_BACK)
+        return claims[len(items) :]
+
+    def _add_idle(self, claims: list[Claim]) -> None:
+        self._idle += claims
+        if claims and not self._waiting:
+            self._waiting = self._sender.nodes.spawn(self._serve_idle())
+            self._waiting.add_done_callback(self._release_idle)
+
+    async def _serve_idle(self) -> None:
+        while self._idle:
+            await self._sender.gate.wait_open(self._stopping)
+            if self._is_stopped():
+                return
+            reserve = self._reserver.command(len(self._idle), "BLOCK", BLOCK_MS)
+            await self._sender.send([reserve.request])
+            try:
+                self._idle = self._deliver(self._reserver.items(reserve), self._idle)
+            except redis.RedisError as error:
+                await wait_out_or_raise(self._name, error)
+
+    def _release_idle(self, waiting: "asyncio.Task[None]") -> None:
+        self._note_failure(waiting)
+        for claim in self._idle:
+            if not claim.done():
+                claim.set_result(None)
+        self._idle = []
+        self._waiting = None
+
+    def _note_failure(self, task: "asyncio.Task[None]") -> None:
+        if not task.cancelled() and (error := task.exception()):
+            self._fail(error)

@@ -1,0 +1,92 @@
+"""The RESERVE commands of a worker, and their replies. Nothing here does I/O."""
+
+import dataclasses
+import math
+import time
+from typing import TYPE_CHECKING, Any
+
+import redis
+
+from .._names import process_name
+from .._protocol import millis
+from .._request import Request
+from ._job import Item
+
+if TYPE_CHECKING:
+    from ._queue import Queue
+
+_OPTIONS_RETRY = 60.0  # how long a worker does without the options that a cluster has refused
+_MAX_REPLY_BYTES = 1 << 20  # the server keeps each reply for ONCE
+_MAX_COUNT = 10_000  # the server's limit
+
+
+@dataclasses.dataclass(slots=True)
+class Reserve:
+    """One RESERVE command."""
+
+    request: Request
+    count: int
+    shared: bool  # handlers of the client could overlap when it was sent
+    has_newer_options: bool
+    sent: float
+
+
+class Reserver:
+    """Fits the commands to the cluster's feature version and to the size of the items."""
+
+    def __init__(self, queue: "Queue") -> None:
+        settings = queue._settings
+        self._queue, self._settings = queue, settings
+        self._command: tuple[Any, ...] = (
+            *("RESERVE", settings.name, settings.worker or process_name(), "PX", millis("ttl", settings.ttl)),
+            *(() if settings.max_tries is None else ("MAXTRIES", settings.max_tries)),
+        )
+        self._max_count = 1
+        self._refused_at = -math.inf  # when the cluster last refused the options of feature version 7
+
+    def command(self, wanted: int, *options: Any) -> Reserve:
+        """Returns a command for at most so many items."""
+        count = min(wanted, self._max_count)
+        if count > 1:
+            options = (*options, "COUNT", count)
+        shared = self._queue._sender.gate.slots > 1
+        newer = self._newer_options(shared)
+        request = Request((*self._command, *options, *newer), ordered=False)
+        return Reserve(request, count, shared, bool(newer), time.monotonic())
+
+    def commands(self, wanted: int) -> list[Reserve]:
+        """Returns commands for so many items in all."""
+        return [self.command(rest) for rest in range(wanted, 0, -self._max_count)]
+
+    def items(self, reserve: Reserve) -> list[Item]:
+        """Returns what a command has reserved. Raises its error, unless a simpler command may succeed."""
+        reply = reserve.request.reply
+        if isinstance(reply, redis.ResponseError) and self._simplify(reserve, reply):
+            return []
+        if isinstance(reply, Exception):
+            raise reply
+        if not reply:
+            return []
+        items = [Item(self._queue, reserve.sent, *row) for row in (reply if reserve.count > 1 else [reply])]
+        for item in items:
+            item._sole = not reserve.shared and item.tries >= float(self._settings.max_tries or math.inf)
+        largest = max(len(item._value) for item in items) or 1
+        self._max_count = min(_MAX_REPLY_BYTES // largest or 1, _MAX_COUNT)
+        return items
+
+    def _simplify(self, refused: Reserve, error: redis.ResponseError) -> bool:
+        """Leaves out of the next commands what may have caused an error. Returns whether there was anything."""
+        if refused.count > 1:
+            self._max_count = 1
+            return True
+        if refused.has_newer_options and str(error).startswith("syntax error"):
+            self._refused_at = time.monotonic()
+            return True
+        return False
+
+    def _newer_options(self, shared: bool) -> list[str]:
+        """Returns the options of RESERVE that need feature version 7."""
+        if time.monotonic() - self._refused_at < _OPTIONS_RETRY:
+            return []
+        options = ["CONCURRENT"] if shared else []
+        return options if self._settings.retry_first else [*options, "BACK"]
