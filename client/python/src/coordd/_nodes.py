@@ -50,6 +50,7 @@ class Nodes:
         self._refused: dict[Connection, float] = {}  # when each last got CLUSTERDOWN
         self._discovered: list[Address] = []
         self.closed = False
+        self.on_close: set[Callable[[], None]] = set()
         self.loop: asyncio.AbstractEventLoop | None = None
         self.threaded = False  # the loop has a thread of its own, and other threads send commands too
         self._used = False  # since the last round of probes began
@@ -115,6 +116,8 @@ class Nodes:
         self.closed = self.connections.closed = True
         self._interrupt(None)
         self._backends.reset()
+        for callback in self.on_close.copy():
+            callback()
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)

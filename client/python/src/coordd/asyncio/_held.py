@@ -43,16 +43,46 @@ class End(asyncio.Event):
         self.callbacks: set[asyncio.Task[None]] = set()  # the event loop has only weak references to tasks
 
 
-async def _keep(ref: "weakref.ref[Held]", what: str, due: float | None) -> None:
-    """Renews for as long as the application can still release."""
-    while due is not None:
-        await asyncio.sleep(due - time.monotonic())
-        held = ref()
-        if held is None or (held._block and held._block() is None):
-            log.warning("%s was abandoned without a release, and will expire", what)
-            return
-        due = await held._renew_in_time()
-        del held
+class _Keeper:
+    """Renews a Held for as long as the application can still release it, and ends it when the client closes.
+
+    Its task starts only with the first renewal, which most holds do not live to see.
+    """
+
+    def __init__(self, held: "Held", due: float) -> None:
+        self._ref = weakref.ref(held)
+        self._nodes, self._what, self._ended = held._sender.nodes, held._what, held._ended
+        self._pending: asyncio.TimerHandle | asyncio.Task[None]
+        self._pending = asyncio.get_running_loop().call_later(due - time.monotonic(), self._begin)
+        self._nodes.on_close.add(self._lose)
+
+    def cancel(self) -> None:
+        self._pending.cancel()
+        self._nodes.on_close.discard(self._lose)
+
+    def _begin(self) -> None:
+        self._pending = self._nodes.spawn(self._keep())
+        self._pending.add_done_callback(lambda _: self._lose())
+
+    async def _keep(self) -> None:
+        while True:
+            held = self._ref()
+            if held is None or (held._block and held._block() is None):
+                log.warning("%s was abandoned without a release, and will expire", self._what)
+                return
+            due = await held._renew_in_time()
+            del held
+            if due is None:
+                return
+            await asyncio.sleep(due - time.monotonic())
+
+    def _lose(self) -> None:
+        self.cancel()
+        if held := self._ref():
+            held._end(lost=True)
+        elif not self._ended.is_set():
+            self._ended.lost = True
+            self._ended.set()
 
 
 class Held:
@@ -71,7 +101,8 @@ class Held:
         self._lost = False
         self._ended = End()
         self._block: weakref.ref[Any] | None = None  # dies when the with statement is left
-        self._renewer: asyncio.Task[None] | None = None
+        self._keeper: _Keeper | None = None
+        self._scopes: set[asyncio.Timeout] = set()  # of the calls of run, which a loss interrupts
         self._attempts: set[asyncio.Task[bool]] = set()  # the unanswered renewals
         self._refused = False  # the server has answered a renewal with its loss
 
@@ -107,17 +138,7 @@ class Held:
 
     def _start(self, sent: float) -> None:
         self._deadline = sent + 0.9 * self._ttl
-        ref, ended = weakref.ref(self), self._ended
-
-        def stopped(_: object) -> None:
-            if held := ref():
-                held._end(lost=True)
-            elif not ended.is_set():
-                ended.lost = True
-                ended.set()
-
-        self._renewer = self._sender.nodes.spawn(_keep(ref, self._what, sent + self._ttl / 3))
-        self._renewer.add_done_callback(stopped)
+        self._keeper = _Keeper(self, sent + self._ttl / 3)
         if self._parent:
             self._parent._children.add(self)
             if self._parent._ended.is_set():
@@ -161,8 +182,11 @@ class Held:
         self._ended.set()
         if self._lost and self._role and not self._sender.nodes.closed and (cause := self._cause_of_loss()):
             log.warning("lost %s: %s", self._role, cause)
-        if self._renewer:
-            self._renewer.cancel()
+        if self._lost:
+            for scope in self._scopes:
+                scope.reschedule(0)
+        if self._keeper:
+            self._keeper.cancel()
         for task in self._attempts:
             task.cancel()
         if self._parent:
@@ -223,19 +247,14 @@ class Held:
 
     async def run(self, work: Awaitable[T]) -> T:
         """Awaits work. If this is lost meanwhile, it cancels work and raises LostError."""
-        scope = asyncio.timeout(None)
-
-        async def interrupt() -> None:
-            if await self.wait_lost():
-                scope.reschedule(0)
-
+        scope = asyncio.timeout_at(0 if self._ended.is_set() and self._lost else None)
         try:
             async with scope:
-                interrupter = asyncio.create_task(interrupt())
+                self._scopes.add(scope)
                 try:
                     return await work
                 finally:
-                    interrupter.cancel()
+                    self._scopes.remove(scope)
         except TimeoutError:
             if scope.expired():
                 raise self._lost_error() from None
