@@ -63,17 +63,19 @@ class Proxy:
 
     def __init__(self, node):
         host, port = node.rsplit(":", 1)
-        self._node = host, int(port)
+        self.node = host, int(port)
         self._listener = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self._listener.getsockname()[1]}"
         self._sockets = []
         self._faults = []
         self.without_once = False  # acts as a server of an older release
         self.hides_nodes = True
+        self.routes = b"-NOPERM hidden\r\n"  # the reply to ROUTES
         self.silent = False  # drops everything
         self.intercept = lambda data: data  # may change a request, or block its connection
         self.delayed = []
         self.requests = []
+        self.connections = 0
 
     def __enter__(self):
         threading.Thread(target=self._accept, daemon=True).start()
@@ -82,6 +84,9 @@ class Proxy:
     def __exit__(self, *_):
         _close(self._listener, *self._sockets)
         assert not self._faults, "a fault was not injected"
+
+    def count(self, word):
+        return sum(data.count(bulk(word)) for data in self.requests)
 
     def lose_reply(self, command):
         """Lets the next such command run, and closes its connection instead of passing on the reply."""
@@ -101,14 +106,15 @@ class Proxy:
         self.silent = False
 
     def deliver_delayed(self):
-        with socket.create_connection(self._node) as node:
+        with socket.create_connection(self.node) as node:
             node.sendall(self.delayed.pop())
             return node.recv(4096)
 
     def _accept(self):
         with contextlib.suppress(OSError):
             while True:
-                client, node = self._listener.accept()[0], socket.create_connection(self._node)
+                client, node = self._listener.accept()[0], socket.create_connection(self.node)
+                self.connections += 1
                 self._sockets += client, node
                 losing = threading.Event()
                 for direction in self._requests, self._replies:
@@ -126,8 +132,10 @@ class Proxy:
                     if self._faults and self._faults[0][0] in data and b"ONCX" not in data
                     else None
                 )
-                if self.hides_nodes and any(bulk(word) in data for word in ("SENTINEL", "NODES", "ROUTES")):
+                if self.hides_nodes and (bulk("SENTINEL") in data or bulk("NODES") in data):
                     fault = b"-NOPERM hidden\r\n"
+                if bulk("ROUTES") in data:
+                    fault = self.routes
                 if fault == "delay":
                     self.delayed.append(data)
                     break

@@ -23,10 +23,6 @@ async def until(check):
             await asyncio.sleep(0.02)
 
 
-def count(proxy, word):
-    return sum(data.count(bulk(word)) for data in proxy.requests)
-
-
 async def acquire(db, key, kind, ttl=TTL):
     if kind == "term":
         return await db.election(key, ttl=ttl).campaign()
@@ -45,7 +41,7 @@ async def a_reply_counts_after_the_next_renewal_was_sent(db, proxy, key, kind):
     def answer_only_the_first(data):
         if bulk("EARLY") not in data:
             return data
-        if count(proxy, "EARLY") == 1:
+        if proxy.count("EARLY") == 1:
             overtaken.wait(WITHIN)
             return data
         overtaken.set()
@@ -53,7 +49,7 @@ async def a_reply_counts_after_the_next_renewal_was_sent(db, proxy, key, kind):
 
     proxy.intercept = answer_only_the_first
     held = await acquire(db, key, kind, LONG_TTL)
-    await until(lambda: held.lost or count(proxy, "EARLY") >= 3)
+    await until(lambda: held.lost or proxy.count("EARLY") >= 3)
     assert not held.lost
 
 
@@ -72,7 +68,7 @@ async def a_grant_is_confirmed_until_a_reply_is_in_time(db, proxy, key, kind):
     held = await acquire(db, key, kind)
     assert not held.lost
     assert len(requests) >= 3
-    assert not count(proxy, "EARLY")
+    assert not proxy.count("EARLY")
 
 
 async def a_confirmation_within_two_thirds_of_the_ttl_is_accepted(db, proxy, key, _):
@@ -83,7 +79,7 @@ async def a_confirmation_within_two_thirds_of_the_ttl_is_accepted(db, proxy, key
 
     proxy.intercept = delay
     await db.fenced_lock(key, ttl=LONG_TTL, wait=WITHIN)
-    assert count(proxy, "ONCE") == 2
+    assert proxy.count("ONCE") == 2
 
 
 async def a_downgrade_ends_only_the_outer_hold(db, proxy, key, owner):
@@ -99,7 +95,7 @@ async def another_type_is_a_loss(db, proxy, key, kind):
     held = await acquire(db, key, kind)
     await db.pipeline().delete(key).set(key, 1).execute()
     assert await held.wait_lost(WITHIN)
-    assert count(proxy, "EARLY") == 1
+    assert proxy.count("EARLY") == 1
 
 
 async def an_older_cluster_renews(db, proxy, key, version):
@@ -110,13 +106,13 @@ async def an_older_cluster_renews(db, proxy, key, version):
         async with old.fenced_lock(key, ttl=TTL) as lock:
             assert not await lock.wait_lost(TTL)
     assert not any(bulk("EXCLUSIVE") + bulk("EARLY") in data for data in proxy.requests)
-    assert bool(count(proxy, "EARLY")) == (version == 5)
+    assert bool(proxy.count("EARLY")) == (version == 5)
 
 
 async def many_holds_share_their_writes(db, proxy, key, _):
     locks = await asyncio.gather(*(db.fenced_lock(f"{key}{i}", ttl=2 * TTL) for i in range(20)))
     proxy.intercept = lambda data: b"" if bulk("EARLY") in data else data
-    await until(lambda: count(proxy, "EARLY") >= len(locks))
+    await until(lambda: proxy.count("EARLY") >= len(locks))
     assert sum(bulk("EARLY") in data for data in proxy.requests) < len(locks)
 
 
@@ -130,7 +126,7 @@ async def an_outage_of_one_group_costs_only_its_holds(db, proxy, key, _):
 async def a_heartbeat_spares_a_successor(db, proxy, key, _):
     old = await db.pool(key).register("a", ttl=TTL)
     await db.pool(key).register("a", ttl=600)
-    await until(lambda: count(proxy, "RENEW") >= 2)
+    await until(lambda: proxy.count("RENEW") >= 2)
     assert old.error is None
     await old.leave()
     assert await db.execute_command("PTTL", key, "a") > TTL * 1000
@@ -146,7 +142,7 @@ async def a_detached_member_is_kept(db, proxy, key, reply):
     if reply == "COMMITTED":
         proxy.intercept = commit
     await db.zadd(key, {"a": 0})
-    await until(lambda: count(proxy, "RENEW") >= 4)
+    await until(lambda: proxy.count("RENEW") >= 4)
     assert await db.zscore(key, "a") == 0
     assert member.error is None
 
