@@ -1,6 +1,5 @@
 import { NoLeaseError } from "./errors";
 import { type Arg, codeOf, isUnknownOption } from "./failover/protocol";
-import type { Sender } from "./failover/sender";
 import { now } from "./time";
 
 const CHECK_EVERY = 60_000; // whether an older cluster has been upgraded
@@ -18,6 +17,12 @@ export interface RenewOptions {
   early?: boolean;
 }
 
+/** The connections that are reserved for renewals. */
+interface RenewalSender {
+  callEarly(args: Arg[], signal?: AbortSignal): Promise<unknown>;
+  callReserved(args: Arg[], ttl: number, signal?: AbortSignal): Promise<unknown>;
+}
+
 /** Such a reply confirms only what was certainly still held when it arrived. */
 export const isCommitted = (reply: unknown): boolean => String(reply) === "COMMITTED";
 
@@ -29,7 +34,7 @@ export class Renewer {
   private readonly refused = new Set<number>();
   private readonly checkAt = new Map<number, number>();
 
-  constructor(private readonly sender: Pick<Sender, "callEarly" | "callReserved">) {}
+  constructor(private readonly sender: RenewalSender) {}
 
   /** Whether the cluster has that feature version, as far as is known. */
   accepts(version: number): boolean {
