@@ -24,6 +24,11 @@ export class Gate {
   private closed?: Promise<void>;
   private readonly running = new Set<Promise<void>>();
 
+  /** Whether no handler runs alone or waits to. */
+  get isOpen(): boolean {
+    return !this.closed;
+  }
+
   /** Returns when no handler runs alone or waits to, or when signal aborts. */
   async open(signal: AbortSignal): Promise<void> {
     while (this.closed && !signal.aborted) await until(this.closed, signal);

@@ -4,6 +4,7 @@ import { type Arg, codeOf, optional } from "./failover/protocol";
 import { messageOf, type Sender } from "./failover/sender";
 import type { Work } from "./held";
 import type { Renewal } from "./renewal";
+import type { Delivery } from "./reserver";
 import { after, controller, settlesWithin } from "./time";
 
 // How long a worker that is stopping waits for a reply.
@@ -44,20 +45,15 @@ export interface Workplace {
   readonly sender: Sender;
   readonly config: JobConfig;
   readonly handle: Work<Item, unknown>;
+  /** Sends ACK, NACK or DEADLETTER for a ticket, and returns whether that was still valid. */
+  readonly settle: (ticket: number, command: Arg[]) => Promise<boolean>;
   /** Aborts when no more handlers may start. */
   readonly stopping: AbortSignal;
   /** Aborts when the running ones should end too. */
   readonly cancelled: AbortSignal;
 }
 
-export interface Reservation {
-  ticket: number;
-  value: Buffer;
-  tries: number;
-  /** It may have killed earlier workers. */
-  alone: boolean;
-  /** No other handler could run when it was reserved, and this is its last try. A crash would dead-letter it. */
-  sole: boolean;
+export interface Reservation extends Omit<Delivery, "sent"> {
   renewal: Renewal;
 }
 
@@ -77,6 +73,8 @@ export class Job {
   private readonly scope: AbortController;
   private readonly item: Item;
   private overdue = false;
+  /** After run, it resolves when the reservation has ended. */
+  ended?: Promise<void>;
 
   constructor(
     private readonly place: Workplace,
@@ -97,7 +95,7 @@ export class Job {
     };
   }
 
-  /** Runs the handler and ends the reservation. */
+  /** Runs the handler, and starts to end the reservation. Returns when its loop is free for another job. */
   async run(): Promise<void> {
     const { sender, config, stopping, cancelled } = this.place;
     const { alone, sole, renewal } = this.reservation;
@@ -109,6 +107,7 @@ export class Job {
     const leave = await sender.gate.enter(alone, stopping);
     const gateTimer = config.timeout === undefined ? after(MAX_GATE_TIME, leave).unref() : undefined;
     let outcome: () => Promise<void> = () => this.end(HAND_BACK_GRACE, ["NACK", "UNTRIED"], ["NACK"]);
+    let failed = false;
     try {
       const admitted = !alone || (await this.confirmAlone());
       if (admitted && !exposed && !stopping.aborted && !renewal.lost) {
@@ -116,13 +115,14 @@ export class Job {
         outcome = () => this.end(SETTLE_GRACE, ["ACK"]);
       }
     } catch (error) {
-      if (!cancelled.aborted) outcome = () => this.fail(error);
+      failed = !cancelled.aborted;
+      if (failed) outcome = () => this.fail(error);
     }
     clearTimeout(gateTimer);
     if (this.overdue && !alone) after(OVERDUE_GATE_TIME, leave).unref();
     else leave();
-    await outcome();
-    renewal.end(false);
+    this.ended = outcome().then(() => renewal.end(false));
+    if (failed && config.onFailure) await this.ended;
   }
 
   /** Tells the server that a timeout is now this item's fault. Returns whether the handler may start. */
@@ -172,7 +172,7 @@ export class Job {
     const nack = [...plain, ...reason, ...(config.retryFirst ? [] : ["BACK"])];
     const final = error instanceof PermanentError ? [["DEADLETTER", ...reason]] : [];
     await this.end(SETTLE_GRACE, ...final, nack, plain);
-    await settlesWithin(HOOK_WAIT, hook);
+    if (config.onFailure) await settlesWithin(HOOK_WAIT, hook);
   }
 
   /** Is settle, but gives up a grace period after the work has stopped. */
@@ -197,17 +197,17 @@ export class Job {
   }
 
   /** Ends the reservation with the first of some commands that the server accepts. */
-  private async settle([[name, ...options], ...fallbacks]: Arg[][]): Promise<void> {
+  private async settle([command, ...fallbacks]: Arg[][]): Promise<void> {
     const { sender, config } = this.place;
     const { what } = this.reservation.renewal.grant;
     try {
-      if (!(await sender.release([name, config.key, this.item.ticket, ...options]))) throw new LostError("it was lost");
+      if (!(await this.place.settle(this.item.ticket, command))) throw new LostError("it was lost");
     } catch (error) {
       if (fallbacks.length === 0 || codeOf(error) === "") {
         sender.report(`ending ${what} failed`, error);
         return;
       }
-      if (name === "DEADLETTER") sender.report(`an item in "${config.key}" is retried, not dead-lettered`, error);
+      if (command[0] === "DEADLETTER") sender.report(`an item in "${config.key}" is retried, not dead-lettered`, error);
       await this.settle(fallbacks);
     }
   }

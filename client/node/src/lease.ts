@@ -48,7 +48,7 @@ export class Lease extends Held {
   }
 
   protected giveBack(): Promise<boolean> {
-    return this.#renewal.grant.sender.release(["LEASE", "REVOKE", this.id]);
+    return this.#renewal.grant.sender.revoke(this.id);
   }
 }
 

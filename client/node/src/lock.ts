@@ -229,12 +229,12 @@ export class Claim implements Grant {
   }
 
   unlock(...options: Arg[]): Promise<boolean> {
-    return this.sender.release(["UNLOCK", this.key, this.owner, ...options]);
+    return this.sender.unlock(["UNLOCK", this.key, this.owner, ...options]);
   }
 
   /** Releases a grant that may exist, unless other acquisitions may share it. If that fails, it expires. */
   async abandon(once?: Arg[]): Promise<void> {
-    await this.sender.release(["UNLOCK", this.key, this.unique ? this.owner : randomUUID()], once).catch(ignore);
+    await this.sender.unlock(["UNLOCK", this.key, this.unique ? this.owner : randomUUID()], once).catch(ignore);
   }
 
   private async request(wait: Arg[], numbering: Numbering, signal: AbortSignal): Promise<number | null> {

@@ -120,7 +120,7 @@ export class Member {
   }
 
   async #revoke(): Promise<void> {
-    if (!this.#callersLease) await this.#sender.release(["LEASE", "REVOKE", this.#leaseId]).catch(ignore);
+    if (!this.#callersLease) await this.#sender.revoke(this.#leaseId).catch(ignore);
   }
 
   /** Renews the lease meanwhile, because slow commands may delay the add beyond its TTL. */
@@ -239,7 +239,8 @@ export class Member {
 
   async #removeUnlessReplaced(): Promise<void> {
     const holder = (await this.#holder([this.#leaseId])) ?? (await this.#holder(await this.#allLeases()));
-    const call = (command: string) => this.#sender.call([command, this.#pool, this.name]);
+    const session = this.#sender.calls; // a routed removal could overtake a heartbeat
+    const call = (command: string) => this.#sender.call([command, this.#pool, this.name], { session });
     if (holder === undefined) return; // it expires, unless a successor renews it
     if (holder === null || holder === this.#leaseId) {
       if ((await call("SREM").catch(tolerate("WRONGTYPE"))) === undefined) await call("ZREM");

@@ -9,6 +9,8 @@ export interface ClientOptions extends RedisOptions {
   nodes?: Addresses;
   /** How long a command is retried, not counting the time that it blocks: 30,000 ms by default. */
   timeout?: number;
+  /** Whether writes go straight to the leader of their group, as they do by default. */
+  routing?: boolean;
   /** Receives the errors of background work and of queue handlers. By default they are process warnings. */
   onError?: (error: Error) => void;
 }
@@ -25,11 +27,17 @@ export function splitAddress(address: string): { host: string; port: number } | 
 }
 
 const NUMBER_PARAMETERS = ["db", "family", "protocol", "timeout", "commandTimeout", "connectTimeout"];
-const PARAMETERS = [...NUMBER_PARAMETERS, "username", "password", "connectionName", "keyPrefix"];
+const PARAMETERS = [...NUMBER_PARAMETERS, "username", "password", "connectionName", "keyPrefix", "routing"];
+
+function parseBoolean(name: string, value: string): boolean {
+  if (value !== "true" && value !== "false") throw new TypeError(`the URL parameter ${name} must be true or false`);
+  return value === "true";
+}
 
 function parseQuery(query = ""): ClientOptions {
   const entries = [...new URLSearchParams(query)].map(([name, value]): [string, unknown] => {
     if (!PARAMETERS.includes(name)) throw new TypeError(`a URL may have only the parameters ${PARAMETERS.join(", ")}`);
+    if (name === "routing") return [name, parseBoolean(name, value)];
     if (!NUMBER_PARAMETERS.includes(name)) return [name, value];
     if (!/^\d+$/.test(value)) throw new TypeError(`the URL parameter ${name} must be a number`);
     return [name, Number(value)];
@@ -58,6 +66,7 @@ export function settingsOf(options: ClientOptions): Settings {
   for (const name of ["sentinels", "path", "Connector", "natMap"] as const) {
     if (options[name]) throw new TypeError(`the option ${name} is not supported; give the addresses of the nodes`);
   }
+  if (typeof (options.routing ?? true) !== "boolean") throw new TypeError("routing must be true or false");
   const { host, port } = options;
   const sources = [options.nodes ?? (host || port ? joinAddress(host ?? "localhost", port ?? 6379) : [])].flat();
   if (sources.length === 0 || sources.some((source) => typeof source !== "string")) {

@@ -8,7 +8,9 @@ import "./pools.mjs";
 import "./queues.mjs";
 import "./renewals.mjs";
 import "./retries.mjs";
+import "./routes.mjs";
 import "./waiters.mjs";
+import "./workers.mjs";
 
 describe("coordd", { concurrency: 8 }, () => {
   for (const [name, run] of tests) it(name, { timeout: 60_000 }, run);

@@ -30,12 +30,16 @@ export function test(name, body) {
     };
     const open = async (options, addresses = nodes) =>
       closing(await connect(addresses, { onError: (error) => reported.push(error), ...options }));
-    const proxied = async (options, node = nodes[0]) => {
+    const proxyOf = async (node) => {
       const proxy = closing(new FaultyProxy(node));
       await once(proxy.server, "listening");
+      return proxy;
+    };
+    const proxied = async (options, node = nodes[0]) => {
+      const proxy = await proxyOf(node);
       return [await open(options, `127.0.0.1:${proxy.server.address().port}`), proxy];
     };
-    await body({ db: await open(), key: `{${randomUUID()}}`, open, proxied, closing, reported });
+    await body({ db: await open(), key: `{${randomUUID()}}`, open, proxied, proxyOf, closing, reported });
   });
 }
 
@@ -71,6 +75,8 @@ class FaultyProxy {
   replies = "";
   down = false;
   hidesNodes = true;
+  /** A Lua table that replaces the reply to ROUTES. */
+  routes;
   /** May change what a client has sent, or delay it and all that follows on its connection. */
   intercept = (data) => data;
   #sockets = new Set();
@@ -122,7 +128,8 @@ class FaultyProxy {
         data = data.replace(this.#refusal.name, unknown);
         [error, this.#refusal] = [this.#refusal.error, undefined];
       }
-      if (this.hidesNodes) data = data.replace(/SENTINEL|CLUSTER/, unknown);
+      if (this.routes) data = data.replace(ROUTES, () => `EVAL "return ${this.routes}" 0\r\n`);
+      if (this.hidesNodes) data = data.replace(/SENTINEL|CLUSTER|ROUTES/, unknown);
       written = written.then(async () => node.write(await this.intercept(data), "latin1"));
     });
     node.on("data", (data) => {
@@ -133,4 +140,5 @@ class FaultyProxy {
   }
 }
 
+const ROUTES = /\*2\r\n\$6\r\nROUTES\r\n\$\d+\r\n-?\d+\r\n/;
 const unknown = (name) => "X".repeat(name.length);

@@ -19,6 +19,8 @@ export class Dispatcher {
   private opening?: Request;
   /** Whether the application knows the CLIENT ID of the connection. */
   private identified = false;
+  /** Whether the effect of writes depends on the connection, so that none is routed. */
+  private pinned = false;
 
   constructor(
     private readonly nodes: Nodes,
@@ -45,6 +47,7 @@ export class Dispatcher {
 
   dispatch(command: Command, pipeline?: object): void {
     const name = upper(command.name);
+    this.pinned ||= /^(CACHING|NO-TOUCH|TRACKING)$/.test(clientSubcommand(command));
     if (this.transaction && (name === "EXEC" || name === "DISCARD")) {
       const { transaction } = this;
       this.transaction = undefined;
@@ -74,7 +77,8 @@ export class Dispatcher {
   private send(command: Command, pipeline?: object): void {
     const args = argsOf(command, this);
     const idempotent = /^(SETNAME|GETNAME|ID|INFO|LIST)$/.test(clientSubcommand(command)) || undefined;
-    const request = new Request(args, { idempotent, pipeline, keys: () => command.getKeys() }, (reply) => {
+    const route = !pipeline && !this.pinned && this.watches.length === 0;
+    const request = new Request(args, { idempotent, route, pipeline, keys: () => command.getKeys() }, (reply) => {
       if (!(reply instanceof Error)) this.remember(request);
       else if (request.name === "SELECT") this.db = this.session.options.db ?? 0;
       else if (request.name === "WATCH") this.watches = this.watches.filter((watch) => watch !== request);
@@ -104,6 +108,7 @@ export class Dispatcher {
     } else if (name === "AUTH") {
       this.nodes.settings.username = args.length > 2 ? String(args[1]) : undefined;
       this.nodes.settings.password = String(args.at(-1));
+      this.nodes.routes.forget();
       for (const address of this.nodes.known) this.nodes.leave(address);
     }
   }

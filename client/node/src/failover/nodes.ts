@@ -4,12 +4,13 @@ import { controller, ignore, now, settlesWithin, sleep } from "../time";
 import { Backends } from "./backends";
 import { Connection, dialOptions, isFull, isPermanent, type Link } from "./connection";
 import { type Arg, codeOf, fields } from "./protocol";
+import { Routes } from "./routes";
 
 // The first that the user may run is the probe. Each answer depends on the node's contact with a leader.
 const PROBES = [["ROLE"], ["LEASE", "INFO", Number.MAX_SAFE_INTEGER], ["DBSIZE"]];
 const PROBE_EVERY = 200;
 const SUSPECT_AFTER = 400; // then the other nodes are probed too
-const TARGET_TIMEOUT = 1000; // for a node that MOVED has named
+const TARGET_TIMEOUT = 1000; // for a leader, or a node that MOVED has named
 const PROBE_TIMEOUT = 3000;
 const DISCOVER_EVERY = 5000;
 const AVOID_FOR = 30_000; // a node that has failed is the last choice beside a full one
@@ -31,6 +32,7 @@ export class Nodes {
   /** Why the last probes found no node that can serve. */
   outage?: Error;
   readonly dependents = new Set<Dependent>();
+  readonly routes: Routes;
   private readonly closing = controller();
   readonly closed: AbortSignal = this.closing.signal;
   private readonly connections = new Map<string, Connection>();
@@ -53,6 +55,7 @@ export class Nodes {
     private readonly onChecked: () => void,
   ) {
     this.current = settings.nodes[0];
+    this.routes = new Routes(this);
   }
 
   /** All addresses, the current one first. */
@@ -102,7 +105,19 @@ export class Nodes {
 
   leave(address: string): void {
     this.failedAt.set(address, now());
+    this.routes.leave(address);
     for (const dependent of this.dependents) dependent.leave(address);
+  }
+
+  /** Returns the current node's reply, also if it is an error. */
+  async askCurrent(args: Arg[]): Promise<unknown> {
+    return ask(this.connect(this.current), PROBE_TIMEOUT, args);
+  }
+
+  /** Returns the process at an address. Throws unless it can serve. */
+  async processAt(address: string): Promise<number | undefined> {
+    await this.probe(address, PROBE_TIMEOUT);
+    return this.connections.get(address)?.process;
   }
 
   private moveTo(address: string): void {
@@ -110,6 +125,7 @@ export class Nodes {
     this.current = address;
     if (address === left) return;
     this.backends.reset();
+    this.routes.forget();
     this.leave(left);
   }
 

@@ -5,7 +5,7 @@ import { DeadlockError, FencedError, NoLeaseError, ReplyError } from "../errors"
 
 export type Arg = string | Buffer | number;
 
-const words = (names: string) => new Set(names.split(" "));
+export const words = (names: string): Set<string> => new Set(names.split(" "));
 
 /** Safe to repeat, and sent without ONCE. */
 export const IDEMPOTENT = new Set([

@@ -16,6 +16,7 @@ import {
   UNWRAPPABLE,
   upper,
 } from "./protocol";
+import type { Leader } from "./routes";
 
 // Replies that say only that this attempt did not run.
 const TEMPORARY = /^(BUSY|CLUSTERDOWN|LOADING|MOVED|TRYAGAIN|OOM ONCE|UNBLOCKED force unblock) /;
@@ -27,6 +28,8 @@ export interface RequestOptions {
   once?: Arg[];
   /** Whether it may be repeated without ONCE. */
   idempotent?: boolean;
+  /** Whether its first attempt may go straight to a leader. */
+  route?: boolean;
   /** How long the node may be silent before the connection is replaced, if less than usual. */
   replyTimeout?: number;
   /** Of an EXEC: the commands after MULTI, and the WATCH requests before it. */
@@ -49,6 +52,8 @@ export class Request {
   since = now();
   /** The connection of the last attempt. */
   connection?: Connection;
+  /** Set if the last attempt was routed. */
+  leader?: Leader;
   inFlight = false;
   /** The last attempt's replies to MULTI and the queued commands. */
   queueReplies: unknown[] = [];

@@ -8,6 +8,7 @@ import { Batches } from "./batches";
 import type { Nodes } from "./nodes";
 import { type Arg, blockTime } from "./protocol";
 import { Request, type RequestOptions } from "./request";
+import { LeaderSessions } from "./routes";
 import { Session } from "./session";
 
 const MAX_IDLE_SESSIONS = 64;
@@ -40,7 +41,8 @@ export interface CallOptions extends RequestOptions {
 /** Sends the commands of locks, pools, watches and queues in one database, apart from the application's commands. */
 export class Sender {
   readonly calls: Session;
-  /** Releases use it too, so that they do not overtake a renewal. */
+  private readonly leaders: LeaderSessions<Session>;
+  /** Releases that are not routed use it too, so that they do not overtake a renewal. */
   private readonly renewals: Session;
   /** A slow command delays the other renewals, but not these. */
   private readonly early: Batches;
@@ -55,6 +57,7 @@ export class Sender {
     readonly db: number,
   ) {
     this.calls = new Session(nodes, { db });
+    this.leaders = new LeaderSessions(nodes.routes, this.calls, () => new Session(nodes, { db }));
     this.renewals = new Session(nodes, { db });
     this.early = new Batches(nodes, db);
     this.prefix = String(nodes.settings.keyPrefix ?? "");
@@ -69,7 +72,9 @@ export class Sender {
   /** Runs a command and returns its undecoded reply. */
   async call<T = unknown>(args: Arg[], options: CallOptions = {}): Promise<T> {
     if (!options.session && blockTime(args)) return this.borrow((session) => this.call(args, { ...options, session }));
-    const [reply] = await this.send(args, options);
+    const [reply] = await (options.session
+      ? this.send(args, options.session, options)
+      : this.leaders.inOrder(args, (session) => this.send(args, session, options)));
     if (reply instanceof Error) {
       options.signal?.throwIfAborted();
       throw reply;
@@ -100,13 +105,30 @@ export class Sender {
     return this.call([...args, "EARLY"], { idempotent: true, session, signal });
   }
 
-  /** Runs UNLOCK, ACK or the like, and returns whether there was anything to release. */
-  async release(args: Arg[], once?: Arg[]): Promise<boolean> {
-    const [reply, request] = await this.send(args, { wrap: true, once, idempotent: true, session: this.renewals });
-    // Without ONCE, an earlier attempt may have released it.
-    if (reply === 0 || reply instanceof NoLeaseError) return request.mayHaveRun && !request.wrap;
-    if (reply instanceof Error) throw reply;
-    return true;
+  /** Returns the session for a pipeline of writes to the key of this one, in no order with other calls. */
+  sessionFor(write: Arg[]): Session {
+    return this.leaders.find(write) ?? this.calls;
+  }
+
+  /** Runs UNLOCK, and returns whether there was anything to release. */
+  async unlock(args: Arg[], once?: Arg[]): Promise<boolean> {
+    // Where there are routes, renewals name their token. So one that is overtaken cannot acquire the lock again.
+    const session = this.leaders.find(args) ?? this.renewals;
+    return (await this.release(args, { session, once })) > 0;
+  }
+
+  /** Ends a lease, and returns whether it existed. */
+  async revoke(lease: string): Promise<boolean> {
+    return (await this.release(["LEASE", "REVOKE", lease], { session: this.renewals })) > 0;
+  }
+
+  /** Runs UNLOCK, ACK or the like. Returns how many holds it has ended, or Infinity if it may have ended all. */
+  async release(args: Arg[], { session, once }: { session: Session; once?: Arg[] }): Promise<number> {
+    const [reply, request] = await this.send(args, session, { wrap: true, once, idempotent: true });
+    if (reply instanceof Error && !(reply instanceof NoLeaseError)) throw reply;
+    if (request.mayHaveRun && !request.wrap) return Infinity; // without ONCE, an earlier attempt may have done it
+    if (reply instanceof NoLeaseError) return 0;
+    return typeof reply === "number" ? reply : 1;
   }
 
   /** Lends a session for commands that block. */
@@ -121,7 +143,7 @@ export class Sender {
   }
 
   async drain(): Promise<void> {
-    const sessions = [this.calls, this.renewals, ...this.early.sessions, ...this.idle];
+    const sessions = [this.calls, this.renewals, ...this.leaders.all, ...this.early.sessions, ...this.idle];
     await Promise.all(sessions.map((session) => session.drain()));
   }
 
@@ -134,12 +156,13 @@ export class Sender {
     else process.emitWarning(escapeControls(error.message), "CoorddWarning");
   }
 
-  private send(args: Arg[], options: CallOptions): Promise<[unknown, Request]> {
-    const { signal, session = this.calls } = options;
+  private send(args: Arg[], session: Session, options: CallOptions): Promise<[unknown, Request]> {
+    const { signal } = options;
+    const route = this.leaders.has(session);
     signal?.throwIfAborted();
     return new Promise((resolve) => {
       const cancel = () => session.cancel(request, new Error("cancelled"));
-      const request = new Request(args, options, (reply) => {
+      const request = new Request(args, { ...options, route }, (reply) => {
         signal?.removeEventListener("abort", cancel);
         resolve([reply, request]);
       });

@@ -6,6 +6,7 @@ import { Connection, dialOptions, isPermanent, type Link } from "./connection";
 import type { Dependent, Nodes } from "./nodes";
 import { codeOf, maySpanGroups } from "./protocol";
 import type { Request } from "./request";
+import type { Leader } from "./routes";
 
 const MAX_IN_FLIGHT = 1024; // bounds the replies that the server must keep
 const REPLY_TIMEOUT = 15_000; // above the server's request-timeout
@@ -20,6 +21,8 @@ export const CLOSE_TIMEOUT = 1000;
  *
  * A request moves from waiting to sent, and to failed if it must be repeated. After a failure nothing is sent until
  * all replies are in. Then the failed requests return to the front of waiting.
+ *
+ * All requests in flight are on one connection, to the node in use or to a leader, which keeps their order.
  */
 export class Session implements Dependent {
   private readonly name = randomBytes(16).toString("base64url");
@@ -30,6 +33,8 @@ export class Session implements Dependent {
   private readonly connections = new Map<string, Connection>();
   /** The node that MOVED named last, or that stands in for a full one. */
   private target?: string;
+  /** The connection of the last request, if that was routed. */
+  private routed?: Connection;
   private redirects = false;
   private pause = 0;
   private pauseTimer?: NodeJS.Timeout;
@@ -64,7 +69,7 @@ export class Session implements Dependent {
   }
 
   get waitingAt(): string | undefined {
-    return this.oldest && this.address;
+    return this.oldest && (this.sent.peekFront()?.leader?.address ?? this.address);
   }
 
   get links(): Link[] {
@@ -129,6 +134,7 @@ export class Session implements Dependent {
     for (const resolve of this.onDrained) resolve();
     if (this.owesAcknowledgement) await settlesWithin(CLOSE_TIMEOUT, this.acknowledge());
     for (const connection of this.connections.values()) connection.close();
+    this.nodes.routes.disconnect(this);
     this.nodes.dependents.delete(this);
   }
 
@@ -159,7 +165,9 @@ export class Session implements Dependent {
   private async acknowledge(): Promise<void> {
     const { name, acked } = this;
     this.owesAcknowledgement = false;
-    if (acked > 0) await this.connect().ask(["ONCE", name, acked, acked, "PERSIST", name]).catch(ignore);
+    if (acked === 0) return;
+    const connection = this.routed?.ready ? this.routed : this.connect();
+    await connection.ask(["ONCE", name, acked, acked, "PERSIST", name]).catch(ignore);
   }
 
   /** Sends what may be sent now. */
@@ -171,20 +179,44 @@ export class Session implements Dependent {
         this.waiting.shift();
         continue;
       }
-      if (this.pauseTimer || this.failed.length > 0 || !this.mayFollow(request)) return;
-      const connection = this.connect();
+      if (this.pauseTimer || this.failed.length > 0) return;
+      const leader = this.nextLeader(request);
+      const routed = leader?.connect(this);
+      if (!this.mayFollow(request, routed)) return;
+      const connection = routed ?? this.connect();
       if (!connection.ready) return;
       this.waiting.shift();
+      request.leader = routed && leader;
+      this.routed = routed;
       this.transmit(request, connection);
     }
     if (!this.oldest) for (const resolve of this.onDrained.splice(0)) resolve();
   }
 
-  private mayFollow(request: Request): boolean {
+  private leaderOf(request: Request): Leader | undefined {
+    const routable = request.options.route && request.wrap && !request.connection;
+    return routable ? this.nodes.routes.leaderOf(request.args) : undefined;
+  }
+
+  /** Returns the leader for the first waiting request, unless the requests around it go elsewhere. */
+  private nextLeader(request: Request): Leader | undefined {
+    const leader = this.leaderOf(request);
+    if (!leader) return undefined;
+    const last = this.sent.peekBack();
+    if (last) return last.leader === leader ? leader : undefined;
+    for (let i = 1; i < this.waiting.length; i++) {
+      if (this.leaderOf(this.waiting.peekAt(i)!) !== leader) return undefined;
+    }
+    return leader;
+  }
+
+  /** routed is its connection to a leader, if it goes there. */
+  private mayFollow(request: Request, routed?: Connection): boolean {
     const last = this.sent.peekBack();
     if (!last) return true;
     if (last.exclusive || request.exclusive || this.sent.length >= MAX_IN_FLIGHT) return false;
     if (this.redirects && last.wrap && maySpanGroups(last.args)) return false; // it may be resent without ONCE
+    if (last.leader) return last.connection === routed;
     return last.connection?.address === this.address && last.connection.ready;
   }
 
@@ -202,6 +234,7 @@ export class Session implements Dependent {
     if (request.name === "SELECT" || request.name === "UNWATCH") {
       for (const other of this.connections.values()) if (other !== connection) other.close();
     }
+    if (request.name === "SELECT") this.nodes.routes.disconnect(this);
     if (queued) {
       request.queueReplies = [];
       for (const args of [["MULTI"], ...queued]) connection.send(args, (reply) => request.queueReplies.push(reply));
@@ -222,6 +255,7 @@ export class Session implements Dependent {
       // A server without ONCE has left the transaction open.
       if (request.options.queued && reply.message.startsWith("ERR unknown command")) request.connection?.close();
       request.fail(reply);
+      if (!request.done) request.leader?.drop();
     } else if (!this.readTooEarly(request)) {
       for (const earlier of this.failed) if (!earlier.done && earlier.mustPrecede(request)) earlier.giveUp();
       this.progressAt = now();
@@ -239,9 +273,10 @@ export class Session implements Dependent {
   }
 
   private requeue(): void {
-    const [{ failure, movedTo, refusedOnce }] = this.failed;
+    const [{ failure, movedTo, refusedOnce, leader }] = this.failed;
     for (const request of this.failed.reverse()) this.waiting.unshift(request);
     this.failed = [];
+    if (leader) return; // that says nothing about the node in use, which gets them at once
     const redirected = movedTo !== undefined || codeOf(failure) === "CROSSSLOT";
     this.redirects ||= redirected;
     if (refusedOnce) return;
@@ -275,7 +310,8 @@ export class Session implements Dependent {
     if (this.silence <= block && !this.nodes.outage) this.progressAt = now();
     if (this.silence > block + Math.min(head.options.replyTimeout ?? Infinity, REPLY_TIMEOUT)) {
       this.silence = 0;
-      this.leave(this.address);
+      if (head.inFlight && head.leader) head.leader.leave();
+      else this.leave(this.address);
     }
     setImmediate(() => this.expire()); // after the replies that have arrived are read
   }

@@ -1,0 +1,101 @@
+import { type Arg, codeOf, isUnknownOption, optional } from "./failover/protocol";
+import type { Sender } from "./failover/sender";
+import type { Session } from "./failover/session";
+import { processName } from "./names";
+import { now } from "./time";
+
+const BLOCK = 1000; // also how long an idle worker takes to stop
+const OPTIONS_RETRY = 60_000; // how long it does without the options that a cluster has refused
+const REPLY_BYTES = 2 ** 20; // the server keeps each reply for ONCE
+const MAX_COUNT = 10_000; // the server's limit
+
+export interface ReserverConfig {
+  key: string;
+  ttl: number;
+  retryFirst: boolean;
+  maxTries?: number;
+  worker?: string;
+}
+
+/** An item that the server has reserved. */
+export interface Delivery {
+  ticket: number;
+  value: Buffer;
+  tries: number;
+  /** It may have killed earlier workers. */
+  alone: boolean;
+  /** No other handler could run when it was reserved, and this is its last try. A crash would dead-letter it. */
+  sole: boolean;
+  /** When its RESERVE was sent. */
+  sent: number;
+}
+
+/** A free loop. It is called once, with an item or without. */
+export type Taker = (delivery?: Delivery) => void;
+
+type Reserved = [ticket: number, value: Buffer, tries: number, alone?: number];
+
+/** Sends the RESERVE commands of one worker, in the newest form that the cluster accepts. */
+export class Reserver {
+  /** The most items that one command should ask for, by the size of the last ones. */
+  limit = 1;
+  private readonly command: Arg[];
+  /** When the cluster last refused the options of feature version 7. */
+  private refusedAt = -Infinity;
+
+  /** signal ends the wait for replies. recover is awaited after a failure. */
+  constructor(
+    private readonly sender: Sender,
+    private readonly config: ReserverConfig,
+    private readonly signal: AbortSignal,
+    private readonly recover: (error: unknown) => Promise<void>,
+  ) {
+    const { key, worker = processName(), ttl, maxTries } = config;
+    this.command = ["RESERVE", key, worker, "PX", ttl, ...optional("MAXTRIES", maxTries)];
+  }
+
+  /** Reserves up to count items that are ready. */
+  poll(count: number, session: Session): Promise<Delivery[]> {
+    return this.reserve(this.command, count, session);
+  }
+
+  /** Like poll, but waits a while for the first item. */
+  wait(count: number): Promise<Delivery[]> {
+    return this.reserve([...this.command, "BLOCK", BLOCK], count);
+  }
+
+  private async reserve(command: Arg[], count: number, session?: Session): Promise<Delivery[]> {
+    const sent = now();
+    const shared = this.sender.gate.slots > 1;
+    const options = this.newerOptions(shared);
+    const args = [...command, ...(count > 1 ? ["COUNT", count] : []), ...options];
+    let reply: unknown;
+    try {
+      reply = await this.sender.call(args, { session, signal: this.signal });
+    } catch (error) {
+      if (count > 1 && codeOf(error)) {
+        this.limit = 1;
+        return this.reserve(command, 1, session);
+      }
+      if (options.length > 0 && isUnknownOption(error)) {
+        this.refusedAt = now();
+        return this.reserve(command, count, session);
+      }
+      await this.recover(error);
+    }
+    if (!reply) return [];
+    const items = (count > 1 ? reply : [reply]) as Reserved[];
+    const largest = items.reduce((most, [, value]) => Math.max(most, value.length), 1);
+    this.limit = Math.min(Math.floor(REPLY_BYTES / largest) || 1, MAX_COUNT);
+    const { maxTries = Infinity } = this.config;
+    return items.map(([ticket, value, tries, alone]) => {
+      return { ticket, value, tries, alone: alone === 1, sole: !shared && tries >= maxTries, sent };
+    });
+  }
+
+  /** Returns the options of RESERVE that need feature version 7. */
+  private newerOptions(shared: boolean): Arg[] {
+    if (now() - this.refusedAt < OPTIONS_RETRY) return [];
+    return [...(shared ? ["CONCURRENT"] : []), ...(this.config.retryFirst ? [] : ["BACK"])];
+  }
+}
