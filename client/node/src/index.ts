@@ -24,4 +24,4 @@ export type { PickLeastOptions, PickOptions, Pool } from "./pool";
 export type { Queue, QueueOptions, ScheduleOptions, WorkOptions } from "./queue";
 export type { Members, MemberState, PoolView } from "./view";
 export type { Update, WatchEvent, WatchOptions } from "./watch";
-export type { Item } from "./job";
+export type { Item } from "./item";

@@ -3,9 +3,10 @@ import { LostError, PermanentError, RetryAfterError, TimeLimitError } from "./er
 import { type Arg, codeOf, optional } from "./failover/protocol";
 import { messageOf, type Sender } from "./failover/sender";
 import type { Work } from "./held";
+import { type Item, JobItem } from "./item";
 import type { Renewal } from "./renewal";
 import type { Delivery } from "./reserver";
-import { after, controller, settlesWithin } from "./time";
+import { after, controller, onAbort, settlesWithin } from "./time";
 
 // How long a worker that is stopping waits for a reply.
 const SETTLE_GRACE = 5000;
@@ -15,20 +16,6 @@ const MAX_GATE_TIME = 60_000; // a handler without a time limit may hang, which 
 const OVERDUE_GATE_TIME = 10_000; // after its time limit, in which a handler may yet kill the process
 const MAX_ERROR_LENGTH = 600; // a little more than the server keeps
 const JITTER = 0.25; // the most that is added to a growing delay
-
-/** An item that stays reserved while its handler runs. */
-export interface Item {
-  readonly value: string;
-  readonly valueBuffer: Buffer;
-  /** The number of deliveries, including this one. */
-  readonly tries: number;
-  /** Identifies this delivery in logs and in coordd queue. */
-  readonly ticket: number;
-  /** Whether another worker may have the item. */
-  readonly lost: boolean;
-  /** Aborts when the item is lost, at the timeout, or with the signal of work. */
-  readonly signal: AbortSignal;
-}
 
 export interface JobConfig {
   key: string;
@@ -70,7 +57,8 @@ const describe = (error: unknown) =>
 
 /** One delivery of an item. */
 export class Job {
-  private readonly scope: AbortController;
+  /** Made on demand, because many handlers never ask for their signal. */
+  private aborter?: AbortController;
   private readonly item: Item;
   private overdue = false;
   /** After run, it resolves when the reservation has ended. */
@@ -80,19 +68,15 @@ export class Job {
     private readonly place: Workplace,
     private readonly reservation: Reservation,
   ) {
-    const { ticket, value, tries, renewal } = reservation;
-    const isLost = () => renewal.lost || this.overdue;
-    this.scope = controller(renewal.signal, place.cancelled);
-    this.item = {
-      value: String(value),
-      valueBuffer: value,
-      tries,
-      ticket,
-      signal: this.scope.signal,
-      get lost() {
-        return isLost();
-      },
-    };
+    this.item = new JobItem(reservation.value, reservation.tries, reservation.ticket, this);
+  }
+
+  get lost(): boolean {
+    return this.reservation.renewal.lost || this.overdue;
+  }
+
+  get signal(): AbortSignal {
+    return this.scope().signal;
   }
 
   /** Runs the handler, and starts to end the reservation. Returns when its loop is free for another job. */
@@ -125,6 +109,10 @@ export class Job {
     if (failed && config.onFailure) await this.ended;
   }
 
+  private scope(): AbortController {
+    return (this.aborter ??= controller(this.reservation.renewal.signal, this.place.cancelled));
+  }
+
   /** Tells the server that a timeout is now this item's fault. Returns whether the handler may start. */
   private async confirmAlone(): Promise<boolean> {
     const { sender, config, stopping } = this.place;
@@ -137,21 +125,21 @@ export class Job {
   }
 
   /** Settles like the handler, or rejects at its time limit. */
-  private async call(): Promise<void> {
+  private async call(): Promise<unknown> {
     const { config, handle } = this.place;
     const { timeout } = config;
+    if (timeout === undefined) return handle(this.item);
     let timer: NodeJS.Timeout | undefined;
     const limit = new Promise((_, reject) => {
-      if (timeout === undefined) return;
       timer = after(timeout, () => {
         const error = new TimeLimitError(`the handler exceeded its time limit of ${String(timeout)} ms`);
         this.overdue = true;
         reject(error);
-        this.scope.abort(error);
+        this.scope().abort(error);
       });
     });
     try {
-      await Promise.race([handle(this.item), limit]);
+      return await Promise.race([handle(this.item), limit]);
     } finally {
       clearTimeout(timer);
     }
@@ -186,10 +174,9 @@ export class Job {
           resolve();
         });
       };
-      if (stopping.aborted) startGrace();
-      else stopping.addEventListener("abort", startGrace);
+      const detach = onAbort(stopping, startGrace);
       void this.settle(commands).then(() => {
-        stopping.removeEventListener("abort", startGrace);
+        detach();
         clearTimeout(timer);
         resolve();
       });

@@ -2,7 +2,7 @@ import { inspect } from "node:util";
 import { optional } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import { checkCallback, type Work } from "./held";
-import type { Item } from "./job";
+import type { Item } from "./item";
 import { millis } from "./time";
 import { Worker, type WorkerConfig } from "./worker";
 

@@ -1,11 +1,12 @@
 import { LostError, UnavailableError } from "./errors";
 import { messageOf, type Sender } from "./failover/sender";
 import type { RenewOptions } from "./renewer";
-import { after, controller, now, repeat } from "./time";
+import { after, controller, now, onAbort, repeat } from "./time";
 
 export const DEFAULT_TTL = 10_000;
 export const GONE = "the server no longer has it: it expired, or another client removed it";
 const LEASE_ENDED = "its lease has ended"; // or the client was closed, which reports nothing
+const CERTAIN_SHARE = 0.9; // of a TTL; the rest allows for clock drift
 const PROMPT_REPLY = 100; // asking again would not help a TTL that is too short for this
 
 /** Something that the server grants for a TTL. */
@@ -24,10 +25,12 @@ export interface Grant {
 
 /** Renews a grant every third of its TTL, and learns of its loss before the server can give it to another. */
 export class Renewal {
-  private readonly ended = controller();
-  private readonly parents: AbortController;
-  private wasLost = false;
+  private outcome?: "lost" | "released";
+  /** Made on demand, because most jobs end before anything has asked for their signal. */
+  private aborter?: AbortController;
+  private readonly detachers: (() => void)[] = [];
   private deadline = 0;
+  /** For the first renewal, and from then on for the deadline. */
   private timer?: NodeJS.Timeout;
   /** Of the last renewal. */
   private failure?: unknown;
@@ -39,38 +42,40 @@ export class Renewal {
     readonly grant: Grant,
     sent: number,
   ) {
-    this.confirm(sent);
+    this.deadline = sent + CERTAIN_SHARE * grant.ttl;
+    this.timer = after(sent + grant.ttl / 3 - now(), () => this.keepRenewing(sent));
     grant.sender.prepareRenewals();
-    this.parents = controller(grant.sender.nodes.closed, grant.lease?.signal);
-    this.parents.signal.addEventListener("abort", () => this.lose(LEASE_ENDED));
-    if (this.parents.signal.aborted) this.lose(LEASE_ENDED);
-    void repeat(sent, grant.ttl / 3, this.signal, () => this.attempt());
+    for (const parent of [grant.sender.nodes.closed, grant.lease?.signal]) {
+      this.detachers.push(onAbort(parent, () => this.lose(LEASE_ENDED)));
+    }
+    if (this.outcome) this.detach();
   }
 
-  /** Aborts with a LostError at the end. It reads the clock, because timers do not fire in a busy process. */
+  /** Aborts with a LostError at the end. */
   get signal(): AbortSignal {
-    if (this.ended.signal.aborted) return this.ended.signal;
-    if (now() >= this.deadline) this.expire();
-    else if (this.grant.lease?.signal.aborted) this.lose(LEASE_ENDED);
-    return this.ended.signal;
+    this.aborter ??= controller();
+    this.check();
+    this.abortIfEnded();
+    return this.aborter.signal;
   }
 
   get lost(): boolean {
-    return this.signal.aborted && this.wasLost;
+    this.check();
+    return this.outcome === "lost";
   }
 
   /** Stops renewing. The first call counts. */
   end(lost: boolean): void {
-    if (this.ended.signal.aborted) return;
-    this.wasLost = lost;
+    if (this.outcome) return;
+    this.outcome = lost ? "lost" : "released";
     clearTimeout(this.timer);
-    this.ended.abort(new LostError(`${this.grant.what} was ${lost ? "lost" : "released"}`));
-    this.parents.abort(null);
+    this.abortIfEnded();
+    this.detach();
   }
 
   /** Ends it as lost, and reports why. */
   lose(cause: string): void {
-    if (this.ended.signal.aborted) return;
+    if (this.outcome) return;
     this.reportLoss(cause);
     this.end(true);
   }
@@ -80,6 +85,27 @@ export class Renewal {
     if (role) sender.report(`lost ${role}`, new LostError(cause));
   }
 
+  /** Reads the clock, because timers do not fire in a busy process. */
+  private check(): void {
+    if (this.outcome) return;
+    if (now() >= this.deadline) this.expire();
+    else if (this.grant.lease?.signal.aborted) this.lose(LEASE_ENDED);
+  }
+
+  private abortIfEnded(): void {
+    if (!this.outcome || !this.aborter || this.aborter.signal.aborted) return;
+    this.aborter.abort(new LostError(`${this.grant.what} was ${this.outcome}`));
+  }
+
+  private detach(): void {
+    for (const detach of this.detachers) detach();
+  }
+
+  private keepRenewing(sent: number): void {
+    this.awaitDeadline();
+    void repeat(sent, this.grant.ttl / 3, this.signal, () => this.attempt());
+  }
+
   private expire(): void {
     const failure = this.failure ?? this.grant.sender.nodes.outage;
     const why = failure ? messageOf(failure) : "no node answered, or this process was paused or busy";
@@ -87,7 +113,7 @@ export class Renewal {
   }
 
   private confirm(sent: number): void {
-    this.deadline = Math.max(this.deadline, sent + 0.9 * this.grant.ttl);
+    this.deadline = Math.max(this.deadline, sent + CERTAIN_SHARE * this.grant.ttl);
     this.awaitDeadline();
   }
 

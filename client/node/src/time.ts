@@ -71,3 +71,24 @@ export function controller(...parents: (AbortSignal | undefined)[]): AbortContro
   }
   return child;
 }
+
+const abortCallbacks = new WeakMap<AbortSignal, Set<() => void>>();
+
+function listenTo(signal: AbortSignal): Set<() => void> {
+  const callbacks = new Set<() => void>();
+  abortCallbacks.set(signal, callbacks);
+  signal.addEventListener("abort", () => callbacks.forEach((callback) => callback()));
+  return callbacks;
+}
+
+/**
+ * Calls back when signal aborts, or at once if it has. Returns a function that withdraws the callback.
+ * Callbacks share one listener, because adding and removing a listener takes time in proportion to their number.
+ */
+export function onAbort(signal: AbortSignal | undefined, callback: () => void): () => void {
+  if (signal?.aborted) callback();
+  if (!signal || signal.aborted) return ignore;
+  const callbacks = abortCallbacks.get(signal) ?? listenTo(signal);
+  callbacks.add(callback);
+  return () => callbacks.delete(callback);
+}

@@ -3,6 +3,7 @@ import { Command } from "ioredis";
 import { NoLeaseError } from "../errors";
 import { Gate } from "../gate";
 import { Renewer } from "../renewer";
+import { onAbort } from "../time";
 import { Waiters } from "../waiters";
 import { Batches } from "./batches";
 import type { Nodes } from "./nodes";
@@ -161,12 +162,11 @@ export class Sender {
     const route = this.leaders.has(session);
     signal?.throwIfAborted();
     return new Promise((resolve) => {
-      const cancel = () => session.cancel(request, new Error("cancelled"));
-      const request = new Request(args, { ...options, route }, (reply) => {
-        signal?.removeEventListener("abort", cancel);
+      const request = new Request(args, { route, ...options }, (reply) => {
+        detach();
         resolve([reply, request]);
       });
-      signal?.addEventListener("abort", cancel);
+      const detach = onAbort(signal, () => session.cancel(request, new Error("cancelled")));
       session.submit(request);
     });
   }
