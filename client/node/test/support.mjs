@@ -129,7 +129,7 @@ class FaultyProxy {
         [error, this.#refusal] = [this.#refusal.error, undefined];
       }
       if (this.routes) data = data.replace(ROUTES, () => `EVAL "return ${this.routes}" 0\r\n`);
-      if (this.hidesNodes) data = data.replace(/SENTINEL|CLUSTER|ROUTES/, unknown);
+      if (this.hidesNodes) data = data.replace(/SENTINEL|CLUSTER|ROUTES/g, unknown);
       written = written.then(async () => node.write(await this.intercept(data), "latin1"));
     });
     node.on("data", (data) => {
