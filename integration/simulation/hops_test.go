@@ -1,9 +1,13 @@
 package simulation
 
 import (
+	"context"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	"coordd/client"
 	"coordd/integration/internal/sim"
 )
 
@@ -35,5 +39,53 @@ func TestPopAcrossGroupsTakesFewHops(t *testing.T) {
 				requireHops(t, pop, 4.5, func() { conn.expect(pop, "["+key+" job]") })
 			}
 		}
+	})
+}
+
+func TestPackageWritesTakeOneHop(t *testing.T) {
+	for _, groups := range []int{1, 3} {
+		simulate(t, 3, fmt.Sprint("--groups ", groups), func(t *testing.T, c *sim.Cluster) {
+			awaitSpreadLeaders()
+			setRoundTrips(c, hopTime)
+			for _, n := range c.Nodes {
+				db, _ := dialTapped(t, n, c.DialContext, client.DialConfig{})
+				for _, key := range keysOfGroups(groups) {
+					expect(t, n, "SADD "+key+"pool member", ":...")
+					countFor(t, db, key, time.Second) // the client learns the route
+					requireOneHopEach(t, db, key)
+				}
+			}
+		})
+	}
+}
+
+func requireOneHopEach(t *testing.T, db *client.Client, key string) {
+	ctx := t.Context()
+	check := func(what string, f func() error) {
+		requireHops(t, what, 1.3, func() {
+			if err := f(); err != nil {
+				t.Fatal(what, err)
+			}
+		})
+	}
+	var lock *client.Lock
+	check("INCR", func() error { return db.Incr(ctx, key).Err() })
+	check("PICK", func() error { _, err := client.NewPool(db, key+"pool").Pick(ctx); return err })
+	check("LOCK", func() (err error) { lock, err = client.Acquire(ctx, db, key+"lock", client.LockConfig{}); return err })
+	check("UNLOCK", func() error { return lock.Unlock() })
+
+	const jobs = 30
+	queue := client.NewQueue(db, key+"jobs", client.QueueConfig{})
+	check("LPUSH", func() error { return queue.Push(ctx, strings.Fields(strings.Repeat("job ", jobs))...) })
+	working, stop := context.WithCancel(ctx)
+	defer stop()
+	handled := 0
+	requireHops(t, fmt.Sprint(jobs, " jobs"), 1.4*jobs, func() {
+		_ = queue.Work(working, 1, func(context.Context, client.Item) error {
+			if handled++; handled == jobs {
+				stop()
+			}
+			return nil
+		})
 	})
 }
