@@ -39,7 +39,7 @@ LESS_GC = '-toolexec=env GOGC=off GOMEMLIMIT=1GiB $(COMPILER_ENV)'
 check lint platforms docs test-all race race-all simulate vuln fuzz-short can-mount release-planted: export GOFLAGS += $(QUICK_BUILD)
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
-MODULES = . bench/etcd bench/miniredis internal/tools/apidiff integration/clients/go internal/tools/gosec
+MODULES = . bench/etcd bench/miniredis bench/workers internal/tools/apidiff integration/clients/go internal/tools/gosec
 
 # Packages that start server processes. They run uncached because go test cannot see that
 # the server's source has changed.
@@ -62,7 +62,7 @@ GO_TEST = go test -vet=off -parallel 4 -timeout $(TEST_TIMEOUT) $(TEST_FLAGS)
 test-all race: GO_TEST += -count=1
 
 BENCHMARKS = $(addprefix bench-,scale slow failover idle latency scaleout isolation backup reshard watch once renewal \
-	crossgroup schedule throttle reads dns miniredis fewclients roundtrips size)
+	crossgroup schedule throttle reads dns miniredis fewclients roundtrips size workers)
 INSTALLERS = redis redis-conda etcd deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
 RELEASE_TESTS = $(addprefix release-,deploy upgrade processes liveness planted)
 
@@ -107,7 +107,7 @@ lint:
 lint-web: $(WEB)/node_modules/.package-lock.json client/node/node_modules/.package-lock.json
 	@cd client/node && npm run --silent lint
 	@cd $(WEB) && npm run --silent lint
-	@cd bench && ../$(WEB)/node_modules/.bin/eslint --config ../$(WEB)/eslint.config.js bullmq.mjs
+	@cd bench && ../$(WEB)/node_modules/.bin/eslint --config ../$(WEB)/eslint.config.js bullmq.mjs workers/worker.mjs
 
 ### lint-python lint and type-check the Python package; needs micromamba
 lint-python: export PATH := $(CACHE_DIR)/python/bin:$(PATH)
@@ -274,10 +274,11 @@ bench-quick: redis integration/clients/node/node_modules/.package-lock.json
 ### bench-slow  measure with 2 ms fsync and 1 ms between nodes, beside etcd; updates bench/RESULTS.md (about 2 minutes; BENCH=-quick)
 ### bench-failover time the loss of a leader, beside etcd and Redis Sentinel; updates bench/RESULTS.md (about 6 minutes; BENCH=-quick)
 ### bench-fewclients measure GET and SET with few clients, beside Redis 8.8; updates bench/RESULTS.md (about 3 minutes; BENCH="-before BINARY")
+### bench-workers measure the packages' queue workers beside BullMQ and asynq on Redis 8.8; updates bench/RESULTS.md (about 5 minutes; needs Node.js)
 ### bench-roundtrips measure latency in round trips between nodes, beside etcd; updates bench/RESULTS.md (about 2 minutes; BENCH="-before BINARY")
 ### bench-idle  measure idle CPU time and wake-ups, beside etcd and Redis; updates bench/SCALING.md (about 3 minutes; BENCH="-before BINARY")
 ### bench-latency time how soon an idle cluster wakes a waiting client; updates bench/RESULTS.md (about 4 minutes; BENCH="-before BINARY")
-### bench-scaleout compare nine nodes with three under CPU quotas, beside Redis Cluster; updates bench/SCALING.md (about 9 minutes; needs root; BENCH="-before BINARY")
+### bench-scaleout compare nine nodes with three under CPU quotas, beside Redis Cluster; updates bench/SCALING.md (about 15 minutes; needs root; BENCH="-before BINARY")
 ### bench-isolation make one client's mistakes beside a lock holder, on coordd and Redis; updates bench/COSTS.md (about 13 minutes; ISOLATION="-run script")
 ### bench-backup time backup and restore beside Redis 8.8's save and load
 ### bench-reshard measure placement and resharding beside Redis Cluster (about 9 minutes; RESHARD="-run move,redis")
@@ -303,6 +304,11 @@ $(addprefix bench-,scale failover idle scaleout isolation backup reshard once cr
 $(addprefix bench-,slow failover idle watch roundtrips): etcd
 bench-crossgroup: integration/clients/node/node_modules/.package-lock.json
 bench-dns: dns-tools
+bench-workers: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server"
+bench-workers: export PATH := $(CACHE_DIR)/python/bin:$(PATH)
+bench-workers: redis python-tools integration/clients/node/node_modules/.package-lock.json client/node/dist/index.js
+client/node/dist/index.js: client/node/node_modules/.package-lock.json $(wildcard client/node/src/*.ts client/node/src/*/*.ts)
+	@cd client/node && npm run --silent build
 
 ### bench-costs print command complexity, memory per key and cache hit rates beside Redis 8.8; updates the last in bench/COSTS.md
 bench-costs: REDIS = $(CACHE_DIR)/redis-8.8/bin/redis-server

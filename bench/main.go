@@ -29,6 +29,7 @@ func main() {
 		costs.Complexity(), costs.Footprint(), costs.Cache(), size.Suite(),
 		commands.Once(), commands.Renewal(), commands.Schedule(), commands.Throttle(), commands.Reads(), commands.DNS(),
 		runner.Suite{Name: "watch", About: "leases and CHANGES, beside etcd", Module: "bench/etcd"},
+		runner.Suite{Name: "workers", About: "the packages' queue workers, beside BullMQ and asynq on Redis", Module: "bench/workers"},
 		runner.Suite{Name: "miniredis", About: "the test mode, beside miniredis", Module: "bench/miniredis"},
 		compare.Profile()))
 }

@@ -9,6 +9,7 @@ import (
 	"coordd/bench/internal/load"
 	"coordd/bench/internal/runner"
 	"coordd/bench/internal/system"
+	"coordd/client"
 	"coordd/ring"
 )
 
@@ -43,23 +44,20 @@ func shardsOf(b *runner.B, sys *system.System) (shards []shard) {
 
 // String returns the cells for the load, the clients and the work.
 func (w workload) String() string {
-	kind, work := "Cluster", w.command
-	if w.plain {
-		kind = "plain"
-	}
+	work := w.command
 	if w.depth > 1 {
 		work += fmt.Sprint(" -P ", w.depth)
 	}
 	if w.unordered {
 		work += ", `pipeline-order no`"
-	} else if w.plain && w.depth > 1 {
+	} else if w.kind == plainClient && w.depth > 1 {
 		work += ", in order"
 	}
 	scope := "in all"
 	if w.perNode {
 		scope = "for each node"
 	}
-	return fmt.Sprintf("%d %s | %s | %s", clients, scope, kind, work)
+	return fmt.Sprintf("%d %s | %s | %s", clients, scope, w.kind, work)
 }
 
 func setPipelineOrder(sys *system.System, value string) {
@@ -77,8 +75,53 @@ func (w workload) measure(b *runner.B, sys *system.System) result {
 		defer setPipelineOrder(sys, "yes")
 	}
 	sys.Await()
+	connections := clients
+	if w.perNode {
+		connections *= sys.Size
+	}
+	var run func(time.Duration) load.Sample
+	if w.kind.isPackage() {
+		ops, closeAll := w.packageClients(b, sys, connections)
+		defer closeAll()
+		run = func(length time.Duration) load.Sample { return load.Closed(b, ops, load.For(length)) }
+	} else {
+		addrs, work := w.pipelines(b, sys)
+		run = func(length time.Duration) load.Sample { return work.Run(b, addrs, connections, load.For(length)) }
+	}
+	run(b.Turn / 2) // the package learns its routes
+	began, before := time.Now(), sys.CPUMicros()
+	s := run(b.Turn)
+	quotaMicros := coresEach * float64(sys.Size) * float64(time.Since(began).Microseconds())
+	return result{s.PerSecond, (sys.CPUMicros() - before) / quotaMicros}
+}
+
+func (w workload) packageClients(b *runner.B, sys *system.System, count int) (ops []load.Op, closeAll func()) {
+	var dbs []*client.Client
+	for _, n := range sys.Nodes {
+		db, err := client.Dial(b.Context(), n.Addrs(), client.DialConfig{NoRouting: w.kind == forwardClient})
+		b.Check(err)
+		dbs = append(dbs, db)
+	}
+	for i := range count {
+		db := dbs[i%len(dbs)]
+		ops = append(ops, func(int) {
+			if key := load.Key(rand.IntN(b.Size(keys))); w.command == "GET" {
+				b.Check(db.Get(b.Context(), key).Err())
+			} else {
+				b.Check(db.Set(b.Context(), key, load.Value, 0).Err())
+			}
+		})
+	}
+	return ops, func() {
+		for _, db := range dbs {
+			db.Close()
+		}
+	}
+}
+
+func (w workload) pipelines(b *runner.B, sys *system.System) (addrs []string, work load.Work) {
 	shards := shardsOf(b, sys)
-	if w.plain {
+	if w.kind == plainClient {
 		var all []string
 		for _, s := range shards {
 			all = append(all, s.keys...)
@@ -88,24 +131,14 @@ func (w workload) measure(b *runner.B, sys *system.System) result {
 			shards = append(shards, shard{n.Addr, all})
 		}
 	}
-	var addrs []string
 	for _, s := range shards {
 		addrs = append(addrs, s.addr)
 	}
-	work := load.Pipeline(w.depth, func(client, _ int) []string {
-		own := shards[client%len(shards)].keys
+	return addrs, load.Pipeline(w.depth, func(i, _ int) []string {
+		own := shards[i%len(shards)].keys
 		if w.command == "GET" {
 			return []string{"GET", own[rand.IntN(len(own))]}
 		}
 		return []string{"SET", own[rand.IntN(len(own))], load.Value}
 	})
-	connections := clients
-	if w.perNode {
-		connections *= sys.Size
-	}
-	work.Run(b, addrs, connections, load.For(b.Turn/8))
-	began, before := time.Now(), sys.CPUMicros()
-	s := work.Run(b, addrs, connections, load.For(b.Turn))
-	quotaMicros := coresEach * float64(sys.Size) * float64(time.Since(began).Microseconds())
-	return result{s.PerSecond, (sys.CPUMicros() - before) / quotaMicros}
 }

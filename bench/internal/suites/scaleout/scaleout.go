@@ -25,15 +25,29 @@ generator has none. All share one disk and loopback, so this cannot show the gai
 - Each load runs with %d clients in all, and with as many for each node, replicas included. The first shows what more nodes do
   for the same clients, and the second what they do when the clients grow with the cluster.
 - There are %d random keys. Cluster clients are spread over the leaders, and each uses only the keys that its node
-  leads, as ` + "`redis-benchmark --cluster`" + ` does. Plain clients are spread over all nodes, and use all keys.
+  leads, as ` + "`redis-benchmark --cluster`" + ` does. Plain clients are spread over all nodes, and use all keys. So are those of the
+  Go package, which has one Client for each node, and sends each write with ONCE.
 
 One cluster runs at a time, and each round starts new ones. A load runs for %s after a warm-up. Figures are medians of %s,
-with the range in parentheses. The multiple is taken within a round. The last columns show how much of their total quota the
+with the range in parentheses. The multiple is taken within a round, against the faster way to use three nodes for that load: Cluster
+or plain clients, or the Go package with or without routing. The last columns show how much of their total quota the
 servers used. It is low if followers have little to do, but also if the machine cannot supply it, which lowers the multiple.`
+
+// clientKind is how clients choose their node.
+type clientKind string
+
+const (
+	clusterClient clientKind = "Cluster"
+	plainClient   clientKind = "plain"
+	routingClient clientKind = "Go package"
+	forwardClient clientKind = "Go package, no routing"
+)
+
+func (k clientKind) isPackage() bool { return k == routingClient || k == forwardClient }
 
 // workload is a row of the table.
 type workload struct {
-	plain     bool // the clients do not know the slots
+	kind      clientKind
 	command   string
 	depth     int
 	unordered bool // with pipeline-order no
@@ -42,13 +56,27 @@ type workload struct {
 
 // workloads begins with the three that Redis Cluster can serve.
 var workloads = []workload{
-	{command: "SET", depth: 16},
-	{command: "SET", depth: 1},
-	{command: "GET", depth: 16},
-	{plain: true, command: "SET", depth: 1},
-	{plain: true, command: "GET", depth: 1},
-	{plain: true, command: "SET", depth: 16},
-	{plain: true, command: "SET", depth: 16, unordered: true},
+	{kind: clusterClient, command: "SET", depth: 16},
+	{kind: clusterClient, command: "SET", depth: 1},
+	{kind: clusterClient, command: "GET", depth: 16},
+	{kind: plainClient, command: "SET", depth: 1},
+	{kind: plainClient, command: "GET", depth: 1},
+	{kind: plainClient, command: "GET", depth: 16},
+	{kind: plainClient, command: "SET", depth: 16},
+	{kind: plainClient, command: "SET", depth: 16, unordered: true},
+}
+
+// packageWorkloads run only with clients for each node.
+var packageWorkloads = []workload{
+	{kind: routingClient, command: "SET", depth: 1, perNode: true},
+	{kind: forwardClient, command: "SET", depth: 1, perNode: true},
+	{kind: routingClient, command: "GET", depth: 1, perNode: true},
+	{kind: forwardClient, command: "GET", depth: 1, perNode: true},
+}
+
+// isAlternativeTo reports whether the same library could do the other's work in this way.
+func (w workload) isAlternativeTo(other workload) bool {
+	return w.command == other.command && w.depth == other.depth && w.perNode == other.perNode && w.kind.isPackage() == other.kind.isPackage()
 }
 
 // withBothLoads returns the workloads, followed by the same with clients for each node.
@@ -86,7 +114,7 @@ func run(b *runner.B) {
 	for _, small := range system.Coordd(3, "--heartbeat-timeout", "3s", "--election-timeout", "3s").Named("coordd").AndBefore(b) {
 		large := small.Sharded(9, 3)
 		large.Size = 9
-		products = append(products, product{small, large, withBothLoads(workloads)})
+		products = append(products, product{small, large, append(withBothLoads(workloads), packageWorkloads...)})
 	}
 	redis := product{system.RedisCluster(3, 1, 2), system.RedisCluster(9, 3, 2), withBothLoads(workloads[:3])}
 	for _, p := range append(products, redis) {
@@ -109,9 +137,20 @@ func (p product) compare(b *runner.B, controller cpuController) {
 		rate := func(round []result) float64 { return round[i].perSecond }
 		used := func(round []result) float64 { return 100 * round[i].quotaUsed }
 		small, large := stats.Of(rounds[0], rate), stats.Of(rounds[1], rate)
-		b.Row("%s | %s | %s | %s | %s | %.0f%% | %.0f%%", p.small.Name, w, small.WithRange("%.0f"), large.WithRange("%.0f"), large.Ratios(small).WithRange("%.2f"),
+		multiple := large.Ratios(stats.Of(rounds[0], func(round []result) float64 { return p.fastest(round, w) }))
+		b.Row("%s | %s | %s | %s | %s | %.0f%% | %.0f%%", p.small.Name, w, small.WithRange("%.0f"), large.WithRange("%.0f"), multiple.WithRange("%.2f"),
 			stats.Of(rounds[0], used).Median(), stats.Of(rounds[1], used).Median())
 	}
+}
+
+// fastest returns a round's highest rate among the ways to do the work of w.
+func (p product) fastest(round []result, w workload) (perSecond float64) {
+	for i, other := range p.workloads {
+		if other.isAlternativeTo(w) {
+			perSecond = max(perSecond, round[i].perSecond)
+		}
+	}
+	return perSecond
 }
 
 // measure starts and fills a cluster at full speed, and then runs each workload under the quotas.
