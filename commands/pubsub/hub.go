@@ -145,6 +145,9 @@ func (h *Hub) PublishHere(channel, payload string, kind func(*commands.Client) b
 // it has the engines emit them (commands.Engine.Listen).
 func (h *Hub) SetEvents(classes commands.EventClass) { h.events.Store(uint32(classes)) }
 
+// Events returns the classes of keyspace events that are published.
+func (h *Hub) Events() commands.EventClass { return commands.EventClass(h.events.Load()) }
+
 // Stats are the channels, patterns and shard channels that clients of this node
 // listen to.
 type Stats struct{ Channels, Patterns, Shards int }

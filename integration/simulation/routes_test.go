@@ -138,6 +138,24 @@ func TestOnlyWritesAreRouted(t *testing.T) {
 	})
 }
 
+// Each awaited write goes to another group. The events of the slower ones could be overtaken.
+func TestRoutingKeepsTheOrderOfMessages(t *testing.T) {
+	for _, events := range []string{"Ex", "E$"} {
+		simulate(t, 3, "--groups 3 --notify-keyspace-events "+events, func(t *testing.T, c *sim.Cluster) {
+			awaitSpreadLeaders()
+			db, tap := dialTapped(t, c.Nodes[0], c.DialContext, client.DialConfig{})
+			for _, key := range keysOfGroups(3) {
+				countFor(t, db, key, 300*time.Millisecond)
+				db.Eval(t.Context(), "return redis.call('PUBLISH', 'news', 1)", []string{key})
+			}
+			other := c.Nodes[1]
+			if writes, scripts := tap.count(other, "INCR"), tap.count(other, "EVAL"); (writes > 0) != (events == "Ex") || scripts > 0 {
+				t.Errorf("with the events %s, %d writes and %d scripts were routed", events, writes, scripts)
+			}
+		})
+	}
+}
+
 // The nodes' own addresses are of no use behind a port forward or NAT.
 func TestUnusableRoutesCostNothing(t *testing.T) {
 	type obstacle func(ctx context.Context, c *sim.Cluster, own *cluster.Node) (net.Conn, error)
@@ -259,8 +277,9 @@ func TestRoutingPausesAfterASubscription(t *testing.T) {
 	})
 }
 
+// All handlers end at the same ticks. However they are scheduled, four requests and one more then take them all.
 func TestWorkersShareTheirRequests(t *testing.T) {
-	const concurrency, jobs = 20, 1000
+	const concurrency, jobs, tick = 50, 1000, 100 * time.Millisecond
 	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
 		db, tap := dialTapped(t, c.Nodes[0], c.DialContext, client.DialConfig{})
 		queue, operator := client.NewQueue(db, "jobs", client.QueueConfig{}), c.Nodes[1]
@@ -273,7 +292,7 @@ func TestWorkersShareTheirRequests(t *testing.T) {
 			if handled.Add(1) == jobs/2 {
 				stop()
 			}
-			time.Sleep(10 * time.Millisecond)
+			time.Sleep(time.Until(time.Now().Truncate(tick).Add(tick)))
 			return nil
 		})
 		if err != nil && !errors.Is(err, context.Canceled) {

@@ -80,6 +80,9 @@ func (r *routes) leaderOf(args []any) *leader {
 	}
 	group := 0
 	if t.slots != "" {
+		if runsScript(withoutOnce(args)) { // it may publish, and messages from several groups keep their order only on one connection
+			return nil
+		}
 		group = int(t.slots[keyslot.Of(keyOf(args))])
 	}
 	if l := t.leaders[group]; l != nil && l.usable(now) {
@@ -241,10 +244,7 @@ func withoutLease(args []any) []any {
 // keyOf returns the first key of most writes. A wrong guess costs a hop.
 func keyOf(args []any) string {
 	args, at := withoutLease(withoutOnce(args)), 1
-	switch {
-	case isWord(args[0], "eval", "evalsha", "fcall"):
-		at = 3
-	case isWord(args[0], "lease", "xgroup", "bitop", "lmpop", "zmpop"):
+	if isWord(args[0], "lease", "xgroup", "bitop", "lmpop", "zmpop") {
 		at = 2
 	}
 	switch key := args[min(at, len(args)-1)].(type) {

@@ -6,6 +6,7 @@ import type { Work } from "./held";
 import { type Item, JobItem } from "./item";
 import type { Renewal } from "./renewal";
 import type { Delivery } from "./reserver";
+import type { TimeSlices } from "./slices";
 import { after, controller, onAbort, settlesWithin } from "./time";
 
 // How long a worker that is stopping waits for a reply.
@@ -32,6 +33,7 @@ export interface Workplace {
   readonly sender: Sender;
   readonly config: JobConfig;
   readonly handle: Work<Item, unknown>;
+  readonly slices: TimeSlices;
   /** Sends ACK, NACK or DEADLETTER for a ticket, and returns whether that was still valid. */
   readonly settle: (ticket: number, command: Arg[]) => Promise<boolean>;
   /** Aborts when no more handlers may start. */
@@ -81,7 +83,7 @@ export class Job {
 
   /** Runs the handler, and starts to end the reservation. Returns when its loop is free for another job. */
   async run(): Promise<void> {
-    const { sender, config, stopping, cancelled } = this.place;
+    const { sender, config, slices, stopping, cancelled } = this.place;
     const { alone, sole, renewal } = this.reservation;
     if (alone) {
       const what = `ticket ${String(this.item.ticket)} in "${config.key}" runs alone`;
@@ -94,6 +96,7 @@ export class Job {
     let failed = false;
     try {
       const admitted = !alone || (await this.confirmAlone());
+      while (slices.isOver) await slices.next();
       if (admitted && !exposed && !stopping.aborted && !renewal.lost) {
         await this.call();
         outcome = () => this.end(SETTLE_GRACE, ["ACK"]);
@@ -106,7 +109,8 @@ export class Job {
     if (this.overdue && !alone) after(OVERDUE_GATE_TIME, leave).unref();
     else leave();
     this.ended = outcome().then(() => renewal.end(false));
-    if (failed && config.onFailure) await this.ended;
+    // An older server refuses the first NACK, and the next item would then overtake this one.
+    if (failed && (config.onFailure || config.retryFirst)) await this.ended;
   }
 
   private scope(): AbortController {

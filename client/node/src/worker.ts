@@ -9,6 +9,7 @@ import { Job, type JobConfig, type Reservation, type Workplace } from "./job";
 import { startRenewal } from "./renewal";
 import type { RenewOptions } from "./renewer";
 import { type Delivery, Reserver, type ReserverConfig } from "./reserver";
+import { TimeSlices } from "./slices";
 import { after, controller } from "./time";
 
 const STOP_TIMEOUT = 3000; // then it no longer waits for the reply to a RESERVE
@@ -41,7 +42,15 @@ export class Worker {
     this.exchange = new Exchange(sender, config.key, reserver, stopping);
     this.idle = new IdleLoops(sender, reserver, stopping);
     const settle = this.exchange.settle.bind(this.exchange);
-    this.place = { sender, config, handle, settle, stopping, cancelled: this.cancelled.signal };
+    this.place = {
+      sender,
+      config,
+      handle,
+      slices: new TimeSlices(),
+      settle,
+      stopping,
+      cancelled: this.cancelled.signal,
+    };
   }
 
   async run(concurrency: number): Promise<void> {

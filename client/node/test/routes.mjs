@@ -48,9 +48,8 @@ testRoutes(
     const slots = `string.rep(string.char(1), ${slot}) .. string.char(0) .. string.rep(string.char(1), ${16383 - slot})`;
     home.routes = home.routes.replace("''", slots);
     await warm(() => client.del(name));
-    assert(await isRouted(() => client.eval("return 1", 1, name)));
     assert(await isRouted(() => client.lmpop(1, name, "LEFT")));
-    assert(!(await isRouted(() => client.eval("return 1", 0, name))));
+    assert(!(await isRouted(() => client.eval("return 1", 1, name))), "its messages could overtake others");
     const other = slot === (await db.cluster("KEYSLOT", "{a}")) ? "{b}" : "{a}";
     assert(!(await isRouted(() => client.del(other + key))));
   },

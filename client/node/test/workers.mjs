@@ -150,3 +150,26 @@ test("an item's signal has aborted if it is first read after the job", async ({ 
     ],
   );
 });
+
+test("a job is acknowledged before the next handler blocks the event loop", async ({ key, proxied }) => {
+  const [db, proxy] = await proxied();
+  const queue = db.queue(key);
+  await queue.push("first", "a", "b", "c"); // the last three come in one reply
+  const acks = [];
+  const handle = ({ value }) => {
+    if (value === "first") return eventually(() => acks.length === 3);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+    if (acks.push(count(proxy, "ACK")) === 3) queue.stop();
+  };
+  await queue.work(handle, { concurrency: 4 });
+  assert.deepEqual(acks, [0, 1, 2]);
+});
+
+test("with retryFirst, the next job waits for the NACK", async ({ key, proxied }) => {
+  const [db, proxy] = await proxied();
+  const queue = db.queue(key, { retryDelay: 0, retryFirst: true });
+  await queue.push("bad", "next");
+  const packets = record(proxy);
+  await queue.work(({ tries }) => (tries === 1 ? assert.fail() : queue.stop()));
+  assert.deepEqual(packets, ["RESERVE", "NACK", "RESERVE", "ACK"]);
+});

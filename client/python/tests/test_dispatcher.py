@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import threading
+import time
 
 import pytest
 from support import WITHIN, bulk, in_asyncio, info, until
@@ -179,3 +180,24 @@ async def test_large_items_take_more_commands_but_keep_the_concurrency(working, 
         await jobs.wait_for(5)
         assert len(writes(proxy)) == 1
         assert (proxy.count("RESERVE"), proxy.count("COUNT")) == (3, 2)
+
+
+@in_asyncio
+async def test_a_job_is_acknowledged_before_the_next_handler_blocks_the_event_loop(proxy, key):
+    acks = []
+
+    async def handle(item):
+        if item.value == b"first":
+            await until(lambda: len(acks) == 3)
+            return
+        time.sleep(0.3)  # the proxy has a thread
+        acks.append(sum(bulk("ACK") in data for data in writes(proxy)))
+        if len(acks) == 3:
+            queue.stop()
+
+    async with coordd.asyncio.connect(proxy.address) as client:
+        queue = client.queue(key)
+        await asyncio.gather(*(client.incr(key + "n") for _ in range(4)))  # opens the connections
+        await queue.push("first", "a", "b", "c")  # the last three come in one reply
+        await queue.work(handle, 4)
+    assert acks == [0, 1, 2]

@@ -68,13 +68,13 @@ async def learn(client, leader, key):
     [
         ("SET k v", "k"),
         ("DEL k", "k"),
-        ("EVAL script 1 k", "k"),
+        ("EVAL script 1 k", "script"),
         ("FCALL name 0", "name"),
         ("LEASE DO 7 sadd k m", "k"),
         ("BITOP AND k a b", "k"),
         ("XGROUP CREATE k g 0", "k"),
         ("XREADGROUP GROUP g streams STREAMS k >", "k"),
-        *((command, None) for command in ("DEL a b", "LEASE REVOKE 7", "EVAL_RO script 1 k", "SET", "EVAL script 1")),
+        *((command, None) for command in ("DEL a b", "LEASE REVOKE 7", "EVAL_RO script 1 k", "SET", "EVAL")),
     ],
 )
 def test_the_key_of_a_command(command, key):
@@ -277,3 +277,14 @@ async def test_outdated_routes_are_not_used(nodes, node, leader, key, why, monke
             client._sender.nodes.current = Config.parse(nodes[0], 1, {}).seeds[0]
         await client.incr(key)
     assert not leader.count("INCRBY")
+
+
+@in_asyncio
+async def test_scripts_are_not_routed_with_several_groups(node, leader, key):
+    node.routes = node.routes.replace(b"$0\r\n", b"$16384\r\n" + bytes(16384))
+    async with coordd.asyncio.connect(node.address) as client:
+        await learn(client, leader, key)
+        async with client.fenced_lock(key) as lock:
+            await client.eval("return 1", 1, key + "a")
+            await client.execute_command("FENCE", key, lock.token, "EVAL", "return 1", 1, key + "a")
+    assert (leader.count("EVAL"), node.count("EVAL")) == (0, 2)

@@ -39,7 +39,9 @@ func (n *Node) buildMachine() error {
 	if err := cmp.Or(errAdmin, errCluster, errSentinel, errConfig); err != nil {
 		return err
 	}
-	routes := topology.Routes{View: n.topology, FeatureVersion: func() int { return n.raft.FeatureVersion() }, Process: n.peerProcess}
+	routes := topology.Routes{
+		View: n.topology, FeatureVersion: func() int { return n.raft.FeatureVersion() }, Events: n.hub.Events, Process: n.peerProcess,
+	}
 	local := slices.Concat(
 		[]commands.Group{session.Transactions(), n.backups.Specs(), routes.Specs()}, n.hub.Groups(), n.tracker.Groups(), n.users.Groups(), own,
 		guardClusterChanges(forCluster, n.shared), forSentinel, forConfig, guardMonitor(n.observed.Groups(), n.shared),

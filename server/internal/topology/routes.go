@@ -14,6 +14,8 @@ import (
 type Routes struct {
 	View           *View
 	FeatureVersion func() int
+	// Events returns the classes of keyspace events that are published.
+	Events func() commands.EventClass
 	// Process returns what the client IDs of another node have above their counter, or 0 if that is not known.
 	Process func(node string) uint64
 }
@@ -44,7 +46,7 @@ func (r Routes) reply(c *commands.Client, args []string) resp.Reply {
 		slots = resp.Bulk(groupsOfSlots(m.Ring))
 	}
 	leaders := slices.Repeat([]resp.Reply{resp.Null}, m.Ring.Groups())
-	if r.mayRoute(c) {
+	if r.mayRoute(c) && (len(leaders) == 1 || !r.writesCauseEvents()) {
 		t := r.View.Current().For(c.TLS())
 		for i := range leaders {
 			leaders[i] = r.leader(t, i+1, c.TLS())
@@ -71,6 +73,12 @@ func (r Routes) mayRoute(c *commands.Client) bool {
 	s := r.View.Settings
 	onClusterPort := c.Scope() != nil && s.Redirect == "no"
 	return !onClusterPort && s.Reads != "stale" && r.FeatureVersion() >= store.FeatureV7
+}
+
+// writesCauseEvents reports whether a client's writes publish. Messages from several groups keep their order only on one connection.
+func (r Routes) writesCauseEvents() bool {
+	const channels = commands.EventsByKey | commands.EventsByName | commands.SubkeyChannels
+	return r.Events()&^(channels|commands.ExpiredEvents|commands.EvictedEvents|commands.MissEvents) != 0
 }
 
 // leader returns null if a group's writes should stay at this node.

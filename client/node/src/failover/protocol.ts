@@ -51,7 +51,7 @@ export const upper = (arg: Arg): string => String(arg).toUpperCase();
 export const snapshot = (args: Arg[]): Arg[] => args.map((arg) => (Buffer.isBuffer(arg) ? Buffer.from(arg) : arg));
 
 /** Returns the command that FENCE or LEASE DO wraps, or else the command itself. */
-function innermost(args: Arg[]): Arg[] {
+export function innermost(args: Arg[]): Arg[] {
   const name = upper(args[0]);
   return name === "FENCE" || (name === "LEASE" && upper(args[1]) === "DO") ? innermost(args.slice(3)) : args;
 }

@@ -6,7 +6,7 @@ import type { RedisOptions } from "ioredis";
 import { joinAddress, type Settings, splitAddress } from "../options";
 import { ignore, now } from "../time";
 import { Connection, dialOptions } from "./connection";
-import { type Arg, blockTime, codeOf, maySpanGroups, upper, words } from "./protocol";
+import { type Arg, blockTime, codeOf, innermost, maySpanGroups, upper, words } from "./protocol";
 
 const REFRESH_AFTER = 1000;
 const MAX_AGE = 10_000;
@@ -141,7 +141,8 @@ export class Routes {
     if (this.suspensions > 0 || time - this.learnedAt > MAX_AGE) return undefined;
     if (this.slots.length === 0) return this.groups[0];
     const key = keyOf(args);
-    if (key === undefined) return undefined;
+    // A script may publish, and messages from several groups keep their order only on one connection.
+    if (key === undefined || SCRIPTS.has(upper(innermost(args)[0]))) return undefined;
     return this.groups[this.slots[slotOf(Buffer.isBuffer(key) ? key : String(key))]];
   }
 

@@ -17,7 +17,7 @@ import redis
 from ._config import Address
 from ._log import log
 from ._nodes import Nodes
-from ._protocol import Args, code_of, may_span_groups, message_of, split_name, text
+from ._protocol import Args, code_of, is_script, may_span_groups, message_of, split_name, text
 
 _SLOTS = 16384
 _TIMEOUT = 3.0  # for ROUTES, and for verifying a leader
@@ -53,7 +53,7 @@ def key_of(args: Args) -> Any:
         if index := _KEY_INDEX.get(name):
             return None if may_span_groups(args) else args[index]
         if name in ("EVAL", "EVALSHA", "FCALL"):
-            return args[1] if text(args[2]) == "0" else args[3]
+            return args[1]  # it is routed only if there is one group
         if name == "LEASE" and text(args[1]).upper() == "DO":
             return key_of(split_name(args[3:]))
         if name == "XREADGROUP":
@@ -116,6 +116,8 @@ class Routes:
         table = self._table
         usable = table.node == self._nodes.current and now - table.learned_at < _MAX_AGE
         if not usable or now < self._paused_until:
+            return None
+        if table.slots and is_script(args):  # it may publish, and only one connection orders several groups' messages
             return None
         leader = self._look_up(table, key)
         if leader is None or leader.verified:

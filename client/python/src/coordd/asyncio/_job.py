@@ -17,6 +17,7 @@ from .._request import Request
 from .._sender import Sender
 from ..errors import PermanentError, RetryAfterError, TimeLimitError
 from ._held import Held
+from ._slices import PostponedError
 
 if TYPE_CHECKING:
     from ._queue import Queue
@@ -190,10 +191,13 @@ class Job:
         timer = None if place.settings.timeout else asyncio.get_running_loop().call_later(_MAX_GATE_TIME, leave)
         try:
             admitted = not item._alone or await self._confirm_alone()
-            if not admitted or place.is_stopped() or item.lost:
-                return False
-            await self._call()
-            return True
+            while admitted and not place.is_stopped() and not item.lost:
+                try:
+                    await self._call()
+                    return True
+                except PostponedError as postponed:
+                    await postponed.next_slice.wait()
+            return False
         finally:
             if timer:
                 timer.cancel()

@@ -10,6 +10,7 @@ from typing import Any
 from .._protocol import Duration, millis, text
 from .._sender import Sender
 from ._job import Item, Settings, require_run
+from ._slices import TimeSlices
 from ._worker import Worker
 
 OnFailure = Callable[[Item, BaseException], object]
@@ -100,8 +101,10 @@ class Queue:
         An item that may have killed earlier workers runs alone: the client's other handlers, in all its queues, finish
         first and start again afterwards.
         """
+        slices = TimeSlices()
 
         async def call(item: Item) -> None:
+            slices.take()
             result: object = handle(item)
             if inspect.isawaitable(result):
                 await item.run(result)
