@@ -10,7 +10,8 @@ import (
 )
 
 // maxExchanges is how many of a worker's shared requests are under way at most. Later jobs join the next one.
-const maxExchanges = 4
+// With more, the jobs split into many small requests. With one, a job would often wait for a whole round trip.
+const maxExchanges = 2
 
 // exchange settles a worker's jobs and takes the next ones in the same round trip. Jobs that end together share
 // one ACK and one RESERVE. That never blocks, so no ACK waits for a later job.

@@ -35,7 +35,7 @@ type worker struct {
 }
 
 func main() {
-	os.Exit(runner.Main(os.Args[1:], runner.Suite{Name: "workers", Page: runner.ResultsPage, Rounds: 8, Turn: time.Second, Run: run}))
+	os.Exit(runner.Main(os.Args[1:], runner.Suite{Name: "workers", Page: runner.ResultsPage, Rounds: 8, Turn: 1200 * time.Millisecond, Run: run}))
 }
 
 func run(b *runner.B) {

@@ -277,7 +277,7 @@ func TestRoutingPausesAfterASubscription(t *testing.T) {
 	})
 }
 
-// All handlers end at the same ticks. However they are scheduled, four requests and one more then take them all.
+// All handlers end at the same ticks. However they are scheduled, three requests then take them all.
 func TestWorkersShareTheirRequests(t *testing.T) {
 	const concurrency, jobs, tick = 50, 1000, 100 * time.Millisecond
 	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
