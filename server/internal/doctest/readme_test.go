@@ -72,6 +72,8 @@ func rateRows(results resultPage) string {
 			ratio(row.redis, "Redis, 2 replicas"), ratio(row.redis, "Redis 8, 2 replicas"),
 			ratio(row.waitAOF, "Redis 8, WAITAOF"), ratio(row.etcd, "etcd, 3 nodes"))
 	}
+	fmt.Fprintf(&table, "| [Jobs](bench/RESULTS.md#queue-workers), 10 Node workers, to BullMQ | %s | - | %.2f | - | - |\n",
+		formatRate(results.number("10", "coordd, Node", "jobs a second")), results.number("10", "coordd, Node", "to BullMQ"))
 	return table.String()
 }
 
