@@ -101,7 +101,7 @@ func TestRoutesCommand(t *testing.T) {
 		}
 		conn.expect(fmt.Sprint("ROUTES ", reply[0].Int), "[:... nil [...]]")
 		conn.expect("ROUTES soon", "-ERR value is not an integer...")
-		conn.expect("ROUTES 1 2", "-ERR syntax error")
+		conn.expect("ROUTES 1 2", "-ERR syntax error...; usage: ROUTES [epoch]")
 	})
 }
 

@@ -5,10 +5,13 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/resputil"
+	"coordd/internal/usage"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
 )
+
+var routesUsage = usage.New("routes", "[epoch]")
 
 // Routes answers ROUTES, by which the client packages send writes to the leaders.
 type Routes struct {
@@ -25,13 +28,13 @@ func (r Routes) Specs() commands.Group {
 	const flags = commands.Loading | commands.Stale | commands.NoScript | commands.Fast | commands.SinceV7
 	return commands.Group{Name: "connection", Specs: []commands.Spec{{
 		Name: "routes", Arity: -1, Flags: flags, Since: "coordd", Conn: r.reply,
-		Syntax: "[epoch]", Summary: "Returns where writes take the fewest hops: the group of each slot, and the leader of each group.",
+		Syntax: routesUsage.Syntax, Summary: "Returns where writes take the fewest hops: the group of each slot, and the leader of each group.",
 	}}}
 }
 
 func (r Routes) reply(c *commands.Client, args []string) resp.Reply {
 	if len(args) > 2 {
-		return resputil.ErrSyntax
+		return routesUsage.SyntaxError(args)
 	}
 	m, known := r.View.Raft.Map(), int64(-1)
 	if len(args) == 2 {
