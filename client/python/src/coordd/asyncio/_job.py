@@ -86,7 +86,7 @@ class Item(Held):
     """An item that stays reserved while its handler runs. If it is lost, another worker may have it."""
 
     def __init__(
-        self, queue: "Queue", requested_at: float, ticket: int, value: bytes, tries: int, alone: int = 0
+        self, queue: "Queue", ticket: int, value: bytes, tries: int, alone: int = 0, *, requested_at: float = 0
     ) -> None:
         sender, settings = queue._sender, queue._settings
         super().__init__(sender, f"the reservation of an item in {settings.name!r}", settings.ttl)

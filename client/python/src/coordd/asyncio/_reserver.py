@@ -67,7 +67,8 @@ class Reserver:
             raise reply
         if not reply:
             return []
-        items = [Item(self._queue, reserve.sent, *row) for row in (reply if reserve.count > 1 else [reply])]
+        rows = reply if reserve.count > 1 else [reply]
+        items = [Item(self._queue, *row, requested_at=reserve.sent) for row in rows]
         for item in items:
             item._sole = not reserve.shared and item.tries >= float(self._settings.max_tries or math.inf)
         largest = max(len(item._value) for item in items) or 1
