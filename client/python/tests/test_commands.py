@@ -135,7 +135,7 @@ def test_a_refusal_after_a_lost_reply_is_an_unknown_outcome(proxy, proxied, key)
 def test_timeout_ends_a_call_unless_it_blocks(proxy, db, key):
     with concurrent.futures.ThreadPoolExecutor() as threads, coordd.connect(proxy.address, timeout=2) as client:
         popping = threads.submit(client.blpop, key + "list")
-        eventually(lambda: db.info("clients")["blocked_clients"])
+        eventually(lambda: proxy.count("BLPOP"))
         client.ping()
         proxy.silent = True
         with pytest.raises(coordd.UnknownOutcomeError):
