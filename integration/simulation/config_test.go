@@ -120,3 +120,11 @@ func TestStreamSettingsWaitForFeatureVersion3(t *testing.T) {
 		expect(t, n, "XCFGSET s IDMP-MAXSIZE 5", "OK")
 	})
 }
+
+func TestElectionTimeoutFollowsAHigherHeartbeatTimeout(t *testing.T) {
+	for heartbeat, want := range map[string]string{"2s": "2s", "100ms": "500ms"} {
+		simulate(t, 1, "--heartbeat-timeout "+heartbeat, func(t *testing.T, c *sim.Cluster) {
+			expect(t, c.Nodes[0], "CONFIG GET election-timeout", "[election-timeout "+want+"]")
+		})
+	}
+}

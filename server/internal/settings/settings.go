@@ -220,8 +220,8 @@ func (s *Settings) raftRows() []setting {
 				"powered-off leader faster, but cause needless elections on slow disks or networks. A crashed leader is replaced at once, " +
 				"except with reads lease. Use the same value on all nodes."},
 		{"election-timeout", "", "DURATION", "500ms", duration(&s.ElectionTimeout, 10*time.Millisecond, time.Minute),
-			"Time before a candidate retries an election, from heartbeat-timeout to 1m. It grows by itself, up to eightfold, on slow disks " +
-				"and while elections keep failing. Use the same value on all nodes."},
+			"Time before a candidate retries an election, from heartbeat-timeout to 1m. The default follows a higher heartbeat-timeout. " +
+				"It grows by itself, up to eightfold, on slow disks and while elections keep failing. Use the same value on all nodes."},
 	})
 }
 

@@ -333,7 +333,7 @@ func TestBadValues(t *testing.T) {
 		{"--notify-keyspace-events Q", `--notify-keyspace-events: "Q": Invalid event class character. Use 'Ag$lshzxeKEtmdn'.`},
 		{"--log-level loud", `--log-level: "loud" is not one of debug, info, warn, error`},
 		{"--master-name a b", `--master-name: "a b" is not a name of letters, digits, and . - _`},
-		{"--heartbeat-timeout 2s", `the default of election-timeout: 500ms is less than heartbeat-timeout, which is 2s`},
+		{"--heartbeat-timeout 2s --election-timeout 500ms", `--election-timeout: 500ms is less than heartbeat-timeout, which is 2s`},
 		{"--election-timeout 100ms", `--election-timeout: 100ms is less than heartbeat-timeout, which is 500ms`},
 		{"--requirepass-file /nowhere/password", `--requirepass-file: open /nowhere/password: no such file or directory`},
 		{"--requirepass a --requirepass-file b", `--requirepass-file: --requirepass also sets a password: use only one`},

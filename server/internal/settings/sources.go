@@ -47,11 +47,14 @@ func readDefaults(rows []setting) Values {
 	defaults := make(Values, len(rows))
 	for _, row := range rows {
 		if row.defaultValue != "" {
-			defaults[row.name] = Value{Text: row.defaultValue, From: "the default of " + row.name}
+			defaults[row.name] = Value{Text: row.defaultValue, From: defaultOf(row.name)}
 		}
 	}
 	return defaults
 }
+
+// defaultOf is the Value.From of a setting that was not given.
+func defaultOf(name string) string { return "the default of " + name }
 
 // ErrInvalid matches errors about a setting's name or value, as opposed to I/O errors.
 var ErrInvalid = errors.New("invalid setting")

@@ -28,7 +28,7 @@ func (s *Settings) complete(values Values) error {
 		s.completeBootstrap,
 		s.completePassword,
 		s.completeSecrets,
-		s.checkTimeouts,
+		s.completeTimeouts,
 	} {
 		if err := step(values); err != nil {
 			return err
@@ -131,7 +131,10 @@ func (s *Settings) completePassword(values Values) error {
 	return nil
 }
 
-func (s *Settings) checkTimeouts(values Values) error {
+func (s *Settings) completeTimeouts(values Values) error {
+	if values["election-timeout"].From == defaultOf("election-timeout") {
+		s.ElectionTimeout = max(s.ElectionTimeout, s.HeartbeatTimeout)
+	}
 	if s.ElectionTimeout < s.HeartbeatTimeout {
 		return values["election-timeout"].invalid("%v is less than heartbeat-timeout, which is %v", s.ElectionTimeout, s.HeartbeatTimeout)
 	}
