@@ -12,19 +12,20 @@ import (
 	"coordd/server/internal/settings"
 )
 
-// NewHandler returns a handler for all levels. It writes to out unless logfile is set.
+// NewHandler returns a handler for all levels. It writes to out unless logfile is set and takes the message.
 func NewHandler(s *settings.Settings, out io.Writer) (slog.Handler, error) {
 	if s.LogFile != "" {
 		path, err := s.InDir(s.LogFile)
 		if err == nil {
-			out, err = logFile(path), os.MkdirAll(filepath.Dir(path), 0o700)
+			err = os.MkdirAll(filepath.Dir(path), 0o700)
 		}
 		if err == nil {
-			_, err = out.Write(nil)
+			err = appendTo(path, nil)
 		}
 		if err != nil {
 			return nil, fmt.Errorf(`logfile: %w; use --logfile "" to log to standard error`, err)
 		}
+		out = logFile{path, out}
 	}
 	options := &slog.HandlerOptions{Level: slog.LevelDebug}
 	if s.LogFormat == "json" {
@@ -44,13 +45,23 @@ func readable(_ []string, a slog.Attr) slog.Attr {
 
 // logFile is opened for each line, so that logrotate rules written for Redis, which send
 // no signal, keep working.
-type logFile string
+type logFile struct {
+	path     string
+	fallback io.Writer // for a line that the file does not take
+}
 
-func (path logFile) Write(line []byte) (int, error) {
-	f, err := os.OpenFile(string(path), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640) // #nosec G302 -- log collectors read through the group
-	if err != nil {
-		return 0, err
+func (f logFile) Write(line []byte) (int, error) {
+	if appendTo(f.path, line) != nil {
+		return f.fallback.Write(line)
 	}
-	n, err := f.Write(line)
-	return n, errors.Join(err, f.Close())
+	return len(line), nil
+}
+
+func appendTo(path string, line []byte) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640) // #nosec G302 -- log collectors read through the group
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(line)
+	return errors.Join(err, f.Close())
 }
