@@ -46,7 +46,8 @@ func (a *Admin) LeaveBeforeClose(ctx context.Context) error {
 		return a.leaveProgress()
 	}
 	go wait.Every(ctx, leaveLogInterval, func() {
-		a.Log.Warn("waiting to leave the cluster, which still needs this node's data directory", "reason", obstacle())
+		a.Log.Warn("waiting to leave the cluster, which still needs this node's data directory; "+
+			"to stop without leaving, send SIGTERM again, or call Kill in a Go program", "reason", obstacle())
 	})
 	hadPeers := len(a.Groups.Nodes()) > 1
 	for !a.departure.done() {
