@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"coordd/commands"
 	"coordd/commands/internal/enginetest"
@@ -277,6 +278,44 @@ func TestAReadFailsIfItsDeadlineCannotBeCommitted(t *testing.T) {
 	for now, want := range map[int64]string{dueAt - 1: ":1\r\n", dueAt: "no leader"} {
 		if got := l.read(now, []string{"EXISTS", "k"}); got != want {
 			t.Errorf("at %d: got %q, want %q", now, got, want)
+		}
+	}
+}
+
+// The log reaches the deadline, and then stands still before the backlog of expiry has ended.
+func TestAReadShowsNothingExpiredWhileTheLogStalls(t *testing.T) {
+	const backlog, stall, timeout = 3 * store.MaxExpirePerEntry, 5 * time.Second, 10 * time.Second
+	var earlierMembers string // members go ahead of keys, and wait only for each other
+	for i := range backlog {
+		earlierMembers += fmt.Sprintf("; SADD pool %d; PEXPIREMEMBER pool %[1]d 498", i)
+	}
+	errGone := errors.New("the replica is gone")
+	for read, setup := range map[string]string{
+		"HLEN k":  deadlineKinds["field"],
+		"SCARD k": deadlineKinds["set member"] + earlierMembers,
+		"ZCARD k": deadlineKinds["sorted member"] + earlierMembers,
+	} {
+		for _, want := range []error{nil, context.DeadlineExceeded, errGone} {
+			synctest.Test(t, func(t *testing.T) {
+				l := newDeadlineLog(t, setup, backlog)
+				l.Do(dueAt, "GET", "string")
+				stallEnds := time.Now().Add(stall)
+				l.Engine.OnOverdue(func(context.Context, int64) error {
+					if want == errGone && time.Now().After(stallEnds) {
+						return errGone
+					}
+					return nil
+				})
+				if want == nil {
+					time.AfterFunc(stall, l.catchUp)
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), timeout)
+				defer cancel()
+				replies, err := l.Engine.ViewConfirmed(ctx, dueAt, 1, [][]byte{commands.EncodeCommand(nil, 0, l.fields(read))})
+				if !errors.Is(err, want) || err == nil && replies[0].Int != 1 {
+					t.Errorf("%s: got %v (error: %v), want 1 or the error %v", read, replies, err, want)
+				}
+			})
 		}
 	}
 }

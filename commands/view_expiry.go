@@ -1,11 +1,11 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"coordd/commands/internal/errs"
-	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -51,31 +51,45 @@ func (v *Views) runAfterExpiry(seed uint64, spec *Spec, args []string) resp.Repl
 	if v.backlogReply != nil {
 		return *v.backlogReply
 	}
-	v.engine.awaitExpiry()
+	if v.err = v.awaitExpiry(); v.err != nil {
+		return resp.Reply{}
+	}
 	reply, _ := v.takeTurn(seed, spec, args, final)
 	return reply
 }
 
-// expiryStall ends the wait if the log stands still. The read then sees the members. That is still
-// linearizable, because any write that has used their collection has removed them.
+// expiryStall is how long the log may stand still. A stale read then gives up, and sees the members.
 const expiryStall = time.Second
 
-// awaitExpiry returns when all that is due by the present log time has been removed.
-func (e *Engine) awaitExpiry() {
+// awaitExpiry returns when all that is due by the present log time has been removed. A confirmed read
+// fails if its context ends first, or its replica is gone.
+func (v *Views) awaitExpiry() error {
+	e := v.engine
 	var first int64 // log time
+	var ended <-chan struct{}
+	if v.ctx != nil {
+		ended = v.ctx.Done()
+	}
 	for {
 		var now, next int64
 		applied := e.views.applied.Next()
 		e.Inspect(0, func(tx *store.Tx) { now, next = tx.LogTime(), tx.NextExpiry() })
-		if first == 0 {
-			first = now
+		first = cmp.Or(first, now)
+		if next == 0 || next > first || v.ctx == nil && now == e.views.stalledAt.Load() {
+			return nil
 		}
-		if next == 0 || next > first || now == e.views.stalledAt.Load() {
-			return
-		}
-		if !wait.ClosesWithin(applied, expiryStall) {
-			e.views.stalledAt.Store(now)
-			return
+		select {
+		case <-applied:
+		case <-ended:
+			return v.ctx.Err()
+		case <-time.After(expiryStall):
+			if v.ctx == nil {
+				e.views.stalledAt.Store(now)
+				return nil
+			}
+			if err := e.advance(v.ctx, now); err != nil {
+				return err
+			}
 		}
 	}
 }

@@ -17,7 +17,7 @@ type viewLimits struct {
 	large chan struct{}
 
 	applied   *wait.Broadcast // for awaitExpiry
-	stalledAt *atomic.Int64   // the log time at which awaitExpiry last gave up
+	stalledAt *atomic.Int64   // the log time at which a stale read last gave up waiting
 }
 
 func newViewLimits() viewLimits {
