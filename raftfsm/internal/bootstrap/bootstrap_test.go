@@ -42,9 +42,9 @@ func TestWaitLog(t *testing.T) {
 func TestWaitingFor(t *testing.T) {
 	empty := map[string]hello{"a:1": {Member: cluster.Member{ID: "a"}}, "b:1": {Member: cluster.Member{ID: "b"}}}
 	for expected, want := range map[int]string{
-		0: "waiting for a cluster to join",
+		0: "waiting for a cluster to join: --join must name a running member, and a new cluster needs --bootstrap-expect",
 		2: "waiting for the others to bootstrap the cluster",
-		3: "waiting for 1 more of 3 nodes to bootstrap the cluster",
+		3: "waiting for 1 more of 3 nodes to bootstrap the cluster: start them with the same --join and --bootstrap-expect",
 	} {
 		b := &Bootstrap{cfg: Config{Self: cluster.Member{ID: "a"}, Expect: expected}}
 		if line := b.waitingFor(empty); line != want {

@@ -50,11 +50,12 @@ func (b *Bootstrap) hold(round int, silent map[string]error) string {
 		return ""
 	}
 	if existing, _ := b.discovered(); existing != "" {
-		return "waiting to rejoin cluster " + existing + " by self-repair"
+		return "waiting to rejoin cluster " + existing + " by self-repair: start a majority of its nodes, or use coordd recover if they are lost"
 	}
 	for addr := range silent {
 		if addr != b.cfg.Self.PeerAddr {
-			return "waiting for the nodes in the join list: one that is silent may hold the data, so a new cluster is bootstrapped only if all are up and empty"
+			return "waiting for the nodes in the join list: one that is silent may hold the data, so a new cluster is bootstrapped only if all are up " +
+				"and empty; start them, or take those that are gone for good out of --join"
 		}
 	}
 	if round < discoveryRounds {
@@ -69,7 +70,7 @@ func (b *Bootstrap) noteHold(reason string) {
 	b.held = reason
 }
 
-// waitingFor says what a node without a cluster waits for.
+// waitingFor says what a node without a cluster waits for, and how to end the wait.
 func (b *Bootstrap) waitingFor(hellos map[string]hello) string {
 	present, joins := map[string]bool{b.cfg.Self.ID: true}, b.cfg.Expect == 0
 	for _, h := range hellos {
@@ -77,9 +78,9 @@ func (b *Bootstrap) waitingFor(hellos map[string]hello) string {
 	}
 	switch missing := b.cfg.Expect - len(present); {
 	case joins:
-		return "waiting for a cluster to join"
+		return "waiting for a cluster to join: --join must name a running member, and a new cluster needs --bootstrap-expect"
 	case missing > 0:
-		return fmt.Sprintf("waiting for %d more of %d nodes to bootstrap the cluster", missing, b.cfg.Expect)
+		return fmt.Sprintf("waiting for %d more of %d nodes to bootstrap the cluster: start them with the same --join and --bootstrap-expect", missing, b.cfg.Expect)
 	}
 	return "waiting for the others to bootstrap the cluster"
 }

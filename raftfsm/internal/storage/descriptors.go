@@ -71,7 +71,7 @@ func (d *Descriptors) beginWait(cause error) context.Context {
 		return nil
 	}
 	if d.waiting == 0 {
-		d.log.Warn("out of file descriptors; writes wait until one is free", "error", cause)
+		d.log.Warn("out of file descriptors; writes wait until one is free: close files or raise the limit (ulimit -n)", "error", cause)
 	}
 	d.waiting++
 	d.cause = cause

@@ -38,7 +38,7 @@ func AwaitOwnNames(ctx context.Context, log *slog.Logger, lookup lookupFunc, add
 				break
 			}
 			if ctx.Err() == nil && time.Since(logged) >= resolveLogInterval {
-				log.Warn("waiting for this node's name to resolve", "name", host, "error", err)
+				log.Warn("waiting for this node's name to resolve to this machine; add it to DNS, or correct addr or peer-addr", "name", host, "error", err)
 				logged = time.Now()
 			}
 			if !wait.Sleep(ctx, resolveInterval) {

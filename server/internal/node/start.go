@@ -127,7 +127,8 @@ func (s *startup) awaitRegistry() error {
 			return ErrRemoved
 		case <-s.running.Done():
 		default:
-			s.log.Warn("waiting for the cluster's users before accepting clients; the other nodes must be able to reach this node's peer address")
+			s.log.Warn("waiting for the cluster's users before accepting clients; " +
+				"a majority of the nodes must be up, and able to reach this node's peer address")
 		}
 	}
 	return context.Cause(s.running)
