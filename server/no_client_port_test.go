@@ -1,9 +1,13 @@
 package server_test
 
 import (
+	"bufio"
+	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 
@@ -12,6 +16,7 @@ import (
 	"coordd/internal/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
+	"coordd/server/standalone"
 )
 
 func TestNoClientPortRefusesEveryOtherWayIn(t *testing.T) {
@@ -62,4 +67,53 @@ func TestDiscoveryAvoidsALeaderWithoutClientPort(t *testing.T) {
 		}
 	}
 	expect(t, runLine(dial(t, c.Nodes[0].Server()), "GET k"), "v")
+}
+
+func backUp(ctx context.Context, srv *server.Server, file io.Writer) error {
+	// doc: backup-go
+	conn, err := srv.Dial(ctx, "", "")
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	fmt.Fprint(conn, "DUMPALL STREAM\r\n") // with a password, send AUTH first and read its reply
+	for r := bufio.NewReader(conn); ; {
+		line, err := r.ReadString('\n')
+		if err != nil || line == "+OK\r\n" {
+			return err
+		}
+		var size int64
+		if _, err := fmt.Sscanf(line, "$%d", &size); err != nil {
+			return errors.New(line) // an error reply
+		}
+		if _, err := io.CopyN(file, r, size); err != nil {
+			return err
+		}
+		r.Discard(len("\r\n"))
+	}
+	// end
+}
+
+func TestAProgramWithoutClientPortsFollowsTheAdvice(t *testing.T) {
+	t.Parallel()
+	c := servertest.StartCluster(t, 3, func(cfg *server.Config) { cfg.NoClientPort = true })
+	srv, dead := c.Nodes[0].Server(), c.Nodes[2].Server()
+	db := dial(t, srv)
+	expect(t, runLine(db, "SET k v"), "OK")
+	c.Nodes[2].Kill()
+	var status string
+	testwait.Until(t, "the advice", func() bool {
+		status, _ = runLine(db, "CLUSTER STATUS").Text()
+		return strings.Contains(status, "CLUSTER FORGET "+dead.ID())
+	})
+	if strings.Contains(status, "127.0.0.1:0") || !strings.Contains(status, "node "+dead.PeerAddr()+" is unreachable") {
+		t.Errorf("the status does not name nodes by their peer addresses: %s", status)
+	}
+	c.AddNode()
+	testwait.Until(t, "the removal", func() bool { return runLine(db, "CLUSTER FORGET "+dead.ID()).Err() == nil })
+
+	var file bytes.Buffer
+	must(t, backUp(t.Context(), srv, &file))
+	_, err := standalone.CheckBackup(&file)
+	must(t, err)
 }

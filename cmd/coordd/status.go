@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -147,7 +148,7 @@ func printStatus(stdout io.Writer, r health.Report) error {
 		if n.UptimeSeconds != nil {
 			uptime = (time.Duration(*n.UptimeSeconds) * time.Second).String()
 		}
-		row(n.ID, n.Addr, state, role, health.FormatIDs(n.Leads), lag, n.Version, uptime, n.Zone, health.FormatIDs(n.Hosts))
+		row(n.ID, cmp.Or(n.Addr, n.PeerAddr), state, role, health.FormatIDs(n.Leads), lag, n.Version, uptime, n.Zone, health.FormatIDs(n.Hosts))
 	}
 	row()
 	row("GROUP", "SLOTS", "LEADER", "TERM", "COMMIT", "VOTERS", "TOLERATES", "NODES")

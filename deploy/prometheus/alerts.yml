@@ -155,6 +155,24 @@ groups:
           summary: "The data directory of {{ $labels.instance }} was deleted, moved or replaced."
           description: Run coordd backup before you stop any node. Then move the directory back, or replace the node.
 
+      - alert: CoorddCertificateProblem
+        expr: coordd_tls_certificate_problem == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has an invalid certificate, or has rejected its new TLS files."
+          description: coordd status names the cause. Correct the files before you restart the node.
+
+      # The second condition spares short-lived certificates that are renewed in time.
+      - alert: CoorddCertificateExpiring
+        expr: >-
+          coordd_tls_certificate_remaining_seconds < 14 * 86400
+          and coordd_tls_certificate_remaining_seconds < coordd_tls_certificate_lifetime_seconds / 5
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires soon."
+          description: Renew it, its intermediate or its CA. The node reloads its files by itself.
+
       - alert: CoorddClientsNearLimit
         expr: coordd_clients_connected / coordd_clients_max > 0.9
         for: 5m

@@ -61,6 +61,9 @@ func (r *Report) Assess(views Views) {
 		if n.DirectoryLost != "" {
 			r.Problems = append(r.Problems, fmt.Sprintf("node %s has lost its data directory: %s; run coordd backup before you stop any node", n.Name(), n.DirectoryLost))
 		}
+		if n.TLSProblem != "" {
+			r.Problems = append(r.Problems, fmt.Sprintf("node %s has a problem with its certificate: %s", n.Name(), n.TLSProblem))
+		}
 		if n.Disk != nil && n.Disk.Low {
 			r.Problems = append(r.Problems, fmt.Sprintf("node %s is low on disk space, so growing writes fail: %s", n.Name(), n.Disk))
 		}

@@ -3,6 +3,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -52,7 +53,7 @@ type Reshard struct {
 // Node is a member of the cluster.
 type Node struct {
 	ID       string `json:"id"`
-	Addr     string `json:"addr"` // for clients; "" if unknown
+	Addr     string `json:"addr"` // for clients; "" if unknown, or if it has no client port
 	PeerAddr string `json:"peer_addr"`
 	Up       bool   `json:"up"`              // it answered
 	Error    string `json:"error,omitempty"` // why it did not
@@ -68,6 +69,7 @@ type Node struct {
 
 	Password      *Password `json:"password,omitempty"`       // nil until it has confirmed its users
 	DirectoryLost string    `json:"directory_lost,omitempty"` // what has happened to its data directory
+	TLSProblem    string    `json:"tls_problem,omitempty"`    // what is wrong with its certificate files
 
 	Role  string  `json:"role"`  // "leader" of any data group, "follower", "nonvoter", or "unknown" while down
 	Leads []int   `json:"leads"` // group IDs
@@ -100,12 +102,7 @@ func (d Disk) String() string {
 }
 
 // Name is how messages refer to the node.
-func (n Node) Name() string {
-	if n.Addr == "" {
-		return n.ID
-	}
-	return n.Addr
-}
+func (n Node) Name() string { return cmp.Or(n.Addr, n.PeerAddr, n.ID) }
 
 // Group is a Raft group.
 type Group struct {

@@ -6,13 +6,13 @@ import (
 )
 
 func TestBareQuorumIsReportedWithItsRemedy(t *testing.T) {
-	const prefix = "one more failure loses the quorum (group 1); restart the voters that are down, or replace them and run: "
+	const prefix = "one more failure loses the quorum (group 1); restart the voters that are down, or replace them and "
 	for _, c := range []struct{ nodes, down, want string }{
 		{"a b", "", ""},
 		{"a b c", "b c", ""},
 		{"a b c d e", "e", ""},
-		{"a b c d", "d", "coordd cluster remove d"},
-		{"a b c d e", "d e", "coordd cluster remove d && coordd cluster remove e"},
+		{"a b c d", "d", "send from your program: CLUSTER FORGET d"},
+		{"a b c d e", "d e", "send from your program: CLUSTER FORGET d, then CLUSTER FORGET e"},
 	} {
 		r := assess(c.nodes, func(f fixture) {
 			for id := range strings.FieldsSeq(c.down) {
@@ -21,6 +21,17 @@ func TestBareQuorumIsReportedWithItsRemedy(t *testing.T) {
 		})
 		if _, got, _ := strings.Cut(strings.Join(r.Problems, "\n"), prefix); got != c.want {
 			t.Errorf("%s with %q down: %q", c.nodes, c.down, r.Problems)
+		}
+	}
+}
+
+func TestRemovalIsAdvisedAtAClientPort(t *testing.T) {
+	nodes := []Node{{ID: "portless", Up: true}, {ID: "down", Addr: "a:1"}, {ID: "b", Addr: "b:1", Up: true}, {ID: "c", Addr: "c:1", Up: true}}
+	for reporter, via := range map[string]string{"portless": "b:1", "c": "c:1"} {
+		r := Report{ReportedBy: reporter, Nodes: nodes}
+		remove := "coordd cluster remove --addr " + via
+		if got, want := r.howToRemove([]string{"x", "y"}), "run: "+remove+" x && "+remove+" y"; got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -25,13 +26,21 @@ type Files struct {
 	forPeers bool                     // the files also authenticate peers
 	log      *slog.Logger
 	current  atomic.Pointer[credentials] // nil until Load
-	rejected string                      // stamp of the last unusable files; used only by ReloadIfChanged
+	rejected atomic.Pointer[rejection]   // nil unless the latest files are unusable
+	warned   *credentials                // whose fault has been logged; used only by ReloadIfChanged
+}
+
+// rejection is why some files are not in use.
+type rejection struct {
+	stamp string
+	err   error
 }
 
 // credentials is an immutable set of loaded certificates.
 type credentials struct {
 	own     tls.Certificate
-	cas     *x509.CertPool // nil: no CA is configured
+	chain   []*x509.Certificate // of own
+	cas     *x509.CertPool      // nil: no CA is configured
 	clients *tls.Config
 	stamp   string // see stampFiles
 }
@@ -41,29 +50,54 @@ func NewFiles(setting func(name string) string, forPeers bool, log *slog.Logger)
 	return &Files{setting: setting, forPeers: forPeers, log: log}
 }
 
-// ReloadIfChanged reloads the files if any has changed. Unusable files are logged once.
-// It must not be called concurrently with itself.
+// ReloadIfChanged reloads the files if any has changed. Unusable files are logged once, and tried each
+// time, since their permissions or the time may be all that is wrong. It must not be called concurrently
+// with itself.
 func (c *Files) ReloadIfChanged() {
-	stamp := stampFiles(c.setting)
-	if stamp == c.current.Load().stamp || stamp == c.rejected {
-		return
+	if stamp := stampFiles(c.setting); stamp == c.current.Load().stamp {
+		c.rejected.Store(nil)
+	} else {
+		earlier := c.rejected.Load()
+		if err := c.Load(); err == nil {
+			c.log.Info("TLS files changed: certificates reloaded")
+		} else if earlier == nil || earlier.stamp != stamp {
+			c.log.Warn("the changed TLS files cannot be used, keeping the current certificates", "error", err)
+		}
 	}
-	c.rejected = ""
-	if err := c.Load(); err != nil {
-		c.log.Warn("the changed TLS files cannot be used, keeping the current certificates", "error", err)
-		c.rejected = stamp
-		return
+	if current := c.current.Load(); current != c.warned {
+		if _, err := current.verify(c.forPeers); err != nil {
+			c.log.Error("new TLS connections will fail until the certificate is replaced", "error", err)
+			c.warned = current
+		}
 	}
-	c.log.Info("TLS files changed: certificates reloaded")
 }
 
 // Load reads all files and uses them from now on.
 func (c *Files) Load() error {
-	loaded, err := loadCredentials(c.forPeers, c.setting)
-	if err == nil {
-		c.current.Store(loaded)
+	stamp := stampFiles(c.setting)
+	loaded, err := c.loadSuccessor(c.setting)
+	if err != nil {
+		c.rejected.Store(&rejection{stamp, err})
+		return err
 	}
-	return err
+	c.current.Store(loaded)
+	c.rejected.Store(nil)
+	return nil
+}
+
+// loadSuccessor refuses a certificate that others would refuse, unless there is no better one to keep.
+func (c *Files) loadSuccessor(setting func(name string) string) (*credentials, error) {
+	loaded, err := loadCredentials(c.forPeers, setting)
+	current := c.current.Load()
+	if err != nil || current == nil {
+		return loaded, err
+	}
+	if _, err := loaded.verify(c.forPeers); err != nil {
+		if _, currentErr := current.verify(c.forPeers); currentErr == nil {
+			return nil, err
+		}
+	}
+	return loaded, nil
 }
 
 // ClientConfig is the configuration for the next client's connection.
@@ -78,7 +112,7 @@ func (c *Files) Prepare(values map[string]string) (done func(), refusal string) 
 	if !affectsTLS || c.current.Load() == nil {
 		return func() {}, ""
 	}
-	loaded, err := loadCredentials(c.forPeers, func(name string) string {
+	loaded, err := c.loadSuccessor(func(name string) string {
 		if value, changes := values[name]; changes {
 			return value
 		}
@@ -98,6 +132,9 @@ func loadCredentials(forPeers bool, setting func(name string) string) (*credenti
 	var err error
 	if c.own, err = textfile.ReadKeyPair(setting("tls-cert-file"), setting("tls-key-file")); err != nil {
 		return nil, fmt.Errorf("tls-cert-file and tls-key-file: %w", err)
+	}
+	if c.chain, err = x509.ParseCertificates(slices.Concat(c.own.Certificate...)); err != nil {
+		return nil, fmt.Errorf("tls-cert-file: %w", err)
 	}
 	if c.cas, err = loadCAs(setting("tls-ca-cert-file"), setting("tls-ca-cert-dir")); err != nil {
 		return nil, err

@@ -23,6 +23,7 @@ import (
 	"coordd/internal/health"
 	"coordd/raftfsm"
 	"coordd/ring"
+	"coordd/server/internal/certs"
 	"coordd/server/internal/memory"
 	"coordd/server/internal/rebalance"
 	"coordd/server/internal/settings"
@@ -52,6 +53,7 @@ type Reporter struct {
 	LeaseHeld   func(group int) bool // whether the users are recent enough to serve a group
 	Go          func(func())         // starts a goroutine that the node waits for when it stops
 	DefaultUser func() (_ defaultuser.Result, known bool)
+	Certificate func() certs.Health
 	// ContainerLimit is memory.ContainerLimit, or math.MaxInt64 if the node shares its process.
 	ContainerLimit int64
 }
@@ -72,6 +74,7 @@ type nodeHealth struct {
 	Warning           string              `json:"warning,omitempty"`
 	Password          *health.Password    `json:"password,omitempty"`
 	DirectoryLost     string              `json:"directory_lost,omitempty"`
+	TLSProblem        string              `json:"tls_problem,omitempty"`
 	Groups            map[int]health.View `json:"groups"` // empty while the node starts
 }
 
@@ -85,10 +88,14 @@ func (r *Reporter) Health(ctx context.Context) health.Report {
 		mu.Lock()
 		defer mu.Unlock()
 		views[m.ID] = h.Groups
+		addr := cmp.Or(h.Addr, m.ClientAddr)
+		if strings.HasSuffix(addr, ":0") { // it has no client port
+			addr = ""
+		}
 		report.Nodes = append(report.Nodes, health.Node{
-			ID: m.ID, Addr: cmp.Or(h.Addr, m.ClientAddr), PeerAddr: m.PeerAddr, Up: failure == "", Error: failure, Drained: r.Raft.IsDrained(m.ID),
+			ID: m.ID, Addr: addr, PeerAddr: m.PeerAddr, Up: failure == "", Error: failure, Drained: r.Raft.IsDrained(m.ID),
 			Zone: r.Raft.Zone(m.ID), Version: h.Version, MaxFeatureVersion: h.MaxFeatureVersion, UptimeSeconds: h.UptimeSeconds, Disk: h.Disk, Backup: h.Backup,
-			Warning: h.Warning, Password: h.Password, DirectoryLost: h.DirectoryLost,
+			Warning: h.Warning, Password: h.Password, DirectoryLost: h.DirectoryLost, TLSProblem: h.TLSProblem,
 		})
 	}
 	own := r.ownHealth(true)
@@ -176,6 +183,9 @@ func (r *Reporter) addFindings(h *nodeHealth) {
 	h.Warning = strings.Join(warnings, "; ")
 	if err := r.Raft.DirectoryLost(); err != nil {
 		h.DirectoryLost = err.Error()
+	}
+	if err := r.Certificate().Problem; err != nil {
+		h.TLSProblem = err.Error()
 	}
 }
 

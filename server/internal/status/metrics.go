@@ -14,11 +14,12 @@ import (
 	"coordd/store"
 )
 
-// Collect adds the metrics of placement, disk space and backups to a scrape.
+// Collect adds the metrics of placement, disk space, backups and the certificate to a scrape.
 func (r *Reporter) Collect(s *metrics.Scrape) {
 	r.collectPlacement(s)
 	r.collectDisk(s)
 	r.collectBackups(s)
+	r.collectCertificate(s)
 }
 
 func (r *Reporter) collectPlacement(s *metrics.Scrape) {
@@ -54,6 +55,15 @@ func (r *Reporter) collectDisk(s *metrics.Scrape) {
 	s.Gauge("disk_size_bytes", "Size of that file system.", float64(disk.Total))
 	s.Gauge("disk_required_bytes", "Free space that growing writes need: disk-reserve plus the next snapshots.", float64(disk.Required))
 	s.Flag("disk_low", "Whether growing writes to this node's groups fail with DISKFULL.", disk.Low)
+}
+
+func (r *Reporter) collectCertificate(s *metrics.Scrape) {
+	h := r.Certificate()
+	s.Flag("tls_certificate_problem", "Whether the certificate in use is invalid, or changed TLS files were rejected.", h.Problem != nil)
+	if c := h.Expiring; c != nil {
+		s.Gauge("tls_certificate_remaining_seconds", "Time until the first certificate of the node's chain expires.", time.Until(c.NotAfter).Seconds())
+		s.Gauge("tls_certificate_lifetime_seconds", "How long that certificate is valid in all.", c.NotAfter.Sub(c.NotBefore).Seconds())
+	}
 }
 
 func (r *Reporter) collectBackups(s *metrics.Scrape) {

@@ -58,6 +58,7 @@ interface ClusterReport {
 interface ClusterNode {
   id: string;
   addr: string;
+  peer_addr: string;
   up: boolean;
   drained: boolean;
   version?: string;

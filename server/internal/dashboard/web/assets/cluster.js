@@ -55,9 +55,13 @@ function groupList(ids) {
   return names.join(", ") || "–";
 }
 
+/** A node without a client port is known by its peer address.
+ * @type {(node?: ClusterNode) => string | undefined} */
+const addressOf = (node) => node?.addr || node?.peer_addr;
+
 /** @type {(report: ClusterReport) => Column<ClusterNode>[]} */
 const nodeColumns = (report) => [
-  { title: "Address", cell: (n) => [n.addr || "unknown", " ", small(n.id === report.reported_by ? "this node" : "")] },
+  { title: "Address", cell: (n) => [addressOf(n) || "unknown", " ", small(n.id === report.reported_by ? "this node" : "")] },
   { title: "State", cell: (n) => [n.up ? badge("up", "good") : badge("down", "bad"), " ", n.drained ? badge("drained", "warn") : ""] },
   { title: "Role", cell: (n) => badge(n.role, n.role === "leader" ? "accent" : "") },
   { title: "Leads", cell: (n) => groupList(n.leads) },
@@ -79,7 +83,7 @@ function groupName(group) {
 
 /** @type {(group: RaftGroup, nodes: ClusterNode[]) => Content[]} */
 function groupNodes({ assigned, adding = [], removing = [], under_replicated: lacking }, nodes) {
-  const name = (/** @type {string} */ id) => nodes.find((n) => n.id === id)?.addr || id.slice(0, 8);
+  const name = (/** @type {string} */ id) => addressOf(nodes.find((n) => n.id === id)) || id.slice(0, 8);
   const staying = assigned?.filter((id) => !adding.includes(id)).map(name).sort() ?? ["all"];
   return [
     ...staying,
@@ -92,7 +96,7 @@ function groupNodes({ assigned, adding = [], removing = [], under_replicated: la
 /** @type {(report: ClusterReport) => Column<RaftGroup>[]} */
 const groupColumns = ({ nodes }) => [
   { title: "Group", cell: groupName },
-  { title: "Leader", cell: (g) => nodes.find((n) => n.id === g.leader)?.addr || g.leader || badge("no leader", "bad") },
+  { title: "Leader", cell: (g) => addressOf(nodes.find((n) => n.id === g.leader)) || g.leader || badge("no leader", "bad") },
   { title: "Healthy voters", cell: (g) => badge(`${g.healthy_voters} of ${g.voters}`, g.healthy_voters < g.voters ? "warn" : "good") },
   { title: "Nodes", cell: (g) => groupNodes(g, nodes) },
   { title: "Slots", number: true, cell: (g) => count(slotCount(g)) },
