@@ -109,7 +109,7 @@ func ownImport(from, to string, test bool) string {
 	if a == "raftfsm" && (to == "internal/testhook" || to == "internal/portkind" || to == "internal/simnet" && (test || strings.HasSuffix(from, "test"))) {
 		return ""
 	}
-	forCommands := []string{"internal/resputil", "internal/syntax", "internal/usage", "internal/once", "internal/defaultuser"}
+	forCommands := []string{"internal/resputil", "internal/syntax", "internal/usage", "internal/once", "internal/defaultuser", "internal/rdb"}
 	if slices.Contains(forCommands, to) && within(a, "commands") {
 		return ""
 	}

@@ -7,10 +7,10 @@ import (
 	"coordd/commands"
 	"coordd/commands/script/lua"
 	"coordd/commands/trait"
+	"coordd/internal/rdb"
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"
-	"coordd/store/rdb"
 )
 
 func (h *host) functionSpecs() []commands.Spec {
@@ -225,11 +225,7 @@ func (h *host) functionRestore(tx *store.Tx, args []string) resp.Reply {
 	if !slices.Contains([]string{"append", "replace", "flush"}, policy) {
 		return failure("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
 	}
-	decode := rdb.DecodeFunctions
-	if !atLeastV2(tx) {
-		decode = rdb.DecodeFunctionsV1
-	}
-	texts, err := decode(args[2], mostUnpacked)
+	texts, err := decodeLibraries(tx, args[2])
 	switch {
 	case err == rdb.ErrFooter:
 		return errFooter
@@ -251,6 +247,16 @@ func (h *host) functionRestore(tx *store.Tx, args []string) resp.Reply {
 		addLibrary(system, a.name, a.text, a.loading)
 	}
 	return resp.OK
+}
+
+func decodeLibraries(tx *store.Tx, payload string) ([]string, error) {
+	switch feature := tx.FeatureVersion(); {
+	case feature >= store.FeatureV7:
+		return rdb.DecodeFunctions(payload, mostUnpacked)
+	case feature >= store.FeatureV2:
+		return rdb.DecodeFunctionsV6(payload, mostUnpacked)
+	}
+	return rdb.DecodeFunctionsV1(payload, mostUnpacked)
 }
 
 // arrivals loads libraries, which must not contradict one another.

@@ -18,7 +18,7 @@ func (s *Stream) form() (form byte, version uint16) {
 	form, version = stream2Form, usualVersion
 	for _, g := range s.Groups {
 		if len(g.Released) > 0 {
-			return stream5Form, newestVersion
+			return stream5Form, nackVersion
 		}
 		for _, c := range g.Consumers {
 			if c.Active != c.Seen {
@@ -80,7 +80,7 @@ func (w *writer) node(entries []Entry) {
 	}
 	if p.ambiguous && w.backLength == unknownReader {
 		// No encoding suits all servers, so make those that could crash refuse the payload.
-		w.require(newestVersion)
+		w.require(nackVersion)
 	}
 	w.string(string(p.done()))
 }

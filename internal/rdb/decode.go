@@ -4,38 +4,43 @@ import "strconv"
 
 // The forms of values that Redis and Valkey write, by their number in the format.
 const (
-	stringForm         = 0
-	listForm           = 1
-	setForm            = 2
-	textZSetForm       = 3
-	hashForm           = 4
-	zsetForm           = 5
-	moduleForm         = 7
-	zipmapForm         = 9
-	ziplistForm        = 10
-	intsetForm         = 11
-	ziplistZSetForm    = 12
-	ziplistHashForm    = 13
-	ziplistsForm       = 14 // quicklist
-	stream1Form        = 15
-	listpackHashForm   = 16
-	listpackZSetForm   = 17
-	listpacksForm      = 18 // quicklist, and elements of their own
-	stream2Form        = 19
-	listpackSetForm    = 20
-	stream3Form        = 21
-	valkeyHashForm     = 22
-	rcHashForm         = 22 // Redis 7.4 release candidates
-	rcPackForm         = 23
-	expiringHashForm   = 24
-	expiringPackForm   = 25
-	stream4Form        = 26 // adds idempotent producers
-	stream5Form        = 27 // adds entries released by XNACK
-	arrayForm          = 28
-	plainNode          = 1
-	packedNode         = 2
-	smallestString     = 1 // bytes that a string takes at least
-	smallestZSetMember = smallestString + 1
+	stringForm           = 0
+	listForm             = 1
+	setForm              = 2
+	textZSetForm         = 3
+	hashForm             = 4
+	zsetForm             = 5
+	moduleForm           = 7
+	zipmapForm           = 9
+	ziplistForm          = 10
+	intsetForm           = 11
+	ziplistZSetForm      = 12
+	ziplistHashForm      = 13
+	ziplistsForm         = 14 // quicklist
+	stream1Form          = 15
+	listpackHashForm     = 16
+	listpackZSetForm     = 17
+	listpacksForm        = 18 // quicklist, and elements of their own
+	stream2Form          = 19
+	listpackSetForm      = 20
+	stream3Form          = 21
+	valkeyHashForm       = 22
+	rcHashForm           = 22 // Redis 7.4 release candidates
+	rcPackForm           = 23
+	expiringHashForm     = 24
+	expiringPackForm     = 25
+	stream4Form          = 26 // adds idempotent producers
+	stream5Form          = 27 // adds entries released by XNACK
+	arrayForm            = 28
+	templatePackForm     = 29
+	templatePackRefForm  = 30 // only in files
+	templateArrayForm    = 31
+	templateArrayRefForm = 32 // only in files
+	gcraForm             = 33 // a rate limiter, which only some builds of Redis have
+	plainNode            = 1
+	packedNode           = 2
+	smallestString       = 1 // bytes that a string takes at least
+	smallestZSetMember   = smallestString + 1
 )
 
 // Decode reads the value of a payload. No more than limit bytes are made by
@@ -61,6 +66,7 @@ func decode(payload string, limit int, v1 bool, allocate func(int)) (v Value, er
 	}
 	r := &reader{rest: body, allocate: allocate, room: limit, spare: limit/sparePart + sparePerByte*len(body)}
 	r.valkey, r.v1 = version == valkeyVersion, v1
+	r.v15 = version == templateVersion
 	v.read(r, r.byte())
 	if r.fault {
 		return Value{}, ErrFormat
@@ -98,6 +104,8 @@ func (v *Value) read(r *reader, form byte) {
 	case rcHashForm, rcPackForm, expiringHashForm, expiringPackForm:
 		v.Kind = Hash
 		v.readHashWithDeadlines(r, form)
+	case templatePackForm, templateArrayForm:
+		v.readInlineTemplate(r, form)
 	case zsetForm, textZSetForm:
 		v.Kind = ZSet
 		v.readScored(r, form == textZSetForm)
@@ -119,7 +127,10 @@ func (v *Value) read(r *reader, form byte) {
 
 // strings reads a number and as many groups of strings.
 func (r *reader) strings(group int) []string {
-	n := r.count(group*smallestString) * group
+	return r.nextStrings(r.count(group*smallestString) * group)
+}
+
+func (r *reader) nextStrings(n int) []string {
 	elems := make([]string, 0, min(n, 1024))
 	for range n {
 		if r.fault {

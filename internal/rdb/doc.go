@@ -3,7 +3,7 @@
 //
 //	type (1 byte), value, version of the format (2 bytes), CRC64 of all before (8 bytes)
 //
-// Decode reads every form in which Redis 5 to 8.8 and Valkey write the types that
+// Decode reads every form in which Redis 5 to 8.10 and Valkey write the types that
 // coordd has; Append writes the plainest form of each, in a version that Redis 7.0
 // takes wherever that loses nothing. The format has no specification but its source (rdb.c, listpack.c,
 // ziplist.c, intset.c, lzf_d.c of Redis).
@@ -14,5 +14,5 @@
 // refused.
 //
 // Reading order: value.go, footer.go, reader.go (the primitives), decode.go, packed.go
-// (the small forms), stream.go, append.go, then file_*.go.
+// (the small forms), hash.go, hash_template.go, stream.go, append.go, then file_*.go.
 package rdb

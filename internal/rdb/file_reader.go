@@ -11,6 +11,7 @@ import (
 
 // Opcodes, which stand where a value's type can. See also functionForm.
 const (
+	opTemplate      = 242
 	opKeyMeta       = 243 // in Valkey: a slot import
 	opSlotInfo      = 244
 	opRCFunction    = 246 // Redis 7.0 release candidates
@@ -58,9 +59,10 @@ type Record struct {
 
 // FileReader reads an RDB file of Redis or Valkey, holding one value at a time.
 type FileReader struct {
-	r       reader
-	version int
-	db      int
+	r         reader
+	version   int
+	db        int
+	templates templates
 }
 
 // NewFileReader reads the header of a file.
@@ -82,8 +84,9 @@ func NewFileReader(in io.Reader) (*FileReader, error) {
 		return nil, errors.New("not an RDB file: it does not start with REDIS or VALKEY and a version")
 	}
 	if magic != valkeyMagic && (!redis || f.version > newestVersion) {
-		return nil, fmt.Errorf("RDB version %d is not supported; the newest are %d (Redis 8.8) and %d (Valkey 9)", f.version, newestVersion, valkeyVersion)
+		return nil, fmt.Errorf("RDB version %d is not supported; the newest are %d (Redis 8.10) and %d (Valkey 9)", f.version, newestVersion, valkeyVersion)
 	}
+	f.r.v15 = f.version == templateVersion
 	return f, nil
 }
 
@@ -147,6 +150,13 @@ func (f *FileReader) read(rec *Record) error {
 				return nil
 			}
 			r.skipKeyMeta()
+		case opTemplate:
+			if !r.v15 {
+				return f.unknownType(op)
+			}
+			if err := f.templates.define(r); err != nil {
+				return err
+			}
 		default:
 			if empty, err := f.readKey(rec, op); !empty {
 				return err
@@ -157,10 +167,27 @@ func (f *FileReader) read(rec *Record) error {
 	return nil
 }
 
+// hasForm reports whether the file's server can write a type.
+func (f *FileReader) hasForm(form byte) bool {
+	switch {
+	case form > zsetForm && form < zipmapForm:
+		return form == moduleForm
+	case f.r.valkey:
+		return form <= valkeyHashForm
+	case f.r.v15:
+		return form <= gcraForm
+	}
+	return form <= arrayForm
+}
+
+func (f *FileReader) unknownType(form byte) error {
+	return fmt.Errorf("the RDB file is corrupt or from an unsupported server: unknown type %d at byte %d", form, f.r.offset()-1)
+}
+
 func (f *FileReader) readKey(rec *Record, form byte) (empty bool, err error) {
-	r, v := &f.r, &rec.Value
-	if form > arrayForm || r.valkey && form > valkeyHashForm || form > zsetForm && form < zipmapForm && form != moduleForm {
-		return false, fmt.Errorf("the RDB file is corrupt or from an unsupported server: unknown type %d at byte %d", form, r.offset()-1)
+	r := &f.r
+	if !f.hasForm(form) {
+		return false, f.unknownType(form)
 	}
 	rec.DB, rec.Key = f.db, r.string()
 	switch form {
@@ -169,14 +196,29 @@ func (f *FileReader) readKey(rec *Record, form byte) (empty bool, err error) {
 	case arrayForm:
 		rec.Type, rec.Text = UnsupportedRecord, "type array"
 		r.skipArray()
+	case gcraForm:
+		rec.Type, rec.Text = UnsupportedRecord, "type gcra"
+		r.length() // a timestamp
 	default:
-		r.flaw = ""
+		return f.readValue(rec, form)
+	}
+	return false, nil
+}
+
+// readValue reads a value of a type that coordd has.
+func (f *FileReader) readValue(rec *Record, form byte) (empty bool, err error) {
+	r, v := &f.r, &rec.Value
+	r.flaw = ""
+	if form != templatePackRefForm && form != templateArrayRefForm {
 		v.read(r, form)
-		empty = !r.fault && v.Kind != String && v.Kind != StreamKind && len(v.Elems) == 0
-		r.expect(empty || r.fault || v.Valid(), "value with a repeated or invalid element")
-		if r.flaw != "" {
-			rec.Type, rec.Text, *v = UnsupportedRecord, r.flaw, Value{}
-		}
+	} else if err := f.templates.readHash(r, rec, form); err != nil {
+		return false, err
+	}
+	isCollection := v.Kind != String && v.Kind != StreamKind
+	empty = !r.fault && r.flaw == "" && isCollection && len(v.Elems) == 0
+	r.expect(empty || r.fault || v.Valid(), "value with a repeated or invalid element")
+	if r.flaw != "" {
+		rec.Type, rec.Text, *v = UnsupportedRecord, r.flaw, Value{}
 	}
 	return empty, nil
 }

@@ -28,6 +28,7 @@ var rareRecords = []struct{ name, file, want string }{
 	{"slot import", "VALKEY080\xf3\x01j\x01\x02\x03", "an unfinished slot migration"},
 	{"module value", "REDIS0009\x07\x00" + jsonModule + "\x01\x01\x03....\x04........\x05\x02{}\x00", "module type ReJSON-RL"},
 	{"module aux", "REDIS0009\xf7" + jsonModule + "\x02\x02\x00", "global data of module type ReJSON-RL"},
+	{"rate limiter", "REDIS0015\x21\x00\x81\x00\x06\x40\x00\x00\x00\x00\x01", "type gcra"},
 	{"7.0 RC function", "REDIS0010\xf6\x01n\x03LUA\x01\x01d\x04code", "#!lua name=n\ncode"},
 }
 
@@ -62,7 +63,7 @@ func TestBadFiles(t *testing.T) {
 		"":                              "not an RDB file",
 		"COORDDBK\x00\x00":              "use coordd restore",
 		"000000009":                     "not an RDB file",
-		"REDIS0015":                     "version 15 is not supported",
+		"REDIS0016":                     "version 16 is not supported",
 		"VALKEY081":                     "version 81 is not supported",
 		"REDIS0009\x00\x01k" + petabyte: "truncated",
 		"REDIS0009\x04\x01k" + petabyte: "truncated",
@@ -122,6 +123,9 @@ func FuzzFile(f *testing.F) {
 	f.Add(append(bytes.Clone(redis6File(f)[:len(redis6File(f))-len(uncheckedEnd)]), uncheckedEnd...))
 	for _, c := range rareRecords {
 		f.Add([]byte(c.file + uncheckedEnd))
+	}
+	for _, hash := range templateHashes {
+		f.Add([]byte(templateFile(hash.form, hash.value)))
 	}
 	f.Fuzz(func(t *testing.T, file []byte) {
 		for _, target := range targets {

@@ -22,7 +22,9 @@ const (
 	usualVersion       = 10 // that of Redis 7.0
 	activeVersion      = 11 // that of Redis 7.2
 	fieldExpiryVersion = 12 // Redis 7.4
-	newestVersion      = 14 // Redis 8.8
+	nackVersion        = 14 // Redis 8.8
+	templateVersion    = 15 // Redis 8.10
+	newestVersion      = templateVersion
 	valkeyVersion      = 80 // Valkey 9, whose types from 22 on differ from Redis's
 )
 
@@ -43,6 +45,14 @@ func appendVersion(dst []byte, version uint16) []byte {
 	return binary.LittleEndian.AppendUint64(dst, checksum(dst))
 }
 
+// footerVersion returns the version that a payload claims, or 0 if it is too short.
+func footerVersion(payload string) uint16 {
+	if len(payload) < footerBytes {
+		return 0
+	}
+	return binary.LittleEndian.Uint16([]byte(payload[len(payload)-footerBytes:][:versionBytes]))
+}
+
 // cutFooter is the type and the value of a payload whose footer is right.
 func cutFooter(payload string) (body string, version uint16, ok bool) {
 	if len(payload) < footerBytes {
@@ -50,7 +60,7 @@ func cutFooter(payload string) (body string, version uint16, ok bool) {
 	}
 	split := len(payload) - footerBytes
 	sum := len(payload) - 8
-	version = binary.LittleEndian.Uint16([]byte(payload[split:sum]))
+	version = footerVersion(payload)
 	want := binary.LittleEndian.Uint64([]byte(payload[sum:]))
 	known := version <= newestVersion || version == valkeyVersion
 	return payload[:split], version, known && checksum([]byte(payload[:sum])) == want

@@ -17,6 +17,7 @@ type reader struct {
 	fault  bool
 	valkey bool // types are numbered as in Valkey 9
 	v1     bool // see DecodeV1
+	v15    bool // RDB version 15, which adds the types from templatePackForm on
 
 	allocate func(bytes int) // may be nil
 }

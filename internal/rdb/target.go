@@ -29,7 +29,7 @@ var targets = []Target{
 	{"redis-7.0", usualVersion, paddedBackLength},
 	{"redis-7.2", activeVersion, paddedBackLength},
 	{"redis-7.4", fieldExpiryVersion, paddedBackLength},
-	{"redis-8.8", newestVersion, shortBackLength},
+	{"redis-8.8", nackVersion, shortBackLength},
 	{"valkey-8", activeVersion, paddedBackLength},
 	{"valkey-9.0", valkeyVersion, paddedBackLength},
 	{"valkey-9.1", valkeyVersion, shortBackLength},
@@ -61,7 +61,7 @@ func LoadedBy(version int) string {
 		usualVersion:       "Redis 7.0 and later, and Valkey",
 		activeVersion:      "Redis 7.2 and later, and Valkey",
 		fieldExpiryVersion: "Redis 7.4 and later",
-		newestVersion:      "Redis 8.8 and later",
+		nackVersion:        "Redis 8.8 and later",
 		valkeyVersion:      "Valkey 9 and later",
 	}[version]
 }
@@ -91,7 +91,7 @@ func (t Target) fit(v *Value) (lost []string) {
 	}
 	for i := range v.Stream.Groups {
 		g := &v.Stream.Groups[i]
-		if len(g.Released) > 0 && t.lacks(newestVersion) {
+		if len(g.Released) > 0 && t.lacks(nackVersion) {
 			g.assignReleased()
 			lost = append(lost, "XNACK state (the entries are pending for consumer "+releasedConsumer+")")
 		}

@@ -6,7 +6,7 @@ func DecodeV1(payload string, limit int) (Value, error) { return decode(payload,
 
 // DecodeFunctionsV1 is DecodeFunctions at cluster feature version 1.
 func DecodeFunctionsV1(payload string, limit int) ([]string, error) {
-	if _, version, _ := cutFooter(payload); version > fieldExpiryVersion {
+	if footerVersion(payload) > fieldExpiryVersion {
 		return nil, ErrFooter
 	}
 	return DecodeFunctions(payload, limit)

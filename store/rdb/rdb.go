@@ -2,7 +2,7 @@
 //
 //	type (1 byte), value, RDB version (2 bytes), CRC64 of all before (8 bytes)
 //
-// Decode reads every encoding in which Redis 5 to 8.8 and Valkey write the types that
+// Decode reads every encoding in which Redis 5 to 8.10 and Valkey write the types that
 // coordd has, and is safe on untrusted input.
 package rdb
 

@@ -3,8 +3,8 @@ package keyspace
 import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/handler"
+	"coordd/internal/rdb"
 	"coordd/store"
-	"coordd/store/rdb"
 )
 
 // encodePayload writes a DUMP payload. At feature version 1 it cannot hold field TTLs.
@@ -24,5 +24,9 @@ func decodePayload(tx *store.Tx, payload string) (rdb.Value, error) {
 	if tx.FeatureVersion() < store.FeatureV2 {
 		return rdb.DecodeV1(payload, handler.MaxString)
 	}
-	return rdb.DecodeCharged(payload, min(handler.MaxString, core.Allocatable(tx)), tx.Account().Allocate)
+	decode := rdb.DecodeCharged
+	if tx.FeatureVersion() < store.FeatureV7 {
+		decode = rdb.DecodeV6
+	}
+	return decode(payload, min(handler.MaxString, core.Allocatable(tx)), tx.Account().Allocate)
 }
