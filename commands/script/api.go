@@ -7,16 +7,7 @@ import (
 	"coordd/commands/script/lua"
 )
 
-// redisVersion is the version whose semantics scripts may count on. All replicas must give the
-// same, so it follows the feature version.
-func redisVersion(v3 bool) (text string, number int) {
-	if v3 {
-		return "7.4.0", 0x070400
-	}
-	return "7.2.0", 0x070200
-}
-
-// apiFunctions are programs' table "redis".
+// apiFunctions are the functions of the table "redis", which Valkey also calls "server".
 var apiFunctions = map[string]func(c *lua.Call){
 	"call":               func(c *lua.Call) { command(c, true) },
 	"pcall":              func(c *lua.Call) { command(c, false) },
@@ -44,18 +35,12 @@ const (
 	stepsPerDigest = 200
 )
 
-func apiValues(v3 bool) map[string]lua.Value {
-	version, number := redisVersion(v3)
-	return map[string]lua.Value{
-		"LOG_DEBUG": 0.0, "LOG_VERBOSE": 1.0, "LOG_NOTICE": 2.0, "LOG_WARNING": 3.0,
-		"REPL_NONE": 0.0, "REPL_AOF": 1.0, "REPL_SLAVE": 2.0, "REPL_REPLICA": 2.0, "REPL_ALL": 3.0,
-		"REDIS_VERSION": version, "REDIS_VERSION_NUM": float64(number),
-	}
-}
-
 // openAPI gives a machine the table.
-func openAPI(m *lua.Machine, v3 bool) {
-	m.Set(m.Globals, "redis", lua.Library(apiFunctions, apiValues(v3)))
+func openAPI(m *lua.Machine, version apiVersion) {
+	api := lua.Library(apiFunctions, version.constants())
+	for _, name := range version.tableNames() {
+		m.Set(m.Globals, name, api)
+	}
 	// Their places among the globals are the same in every run, and a function finds
 	// nothing there, whether the machine is new or not.
 	for _, name := range []string{"KEYS", "ARGV"} {

@@ -13,7 +13,7 @@ import (
 // A machine that was never used holds what one that was used does: which of them a
 // node has at hand differs.
 func TestANewMachineIsLikeAUsedOne(t *testing.T) {
-	m := newMachine(true)
+	m := newMachine(apiV7)
 	for _, name := range []string{"KEYS", "ARGV"} {
 		if v := m.Globals.Get(name); v != nil {
 			t.Errorf("%s is %v before the first program, and nil after it", name, v)

@@ -84,13 +84,22 @@ func (h *host) compileLibrary(tx *store.Tx, text string) (*script, resp.Reply) {
 }
 
 // loadGlobals are what a library's text sees while it is run: hardly anything
-// but redis.register_function. The key is isV3.
-var loadGlobals = map[bool]*lua.Table{false: newLoadGlobals(false), true: newLoadGlobals(true)}
+// but redis.register_function.
+var loadGlobals = func() (all [apiVersions]*lua.Table) {
+	for version := range apiVersions {
+		all[version] = newLoadGlobals(version)
+	}
+	return all
+}()
 
-func newLoadGlobals(v3 bool) *lua.Table {
-	api := lua.Library(map[string]func(c *lua.Call){"register_function": apiRegister, "log": apiLog}, apiValues(v3))
+func newLoadGlobals(version apiVersion) *lua.Table {
+	api := lua.Library(map[string]func(c *lua.Call){"register_function": apiRegister, "log": apiLog}, version.constants())
 	api.Guard()
-	g := lua.Library(nil, map[string]lua.Value{"redis": api})
+	globals := map[string]lua.Value{}
+	for _, name := range version.tableNames() {
+		globals[name] = api
+	}
+	g := lua.Library(nil, globals)
 	g.Guard()
 	return g
 }
@@ -99,7 +108,7 @@ func newLoadGlobals(v3 bool) *lua.Table {
 // new in every run: what lasts belongs into keys, where all nodes have it.
 func (r *run) load(m *lua.Machine, s *script) *loading {
 	all := m.Globals
-	r.library, m.Globals = &loading{}, loadGlobals[atLeastV3(r.tx)]
+	r.library, m.Globals = &loading{}, loadGlobals[apiVersionAt(r.tx)]
 	defer func() { m.Globals = all }()
 	m.Call(m.Load(s.program))
 	done := r.library

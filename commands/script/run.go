@@ -47,7 +47,7 @@ type run struct {
 func (h *host) newRun(tx *store.Tx, limits lua.Limits) *run {
 	r, ok := h.runsAt(tx).Get().(*run)
 	if !ok {
-		r = &run{host: h, m: newMachine(atLeastV3(tx))}
+		r = &run{host: h, m: newMachine(apiVersionAt(tx))}
 		r.m.Host, r.m.Rand = r, func() int { return r.tx.Intn(1 << 31) }
 		r.m.RefundedSteps = func() int { return r.refunded }
 		r.m.Recycle()
@@ -65,12 +65,7 @@ func (h *host) runFor(tx *store.Tx, name string, f flags, keys []string, readOnl
 	return r
 }
 
-func (h *host) runsAt(tx *store.Tx) *sync.Pool {
-	if atLeastV3(tx) {
-		return &h.runsV3
-	}
-	return &h.runsV2
-}
+func (h *host) runsAt(tx *store.Tx) *sync.Pool { return &h.runs[apiVersionAt(tx)] }
 
 // release ends the use of a run, and of all Lua values that it has made.
 func (r *run) release() {

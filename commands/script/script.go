@@ -44,10 +44,10 @@ type Config struct {
 // host runs programs.
 type host struct {
 	Config
-	runsV2, runsV3 sync.Pool     // of unused *run, by the API that its machine has
-	compiled       programs      // scripts by digest, and libraries by text
-	compiling      sync.Mutex    // held while a long text is compiled
-	views          chan struct{} // as many as may run beside one another
+	runs      [apiVersions]sync.Pool // of unused *run, by the API that its machine has
+	compiled  programs               // scripts by digest, and libraries by text
+	compiling sync.Mutex             // held while a long text is compiled
+	views     chan struct{}          // as many as may run beside one another
 }
 
 // Groups returns the commands of this package.
@@ -62,10 +62,10 @@ func Groups(cfg Config) ([]commands.Group, error) {
 }
 
 // newMachine makes a machine that no program can tell from one that was used.
-func newMachine(v3 bool) *lua.Machine {
+func newMachine(version apiVersion) *lua.Machine {
 	m := lua.NewMachine()
 	codec.Open(m)
-	openAPI(m, v3)
+	openAPI(m, version)
 	return m
 }
 

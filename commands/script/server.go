@@ -19,7 +19,7 @@ func (r *run) info(sections []string) resp.Reply {
 	if len(sections) > 0 && !slices.ContainsFunc(sections, includesServer) {
 		return resp.Verbatim("")
 	}
-	version, _ := redisVersion(atLeastV3(r.tx))
+	version, _ := apiVersionAt(r.tx).redisVersion()
 	return resp.Verbatim(fmt.Sprintf("# Server\r\nredis_version:%s\r\nfeature_version:%d\r\nredis_mode:standalone\r\narch_bits:64\r\nserver_time_usec:%d\r\n",
 		version, r.tx.FeatureVersion(), r.tx.Now()*1000))
 }
