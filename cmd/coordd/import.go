@@ -18,7 +18,8 @@ const importHelp = `Copy the keys and functions of a Redis or Valkey RDB file in
 FILE may be - for standard input.
 
 The whole file is checked first. Nothing is written if it is damaged, holds a value
-that coordd cannot store or a key that already exists, or if a permission is missing.`
+or function library that coordd cannot store or a key that already exists, or if a
+permission is missing.`
 
 // importFlags are the options of coordd import.
 type importFlags struct {
@@ -41,7 +42,7 @@ func importCommand() *cobra.Command {
 	f.cluster.AddFlags(flags)
 	flags.BoolVar(&f.Replace, "replace", false, "overwrite keys and function libraries that already exist")
 	flags.BoolVar(&f.SkipExisting, "skip-existing", false, "keep keys and function libraries that already exist")
-	flags.BoolVar(&f.SkipUnsupported, "skip-unsupported", false, "leave out what coordd cannot store, such as module types")
+	flags.BoolVar(&f.SkipUnsupported, "skip-unsupported", false, "leave out what coordd cannot store, such as module types and libraries that fail to load")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "check and report, but write nothing")
 	f.addSourceFlags(flags)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

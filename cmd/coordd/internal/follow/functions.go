@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"coordd/cmd/coordd/internal/migrate"
+	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/resputil"
 )
 
@@ -22,11 +24,29 @@ func listLibraries(ctx context.Context, c *conn) (map[string]string, error) {
 	return libraries, err
 }
 
+// bothLibraries leaves out the source's libraries that --skip-unsupported skips.
 func (f *follower) bothLibraries(ctx context.Context) (source, target map[string]string, err error) {
 	if source, err = listLibraries(ctx, &f.source); err == nil {
 		target, err = listLibraries(ctx, &f.target)
 	}
-	return source, target, err
+	if err != nil || !f.cfg.Options.SkipUnsupported {
+		return source, target, err
+	}
+	info, err := f.target.do(ctx, "INFO")
+	if err != nil {
+		return nil, nil, err
+	}
+	capacity := migrate.ParseCapacity(remote.ParseInfo(info.Str))
+	for name, code := range source {
+		if code == target[name] {
+			continue
+		}
+		if _, refusal := capacity.TryLibrary(code); refusal != "" {
+			f.noticeOnce("skip library "+name, fmt.Sprintf("skipping function library %.100q: %s", name, refusal))
+			delete(source, name)
+		}
+	}
+	return source, target, nil
 }
 
 // copyFunctions makes the imported libraries equal to the source's. The stream holds

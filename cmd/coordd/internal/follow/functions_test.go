@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/redistest"
 	"coordd/internal/testwait"
 	"coordd/server/servertest"
 )
@@ -56,5 +57,31 @@ func TestInterruptedFunctionDeleteIsRepeated(t *testing.T) {
 	source.do("FUNCTION DELETE old")
 	if j.wantEqual(); deletes.Load() < 2 {
 		t.Error("the deletion was not repeated")
+	}
+}
+
+func TestUnsupportedLibrariesAreSkipped(t *testing.T) {
+	t.Parallel()
+	source := node{t, redistest.Start(t, redistest.Valkey9, "--repl-diskless-sync-delay", "0")}
+	target := node{t, servertest.Start(t, servertest.WithSetting("max-feature-version", "6")).Addr()}
+	forValkey := func(name string) string { return strings.Replace(library(name), "redis.", "server.", 1) }
+	source.do(library("kept") + ";" + forValkey("early"))
+	start(t, source.addr, target.addr).wantError("nothing was written")
+
+	var notices strings.Builder
+	j := start(t, source.addr, target.addr, func(c *Config) {
+		c.Options.SkipUnsupported = true
+		c.Notice = func(text string) { notices.WriteString(text) }
+	}).following()
+	source.do(forValkey("late") + ";" + library("new"))
+	j.wantEqual()
+	target.want("FCALL new 0", "1")
+	if j.result.Functions != 2 {
+		t.Errorf("want 2 libraries: %+v", j.result)
+	}
+	for _, name := range []string{`"early"`, `"late"`} {
+		if !strings.Contains(notices.String(), name) {
+			t.Errorf("%s is not named in: %s", name, &notices)
+		}
 	}
 }

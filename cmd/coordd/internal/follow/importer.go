@@ -52,6 +52,9 @@ func Copy(ctx context.Context, cfg Config, dryRun bool) (*migrate.Report, error)
 		}
 		return err
 	})
+	if err == nil {
+		err = migrate.CheckShards(reports)
+	}
 	if err == nil { // a key that moved between two snapshots could be in neither
 		err = im.each(ctx, func(_ int, f *follower) error {
 			f.source.close() // it may have been idle for longer than the source allows

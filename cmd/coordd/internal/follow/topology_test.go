@@ -45,6 +45,14 @@ func TestRedisClusterSource(t *testing.T) {
 	target.do("SET a mine")
 	wantCopyError("shard " + high.addr + ": the data cannot be imported")
 	target.want("DEL a; DBSIZE", "0")
+	low.do(library("g"))
+	high.do(library("g") + "|--changed")
+	wantCopyError(`library "g" differs between the shards`)
+	high.do("FUNCTION DELETE g;" + strings.Replace(library("g"), "name=g", "name=h", 1))
+	wantCopyError(`of another shard`)
+	low.do("FUNCTION DELETE g")
+	high.do("FUNCTION DELETE h")
+	target.want("DBSIZE", "0")
 	if report, err := Copy(t.Context(), copyConfig(t, low.addr, target.addr), false); err != nil || report.Keys != 4 || report.Functions != 1 {
 		t.Fatalf("report %+v, error %v", report, err)
 	}

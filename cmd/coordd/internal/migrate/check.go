@@ -5,20 +5,34 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
 
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/rdb"
+	"coordd/internal/resputil"
+	"coordd/internal/retry"
 	"coordd/resp"
 )
 
-// Check reads a whole RDB file and reports what Load would do, without writing. The error
-// lists unsupported values, key conflicts and missing permissions. The report is never nil.
+// Check reads a whole RDB file and reports what Load would do, without writing. The error lists
+// unsupported values and libraries, conflicts, missing permissions and exceeded limits. The report
+// is never nil.
 func Check(ctx context.Context, dial Dialer, in io.Reader, opts Options) (*Report, error) {
-	p := &checkPass{filePass{Options: opts}}
-	return &p.report, p.run(ctx, dial, in, p)
+	p := &checkPass{filePass: filePass{Options: opts}}
+	err := p.run(ctx, dial, in, p)
+	if added, free := p.addedBytes.Load(), int64(p.capacity.free); err == nil && free >= 0 && added > free {
+		p.report.Warnings.Add(fmt.Sprintf("the new keys need about %s, but maxmemory leaves %s on this node: the import may fail or evict keys",
+			remote.Bytes(added), remote.Bytes(free)), "")
+	}
+	return &p.report, err
 }
 
-type checkPass struct{ filePass }
+type checkPass struct {
+	filePass
+	addedBytes atomic.Int64 // an estimate, for the keys that do not exist yet
+}
 
 func (p *checkPass) batch(ctx context.Context, c *clusterConn, keys []*rdb.Record) error {
 	var reads, writes [][]string
@@ -33,27 +47,74 @@ func (p *checkPass) batch(ctx context.Context, c *clusterConn, keys []*rdb.Recor
 	return err
 }
 
+// large probes each kind of command for permission, and the largest transaction for its size.
 func (p *checkPass) large(ctx context.Context, rec *rdb.Record) error {
 	staging := stagingKey(rec.Key)
-	writes := [][]string{p.renameCommand(staging, rec)}
-	for args := range pieces(staging, rec) {
-		if args[0] != writes[len(writes)-1][0] {
-			writes = append(writes, args)
+	kinds := [][]string{p.renameCommand(staging, rec)}
+	var largest [][]string
+	largestSize, longest := 0, 0
+	for commands := range transactions(staging, rec, p.capacity.pieceBytes()) {
+		size := 0
+		for _, args := range commands {
+			if args[0] != kinds[len(kinds)-1][0] {
+				kinds = append(kinds, args)
+			}
+			size, longest = size+requestSize(args), max(longest, longestArgument(args))
+		}
+		if size > largestSize {
+			largest, largestSize = commands, size
 		}
 	}
-	types, queued, err := p.conn.probe(ctx, rec.DB, [][]string{{"TYPE", rec.Key}}, writes)
+	if fits, err := p.checkArgument(ctx, longest, keyLabel(rec)); !fits {
+		return err
+	}
+	if stream := rec.Value.Stream; stream != nil {
+		if refusal := p.capacity.tryGroups(stream); refusal != "" {
+			p.note(&p.report.Problems, refusal, keyLabel(rec))
+			return nil
+		}
+	}
+	// The empty transaction needs the permission for EXEC.
+	results, queued, err := p.conn.probe(ctx, rec.DB, [][]string{{"TYPE", rec.Key}, {"MULTI"}, {"EXEC"}}, kinds)
 	if err != nil {
 		return err
 	}
-	return p.classify(rec, types[0], queued)
+	_, sized, err := p.conn.probe(ctx, rec.DB, nil, largest)
+	if err != nil {
+		return err
+	}
+	return p.classify(rec, results[0], slices.Concat(results[1:], queued, sized))
 }
 
 func (p *checkPass) library(ctx context.Context, command []string) error {
+	_, name := parseShebang(command[len(command)-1])
+	if fits, err := p.checkArgument(ctx, longestArgument(command), libraryLabel(name)); !fits {
+		return err
+	}
 	_, queued, err := p.conn.probe(ctx, 0, nil, [][]string{command})
 	if err == nil && deniesWrite(queued[0]) {
-		p.note(&p.report.Problems, queued[0].Str, "")
+		p.note(&p.report.Problems, queued[0].Str, libraryLabel(name))
 	}
 	return err
+}
+
+// checkArgument reports an argument that is over proto-max-bulk-len. A probe would only see the
+// node close the connection, which is all that a user who may not read the setting gets.
+func (p *checkPass) checkArgument(ctx context.Context, bytes int, label string) (fits bool, err error) {
+	const setting = "proto-max-bulk-len"
+	if bytes <= maxPieceBytes {
+		return true, nil
+	}
+	reply, err := p.conn.do(ctx, "CONFIG", "GET", setting)
+	if err != nil && !reply.IsError() {
+		return false, err
+	}
+	limit, err := strconv.Atoi(resputil.Field(reply, setting).Str)
+	if err == nil && bytes > limit {
+		p.note(&p.report.Problems, "needs a higher "+setting, label)
+		return false, nil
+	}
+	return true, nil
 }
 
 // classify records what would happen to a key, given the replies of probe.
@@ -71,12 +132,17 @@ func (p *checkPass) classify(rec *rdb.Record, existing resp.Reply, queued []resp
 		p.note(&p.report.Problems, "is a held lock, which --replace does not overwrite", keyLabel(rec))
 	default:
 		p.count(&p.report.Keys)
+		if existing.Str == "none" && p.capacity.free >= 0 {
+			p.addedBytes.Add(int64(len(rec.Key) + measure(&rec.Value).total))
+		}
 	}
 	return nil
 }
 
 // deniesWrite tells refusals of a queued command from those that only a transaction gets.
-func deniesWrite(r resp.Reply) bool { return refusedWith(r, "NOPERM") || refusedWith(r, "OOM") }
+func deniesWrite(r resp.Reply) bool {
+	return r.IsError() && (strings.Contains(r.Str, "NOPERM ") || retry.Full.Matches(r.Str))
+}
 
 // probe runs reads, and has the server authorize writes by queueing them in a transaction
 // that it discards. ACL DRYRUN would need admin rights.

@@ -108,7 +108,7 @@ func TestLimits(t *testing.T) {
 		"over 59 MB":        {Kind: rdb.List, Elems: []string{huge}},
 		"feature version 1": {Kind: rdb.Hash, Elems: []string{"f", "v"}, Deadlines: []int64{1}},
 	} {
-		got := (&filePass{v1: true}).whyUnsupported(&rdb.Record{Value: v}, measure(&v))
+		got := (&filePass{capacity: ParseCapacity(map[string]string{"feature_version": "1"})}).whyUnsupported(&rdb.Record{Value: v}, measure(&v))
 		if !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("got %q, want %q", got, want)
 		}

@@ -8,9 +8,8 @@ import (
 )
 
 const (
-	// pieceBytes is the size of a batch, and of the largest value sent in one command. It
-	// keeps log entries short and is the lowest proto-max-bulk-len.
-	pieceBytes = 1 << 20
+	// maxPieceBytes keeps log entries short and is the lowest proto-max-bulk-len.
+	maxPieceBytes = 1 << 20
 	// elementOverhead covers an element's length and its score or deadline.
 	elementOverhead = 24
 
@@ -56,6 +55,22 @@ func stringsSize(all ...string) (n int) {
 	return n
 }
 
+// requestSize estimates what a command counts against request-max-memory.
+func requestSize(args []string) (n int) {
+	const argumentOverhead = 48
+	for _, arg := range args {
+		n += len(arg) + argumentOverhead
+	}
+	return n
+}
+
+func longestArgument(args []string) (n int) {
+	for _, arg := range args {
+		n = max(n, len(arg))
+	}
+	return n
+}
+
 // whyUnsupported names what the cluster cannot hold of a key, or returns "".
 func (p *filePass) whyUnsupported(rec *rdb.Record, size valueSize) string {
 	switch v := &rec.Value; {
@@ -67,12 +82,14 @@ func (p *filePass) whyUnsupported(rec *rdb.Record, size valueSize) string {
 		return "string over 512 MB"
 	case len(rec.Key)+size.largest > maxElementBytes:
 		return "key name, element or consumer group state over 59 MB"
-	case p.v1 && len(v.Deadlines) > 0:
+	case p.isV1() && len(v.Deadlines) > 0:
 		return "hash field TTLs at cluster feature version 1"
 	case v.Stream == nil:
+	case size.total > p.capacity.pieceBytes() && v.Stream.Last.Less(v.Stream.Deleted): // XSETID refuses it
+		return "large stream whose last ID is below a deleted one"
 	case slices.ContainsFunc(v.Stream.Entries, func(e rdb.Entry) bool { return len(e.Fields) > maxEntryStrings }):
 		return "stream entry with over 524,286 fields"
-	case p.v1 && slices.ContainsFunc(v.Stream.Groups, func(g rdb.Group) bool { return len(g.Released) > 0 }):
+	case p.isV1() && slices.ContainsFunc(v.Stream.Groups, func(g rdb.Group) bool { return len(g.Released) > 0 }):
 		return "XNACK state at cluster feature version 1"
 	}
 	return ""

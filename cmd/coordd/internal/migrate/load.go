@@ -30,7 +30,7 @@ func Store(ctx context.Context, dial Dialer, db int, key string, v *rdb.Value, d
 	if reason := p.whyUnsupported(rec, size); reason != "" {
 		return fmt.Errorf("key %s: unsupported %s", keyLabel(rec), reason)
 	}
-	if size.total > pieceBytes {
+	if size.total > p.capacity.pieceBytes() {
 		return p.large(ctx, rec)
 	}
 	return p.batch(ctx, &p.conn, []*rdb.Record{rec})
@@ -72,7 +72,7 @@ func (p *loadPass) written(rec *rdb.Record, existed, repeated bool) {
 
 func (p *loadPass) restoreCommand(rec *rdb.Record) []string {
 	encode := rdb.Append
-	if p.v1 {
+	if p.isV1() {
 		encode = rdb.AppendV1
 	}
 	args := []string{"RESTORE", rec.Key, strconv.FormatInt(rec.Deadline, 10), string(encode(nil, &rec.Value)), "ABSTTL"}
@@ -123,18 +123,10 @@ func (p *loadPass) large(ctx context.Context, rec *rdb.Record) error {
 }
 
 func (p *loadPass) stage(staging string, rec *rdb.Record) error {
-	var commands [][]string
-	size := 0
-	for args := range pieces(staging, rec) {
-		n := stringsSize(args...)
-		if size > 0 && size+n > pieceBytes {
-			if _, err := p.conn.transaction(commands...); err != nil {
-				return err
-			}
-			commands, size = nil, 0
+	for commands := range transactions(staging, rec, p.capacity.pieceBytes()) {
+		if _, err := p.conn.transaction(commands...); err != nil {
+			return err
 		}
-		commands, size = append(commands, args), size+n
 	}
-	_, err := p.conn.transaction(commands...)
-	return err
+	return nil
 }

@@ -3,12 +3,15 @@ package migrate
 import (
 	"context"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/rdb"
+	"coordd/store"
 )
 
 // Options say what an import does with keys that it cannot simply create.
@@ -37,9 +40,9 @@ const (
 // A filePass reads a file once and hands its keys to the cluster in batches.
 type filePass struct {
 	Options
-	conn      clusterConn       // of the goroutine that reads the file
-	v1        bool              // the cluster is at feature version 1
-	libraries map[string]string // the cluster's functions; nil until needed
+	conn      clusterConn // of the goroutine that reads the file
+	capacity  Capacity
+	libraries librarySet // the cluster's, after those of the file so far; nil until needed
 
 	mu     sync.Mutex // guards report
 	report Report
@@ -61,10 +64,19 @@ func (p *filePass) connect(ctx context.Context, dial Dialer) (err error) {
 	if p.conn.client, err = dial.Open(ctx); err != nil {
 		return err
 	}
-	info := p.conn.client.Info
-	p.v1 = len(info) > 0 && (info["feature_version"] == "" || info["feature_version"] == "1")
+	info := maps.Clone(p.conn.client.Info)
+	if len(info) > 0 { // the user may run INFO
+		memory, err := p.conn.do(ctx, "INFO", "memory")
+		if err != nil {
+			return err
+		}
+		maps.Copy(info, remote.ParseInfo(memory.Str))
+	}
+	p.capacity = ParseCapacity(info)
 	return nil
 }
+
+func (p *filePass) isV1() bool { return p.capacity.feature == store.FeatureV1 }
 
 func (p *filePass) run(ctx context.Context, dial Dialer, in io.Reader, actions passActions) error {
 	file, err := rdb.NewFileReader(in)
@@ -110,7 +122,7 @@ func (p *filePass) read(ctx context.Context, file *rdb.FileReader, actions passA
 		if err != nil && err != io.EOF {
 			return err
 		}
-		if len(batch) > 0 && (rec == nil || rec.DB != batch[0].DB || len(batch) == keysPerBatch || bytes >= pieceBytes) {
+		if len(batch) > 0 && (rec == nil || rec.DB != batch[0].DB || len(batch) == keysPerBatch || bytes >= p.capacity.pieceBytes()) {
 			batches <- batch
 			batch, bytes = nil, 0
 		}
@@ -129,7 +141,7 @@ func (p *filePass) read(ctx context.Context, file *rdb.FileReader, actions passA
 			size := measure(&rec.Value)
 			if reason := p.whyUnsupported(rec, size); reason != "" {
 				p.unsupported(reason, keyLabel(rec))
-			} else if size.total > pieceBytes {
+			} else if size.total > p.capacity.pieceBytes() {
 				err = actions.large(ctx, rec) // not in a worker, so that only one is in memory
 			} else {
 				batch, bytes = append(batch, rec), bytes+len(rec.Key)+size.total

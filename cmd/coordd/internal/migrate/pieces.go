@@ -21,8 +21,27 @@ func stagingKey(key string) string {
 	}
 }
 
+// transactions groups the pieces of a value, up to pieceBytes at a time.
+func transactions(key string, rec *rdb.Record, pieceBytes int) iter.Seq[[][]string] {
+	return func(yield func([][]string) bool) {
+		var commands [][]string
+		size := 0
+		for args := range pieces(key, rec, pieceBytes) {
+			n := stringsSize(args...)
+			if size > 0 && size+n > pieceBytes {
+				if !yield(commands) {
+					return
+				}
+				commands, size = nil, 0
+			}
+			commands, size = append(commands, args), size+n
+		}
+		yield(commands)
+	}
+}
+
 // pieces returns the commands that build a value at key, replacing what is there.
-func pieces(key string, rec *rdb.Record) iter.Seq[[]string] {
+func pieces(key string, rec *rdb.Record, pieceBytes int) iter.Seq[[]string] {
 	build := collectionPieces
 	switch rec.Value.Kind {
 	case rdb.String:
@@ -31,13 +50,13 @@ func pieces(key string, rec *rdb.Record) iter.Seq[[]string] {
 		build = streamPieces
 	}
 	return func(yield func([]string) bool) {
-		if yield([]string{"DEL", key}) && build(key, &rec.Value, yield) && rec.Deadline != 0 {
+		if yield([]string{"DEL", key}) && build(key, &rec.Value, pieceBytes, yield) && rec.Deadline != 0 {
 			yield([]string{"PEXPIREAT", key, fmt.Sprint(rec.Deadline)})
 		}
 	}
 }
 
-func stringPieces(key string, v *rdb.Value, yield func([]string) bool) bool {
+func stringPieces(key string, v *rdb.Value, pieceBytes int, yield func([]string) bool) bool {
 	for at := 0; at < len(v.Text); at += pieceBytes {
 		if !yield([]string{"SETRANGE", key, strconv.Itoa(at), v.Text[at:min(at+pieceBytes, len(v.Text))]}) {
 			return false
@@ -46,7 +65,7 @@ func stringPieces(key string, v *rdb.Value, yield func([]string) bool) bool {
 	return true
 }
 
-func collectionPieces(key string, v *rdb.Value, yield func([]string) bool) bool {
+func collectionPieces(key string, v *rdb.Value, pieceBytes int, yield func([]string) bool) bool {
 	name := map[rdb.Kind]string{rdb.List: "RPUSH", rdb.Set: "SADD", rdb.ZSet: "ZADD", rdb.Hash: "HSET"}[v.Kind]
 	width := elementWidth(v)
 	for i := 0; i < len(v.Elems); {
@@ -75,7 +94,7 @@ func collectionPieces(key string, v *rdb.Value, yield func([]string) bool) bool 
 
 // streamPieces restores the groups first and adds the entries afterwards. XCLAIM could
 // not recreate consumers' times, nor pending entries that were deleted.
-func streamPieces(key string, v *rdb.Value, yield func([]string) bool) bool {
+func streamPieces(key string, v *rdb.Value, _ int, yield func([]string) bool) bool {
 	s := v.Stream
 	id := func(id rdb.ID) string { return fmt.Sprintf("%d-%d", id.Millis, id.Seq) }
 	if !yield([]string{"RESTORE", key, "0", groupsPayload(s)}) {

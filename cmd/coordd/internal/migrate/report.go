@@ -17,6 +17,8 @@ type Report struct {
 	Problems  rdb.Findings      `json:"problems,omitempty"` // these stop the import
 	Warnings  rdb.Findings      `json:"warnings,omitempty"`
 	Aux       map[string]string `json:"-"` // the file's properties, such as redis-ver
+
+	libraries librarySet // those counted in Functions
 }
 
 // Sum combines the reports of a Redis Cluster's shards, which all have the same function

@@ -1,0 +1,147 @@
+package migrate
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"time"
+
+	"coordd/cmd/coordd/internal/remote"
+	"coordd/commands"
+	"coordd/internal/machine"
+	"coordd/internal/rdb"
+	"coordd/internal/resputil"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// Capacity is what a cluster can load. What the cluster does not report is assumed to be no obstacle.
+type Capacity struct {
+	feature int // the feature version
+	budget  int // request-max-memory
+	steps   int // request-max-steps
+	free    int // bytes below maxmemory; negative without a limit
+}
+
+// ParseCapacity reads the server and memory sections of INFO.
+func ParseCapacity(info map[string]string) Capacity {
+	number := func(field string) int {
+		n, _ := strconv.Atoi(info[field])
+		return n
+	}
+	c := Capacity{
+		feature: store.LatestFeatureVersion,
+		budget:  cmp.Or(number("request_max_memory"), commands.MaxBudget),
+		steps:   cmp.Or(number("request_max_steps"), commands.DefaultMaxSteps),
+		free:    -1,
+	}
+	if len(info) > 0 {
+		c.feature = min(c.feature, cmp.Or(number("feature_version"), store.FeatureV1))
+	}
+	if limit := number("maxmemory"); limit > 0 {
+		c.free = max(0, limit-number("used_memory_live"))
+	}
+	return c
+}
+
+// pieceBytes returns the size of a batch, and of the largest value that is sent in one command.
+// A piece of the shortest elements stays within the limits of a request.
+func (c Capacity) pieceBytes() int {
+	const memoryPerByte, stepsPerByte = 8, 100
+	return min(maxPieceBytes, c.budget/memoryPerByte, c.steps/stepsPerByte)
+}
+
+// tryGroups returns the error of restoring a stream's consumer groups, which cannot be split, or "".
+func (c Capacity) tryGroups(s *rdb.Stream) string {
+	payload := groupsPayload(s)
+	if len(payload) <= c.pieceBytes() {
+		return ""
+	}
+	if reply := c.newTrial().apply("RESTORE", "stream", "0", payload); reply.IsError() {
+		return reply.Str
+	}
+	return ""
+}
+
+// TryLibrary predicts FUNCTION LOAD in a cluster that has no libraries. It returns the names of
+// the library's functions, or why it cannot be loaded.
+func (c Capacity) TryLibrary(source string) (functions []string, refusal string) {
+	functions, refusal = c.loadLocally(source)
+	if refusal == "" || c.feature == store.LatestFeatureVersion {
+		return functions, refusal
+	}
+	raised := c
+	raised.feature = store.LatestFeatureVersion
+	if _, again := raised.loadLocally(source); again == "" {
+		return nil, fmt.Sprintf("it needs a higher feature version than the cluster's %d: %s", c.feature, refusal)
+	}
+	return nil, refusal
+}
+
+func (c Capacity) loadLocally(source string) (functions []string, refusal string) {
+	switch {
+	case len(source) > maxElementBytes:
+		return nil, "it is over 59 MB"
+	case len(source) > c.budget:
+		return nil, "it is larger than request-max-memory"
+	}
+	t := c.newTrial()
+	if reply := t.apply("FUNCTION", "LOAD", source); reply.IsError() {
+		return nil, remote.Printable(fmt.Sprintf("%.200s", reply.Str))
+	}
+	t.limit(commands.RequestLimits{Steps: commands.DefaultMaxSteps, Budget: commands.MaxBudget})
+	for _, library := range t.apply("FUNCTION", "LIST").Elems {
+		functions = append(functions, functionNames(library)...)
+	}
+	return functions, ""
+}
+
+// A trial is an empty state machine in this process, with the cluster's feature version and limits.
+// It stands in for the cluster, which cannot run a write without keeping it.
+type trial struct {
+	engine *commands.Engine
+	budget int
+	index  uint64 // of the last entry
+}
+
+func (c Capacity) newTrial() *trial {
+	m := machine.Standalone(1)
+	t := &trial{engine: m.NewEngine(m.NewStore(0))}
+	t.engine.SetFeatureVersion(c.feature)
+	t.limit(commands.RequestLimits{Steps: c.steps, Budget: c.budget})
+	return t
+}
+
+func (t *trial) limit(limits commands.RequestLimits) {
+	t.budget = limits.Budget
+	if t.engine.FeatureVersion() >= store.FeatureV4 {
+		t.apply(limits.Command()...)
+	}
+}
+
+// apply runs a command as the log entry that a node would propose.
+func (t *trial) apply(args ...string) resp.Reply {
+	var entry []byte
+	batched := t.engine.FeatureVersion() >= store.FeatureV3
+	if batched {
+		entry = commands.BatchHeader{Budget: t.budget}.Append(nil)
+	}
+	t.index++
+	replies := t.engine.Apply(t.index, time.Now().UnixMilli(), [][]byte{commands.EncodeCommand(entry, 0, args)})
+	if batched {
+		_, replies = commands.CutBatchReplies(nil, replies[0])
+	}
+	reply, _, err := resp.Parse(resp.Transcode(nil, replies[0], resp.RESP2))
+	if err != nil {
+		return resp.Error("ERR " + err.Error())
+	}
+	return reply
+}
+
+// functionNames returns the functions of one element of FUNCTION LIST.
+func functionNames(library resp.Reply) (names []string) {
+	for _, function := range resputil.Field(library, "functions").Elems {
+		names = append(names, resputil.Field(function, "name").Str)
+	}
+	return names
+}
