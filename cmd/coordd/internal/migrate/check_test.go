@@ -22,7 +22,11 @@ func startCoordd(t *testing.T, settings string) *peer {
 	for pair := range slices.Chunk(strings.Fields(settings), 2) {
 		options = append(options, servertest.WithSetting(pair[0], pair[1]))
 	}
-	return connect(t, servertest.Start(t, options...).Addr())
+	node := connect(t, servertest.Start(t, options...).Addr())
+	if steps, ok := strings.CutPrefix(settings, "request-max-steps "); ok {
+		node.run("CONFIG SET request-max-steps " + steps) // at startup it reaches the log with a delay
+	}
+	return node
 }
 
 // fileOf returns an RDB file with libraries and the key "k".
