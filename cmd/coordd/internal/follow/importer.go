@@ -53,7 +53,7 @@ func Copy(ctx context.Context, cfg Config, dryRun bool) (*migrate.Report, error)
 		return err
 	})
 	if err == nil {
-		err = migrate.CheckShards(reports)
+		err = migrate.CheckShards(reports, cfg.Options)
 	}
 	if err == nil { // a key that moved between two snapshots could be in neither
 		err = im.each(ctx, func(_ int, f *follower) error {

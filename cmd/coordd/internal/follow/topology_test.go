@@ -5,6 +5,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"coordd/cmd/coordd/internal/migrate"
 )
 
 // startRedisCluster returns two masters. Keys tagged {b} and {c} are on the first, {a} and {d}
@@ -48,6 +50,13 @@ func TestRedisClusterSource(t *testing.T) {
 	low.do(library("g"))
 	high.do(library("g") + "|--changed")
 	wantCopyError(`library "g" differs between the shards`)
+	for _, opts := range []migrate.Options{{Replace: true}, {SkipExisting: true}} {
+		cfg := copyConfig(t, low.addr, target.addr)
+		cfg.Options = opts
+		if _, err := Copy(t.Context(), cfg, true); err != nil {
+			t.Errorf("with %+v: %v", opts, err)
+		}
+	}
 	high.do("FUNCTION DELETE g;" + strings.Replace(library("g"), "name=g", "name=h", 1))
 	wantCopyError(`of another shard`)
 	low.do("FUNCTION DELETE g")

@@ -88,14 +88,17 @@ func (p *filePass) listLibraries(ctx context.Context) error {
 }
 
 // CheckShards fails if the shards of a Redis Cluster, each of which has passed Check, have
-// libraries that cannot be loaded together.
-func CheckShards(reports []*Report) error {
+// libraries that cannot be loaded together. The options may allow one library to win.
+func CheckShards(reports []*Report, opts Options) error {
+	if opts.SkipExisting {
+		return nil
+	}
 	all := librarySet{}
 	for _, report := range reports {
 		for _, name := range slices.Sorted(maps.Keys(report.libraries)) {
 			l := report.libraries[name]
-			if other, seen := all[name]; seen && other.source != l.source {
-				return fmt.Errorf("%s differs between the shards; load the same code on all of them", libraryLabel(name))
+			if other, seen := all[name]; seen && other.source != l.source && !opts.Replace {
+				return fmt.Errorf("%s differs between the shards; load the same code on all of them, or use --replace", libraryLabel(name))
 			}
 			if collision := all.collision(name, l); collision != "" {
 				return fmt.Errorf("%s: %s of another shard", libraryLabel(name), collision)
