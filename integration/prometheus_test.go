@@ -89,7 +89,7 @@ func runPrometheus(t *testing.T, dir, config string) (hasData func(query string)
 func TestPrometheusQueriesHaveData(t *testing.T) {
 	slow(t)
 	t.Parallel()
-	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--maxmemory", "1gb", "--backup-interval", "1s", "--dns-addr", "127.0.0.1:0", "--metrics-queues", "*", "--metrics-pools", "*"}})
+	c := newTLS(t, 3, "--maxmemory", "1gb", "--backup-interval", "1s", "--dns-addr", "127.0.0.1:0", "--metrics-queues", "*", "--metrics-pools", "*")
 	var targets []string
 	for _, n := range c.Nodes {
 		targets = append(targets, enableHTTPPort(t, n))

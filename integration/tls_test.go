@@ -379,3 +379,29 @@ func waitForMaster(t *testing.T, c *cluster.Cluster, n *cluster.Node) (master *c
 	})
 	return master
 }
+
+func TestABadRenewalIsReportedAndOutlastsAFailover(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	c := startTLS(t, 3, "--tls-cluster", "yes")
+	leader := c.Leader(t)
+	follower := c.Others(leader)[0]
+	awaitStatus := func(part string) {
+		t.Helper()
+		client := follower.Dial(t)
+		cluster.Poll(t, time.Minute, part, func() error {
+			if reply, err := client.Do("CLUSTER", "STATUS"); err != nil || !strings.Contains(reply.Str, part) {
+				return fmt.Errorf("got %s (error: %v)", reply.Str, err)
+			}
+			return nil
+		})
+	}
+	c.ca.Renew(t, c.own, time.Now().Add(-time.Minute))
+	awaitStatus("has a problem with its certificate: the changed TLS files are not in use: tls-cert-file expired at")
+	leader.Kill(t)
+	requireReply(t, follower.Dial(t), "OK", "SET", "k", "v")
+
+	c.ca.Renew(t, c.own, nextHour())
+	leader.Start(t)
+	awaitStatus(`"healthy"`)
+}

@@ -163,11 +163,9 @@ groups:
           summary: "{{ $labels.instance }} has an invalid certificate, or has rejected its new TLS files."
           description: coordd status names the cause. Correct the files before you restart the node.
 
-      # The second condition spares short-lived certificates that are renewed in time.
+      # In the last 14 days, or the last fifth of a short lifetime.
       - alert: CoorddCertificateExpiring
-        expr: >-
-          coordd_tls_certificate_remaining_seconds < 14 * 86400
-          and coordd_tls_certificate_remaining_seconds < coordd_tls_certificate_lifetime_seconds / 5
+        expr: clamp_max(coordd_tls_certificate_lifetime_seconds / 5, 14 * 86400) - coordd_tls_certificate_remaining_seconds > 0
         labels: {severity: warning}
         annotations:
           summary: "A certificate of {{ $labels.instance }} expires soon."

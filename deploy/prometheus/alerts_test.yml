@@ -212,21 +212,21 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'coordd_tls_certificate_problem{job="c",instance="a"}', values: 0x4 1x9}
-      - {series: 'coordd_tls_certificate_remaining_seconds{job="c",instance="a"}', values: 2000000x4 1000000x9}
-      - {series: 'coordd_tls_certificate_lifetime_seconds{job="c",instance="a"}', values: 31536000x14}
-      - {series: 'coordd_tls_certificate_remaining_seconds{job="c",instance="daily"}', values: 28800x14}
-      - {series: 'coordd_tls_certificate_lifetime_seconds{job="c",instance="daily"}', values: 86400x14}
+      - {series: 'coordd_tls_certificate_problem{job="c",instance="a"}', values: 0x30 1x30}
+      - {series: 'coordd_tls_certificate_remaining_seconds{job="c",instance="a"}', values: 2000000x30 1000000x30}
+      - {series: 'coordd_tls_certificate_lifetime_seconds{job="c",instance="a"}', values: 31536000x60}
+      - {series: 'coordd_tls_certificate_remaining_seconds{job="c",instance="daily"}', values: 28800x60}
+      - {series: 'coordd_tls_certificate_lifetime_seconds{job="c",instance="daily"}', values: 86400x60}
     alert_rule_test:
-      - {alertname: CoorddCertificateProblem, eval_time: 6m}
-      - {alertname: CoorddCertificateExpiring, eval_time: 4m}
+      - {alertname: CoorddCertificateProblem, eval_time: 30m}
+      - {alertname: CoorddCertificateExpiring, eval_time: 30m}
       - alertname: CoorddCertificateProblem
-        eval_time: 9m
+        eval_time: 50m
         exp_alerts:
           - exp_labels: {severity: critical, job: "c", instance: "a"}
             exp_annotations: {summary: "a has an invalid certificate, or has rejected its new TLS files.", description: "coordd status names the cause. Correct the files before you restart the node."}
       - alertname: CoorddCertificateExpiring
-        eval_time: 9m
+        eval_time: 50m
         exp_alerts:
           - exp_labels: {severity: warning, job: "c", instance: "a"}
             exp_annotations: {summary: "A certificate of a expires soon.", description: "Renew it, its intermediate or its CA. The node reloads its files by itself."}
