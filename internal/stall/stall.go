@@ -1,8 +1,3 @@
-// Package stall times the commands that a group applies, so that a slow one costs no client its lock or lease.
-// It reads the clock, so apply must not import it.
-//
-// While a command is slow, a [Timer] sends notices that postpone expiry in all groups. Between long commands,
-// a [Gate] leaves time to replace dead holders.
 package stall
 
 import (
