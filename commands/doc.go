@@ -19,7 +19,8 @@
 //  1. It is deterministic across nodes and versions. It gets time and randomness
 //     only from tx, exposes no map order, starts no goroutine and keeps no state
 //     outside the store.
-//  2. It validates all arguments before changing anything. There is no rollback.
+//  2. It validates all arguments before changing anything, because an error reply
+//     undoes nothing. Only a request that exceeds a limit is undone; see Limits.
 //  3. A Read changes nothing. It may run concurrently with other reads, or in
 //     apply between the writes of its pipeline.
 //  4. It does not retain its arguments, which alias the log entry. The store
