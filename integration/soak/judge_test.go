@@ -5,11 +5,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
-
-	"coordd/internal/testrig/cluster"
 )
 
 // The rule on made-up series of 120 readings, with a tolerance of a tenth and 5.
@@ -50,19 +47,14 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// docs/internals/TESTING.md shows the tolerances that hold.
 func TestTolerancesAreDocumented(t *testing.T) {
-	root, err := cluster.ModuleRoot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	page, err := os.ReadFile(filepath.Join(root, "docs", "internals", "TESTING.md"))
+	comment, err := os.ReadFile("doc.go")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range measures {
-		if row := fmt.Sprintf("| %s | %s |", m.name, m.tolerance); !strings.Contains(string(page), row) {
-			t.Errorf("docs/internals/TESTING.md has no row %s", row)
+		if row := fmt.Sprintf("//\t%-24s%s\n", m.name, m.tolerance); !strings.Contains(string(comment), row) {
+			t.Errorf("doc.go has no line %q", row)
 		}
 	}
 }

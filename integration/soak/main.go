@@ -1,13 +1,3 @@
-// Soak has clients work on a cluster of real processes at half of what it can do, for
-// as long as it is told to, and looks whether anything grows: memory, goroutines, file
-// descriptors, disk. Nothing is hurt; integration/torture does that. See
-// docs/internals/TESTING.md.
-//
-//	go run ./integration/soak --minutes 120
-//	go run ./integration/soak --help
-//
-// The exit code is 0 when nothing grew, 1 when something did, when a leader was
-// elected or a client saw an error, and 2 for a command line that means nothing.
 package main
 
 import (

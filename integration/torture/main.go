@@ -1,14 +1,5 @@
 //go:build linux
 
-// Torture runs a cluster of real processes, has clients work on it, and hurts it in
-// all ways that it knows, for as long as it is told to. What the clients saw must
-// keep the guarantees of docs/reference/GUARANTEES.md. See docs/internals/TESTING.md.
-//
-//	go run ./integration/torture --seed 7 --minutes 10
-//	go run ./integration/torture --help
-//
-// The exit code is 0 when everything held, 1 when something did not, and 2 for a
-// command line that means nothing.
 package main
 
 import (
