@@ -36,7 +36,11 @@ func (h *history) settle() {
 		if err != nil {
 			return err
 		}
-		return h.atRest(report)
+		if err := h.atRest(report); err != nil {
+			return err
+		}
+		h.noteLayout(report)
+		return nil
 	})
 	h.await(recoveryLimit, "all nodes to count as recovered", func() error {
 		if n := h.recovering.Load(); n > 0 {
@@ -55,6 +59,13 @@ func (h *history) settle() {
 		f()
 	}
 	h.sim.Logf("recovered, with %d nodes", len(h.members()))
+}
+
+// noteLayout tells the checkers which rules apply to a cluster that is at rest.
+func (h *history) noteLayout(r health.Report) {
+	withSlots := slices.DeleteFunc(slices.Clone(r.Groups), func(g health.Group) bool { return g.SlotCount() == 0 })
+	h.load.Layout.SetSeveralGroups(len(withSlots) > 1)
+	h.load.Layout.SetFeatureVersion(r.FeatureVersion)
 }
 
 // checkServiceWithout requires a majority to serve while the other nodes are away.
@@ -222,6 +233,7 @@ func (h *history) checkRate(before int64, groups int) {
 	rates, reached := h.awaitHalfOf(before)
 	if !reached && h.dataGroups() != groups {
 		h.sim.Logf("reshard: back to %d groups, after the rates %v", groups, rates)
+		h.load.Layout.SetSeveralGroups(true)
 		h.insist(nil, "CLUSTER", "RESHARD", "START", strconv.Itoa(groups))
 		h.settle()
 		rates, reached = h.awaitHalfOf(before)

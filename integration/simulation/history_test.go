@@ -130,6 +130,7 @@ func (h *history) startCluster() {
 		kinds = append(load.Lasting(), load.Locks())
 	}
 	h.load = load.New(h.t, h.seed, kinds, addrs...)
+	h.sim.OnFrozenCommand(h.load.Clock.FrozenCommand)
 	h.tracker = load.NewMembers(h.load.Board, 0)
 	h.featureVersion = h.version
 	h.setReplicas(h.replicas)

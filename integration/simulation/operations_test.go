@@ -296,6 +296,9 @@ func (e *episode) reshard() func() {
 	return func() {
 		groups := strconv.Itoa(1 + e.IntN(6))
 		e.sim.Logf("reshard: to %s groups", groups)
+		if groups != "1" {
+			e.load.Layout.SetSeveralGroups(true)
+		}
 		_, _ = e.anyMember().node.Reshard("START", groups) // faults may fail it
 		if e.IntN(4) == 0 {
 			time.Sleep(e.between(0, 2*time.Second))

@@ -140,6 +140,7 @@ func newRun(t cluster.T, c config, rep *report) *run {
 	kinds, crews := r.work()
 	r.load = load.New(t, c.seed, kinds, addrs...)
 	r.load.GapDisconnects = func(node int) int { return (*r.dialling.Load())[node].GapDisconnects() }
+	r.load.Layout.SetSeveralGroups(c.sharded || c.groups > 1)
 	r.members = load.NewMembers(r.load.Board, c.nodes)
 	if c.sharded {
 		r.members.SetReplicas(minReplicas)

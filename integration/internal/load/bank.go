@@ -64,7 +64,7 @@ func (b *bank) join(w *Workload) {
 	b.w = w
 	for i := range w.addrs {
 		c := &teller{worker: w.recruit(i, 1<<48), bank: b, once: w.newResender(i)}
-		c.crosses = true
+		c.crosses, c.contention = true, contended
 		w.wg.Go(func() {
 			defer c.once.leave()
 			c.run(c.operate)

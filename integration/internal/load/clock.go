@@ -16,8 +16,9 @@ type Clock struct {
 	cuts  []span // see CutLink
 
 	recorded delays
-	probing  bool  // see Workload.ProbeOutages
-	served   int64 // when its last probe succeeded
+	frozen   []slowCommand // see FrozenCommand; they delay expiry, but excuse no timeout
+	probing  bool          // see Workload.ProbeOutages
+	served   int64         // when its last probe succeeded
 
 	allowed delays // set by forLeases and never changed
 }

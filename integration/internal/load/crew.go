@@ -88,23 +88,28 @@ func (c *worker) receive(count int) ([]resp.Reply, error) {
 	return replies, nil
 }
 
-// pipeline is exchange that reports an error as a fault, unless some node was hurt. The replies are
-// nil if the connection broke.
+// pipeline is exchange that reports an error as a fault, unless some node was hurt or it is an allowed timeout.
+// The replies are nil if the connection broke.
 func (c *worker) pipeline(commands ...[]string) (replies []resp.Reply, ok bool) {
 	before := c.Board.look(c.node)
 	replies, err := c.exchange(commands...)
-	ok = err == nil && !slices.ContainsFunc(replies, resp.Reply.IsError)
-	if !ok && !c.Board.anyHurtSince(before.at) && !c.Board.touched(before) && (err == nil || !c.Board.touched(c.dialled)) {
-		failure := fmt.Sprint(err)
-		if i := slices.IndexFunc(replies, resp.Reply.IsError); i >= 0 {
-			failure = fmt.Sprintf("%.80q got %s", commands[i], replies[i].Str)
-		}
+	failed := slices.IndexFunc(replies, resp.Reply.IsError)
+	if err == nil && failed < 0 {
+		return replies, true
+	}
+	failure := fmt.Sprint(err)
+	allowed := c.Board.anyHurtSince(before.at) || c.Board.touched(before)
+	if err != nil {
+		allowed = allowed || c.Board.touched(c.dialled)
+		c.hangUp()
+	} else {
+		failure = fmt.Sprintf("%.80q got %s", commands[failed], replies[failed].Str)
+		allowed = allowed || c.isAllowedTimeout(before.at, replies[failed])
+	}
+	if !allowed {
 		c.Fault("pipeline of %.80q at node %d (half closed: %v): %s", commands[0], c.node+1, c.halfCloses, failure)
 	}
-	if err != nil {
-		c.hangUp()
-	}
-	return replies, ok
+	return replies, false
 }
 
 // another returns a further client at a node, or elsewhere if that is down. It is nil if none answers.
@@ -150,8 +155,8 @@ const (
 )
 
 // exec sends commands that belong together and tells what came of them, with the
-// last reply, or the first error. Only who talks to a node under a fault may
-// learn nothing, or be refused; see worker.crosses for the exception.
+// last reply, or the first error. Only a client of a node under a fault may learn
+// nothing, or be refused; worker.crosses and isAllowedTimeout have the exceptions.
 func (c *worker) exec(commands ...[]string) (resp.Reply, fate) {
 	before, call := c.Board.look(c.node), c.now()
 	replies, err := c.exchange(commands...)
@@ -168,7 +173,8 @@ func (c *worker) exec(commands ...[]string) (resp.Reply, fate) {
 		c.done[c.node].Add(1)
 		return last, answered
 	case touched && err == nil && (nothingChanged(last) || isInterruptedWatch(commands[0], last)),
-		c.crosses && nothingChanged(last) && c.Board.anyHurtSince(before.at):
+		c.crosses && nothingChanged(last) && c.Board.anyHurtSince(before.at),
+		c.isAllowedTimeout(before.at, last):
 		c.book.refused.Add(1)
 		return last, refused
 	case !touched || err == nil && !strings.HasPrefix(last.Str, "UNKNOWN "):

@@ -3,6 +3,8 @@ package load
 import (
 	"math"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"coordd/resp"
 
@@ -20,6 +22,29 @@ func TestKeysExpireOnTime(t *testing.T) {
 		{"gone early", keys, false, read(300, resp.Null)},
 		{"replaced early", keys, false, read(300, resp.Bulk("b"))},
 		{"extended by an outage", keys, false, read(5000, resp.Bulk("a"))},
+	})
+}
+
+func TestFrozenCommandExtendsLocks(t *testing.T) {
+	resumedAt5s := func(frozenFor time.Duration) Kind {
+		clock := &Clock{}
+		synctest.Test(t, func(*testing.T) {
+			clock.begin(time.Now().Add(-5 * time.Second))
+			clock.FrozenCommand(frozenFor)
+		})
+		return Leases(clock)
+	}
+	held := func(from, to int64) []porcupine.Operation {
+		return []porcupine.Operation{op(from*ms, from*ms, "LOCK k x 300", is(resp.Int(1))), op(to*ms, to*ms, "LOCK k y 300", is(resp.Null))}
+	}
+	slow := resumedAt5s(2 * time.Second)
+	bite(t, []biteCase{
+		{"one more TTL and the command", slow, true, held(4900, 8490)},
+		{"longer than that", slow, false, held(4900, 8510)},
+		{"due before the node resumed", slow, false, held(3690, 5500)},
+		{"granted while groups hear of it", slow, true, held(5990, 7500)},
+		{"granted after they have heard", slow, false, held(6010, 7500)},
+		{"too short to be slow", resumedAt5s(249 * time.Millisecond), false, held(4900, 6210)},
 	})
 }
 

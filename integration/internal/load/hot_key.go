@@ -29,7 +29,7 @@ func (h *hotKey) join(w *Workload) {
 	nodes := 1 + int(w.seed%2)*(len(w.addrs)-1) // one or all
 	for i := range hotClients {
 		c := w.recruit(i%nodes, 1<<55)
-		c.crosses, c.think = true, hotThink
+		c.crosses, c.contention, c.think = true, hot, hotThink
 		w.wg.Go(func() {
 			c.run(func() {
 				switch _, f := c.exec([]string{"EVAL", hotScript, "2", "hot", fmt.Sprint("hot:", i)}); f {

@@ -3,6 +3,8 @@ package load
 import (
 	"slices"
 	"time"
+
+	"coordd/internal/renewal"
 )
 
 // delays are all that may extend a lock, lease or reservation.
@@ -59,6 +61,21 @@ func (c *Clock) SlowCommand(d time.Duration) (end func()) {
 	}
 }
 
+// slowAfter is how long a command runs before it counts as slow.
+const slowAfter = 250 * time.Millisecond
+
+// FrozenCommand announces that a node has just resumed, after it was frozen for d in the middle of a
+// command. If that has made the command slow, the other groups hear of it from now on.
+func (c *Clock) FrozenCommand(d time.Duration) {
+	if d < slowAfter {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := int64(time.Since(c.start))
+	c.frozen = append(c.frozen, slowCommand{span{now, now + int64(renewal.Timeout)}, int64(d)})
+}
+
 // forLeases returns a clock whose deadlines allow for the delays so far. The time since the last
 // probe may yet turn out to be an outage.
 func (c *Clock) forLeases() *Clock {
@@ -67,7 +84,7 @@ func (c *Clock) forLeases() *Clock {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	allowed := delays{slices.Clone(c.recorded.outages), slices.Clone(c.recorded.slow)}
+	allowed := delays{slices.Clone(c.recorded.outages), slices.Concat(c.recorded.slow, c.frozen)}
 	if c.probing {
 		allowed.outages = append(allowed.outages, span{c.served, c.served + openEnded})
 	}

@@ -2,6 +2,7 @@ package load
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"time"
 )
@@ -13,6 +14,8 @@ type leaseOp struct {
 	target    string // the attachment, or "" for the lease itself
 	tag       string // the attachment's hash tag
 	result    leaseResult
+
+	severalGroups bool // the cluster had them during the request
 }
 
 type leaseAction string
@@ -43,35 +46,88 @@ func (op leaseOp) String() string {
 // checkLeaseHistory checks the requests of one client about one lease. They do not
 // overlap, and the first is the grant.
 func checkLeaseHistory(clock *Clock, ttl time.Duration, ops []leaseOp) error {
-	leases := clock.forLeases()
-	earliest, latest := leaseEnd(leases, int64(ttl), ops)
-	existed := map[string]bool{}
-	ended := map[string]leaseOp{} // proof of the end, by hash tag; "" for the lease itself
+	c := leaseChecker{
+		clock: clock, leases: clock.forLeases(), ttl: ttl,
+		existed: map[string]bool{}, underWay: map[string]bool{},
+		late: map[string]leaseOp{}, ended: map[string]leaseOp{}, gone: map[string]leaseOp{},
+	}
+	c.earliest, c.latest = leaseEnd(c.leases, int64(ttl), ops)
 	for _, op := range ops {
-		switch {
-		case op.result == present:
-			if proof, ok := ended[op.tag]; ok {
-				return fmt.Errorf("it returned after its end: %v, then %v", proof, op)
-			}
-			if op.call > latest && (op.target == "" || op.call > clock.afterCuts(latest)) {
-				return fmt.Errorf("it had to end by %v: %v%s", time.Duration(latest), op, leases.explain(op.call, ttl))
-			}
-			existed[op.target] = true
-			if op.action == revokeLease {
-				ended[""] = op
-			}
-		case showsEnd(op, existed):
-			if op.ret+int64(clockGrain) < earliest {
-				return fmt.Errorf("it had to last until %v: %v", time.Duration(earliest), op)
-			}
-			// Keys with one hash tag end together, and never before the lease. Others may follow later.
-			if ended[""] = op; op.action == probe {
-				ended[op.tag] = op
-			}
+		if err := c.step(op); err != nil {
+			return err
 		}
 	}
 	return nil
 }
+
+// leaseChecker has what the requests so far have shown.
+//
+// Attachments with one hash tag end together, and never before the lease. Others may follow later. The
+// exception is a late attachment: one whose DO may have been under way to another group when the lease
+// ended. It ends in a step of its own, for which the time counts from its arrival.
+type leaseChecker struct {
+	clock, leases    *Clock
+	ttl              time.Duration
+	earliest, latest int64 // see leaseEnd
+
+	existed  map[string]bool    // by target
+	underWay map[string]bool    // targets whose DO may have crossed groups, and began before the end
+	late     map[string]leaseOp // by target: the request that first showed a late attachment
+	ended    map[string]leaseOp // proof of the end, by hash tag; "" for the lease itself
+	gone     map[string]leaseOp // the same by target
+}
+
+func (c *leaseChecker) step(op leaseOp) error {
+	if op.action == attach {
+		_, hasEnded := c.ended[""]
+		c.underWay[op.target] = op.severalGroups && op.result != absent && !hasEnded && op.call <= c.latest
+	}
+	switch {
+	case op.result == present:
+		return c.notePresence(op)
+	case showsEnd(op, c.existed):
+		return c.noteEnd(op)
+	}
+	return nil
+}
+
+func (c *leaseChecker) notePresence(op leaseOp) error {
+	if !c.existed[op.target] && c.underWay[op.target] && c.mayHaveEndedBy(op.ret) {
+		c.late[op.target] = op
+	}
+	c.existed[op.target] = true
+	proof, hasEnded := c.ended[op.tag]
+	latest := c.latest
+	if arrival, isLate := c.late[op.target]; isLate {
+		proof, hasEnded = c.gone[op.target]
+		latest = max(latest, c.leases.latest(arrival.ret, 0))
+	} else { // what has outlasted an attachment's arrival shows that it was in time
+		maps.DeleteFunc(c.late, func(_ string, arrival leaseOp) bool { return op.target == "" || op.tag == arrival.tag })
+	}
+	if hasEnded {
+		return fmt.Errorf("it returned after its end: %v, then %v", proof, op)
+	}
+	if op.call > latest && (op.target == "" || op.call > c.clock.afterCuts(latest)) {
+		return fmt.Errorf("it had to end by %v: %v%s", time.Duration(latest), op, c.leases.explain(op.call, c.ttl))
+	}
+	if op.action == revokeLease {
+		c.ended[""] = op
+	}
+	return nil
+}
+
+func (c *leaseChecker) noteEnd(op leaseOp) error {
+	if !c.mayHaveEndedBy(op.ret) {
+		return fmt.Errorf("it had to last until %v: %v", time.Duration(c.earliest), op)
+	}
+	c.ended[""] = op
+	if op.action == probe {
+		c.ended[op.tag], c.gone[op.target] = op, op
+	}
+	return nil
+}
+
+func (c *leaseChecker) mayHaveEndedBy(t int64) bool { return t+int64(clockGrain) >= c.earliest }
 
 // showsEnd reports whether op proves that the lease has ended. An attachment that was
 // never seen may be absent because its command was lost.

@@ -11,16 +11,21 @@ import (
 )
 
 // parseLeaseHistory reads "ms action target result; ...", after a grant at time 0. A
-// target's first letter is its hash tag, and "-" is the lease. Each request takes 1 ms.
-func parseLeaseHistory(t *testing.T, text string) []leaseOp {
+// target's first letter is its hash tag, and "-" is the lease. A request takes 1 ms,
+// unless its time is written as "call-return".
+func parseLeaseHistory(t *testing.T, text string, severalGroups bool) []leaseOp {
 	const ms = int64(time.Millisecond)
 	ops := []leaseOp{{ret: ms, action: renewLease, result: present}}
 	for line := range strings.SplitSeq(text, ";") {
-		var op leaseOp
-		if _, err := fmt.Sscan(line, &op.call, &op.action, &op.target, &op.result); err != nil {
+		op := leaseOp{severalGroups: severalGroups}
+		var times string
+		if _, err := fmt.Sscan(line, &times, &op.action, &op.target, &op.result); err != nil {
 			t.Fatalf("%q: %v", line, err)
 		}
-		op.call, op.ret = op.call*ms, (op.call+1)*ms
+		if n, _ := fmt.Sscanf(times, "%d-%d", &op.call, &op.ret); n < 2 {
+			op.ret = op.call + 1
+		}
+		op.call, op.ret = op.call*ms, op.ret*ms
 		if op.target = strings.TrimPrefix(op.target, "-"); op.target != "" {
 			op.tag = op.target[:1]
 		}
@@ -31,9 +36,10 @@ func parseLeaseHistory(t *testing.T, text string) []leaseOp {
 
 func TestLeaseHistory(t *testing.T) {
 	const early, late, returned = "had to last", "had to end", "returned"
+	const lateAttachment = "10 attach a1 present; 990-1100 attach a2 present; 1110 probe a1 absent; "
 	for _, c := range []struct {
 		name, history, want string
-		wrongClock          bool
+		wrongClock, groups  bool
 		cut, outage         span // ms
 	}{
 		{name: "expiry", history: "10 attach a present; 500 renew - present; 1490 probe a present; 1510 probe a absent; 1520 renew - absent"},
@@ -68,6 +74,19 @@ func TestLeaseHistory(t *testing.T) {
 		{name: "end is not atomic", history: "10 attach a1 present; 20 attach a2 present; 1010 probe a1 absent; 1020 probe a2 present", want: returned},
 		{name: "another group follows", history: "10 attach a present; 20 attach b present; 1010 probe a absent; 1020 probe b present"},
 		{name: "refusal before the group follows", history: "10 attach a1 present; 1010 attach a2 absent; 1020 probe a1 present"},
+		{name: "late attachment", history: lateAttachment + "1120 probe a2 present; 1130 probe a2 absent", groups: true},
+		{name: "late attachment in one group", history: lateAttachment + "1120 probe a2 present", want: returned},
+		{name: "late attachment returns", history: lateAttachment + "1120 probe a2 absent; 1130 probe a2 present", groups: true, want: returned},
+		{name: "late attachment ends first", history: "10 attach a1 present; 990-1100 attach a2 present; 1110 probe a2 absent; 1120 probe a1 present", groups: true, want: returned},
+		{name: "attachment just in time", history: "10 attach a1 present; 990-997 attach a2 present; 1110 probe a1 absent; 1120 probe a2 present", groups: true, want: returned},
+		{name: "lease outlasts the arrival", history: "10 attach a1 present; 990-1100 attach a2 present; 1105 probe - present; 1110 probe a1 absent; 1120 probe a2 present", groups: true, want: returned},
+		{name: "neighbour outlasts the arrival", history: "10 attach a1 present; 990-1100 attach a2 present; 1105 probe a1 present; 1110 probe a1 absent; 1120 probe a2 present", groups: true, want: returned},
+		{name: "attachment after the end", history: "10 attach a1 present; 1010 probe a1 absent; 1020 attach a2 present", groups: true, want: returned},
+		{name: "attachment after the deadline", history: "2100 attach a present", groups: true, want: late},
+		{name: "very late attachment", history: "990-3000 attach a present; 3990 probe a present", groups: true},
+		{name: "very late attachment stays", history: "990-3000 attach a present; 4010 probe a present", groups: true, want: late},
+		{name: "unknown attach arrives late", history: "990 attach a unknown; 2500 probe a absent; 3000 probe a present; 3990 probe a present", groups: true},
+		{name: "unknown attach stays", history: "990 attach a unknown; 3000 probe a present; 4010 probe a present", groups: true, want: late},
 		{name: "wrong clock, early", history: "500 probe - absent", wrongClock: true},
 		{name: "wrong clock, late", history: "10 renew - unknown; 5000 probe - present", wrongClock: true},
 		{name: "wrong clock, returns", history: "500 probe - absent; 600 probe - present", wrongClock: true, want: returned},
@@ -76,7 +95,7 @@ func TestLeaseHistory(t *testing.T) {
 		if c.wrongClock {
 			clock.Disturb(clock.start)
 		}
-		err := checkLeaseHistory(clock, time.Second, parseLeaseHistory(t, c.history))
+		err := checkLeaseHistory(clock, time.Second, parseLeaseHistory(t, c.history, c.groups))
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", c.name, err, c.want)
 		}

@@ -180,6 +180,7 @@ func isNoLease(r resp.Reply) bool { return r.IsError() && strings.HasPrefix(r.St
 
 func (c *leaseHolder) record(l *heldLease, op leaseOp) leaseResult {
 	op.ret = c.now()
+	op.severalGroups = c.Layout.severalGroups.since(c.start.Add(time.Duration(op.call)))
 	l.ops = append(l.ops, op)
 	c.requests++
 	c.report(l, checkLeaseHistory(c.Clock, holderTTL, l.ops))

@@ -23,7 +23,6 @@ const (
 	journalEvery       = 100 * time.Millisecond // it is read
 	journalTrim        = 5000                   // entries after which it is trimmed
 	idle               = 24 * time.Hour         // that a subscriber waits for a message
-	requestTimeout     = 10 * time.Second       // of the server, after which it confirms what no leader has counted
 )
 
 // watchers are writers of keys and, on every node, subscribers to their events.

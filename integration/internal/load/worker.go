@@ -26,6 +26,8 @@ type worker struct {
 	// crosses says that transactions across groups hold its keys. A fault of any node may then
 	// time its requests out, because that node holds keys for longer.
 	crosses bool
+	// contention decides whether they may time out without a fault.
+	contention contention
 	// halfCloses says that it closes its sending side after a request, as nc -N does.
 	halfCloses bool
 

@@ -24,8 +24,9 @@ const (
 
 // A Workload is clients that work on all nodes at once.
 type Workload struct {
-	Board *Board // what the clients have to put up with
-	Clock *Clock // and when time was wrong
+	Board  *Board // what the clients have to put up with
+	Clock  *Clock // and when time was wrong
+	Layout Layout // and which of the manual's rules apply
 	// GapDisconnects, if set before Join, counts how often a node has had to disconnect
 	// subscribers. On a busy machine even a node without a fault can fall that far behind.
 	GapDisconnects func(node int) int

@@ -47,8 +47,8 @@ func (p *process) trace(stage testhook.Stage, group uint32, cmds [][]byte) {
 	observers := c.observers
 	c.mu.Unlock()
 	if stage != testhook.Proposed {
-		p.awaitThaw()
-		defer p.awaitThaw() // an observer may have paused the node
+		p.awaitThawInCommand(group)
+		defer p.awaitThawInCommand(group) // an observer may have paused the node
 	}
 	for _, cmd := range cmds {
 		for _, observe := range observers {
@@ -61,6 +61,21 @@ func (p *process) trace(stage testhook.Stage, group uint32, cmds [][]byte) {
 			d, _ := time.ParseDuration(string(text)) // Slow has formatted it
 			time.Sleep(d)
 		}
+	}
+}
+
+// OnFrozenCommand calls resumed whenever a node goes on with a data group's command, in the middle of
+// which it was paused for d.
+func (c *Cluster) OnFrozenCommand(resumed func(d time.Duration)) { c.resumed.Store(&resumed) }
+
+func (p *process) awaitThawInCommand(group uint32) {
+	began := time.Now()
+	p.awaitThaw()
+	if group == 0 || p.dead.Load() {
+		return
+	}
+	if d, resumed := time.Since(began), p.machine.cluster.resumed.Load(); d > 0 && resumed != nil {
+		(*resumed)(d)
 	}
 }
 

@@ -45,6 +45,7 @@ type Cluster struct {
 	hosts     atomic.Int32   // addresses that were handed out
 	dirs      atomic.Int32   // and directories
 	commands  atomic.Pointer[[]string]
+	resumed   atomic.Pointer[func(time.Duration)] // see OnFrozenCommand
 
 	mu        sync.Mutex // guards all below
 	machines  []*Machine

@@ -1,0 +1,38 @@
+package load
+
+import (
+	"sync/atomic"
+	"time"
+
+	"coordd/store"
+)
+
+// Layout has the properties of a cluster on which the manual's rules depend. Its zero value stands for one
+// group at the latest feature version, for which they are strictest. It is safe for concurrent use.
+type Layout struct {
+	severalGroups   condition
+	unsharedScripts condition // scripts across groups each take a transaction of their own
+}
+
+// SetSeveralGroups says whether keys may be in different groups from now on.
+func (l *Layout) SetSeveralGroups(several bool) { l.severalGroups.set(several) }
+
+// SetFeatureVersion records the lowest feature version that any group has from now on.
+func (l *Layout) SetFeatureVersion(version int) { l.unsharedScripts.set(version < store.FeatureV4) }
+
+// A condition remembers when it last held.
+type condition struct {
+	holds atomic.Bool
+	ended atomic.Int64 // in ns since 1970
+}
+
+// set is for one goroutine at a time.
+func (c *condition) set(holds bool) {
+	if c.holds.Load() && !holds {
+		c.ended.Store(time.Now().UnixNano())
+	}
+	c.holds.Store(holds)
+}
+
+// since reports whether it has held at any moment after t.
+func (c *condition) since(t time.Time) bool { return c.holds.Load() || c.ended.Load() > t.UnixNano() }

@@ -1,0 +1,56 @@
+package load
+
+import (
+	"strings"
+	"time"
+
+	"coordd/resp"
+)
+
+const (
+	// requestTimeout is the default of request-timeout. After it a request fails, and a node confirms a
+	// subscription that no leader has counted.
+	requestTimeout = 10 * time.Second
+	// earliestTimeout allows for requests that share a deadline with an earlier one.
+	earliestTimeout = requestTimeout - requestTimeout/16
+)
+
+// A contention says how busy the keys of a client are, where transactions across groups hold them.
+type contention uint8
+
+const (
+	uncontended contention = iota
+	contended              // by a few clients
+	hot                    // by hundreds of scripts
+)
+
+// isAllowedTimeout reports whether a reply that has just arrived is a timeout that the manual allows without a
+// fault. The keys must be contended in a cluster with several groups. And the request must have been behind a
+// series of slow commands (ISOLATION.md), or on a hot key before scripts share transactions (UPGRADING.md).
+func (c *worker) isAllowedTimeout(sent time.Time, reply resp.Reply) bool {
+	timedOut := reply.IsError() && strings.HasPrefix(reply.Str, "CLUSTERDOWN ") && time.Since(sent) >= earliestTimeout
+	if !timedOut || c.contention == uncontended || !c.Layout.severalGroups.since(sent) {
+		return false
+	}
+	if c.contention == hot && c.Layout.unsharedScripts.since(sent) {
+		return true
+	}
+	return c.Clock.hadSlowSeries(span{int64(sent.Sub(c.start)), c.now()})
+}
+
+// hadSlowSeries reports whether several slow commands together took up most of a time.
+func (c *Clock) hadSlowSeries(during span) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	count, covered, reached := 0, int64(0), during.from
+	for _, s := range c.recorded.slow { // in the order of their starts
+		if s.to <= during.from || s.from >= during.to {
+			continue
+		}
+		end := max(reached, min(s.to, during.to))
+		covered += end - max(reached, s.from)
+		reached = end
+		count++
+	}
+	return count > 1 && 2*covered > during.to-during.from
+}

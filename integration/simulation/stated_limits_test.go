@@ -1,0 +1,176 @@
+package simulation
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+	"time"
+
+	"coordd/integration/internal/load"
+	"coordd/integration/internal/sim"
+	"coordd/internal/logcmd"
+	"coordd/internal/testhook"
+	"coordd/internal/testrig/cluster"
+	"coordd/ring"
+	"coordd/store"
+)
+
+// These tests provoke limits that the manual states and that histories rarely reach. The tests of package load
+// check that the checkers allow no more than these.
+
+// onSlowDisks runs crews on a cluster with several groups until during returns, and requires that they find
+// no fault. It returns how many requests timed out.
+func onSlowDisks(t *testing.T, c *sim.Cluster, seed uint64, version int, crews []load.Crew, during func(*load.Workload)) int64 {
+	var addrs []string
+	for _, n := range c.Nodes {
+		addrs = append(addrs, n.Addr)
+	}
+	w := load.New(t, seed, []load.Kind{}, addrs...)
+	w.Dialer, w.PerNode, w.ThinkTime = c.DialContext, 0, 100*time.Millisecond
+	w.Layout.SetSeveralGroups(true)
+	w.Layout.SetFeatureVersion(version)
+	setSyncTime := func(d time.Duration) {
+		for _, m := range c.Machines() {
+			m.SetSyncTime(d)
+		}
+	}
+	setSyncTime(50 * time.Millisecond)
+	w.Begin()
+	w.Join(crews...)
+	during(w)
+	setSyncTime(time.Millisecond)
+	verdict := w.Finish()
+	for _, fault := range verdict.Faults {
+		t.Error(fault)
+	}
+	return verdict.Refused
+}
+
+func TestHotKeyTimesOutOnlyBeforeScriptsShareTransactions(t *testing.T) {
+	skipIfShort(t)
+	for version, wantTimeouts := range map[int]bool{store.FeatureV3: true, store.FeatureV4: false} {
+		simulate(t, 3, fmt.Sprint("--groups 3 --max-feature-version ", version), func(t *testing.T, c *sim.Cluster) {
+			for _, n := range c.Nodes {
+				cluster.Poll(t, failoverTime, "the feature version", func() error {
+					active, _, err := n.FeatureVersion()
+					if err == nil && active != version {
+						return fmt.Errorf("%s is at %d", n.Name, active)
+					}
+					return err
+				})
+			}
+			timeouts := onSlowDisks(t, c, 1, version, []load.Crew{load.HotKey()}, func(*load.Workload) { time.Sleep(2 * requestTimeout) })
+			if (timeouts > 0) != wantTimeouts {
+				t.Errorf("%d timeouts at feature version %d", timeouts, version)
+			}
+		})
+	}
+}
+
+func TestContendedKeysTimeOutInASeriesOfSlowCommands(t *testing.T) {
+	skipIfShort(t)
+	const seeds, commands, each = 20, 13, 950 * time.Millisecond // too short for a gap between them
+	var timeouts int64
+	for seed := uint64(1); seed <= seeds && timeouts == 0 && !t.Failed(); seed++ {
+		simulate(t, 5, "--groups 3", func(t *testing.T, c *sim.Cluster) {
+			timeouts = onSlowDisks(t, c, seed, store.LatestFeatureVersion, load.CrossGroupCrews(), func(w *load.Workload) {
+				time.Sleep(time.Second) // for the bank to open
+				client := connect(t, c.Nodes[0])
+				for range commands {
+					end := w.Clock.SlowCommand(each)
+					client.ask(slowScript(keysOfGroups(3)[0], each))
+					end()
+				}
+			})
+		})
+	}
+	if timeouts == 0 {
+		t.Error("no request has timed out")
+	}
+}
+
+// holdProposals delays the proposals that contain a text until release is called.
+func holdProposals(t *testing.T, c *sim.Cluster, text string) (release func()) {
+	released := make(chan struct{})
+	stop := c.Observe(func(s sim.Step) {
+		if s.Stage == testhook.Proposed && bytes.Contains(s.Command, []byte(text)) {
+			select {
+			case <-released:
+			case <-t.Context().Done():
+			}
+		}
+	})
+	return func() {
+		stop()
+		close(released)
+	}
+}
+
+func TestLateAttachmentEndsInAFurtherStep(t *testing.T) {
+	simulate(t, 3, "--groups 2", func(t *testing.T, c *sim.Cluster) {
+		client := connect(t, c.Nodes[0])
+		id := grantLease(client)
+		tag := keysOfGroups(2)[2-ring.New(2).Owner(ring.SlotOf(id))] // of the other group
+		client.expect("LEASE DO "+id+" SET "+tag+"early v", "OK")
+
+		arrive := holdProposals(t, c, tag+"late")
+		late := block(t, c.Nodes[1], "LEASE DO "+id+" SET "+tag+"late v")
+		client.expect("LEASE REVOKE "+id, "OK")
+		settle()
+		client.expect("GET "+tag+"early", "nil")
+
+		furtherStep := holdProposals(t, c, logcmd.LeaseRelease)
+		arrive()
+		late.receive("OK")
+		client.expect("GET "+tag+"late", "v")
+		furtherStep()
+		settle()
+		client.expect("GET "+tag+"late", "nil")
+		client.expect("LEASE DO "+id+" SET "+tag+"later v", "-NOLEASE ...")
+	})
+}
+
+func leaderOfGroup(t *testing.T, c *sim.Cluster, group int) *cluster.Node {
+	t.Helper()
+	for _, n := range c.Nodes {
+		if r, err := n.Raft(group); err == nil && r.Role == "leader" {
+			return n
+		}
+	}
+	t.Fatalf("group %d has no leader", group)
+	return nil
+}
+
+// A resumed node's notices of its slow command reach another group one after another, and each postpones expiry.
+func TestFrozenCommandPostponesExpiryInOtherGroups(t *testing.T) {
+	const ttl, frozenFor = 300 * time.Millisecond, 3 * time.Second
+	simulate(t, 3, "--groups 3 --replicas 1", func(t *testing.T, c *sim.Cluster) {
+		awaitSpreadLeaders()
+		tags, frozen, other := keysOfGroups(3), leaderOfGroup(t, c, 1), leaderOfGroup(t, c, 2)
+		machine, reported := sim.MachineOf(frozen), make(chan time.Duration, 1)
+		c.OnFrozenCommand(func(d time.Duration) { reported <- d })
+		expect(t, frozen, slowScript(tags[0], ttl), "nil") // opens the connection for notices
+		c.Net.SetDelay(machine.Host(), sim.MachineOf(other).Host(), 140*time.Millisecond)
+		stop := c.Observe(func(s sim.Step) {
+			if s.Stage == testhook.Committed && bytes.Contains(s.Command, []byte(tags[0]+"frozen")) {
+				_ = machine.SetPaused(true) // a simulated machine always can
+				time.AfterFunc(frozenFor, func() { _ = machine.SetPaused(false) })
+			}
+		})
+		defer stop()
+		connect(t, frozen).send("SET " + tags[0] + "frozen 1")
+		time.Sleep(frozenFor - ttl/3)
+
+		client := connect(t, other)
+		lock := func(owner string) string {
+			return fmt.Sprint("LOCK ", tags[1], "lock ", owner, " ", ttl.Milliseconds())
+		}
+		client.expect(lock("dead"), ":...")
+		requireDuration(t, ttl+time.Second, 2*ttl+frozenFor+time.Second, func() {
+			client.expect(lock("next")+" WAIT 10000", ":...")
+		})
+		if d := <-reported; d != frozenFor {
+			t.Errorf("the command was reported as frozen for %v, want %v", d, frozenFor)
+		}
+	})
+}
