@@ -26,7 +26,7 @@ func TestNamedTestsAreThere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, path := range []string{"../SECURITY.md", "../docs/internals/TESTING.md", "../docs/reference/GUARANTEES.md"} {
+	for _, path := range []string{"../SECURITY.md", "../docs/internals/TESTING.md", "../docs/reference/GUARANTEES.md", "../raftfsm/PITFALLS.md"} {
 		page, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)

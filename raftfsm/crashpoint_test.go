@@ -19,6 +19,13 @@ import (
 	"coordd/raftfsm/internal/storage"
 )
 
+// In the crash point tests, a node with 2 KB WAL segments runs in a child process under ptrace. After each create,
+// write, sync, truncate, rename and remove, package crashpoint records what a kill, a power loss or a torn write
+// would leave: about 1,300 distinct directories over both log stores. Each must pass Check, start, hold every
+// acknowledged entry and vote, and accept new entries.
+//
+// Directory entries count as durable at once; integration/internal/faultfs covers their loss.
+
 // crashDirEnv is set in the child process that runs a workload, to its data directory.
 const crashDirEnv = "CRASHPOINT_DIR"
 
@@ -134,7 +141,7 @@ func snapshotAndCompact(t *testing.T, n *testNode) {
 	}
 }
 
-// A single node bootstraps, elects itself, writes, takes a snapshot and stops.
+// A single node bootstraps, elects itself, writes, rotates segments, takes a snapshot and stops.
 func TestCrashPointsOfALeader(t *testing.T) {
 	skipIfShort(t)
 	var values []string
@@ -220,6 +227,8 @@ func (s followerStep) run(p scriptedPeers) {
 	}
 }
 
+// With scripted peers, a follower votes, appends, rotates segments, truncates its log, takes and installs
+// snapshots, and sees membership changes.
 func TestCrashPointsOfAFollower(t *testing.T) {
 	skipIfShort(t)
 	script := followerScript()

@@ -95,6 +95,7 @@ func TestCrashPointsOfDeletingAndCreatingAReplica(t *testing.T) {
 	})
 }
 
+// A group is created at run time.
 func TestCrashPointsOfAddingAGroup(t *testing.T) {
 	skipIfShort(t)
 	forEachCrashPoint(t, func(t *testing.T, cfg Config, ack func()) {

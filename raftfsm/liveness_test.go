@@ -30,6 +30,18 @@ const (
 // TestLiveness runs seeded histories of faults, heals only a majority of one group's voters, and
 // requires that the group serves. A seed fixes the history, but not raft's timers or the order of
 // goroutines. COORDD_LIVENESS_SEEDS sets the number of seeds.
+//
+// Whole nodes run under testing/synctest, with real files and a simulated network, disk latency and clock.
+//
+//  1. Under writes, it runs 3 to 10 events: crashes, power cuts, shutdowns, partitions, one-way firewalls,
+//     joins, removals, drains, transfers, snapshots and replica moves. Links take up to 100 ms each way, and
+//     syncs up to 300 ms. A node may also lose its large packets or be starved of CPU. In one history of
+//     four, the nodes differ in read mode, timeouts and snapshot interval.
+//  2. It heals a majority of the newest committed configuration, and of the next one if a change is under
+//     way. The other nodes keep their faults, and usually get another. If a node fails just after it answered
+//     the leader's probe, the resulting change counts as under way.
+//  3. Within 30 s the group must have a leader. Every member connected to it must write, read and hold each
+//     acknowledged write once. The check is repeated 3 s later.
 func TestLiveness(t *testing.T) {
 	seeds := 25
 	if testing.Short() {

@@ -1,5 +1,8 @@
 // Package late has the scenarios that all clients run: requests that arrive after later ones, cancellation, outages,
 // shutdown, many waiters, error replies, slow commands and failing jobs.
+//
+// errors.go has a row for each error prefix of the server, which says what loops outlast it. jobs.go has the cases
+// of workers whose jobs fail, hang or crash, which both Python interfaces run.
 package late
 
 import (

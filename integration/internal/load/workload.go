@@ -1,7 +1,3 @@
-// Package load works on a cluster with clients of every kind and judges what they
-// saw: registers, counters, lists, locks, leases, queues and pools must stay
-// linearizable, and clients of nodes that nobody hurt must see no error. Crews
-// beside them do what spans several keys.
 package load
 
 import (

@@ -4,6 +4,18 @@
 //
 // A Cluster is a cluster.Cluster whose nodes run on Machines. Reach them through their Node, or
 // through Cluster.Dial: their addresses exist only in the simulation.
+//
+// The simulation differs from real machines in these ways:
+//
+//   - A paused node sends, receives, syncs and applies nothing, but its timers run. A write that a pause holds
+//     for 20 s stops the node, as a hung disk does.
+//   - A power loss drops the writes that wait for their sync. Torn writes are left to the crash point tests
+//     of raftfsm.
+//   - A write is slow only if it has the argument [Slow], or its node is paused while it is applied. A script
+//     that runs on copies is never slow.
+//   - Connections have no TLS, and none of the arrival order that a Linux socket gives.
+//   - Simulated time stops while a goroutine waits for a sync.Mutex. A lock that is held across a wait must
+//     be a longlock.Mutex.
 package sim
 
 import (

@@ -18,6 +18,18 @@ import (
 	"coordd/store"
 )
 
+// The cost sweep runs each case of testdata/cost_cases.txt on values far larger than its limits: alone, in a
+// view, in MULTI, in a script and woken from a block. It checks that:
+//
+//   - A request allocates at most eight times its memory limit, garbage included, plus twice what it removes.
+//     A refusal changes nothing.
+//   - A transaction that repeats a pass over a whole value reaches the work limit.
+//   - Every way of removing succeeds far beyond that limit, and gives an endless script no more steps
+//     (removal_sweep_test.go).
+//   - New data takes at most twice its charge once a snapshot is loaded. Writing, loading and moving it
+//     allocate little more than its size.
+//   - Replicas with different caches charge the same, and a read on a snapshot sees no later write.
+
 // The sweep's limits are far below the size of its values, so whatever is not charged stands out.
 const (
 	sweepBudget = 32 << 10

@@ -221,6 +221,10 @@ func difference(got, want string) string {
 	return fmt.Sprintf("%.40q\n got %.220q\nwant %.220q", got[line:], got[from:], want[from:])
 }
 
+// TestGroupsSweep requires one group and six to give the same replies, wake-ups, values, keyspace events, CHANGES,
+// invalidations, access times and hit counts after each step. Filler commands force each runner in turn.
+// It leaves out the differences under "Limits" in CROSS-GROUP.md, random results, memory estimates, the accesses
+// of repeated or conditional attempts, and the values of tokens. Tickets must rise.
 func TestGroupsSweep(t *testing.T) { eachSequence(t, isRepeatable, compareGroups) }
 
 func compareGroups(t *testing.T, steps []sequenceStep) {

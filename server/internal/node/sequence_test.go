@@ -17,6 +17,10 @@ import (
 	"coordd/ring"
 )
 
+// The state and groups sweeps run seeded sequences of every data command through real sessions, in simulated
+// time and without Raft. Commands are sent alone, in MULTI, after WATCH, in scripts, pipelined, under ONCE and
+// by blocked clients. Between them time passes, slots move and groups restore snapshots.
+
 // action is what a step of a sequence does.
 type action string
 

@@ -184,6 +184,9 @@ func (s *stateSweep) checkEnd() {
 	}
 }
 
+// TestStateSweep runs store.Tx.CheckInvariants on three replicas of six groups after each step. One replica keeps
+// restarting from its snapshot, and must have the same replies, charges and state as one that never does.
+// At the end every deadline must expire.
 func TestStateSweep(t *testing.T) {
 	eachSequence(t, func([]string) bool { return true }, func(t *testing.T, steps []sequenceStep) {
 		synctest.Test(t, func(t *testing.T) {
