@@ -88,7 +88,8 @@
 //   - Nothing ends before the lease, and everything at most a second after it, not counting outages. With
 //     several groups, attachments may also stay while a link between two serving nodes is cut.
 //   - Attachments with the same hash tag end together, and nothing returns. Each client keeps reading its
-//     last 20 leases.
+//     last 20 leases. With several groups, what a LEASE DO attaches as the lease ends may follow in a step
+//     of its own, within a second of its arrival.
 //   - A reserved item is back in its queue, once.
 //   - CHANGES reports one set and one expire event for each key, member and lock holder.
 //
