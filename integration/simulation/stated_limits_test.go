@@ -43,7 +43,7 @@ func onSlowDisks(t *testing.T, c *sim.Cluster, seed uint64, version int, crews [
 	for _, fault := range verdict.Faults {
 		t.Error(fault)
 	}
-	return verdict.Refused
+	return verdict.Refused + verdict.Unknown
 }
 
 func TestHotKeyTimesOutOnlyBeforeScriptsShareTransactions(t *testing.T) {

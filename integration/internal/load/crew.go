@@ -107,7 +107,7 @@ func (c *worker) pipeline(commands ...[]string) (replies []resp.Reply, ok bool) 
 		allowed = allowed || c.isAllowedTimeout(before.at, replies[failed])
 	}
 	if !allowed {
-		c.Fault("pipeline of %.80q at node %d (half closed: %v): %s", commands[0], c.node+1, c.halfCloses, failure)
+		c.Fault("pipeline of %.80q at node %d (half closed: %v) after %v: %s", commands[0], c.node+1, c.halfCloses, time.Since(before.at), failure)
 	}
 	return replies, false
 }
@@ -168,15 +168,17 @@ func (c *worker) exec(commands ...[]string) (resp.Reply, fate) {
 			last = replies[i] // which is why those behind it may mean nothing
 		}
 	}
+	allowedTimeout := c.isAllowedTimeout(before.at, last)
 	switch {
 	case err == nil && (!last.IsError() || isNoLease(last) || isNothingToRename(commands[0], last) || isIdleGroupGap(commands[0], last)):
 		c.done[c.node].Add(1)
 		return last, answered
 	case touched && err == nil && (nothingChanged(last) || isInterruptedWatch(commands[0], last)),
 		c.crosses && nothingChanged(last) && c.Board.anyHurtSince(before.at),
-		c.isAllowedTimeout(before.at, last):
+		allowedTimeout && nothingChanged(last):
 		c.book.refused.Add(1)
 		return last, refused
+	case allowedTimeout: // its outcome is open
 	case !touched || err == nil && !strings.HasPrefix(last.Str, "UNKNOWN "):
 		c.book.fault("%q at node %d (touched by a fault: %v) after %v: %v %s", commands, c.node+1,
 			touched, time.Duration(c.now()-call), err, last.Str)

@@ -28,7 +28,7 @@ const (
 // fault. The keys must be contended in a cluster with several groups. And the request must have been behind a
 // series of slow commands (ISOLATION.md), or on a hot key before scripts share transactions (UPGRADING.md).
 func (c *worker) isAllowedTimeout(sent time.Time, reply resp.Reply) bool {
-	timedOut := reply.IsError() && strings.HasPrefix(reply.Str, "CLUSTERDOWN ") && time.Since(sent) >= earliestTimeout
+	timedOut := isTimeout(reply) && time.Since(sent) >= earliestTimeout
 	if !timedOut || c.contention == uncontended || !c.Layout.severalGroups.since(sent) {
 		return false
 	}
@@ -36,6 +36,12 @@ func (c *worker) isAllowedTimeout(sent time.Time, reply resp.Reply) bool {
 		return true
 	}
 	return c.Clock.hadSlowSeries(span{int64(sent.Sub(c.start)), c.now()})
+}
+
+// isTimeout includes UNKNOWN, which a write gets if its time runs out after it was proposed.
+func isTimeout(r resp.Reply) bool {
+	code, _, _ := strings.Cut(r.Str, " ")
+	return r.IsError() && (code == "CLUSTERDOWN" || code == "UNKNOWN")
 }
 
 // hadSlowSeries reports whether several slow commands together took up most of a time.
