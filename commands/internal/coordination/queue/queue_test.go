@@ -73,3 +73,27 @@ func TestTriesGoWithTheirList(t *testing.T) {
 		}
 	}
 }
+
+// A worker cannot know the size of the items that it asks for.
+func TestConcurrentWorkerGetsAMegabyteAtATime(t *testing.T) {
+	const kb = 1 << 10
+	for _, c := range []struct {
+		sizes  []int
+		option string
+		want   int
+	}{
+		{[]int{512 * kb, 512 * kb, 1}, "CONCURRENT", 2},
+		{[]int{1, 2048 * kb, 1}, "CONCURRENT", 1},
+		{[]int{2048 * kb, 1}, "CONCURRENT", 1},
+		{[]int{1, 2048 * kb, 1}, "", 3},
+	} {
+		r := newRig(t)
+		for _, size := range c.sizes {
+			r.do("LPUSH q %s", strings.Repeat("x", size))
+		}
+		got, left := len(r.do("RESERVE q w PX 1000 COUNT 9 %s", c.option).Elems), int(r.do("LLEN q").Int)
+		if got != c.want || left != len(c.sizes)-c.want {
+			t.Errorf("%v %s: got %d items and left %d, want %d", c.sizes, c.option, got, left, c.want)
+		}
+	}
+}

@@ -93,8 +93,13 @@ func (r *reservation) setOption(name, value string, now int64) (refusal resp.Rep
 	return resp.Reply{}
 }
 
-// maxReserve bounds the work of one RESERVE.
-const maxReserve = 10_000
+const (
+	// maxReserve bounds the work of one RESERVE.
+	maxReserve = 10_000
+	// maxConcurrentBytes bounds the items in a reply with CONCURRENT, unless there is only one. A worker
+	// asks for all its free handlers without knowing the items' size, and ONCE keeps the reply.
+	maxConcurrentBytes = 1 << 20
+)
 
 // reserve replies with a ticket, the value and the delivery count, or with COUNT an
 // array of those. An item that has used up its tries is dead-lettered and skipped.
@@ -142,9 +147,11 @@ func reserve(tx *store.Tx, args []string) resp.Reply {
 
 // takeItems pops up to count items for delivery, and dead-letters those that have no try left.
 func takeItems(tx *store.Tx, r reservation, l *store.List, deliver func(item)) {
+	bytes := 0
 	for taken := int64(0); taken < r.count && l.Len() > 0; {
 		first := peek(tx, r.list, l)
-		if first.suspect && taken > 0 {
+		tooLarge := r.concurrent && bytes+len(first.value) > maxConcurrentBytes
+		if taken > 0 && (first.suspect || tooLarge) {
 			return
 		}
 		first.pop(tx, r.list, l)
@@ -165,6 +172,7 @@ func takeItems(tx *store.Tx, r reservation, l *store.List, deliver func(item)) {
 			return
 		}
 		taken++
+		bytes += len(i.value)
 	}
 }
 
