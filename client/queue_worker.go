@@ -104,7 +104,9 @@ func (w *worker) awaitItems(ctx context.Context) (items []*reservation, err erro
 	if ctx.Err() != nil {
 		return nil, redis.Nil
 	}
-	count := min(1+len(w.idle), int(w.most.Load()))
+	// Asking for no more items than are running leaves a share of a burst to other workers.
+	idle := 1 + len(w.idle)
+	count := min(idle, max(cap(w.idle)-idle, 1), int(w.most.Load()))
 	for range count - 1 {
 		<-w.idle // nobody else takes any
 	}

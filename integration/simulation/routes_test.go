@@ -310,3 +310,41 @@ func TestWorkersShareTheirRequests(t *testing.T) {
 		}
 	})
 }
+
+func TestIdleWorkersShareABurst(t *testing.T) {
+	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
+		ctx, stop := context.WithCancel(t.Context())
+		var workers sync.WaitGroup
+		defer workers.Wait()
+		defer stop()
+		var running [3]atomic.Int32
+		for i := range running {
+			db, _ := dialTapped(t, c.Nodes[0], c.DialContext, client.DialConfig{})
+			workers.Go(func() {
+				client.NewQueue(db, "jobs", client.QueueConfig{}).Work(ctx, 64, func(_ context.Context, item client.Item) error {
+					if item.Value == "long" {
+						running[i].Add(1)
+						<-ctx.Done()
+					}
+					return nil
+				})
+			})
+		}
+		push := func(jobs string) {
+			time.Sleep(100 * time.Millisecond)
+			expect(t, c.Nodes[1], "LPUSH jobs"+jobs, ":...")
+			time.Sleep(100 * time.Millisecond)
+		}
+		for range running { // each learns that the items are small
+			push(" short")
+		}
+		for _, step := range []struct{ jobs, each int }{{3, 1}, {300, 64}} {
+			push(strings.Repeat(" long", step.jobs))
+			for i := range running {
+				if got := int(running[i].Load()); got != step.each {
+					t.Errorf("after %d jobs, worker %d runs %d, want %d", step.jobs, i, got, step.each)
+				}
+			}
+		}
+	})
+}

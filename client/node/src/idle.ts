@@ -1,7 +1,10 @@
 import type { Sender } from "./failover/sender";
 import type { Delivery, Reserver, Taker } from "./reserver";
 
-/** The loops of one worker that have found no item. They share one RESERVE that blocks at the server. */
+/**
+ * The loops of one worker that have found no item. They share one RESERVE that blocks at the server.
+ * It asks for no more items than are running, which leaves a share of a burst to other workers.
+ */
 export class IdleLoops {
   private readonly takers: Taker[] = [];
   private serving = false;
@@ -10,6 +13,7 @@ export class IdleLoops {
     private readonly sender: Sender,
     private readonly reserver: Reserver,
     private readonly stopping: AbortSignal,
+    private readonly concurrency: number,
   ) {}
 
   /** Returns an item, or undefined once the worker is stopping. */
@@ -25,7 +29,8 @@ export class IdleLoops {
     while (this.takers.length > 0) {
       await this.sender.gate.open(this.stopping);
       if (this.stopping.aborted) break;
-      const deliveries = await this.reserver.wait(Math.min(this.takers.length, this.reserver.limit));
+      const idle = this.takers.length;
+      const deliveries = await this.reserver.wait(Math.min(idle, this.concurrency - idle || 1, this.reserver.limit));
       if (deliveries.length > 0) this.sender.calls.prepare(); // the node may have no connection left for the ACK later
       this.takers.splice(0, deliveries.length).forEach((taker, i) => taker(deliveries[i]));
     }

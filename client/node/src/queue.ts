@@ -135,7 +135,7 @@ export class Queue {
     if (!Number.isInteger(concurrency) || concurrency < 1) {
       throw new RangeError(`concurrency must be a positive integer, not ${inspect(concurrency)}`);
     }
-    await new Worker(this.#sender, this.#config, handle, signal).run(concurrency);
+    await new Worker(this.#sender, this.#config, handle, concurrency, signal).run();
   }
 
   /** Makes work return at most 7 s after its running handlers have. A stopped queue does not work again. */

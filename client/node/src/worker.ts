@@ -32,6 +32,7 @@ export class Worker {
     private readonly sender: Sender,
     private readonly config: WorkerConfig,
     handle: Work<Item, unknown>,
+    private readonly concurrency: number,
     signal?: AbortSignal,
   ) {
     this.cancelled = controller(signal);
@@ -40,7 +41,7 @@ export class Worker {
     const stopping = this.stopping.signal;
     const reserver = new Reserver(sender, config, this.overdue.signal, (error) => this.recover(error));
     this.exchange = new Exchange(sender, config.key, reserver, stopping);
-    this.idle = new IdleLoops(sender, reserver, stopping);
+    this.idle = new IdleLoops(sender, reserver, stopping, concurrency);
     const settle = this.exchange.settle.bind(this.exchange);
     this.place = {
       sender,
@@ -53,7 +54,8 @@ export class Worker {
     };
   }
 
-  async run(concurrency: number): Promise<void> {
+  async run(): Promise<void> {
+    const { concurrency } = this;
     // An overdue handler runs beside the next.
     const slots = this.config.timeout === undefined ? concurrency : concurrency + 1;
     this.sender.gate.slots += slots;

@@ -68,9 +68,18 @@ test("loops that are free together share a request, and take one item each", asy
   for (const finish of running.slice(0, 3)) finish();
   await eventually(() => running.length === 8);
   assert.deepEqual(await queueInfo(db, key), [12, 5]);
-  assert.deepEqual(packets, ["RESERVE", "RESERVE", "ACK RESERVE"]);
+  assert.deepEqual(packets, [...Array(4).fill("RESERVE"), "ACK RESERVE"]); // for 1, 1, 2 and 1 items
   await stop();
   assert.deepEqual(await queueInfo(db, key), [12, 0]);
+});
+
+test("an idle worker waits for no more items than it runs", async ({ db, key, proxied }) => {
+  const [client, proxy] = await proxied();
+  await db.queue(key).push("a");
+  const { running, stop } = hold(client.queue(key), 8);
+  await eventually(() => running.length === 1 && count(proxy, "RESERVE") > 1);
+  assert.equal(count(proxy, "COUNT"), 0);
+  await stop();
 });
 
 test("an ACK waits neither for a later job nor for a running one", async ({ db, key }) => {
@@ -154,7 +163,7 @@ test("an item's signal has aborted if it is first read after the job", async ({ 
 test("a job is acknowledged before the next handler blocks the event loop", async ({ key, proxied }) => {
   const [db, proxy] = await proxied();
   const queue = db.queue(key);
-  await queue.push("first", "a", "b", "c"); // the last three come in one reply
+  await queue.push("first", "a", "b", "c"); // the last two come in one reply
   const acks = [];
   const handle = ({ value }) => {
     if (value === "first") return eventually(() => acks.length === 3);

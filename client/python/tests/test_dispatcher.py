@@ -72,6 +72,13 @@ async def test_jobs_that_end_together_share_a_request(working, proxy, db, key):
 
 
 @in_asyncio
+async def test_an_idle_worker_waits_for_no_more_items_than_it_runs(working, proxy):
+    async with working(8, "a"):
+        await until(lambda: proxy.count("RESERVE"))
+        assert not proxy.count("COUNT")
+
+
+@in_asyncio
 async def test_no_ack_waits_for_a_later_job(working, proxy, db, key):
     async with working(3, "ab") as jobs:
         jobs.end(1)
@@ -198,6 +205,6 @@ async def test_a_job_is_acknowledged_before_the_next_handler_blocks_the_event_lo
     async with coordd.asyncio.connect(proxy.address) as client:
         queue = client.queue(key)
         await asyncio.gather(*(client.incr(key + "n") for _ in range(4)))  # opens the connections
-        await queue.push("first", "a", "b", "c")  # the last three come in one reply
+        await queue.push("first", "a", "b", "c")  # the last two come in one reply
         await queue.work(handle, 4)
     assert acks == [0, 1, 2]

@@ -40,11 +40,13 @@ class Dispatcher:
     def __init__(
         self,
         queue: "Queue",
+        concurrency: int,
         is_stopped: Callable[[], bool],
         stopping: "asyncio.Future[None]",
         fail: Callable[[BaseException], None],
     ) -> None:
         self._sender, self._name = queue._sender, queue._name
+        self._concurrency = concurrency
         self._is_stopped, self._stopping, self._fail = is_stopped, stopping, fail
         self._loop = asyncio.get_running_loop()
         self._reserver = Reserver(queue)
@@ -138,7 +140,9 @@ class Dispatcher:
             await self._sender.gate.wait_open(self._stopping)
             if self._is_stopped():
                 return
-            reserve = self._reserver.command(len(self._idle), "BLOCK", BLOCK_MS)
+            # Asking for no more items than are running leaves a share of a burst to other workers.
+            running = max(self._concurrency - len(self._idle), 1)
+            reserve = self._reserver.command(min(len(self._idle), running), "BLOCK", BLOCK_MS)
             await self._sender.send([reserve.request])
             try:
                 self._idle = self._deliver(self._reserver.items(reserve), self._idle)

@@ -125,4 +125,4 @@ class Queue:
         on_failure: Callable[[Item, BaseException], Awaitable[object]] | None,
         concurrency: int,
     ) -> None:
-        await Worker(self, start, on_failure).run(concurrency)
+        await Worker(self, start, on_failure, concurrency).run()

@@ -23,21 +23,24 @@ class Worker:
         queue: "Queue",
         start: Callable[[Item], "asyncio.Future[Any]"],
         on_failure: Callable[[Item, BaseException], Awaitable[object]] | None,
+        concurrency: int,
     ) -> None:
+        if concurrency < 1:
+            raise ValueError(f"concurrency must be at least 1, not {concurrency!r}")
+        self._concurrency = concurrency
         sender, settings = queue._sender, queue._settings
         self._queue, self._sender, self._settings = queue, sender, settings
         self._errors: list[BaseException] = []
         stopping = asyncio.get_running_loop().create_future()
-        self._dispatcher = Dispatcher(queue, self._is_stopped, stopping, self._errors.append)
+        self._dispatcher = Dispatcher(queue, concurrency, self._is_stopped, stopping, self._errors.append)
         self._place = Workplace(
             sender, settings, start, on_failure, self._dispatcher.settle, self._is_stopped, stopping
         )
         self._receiving: set[asyncio.Timeout] = set()
         self._receive_until: float | None = None  # in the event loop's time; set at the stop
 
-    async def run(self, concurrency: int) -> None:
-        if concurrency < 1:
-            raise ValueError(f"concurrency must be at least 1, not {concurrency!r}")
+    async def run(self) -> None:
+        concurrency = self._concurrency
         watchdog = asyncio.create_task(self._watch_for_stop())
         slots = concurrency + 1 if self._settings.timeout else concurrency  # an overdue handler runs beside the next
         self._sender.gate.slots += slots
