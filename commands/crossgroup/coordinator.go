@@ -115,9 +115,15 @@ func (c *Coordinator) Effects(e *commands.Effects) {
 	}
 }
 
-func (c *Coordinator) atLeastV4() bool {
-	return c.cfg.FeatureVersion != nil && c.cfg.FeatureVersion() >= store.FeatureV4
+// featureVersion is never below the version that introduced transactions across groups.
+func (c *Coordinator) featureVersion() int {
+	if c.cfg.FeatureVersion == nil {
+		return store.FeatureV3
+	}
+	return max(c.cfg.FeatureVersion(), store.FeatureV3)
 }
+
+func (c *Coordinator) atLeastV4() bool { return c.featureVersion() >= store.FeatureV4 }
 
 func (c *Coordinator) newID() string {
 	return string(binary.AppendUvarint(binary.BigEndian.AppendUint64(nil, c.prefix), c.lastID.Add(1)))

@@ -43,6 +43,9 @@ func errNotEvaluated(name string) resp.Reply {
 // evaluation runs a transaction on copies of its keys. It has no I/O.
 type evaluation struct {
 	table *commands.Table
+	// version is the feature version of the commands. Every node must be able to apply what they write.
+	version int
+
 	needs []store.Need // all that are known, in the order in which they were found
 	known map[store.Need]bool
 	homes map[store.Need]int // the groups of scripts and functions
@@ -73,8 +76,8 @@ type stateCopy struct {
 	patched bool
 }
 
-func newEvaluation(table *commands.Table) *evaluation {
-	e := &evaluation{table: table, known: map[store.Need]bool{}, used: map[store.Need]bool{}, homes: map[store.Need]int{}}
+func newEvaluation(table *commands.Table, version int) *evaluation {
+	e := &evaluation{table: table, version: version, known: map[store.Need]bool{}, used: map[store.Need]bool{}, homes: map[store.Need]int{}}
 	e.need(store.Need{Kind: store.NeedsSettings})
 	return e
 }
@@ -225,6 +228,7 @@ type result struct {
 func (e *evaluation) rewind() {
 	if e.scratch == nil {
 		e.scratch = store.NewScratch(ring.SlotOf, e.need)
+		e.scratch.SetFeatureVersion(e.version)
 	} else if e.start != nil {
 		e.scratch.Rollback(e.start)
 	}

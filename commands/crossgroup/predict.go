@@ -5,12 +5,13 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/store"
 )
 
 // MayRefuse reports whether a transaction would be refused for its mix of commands if each slot
 // were in a group of its own.
 func MayRefuse(table *commands.Table, calls []commands.Call) bool {
-	e := newEvaluation(table)
+	e := newEvaluation(table, store.LatestFeatureVersion)
 	if !slices.ContainsFunc(calls, func(c commands.Call) bool { return e.add(parse(table, c), 0).IsError() }) {
 		return false
 	}

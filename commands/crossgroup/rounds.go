@@ -93,7 +93,7 @@ func (e *evaluator) run(ctx context.Context) (reply resp.Reply, err error) {
 // declare starts the evaluation with the keys that the commands are known to need. It ends before one that
 // cannot run on copies.
 func (e *evaluator) declare() (refusal resp.Reply) {
-	e.evaluation = newEvaluation(e.transaction.table)
+	e.evaluation = newEvaluation(e.transaction.table, e.featureVersion())
 	for i, c := range e.commands {
 		refusal = e.declareCommand(c)
 		if i > 0 && (refusal.IsError() || len(e.needs) > manyKeys) {

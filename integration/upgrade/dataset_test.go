@@ -52,6 +52,8 @@ var samplesSinceV3 = []struct{ write, read string }{
 	{"CL.THROTTLE %:rate 5 1 3600", "GET %:rate"},
 	{"XADD %:idempotent IDMP p 1 * a 1", "XADD %:idempotent IDMP p 1 * a 1; XLEN %:idempotent"},
 	{"MSET {a}% 1 {b}% 2 {c}% 3; ONCE %:across 1 0 RENAME {a}% {d}%", "ONCE %:across 1 0 RENAME {a}% {d}%; MGET {a}% {b}% {c}% {d}%"},
+	{"EVAL redis.call('LOCK',KEYS[1],'o',3600000)redis.call('LPUSH',KEYS[2],'j')redis.call('RESERVE',KEYS[2],'w','PX',3600000) 2 {a}%:lock {b}%:queue",
+		"LOCKINFO {a}%:lock; QUEUEINFO {b}%:queue"},
 }
 
 // samplesSinceV4 has the state that feature version 3 lacks.
