@@ -62,21 +62,21 @@ func (c *Coordinator) Run(ctx context.Context, r Request) (Result, error) {
 		e := &evaluator{transaction: t, commands: []*evaluatedCommand{t.asOneCommand()}}
 		reply, err = e.run(ctx)
 	} else if t.meta.Command[0] == commands.ExecName && reply.Kind == resp.ArrayKind {
-		reply = withSkippedReads(reply)
+		reply = withSkippedCommands(reply)
 	}
 	return newResult(reply, t.groups, err)
 }
 
-var errReadSkipped = resp.Error("ERR the request needs more work than 'request-max-steps' allows; " +
-	"this read was skipped, and the rest of the transaction across Raft groups has run")
+var errSkipped = resp.Error("ERR the request needs more work than 'request-max-steps' allows; " +
+	"this command was skipped, and the rest of the transaction across Raft groups has run")
 
-// withSkippedReads corrects the errors of reads that were over their limit. A group cannot undo its
+// withSkippedCommands corrects the errors of commands that were over their limit. A group cannot undo its
 // part of a transaction, because the others apply theirs.
-func withSkippedReads(exec resp.Reply) resp.Reply {
+func withSkippedCommands(exec resp.Reply) resp.Reply {
 	exec.Elems = slices.Clone(exec.Elems)
 	for i, reply := range exec.Elems {
 		if reply.IsError() && reply.Str == errs.TooMuchWork.Str {
-			exec.Elems[i] = errReadSkipped
+			exec.Elems[i] = errSkipped
 		}
 	}
 	return exec

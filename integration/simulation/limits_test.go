@@ -280,12 +280,13 @@ func TestAnErrorOfWorkSaysWhatATransactionHasChanged(t *testing.T) {
 		conn.expect("RPUSH "+keys[0]+strings.Repeat(" 1", 50_000), ":50000")
 		setLimits(t, c.Nodes[0], "request-max-steps 1000000")
 		sort := "SORT " + keys[0] + " LIMIT 0 1"
-		for _, test := range []struct{ counter, read, want, count string }{
+		for _, test := range []struct{ counter, command, want, count string }{
 			{keys[0] + "same", sort, tooMuch + "nothing was changed", "nil"},
-			{keys[1] + "split", sort, "[:1 " + tooMuch + "this read was skipped...]", "1"},
+			{keys[1] + "split", sort, "[:1 " + tooMuch + "this command was skipped...]", "1"},
+			{keys[1] + "write", sort + " STORE " + keys[0] + "sorted", "[:1 " + tooMuch + "this command was skipped...]", "1"},
 			{keys[1] + "copied", sort + " STORE " + keys[2], tooMuch + "nothing was changed", "nil"},
 		} {
-			conn.send("MULTI", "INCR "+test.counter, test.read, "EXEC").receive("OK", "QUEUED", "QUEUED", test.want)
+			conn.send("MULTI", "INCR "+test.counter, test.command, "EXEC").receive("OK", "QUEUED", "QUEUED", test.want)
 			conn.expect("GET "+test.counter, test.count)
 		}
 	})
