@@ -319,3 +319,24 @@ func TestAReadShowsNothingExpiredWhileTheLogStalls(t *testing.T) {
 		}
 	}
 }
+
+func TestAReadOutlastsItsTimeoutWhileTheLogAdvances(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newDeadlineLog(t, deadlineKinds["field"], 5*store.MaxExpirePerEntry)
+		l.Do(dueAt, "GET", "string")
+		close(l.ticked)
+		go func() {
+			for l.Engine.NextDeadline() <= dueAt {
+				time.Sleep(500 * time.Millisecond)
+				l.Do(dueAt, "GET", "string")
+			}
+		}()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		replies, err := l.Engine.ViewConfirmed(ctx, dueAt, 1, [][]byte{commands.EncodeCommand(nil, 0, l.fields("HLEN k"))})
+		if err != nil || replies[0].Int != 1 {
+			t.Errorf("got %v (error: %v), want 1", replies, err)
+		}
+		time.Sleep(time.Minute) // until the log has ended
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands/internal/errs"
+	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -61,15 +62,11 @@ func (v *Views) runAfterExpiry(seed uint64, spec *Spec, args []string) resp.Repl
 // expiryStall is how long the log may stand still. A stale read then gives up, and sees the members.
 const expiryStall = time.Second
 
-// awaitExpiry returns when all that is due by the present log time has been removed. A confirmed read
-// fails if its context ends first, or its replica is gone.
+// awaitExpiry returns when all that is due by the present log time has been removed. While the log stands
+// still, a confirmed read fails if its context has ended or its replica is gone.
 func (v *Views) awaitExpiry() error {
 	e := v.engine
 	var first int64 // log time
-	var ended <-chan struct{}
-	if v.ctx != nil {
-		ended = v.ctx.Done()
-	}
 	for {
 		var now, next int64
 		applied := e.views.applied.Next()
@@ -78,18 +75,15 @@ func (v *Views) awaitExpiry() error {
 		if next == 0 || next > first || v.ctx == nil && now == e.views.stalledAt.Load() {
 			return nil
 		}
-		select {
-		case <-applied:
-		case <-ended:
-			return v.ctx.Err()
-		case <-time.After(expiryStall):
-			if v.ctx == nil {
-				e.views.stalledAt.Store(now)
-				return nil
-			}
-			if err := e.advance(v.ctx, now); err != nil {
-				return err
-			}
+		if wait.ClosesWithin(applied, expiryStall) {
+			continue
+		}
+		if v.ctx == nil {
+			e.views.stalledAt.Store(now)
+			return nil
+		}
+		if err := cmp.Or(v.ctx.Err(), e.advance(v.ctx, now)); err != nil {
+			return err
 		}
 	}
 }
