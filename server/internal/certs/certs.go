@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -39,8 +38,7 @@ type rejection struct {
 // credentials is an immutable set of loaded certificates.
 type credentials struct {
 	own     tls.Certificate
-	chain   []*x509.Certificate // of own
-	cas     *x509.CertPool      // nil: no CA is configured
+	cas     *x509.CertPool // nil: no CA is configured
 	clients *tls.Config
 	stamp   string // see stampFiles
 }
@@ -66,7 +64,7 @@ func (c *Files) ReloadIfChanged() {
 	}
 	if current := c.current.Load(); current != c.warned {
 		if _, err := current.verify(c.forPeers); err != nil {
-			c.log.Error("new TLS connections will fail until the certificate is replaced", "error", err)
+			c.log.Error("new TLS connections will fail while the certificate is invalid", "error", err)
 			c.warned = current
 		}
 	}
@@ -133,7 +131,7 @@ func loadCredentials(forPeers bool, setting func(name string) string) (*credenti
 	if c.own, err = textfile.ReadKeyPair(setting("tls-cert-file"), setting("tls-key-file")); err != nil {
 		return nil, fmt.Errorf("tls-cert-file and tls-key-file: %w", err)
 	}
-	if c.chain, err = x509.ParseCertificates(slices.Concat(c.own.Certificate...)); err != nil {
+	if c.own.Leaf, err = x509.ParseCertificate(c.own.Certificate[0]); err != nil { // a program's GODEBUG may leave it unset
 		return nil, fmt.Errorf("tls-cert-file: %w", err)
 	}
 	if c.cas, err = loadCAs(setting("tls-ca-cert-file"), setting("tls-ca-cert-dir")); err != nil {

@@ -84,7 +84,7 @@ func (n *node) expect(inUse, problem string) {
 	n.logged.Reset()
 	n.ReloadIfChanged()
 	n.ReloadIfChanged()
-	name, err := n.current.Load().chain[0].Subject.CommonName, n.Health().Problem
+	name, err := n.current.Load().own.Leaf.Subject.CommonName, n.Health().Problem
 	if name != inUse || (err == nil) != (problem == "") || err != nil && !strings.Contains(err.Error(), problem) {
 		n.t.Errorf("%s is in use (problem: %v), want %s and %q", name, err, inUse, problem)
 	}
@@ -158,4 +158,14 @@ func TestClientsMayTrustAnotherCA(t *testing.T) {
 		n.write("tls-cert-file", issue("public", nil, 0, day))
 		n.expect("public", "")
 	})
+}
+
+// Clients may accept a certificate that Go cannot parse. Other nodes do not.
+func TestAnExtraCertificateThatCannotBeParsed(t *testing.T) {
+	for forPeers, want := range map[bool][2]string{false: {"renewed", ""}, true: {"first", "malformed"}} {
+		withNode(t, forPeers, func(n *node) {
+			n.write("tls-cert-file", issue("renewed", n.root, 0, day), &issued{cert: &x509.Certificate{Raw: []byte("unknown")}})
+			n.expect(want[0], want[1])
+		})
+	}
 }

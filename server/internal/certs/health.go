@@ -30,7 +30,7 @@ func (c *Files) Health() (h Health) {
 
 // verify checks the certificate as peers will. Which CAs the clients trust is unknown, so for them it checks only the dates.
 func (c *credentials) verify(forPeers bool) (expiring *x509.Certificate, err error) {
-	leaf := c.chain[0]
+	leaf := c.own.Leaf
 	switch now := time.Now(); {
 	case now.After(leaf.NotAfter):
 		return leaf, fmt.Errorf("tls-cert-file expired at %s", leaf.NotAfter.Format(time.RFC3339))
@@ -39,7 +39,11 @@ func (c *credentials) verify(forPeers bool) (expiring *x509.Certificate, err err
 	case !forPeers:
 		return leaf, nil
 	}
-	chains, err := verifyPeer(c.chain, c.cas)
+	presented, err := x509.ParseCertificates(slices.Concat(c.own.Certificate...))
+	if err != nil {
+		return leaf, fmt.Errorf("other nodes would refuse tls-cert-file: %w", err)
+	}
+	chains, err := verifyPeer(presented, c.cas)
 	if err != nil {
 		return leaf, fmt.Errorf("other nodes would refuse tls-cert-file, which must include its intermediates and lead to a trusted CA: %w", err)
 	}
