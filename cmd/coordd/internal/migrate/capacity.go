@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strconv"
+	"sync"
 	"time"
 
 	"coordd/cmd/coordd/internal/remote"
@@ -51,13 +52,23 @@ func (c Capacity) pieceBytes() int {
 	return min(maxPieceBytes, c.budget/memoryPerByte, c.steps/stepsPerByte)
 }
 
-// tryGroups returns the error of restoring a stream's consumer groups, which cannot be split, or "".
-func (c Capacity) tryGroups(s *rdb.Stream) string {
-	payload := groupsPayload(s)
-	if len(payload) <= c.pieceBytes() {
-		return ""
+// fitsWhole reports whether one RESTORE can write a value. Under low limits that depends on its content.
+func (c Capacity) fitsWhole(v *rdb.Value, size valueSize) bool {
+	if size.total <= c.pieceBytes() || size.total > maxPieceBytes {
+		return size.total <= c.pieceBytes()
 	}
-	if reply := c.newTrial().apply("RESTORE", "stream", "0", payload); reply.IsError() {
+	payload := string(rdb.Append(nil, v))
+	return len(payload) < c.budget/2 && c.try([]string{"RESTORE", "key", "0", payload}) == ""
+}
+
+// try returns the error of a write in a transaction of an empty cluster, or "".
+func (c Capacity) try(args []string) string {
+	transaction := commands.Transaction{Calls: []commands.Call{{Args: args}}}
+	reply := c.newTrial().apply(transaction.Encode(false)...)
+	if len(reply.Elems) > 0 {
+		reply = reply.Elems[0]
+	}
+	if reply.IsError() {
 		return reply.Str
 	}
 	return ""
@@ -90,7 +101,11 @@ func (c Capacity) loadLocally(source string) (functions []string, refusal string
 		return nil, remote.Printable(fmt.Sprintf("%.200s", reply.Str))
 	}
 	t.limit(commands.RequestLimits{Steps: commands.DefaultMaxSteps, Budget: commands.MaxBudget})
-	for _, library := range t.apply("FUNCTION", "LIST").Elems {
+	list, err := t.engine.ViewEncoded(time.Now().UnixMilli(), 0, [][]byte{commands.EncodeCommand(nil, 0, []string{"FUNCTION", "LIST"})})
+	if err != nil {
+		return nil, err.Error()
+	}
+	for _, library := range asRESP2(list[0].Append(nil, resp.Wire)).Elems {
 		functions = append(functions, functionNames(library)...)
 	}
 	return functions, ""
@@ -104,8 +119,10 @@ type trial struct {
 	index  uint64 // of the last entry
 }
 
+var trialMachine = sync.OnceValue(func() *machine.Machine { return machine.Standalone(1) })
+
 func (c Capacity) newTrial() *trial {
-	m := machine.Standalone(1)
+	m := trialMachine()
 	t := &trial{engine: m.NewEngine(m.NewStore(0))}
 	t.engine.SetFeatureVersion(c.feature)
 	t.limit(commands.RequestLimits{Steps: c.steps, Budget: c.budget})
@@ -119,7 +136,7 @@ func (t *trial) limit(limits commands.RequestLimits) {
 	}
 }
 
-// apply runs a command as the log entry that a node would propose.
+// apply runs a write as the log entry that a node would propose.
 func (t *trial) apply(args ...string) resp.Reply {
 	var entry []byte
 	batched := t.engine.FeatureVersion() >= store.FeatureV3
@@ -131,7 +148,12 @@ func (t *trial) apply(args ...string) resp.Reply {
 	if batched {
 		_, replies = commands.CutBatchReplies(nil, replies[0])
 	}
-	reply, _, err := resp.Parse(resp.Transcode(nil, replies[0], resp.RESP2))
+	return asRESP2(replies[0])
+}
+
+// asRESP2 returns an engine's reply as a client would read it.
+func asRESP2(wire []byte) resp.Reply {
+	reply, _, err := resp.Parse(resp.Transcode(nil, wire, resp.RESP2))
 	if err != nil {
 		return resp.Error("ERR " + err.Error())
 	}

@@ -29,6 +29,9 @@ func Check(ctx context.Context, dial Dialer, in io.Reader, opts Options) (*Repor
 	return &p.report, err
 }
 
+// keyOverhead is about the memory that a key takes beyond its name and value.
+const keyOverhead = 64
+
 type checkPass struct {
 	filePass
 	addedBytes atomic.Int64 // an estimate, for the keys that do not exist yet
@@ -51,13 +54,16 @@ func (p *checkPass) batch(ctx context.Context, c *clusterConn, keys []*rdb.Recor
 func (p *checkPass) large(ctx context.Context, rec *rdb.Record) error {
 	staging := stagingKey(rec.Key)
 	kinds := [][]string{p.renameCommand(staging, rec)}
-	var largest [][]string
+	var largest, unsplit [][]string // the latter have an element or consumer groups beyond the size of a piece
 	largestSize, longest := 0, 0
 	for commands := range transactions(staging, rec, p.capacity.pieceBytes()) {
 		size := 0
 		for _, args := range commands {
 			if args[0] != kinds[len(kinds)-1][0] {
 				kinds = append(kinds, args)
+			}
+			if longestArgument(args[2:]) > p.capacity.pieceBytes() {
+				unsplit = append(unsplit, args)
 			}
 			size, longest = size+requestSize(args), max(longest, longestArgument(args))
 		}
@@ -68,8 +74,8 @@ func (p *checkPass) large(ctx context.Context, rec *rdb.Record) error {
 	if fits, err := p.checkArgument(ctx, longest, keyLabel(rec)); !fits {
 		return err
 	}
-	if stream := rec.Value.Stream; stream != nil {
-		if refusal := p.capacity.tryGroups(stream); refusal != "" {
+	for _, args := range unsplit {
+		if refusal := p.capacity.try(args); refusal != "" {
 			p.note(&p.report.Problems, refusal, keyLabel(rec))
 			return nil
 		}
@@ -133,7 +139,7 @@ func (p *checkPass) classify(rec *rdb.Record, existing resp.Reply, queued []resp
 	default:
 		p.count(&p.report.Keys)
 		if existing.Str == "none" && p.capacity.free >= 0 {
-			p.addedBytes.Add(int64(len(rec.Key) + measure(&rec.Value).total))
+			p.addedBytes.Add(int64(keyOverhead + len(rec.Key) + measure(&rec.Value).total))
 		}
 	}
 	return nil

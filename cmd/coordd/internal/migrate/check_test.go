@@ -70,6 +70,12 @@ func streamOf(entries int, deleted uint64) rdb.Value {
 	return rdb.Value{Kind: rdb.StreamKind, Stream: s}
 }
 
+func streamOfOneEntry(fields int) rdb.Value {
+	v := streamOf(1, 0)
+	v.Stream.Entries[0].Fields = setOf(2 * fields).Elems
+	return v
+}
+
 func streamWithPending(entries int) rdb.Value {
 	v := streamOf(entries, 0)
 	group := rdb.Group{Name: "g", Last: v.Stream.Last, Consumers: []rdb.Consumer{{Name: "c"}}}
@@ -105,6 +111,7 @@ func libraryCases() []dryRunCase {
 			warning: `skipped, unsupported function library "valkey"`},
 		{name: "failing library", file: fileOf(small, broken), want: `library "broken": ERR Error registering functions`},
 		{name: "failing library skipped", file: fileOf(small, broken, library(1)), opts: skip, warning: `library "broken"`},
+		{name: "many functions", file: fileOf(small, libraryOf("a", "f", "for i = 1, 500 do redis.register_function('f' .. i, function() end) end"))},
 		{name: "other engine", file: fileOf(small, "#!js name=js\n"), want: `engine "js"`},
 		{name: "library exists", setup: inCluster, file: fileOf(small, libraryOf("old", "g", "")), want: "already exists"},
 		{name: "library twice", file: fileOf(small, library(1), library(2)), want: "already exists"},
@@ -129,6 +136,9 @@ func keyCases() []dryRunCase {
 		{name: "EXEC denied", rules: "-exec", file: large, want: "NOPERM"},
 		{name: "PEXPIREAT denied", rules: "-pexpireat", file: large, want: "NOPERM"},
 		{name: "no INFO or CONFIG", rules: "-info -config", file: fileOf(listEndingIn(2<<20), library(1))},
+		{name: "only a part of INFO", rules: "-info +info|server", file: small},
+		{name: "element over request-max-steps", settings: "request-max-steps 1000000", file: fileOf(listEndingIn(30 << 20)), want: "request-max-steps"},
+		{name: "wide entry within request-max-memory", settings: "request-max-memory 1mb", file: fileOf(streamOfOneEntry(15_000))},
 		{name: "memory is full", settings: "maxmemory 1", file: small, want: "OOM"},
 		{name: "disk is full", settings: "disk-reserve 1000000gb", file: small, want: "DISKFULL"},
 		{name: "element over request-max-memory", settings: "request-max-memory 4mb", file: fileOf(listEndingIn(5 << 20)), want: "request-max-memory"},

@@ -85,7 +85,7 @@ func (p *filePass) whyUnsupported(rec *rdb.Record, size valueSize) string {
 	case p.isV1() && len(v.Deadlines) > 0:
 		return "hash field TTLs at cluster feature version 1"
 	case v.Stream == nil:
-	case size.total > p.capacity.pieceBytes() && v.Stream.Last.Less(v.Stream.Deleted): // XSETID refuses it
+	case v.Stream.Last.Less(v.Stream.Deleted) && !p.capacity.fitsWhole(v, size): // XSETID refuses it
 		return "large stream whose last ID is below a deleted one"
 	case slices.ContainsFunc(v.Stream.Entries, func(e rdb.Entry) bool { return len(e.Fields) > maxEntryStrings }):
 		return "stream entry with over 524,286 fields"

@@ -30,7 +30,7 @@ func Store(ctx context.Context, dial Dialer, db int, key string, v *rdb.Value, d
 	if reason := p.whyUnsupported(rec, size); reason != "" {
 		return fmt.Errorf("key %s: unsupported %s", keyLabel(rec), reason)
 	}
-	if size.total > p.capacity.pieceBytes() {
+	if !p.capacity.fitsWhole(v, size) {
 		return p.large(ctx, rec)
 	}
 	return p.batch(ctx, &p.conn, []*rdb.Record{rec})

@@ -67,7 +67,7 @@ func (p *filePass) connect(ctx context.Context, dial Dialer) (err error) {
 	info := maps.Clone(p.conn.client.Info)
 	if len(info) > 0 { // the user may run INFO
 		memory, err := p.conn.do(ctx, "INFO", "memory")
-		if err != nil {
+		if err != nil && !memory.IsError() { // it may lack that section
 			return err
 		}
 		maps.Copy(info, remote.ParseInfo(memory.Str))
@@ -141,8 +141,10 @@ func (p *filePass) read(ctx context.Context, file *rdb.FileReader, actions passA
 			size := measure(&rec.Value)
 			if reason := p.whyUnsupported(rec, size); reason != "" {
 				p.unsupported(reason, keyLabel(rec))
-			} else if size.total > p.capacity.pieceBytes() {
+			} else if !p.capacity.fitsWhole(&rec.Value, size) {
 				err = actions.large(ctx, rec) // not in a worker, so that only one is in memory
+			} else if size.total > p.capacity.pieceBytes() {
+				batches <- []*rdb.Record{rec}
 			} else {
 				batch, bytes = append(batch, rec), bytes+len(rec.Key)+size.total
 			}
