@@ -127,6 +127,22 @@ func (b binaries) testSnapshotsBothWays(t *testing.T) {
 	}
 }
 
+// A node computes the writes of a command across groups itself, so the old nodes must understand its result.
+func (b binaries) testNewNodeAcrossGroups(t *testing.T) {
+	t.Parallel()
+	const groups = 4
+	c := cluster.Start(t, cluster.Options{Binary: b.old, Args: []string{"--groups", fmt.Sprint(groups)}})
+	c.WaitUpgraded(t)
+	upgraded := c.Nodes[0]
+	restartWith(t, upgraded, b.new)
+	data := b.writeDataset(t, upgraded, "{across}")
+	for group := range groups {
+		c.RequireEqual(t, group+1)
+	}
+	restartWith(t, upgraded, b.old)
+	data.verify(t, upgraded)
+}
+
 // compactLog writes until the entries applied so far have left the node's log.
 func compactLog(t *testing.T, n *cluster.Node) {
 	t.Helper()

@@ -57,6 +57,9 @@ func TestUpgrade(t *testing.T) {
 			runOnLatest("Placement", b.testPlacement)
 			run("Backups", b.testBackups)
 		}
+		if release.FeatureVersion >= store.FeatureV3 {
+			runOnLatest("NewNodeAcrossGroups", b.testNewNodeAcrossGroups)
+		}
 		if release.FeatureVersion >= store.FeatureV5 {
 			runOnLatest("RememberedPassword", b.testRememberedPassword)
 		}
