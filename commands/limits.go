@@ -24,7 +24,10 @@ func RequestLimitsOf(tx *store.Tx) RequestLimits { return core.LimitsOf(tx) }
 // ErrOverBudget is the reply to a request that needs more memory than it may use.
 var ErrOverBudget = errs.OverBudget
 
-// ExceededRequestLimit reports whether a reply is that, or the same for work.
+// ErrTooMuchWork is the reply to a request that needs more steps than it may take.
+var ErrTooMuchWork = errs.TooMuchWork
+
+// ExceededRequestLimit reports whether a reply is one of those two.
 func ExceededRequestLimit(reply resp.Reply) bool { return core.IsLimitError(reply) }
 
 // NeedsLimits reports whether the cost of a call depends on the data.

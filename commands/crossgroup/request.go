@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/internal/errs"
 	"coordd/commands/shard"
 	"coordd/internal/state/txn"
 	"coordd/resp"
@@ -75,7 +74,7 @@ var errSkipped = resp.Error("ERR the request needs more work than 'request-max-s
 func withSkippedCommands(exec resp.Reply) resp.Reply {
 	exec.Elems = slices.Clone(exec.Elems)
 	for i, reply := range exec.Elems {
-		if reply.IsError() && reply.Str == errs.TooMuchWork.Str {
+		if reply.IsError() && reply.Str == commands.ErrTooMuchWork.Str {
 			exec.Elems[i] = errSkipped
 		}
 	}
