@@ -1,5 +1,5 @@
 import { PermanentError } from "coordd";
-import { assert, count, env, eventually, sleep, test } from "./support.mjs";
+import { assert, count, env, eventually, test } from "./support.mjs";
 
 const items = (length) => Array.from({ length }, (_, i) => String(i));
 
@@ -150,7 +150,7 @@ test("an item's signal has aborted if it is first read after the job", async ({ 
   const queue = db.queue(key, { timeout: 50, retryDelay: 60_000 });
   await queue.push("slow", "quick");
   const seen = [];
-  await queue.work((item) => (seen.push(item) === 1 ? sleep(100) : queue.stop()));
+  await queue.work((item) => (seen.push(item) === 1 ? eventually(() => item.lost) : queue.stop()));
   assert.deepEqual(
     seen.map(({ signal, lost }) => [signal.reason.name, lost]),
     [
