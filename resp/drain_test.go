@@ -1,8 +1,10 @@
 package resp
 
 import (
+	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"coordd/internal/testwait"
@@ -51,4 +53,36 @@ func TestDrainGivesUpOnAClientThatDoesNotRead(t *testing.T) {
 	testwait.Until(t, "the reply", func() bool { return len(p.opened()) == 1 && p.opened()[0].OutputBuffer() > 0 })
 	go s.Drain(10 * time.Millisecond)
 	testwait.Until(t, "the end of the connection", func() bool { return p.ended() == 1 })
+}
+
+// slowToClose is a handler whose sessions take a second to close, as they do while they await messages.
+type slowToClose struct{ opened chan *Conn }
+
+func (h slowToClose) Open(c *Conn) Session {
+	h.opened <- c
+	return h
+}
+
+func (slowToClose) Serve([]Command) {}
+func (slowToClose) Close()          { time.Sleep(time.Second) }
+
+// The connection's goroutine then waits for the one that End has started. Simulated time must pass meanwhile.
+func TestClientLeavesWhileItsSessionCloses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // all sleeps are simulated
+		ln := &brokenListener{conn: make(chan net.Conn), closed: make(chan struct{})}
+		handler := slowToClose{make(chan *Conn)}
+		start(t, ln, Limits{}, handler)
+		client, accepted := net.Pipe()
+		ln.conn <- accepted
+		conn, began := <-handler.opened, time.Now()
+		synctest.Wait()
+
+		closed := conn.End(time.Minute)
+		synctest.Wait()
+		client.Close()
+		<-closed
+		if took := time.Since(began); took != time.Second {
+			t.Errorf("the session was closed after %v, want 1s", took)
+		}
+	})
 }

@@ -5,9 +5,10 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"coordd/internal/longlock"
 )
 
 // A connection that was not killed ends in these steps, whichever side has ended it:
@@ -30,7 +31,9 @@ const (
 type ending struct {
 	opened    atomic.Bool // Handler.Open has returned
 	requested atomic.Bool // End was called
-	once      sync.Once   // of steps 2 and 3
+
+	mu       longlock.Mutex // held during steps 2 and 3
+	shutDown bool           // they have been taken
 
 	sessionClosed chan struct{}
 	killed        chan struct{}
@@ -92,19 +95,23 @@ func (c *Conn) finish(why error) {
 // shutDown takes steps 2 and 3, or waits for the goroutine that does. Nothing is being served. idle is
 // the pause of step 4, or 0 if there is no input left.
 func (c *Conn) shutDown(idle time.Duration) {
-	c.ending.once.Do(func() {
-		c.leave()
-		c.closeSession()
-		c.server.strangers.add(c) // at the limit of clients, the next one takes its place
-		close(c.ending.sessionClosed)
-		half, canHalfClose := c.nc.(interface{ CloseWrite() error })
-		lingers := idle > 0 && canHalfClose && c.authenticated.Load() // an unauthenticated client is not worth it
-		if c.Flush() == nil && lingers && half.CloseWrite() == nil {
-			go c.killWhenIdle(idle)
-		} else {
-			c.Kill()
-		}
-	})
+	c.ending.mu.Lock()
+	defer c.ending.mu.Unlock()
+	if c.ending.shutDown {
+		return
+	}
+	c.ending.shutDown = true
+	c.leave()
+	c.closeSession()
+	c.server.strangers.add(c) // at the limit of clients, the next one takes its place
+	close(c.ending.sessionClosed)
+	half, canHalfClose := c.nc.(interface{ CloseWrite() error })
+	lingers := idle > 0 && canHalfClose && c.authenticated.Load() // an unauthenticated client is not worth it
+	if c.Flush() == nil && lingers && half.CloseWrite() == nil {
+		go c.killWhenIdle(idle)
+	} else {
+		c.Kill()
+	}
 }
 
 // killWhenIdle returns when the connection is dead.
