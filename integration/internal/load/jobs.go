@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/resp"
+	"coordd/ring"
 )
 
 // jobTimeout outlasts a pipeline whose commands time out one after another.
@@ -13,7 +14,7 @@ const jobTimeout = 3 * time.Minute
 
 // JobPipelines returns the crew that checks pipelines which fail in part. Each sets the payloads
 // of jobs and queues them, so no command may run once an earlier one has failed, and none may fail
-// without an outage. It needs feature version 3.
+// without an outage. Only a failed read spares the commands of other groups. It needs feature version 3.
 func JobPipelines() Crew {
 	return &owners{requests: "pipeline of jobs", clients: 4, newClient: func(c keyOwner) func() { return func() { queueJobs(c) } }}
 }
@@ -30,7 +31,7 @@ func jobRequest(c keyOwner) [][]string {
 		[]string{"LRANGE", queue, "0", "-1"},
 		[]string{"BLPOP", queue, "0.01"},
 		[]string{"EVAL", "return redis.call('LPOP', KEYS[1])", "1", queue},
-		[]string{"CHANGES", "KEY", queue + ":state", "FROM", "$"},
+		[]string{"CHANGES", "KEY", "{" + queue + "}:state", "FROM", "$"},
 	)
 	if other == nil {
 		return request
@@ -44,6 +45,7 @@ func queueJobs(c keyOwner) {
 	// As in Redis, a blocked client that closes its sending side is dropped.
 	blocks := c.Pauses || slices.ContainsFunc(request, func(args []string) bool { return args[0] == "BLPOP" })
 	c.halfCloses = !blocks && c.rand.IntN(3) == 0
+	sent := time.Now()
 	replies, _ := c.pipeline(request...)
 	if c.halfCloses {
 		c.leave()
@@ -51,14 +53,33 @@ func queueJobs(c keyOwner) {
 	if replies != nil {
 		c.crew.answered.Add(1)
 	}
-	failed := slices.IndexFunc(replies, resp.Reply.IsError)
-	if failed < 0 {
-		return
+	if failed, ran, split := findSplit(request, replies, c.Layout.severalGroups.since(sent)); split {
+		c.Fault("split pipeline: at node %d, %q ran although %q before it got %s", c.node+1, request[ran], request[failed], replies[failed].Str)
 	}
-	for i := failed + 1; i < len(replies); i++ {
-		if !replies[i].IsError() {
-			c.Fault("split pipeline: at node %d, %q ran although %q before it got %s", c.node+1, request[i], request[failed], replies[failed].Str)
-			return
+}
+
+// findSplit returns a command that has failed, and a later one that has run although it must not.
+func findSplit(request [][]string, replies []resp.Reply, severalGroups bool) (failed, ran int, split bool) {
+	for failed, failure := range replies {
+		if !failure.IsError() {
+			continue
+		}
+		sparesOthers := severalGroups && slices.Contains([]string{"LRANGE", "CHANGES"}, request[failed][0])
+		for ran := failed + 1; ran < len(replies); ran++ {
+			spared := sparesOthers && jobSlot(request[ran]) != jobSlot(request[failed])
+			if !replies[ran].IsError() && !spared {
+				return failed, ran, true
+			}
 		}
 	}
+	return 0, 0, false
+}
+
+// jobSlot returns the slot of a read or plain write from jobRequest. Slots may move, so only
+// the same slot is surely in the same group.
+func jobSlot(args []string) uint16 {
+	if args[0] == "CHANGES" {
+		return ring.SlotOf(args[2])
+	}
+	return ring.SlotOf(args[1])
 }
