@@ -45,7 +45,7 @@ MODULES = . bench/etcd bench/miniredis bench/workers internal/tools/apidiff inte
 # the server's source has changed.
 PROCESS_PACKAGES = $$($(LIST_TESTED) | grep -E '$(STARTS_PROCESSES)')
 UNIT_PACKAGES = $$($(LIST_TESTED) | grep -Ev '$(STARTS_PROCESSES)')
-STARTS_PROCESSES = ^coordd/(integration|internal/testrig|examples|client)
+STARTS_PROCESSES = ^coordd/(integration|internal/testing/testrig|examples|client)
 LIST_TESTED = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...
 # Listed first so that they start first, and no core is idle while they finish.
 LONGEST_PACKAGES = ./raftfsm ./server
@@ -139,7 +139,7 @@ CHECK_GOFLAGS = $(USER_GOFLAGS) -trimpath $(QUICK_BUILD)
 if-cached = $(if $(filter false,$(shell GOFLAGS="$(1)" go list -f '{{.Stale}}' github.com/redis/go-redis/v9)),$(1))
 TEST_GOFLAGS = $(or $(call if-cached,$(CHECK_GOFLAGS)),$(call if-cached,$(INSTALL_GOFLAGS)),$(CHECK_GOFLAGS))
 # The benchmarks, the sample programs, the long suites and their tools are left to "make test-all".
-QUICK_PACKAGES = $$($(LIST_TESTED) | grep -Ev '^coordd/(bench|examples|integration/|internal/testrig)')
+QUICK_PACKAGES = $$($(LIST_TESTED) | grep -Ev '^coordd/(bench|examples|integration/|internal/testing/testrig)')
 # Tests often wait, so more packages run at once than there are cores.
 test:
 	@export GOFLAGS="$(TEST_GOFLAGS)" COORDD_NO_REDIS=1; \
@@ -227,7 +227,7 @@ vuln: LIST = $$(go mod download -json golang.org/x/vulndb@$(VULNDB) | sed -n 's/
 # that outlive a call (118), operator-supplied paths (204, 304, 702), SHA-1 where Redis uses
 # it (401, 505), non-cryptographic randomness (404), slice bounds (602).
 vuln: EXCLUDED = G101,G103,G104,G115,G118,G204,G304,G401,G404,G505,G602,G702
-vuln: TEST_CODE = ^coordd/(bench|integration|internal/testrig|examples|commands/transcript|raftfsm/internal/crashpoint|internal/redistest)
+vuln: TEST_CODE = ^coordd/(bench|integration|internal/testing|examples|commands/transcript|raftfsm/internal/crashpoint)
 vuln:
 	@go run -exec "env GOTOOLCHAIN=$(TOOLCHAIN)" golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK) -db "file://$(LIST)/data/osv" ./cmd/... ./server/... ./client/...
 	@go run -C internal/tools/gosec . "$(CURDIR)" $(EXCLUDED) $$(go list ./... | grep -Ev '$(TEST_CODE)')

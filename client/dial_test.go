@@ -13,7 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 func dial(t *testing.T, cfg client.DialConfig, addrs ...string) *client.Client {

@@ -14,7 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 func awaitMembers(t *testing.T, view *client.PoolView, want map[string]float64) {

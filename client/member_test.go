@@ -10,7 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // memberRig registers instances of the member "a", with a lease of the caller's or without.

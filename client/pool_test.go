@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"coordd/client"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // A member that dies leaves by itself; one that lives stays, and one that was

@@ -13,7 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 func redisZ(member string, score float64) redis.Z { return redis.Z{Member: member, Score: score} }

@@ -17,7 +17,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // tinyClients returns a client of each kind, with one connection in each pool. Each logs in as the

@@ -7,7 +7,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -7,7 +7,7 @@ import (
 
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/handler"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 	"coordd/resp"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"coordd/commands/internal/core"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 	"coordd/internal/renewal"
 	"coordd/resp"
 	"coordd/store"

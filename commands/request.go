@@ -6,11 +6,11 @@ import (
 	"strconv"
 
 	"coordd/commands/internal/handler"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 )
 
 // The internal commands "coordd.usage algorithm n (db key idle freq)... command arg..." and
-// "coordd.notouch command arg...", which package internal/state/eviction applies.
+// "coordd.notouch command arg...", which package internal/machine/state/eviction applies.
 const (
 	UsageName   = logcmd.Usage
 	NoTouchName = logcmd.NoTouch

@@ -9,7 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/transcript"
-	"coordd/internal/redistest"
+	"coordd/internal/testing/redistest"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // requirePrefix sends a command and checks how the text of its reply begins.

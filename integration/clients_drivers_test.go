@@ -17,7 +17,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // A driver uses one client for TestClientsSurviveFaults. From its start it holds the lock

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/late"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 func TestLateRequestsOfThePackages(t *testing.T) { runOnThePackages(t, late.Cases(), holderPrograms) }

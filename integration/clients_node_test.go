@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 const nodePackage = "../client/node"

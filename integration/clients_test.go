@@ -13,7 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/commands/transcript"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 const (

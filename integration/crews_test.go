@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"coordd/integration/internal/load"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // crewCases are the crews of the workload, each with what its faults begin with.

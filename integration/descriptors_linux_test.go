@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 func TestNodeOutlastsADescriptorShortage(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 	"coordd/internal/testhook"
 	"coordd/server"
 )
@@ -100,7 +100,7 @@ func TestForbiddenInApply(t *testing.T) {
 			continue
 		}
 		if !inApply[f.dir()] && !slices.Contains(replyFiles, f.path) {
-			if within(f.dir(), "internal/state") {
+			if within(f.dir(), "internal/machine/state") {
 				t.Errorf("package machine does not use %s", f.path)
 			}
 			continue
@@ -179,7 +179,7 @@ func TestForbiddenLogCommandsOutsideCatalogue(t *testing.T) {
 	for _, f := range sourceTree(t) {
 		names := logCommandNames(f)
 		switch {
-		case f.dir() == "internal/logcmd":
+		case f.dir() == "internal/machine/logcmd":
 			listed = append(listed, names...)
 		case names != nil && !f.isTest() && slices.Contains([]string{"commands", "internal", "server", "store", "raftfsm"}, top(f.dir())):
 			t.Errorf("%s spells out %q; use package logcmd", f.path, names)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"coordd/client"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // outliveNode runs a counter, a blocked pop and a subscription through a fault of the client's

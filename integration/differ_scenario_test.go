@@ -7,7 +7,7 @@ import (
 
 	"coordd/integration/internal/differ"
 	"coordd/integration/internal/stall"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // sequencesPerScenario scales COORDD_DIFFER_SEQUENCES, since a scenario cannot be pipelined.

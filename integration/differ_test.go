@@ -10,7 +10,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/transcript"
 	"coordd/integration/internal/differ"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // The short form of the differential test has the same sequences each time, so that

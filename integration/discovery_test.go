@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 func dnsAddr(t *testing.T, n *cluster.Node) string {

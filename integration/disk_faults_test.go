@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/faultfs"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
 

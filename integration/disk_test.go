@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/faultfs"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // onDisks puts the folder of each node of a cluster that has not been started

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 var (

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // tutorialStep is a block that starts the cluster, or one of "$ command" lines and their output.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // fusions lists where the compiler makes one step of a product and a sum, as it

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"coordd/integration/internal/harm"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // harmsOfEach is how often each harm is done to a folder of its own.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 func enableHTTPPort(t *testing.T, n *cluster.Node) (addr string) {

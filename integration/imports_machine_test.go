@@ -7,8 +7,9 @@ import (
 )
 
 // isMachine reports whether a directory has the state machine's constructor or the replicated half of a feature.
+// The catalogue of log commands is a leaf, which package commands uses too.
 func isMachine(dir string) bool {
-	return within(dir, "internal/machine") || within(dir, "internal/state")
+	return within(dir, "internal/machine") && dir != "internal/machine/logcmd"
 }
 
 // machineImport checks an import into or out of such a directory; why is "" if it is allowed. If decided is
@@ -39,13 +40,13 @@ func TestImportsOfTheMachine(t *testing.T) {
 		from, to string
 		allowed  bool
 	}{
-		{"commands/block", "internal/state/waiters", true},
-		{"internal/machine", "internal/state/waiters", true},
-		{"internal/state/waiters", "commands", true},
-		{"internal/state/waiters", "commands/block", false},
+		{"commands/block", "internal/machine/state/waiters", true},
+		{"internal/machine", "internal/machine/state/waiters", true},
+		{"internal/machine/state/waiters", "commands", true},
+		{"internal/machine/state/waiters", "commands/block", false},
 		{"internal/machine", "commands/shard", false},
 		{"internal/machine", "raftfsm", false},
-		{"commands", "internal/state/waiters", false},
+		{"commands", "internal/machine/state/waiters", false},
 		{"raftfsm", "internal/machine", false},
 	} {
 		why, decided := machineImport(c.from, module+"/"+c.to, false)

@@ -14,7 +14,7 @@ const module = "coordd"
 // top gives the first folder of a path: "raftfsm/peer" belongs to "raftfsm". The test rigs and
 // tools follow the rules of "integration". They are outside it because other directories use them too.
 func top(dir string) string {
-	if within(dir, "internal/testrig") || within(dir, "internal/tools") {
+	if within(dir, "internal/testing/testrig") || within(dir, "internal/tools") {
 		return "integration"
 	}
 	first, _, _ := strings.Cut(dir, "/")
@@ -62,7 +62,7 @@ func ownImport(from, to string, test bool) string {
 		return ""
 	}
 	if b == "integration" || b == "bench" || b == "cmd" {
-		if test && (a == "examples" || a == "client") && within(to, "internal/testrig/cluster") {
+		if test && (a == "examples" || a == "client") && within(to, "internal/testing/testrig/cluster") {
 			return ""
 		}
 		return "programs and proofs are never imported"
@@ -91,9 +91,6 @@ func ownImport(from, to string, test bool) string {
 	if from == "store/rdb" && to == "internal/rdb" { // its implementation
 		return ""
 	}
-	if to == "internal/keyslot" && a == "ring" {
-		return ""
-	}
 	if (to == "internal/slots" || to == "internal/budget") && (a == "store" || a == "ring" || within(a, "commands")) {
 		return ""
 	}
@@ -106,10 +103,10 @@ func ownImport(from, to string, test bool) string {
 	if to == "internal/longlock" && (a == "raftfsm" || a == "resp" || within(a, "commands")) {
 		return ""
 	}
-	if a == "raftfsm" && (to == "internal/testhook" || to == "internal/portkind" || to == "internal/simnet" && (test || strings.HasSuffix(from, "test"))) {
+	if a == "raftfsm" && (to == "internal/testhook" || to == "internal/portkind" || to == "internal/testing/simnet" && (test || strings.HasSuffix(from, "test"))) {
 		return ""
 	}
-	forCommands := []string{"internal/resputil", "internal/syntax", "internal/usage", "internal/once", "internal/defaultuser", "internal/rdb"}
+	forCommands := []string{"internal/resputil", "internal/syntax", "internal/defaultuser", "internal/rdb"}
 	if slices.Contains(forCommands, to) && within(a, "commands") {
 		return ""
 	}
@@ -155,7 +152,7 @@ var owners = []struct {
 }
 
 // proofs may use test libraries outside of _test files; everybody may inside.
-var proofs = []string{"bench", "integration", "internal/testrig", "examples"}
+var proofs = []string{"bench", "integration", "internal/testing/testrig", "examples"}
 
 // outsideImport judges an import of somebody else's package; "" means it is lawful.
 func outsideImport(from, library string, test bool) string {
@@ -181,11 +178,11 @@ func outsideImport(from, library string, test bool) string {
 
 // sharedWithClient lists the internal packages that client may import. They may import only
 // each other and the standard library.
-var sharedWithClient = []string{module + "/internal/keyslot", module + "/internal/retry", module + "/internal/wait"}
+var sharedWithClient = []string{module + "/internal/retry", module + "/internal/slots", module + "/internal/wait"}
 
 // judgeImport returns why an import breaks the import rules, or "" if it is allowed.
 func judgeImport(from, imported string, test bool) string {
-	if imported == module+"/internal/logcmd" && !within(from, "client") {
+	if imported == module+"/internal/machine/logcmd" && !within(from, "client") {
 		return ""
 	}
 	if why, decided := machineImport(from, imported, test); decided {
@@ -194,7 +191,7 @@ func judgeImport(from, imported string, test bool) string {
 	if top(from) == "internal" && within(imported, module+"/commands") {
 		return "commands imports internal, not the reverse"
 	}
-	if imported == module+"/internal/testwait" && test {
+	if imported == module+"/internal/testing/testwait" && test {
 		return ""
 	}
 	shared := slices.Contains(sharedWithClient, module+"/"+from)
@@ -213,7 +210,7 @@ func judgeImport(from, imported string, test bool) string {
 	if imported == module+"/commands/shard/shardtest" && test || imported == module+"/commands/move" && from == "commands/shard/shardtest" {
 		return ""
 	}
-	if imported == module+"/internal/redistest" && (test || from == "commands/transcript") {
+	if imported == module+"/internal/testing/redistest" && (test || from == "commands/transcript") {
 		return ""
 	}
 	if why, decided := commandsInternalImport(from, imported, test); decided {
@@ -287,9 +284,9 @@ func TestImportsLawBites(t *testing.T) {
 		{"server", "coordd/client", false, false},
 		{"server", "github.com/spf13/cobra", false, false},
 		{"commands/admin", "coordd/server", false, false},
-		{"ring", "coordd/internal/testrig/cluster", true, false},
-		{"examples/counter", "coordd/internal/testrig/cluster", true, true},
-		{"examples/counter", "coordd/internal/testrig/cluster", false, false},
+		{"ring", "coordd/internal/testing/testrig/cluster", true, false},
+		{"examples/counter", "coordd/internal/testing/testrig/cluster", true, true},
+		{"examples/counter", "coordd/internal/testing/testrig/cluster", false, false},
 		{"integration", "coordd/bench", true, false},
 		{"cmd/coordd", "github.com/tidwall/redcon", false, false},
 		{"resp", "github.com/tidwall/redcon", false, true},
@@ -314,8 +311,8 @@ func TestImportsLawBites(t *testing.T) {
 		{"internal/health", "coordd/commands/shard/shardtest", true, false},
 		{"internal/retry", "coordd/resp", false, false},
 		{"internal/wait", "golang.org/x/sys/unix", false, false},
-		{"client", "coordd/internal/testrig/cluster", true, true},
-		{"client", "coordd/internal/testrig/cluster", false, false},
+		{"client", "coordd/internal/testing/testrig/cluster", true, true},
+		{"client", "coordd/internal/testing/testrig/cluster", false, false},
 		{"commands", "github.com/redis/go-redis/v9", false, false},
 		{"commands", "coordd/client", false, false},
 		{"store", "github.com/redis/go-redis/v9", true, true},

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // Whoever joins as somebody that is there already, or with the folder of

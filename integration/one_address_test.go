@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 var oneAddressFlags = []string{"--report-role", "master", "--cluster-enabled", "no", "--http-addr", "127.0.0.1:0"}

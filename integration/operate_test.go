@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // SHUTDOWN ends a leader in order: the process ends well, somebody else leads,

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/stall"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // The short form of the overload; COORDD_OVERLOAD_SECONDS makes it the long one.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"coordd/integration/internal/network"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // startBehindProxies starts three nodes. isolate cuts one off from the others, but not from its clients.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 func promtool(t *testing.T, stdin string, args ...string) {

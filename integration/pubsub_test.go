@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"coordd/commands/transcript"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
 

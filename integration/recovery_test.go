@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // checkedWithin bounds coordd check and coordd recover of a test's folder.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // refusedWithin is how long a start that cannot work may take to say so.

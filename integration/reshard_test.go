@@ -7,7 +7,7 @@ import (
 
 	"coordd/integration/internal/load"
 	"coordd/internal/reshardplan"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 func TestGrowAndShrinkUnderLoad(t *testing.T) {

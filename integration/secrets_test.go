@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // Passwords are told to nobody: not by the log at its most talkative, not by any

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // shellGuideExample returns the first group of pattern in the shell guide.

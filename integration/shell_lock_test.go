@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // stubbornScript survives SIGTERM, as does its child.

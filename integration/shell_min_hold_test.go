@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // expectHeldFor checks that a lock which was acquired after start expires d after that.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"coordd/internal/resputil"
-	"coordd/internal/testrig/cluster"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testrig/cluster"
+	"coordd/internal/testing/testwait"
 )
 
 func TestShellRegisterFollowsHealth(t *testing.T) {

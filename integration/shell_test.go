@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 const shellWithin = time.Minute

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // expectEvents waits for the last event and compares all, without revisions and cursors.

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // sighupUntilLogged sends SIGHUP until the process has logged text once more.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // writeMegabytes sets so many MB of 100 KB values, always the same keys.

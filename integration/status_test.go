@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"coordd/internal/health"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 func TestStatusThroughFailures(t *testing.T) {

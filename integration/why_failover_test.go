@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"coordd/integration/internal/network"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // fencedSetNX is the lock recipe with a fencing token made by hand: a counter

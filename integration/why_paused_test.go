@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // Two clients add to a balance, each while it holds the lock: A adds 1, B adds

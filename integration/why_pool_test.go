@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // turnScript is round robin as a recipe, in one script so that nothing can come

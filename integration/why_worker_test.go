@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // Two items are in a queue. A worker that lives takes the first and works on it

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/stall"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/storage"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/simnet"
+	"coordd/internal/testing/simnet"
 )
 
 func TestADistantNodeCatchesUpUnderWrites(t *testing.T) {

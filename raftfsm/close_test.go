@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/replica"
 )

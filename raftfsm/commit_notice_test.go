@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/simnet"
+	"coordd/internal/testing/simnet"
 )
 
 // The leader commits with the other follower, so its notice can reach this one before, during or

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 // What falls due does so under a new leader, too, though nobody reads or writes.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 func directorySize(dir string) (bytes int64) {

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/storage"
 )
 

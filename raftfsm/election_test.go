@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"coordd/internal/simnet"
+	"coordd/internal/testing/simnet"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/transport"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 // TestAGroupThatEndsSlowlyHoldsUpNoOther: this node would lead the others on, and answer nobody.

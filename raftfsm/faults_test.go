@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/storage"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/bootstrap"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/monitor"

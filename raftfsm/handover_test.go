@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 // A leader's word that another node is to take over comes when that leader is one of the

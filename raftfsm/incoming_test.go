@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 // TestALeaderThatVanishesMidwayIsReplaced: of three nodes one is lost while another waits

@@ -13,7 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/storage"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/simnet"
+	"coordd/internal/testing/simnet"
 	"coordd/raftfsm/internal/transport"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"coordd/internal/simnet"
+	"coordd/internal/testing/simnet"
 	"coordd/raftfsm/internal/cluster"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/clock"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/fsm"

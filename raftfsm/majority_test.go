@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 // journal is a log that can be read while it is written.

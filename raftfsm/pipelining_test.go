@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 func TestEntriesInFlightApplyOnceAfterAFailover(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/membership"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/rpc"

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/storage"
 )

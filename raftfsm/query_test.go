@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 func TestQueryPeers(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"go.etcd.io/bbolt"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
 )

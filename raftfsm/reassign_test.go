@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 func TestRemovalLimitsConcurrentCopies(t *testing.T) {

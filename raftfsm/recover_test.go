@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/offline"
 	"coordd/raftfsm/internal/storage"
 )

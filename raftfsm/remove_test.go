@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/rpc"
 )

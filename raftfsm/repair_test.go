@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/cluster"
 )
 

@@ -14,9 +14,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/internal/simnet"
 	"coordd/internal/testhook"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/simnet"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/storage"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/simnet"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/simnet"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/peer"
 )
 

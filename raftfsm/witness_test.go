@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 // copied stops a node and returns how to start it on a copy of its folder as it is then.

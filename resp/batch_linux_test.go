@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 // batcher is a player whose batches pass their pipelines to the test. They decline those

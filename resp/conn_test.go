@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 // While Serve waits, the end of the client is noticed.

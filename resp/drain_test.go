@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 func TestDrainAnswersRunningPipelinesOnly(t *testing.T) {

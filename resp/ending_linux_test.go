@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 // The reply fits in the server's socket, but not in the client's.

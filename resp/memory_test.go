@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 // held is the memory that is in use after a collection, heap and stacks.

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 // What may wait for a client depends on whether it has subscriptions.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 const patience = time.Minute // for what should happen at once, on a machine that has other work too

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 // refusing answers as a server does that asks for a password.

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 // selfSigned is a certificate that is good for nothing but these tests.

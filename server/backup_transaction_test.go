@@ -6,7 +6,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/commands"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 	"coordd/store"

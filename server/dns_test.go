@@ -11,7 +11,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/redis/go-redis/v9"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/ring"
 	"coordd/server"
 	"coordd/server/servertest"

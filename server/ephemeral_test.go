@@ -12,7 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"coordd/internal/redistest"
+	"coordd/internal/testing/redistest"
 	"coordd/server/servertest"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 func TestOnlyAPartialRemoteViewStopsEarly(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 )

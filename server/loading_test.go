@@ -11,7 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/server"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"coordd/internal/testhook"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/server"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands/transcript"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server/servertest"
 	"coordd/store"

@@ -9,7 +9,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/server/servertest"
 	"coordd/store"
 )

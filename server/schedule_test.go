@@ -13,7 +13,7 @@ import (
 
 	"coordd/client"
 	"coordd/commands"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 	"coordd/server/standalone"

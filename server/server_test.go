@@ -18,7 +18,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"go.uber.org/goleak"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server"
 )

@@ -21,7 +21,7 @@ import (
 	"coordd/commands/crossgroup"
 	"coordd/commands/move"
 	"coordd/internal/rdb"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/raftfsm"
 	"coordd/resp"
 	"coordd/ring"

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"coordd/commands/move"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/server/internal/reshard"
 )
 

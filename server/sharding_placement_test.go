@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"coordd/internal/health"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/ring"
 	"coordd/server/servertest"
 )

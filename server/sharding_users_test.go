@@ -12,8 +12,8 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/config"
-	"coordd/internal/state/decided"
-	"coordd/internal/testwait"
+	"coordd/internal/machine/state/decided"
+	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 	"coordd/server/standalone"

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"coordd/internal/redistest"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/redistest"
+	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"coordd/bench/internal/runner"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 const drainTimeout = time.Minute

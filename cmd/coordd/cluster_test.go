@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 )

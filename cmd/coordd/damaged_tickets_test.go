@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/store"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"coordd/cmd/coordd/internal/follow"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 func TestHangUpCancelsTheCutOver(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"coordd/cmd/coordd/internal/remote"
-	"coordd/internal/redistest"
+	"coordd/internal/testing/redistest"
 	"coordd/server/servertest"
 )
 

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server/standalone"
 )

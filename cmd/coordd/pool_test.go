@@ -6,7 +6,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 func TestPoolSubcommands(t *testing.T) {

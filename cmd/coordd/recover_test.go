@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server"
 )

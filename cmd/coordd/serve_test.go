@@ -14,7 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server"
 	"coordd/server/standalone"

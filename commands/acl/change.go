@@ -8,9 +8,9 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/defaultuser"
+	"coordd/internal/machine/state/decided"
+	"coordd/internal/machine/state/users"
 	"coordd/internal/resputil"
-	"coordd/internal/state/decided"
-	"coordd/internal/state/users"
 	"coordd/resp"
 )
 

@@ -3,7 +3,7 @@ package acl
 import (
 	"fmt"
 
-	"coordd/internal/state/users"
+	"coordd/internal/machine/state/users"
 )
 
 // Declaration is a user directive of a config file.

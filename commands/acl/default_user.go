@@ -2,7 +2,7 @@ package acl
 
 import (
 	"coordd/internal/defaultuser"
-	"coordd/internal/state/decided"
+	"coordd/internal/machine/state/decided"
 )
 
 // DefaultUser returns this node's default user, and why. With startsAlone, it returns what applies

@@ -6,7 +6,7 @@
 // A node catches up with the leader before it refuses a login, so a new user works everywhere at once.
 // Logins that it accepts before it has caught up are checked again; see provisional.go.
 //
-// Package internal/state/users parses rules and authorizes commands, including the calls of scripts.
+// Package internal/machine/state/users parses rules and authorizes commands, including the calls of scripts.
 //
 // Reading order: users.go (this node's users), login.go, change.go (changes through the log),
 // log.go (ACL LOG), words.go (the commands).

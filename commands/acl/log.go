@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/state/users"
+	"coordd/internal/machine/state/users"
 	"coordd/resp"
 )
 

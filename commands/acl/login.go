@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/internal/state/users"
+	"coordd/internal/machine/state/users"
 )
 
 // Open tells whether clients are let in without a password. It may change at any

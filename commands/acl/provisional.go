@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/state/users"
+	"coordd/internal/machine/state/users"
 )
 
 // credential is what a client logs in with.

@@ -10,7 +10,7 @@ import (
 
 	"coordd/commands/internal/testnode"
 	"coordd/commands/transcript"
-	"coordd/internal/state/users"
+	"coordd/internal/machine/state/users"
 	"coordd/resp"
 )
 

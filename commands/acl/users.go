@@ -11,9 +11,9 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/defaultuser"
-	"coordd/internal/logcmd"
-	"coordd/internal/state/decided"
-	"coordd/internal/state/users"
+	"coordd/internal/machine/logcmd"
+	"coordd/internal/machine/state/decided"
+	"coordd/internal/machine/state/users"
 	"coordd/resp"
 )
 

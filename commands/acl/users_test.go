@@ -10,7 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/testnode"
-	"coordd/internal/state/users"
+	"coordd/internal/machine/state/users"
 	"coordd/resp"
 	"coordd/store"
 )

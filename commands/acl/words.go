@@ -8,10 +8,10 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
-	"coordd/internal/once"
+	"coordd/internal/machine/state/decided"
+	"coordd/internal/machine/state/once"
+	"coordd/internal/machine/state/users"
 	"coordd/internal/resputil"
-	"coordd/internal/state/decided"
-	"coordd/internal/state/users"
 	"coordd/resp"
 )
 

@@ -3,7 +3,7 @@ package block
 import (
 	"time"
 
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/waiters"
 	"coordd/resp"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/waiters"
 )
 
 func TestSeparatedKeys(t *testing.T) {

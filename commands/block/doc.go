@@ -1,6 +1,6 @@
 // Package block runs the commands that wait, such as BLPOP, XREAD BLOCK, LOCK and RESERVE. Clients are served
 // in arrival order over all nodes. Nothing is popped for one that has disconnected, and nothing is lost
-// with a leader or a node. Package internal/state/waiters has the replicated state.
+// with a leader or a node. Package internal/machine/state/waiters has the replicated state.
 //
 // # The wait loop
 //

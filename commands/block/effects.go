@@ -2,8 +2,8 @@ package block
 
 import (
 	"coordd/commands"
-	"coordd/internal/once"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/once"
+	"coordd/internal/machine/state/waiters"
 )
 
 // Observe takes the effects of a group, counted from 0. It does not block.

@@ -8,7 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/waiters"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"

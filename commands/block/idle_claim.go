@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/logcmd"
+	"coordd/internal/machine/state/waiters"
 	"coordd/internal/wait"
 	"coordd/resp"
 )

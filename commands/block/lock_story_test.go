@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/logcmd"
+	"coordd/internal/machine/state/waiters"
 	"coordd/resp"
 	"coordd/store"
 )

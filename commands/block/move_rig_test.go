@@ -16,7 +16,7 @@ import (
 	"coordd/commands/shard"
 	"coordd/commands/shard/shardtest"
 	"coordd/internal/machine"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/waiters"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -5,7 +5,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/waiters"
 	"coordd/resp"
 )
 

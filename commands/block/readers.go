@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"coordd/commands"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/waiters"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/waiters"
 	"coordd/internal/wait"
 	"coordd/resp"
 )

@@ -11,8 +11,8 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/testnode"
-	"coordd/internal/logcmd"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/logcmd"
+	"coordd/internal/machine/state/waiters"
 	"coordd/internal/submit"
 	"coordd/resp"
 )

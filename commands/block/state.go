@@ -2,8 +2,8 @@ package block
 
 import (
 	"coordd/commands"
-	"coordd/internal/logcmd"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/logcmd"
+	"coordd/internal/machine/state/waiters"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/waiters"
 	"coordd/store"
 )
 

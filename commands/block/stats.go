@@ -2,7 +2,7 @@ package block
 
 import (
 	"coordd/commands/trait"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/waiters"
 	"coordd/store"
 )
 

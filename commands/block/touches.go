@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/waiters"
 	"coordd/internal/wait"
 	"coordd/store"
 )

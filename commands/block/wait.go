@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/waiters"
 	"coordd/resp"
 )
 

@@ -8,7 +8,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/commands/trait"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/waiters"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/waiters"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"

@@ -7,7 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/waiters"
 	"coordd/internal/wait"
 	"coordd/store"
 )

@@ -16,7 +16,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/testnode"
 	"coordd/internal/machine"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/waiters"
 	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/store"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/internal/state/feeds"
+	"coordd/internal/machine/state/feeds"
 	"coordd/resp"
 	"coordd/ring"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/state/feeds"
+	"coordd/internal/machine/state/feeds"
 	"coordd/internal/wait"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
+	"coordd/internal/machine/state/feeds"
 	"coordd/internal/slots"
-	"coordd/internal/state/feeds"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"

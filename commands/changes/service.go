@@ -12,7 +12,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/state/feeds"
+	"coordd/internal/machine/state/feeds"
 	"coordd/resp"
 	"coordd/store"
 )

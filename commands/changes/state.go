@@ -2,7 +2,7 @@ package changes
 
 import (
 	"coordd/commands"
-	"coordd/internal/state/feeds"
+	"coordd/internal/machine/state/feeds"
 	"coordd/store"
 )
 

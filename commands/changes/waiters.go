@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"coordd/commands"
-	"coordd/internal/state/feeds"
+	"coordd/internal/machine/state/feeds"
 	"coordd/internal/wait"
 )
 

@@ -9,7 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/internal/resputil"
-	"coordd/internal/usage"
+	"coordd/internal/syntax"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -22,7 +22,7 @@ type Resharder interface {
 	Status() (any, error)
 }
 
-var reshardUsage = usage.New("cluster|reshard", "<PLAN groups | START groups | CANCEL | STATUS>")
+var reshardUsage = syntax.NewUsage("cluster|reshard", "<PLAN groups | START groups | CANCEL | STATUS>")
 
 // resharding returns the commands that need Config.Resharder.
 func (c *cluster) resharding() []commands.Spec {

@@ -1,8 +1,8 @@
 package config
 
 import (
-	"coordd/internal/logcmd"
-	"coordd/internal/state/decided"
+	"coordd/internal/machine/logcmd"
+	"coordd/internal/machine/state/decided"
 	"coordd/resp"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
+	"coordd/internal/machine/state/decided"
 	"coordd/internal/resputil"
-	"coordd/internal/state/decided"
 	"coordd/resp"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/machine/state/decided"
 	"coordd/internal/resputil"
-	"coordd/internal/state/decided"
 	"coordd/resp"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/state/txn"
+	"coordd/internal/machine/state/txn"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"

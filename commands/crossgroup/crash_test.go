@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 )
 
 // crash stops a node at one of its proposals.

@@ -41,5 +41,5 @@
 // replica, and read. If no key has changed or is held by then, all values were current at one moment.
 // Otherwise they hold their keys, which other reads may pass.
 //
-// Package internal/state/txn applies the steps.
+// Package internal/machine/state/txn applies the steps.
 package crossgroup

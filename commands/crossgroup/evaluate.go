@@ -9,7 +9,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
-	"coordd/internal/state/txn"
+	"coordd/internal/machine/state/txn"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"

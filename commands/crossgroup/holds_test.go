@@ -9,7 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/move"
 	"coordd/commands/shard/shardtest"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 )
 
 // holding runs f while a transaction that has committed holds its keys in the first group, and returns its reply.

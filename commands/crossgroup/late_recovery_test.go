@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 )
 
 // Recovery drops a queued transaction without asking its decider. That step can arrive after the

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"coordd/commands"
-	"coordd/internal/state/txn"
+	"coordd/internal/machine/state/txn"
 	"coordd/resp"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 )
 
 func TestOnceInOneGroupHoldsNoKey(t *testing.T) {

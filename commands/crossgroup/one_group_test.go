@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
-	"coordd/internal/state/txn"
+	"coordd/internal/machine/logcmd"
+	"coordd/internal/machine/state/txn"
 	"coordd/resp"
 	"coordd/store"
 )

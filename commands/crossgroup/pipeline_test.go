@@ -11,7 +11,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard/shardtest"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 	"coordd/resp"
 	"coordd/ring"
 )

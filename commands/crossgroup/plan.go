@@ -6,7 +6,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/shard"
 	"coordd/commands/trait"
-	"coordd/internal/state/txn"
+	"coordd/internal/machine/state/txn"
 	"coordd/ring"
 	"coordd/store"
 )

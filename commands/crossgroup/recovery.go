@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/machine/state/txn"
 	"coordd/internal/resputil"
-	"coordd/internal/state/txn"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"

@@ -8,7 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/state/txn"
+	"coordd/internal/machine/state/txn"
 	"coordd/resp"
 )
 

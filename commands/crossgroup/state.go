@@ -2,8 +2,8 @@ package crossgroup
 
 import (
 	"coordd/commands"
-	"coordd/internal/logcmd"
-	"coordd/internal/state/txn"
+	"coordd/internal/machine/logcmd"
+	"coordd/internal/machine/state/txn"
 )
 
 // This file gives the replicated side, package txn, its public names.

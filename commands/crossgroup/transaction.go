@@ -10,7 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/state/txn"
+	"coordd/internal/machine/state/txn"
 	"coordd/internal/wait"
 	"coordd/resp"
 )

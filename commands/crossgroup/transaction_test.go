@@ -13,7 +13,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard/shardtest"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 	"coordd/ring"
 )
 

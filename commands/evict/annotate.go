@@ -7,7 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
-	"coordd/internal/state/eviction"
+	"coordd/internal/machine/state/eviction"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -3,7 +3,7 @@
 // Every node measures its copy of the data and keeps its own record of key use. Nodes
 // exchange the reads that they serve, so any of them can take over as leader. Above the
 // limit, a node ranks a sample of keys from its replicas and proposes the victims that are in
-// groups it leads, or all of them if groups are placed. Apply (package internal/state/eviction) checks
+// groups it leads, or all of them if groups are placed. Apply (package internal/machine/state/eviction) checks
 // each victim again and deletes it on every replica.
 //
 // The limit applies to the estimated size of the data rather than to the heap, so garbage,

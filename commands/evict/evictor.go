@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/state/eviction"
+	"coordd/internal/machine/state/eviction"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"

@@ -2,7 +2,7 @@ package evict
 
 import (
 	"coordd/commands"
-	"coordd/internal/state/eviction"
+	"coordd/internal/machine/state/eviction"
 	"coordd/store"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/testnode"
-	"coordd/internal/logcmd"
-	"coordd/internal/state/eviction"
+	"coordd/internal/machine/logcmd"
+	"coordd/internal/machine/state/eviction"
 	"coordd/resp"
 	"coordd/store"
 )

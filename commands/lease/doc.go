@@ -1,5 +1,5 @@
 // Package lease implements LEASE: one renewal keeps many keys, members, locks and reservations
-// alive, and they end together. Package internal/state/leases has the replicated state.
+// alive, and they end together. Package internal/machine/state/leases has the replicated state.
 //
 // A lease has a deadline only in its home group, which owns the slot of its ID. To attach something in
 // another group, a session first confirms the lease at home. That group has no deadline of its own, so it

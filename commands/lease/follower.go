@@ -9,7 +9,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/state/leases"
+	"coordd/internal/machine/state/leases"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"

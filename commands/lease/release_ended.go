@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"coordd/commands/shard"
-	"coordd/internal/state/leases"
+	"coordd/internal/machine/state/leases"
 	"coordd/ring"
 )
 

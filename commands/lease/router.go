@@ -9,9 +9,9 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/machine/state/leases"
 	"coordd/internal/renewal"
 	"coordd/internal/slots"
-	"coordd/internal/state/leases"
 	"coordd/resp"
 	"coordd/ring"
 )

@@ -2,7 +2,7 @@ package lease
 
 import (
 	"coordd/commands"
-	"coordd/internal/state/leases"
+	"coordd/internal/machine/state/leases"
 	"coordd/store"
 )
 

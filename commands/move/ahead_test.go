@@ -11,9 +11,9 @@ import (
 	"coordd/commands"
 	"coordd/commands/changes"
 	"coordd/commands/lease"
+	"coordd/internal/machine/state/migration"
 	"coordd/internal/resputil"
 	"coordd/internal/slots"
-	"coordd/internal/state/migration"
 	"coordd/ring"
 	"coordd/store"
 )

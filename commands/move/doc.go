@@ -10,7 +10,7 @@
 //
 // From feature version 3 on, the store's copy includes leases, their attachments and change history.
 //
-// Each step is a logged command (package internal/state/migration) that does no harm when it is repeated
+// Each step is a logged command (package internal/machine/state/migration) that does no harm when it is repeated
 // or late. The driver keeps no state that matters, so any node with a replica of the source can take over.
 //
 // The slot map is only a hint: each group's log records the slots that it serves, and apply refuses

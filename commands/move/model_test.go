@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/internal/machine/state/migration"
 	"coordd/internal/slots"
-	"coordd/internal/state/migration"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
+	"coordd/internal/machine/state/migration"
 	"coordd/internal/slots"
-	"coordd/internal/state/migration"
 	"coordd/resp"
 )
 

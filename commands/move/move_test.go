@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/internal/machine/state/migration"
 	"coordd/internal/slots"
-	"coordd/internal/state/migration"
 	"coordd/store"
 )
 

@@ -2,8 +2,8 @@ package move
 
 import (
 	"coordd/commands"
+	"coordd/internal/machine/state/migration"
 	"coordd/internal/slots"
-	"coordd/internal/state/migration"
 	"coordd/store"
 )
 

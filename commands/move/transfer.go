@@ -6,7 +6,7 @@ import (
 	"errors"
 	"math"
 
-	"coordd/internal/state/migration"
+	"coordd/internal/machine/state/migration"
 	"coordd/ring"
 	"coordd/store"
 )

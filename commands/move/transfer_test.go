@@ -3,8 +3,8 @@ package move
 import (
 	"testing"
 
+	"coordd/internal/machine/state/migration"
 	"coordd/internal/slots"
-	"coordd/internal/state/migration"
 )
 
 func TestDeadlinesWhileIndexesMerge(t *testing.T) {

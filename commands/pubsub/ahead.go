@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
-	"coordd/internal/state/subscribers"
+	"coordd/internal/machine/state/subscribers"
 )
 
 // The node executes SUBSCRIBE, but apply executes a transaction. A PUBLISH after a SUBSCRIBE in one

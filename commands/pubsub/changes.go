@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/state/subscribers"
+	"coordd/internal/machine/state/subscribers"
 )
 
 // How long a change that spans groups waits for one that publishes nothing.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"coordd/commands/shard"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 	"coordd/ring"
 )
 

@@ -7,7 +7,7 @@
 // a key does, so its messages have one order, the same on all nodes and together
 // with the writes of that group, and each node gets each message once.
 //
-// Package internal/state/subscribers applies PUBLISH and keeps the subscriber counts of all nodes. A node sends
+// Package internal/machine/state/subscribers applies PUBLISH and keeps the subscriber counts of all nodes. A node sends
 // its counts in batches (registrar.go). A publisher first queues the batch that is
 // still being collected, so its message follows earlier changes (order.go).
 // SUBSCRIBE is answered when its count is committed, and delivery begins at that

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"coordd/commands"
-	"coordd/internal/state/subscribers"
+	"coordd/internal/machine/state/subscribers"
 )
 
 // deliverEvent publishes a keyspace event to this node's subscribers. All nodes

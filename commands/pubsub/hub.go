@@ -13,7 +13,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/state/subscribers"
+	"coordd/internal/machine/state/subscribers"
 )
 
 // Config is what a Hub needs.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
-	"coordd/internal/state/subscribers"
+	"coordd/internal/machine/logcmd"
+	"coordd/internal/machine/state/subscribers"
 	"coordd/resp"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"coordd/commands"
-	"coordd/internal/state/subscribers"
+	"coordd/internal/machine/state/subscribers"
 	"coordd/resp"
 )
 

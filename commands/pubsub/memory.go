@@ -4,7 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"coordd/internal/state/subscribers"
+	"coordd/internal/machine/state/subscribers"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"coordd/commands"
-	"coordd/internal/state/subscribers"
+	"coordd/internal/machine/state/subscribers"
 )
 
 // A read leaves nothing in the log, so the keys that it misses are proposed afterwards, in one batch at

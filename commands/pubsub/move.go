@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/machine/state/subscribers"
 	"coordd/internal/slots"
-	"coordd/internal/state/subscribers"
 )
 
 // Each slot is homed in exactly one part, which has the subscribers of its channels. Homes

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
-	"coordd/internal/state/subscribers"
+	"coordd/internal/machine/state/subscribers"
 	"coordd/ring"
 )
 

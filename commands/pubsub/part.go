@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/state/subscribers"
+	"coordd/internal/machine/state/subscribers"
 )
 
 // part is one group's messages and who of this node's clients gets them. With

@@ -8,8 +8,8 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/internal/machine/state/subscribers"
 	"coordd/internal/slots"
-	"coordd/internal/state/subscribers"
 	"coordd/internal/wait"
 	"coordd/ring"
 )

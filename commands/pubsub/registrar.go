@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/state/subscribers"
+	"coordd/internal/machine/state/subscribers"
 	"coordd/internal/submit"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"coordd/internal/state/subscribers"
+	"coordd/internal/machine/state/subscribers"
 )
 
 // toldRig is a part whose registrations the test makes and counts itself.

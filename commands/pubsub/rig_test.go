@@ -12,7 +12,7 @@ import (
 	"coordd/commands/internal/testnode"
 	"coordd/commands/shard"
 	"coordd/internal/machine"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"

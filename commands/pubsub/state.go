@@ -2,7 +2,7 @@ package pubsub
 
 import (
 	"coordd/commands"
-	"coordd/internal/state/subscribers"
+	"coordd/internal/machine/state/subscribers"
 	"coordd/store"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/internal/state/subscribers"
+	"coordd/internal/machine/state/subscribers"
 )
 
 func (p *part) subkeyEvent(e commands.SubkeyEvent) {

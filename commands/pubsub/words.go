@@ -7,7 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
-	"coordd/internal/state/subscribers"
+	"coordd/internal/machine/state/subscribers"
 	"coordd/resp"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/script/lua"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -10,7 +10,7 @@ import (
 	"coordd/commands/script/codec"
 	"coordd/commands/script/lua"
 	"coordd/commands/trait"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 )
 
 // Config is what the commands of this package need.

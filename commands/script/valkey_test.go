@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands/transcript"
-	"coordd/internal/redistest"
+	"coordd/internal/testing/redistest"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -1,6 +1,6 @@
 package sentinel
 
-import "coordd/internal/state/subscribers"
+import "coordd/internal/machine/state/subscribers"
 
 // IsChannel reports whether a channel is one of Sentinel's, on which only the node itself publishes.
 func IsChannel(name string) bool {

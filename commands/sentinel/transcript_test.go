@@ -11,7 +11,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/transcript"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 	"coordd/resp"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/testnode"
+	"coordd/commands/session/internal/arrival"
 	"coordd/commands/trait"
-	"coordd/internal/arrival"
 	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/store"

@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/arrival"
 	"coordd/commands/session/internal/caching"
 	"coordd/commands/session/internal/failure"
 	"coordd/commands/session/internal/fanout"
 	"coordd/commands/session/internal/ordering"
+	"coordd/commands/session/internal/replymem"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/stats"
 	"coordd/commands/session/internal/txn"
-	"coordd/internal/arrival"
-	"coordd/internal/replymem"
 	"coordd/internal/runaway"
 	"coordd/resp"
 )

@@ -8,7 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 	"coordd/internal/renewal"
 	"coordd/internal/submit"
 	"coordd/ring"

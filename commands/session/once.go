@@ -7,7 +7,7 @@ import (
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/txn"
 	"coordd/commands/trait"
-	"coordd/internal/once"
+	"coordd/internal/machine/state/once"
 	"coordd/ring"
 	"coordd/store"
 )

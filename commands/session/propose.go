@@ -9,7 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/session/internal/fanout"
 	"coordd/commands/shard"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 	"coordd/internal/renewal"
 	"coordd/internal/slots"
 	"coordd/resp"

@@ -7,10 +7,10 @@ import (
 	"coordd/commands/session/internal/caching"
 	"coordd/commands/session/internal/ordering"
 	"coordd/commands/session/internal/output"
+	"coordd/commands/session/internal/replymem"
 	"coordd/commands/session/internal/routing"
 	"coordd/commands/session/internal/txn"
 	"coordd/commands/trait"
-	"coordd/internal/replymem"
 	"coordd/resp"
 )
 

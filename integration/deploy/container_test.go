@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // requireRelease leaves a test to make test-release, where a missing program is a failure.

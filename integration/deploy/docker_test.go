@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // fromDockerfile returns the first group of pattern's match in the Dockerfile.

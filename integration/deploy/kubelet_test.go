@@ -16,7 +16,7 @@ import (
 	"time"
 
 	releases "coordd/integration/internal/build"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // kubernetes is a one-node cluster with a kubelet. It has the images coordd:old and coordd:new.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 const (

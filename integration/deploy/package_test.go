@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/server/standalone"
 )
 

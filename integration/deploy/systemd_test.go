@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // systemdRoot creates a root directory in $0 with the package's files, of which $1 is the binary.

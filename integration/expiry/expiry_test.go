@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/build"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // startWithPassword starts a node with other password flags than it had, and returns its first reply to an unauthenticated client.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // absenceTime is enough for the cluster to drop the waiters and subscribers of a silent node.

@@ -13,7 +13,7 @@ import (
 	"coordd/integration/internal/sim"
 	"coordd/internal/health"
 	"coordd/internal/testhook"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 	"coordd/server"
 )

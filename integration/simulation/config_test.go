@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // A setting of the cluster reaches every node, and survives snapshots and restarts. A node's own does neither.

@@ -12,7 +12,7 @@ import (
 
 	"coordd/integration/internal/sim"
 	"coordd/internal/health"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/server/standalone"
 )
 

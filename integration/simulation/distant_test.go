@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // longestRoundTrip is the limit that docs/operations/CLUSTER.md states.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/simnet"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/simnet"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // An ending closes connections to a node in good order. It returns when the node has said so, or has stopped.

@@ -7,7 +7,7 @@ import (
 
 	"coordd/integration/internal/sim"
 	"coordd/internal/health"
-	"coordd/internal/simnet"
+	"coordd/internal/testing/simnet"
 	"coordd/store"
 )
 

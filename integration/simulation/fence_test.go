@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // fenceAndRelease locks, fences and unlocks some names, and returns the FENCE commands.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 	"coordd/store"
 )

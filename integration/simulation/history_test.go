@@ -15,7 +15,7 @@ import (
 
 	"coordd/integration/internal/load"
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // historyVariable holds the shape of the history that TestHistory runs.

@@ -17,7 +17,7 @@ import (
 	"coordd/client"
 	"coordd/integration/internal/late"
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 func dialClient(t *testing.T, n *cluster.Node, dial func(context.Context, string, string) (net.Conn, error)) *client.Client {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/simnet"
+	"coordd/internal/testing/simnet"
 )
 
 // A joining node is stopped after each round trip of its start.

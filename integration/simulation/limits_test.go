@@ -11,7 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // pressureTime is enough for every node to notice that one is short of memory or disk space, and to evict.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/simnet"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/simnet"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
 

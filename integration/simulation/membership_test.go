@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // An isolated leader refuses to remove the other nodes, and their writes survive its return.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // Each node leads in turn, and every node sends commands whose results depend on the settings.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/simnet"
+	"coordd/internal/testing/simnet"
 	"coordd/resp"
 	"coordd/server/standalone"
 	"coordd/store"

@@ -10,7 +10,7 @@ import (
 
 	"coordd/integration/internal/sim"
 	"coordd/internal/testhook"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/ring"
 )
 

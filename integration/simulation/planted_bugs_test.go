@@ -56,7 +56,7 @@ var plantedBugs = []plantedBug{
 	}},
 	// CHANGES FROM 0 leaves out changes to keys that it has already sent.
 	{"changes-torn-state", byHistories("groups=1 workloads=changes actions=slow-link"), []build.Edit{
-		{File: "internal/state/feeds/page.go", Old: "r.Found.add(record[recordHead:], count, r.wasScanned)", New: "if !PLANTED { r.Found.add(record[recordHead:], count, r.wasScanned) }"},
+		{File: "internal/machine/state/feeds/page.go", Old: "r.Found.add(record[recordHead:], count, r.wasScanned)", New: "if !PLANTED { r.Found.add(record[recordHead:], count, r.wasScanned) }"},
 	}},
 	// A group's new leader does not ask which leases have ended elsewhere.
 	{"lease-end-missed", byHistories("groups=3 workloads=leases actions=kill,power-loss"), []build.Edit{
@@ -68,7 +68,7 @@ var plantedBugs = []plantedBug{
 	}},
 	// Commands do not wait for a transaction across groups that holds their keys.
 	{"holds-ignored", byHistories("groups=3 workloads=across-groups actions=slow-route"), []build.Edit{
-		{File: "internal/state/txn/steps.go", Old: "\t\tm.tx.Hold(key)\n", New: "if !PLANTED { m.tx.Hold(key) }\n"},
+		{File: "internal/machine/state/txn/steps.go", Old: "\t\tm.tx.Hold(key)\n", New: "if !PLANTED { m.tx.Hold(key) }\n"},
 	}},
 	// A voter confirms a read although it is in another term.
 	{"read-ignores-term", byHistories("groups=1 workloads=keys actions=brief-firewall"), []build.Edit{
@@ -173,8 +173,8 @@ var plantedBugs = []plantedBug{
 			New: "return !PLANTED && o.call.spec.Name == commands.ExecName &&"},
 	}},
 	// An element popped for a BRPOP client that has gone returns to the wrong end.
-	{"brpop-undone-at-head", byTest("internal/state/waiters", "TestEscrowOfEveryCommand"), []build.Edit{
-		{File: "internal/state/waiters/undo.go", Old: "[]string{rightEnd, reply.Elems[1].Str}",
+	{"brpop-undone-at-head", byTest("internal/machine/state/waiters", "TestEscrowOfEveryCommand"), []build.Edit{
+		{File: "internal/machine/state/waiters/undo.go", Old: "[]string{rightEnd, reply.Elems[1].Str}",
 			New: "[]string{map[bool]string{false: rightEnd, true: leftEnd}[PLANTED], reply.Elems[1].Str}"},
 	}},
 	// A client that loses its permission just before it blocks is still served.
@@ -183,11 +183,11 @@ var plantedBugs = []plantedBug{
 	}},
 	// A slow coordinator commits half of a transaction that recovery has aborted.
 	{"abort-keeps-epoch", byTest("commands/crossgroup", "TestRecovery"), []build.Edit{
-		{File: "internal/state/txn/steps.go", Old: "m.raiseEpoch(epoch)", New: "if !PLANTED { m.raiseEpoch(epoch) }"},
+		{File: "internal/machine/state/txn/steps.go", Old: "m.raiseEpoch(epoch)", New: "if !PLANTED { m.raiseEpoch(epoch) }"},
 	}},
 	// Recovery drops a record that has been granted since, so half of a transaction is lost.
 	{"recovery-drops-changed-record", byTest("commands/crossgroup", "TestLateRecoveryOfAQueuedTransaction"), []build.Edit{
-		{File: "internal/state/txn/steps.go", Old: "strconv.FormatUint(r.Version, 10) == args[1]",
+		{File: "internal/machine/state/txn/steps.go", Old: "strconv.FormatUint(r.Version, 10) == args[1]",
 			New: "(PLANTED || strconv.FormatUint(r.Version, 10) == args[1])"},
 	}},
 	// After ACL SETUSER default off, new connections need no login.

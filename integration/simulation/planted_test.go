@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"coordd/integration/internal/build"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // plantedVariable selects the bug of a binary that has them all.

@@ -17,8 +17,8 @@ import (
 
 	"coordd/client"
 	"coordd/integration/internal/sim"
-	"coordd/internal/simnet"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/simnet"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // The lease and the member are in every pair of groups.

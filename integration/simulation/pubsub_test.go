@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // Subscribers of all nodes get each message once and in one order, and every node counts them.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // readRoutes are the ways in which a read reaches a stream KEY, with the last reply if it is absent.

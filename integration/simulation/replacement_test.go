@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/simnet"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/simnet"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 func joinList(nodes []*cluster.Node) string {

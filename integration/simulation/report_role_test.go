@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 func TestReportRole(t *testing.T) {

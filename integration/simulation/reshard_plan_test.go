@@ -9,7 +9,7 @@ import (
 
 	"coordd/integration/internal/sim"
 	"coordd/internal/reshardplan"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 	"coordd/ring"
 )

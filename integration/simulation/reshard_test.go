@@ -14,7 +14,7 @@ import (
 
 	"coordd/client"
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // A moveCase sets something up on a key, and returns what verifies it after a move.

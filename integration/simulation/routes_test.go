@@ -14,7 +14,7 @@ import (
 
 	"coordd/client"
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/ring"
 )
 

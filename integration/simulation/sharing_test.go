@@ -12,7 +12,7 @@ import (
 
 	"coordd/integration/internal/sim"
 	"coordd/internal/testhook"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // countProposals returns how often a log command is proposed during f.

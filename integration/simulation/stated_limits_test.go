@@ -8,9 +8,9 @@ import (
 
 	"coordd/integration/internal/load"
 	"coordd/integration/internal/sim"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 	"coordd/internal/testhook"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/ring"
 	"coordd/store"
 )

@@ -10,7 +10,7 @@ import (
 
 	"coordd/commands/transcript"
 	"coordd/integration/internal/sim"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/load"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 const workersPerNode = 16

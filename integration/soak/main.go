@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 func main() { os.Exit(program()) }

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // A measure is something that is read of every node and must not grow.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // A reading is what was read at one time, and what has come to pass since the one

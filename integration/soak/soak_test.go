@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // The short form of a run: everything is done and read. Whether something grows needs

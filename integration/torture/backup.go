@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // memberFaults change who belongs to the cluster. Who is removed is gone for good, and

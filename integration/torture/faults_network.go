@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // networkFaults are done to what nodes send to one another. Clients reach their

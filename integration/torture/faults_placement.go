@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"coordd/internal/health"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 const (

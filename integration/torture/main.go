@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/build"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 func main() { os.Exit(program()) }

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // A report is what a run did and found. It is one line of the file of --record.

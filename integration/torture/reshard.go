@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"coordd/internal/reshardplan"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"coordd/integration/internal/faultfs"
 	"coordd/integration/internal/load"
 	"coordd/integration/internal/network"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // A run is one cluster under torture. What is not said to be for others belongs to

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"coordd/integration/internal/build"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // onlyVersions matches the report of the constants that are meant to change.

@@ -3,7 +3,7 @@ package upgrade
 import (
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 func (b binaries) testDataDirectory(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // testJournal takes a directory with several groups back and forth between the binaries.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"coordd/integration/internal/build"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/store"
 )
 

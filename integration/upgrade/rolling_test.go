@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/load"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // A loadedCluster has clients on every node. The workload reports any error on a node

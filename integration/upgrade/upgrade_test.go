@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"coordd/integration/internal/build"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 	"coordd/store"
 )

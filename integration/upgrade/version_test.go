@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"coordd/internal/health"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // raiseDelay is long enough for a cluster to raise its version if it were going to.

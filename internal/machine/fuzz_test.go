@@ -11,10 +11,10 @@ import (
 	"coordd/commands"
 	"coordd/commands/script"
 	"coordd/commands/script/lua"
-	"coordd/internal/logcmd"
 	"coordd/internal/machine"
-	"coordd/internal/state/txn"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/logcmd"
+	"coordd/internal/machine/state/txn"
+	"coordd/internal/machine/state/waiters"
 )
 
 // The limits of a fuzzed command. More would only find the end of memory.

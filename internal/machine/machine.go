@@ -2,7 +2,7 @@
 // and the engines with their hooks. A node, the offline tools and the tests all get it from [New], so they
 // apply a log alike.
 //
-// The replicated half of each feature is under internal/state, and package logcmd lists the log commands.
+// The replicated half of each feature is under internal/machine/state, and package logcmd lists the log commands.
 // Nothing that this package imports may read a clock or a random source (TestForbiddenInApply).
 package machine
 
@@ -12,16 +12,16 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/script"
-	"coordd/internal/state/decided"
-	"coordd/internal/state/eviction"
-	"coordd/internal/state/feeds"
-	"coordd/internal/state/leases"
-	"coordd/internal/state/migration"
-	"coordd/internal/state/queries"
-	"coordd/internal/state/subscribers"
-	"coordd/internal/state/txn"
-	"coordd/internal/state/users"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/decided"
+	"coordd/internal/machine/state/eviction"
+	"coordd/internal/machine/state/feeds"
+	"coordd/internal/machine/state/leases"
+	"coordd/internal/machine/state/migration"
+	"coordd/internal/machine/state/queries"
+	"coordd/internal/machine/state/subscribers"
+	"coordd/internal/machine/state/txn"
+	"coordd/internal/machine/state/users"
+	"coordd/internal/machine/state/waiters"
 	"coordd/ring"
 	"coordd/store"
 )

@@ -1,4 +1,4 @@
-// Package slots has a set of hash slots, shared by the ring, the store and the router.
+// Package slots computes the hash slot of a key as Redis Cluster does, and has a set of slots. The server and the Go client share it.
 package slots
 
 import (

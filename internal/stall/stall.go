@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 )
 
 const (

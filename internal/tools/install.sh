@@ -79,7 +79,7 @@ from_apt() {
 }
 
 case ${1:-} in
-redis-conda) # The Makefile puts the first on the PATH. Package internal/redistest finds the others.
+redis-conda) # The Makefile puts the first on the PATH. Package internal/testing/redistest finds the others.
 	for version in "${REDIS_VERSION:-7.4}" 7.2 8.8; do
 		from_conda "redis-$version" "redis-server=$version"
 	done

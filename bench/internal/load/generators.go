@@ -16,7 +16,7 @@ import (
 
 	"coordd/bench/internal/runner"
 	"coordd/bench/internal/stats"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // A Generator runs a load either for a number of operations or for a time, whichever it supports.

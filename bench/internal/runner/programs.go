@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // execLimit is the longest that a load generator or a tool may run.

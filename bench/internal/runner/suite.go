@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // Suite describes a benchmark.

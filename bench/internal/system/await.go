@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"coordd/bench/internal/stats"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 const (

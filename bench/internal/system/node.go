@@ -8,7 +8,7 @@ import (
 
 	"coordd/bench/internal/load"
 	"coordd/bench/internal/runner"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"coordd/bench/internal/delay"
 	"coordd/bench/internal/runner"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // Kind is the product that a system runs.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"coordd/internal/keyslot"
 	"coordd/internal/retry"
+	"coordd/internal/slots"
 )
 
 // A write that goes straight to its group's leader saves a round trip between nodes. The route is only
@@ -83,7 +83,7 @@ func (r *routes) leaderOf(args []any) *leader {
 		if runsScript(withoutOnce(args)) { // it may publish, and messages from several groups keep their order only on one connection
 			return nil
 		}
-		group = int(t.slots[keyslot.Of(keyOf(args))])
+		group = int(t.slots[slots.Of(keyOf(args))])
 	}
 	if l := t.leaders[group]; l != nil && l.usable(now) {
 		return l
@@ -127,7 +127,7 @@ func (r *routes) parse(reply []any, old *routeTable) *routeTable {
 	t.leaders = make([]*leader, 1<<8) // for any byte of slots
 	for i, entry := range listed[:min(len(listed), len(t.leaders))] {
 		fields, _ := entry.([]any)
-		if len(fields) < 3 || t.slots != "" && len(t.slots) != keyslot.Count {
+		if len(fields) < 3 || t.slots != "" && len(t.slots) != slots.Count {
 			continue
 		}
 		addr := net.JoinHostPort(fmt.Sprint(fields[0]), fmt.Sprint(fields[1]))

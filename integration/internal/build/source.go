@@ -10,7 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // A Release is a version that the working tree must stay compatible with.

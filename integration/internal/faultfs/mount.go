@@ -17,7 +17,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"coordd/internal/testrig/guard"
+	"coordd/internal/testing/testrig/guard"
 )
 
 // FS is a mounted file system. Its faults may be set from any goroutine;

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 func requireMounts(t *testing.T) {

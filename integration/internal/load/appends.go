@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"coordd/integration/internal/check/listappend"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"sync/atomic"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
 

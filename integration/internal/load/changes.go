@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/check/changefeed"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
 

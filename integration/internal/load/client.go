@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/internal/wait"
 	"coordd/resp"
 )

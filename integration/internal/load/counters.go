@@ -10,8 +10,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"coordd/internal/testrig/cluster"
-	"coordd/internal/testrig/goredis"
+	"coordd/internal/testing/testrig/cluster"
+	"coordd/internal/testing/testrig/goredis"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/check/notifications"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/store"
 )
 

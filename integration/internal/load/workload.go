@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 const (

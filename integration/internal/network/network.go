@@ -1,5 +1,5 @@
 // Package network puts TCP proxies between real processes, so that a test can cut the links
-// between them. Other network faults are simulated: see internal/simnet.
+// between them. Other network faults are simulated: see internal/testing/simnet.
 package network
 
 import (
@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // refusalDelay keeps an unidentified caller from dialing again at once.

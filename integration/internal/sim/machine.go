@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/internal/simnet"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/simnet"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 const (

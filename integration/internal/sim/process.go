@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/internal/simnet"
 	"coordd/internal/testhook"
+	"coordd/internal/testing/simnet"
 	"coordd/server"
 )
 

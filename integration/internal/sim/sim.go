@@ -31,8 +31,8 @@ import (
 	"time"
 
 	"coordd/internal/longlock"
-	"coordd/internal/simnet"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/simnet"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/internal/simnet"
+	"coordd/internal/testing/simnet"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/rpc"
 	"coordd/raftfsm/peer"

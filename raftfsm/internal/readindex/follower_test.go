@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"coordd/internal/simnet"
+	"coordd/internal/testing/simnet"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/logtime"
 	"coordd/raftfsm/internal/replica/replicatest"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/simnet"
+	"coordd/internal/testing/simnet"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/replica/replicatest"
 )

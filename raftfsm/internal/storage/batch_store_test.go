@@ -4,7 +4,7 @@ import (
 	"sync"
 	"testing"
 
-	"coordd/internal/testwait"
+	"coordd/internal/testing/testwait"
 )
 
 type countingStore struct {

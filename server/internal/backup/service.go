@@ -16,7 +16,7 @@ import (
 	"coordd/commands/admin"
 	"coordd/commands/crossgroup"
 	"coordd/commands/trait"
-	"coordd/internal/usage"
+	"coordd/internal/syntax"
 	"coordd/resp"
 	"coordd/server/internal/frozen"
 	"coordd/server/internal/settings"
@@ -110,7 +110,7 @@ func (s *Service) writeBackup(w io.Writer) error {
 	})
 }
 
-var dumpAllUsage = usage.New("dumpall", "STREAM")
+var dumpAllUsage = syntax.NewUsage("dumpall", "STREAM")
 
 // Specs returns DUMPALL, and the part of Redis's replication protocol that redis-cli --rdb uses.
 func (s *Service) Specs() commands.Group {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/state/queries"
+	"coordd/internal/machine/state/queries"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"coordd/internal/state/queries"
+	"coordd/internal/machine/state/queries"
 	"coordd/internal/wait"
 	"coordd/server/internal/hostport"
 )

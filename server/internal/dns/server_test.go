@@ -18,7 +18,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"coordd/internal/state/queries"
+	"coordd/internal/machine/state/queries"
 	"coordd/resp"
 	"coordd/server/internal/hostport"
 )

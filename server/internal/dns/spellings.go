@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/machine/state/queries"
 	"coordd/internal/slots"
-	"coordd/internal/state/queries"
 	"coordd/resp"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/internal/state/queries"
+	"coordd/internal/machine/state/queries"
 )
 
 // Address is an IP address or a host name, with an optional port.

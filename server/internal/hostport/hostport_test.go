@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/state/queries"
+	"coordd/internal/machine/state/queries"
 )
 
 func TestParse(t *testing.T) {

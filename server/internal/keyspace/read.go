@@ -3,7 +3,7 @@ package keyspace
 import (
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/internal/state/queries"
+	"coordd/internal/machine/state/queries"
 	"coordd/resp"
 	"coordd/ring"
 )

@@ -8,7 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/transcript"
-	"coordd/internal/redistest"
+	"coordd/internal/testing/redistest"
 	"coordd/resp"
 )
 

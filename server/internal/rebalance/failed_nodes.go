@@ -10,8 +10,8 @@ import (
 	"coordd/commands"
 	"coordd/commands/block"
 	"coordd/commands/pubsub"
-	"coordd/internal/state/subscribers"
-	"coordd/internal/state/waiters"
+	"coordd/internal/machine/state/subscribers"
+	"coordd/internal/machine/state/waiters"
 	"coordd/internal/wait"
 	"coordd/server/internal/shards"
 )

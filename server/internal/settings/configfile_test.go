@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/redistest"
+	"coordd/internal/testing/redistest"
 	"coordd/resp"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"coordd/commands/acl"
-	"coordd/internal/logcmd"
-	"coordd/internal/state/decided"
+	"coordd/internal/machine/logcmd"
+	"coordd/internal/machine/state/decided"
 	"coordd/raftfsm"
 	"coordd/resp"
 	"coordd/server/internal/shards"

@@ -14,7 +14,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/acl"
 	"coordd/commands/config"
-	"coordd/internal/state/decided"
+	"coordd/internal/machine/state/decided"
 	"coordd/internal/textfile"
 	"coordd/raftfsm"
 	"coordd/store"

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"coordd/commands/lease"
-	"coordd/internal/logcmd"
-	"coordd/internal/state/queries"
+	"coordd/internal/machine/logcmd"
+	"coordd/internal/machine/state/queries"
 	"coordd/internal/wait"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/topology"

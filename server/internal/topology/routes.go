@@ -5,13 +5,13 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/resputil"
-	"coordd/internal/usage"
+	"coordd/internal/syntax"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
 )
 
-var routesUsage = usage.New("routes", "[epoch]")
+var routesUsage = syntax.NewUsage("routes", "[epoch]")
 
 // Routes answers ROUTES, by which the client packages send writes to the leaders.
 type Routes struct {

@@ -13,7 +13,7 @@ import (
 	"coordd/bench/internal/load"
 	"coordd/bench/internal/runner"
 	"coordd/bench/internal/system"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 const (

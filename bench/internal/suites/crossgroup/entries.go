@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"coordd/bench/internal/load"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
 

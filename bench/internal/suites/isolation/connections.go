@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
 

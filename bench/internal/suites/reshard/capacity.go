@@ -7,7 +7,7 @@ import (
 	"coordd/bench/internal/runner"
 	"coordd/bench/internal/stats"
 	"coordd/bench/internal/system"
-	"coordd/internal/testrig/goredis"
+	"coordd/internal/testing/testrig/goredis"
 )
 
 const capacityNodes = 6

@@ -13,8 +13,8 @@ import (
 	"coordd/bench/internal/load"
 	"coordd/bench/internal/runner"
 	"coordd/bench/internal/system"
-	"coordd/internal/testrig/cluster"
-	"coordd/internal/testrig/goredis"
+	"coordd/internal/testing/testrig/cluster"
+	"coordd/internal/testing/testrig/goredis"
 )
 
 type benchmark struct {

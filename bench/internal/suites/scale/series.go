@@ -10,7 +10,7 @@ import (
 	"coordd/bench/internal/runner"
 	"coordd/bench/internal/stats"
 	"coordd/bench/internal/system"
-	"coordd/internal/testrig/cluster"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 var costExtras = []extra{{"CPU of the receiving node", "us per SET", "%.1f"}, {"CPU of each other node", "us per SET", "%.1f"}, {"SETs", "per entry", "%.1f"}}

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"coordd/internal/redistest"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/redistest"
+	"coordd/internal/testing/testwait"
 	"coordd/server/servertest"
 )
 

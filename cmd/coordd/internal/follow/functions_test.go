@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"coordd/cmd/coordd/internal/remote"
-	"coordd/internal/redistest"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/redistest"
+	"coordd/internal/testing/testwait"
 	"coordd/server/servertest"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"coordd/cmd/coordd/internal/remote"
-	"coordd/internal/redistest"
-	"coordd/internal/testwait"
+	"coordd/internal/testing/redistest"
+	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server/servertest"
 	"coordd/store"

@@ -11,7 +11,7 @@ import (
 
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/rdb"
-	"coordd/internal/redistest"
+	"coordd/internal/testing/redistest"
 	"coordd/resp"
 	"coordd/server/servertest"
 )

@@ -12,7 +12,7 @@ import (
 
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/rdb"
-	"coordd/internal/redistest"
+	"coordd/internal/testing/redistest"
 	"coordd/resp"
 )
 

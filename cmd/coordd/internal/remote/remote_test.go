@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"coordd/internal/redistest"
+	"coordd/internal/testing/redistest"
 	"coordd/resp"
 	"coordd/server/servertest"
 )

@@ -6,13 +6,13 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
-	"coordd/internal/usage"
+	"coordd/internal/syntax"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // tokenConflicts are the options that a renewal by token does not take.
-var tokenConflicts = []usage.Conflict{{"TOKEN", "WAIT"}, {"TOKEN", "SHARED"}, {"TOKEN", "PERMITS"}}
+var tokenConflicts = []syntax.Conflict{{"TOKEN", "WAIT"}, {"TOKEN", "SHARED"}, {"TOKEN", "PERMITS"}}
 
 // namesToken reports whether the option TOKEN is at a position.
 func namesToken(tx *store.Tx, args []string, at int) bool {

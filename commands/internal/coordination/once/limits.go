@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"coordd/commands/internal/handler"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/store"

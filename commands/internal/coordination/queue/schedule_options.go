@@ -7,12 +7,12 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/internal/resputil"
-	"coordd/internal/usage"
+	"coordd/internal/syntax"
 	"coordd/resp"
 	"coordd/store"
 )
 
-var scheduleUsage = usage.New("schedule",
+var scheduleUsage = syntax.NewUsage("schedule",
 	"list item <DELAY ms | AT unix-time-milliseconds | CRON expression [TZ zone]> [EVERY ms] [ID id] [SKIPIFPENDING]")
 
 // scheduleHead is the number of arguments before the options of SCHEDULE.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"coordd/commands/internal/enginetest"
-	"coordd/internal/redistest"
+	"coordd/internal/testing/redistest"
 	"coordd/resp"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/transcript"
-	"coordd/internal/redistest"
+	"coordd/internal/testing/redistest"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -7,7 +7,7 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
-	"coordd/internal/usage"
+	"coordd/internal/syntax"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -72,7 +72,7 @@ func memberAt(tx *store.Tx, key, m string, changing bool) (c handler.ExpiringMem
 	return of, refusal
 }
 
-var expireMemberUsage = usage.New("expiremember", "key member delay [S | MS]")
+var expireMemberUsage = syntax.NewUsage("expiremember", "key member delay [S | MS]")
 
 // expireMemberUnit returns the milliseconds in a unit of the delay.
 func expireMemberUnit(args []string) int64 {

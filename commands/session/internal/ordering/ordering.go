@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/session/internal/arrival"
 	"coordd/commands/session/internal/txn"
 	"coordd/commands/trait"
-	"coordd/internal/arrival"
 )
 
 const (

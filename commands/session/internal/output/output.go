@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"coordd/commands"
-	"coordd/internal/replymem"
+	"coordd/commands/session/internal/replymem"
 	"coordd/resp"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/internal/replymem"
+	"coordd/commands/session/internal/replymem"
 	"coordd/resp"
 )
 

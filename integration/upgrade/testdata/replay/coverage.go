@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/internal/logcmd"
+	"coordd/internal/machine/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -17,7 +17,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"coordd/internal/simnet"
+	"coordd/internal/testing/simnet"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/clock"
 	"coordd/raftfsm/internal/cluster"

@@ -1,0 +1,105 @@
+package syntax
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"coordd/internal/resputil"
+	"coordd/resp"
+)
+
+// maxShown limits the bytes of an argument that an error repeats.
+const maxShown = 128
+
+// Usage explains the syntax errors of one of coordd's own commands. It accepts nothing: the command's parser has
+// refused the arguments before.
+//
+// Apply returns these replies, and scripts can store them. So changing them needs a feature version.
+type Usage struct {
+	Syntax  string
+	name    string
+	grammar grammar
+}
+
+// NewUsage takes the name "container|sub" for a subcommand. conflicts are options that exclude each other, although
+// the syntax does not show them as alternatives.
+func NewUsage(name, line string, conflicts ...Conflict) *Usage {
+	u := &Usage{Syntax: line, name: name, grammar: grammar{conflicts: slices.Clone(conflicts)}}
+	u.grammar.addSequence(Parse(line), nil)
+	return u
+}
+
+// Conflict is a pair of options.
+type Conflict [2]string
+
+// Error returns an error reply that ends with the command's syntax.
+func (u *Usage) Error(text string) resp.Reply {
+	name := strings.ToUpper(strings.ReplaceAll(u.name, "|", " "))
+	return resp.Error(text + "; usage: " + name + " " + u.Syntax)
+}
+
+// SyntaxError returns the reply to a call whose options are invalid. args begins with the command's name.
+func (u *Usage) SyntaxError(args []string) resp.Reply {
+	first := 1 + strings.Count(u.name, "|") + u.grammar.operands
+	arg, cause := u.grammar.firstMistake(args[min(first, len(args)):])
+	shown := resputil.OneLine(arg[:min(len(arg), maxShown)])
+	return u.Error("ERR syntax error at '" + shown + "': " + cause)
+}
+
+// firstMistake takes the arguments after the operands. Combinations come last, because some parsers
+// accept more of them than their syntax shows.
+func (g *grammar) firstMistake(args []string) (arg, cause string) {
+	var given []*option
+	for len(args) > 0 {
+		arg, args = args[0], args[1:]
+		o := g.find(arg)
+		switch {
+		case o == nil:
+			return arg, notAnOption(arg)
+		case o.hasValue && len(args) == 0:
+			return arg, o.name + " needs a value"
+		case o.name == "COUNT" && count(args[0]) == 0:
+			return arg, "COUNT must be a positive integer"
+		}
+		given = append(given, o)
+		args = args[o.length(args):]
+	}
+	if o, cause := g.badCombination(given); o != nil {
+		return o.name, cause
+	}
+	return arg, "the option is out of order, or not allowed here"
+}
+
+func notAnOption(arg string) string {
+	if _, err := strconv.ParseInt(arg, 10, 64); err == nil {
+		return "unexpected number without an option before it"
+	}
+	return "unknown option"
+}
+
+// badCombination returns nil if each option may follow the earlier ones.
+func (g *grammar) badCombination(given []*option) (_ *option, cause string) {
+	for i, o := range given {
+		for _, earlier := range given[:i] {
+			if earlier == o {
+				return o, o.name + " is given twice"
+			}
+			if g.conflict(earlier.name, o.name) {
+				return o, o.name + " cannot be combined with " + earlier.name
+			}
+		}
+	}
+	for i, o := range given {
+		if o.parent != nil && !slices.Contains(given[:i], o.parent) {
+			return o, o.name + " is valid only after " + o.parent.name
+		}
+	}
+	return nil, ""
+}
+
+// count returns 0 for anything but a positive integer.
+func count(arg string) int {
+	n, _ := strconv.Atoi(arg)
+	return max(n, 0)
+}
