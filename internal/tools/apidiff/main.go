@@ -122,15 +122,18 @@ func load(dir string, flags ...string) (map[string]*types.Package, error) {
 	return public, nil
 }
 
-// movedInternals maps internal packages whose types occur in released API to their new paths.
+// movedInternals replaces the old paths of internal packages whose types occur in released API.
 // Other modules could not name those types, so the moves need no aliases.
-var movedInternals = map[string]string{"coordd/internal/crossgroup": "coordd/commands/crossgroup"}
+var movedInternals = strings.NewReplacer(
+	"coordd/internal/crossgroup", "coordd/commands/crossgroup",
+	"coordd/internal/state/", "coordd/internal/machine/state/",
+)
 
 // followMoves gives the types that p imports from movedInternals their new package.
 func followMoves(p *types.Package) {
 	for _, old := range p.Imports() {
-		path, moved := movedInternals[old.Path()]
-		if !moved {
+		path := movedInternals.Replace(old.Path())
+		if path == old.Path() {
 			continue
 		}
 		for _, name := range old.Scope().Names() {
