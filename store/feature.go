@@ -10,9 +10,10 @@ const (
 	FeatureV4 = 4 // release 0.4.0
 	FeatureV5 = 5 // release 0.5.0
 	FeatureV6 = 6 // release 0.6.0
-	FeatureV7 = 7
+	FeatureV7 = 7 // release 0.7.0
+	FeatureV8 = 8
 
-	LatestFeatureVersion = FeatureV7
+	LatestFeatureVersion = FeatureV8
 )
 
 // SetFeatureVersion sets the version under which later entries run. A new Store has the

@@ -167,3 +167,26 @@ func fillSinceV6(c backupClient) {
 func verifyFilledSinceV6(c backupClient) {
 	c.expect(":1", "SISMEMBER registered member")
 }
+
+// fillSinceV7 adds the records of failed jobs, drains and absent members. It follows fillForBackup, whose
+// token and ticket must be the first.
+func fillSinceV7(c backupClient) {
+	c.expect("+OK", "AUTH secret")
+	c.expect(":2", "LPUSH mails poison flaky")
+	poison := c.do("RESERVE mails worker PX 3600000").Elems[0].Int
+	c.expect(":1", fmt.Sprint("DEADLETTER mails ", poison, " ERROR"), "bad address")
+	flaky := c.do("RESERVE mails worker PX 3600000").Elems[0].Int
+	c.expect(":1", fmt.Sprint("NACK mails ", flaky, " BACK ERROR"), "try later")
+	c.expect(":2", "SADD web drained up")
+	c.expect(":1", "POOLDRAIN web drained REASON", "kernel upgrade")
+	c.expect(":1", "POOLFAIL web sick", "check failed")
+}
+
+// verifyFilledSinceV7 checks the state of fillSinceV7, except for the failures of jobs and members, which
+// expire as a fixture ages. The client must be logged in.
+func verifyFilledSinceV7(c backupClient) {
+	c.expect("bad address", "DEADSCAN mails 0")
+	c.expect("flaky :2", "RESERVE mails worker PX 3600000")
+	c.expect("kernel upgrade", "PICKINFO web FULL")
+	c.expect("*1 $2 up", "PICK web COUNT 2")
+}

@@ -63,6 +63,7 @@ func TestBackupFixtures(t *testing.T) {
 			fillSinceV5(dialBackupClient(t, addr))
 			fillSinceV6(dialBackupClient(t, addr))
 			fillForBackup(t, addr)
+			fillSinceV7(dialBackupClient(t, addr))
 			output(t, "backup", "--addr", addr, "-a", "secret", file)
 		}
 		dir := restoreToNewDir(t, file, "--raft-log", raftLog)
@@ -82,6 +83,9 @@ func TestBackupFixtures(t *testing.T) {
 		}
 		if version >= store.FeatureV6 {
 			verifyFilledSinceV6(c)
+		}
+		if version >= store.FeatureV7 {
+			verifyFilledSinceV7(c)
 		}
 	}
 }

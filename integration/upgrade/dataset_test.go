@@ -110,6 +110,9 @@ func (b binaries) writeDataset(t *testing.T, n *cluster.Node, name string) *data
 	if b.FeatureVersion >= store.FeatureV6 {
 		reads = append(reads, d.writeSinceV6(t, n)...)
 	}
+	if b.FeatureVersion >= store.FeatureV7 {
+		reads = append(reads, d.writeSinceV7(t, n)...)
+	}
 	for _, s := range all {
 		d.run(t, n, s.write)
 		reads = append(reads, s.read)
@@ -165,6 +168,18 @@ func (d *dataset) writeSinceV6(t *testing.T, n *cluster.Node) (reads []string) {
 	return []string{"LOCKINFO %:exclusive", "SMEMBERS %:registered", "RESERVEDSCAN %:forced 0"}
 }
 
+// writeSinceV7 is like writeSinceV5, for what feature version 6 lacks.
+func (d *dataset) writeSinceV7(t *testing.T, n *cluster.Node) (reads []string) {
+	t.Helper()
+	d.run(t, n, "LPUSH %:failing poison flaky delayed suspect")
+	for _, settle := range []string{"DEADLETTER %s ERROR bad", "NACK %s BACK ERROR again", "NACK %s DELAY 3600000 ERROR later", "EXTEND %s ALONE 3600000"} {
+		ticket := do(t, n, "RESERVE %s:failing worker PX 3600000 MAXTRIES 5 CONCURRENT BACK", d.name).Elems[0].Int
+		d.run(t, n, fmt.Sprintf(settle, fmt.Sprint("%:failing ", ticket)))
+	}
+	d.run(t, n, "SADD %:web drained up; POOLDRAIN %:web drained REASON upgrade; POOLFAIL %:web sick refused; POOLCONVERT %:web")
+	return []string{"FAILEDSCAN %:failing 0", "DEADSCAN %:failing 0", "RESERVEDSCAN %:failing 0 FULL", "PICKINFO %:web FULL"}
+}
+
 // parse splits the text of a sample into commands and their arguments.
 func (d *dataset) parse(text string) (commands [][]string) {
 	for command := range strings.SplitSeq(strings.ReplaceAll(text, "%", d.name), ";") {
@@ -209,11 +224,11 @@ func (d *dataset) run(t *testing.T, n *cluster.Node, commands string) (replies [
 	return replies
 }
 
-// maskCountdowns replaces each positive remaining time in a reply with 1.
+// maskCountdowns replaces each positive remaining time or age in a reply with 1.
 func maskCountdowns(r resp.Reply) {
 	for i, e := range r.Elems {
 		maskCountdowns(e)
-		if i > 0 && slices.Contains([]string{"ttl", "next-ms"}, r.Elems[i-1].Str) {
+		if i > 0 && slices.Contains([]string{"ttl", "next-ms", "age"}, r.Elems[i-1].Str) {
 			r.Elems[i].Int = min(e.Int, 1)
 		}
 	}

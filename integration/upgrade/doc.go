@@ -24,7 +24,7 @@
 //   - TestReplay: at every feature version, the latest release's whole state machine, the current one and restored
 //     replicas give the same replies, effects, charged work and state hashes. The logs run in one group, in two,
 //     through slot moves and through a raise. It fails if some write command or log command never succeeds in them.
-//   - TestReplayOfEarlierReleases: the same for the data commands of the other releases.
+//   - TestReplayOfEarlierReleases: the same for the other releases; before 0.6.0, for their data commands.
 //   - TestGoAPI: apidiff finds no incompatible change in any importable package outside integration, bench and
 //     examples. A type may move if it leaves an alias. Since the latest release, no such package is new; existing
 //     ones may gain names.

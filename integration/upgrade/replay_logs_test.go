@@ -32,6 +32,10 @@ type logEntry struct {
 	Args []string
 }
 
+func allLogs(t *testing.T, root string) []replayLog {
+	return slices.Concat(dataLogs(t, root), featureLogs(t, root))
+}
+
 // dataLogs returns the transcripts of the data commands, mutations of them, the differential tester's
 // sequences and the workloads.
 func dataLogs(t *testing.T, root string) (all []replayLog) {

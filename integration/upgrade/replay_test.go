@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -18,9 +17,9 @@ import (
 
 // The files of testdata/replay that build a state machine, beside main.go.
 var (
-	dataCommands   = []string{"data_commands.go"}
-	machineOfV6    = []string{"cluster.go", "from_node.go", "node/export.go"}
-	currentMachine = []string{"cluster.go", "from_machine.go", "coverage.go"}
+	dataCommands = []string{"data_commands.go"}
+	machineOfV6  = []string{"cluster.go", "from_node.go", "node/export.go"}
+	wholeMachine = []string{"cluster.go", "from_machine.go", "coverage.go"}
 )
 
 // TestReplay applies the same logs to the latest release and the current code, at every feature version. After
@@ -30,9 +29,9 @@ func TestReplay(t *testing.T) {
 		t.Skip("needs the releases from git history")
 	}
 	source, releases := build.Current(t), build.Releases()
-	logs := slices.Concat(dataLogs(t, source.Root), featureLogs(t, source.Root))
-	current := buildReplay(t, source, currentMachine)
-	latest := buildReplay(t, releases[len(releases)-1].Source(t), machineOfV6)
+	logs := allLogs(t, source.Root)
+	current := buildReplay(t, source, wholeMachine)
+	latest := buildReplay(t, releases[len(releases)-1].Source(t), wholeMachine)
 	for i, release := range releases {
 		t.Run(release.Version, func(t *testing.T) {
 			t.Parallel()
@@ -55,17 +54,24 @@ func TestReplay(t *testing.T) {
 	})
 }
 
-// TestReplayOfEarlierReleases compares the data commands with the releases for which the latest stands in above.
+// TestReplayOfEarlierReleases compares with the releases for which the latest stands in above. Before 0.6.0 only
+// their data commands can be built alone.
 func TestReplayOfEarlierReleases(t *testing.T) {
 	cluster.ReleaseOnly(t)
 	source, releases := build.Current(t), build.Releases()
-	logs, current := dataLogs(t, source.Root), buildReplay(t, source, dataCommands)
 	for _, release := range releases[:len(releases)-1] {
 		t.Run(release.Version, func(t *testing.T) {
 			t.Parallel()
+			logs, ours, theirs := allLogs(t, source.Root), wholeMachine, wholeMachine
+			switch {
+			case release.FeatureVersion < store.FeatureV6:
+				logs, ours, theirs = dataLogs(t, source.Root), dataCommands, dataCommands
+			case release.FeatureVersion == store.FeatureV6:
+				theirs = machineOfV6
+			}
 			feature := fmt.Sprint("-feature=", release.FeatureVersion)
-			want := replay(t, logs, buildReplay(t, release.Source(t), dataCommands), feature)
-			compareReplays(t, logs, replay(t, logs, current, feature), want)
+			want := replay(t, logs, buildReplay(t, release.Source(t), theirs), feature)
+			compareReplays(t, logs, replay(t, logs, buildReplay(t, source, ours), feature), want)
 		})
 	}
 }

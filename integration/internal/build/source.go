@@ -30,6 +30,7 @@ func Releases() []Release {
 		{"0.4.0", "3cb4baea7a57085d463e4d9f83590a6863a5cc0a", 4, "raftfsm/internal/clock/clock.go"},
 		{"0.5.0", "4d87913bd2637ef83656bc3c5f0d5f79b1ae734d", 5, "raftfsm/internal/clock/clock.go"},
 		{"0.6.0", "240c314734f25bc119eed5b8f02e441125c4155a", 6, "raftfsm/internal/clock/clock.go"},
+		{"0.7.0", "8ed3c40c005dff77b400c1882eac60a1c1c65014", 7, "raftfsm/internal/clock/clock.go"},
 	}
 }
 

@@ -24,8 +24,9 @@ const (
 	FeatureV4     = 4 // release 0.4.0
 	FeatureV5     = 5 // release 0.5.0
 	FeatureV6     = 6 // release 0.6.0
-	FeatureV7     = 7
-	LatestFeature = FeatureV7
+	FeatureV7     = 7 // release 0.7.0
+	FeatureV8     = 8
+	LatestFeature = FeatureV8
 )
 
 // Limits of one entry.

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/internal/machine/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -30,7 +29,7 @@ func (c coverage) watch(table *commands.Table) {
 		}
 		spec.Data = func(tx *store.Tx, args []string) resp.Reply {
 			reply := handler(tx, args)
-			if !reply.IsError() || name == logcmd.Refuse {
+			if !reply.IsError() || name == "coordd.refuse" {
 				c[name] = true
 			}
 			return reply
