@@ -7,19 +7,20 @@ import hashlib
 import math
 import time
 from collections.abc import Awaitable, Callable, Coroutine
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
 import redis
 
 from ._log import log
+from ._nodes import Nodes
 from ._pressure import is_pressure
 from ._protocol import code_of, fields, text
 from .errors import NoMemberError, UnavailableError, UnknownOutcomeError
 
-if TYPE_CHECKING:
-    from ._sender import Sender
-
 T = TypeVar("T")
+
+Call = Callable[[str, str], Awaitable[object]]
+"""Runs a command on a key, and returns its undecoded reply."""
 
 _FALLBACK_AFTER = 1.0  # it outlasts most failovers
 _MIN_REFRESH = 0.5
@@ -49,21 +50,16 @@ class _Member:
 class Fallback:
     """The members of one pool as they were last seen, and whether picks have to make do with them."""
 
-    def __init__(self, sender: "Sender", name: str) -> None:
-        self._sender, self._name = sender, name
+    def __init__(self, nodes: Nodes, call: Call, name: str, forget: Callable[[], object]) -> None:
+        """forget is called when the pool has been unused for so long that its members are no longer read."""
+        self._nodes, self._call, self._name = nodes, call, name
+        self._forget = forget
         self._members: list[_Member] = []  # without those that are out of rotation until further notice
         self._last_pick = time.monotonic()
         self._picked = asyncio.Event()
         self._outage = False
         self._probe: asyncio.Task[None] | None = None
-        sender.nodes.spawn(self._refresh())
-
-    @staticmethod
-    def of(sender: "Sender", name: str) -> "Fallback":
-        sender.nodes.bind()
-        if name not in sender.fallbacks:
-            sender.fallbacks[name] = Fallback(sender, name)
-        return sender.fallbacks[name]
+        nodes.spawn(self._refresh())
 
     async def _refresh(self) -> None:
         while (idle := time.monotonic() - self._last_pick) < _FORGET_AFTER:
@@ -74,12 +70,12 @@ class Fallback:
                 with contextlib.suppress(TimeoutError):
                     async with asyncio.timeout(idle / _IDLE_REFRESH_RATIO - pause):
                         await self._picked.wait()
-        del self._sender.fallbacks[self._name]
+        self._forget()
 
     async def _read(self) -> float:
         """Returns the pause before the next read."""
         try:
-            info = fields(await self._sender.call("PICKINFO", self._name))
+            info = fields(await self._call("PICKINFO", self._name))
         except redis.RedisError as error:
             if not _is_unavailable(error):
                 self._members = []
@@ -108,19 +104,19 @@ class Fallback:
             return await ask()
         if self._outage:
             if not self._probe or self._probe.done():  # a read would not show that the outage is over
-                self._probe = self._sender.nodes.spawn(self._finish(self._sender.nodes.spawn(ask()), discard))
+                self._probe = self._nodes.spawn(self._finish(self._nodes.spawn(ask()), discard))
             return self._choose(subject, exclude)
         # The request outlives a caller with a shorter deadline, or the outage would never be noticed.
-        asking = self._sender.nodes.spawn(ask())
-        waiting = self._sender.nodes.spawn(self._is_answered(asking))
+        asking = self._nodes.spawn(ask())
+        waiting = self._nodes.spawn(self._is_answered(asking))
         answered = False
         try:
             await asyncio.wait([waiting])
-            self._sender.nodes.bind()  # the client may have been closed
+            self._nodes.bind()  # the client may have been closed
             answered = waiting.result()
         finally:
             if not answered:
-                self._probe = self._sender.nodes.spawn(self._finish(asking, discard))
+                self._probe = self._nodes.spawn(self._finish(asking, discard))
         return asking.result() if answered else self._choose(subject, exclude)
 
     async def _is_answered(self, asking: "asyncio.Task[Any]") -> bool:
@@ -159,3 +155,17 @@ class Fallback:
         best = max(members, key=lambda member: member.credit)
         best.credit -= sum(member.weight for member in members)
         return best.name
+
+
+class Fallbacks:
+    """One Fallback for each pool in use, shared by all Pool objects of a client."""
+
+    def __init__(self, nodes: Nodes, call: Call) -> None:
+        self._nodes, self._call = nodes, call
+        self._by_pool: dict[str, Fallback] = {}
+
+    def of(self, name: str) -> Fallback:
+        self._nodes.bind()
+        if name not in self._by_pool:
+            self._by_pool[name] = Fallback(self._nodes, self._call, name, lambda: self._by_pool.pop(name))
+        return self._by_pool[name]

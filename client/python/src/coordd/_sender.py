@@ -15,7 +15,7 @@ from . import _protocol as protocol
 from ._batches import Batches
 from ._config import Address, Config
 from ._connection import Connection
-from ._fallback import Fallback
+from ._fallback import Fallbacks
 from ._gate import Gate
 from ._nodes import Nodes, is_temporary
 from ._protocol import Args, code_of
@@ -40,7 +40,7 @@ class Sender:
         self.routes = Routes(self.nodes)
         self.waiters = Waiters()
         self.gate = Gate()
-        self.fallbacks: dict[str, Fallback] = {}  # by pool
+        self.fallbacks = Fallbacks(self.nodes, self.call)
         self._encoder = self.nodes.connections.encoder
         self._calls = asyncio.Semaphore(_MAX_CALLS)
         self._reserved_calls = asyncio.Semaphore(_MAX_CALLS)

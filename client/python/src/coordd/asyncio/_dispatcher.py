@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 import functools
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 import redis
 
@@ -13,9 +12,7 @@ from ..errors import UnavailableError, UnknownOutcomeError
 from ._job import HAND_BACK, Item, Outcome
 from ._reserver import Reserve, Reserver
 from ._settling import Settle, Settlement
-
-if TYPE_CHECKING:
-    from ._queue import Queue
+from ._source import Source
 
 BLOCK_MS = 1000  # also how long an idle worker takes to stop
 _MAX_IN_FLIGHT = 4
@@ -39,13 +36,13 @@ class Dispatcher:
 
     def __init__(
         self,
-        queue: "Queue",
+        queue: Source,
         concurrency: int,
         is_stopped: Callable[[], bool],
         stopping: "asyncio.Future[None]",
         fail: Callable[[BaseException], None],
     ) -> None:
-        self._sender, self._name = queue._sender, queue._name
+        self._sender, self._name = queue._sender, queue._settings.name
         self._concurrency = concurrency
         self._is_stopped, self._stopping, self._fail = is_stopped, stopping, fail
         self._loop = asyncio.get_running_loop()

@@ -3,31 +3,27 @@
 import asyncio
 import inspect
 import math
-import random
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import redis
 
 from .._log import log
-from .._protocol import GRACE, Duration, millis, seconds
+from .._protocol import GRACE, seconds
 from .._renewer import Forms
 from .._request import Request
 from .._sender import Sender
-from ..errors import PermanentError, RetryAfterError, TimeLimitError
+from ..errors import PermanentError, TimeLimitError
 from ._held import Held
 from ._slices import PostponedError
-
-if TYPE_CHECKING:
-    from ._queue import Queue
+from ._source import Settings, Source
 
 _SETTLE_GRACE = 5.0  # how long a worker that is stopping waits for the reply to an ACK or NACK
 HOOK_WAIT = 1.0  # how long a worker waits for on_failure, which may depend on what has just failed
 _MAX_GATE_TIME = 60.0  # a handler without a time limit may hang, which must not stop all others
 _OVERDUE_GATE_TIME = 10.0  # after its time limit, in which a handler may yet kill the process
 _MAX_ERROR_LENGTH = 600  # a little more than the server keeps
-_JITTER = 0.25  # the most that is added to a growing delay
 
 Outcome = list[tuple[Any, ...]]
 """The commands that can end a reservation, best first. Each is a name, and the options after the ticket."""
@@ -48,45 +44,11 @@ def require_run(result: object) -> None:
         raise NotRunError(f"the function returned {result!r} instead of running; async def needs coordd.asyncio")
 
 
-@dataclass(frozen=True)
-class Settings:
-    """The arguments of Client.queue."""
-
-    name: str
-    ttl: Duration
-    max_tries: int | None
-    retry_delay: Duration
-    max_retry_delay: Duration | None
-    retry_first: bool
-    timeout: Duration | None
-    worker: str | None
-
-    def __post_init__(self) -> None:
-        millis("ttl", self.ttl)
-        first = millis("retry_delay", self.retry_delay)
-        if self.max_retry_delay is not None and millis("max_retry_delay", self.max_retry_delay) < first:
-            raise ValueError(f"max_retry_delay must be at least retry_delay, not {self.max_retry_delay!r}")
-        if self.timeout is not None:
-            millis("timeout", self.timeout)
-        if self.worker is not None and not (isinstance(self.worker, str) and self.worker):
-            raise ValueError(f"worker must be a string that is not empty, not {self.worker!r}")
-
-    def delay_after(self, tries: int, error: BaseException) -> float:
-        """Returns how many seconds an item waits after the failure of its nth try."""
-        if isinstance(error, RetryAfterError):
-            return error.delay
-        first = seconds(self.retry_delay)
-        if self.max_retry_delay is None:
-            return first
-        grown = min(math.ldexp(first, min(tries - 1, 64)), seconds(self.max_retry_delay) / (1 + _JITTER))
-        return max(first, grown * (1 + _JITTER * random.random()))
-
-
 class Item(Held):
     """An item that stays reserved while its handler runs. If it is lost, another worker may have it."""
 
     def __init__(
-        self, queue: "Queue", ticket: int, value: bytes, tries: int, alone: int = 0, *, requested_at: float = 0
+        self, queue: Source, ticket: int, value: bytes, tries: int, alone: int = 0, *, requested_at: float = 0
     ) -> None:
         sender, settings = queue._sender, queue._settings
         super().__init__(sender, f"the reservation of an item in {settings.name!r}", settings.ttl)

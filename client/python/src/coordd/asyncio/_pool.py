@@ -6,7 +6,6 @@ from typing import Any
 
 import redis
 
-from .._fallback import Fallback
 from .._log import log
 from .._protocol import Duration, millis, text
 from .._sender import Sender
@@ -44,9 +43,8 @@ class Pool:
 
         if not fallback:
             return await ask()
-        picked = await Fallback.of(self._sender, self._name).pick(
-            ask, lambda late: self._done(late[1]), subject, skipped
-        )
+        last_seen = self._sender.fallbacks.of(self._name)
+        picked = await last_seen.pick(ask, lambda late: self._done(late[1]), subject, skipped)
         return (picked, 0) if isinstance(picked, str) else picked
 
     async def pick(self, *, subject: str | None = None, exclude: Iterable[str] = (), fallback: bool = False) -> str:

@@ -9,14 +9,15 @@ from typing import Any
 
 from .._protocol import Duration, millis, text
 from .._sender import Sender
-from ._job import Item, Settings, require_run
+from ._job import Item, require_run
 from ._slices import TimeSlices
+from ._source import Settings, Source
 from ._worker import Worker
 
 OnFailure = Callable[[Item, BaseException], object]
 
 
-class Queue:
+class Queue(Source):
     """A list with at-least-once delivery: an item is removed only after its handler has returned."""
 
     def __init__(
@@ -34,10 +35,10 @@ class Queue:
     ) -> None:
         if on_failure is not None and not callable(on_failure):
             raise TypeError(f"on_failure must be a function, not {on_failure!r}")
-        self._sender, self._name = sender, name
-        self._settings = Settings(name, ttl, max_tries, retry_delay, max_retry_delay, retry_first, timeout, worker)
+        settings = Settings(name, ttl, max_tries, retry_delay, max_retry_delay, retry_first, timeout, worker)
+        super().__init__(sender, settings)
+        self._name = name
         self._on_failure = on_failure
-        self._stopped = False
 
     async def push(self, *items: str | bytes) -> None:
         """Adds items to the end of the queue."""

@@ -3,7 +3,7 @@
 import dataclasses
 import math
 import time
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import redis
 
@@ -11,9 +11,7 @@ from .._names import process_name
 from .._protocol import millis
 from .._request import Request
 from ._job import Item
-
-if TYPE_CHECKING:
-    from ._queue import Queue
+from ._source import Source
 
 _OPTIONS_RETRY = 60.0  # how long a worker does without the options that a cluster has refused
 _MAX_REPLY_BYTES = 1 << 20  # the server keeps each reply for ONCE
@@ -34,7 +32,7 @@ class Reserve:
 class Reserver:
     """Fits the commands to the cluster's feature version and to the size of the items."""
 
-    def __init__(self, queue: "Queue") -> None:
+    def __init__(self, queue: Source) -> None:
         settings = queue._settings
         self._queue, self._settings = queue, settings
         self._command: tuple[Any, ...] = (

@@ -3,16 +3,14 @@
 import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import redis
 
 from .._protocol import GRACE
 from ._dispatcher import BLOCK_MS, Claim, Dispatcher, wait_out_or_raise
 from ._job import Item, Job, NotRunError, Workplace
-
-if TYPE_CHECKING:
-    from ._queue import Queue
+from ._source import Source
 
 
 class Worker:
@@ -20,7 +18,7 @@ class Worker:
 
     def __init__(
         self,
-        queue: "Queue",
+        queue: Source,
         start: Callable[[Item], "asyncio.Future[Any]"],
         on_failure: Callable[[Item, BaseException], Awaitable[object]] | None,
         concurrency: int,

@@ -1,0 +1,57 @@
+"""A queue as its workers and items see it."""
+
+import math
+import random
+from dataclasses import dataclass
+
+from .._protocol import Duration, millis, seconds
+from .._sender import Sender
+from ..errors import RetryAfterError
+
+_JITTER = 0.25  # the most that is added to a growing delay
+
+
+@dataclass(frozen=True)
+class Settings:
+    """The arguments of Client.queue."""
+
+    name: str
+    ttl: Duration
+    max_tries: int | None
+    retry_delay: Duration
+    max_retry_delay: Duration | None
+    retry_first: bool
+    timeout: Duration | None
+    worker: str | None
+
+    def __post_init__(self) -> None:
+        millis("ttl", self.ttl)
+        first = millis("retry_delay", self.retry_delay)
+        if self.max_retry_delay is not None and millis("max_retry_delay", self.max_retry_delay) < first:
+            raise ValueError(f"max_retry_delay must be at least retry_delay, not {self.max_retry_delay!r}")
+        if self.timeout is not None:
+            millis("timeout", self.timeout)
+        if self.worker is not None and not (isinstance(self.worker, str) and self.worker):
+            raise ValueError(f"worker must be a string that is not empty, not {self.worker!r}")
+
+    def delay_after(self, tries: int, error: BaseException) -> float:
+        """Returns how many seconds an item waits after the failure of its nth try."""
+        if isinstance(error, RetryAfterError):
+            return error.delay
+        first = seconds(self.retry_delay)
+        if self.max_retry_delay is None:
+            return first
+        grown = min(math.ldexp(first, min(tries - 1, 64)), seconds(self.max_retry_delay) / (1 + _JITTER))
+        return max(first, grown * (1 + _JITTER * random.random()))
+
+
+class Source:
+    """Where a worker gets its items, and whether it should take more.
+
+    It is the base of Queue rather than a field, because the public constructor of Item accepts a Queue.
+    """
+
+    def __init__(self, sender: Sender, settings: Settings) -> None:
+        self._sender = sender
+        self._settings = settings
+        self._stopped = False  # any thread or signal handler may set it
