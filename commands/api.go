@@ -218,9 +218,6 @@ const (
 	MayRead               = core.MayRead               // a Write that is read-only with some arguments
 	Internal              = core.Internal              // appears only in the log; unknown to clients
 	NotKeys               = core.NotKeys               // Keys locates channels, which are used only for routing
-	SinceV2               = core.SinceV2               // new in feature version 2: below it, sessions refuse the command and apply does not know it
-	SinceV3               = core.SinceV3               // like SinceV2, for feature version 3
-	SinceV7               = core.SinceV7               // and 7
 	Exports               = core.Exports               // streams the whole data set (Client.Stream): needs read access to all keys; sessions run it at any feature version
 )
 

@@ -1,6 +1,32 @@
 package commands
 
-import "coordd/store"
+import (
+	"slices"
+
+	"coordd/commands/internal/core"
+	"coordd/store"
+)
+
+// The flags of the commands that are new in a feature version. A row may have one in place of SinceFeature.
+// The rows of a Table and of DataGroups have both.
+//
+// Deprecated: Set Spec.SinceFeature, and read Spec.FeatureVersion.
+const (
+	SinceV2 = core.SinceV2
+	SinceV3 = core.SinceV3
+	SinceV7 = core.SinceV7
+)
+
+var sinceFlags = map[int]Flags{2: core.SinceV2, 3: core.SinceV3, 7: core.SinceV7}
+
+// withSinceFlags returns g with those flags. It leaves the rows of g unchanged, because tables share them.
+func withSinceFlags(g Group) Group {
+	g.Specs = slices.Clone(g.Specs)
+	for i := range g.Specs {
+		g.Specs[i].Flags |= sinceFlags[g.Specs[i].SinceFeature]
+	}
+	return g
+}
 
 // CrossGroupFeatureVersion is the feature version that introduced transactions across groups.
 //

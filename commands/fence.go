@@ -27,12 +27,12 @@ func (t *Table) fences() Group {
 			Summary: "Runs a write only if the fencing token is still valid for the lock.",
 		},
 		{
-			Name: FenceTrimName, Arity: -1, Flags: Write | Internal | SinceV2, Since: "coordd", Data: fence.Trim,
+			Name: FenceTrimName, Arity: -1, Flags: Write | Internal, SinceFeature: store.FeatureV2, Since: "coordd", Data: fence.Trim,
 			Syntax:  "[limit]",
 			Summary: "Trims the fence records of released locks.",
 		},
 		{
-			Name: CheckFenceName, Arity: 3, Flags: Write | Internal | SinceV3, Since: "coordd", Data: checkFence,
+			Name: CheckFenceName, Arity: 3, Flags: Write | Internal, SinceFeature: store.FeatureV3, Since: "coordd", Data: checkFence,
 			Summary: "Checks the token of a FENCE whose command runs in other groups.",
 		},
 	}}

@@ -25,7 +25,7 @@ const renewalGrace = 1000
 
 func (t *Table) holdsGroup() Group {
 	return Group{Name: "holds", Specs: []Spec{{
-		Name: logcmd.Grace, Arity: 3, Flags: Write | Internal | SinceV3, Since: "coordd",
+		Name: logcmd.Grace, Arity: 3, Flags: Write | Internal, SinceFeature: store.FeatureV3, Since: "coordd",
 		Summary: "Extends a lease whose renewal has met a held key.",
 		Data: func(tx *store.Tx, args []string) resp.Reply {
 			tx.ExtendLease(args[1], args[2], renewalGrace)

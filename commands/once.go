@@ -58,19 +58,19 @@ func CutOnce(args []string) (head, command []string) {
 
 // onceGroup has the row that describes ONCE to clients, and those that a session turns it into.
 func (t *Table) onceGroup() Group {
-	const internal = Write | Internal | SinceV3
+	const internal = Write | Internal
 	return Group{Name: "coordination", BeginEntry: once.Expire, Specs: []Spec{
 		{
-			Name: "once", Arity: -onceHead - 1, Flags: Write | InSession | NoScript | Movable | SinceV3, Keys: Keys{Find: t.onceKeys}, Since: "coordd",
+			Name: "once", Arity: -onceHead - 1, Flags: Write | InSession | NoScript | Movable, SinceFeature: store.FeatureV3, Keys: Keys{Find: t.onceKeys}, Since: "coordd",
 			Syntax:  "session seq acked command [arg ...]",
 			Summary: "Runs a write exactly once, and answers its repeats with the same reply.",
 		},
-		{Name: logcmd.Once, Arity: -3, Flags: internal, Since: "coordd", Data: t.runOnce, Summary: "Runs a command unless it has a record."},
+		{Name: logcmd.Once, Arity: -3, Flags: internal, SinceFeature: store.FeatureV3, Since: "coordd", Data: t.runOnce, Summary: "Runs a command unless it has a record."},
 		{
-			Name: logcmd.Refuse, Arity: 2, Flags: internal, Since: "coordd", Summary: "Replies with an error.",
+			Name: logcmd.Refuse, Arity: 2, Flags: internal, SinceFeature: store.FeatureV3, Since: "coordd", Summary: "Replies with an error.",
 			Data: func(_ *store.Tx, args []string) resp.Reply { return resp.Error(args[1]) },
 		},
-		{Name: logcmd.OnceLimits, Arity: 3, Flags: internal, Since: "coordd", Data: once.SetLimits, Summary: "Sets the limits of ONCE."},
+		{Name: logcmd.OnceLimits, Arity: 3, Flags: internal, SinceFeature: store.FeatureV3, Since: "coordd", Data: once.SetLimits, Summary: "Sets the limits of ONCE."},
 	}}
 }
 

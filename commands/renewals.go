@@ -3,7 +3,6 @@ package commands
 import (
 	"strconv"
 
-	"coordd/commands/internal/core"
 	"coordd/internal/machine/logcmd"
 	"coordd/internal/renewal"
 	"coordd/resp"
@@ -13,16 +12,16 @@ import (
 // renewalsGroup has the internal commands that keep locks and leases through a slow command.
 func (t *Table) renewalsGroup() Group {
 	return Group{Name: "renewals", Specs: []Spec{{
-		Name: logcmd.Renew, Arity: -2, Flags: Write | Internal | core.SinceV5, Since: "coordd",
+		Name: logcmd.Renew, Arity: -2, Flags: Write | Internal, SinceFeature: store.FeatureV5, Since: "coordd",
 		Summary: "Runs a renewal that its client may have been promised.", Data: t.renewEarly,
 	}, {
-		Name: logcmd.RenewAt, Arity: -3, Flags: Write | Internal | core.SinceV6, Since: "coordd",
+		Name: logcmd.RenewAt, Arity: -3, Flags: Write | Internal, SinceFeature: store.FeatureV6, Since: "coordd",
 		Summary: "Runs an early renewal that has waited for a held key.", Data: t.renewAt,
 	}, {
-		Name: logcmd.RenewLate, Arity: -3, Flags: Write | Internal | core.SinceV6, Since: "coordd",
+		Name: logcmd.RenewLate, Arity: -3, Flags: Write | Internal, SinceFeature: store.FeatureV6, Since: "coordd",
 		Summary: "Gives a renewal back the time for which its reply was delayed.", Data: t.renewLate,
 	}, {
-		Name: logcmd.Postpone, Arity: 3, Flags: Write | Internal | core.SinceV6, Since: "coordd",
+		Name: logcmd.Postpone, Arity: 3, Flags: Write | Internal, SinceFeature: store.FeatureV6, Since: "coordd",
 		Summary: "Postpones the expiry of locks and leases during a slow command.", Data: postpone,
 	}}}
 }

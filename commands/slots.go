@@ -69,8 +69,8 @@ func Covered(reply resp.Reply) (set slots.Set, inner resp.Reply, ok bool) {
 
 func (t *Table) slotsGroup() Group {
 	return Group{Name: "slots", Specs: []Spec{
-		{Name: SlotsName, Arity: -3, Flags: Write | Internal | SinceV2, Since: "coordd", Data: t.inSlots, Summary: "Runs a command on some slots."},
-		{Name: SlotsViewName, Arity: -3, Flags: Read | Internal | SinceV2, Since: "coordd", Data: t.inSlots, Summary: "Runs a read on some slots."},
+		{Name: SlotsName, Arity: -3, Flags: Write | Internal, SinceFeature: store.FeatureV2, Since: "coordd", Data: t.inSlots, Summary: "Runs a command on some slots."},
+		{Name: SlotsViewName, Arity: -3, Flags: Read | Internal, SinceFeature: store.FeatureV2, Since: "coordd", Data: t.inSlots, Summary: "Runs a read on some slots."},
 	}}
 }
 

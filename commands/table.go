@@ -63,13 +63,9 @@ func NewTable(groups ...Group) *Table {
 	}
 	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences(), t.slotsGroup(), t.onceGroup(), t.holdsGroup(), t.renewalsGroup(), limitsGroup()) {
 		t.addHooks(g)
-		for i := range g.Specs {
-			s := &g.Specs[i]
-			if strings.Contains(s.Name, "|") { // it inherits traits below, and other tables share the row
-				own := *s
-				s = &own
-			}
-			t.add(s, g.Name)
+		own := withSinceFlags(g).Specs // a copy, whose subcommands inherit traits below
+		for i := range own {
+			t.add(&own[i], g.Name)
 		}
 	}
 	for name, s := range t.byName {

@@ -11,6 +11,7 @@ import (
 	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/ring"
+	"coordd/store"
 )
 
 // Config is what the commands of this package need. All functions are called
@@ -117,7 +118,7 @@ func (c *cluster) offered() []commands.Spec {
 		{Name: "cluster|slots", Arity: 2, Flags: varying | commands.Loading, Since: "3.0.0", Summary: "Lists all slots with the nodes that serve them.", Conn: c.slots},
 	}
 	if c.Status != nil {
-		specs = append(specs, commands.Spec{Name: "cluster|status", Arity: 2, Flags: varying | commands.Dangerous | commands.NoScript | commands.SinceV2, Since: "coordd", Summary: "Reports the health of all nodes and Raft groups as JSON.", Conn: c.status})
+		specs = append(specs, commands.Spec{Name: "cluster|status", Arity: 2, Flags: varying | commands.Dangerous | commands.NoScript, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Reports the health of all nodes and Raft groups as JSON.", Conn: c.status})
 	}
 	specs = slices.Concat(specs, c.maintenance(), c.placement(), c.resharding())
 	slices.SortFunc(specs, func(a, b commands.Spec) int { return strings.Compare(a.Name, b.Name) })

@@ -8,6 +8,7 @@ import (
 	"coordd/commands/trait"
 	"coordd/internal/resputil"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // Maintainer carries out CLUSTER DRAIN, UNDRAIN and REMOVE. Its methods may wait. They
@@ -29,7 +30,7 @@ func (c *cluster) maintenance() []commands.Spec {
 	}
 	row := func(name, summary string, act func(*commands.Client, string) error) commands.Spec {
 		return commands.Spec{
-			Name: "cluster|" + name, Arity: 3, Flags: hidden | commands.NoScript | commands.SinceV2, Traits: trait.NeedsQuorum, Since: "coordd", Syntax: "node", Summary: summary,
+			Name: "cluster|" + name, Arity: 3, Flags: hidden | commands.NoScript, SinceFeature: store.FeatureV2, Traits: trait.NeedsQuorum, Since: "coordd", Syntax: "node", Summary: summary,
 			Conn: func(client *commands.Client, args []string) resp.Reply { return c.maintain(client, args[2], act) },
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // Placer knows how many nodes hold each group.
@@ -20,7 +21,7 @@ func (c *cluster) placement() []commands.Spec {
 		return nil
 	}
 	return []commands.Spec{{
-		Name: "cluster|replication-factor", Arity: -2, Flags: hidden | commands.NoScript | commands.SinceV2, Traits: trait.NeedsQuorum, Since: "coordd", Syntax: "[count | ALL]",
+		Name: "cluster|replication-factor", Arity: -2, Flags: hidden | commands.NoScript, SinceFeature: store.FeatureV2, Traits: trait.NeedsQuorum, Since: "coordd", Syntax: "[count | ALL]",
 		Summary: "Sets or returns the number of nodes that hold each group; 0 means all. Replicas move in the background.", Conn: c.replicationFactor,
 	}}
 }

@@ -12,6 +12,7 @@ import (
 	"coordd/internal/syntax"
 	"coordd/resp"
 	"coordd/ring"
+	"coordd/store"
 )
 
 // Resharder carries out CLUSTER RESHARD. Its methods may wait, and their results are sent as JSON.
@@ -22,7 +23,7 @@ type Resharder interface {
 	Status() (any, error)
 }
 
-var reshardUsage = syntax.NewUsage("cluster|reshard", "<PLAN groups | START groups | CANCEL | STATUS>")
+var reshardUsage = syntax.NewUsage("cluster|reshard", "<PLAN groups | START groups | CANCEL | STATUS>", nil)
 
 // resharding returns the commands that need Config.Resharder.
 func (c *cluster) resharding() []commands.Spec {
@@ -30,7 +31,7 @@ func (c *cluster) resharding() []commands.Spec {
 		return nil
 	}
 	return []commands.Spec{{
-		Name: "cluster|reshard", Arity: -3, Flags: hidden | commands.NoScript | commands.SinceV2, Traits: trait.NeedsQuorum, Since: "coordd", Syntax: reshardUsage.Syntax,
+		Name: "cluster|reshard", Arity: -3, Flags: hidden | commands.NoScript, SinceFeature: store.FeatureV2, Traits: trait.NeedsQuorum, Since: "coordd", Syntax: reshardUsage.Syntax,
 		Summary: "Previews, starts, cancels or reports a change of the number of groups, as JSON.", Conn: c.reshard,
 	}}
 }

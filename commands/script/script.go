@@ -11,6 +11,7 @@ import (
 	"coordd/commands/script/lua"
 	"coordd/commands/trait"
 	"coordd/internal/machine/logcmd"
+	"coordd/store"
 )
 
 // Config is what the commands of this package need.
@@ -85,10 +86,9 @@ var (
 )
 
 func (h *host) internalSpecs() []commands.Spec {
-	const internal = commands.Internal | commands.SinceV2
 	return []commands.Spec{
-		{Name: commands.FromName, Arity: -3, Flags: commands.Write | internal, Since: "coordd", Summary: "Runs a command for the process that proposed it.", Data: h.from},
-		{Name: logcmd.ScriptLimits, Arity: 3, Flags: commands.Write | internal, Since: "coordd", Summary: "Sets the limits of a group's scripts.", Data: setLimits},
+		{Name: commands.FromName, Arity: -3, Flags: commands.Write | commands.Internal, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Runs a command for the process that proposed it.", Data: h.from},
+		{Name: logcmd.ScriptLimits, Arity: 3, Flags: commands.Write | commands.Internal, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Sets the limits of a group's scripts.", Data: setLimits},
 		{Name: commands.ScriptKnownName, Arity: 2, Flags: commands.Read | commands.Internal, Since: "coordd", Summary: "Reports whether a group has a script.", Data: scriptKnown},
 		{Name: commands.ScriptSourceName, Arity: 2, Flags: commands.Read | commands.Internal, Since: "coordd", Summary: "Returns a cached script.", Data: scriptSource},
 	}

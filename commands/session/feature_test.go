@@ -11,7 +11,7 @@ import (
 
 func TestNewCommandIsGatedByFeatureVersion(t *testing.T) {
 	r := newRigOf(t, 1, "", commands.Group{Name: "test", Specs: []commands.Spec{{
-		Name: "novel", Arity: 1, Flags: commands.Write | commands.SinceV2, Since: "coordd", Summary: "Is new.",
+		Name: "novel", Arity: 1, Flags: commands.Write, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Is new.",
 		Data: func(*store.Tx, []string) resp.Reply { return resp.OK },
 	}}})
 	r.logs[0].Replicas[0].SetFeatureVersion(store.FeatureV1)

@@ -2,7 +2,10 @@
 
 package machine
 
-import "coordd/commands"
+import (
+	"coordd/commands"
+	"coordd/store"
+)
 
 var localCommands = []commands.Group{
 	placeholders("cluster", []commands.Spec{
@@ -15,7 +18,7 @@ var localCommands = []commands.Group{
 		{Name: "cluster|countkeysinslot", Arity: 3, Conn: needsNode},
 		{Name: "cluster|delslots", Arity: -3, Flags: commands.Admin, Conn: needsNode},
 		{Name: "cluster|delslotsrange", Arity: -4, Flags: commands.Admin, Conn: needsNode},
-		{Name: "cluster|drain", Arity: 3, Flags: commands.Admin | commands.NoScript | commands.SinceV2, Conn: needsNode},
+		{Name: "cluster|drain", Arity: 3, Flags: commands.Admin | commands.NoScript, SinceFeature: store.FeatureV2, Conn: needsNode},
 		{Name: "cluster|failover", Arity: -2, Flags: commands.Admin, Conn: needsNode},
 		{Name: "cluster|flushslots", Arity: 2, Flags: commands.Admin, Conn: needsNode},
 		{Name: "cluster|forget", Arity: 3, Flags: commands.Admin, Conn: needsNode},
@@ -28,20 +31,20 @@ var localCommands = []commands.Group{
 		{Name: "cluster|myid", Arity: 2, Conn: needsNode},
 		{Name: "cluster|myshardid", Arity: 2, Conn: needsNode},
 		{Name: "cluster|nodes", Arity: 2, Conn: needsNode},
-		{Name: "cluster|remove", Arity: 3, Flags: commands.Admin | commands.NoScript | commands.SinceV2, Conn: needsNode},
+		{Name: "cluster|remove", Arity: 3, Flags: commands.Admin | commands.NoScript, SinceFeature: store.FeatureV2, Conn: needsNode},
 		{Name: "cluster|replicas", Arity: 3, Flags: commands.Admin, Conn: needsNode},
 		{Name: "cluster|replicate", Arity: 3, Flags: commands.Admin, Conn: needsNode},
-		{Name: "cluster|replication-factor", Arity: -2, Flags: commands.Admin | commands.NoScript | commands.SinceV2, Conn: needsNode},
+		{Name: "cluster|replication-factor", Arity: -2, Flags: commands.Admin | commands.NoScript, SinceFeature: store.FeatureV2, Conn: needsNode},
 		{Name: "cluster|reset", Arity: -2, Flags: commands.Admin | commands.NoScript, Conn: needsNode},
-		{Name: "cluster|reshard", Arity: -3, Flags: commands.Admin | commands.NoScript | commands.SinceV2, Conn: needsNode},
+		{Name: "cluster|reshard", Arity: -3, Flags: commands.Admin | commands.NoScript, SinceFeature: store.FeatureV2, Conn: needsNode},
 		{Name: "cluster|saveconfig", Arity: 2, Flags: commands.Admin, Conn: needsNode},
 		{Name: "cluster|set-config-epoch", Arity: 3, Flags: commands.Admin, Conn: needsNode},
 		{Name: "cluster|setslot", Arity: -4, Flags: commands.Admin, Conn: needsNode},
 		{Name: "cluster|shards", Arity: 2, Conn: needsNode},
 		{Name: "cluster|slaves", Arity: 3, Flags: commands.Admin, Conn: needsNode},
 		{Name: "cluster|slots", Arity: 2, Conn: needsNode},
-		{Name: "cluster|status", Arity: 2, Flags: commands.NoScript | commands.Dangerous | commands.SinceV2, Conn: needsNode},
-		{Name: "cluster|undrain", Arity: 3, Flags: commands.Admin | commands.NoScript | commands.SinceV2, Conn: needsNode},
+		{Name: "cluster|status", Arity: 2, Flags: commands.NoScript | commands.Dangerous, SinceFeature: store.FeatureV2, Conn: needsNode},
+		{Name: "cluster|undrain", Arity: 3, Flags: commands.Admin | commands.NoScript, SinceFeature: store.FeatureV2, Conn: needsNode},
 		{Name: "readonly", Arity: 1, Flags: commands.Fast, Categories: []string{"connection"}, Conn: needsNode},
 		{Name: "readwrite", Arity: 1, Flags: commands.Fast, Categories: []string{"connection"}, Conn: needsNode},
 	}),
@@ -71,7 +74,7 @@ var localCommands = []commands.Group{
 		{Name: "ping", Arity: -1, Flags: commands.Fast | commands.AllShards, Conn: needsNode},
 		{Name: "quit", Arity: -1, Flags: commands.Fast | commands.NoScript | commands.NoAuth, Conn: needsNode},
 		{Name: "reset", Arity: 1, Flags: commands.Fast | commands.NoScript | commands.NoAuth, Conn: needsNode},
-		{Name: "routes", Arity: -1, Flags: commands.Fast | commands.NoScript | commands.SinceV7, Conn: needsNode},
+		{Name: "routes", Arity: -1, Flags: commands.Fast | commands.NoScript, SinceFeature: store.FeatureV7, Conn: needsNode},
 		{Name: "select", Arity: 2, Flags: commands.Fast, Conn: needsNode},
 	}),
 	placeholders("generic", []commands.Spec{
@@ -146,7 +149,7 @@ var localCommands = []commands.Group{
 		{Name: "config|rewrite", Arity: 2, Flags: commands.Admin | commands.NoScript, Conn: needsNode},
 		{Name: "config|set", Arity: -4, Flags: commands.Admin | commands.NoScript, Conn: needsNode},
 		{Name: "debug", Arity: -2, Flags: commands.Admin | commands.NoScript, Conn: needsNode},
-		{Name: "dumpall", Arity: 2, Flags: commands.Admin | commands.NoScript | commands.SinceV2 | commands.Exports, Conn: needsNode},
+		{Name: "dumpall", Arity: 2, Flags: commands.Admin | commands.NoScript | commands.Exports, SinceFeature: store.FeatureV2, Conn: needsNode},
 		{Name: "info", Arity: -1, Flags: commands.Dangerous | commands.AllShards, Conn: needsNode},
 		{Name: "lastsave", Arity: 1, Flags: commands.Fast | commands.Dangerous, Categories: []string{"admin"}, Conn: needsNode},
 		{Name: "latency", Arity: -2},
@@ -166,7 +169,7 @@ var localCommands = []commands.Group{
 		{Name: "module|help", Arity: 2, Conn: needsNode},
 		{Name: "module|list", Arity: 2, Flags: commands.Admin | commands.NoScript, Conn: needsNode},
 		{Name: "monitor", Arity: 1, Flags: commands.Admin | commands.NoScript, Conn: needsNode},
-		{Name: "replconf", Arity: -1, Flags: commands.Admin | commands.NoScript | commands.SinceV2 | commands.Exports, Conn: needsNode},
+		{Name: "replconf", Arity: -1, Flags: commands.Admin | commands.NoScript | commands.Exports, SinceFeature: store.FeatureV2, Conn: needsNode},
 		{Name: "role", Arity: 1, Flags: commands.Fast | commands.NoScript | commands.Dangerous, Categories: []string{"admin"}, Conn: needsNode},
 		{Name: "save", Arity: 1, Flags: commands.Admin | commands.NoScript, Conn: needsNode},
 		{Name: "shutdown", Arity: -1, Flags: commands.Admin | commands.NoScript, Conn: needsNode},
@@ -175,7 +178,7 @@ var localCommands = []commands.Group{
 		{Name: "slowlog|help", Arity: 2, Conn: needsNode},
 		{Name: "slowlog|len", Arity: 2, Flags: commands.Admin, Conn: needsNode},
 		{Name: "slowlog|reset", Arity: 2, Flags: commands.Admin, Conn: needsNode},
-		{Name: "sync", Arity: 1, Flags: commands.Admin | commands.NoScript | commands.SinceV2 | commands.Exports, Conn: needsNode},
+		{Name: "sync", Arity: 1, Flags: commands.Admin | commands.NoScript | commands.Exports, SinceFeature: store.FeatureV2, Conn: needsNode},
 		{Name: "time", Arity: 1, Flags: commands.Fast, Conn: needsNode},
 	}),
 	placeholders("transactions", []commands.Spec{

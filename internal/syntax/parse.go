@@ -20,13 +20,14 @@ type Argument struct {
 // documentation: words in lower case stand for values, other words for
 // themselves; [a] may be left out; <a | b> is one of them; and
 // "a [a ...]" is one a or more.
-func Parse(text string) []Argument {
-	spaced := strings.NewReplacer("[", " [ ", "]", " ] ", "<", " < ", ">", " > ", "|", " | ").Replace(text)
-	p := &parser{words: strings.Fields(spaced)}
-	return p.sequence()
-}
+func Parse(text string) []Argument { return newParser(text).sequence() }
 
 type parser struct{ words []string }
+
+func newParser(text string) *parser {
+	spaced := strings.NewReplacer("[", " [ ", "]", " ] ", "<", " < ", ">", " > ", "|", " | ").Replace(text)
+	return &parser{words: strings.Fields(spaced)}
+}
 
 // next looks at the next word, "" at the end.
 func (p *parser) next() string {

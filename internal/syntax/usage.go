@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,16 +18,43 @@ const maxShown = 128
 //
 // Apply returns these replies, and scripts can store them. So changing them needs a feature version.
 type Usage struct {
-	Syntax  string
+	Syntax       string
+	OptionsSince map[string]int
+
 	name    string
 	grammar grammar
+
+	since int    // the feature version of the newest options, or 0
+	older *Usage // without those
 }
 
-// NewUsage takes the name "container|sub" for a subcommand. conflicts are options that exclude each other, although
-// the syntax does not show them as alternatives.
-func NewUsage(name, line string, conflicts ...Conflict) *Usage {
-	u := &Usage{Syntax: line, name: name, grammar: grammar{conflicts: slices.Clone(conflicts)}}
+// NewUsage takes the name, syntax and later options of a commands.Spec. conflicts are options that exclude each
+// other, although the syntax does not show them as alternatives.
+func NewUsage(name, line string, optionsSince map[string]int, conflicts ...Conflict) *Usage {
+	u := &Usage{Syntax: line, OptionsSince: optionsSince, name: name, grammar: grammar{conflicts: slices.Clone(conflicts)}}
 	u.grammar.addSequence(Parse(line), nil)
+	if len(optionsSince) == 0 {
+		return u
+	}
+	u.since = slices.Max(slices.Collect(maps.Values(optionsSince)))
+	var newest []string
+	others := map[string]int{}
+	for option, version := range optionsSince {
+		if version == u.since {
+			newest = append(newest, option)
+		} else {
+			others[option] = version
+		}
+	}
+	u.older = NewUsage(name, Without(line, newest), others, conflicts...)
+	return u
+}
+
+// At returns the usage without the options that a feature version lacks. Apply must explain errors with that.
+func (u *Usage) At(version int) *Usage {
+	for version < u.since {
+		u = u.older
+	}
 	return u
 }
 

@@ -18,6 +18,13 @@ type Spec struct {
 	Syntax  string // its arguments, as Redis's documentation writes them
 	Summary string // one sentence
 
+	// SinceFeature is the feature version that added the command; 0 means 1. Below it, sessions refuse the
+	// command and apply does not know it.
+	SinceFeature int
+	// OptionsSince has the feature version that added each later option of Syntax, by its name in capitals.
+	// Below it, the usage in a syntax error leaves the option out. The command's parser must refuse it too.
+	OptionsSince map[string]int
+
 	// Exactly one of Data and Conn is set, except for InSession commands and containers
 	// such as CLIENT. Data runs in apply (Write) or on a view (Read) and must be
 	// deterministic: no clock, no randomness except from tx, no map order.
@@ -85,12 +92,12 @@ const (
 	MayRead                                 // a Write that is read-only with some arguments
 	Internal                                // appears only in the log; unknown to clients
 	NotKeys                                 // Keys locates channels, which are used only for routing
-	SinceV2                                 // new in feature version 2: below it, sessions refuse the command and apply does not know it
+	SinceV2                                 // released form of SinceFeature 2
 	Exports                                 // streams the whole data set (Client.Stream): needs read access to all keys; sessions run it at any feature version
-	SinceV3                                 // like SinceV2, for feature version 3
-	SinceV5                                 // and 5
-	SinceV6                                 // and 6
-	SinceV7                                 // and 7
+	SinceV3                                 // released form of SinceFeature 3
+	_                                       // free
+	_                                       // free
+	SinceV7                                 // released form of SinceFeature 7
 )
 
 // Keys says which arguments are keys. The zero value means none.
@@ -140,18 +147,16 @@ func (s *Spec) Shown() Flags {
 // FeatureVersion returns the feature version that introduced the command.
 func (s *Spec) FeatureVersion() int {
 	switch {
+	case s.SinceFeature != 0:
+		return s.SinceFeature
 	case s.Flags&SinceV7 != 0:
-		return store.FeatureV7
-	case s.Flags&SinceV6 != 0:
-		return store.FeatureV6
-	case s.Flags&SinceV5 != 0:
-		return store.FeatureV5
+		return 7
 	case s.Flags&SinceV3 != 0:
-		return store.FeatureV3
+		return 3
 	case s.Flags&SinceV2 != 0:
-		return store.FeatureV2
+		return 2
 	}
-	return store.FeatureV1
+	return 1
 }
 
 // SecondKey locates the key that follows a subcommand.

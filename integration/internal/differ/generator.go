@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/store"
 )
 
 // Generator makes sequences. It is fixed once made, and may be used by many.
@@ -55,7 +56,7 @@ func NewGenerator(groups []commands.Group) (*Generator, error) {
 		}
 		made := group{family: f}
 		for _, spec := range from.Specs {
-			if _, left := f.leaveOut[spec.Name]; left || spec.Since == "coordd" || spec.Data == nil || spec.Flags&(commands.Internal|commands.SinceV2|commands.SinceV3) != 0 {
+			if _, left := f.leaveOut[spec.Name]; left || spec.Since == "coordd" || spec.Data == nil || spec.Flags&commands.Internal != 0 || spec.FeatureVersion() > store.FeatureV1 {
 				continue
 			}
 			w := word{args: strings.Split(spec.Name, "|"), form: parseForm(f.syntax(spec.Name, spec.Syntax))}

@@ -21,6 +21,7 @@ import (
 	"coordd/server/internal/frozen"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
+	"coordd/store"
 )
 
 // Service runs a node's backups and exports, and lends views to those of other nodes.
@@ -110,19 +111,19 @@ func (s *Service) writeBackup(w io.Writer) error {
 	})
 }
 
-var dumpAllUsage = syntax.NewUsage("dumpall", "STREAM")
+var dumpAllUsage = syntax.NewUsage("dumpall", "STREAM", nil)
 
 // Specs returns DUMPALL, and the part of Redis's replication protocol that redis-cli --rdb uses.
 func (s *Service) Specs() commands.Group {
-	const flags = commands.Exports | commands.SinceV2 | commands.Admin | commands.NoScript | commands.NoMulti
+	const flags = commands.Exports | commands.Admin | commands.NoScript | commands.NoMulti
 	return commands.Group{Name: "server", Specs: []commands.Spec{{
-		Name: "dumpall", Arity: 2, Flags: flags, Traits: trait.NeedsQuorum, Since: "coordd", Conn: s.dumpAll,
+		Name: "dumpall", Arity: 2, Flags: flags, SinceFeature: store.FeatureV2, Traits: trait.NeedsQuorum, Since: "coordd", Conn: s.dumpAll,
 		Syntax: dumpAllUsage.Syntax, Summary: "Streams a backup of the whole cluster, for coordd backup.",
 	}, {
-		Name: "replconf", Arity: -1, Flags: flags, Since: "3.0.0", Conn: replconf,
+		Name: "replconf", Arity: -1, Flags: flags, SinceFeature: store.FeatureV2, Since: "3.0.0", Conn: replconf,
 		Syntax: "[option value [option value ...]]", Summary: "Sets the options of the next SYNC.",
 	}, {
-		Name: "sync", Arity: 1, Flags: flags, Traits: trait.NeedsQuorum, Since: "1.0.0", Conn: s.sendRDB,
+		Name: "sync", Arity: 1, Flags: flags, SinceFeature: store.FeatureV2, Traits: trait.NeedsQuorum, Since: "1.0.0", Conn: s.sendRDB,
 		Summary: "Sends the data of the whole cluster as an RDB file.",
 	}}}
 }

@@ -32,6 +32,11 @@ func TestEverySyntaxParsesWhole(t *testing.T) {
 					t.Errorf("%s: %s of %q is lost", spec.Name, word, line)
 				}
 			}
+			for option := range spec.OptionsSince {
+				if syntax.Without(line, []string{option}) == line {
+					t.Errorf("%s: OptionsSince names %s, which is no option of %q", spec.Name, option, line)
+				}
+			}
 		}
 	}
 }

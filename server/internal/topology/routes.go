@@ -11,7 +11,7 @@ import (
 	"coordd/store"
 )
 
-var routesUsage = syntax.NewUsage("routes", "[epoch]")
+var routesUsage = syntax.NewUsage("routes", "[epoch]", nil)
 
 // Routes answers ROUTES, by which the client packages send writes to the leaders.
 type Routes struct {
@@ -25,9 +25,9 @@ type Routes struct {
 
 // Specs returns the command.
 func (r Routes) Specs() commands.Group {
-	const flags = commands.Loading | commands.Stale | commands.NoScript | commands.Fast | commands.SinceV7
+	const flags = commands.Loading | commands.Stale | commands.NoScript | commands.Fast
 	return commands.Group{Name: "connection", Specs: []commands.Spec{{
-		Name: "routes", Arity: -1, Flags: flags, Since: "coordd", Conn: r.reply,
+		Name: "routes", Arity: -1, Flags: flags, SinceFeature: store.FeatureV7, Since: "coordd", Conn: r.reply,
 		Syntax: routesUsage.Syntax, Summary: "Returns where writes take the fewest hops: the group of each slot, and the leader of each group.",
 	}}}
 }

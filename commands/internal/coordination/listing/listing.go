@@ -14,7 +14,7 @@ import (
 )
 
 // Flags are the flags of the cursor commands for locks, pools and queues.
-const Flags = core.Read | core.NonDeterministic | core.NoScript | core.SinceV2
+const Flags = core.Read | core.NonDeterministic | core.NoScript
 
 // maxCount caps COUNT, and so the work of one call.
 const maxCount = 10_000

@@ -12,7 +12,7 @@ import (
 
 // Specs are the lock commands. LOCK is not DenyOOM, because a holder must be
 // able to renew when memory is short.
-var Specs = handler.WithExtendedUsage([]core.Spec{
+var Specs = handler.WithUsage([]core.Spec{
 	{
 		Name: "lock", Arity: -4, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.Acquires | trait.Renews, EarlySince: earlySince, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: lock,
 		Renewal: &core.Renewal{TTLAt: 3, Lost: handler.MemberLost},
@@ -25,16 +25,17 @@ var Specs = handler.WithExtendedUsage([]core.Spec{
 		Summary: "Returns a lock's holders, with their tokens and TTLs, and its waiters.",
 	},
 	{
-		Name: "lockscan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Categories: []string{"keyspace"}, Since: "coordd", Data: lockScan,
-		Syntax:  "cursor [MATCH pattern] [COUNT count] [FULL]",
-		Summary: "Iterates over the held locks, with their holders and waiters.",
+		Name: "lockscan", Arity: -2, Flags: listing.Flags, SinceFeature: store.FeatureV2, Traits: trait.Listing, Categories: []string{"keyspace"}, Since: "coordd", Data: lockScan,
+		Syntax:       "cursor [MATCH pattern] [COUNT count] [FULL]",
+		OptionsSince: map[string]int{"FULL": store.FeatureV7},
+		Summary:      "Iterates over the held locks, with their holders and waiters.",
 	},
 	{
 		Name: "unlock", Arity: 3, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: unlock,
 		Syntax:  "name owner [TOKEN token]",
 		Summary: "Releases a lock.",
 	},
-}, map[string]string{"lockscan": "cursor [MATCH pattern] [COUNT count]"}, tokenConflicts...)
+}, tokenConflicts...)
 
 // lock grants or renews a lock. Each grant has a larger token than all earlier ones,
 // so a service can reject an expired holder. New requests do not overtake waiters,

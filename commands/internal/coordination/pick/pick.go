@@ -10,7 +10,7 @@ import (
 )
 
 // Specs are the load-balancing commands.
-var Specs = handler.WithExtendedUsage([]core.Spec{
+var Specs = handler.WithUsage([]core.Spec{
 	{
 		Name: "pick", Arity: -2, Flags: core.Write | core.NonDeterministic | core.MayRead, Keys: core.OneKey, Categories: []string{"set", "sortedset"}, OnlyReads: isReadOnly, Since: "coordd", Data: pick,
 		Syntax:  "pool [RR | RANDOM | LEAST [PX ms] | HASH subject [BOUND percent [PX ms]]] [COUNT n] [EXCLUDE n member [member ...]]",
@@ -23,8 +23,9 @@ var Specs = handler.WithExtendedUsage([]core.Spec{
 	},
 	{
 		Name: "pickinfo", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: pickInfo,
-		Syntax:  "pool [FULL | MARKED]",
-		Summary: "Returns each pool member's weight, state, outstanding tickets, pick count and timeouts.",
+		Syntax:       "pool [FULL | MARKED]",
+		OptionsSince: map[string]int{"FULL": store.FeatureV7, "MARKED": store.FeatureV7},
+		Summary:      "Returns each pool member's weight, state, outstanding tickets, pick count and timeouts.",
 	},
 	{
 		Name: "pickmark", Arity: -4, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: pickMark,
@@ -32,36 +33,37 @@ var Specs = handler.WithExtendedUsage([]core.Spec{
 		Summary: "Marks a pool member DOWN, optionally with a timeout, or UP again.",
 	},
 	{
-		Name: "poolconvert", Arity: 2, Flags: core.Write | core.DenyOOM | core.SinceV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolConvert,
+		Name: "poolconvert", Arity: 2, Flags: core.Write | core.DenyOOM, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolConvert,
 		Syntax:  "pool",
 		Summary: "Turns a set into a sorted set with weights of 1. Its members keep their expiry, leases and marks.",
 	},
 	{
-		Name: "pooldrain", Arity: -3, Flags: core.Write | core.Fast | core.SinceV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolDrain,
+		Name: "pooldrain", Arity: -3, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolDrain,
 		Syntax:  "pool member [REASON text]",
 		Summary: "Keeps a member out of rotation until POOLUNDRAIN, also if it leaves and registers again.",
 	},
 	{
-		Name: "poolfail", Arity: 4, Flags: core.Write | core.Fast | core.SinceV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolFail,
+		Name: "poolfail", Arity: 4, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolFail,
 		Syntax:  "pool member reason",
 		Summary: "Records why a member is not in its pool, such as a failed health check.",
 	},
 	{
-		Name: "poolforget", Arity: 3, Flags: core.Write | core.Fast | core.SinceV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolForget,
+		Name: "poolforget", Arity: 3, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolForget,
 		Syntax:  "pool member",
 		Summary: "Deletes the record of a member that has failed or expired.",
 	},
 	{
-		Name: "poolscan", Arity: -2, Flags: listing.Flags, Traits: trait.Listing, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolScan,
-		Syntax:  "cursor [MATCH pattern] [COUNT count] [INCLUDE prefix] [FULL]",
-		Summary: "Iterates over the sets and sorted sets that are used as pools.",
+		Name: "poolscan", Arity: -2, Flags: listing.Flags, SinceFeature: store.FeatureV2, Traits: trait.Listing, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolScan,
+		Syntax:       "cursor [MATCH pattern] [COUNT count] [INCLUDE prefix] [FULL]",
+		OptionsSince: map[string]int{"FULL": store.FeatureV7},
+		Summary:      "Iterates over the sets and sorted sets that are used as pools.",
 	},
 	{
-		Name: "poolundrain", Arity: 3, Flags: core.Write | core.Fast | core.SinceV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolUndrain,
+		Name: "poolundrain", Arity: 3, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolUndrain,
 		Syntax:  "pool member",
 		Summary: "Ends a member's drain.",
 	},
-}, map[string]string{"pickinfo": "pool", "poolscan": "cursor [MATCH pattern] [COUNT count] [INCLUDE prefix]"})
+})
 
 // chooser chooses a member. out, if not nil, marks the excluded ones; at least one
 // is eligible.

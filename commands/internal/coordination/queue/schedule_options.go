@@ -13,7 +13,7 @@ import (
 )
 
 var scheduleUsage = syntax.NewUsage("schedule",
-	"list item <DELAY ms | AT unix-time-milliseconds | CRON expression [TZ zone]> [EVERY ms] [ID id] [SKIPIFPENDING]")
+	"list item <DELAY ms | AT unix-time-milliseconds | CRON expression [TZ zone]> [EVERY ms] [ID id] [SKIPIFPENDING]", nil)
 
 // scheduleHead is the number of arguments before the options of SCHEDULE.
 const scheduleHead = 3
@@ -36,9 +36,9 @@ func (o *scheduling) errTime() resp.Reply {
 	case o.version < store.FeatureV6:
 		return errScheduleTimeV5
 	case o.every != 0 && !o.timed:
-		return scheduleUsage.Error(text + ": EVERY needs DELAY or AT for its first push")
+		return scheduleUsage.At(o.version).Error(text + ": EVERY needs DELAY or AT for its first push")
 	}
-	return scheduleUsage.Error(text)
+	return scheduleUsage.At(o.version).Error(text)
 }
 
 func parseSchedule(tx *store.Tx, args []string) (o scheduling, refusal resp.Reply) {

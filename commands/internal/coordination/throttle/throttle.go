@@ -21,7 +21,7 @@ import (
 
 // Specs has the row of CL.THROTTLE.
 var Specs = []core.Spec{{
-	Name: "cl.throttle", Arity: -5, Flags: core.Write | core.DenyOOM | core.Fast | core.SinceV3, Keys: core.OneKey, Categories: []string{"string"}, Since: "coordd", Data: throttle,
+	Name: "cl.throttle", Arity: -5, Flags: core.Write | core.DenyOOM | core.Fast, SinceFeature: store.FeatureV3, Keys: core.OneKey, Categories: []string{"string"}, Since: "coordd", Data: throttle,
 	Syntax:  "key max_burst count period [quantity]",
 	Summary: "Applies a rate limit of count per period seconds, with bursts of max_burst + 1, as in redis-cell and Dragonfly.",
 }}

@@ -24,7 +24,7 @@ var MemberExpirySpecs = []core.Spec{
 	{
 		Name: "expiremember", Arity: -4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: expireMember,
 		Renewal: &core.Renewal{TTLAt: 3, Unit: expireMemberUnit, Lost: handler.MemberLost},
-		Syntax:  expireMemberUsage.Syntax,
+		Syntax:  expireMemberUsage.Syntax, OptionsSince: expireMemberUsage.OptionsSince,
 		Summary: "Sets or renews the TTL of a set, sorted set or hash member, in seconds by default.",
 	},
 	{
@@ -72,7 +72,7 @@ func memberAt(tx *store.Tx, key, m string, changing bool) (c handler.ExpiringMem
 	return of, refusal
 }
 
-var expireMemberUsage = syntax.NewUsage("expiremember", "key member delay [S | MS]")
+var expireMemberUsage = syntax.NewUsage("expiremember", "key member delay [S | MS]", nil)
 
 // expireMemberUnit returns the milliseconds in a unit of the delay.
 func expireMemberUnit(args []string) int64 {
@@ -88,7 +88,7 @@ func expireMember(tx *store.Tx, args []string) resp.Reply {
 		return errs.Arity("expiremember")
 	case len(args) == 5 && !handler.IsKeyword(args[4], "S") && !handler.IsKeyword(args[4], "MS"):
 		if tx.FeatureVersion() >= store.FeatureV6 {
-			return expireMemberUsage.Error(errUnit.Str)
+			return expireMemberUsage.At(tx.FeatureVersion()).Error(errUnit.Str)
 		}
 		return errUnit
 	}

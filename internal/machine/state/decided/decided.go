@@ -14,6 +14,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/machine/logcmd"
+	"coordd/store"
 )
 
 const (
@@ -24,7 +25,7 @@ const (
 // Commands returns all log commands of this package.
 func Commands() commands.Group {
 	sealRow := commands.Spec{
-		Name: logcmd.Seal, Arity: 1, Flags: write | commands.SinceV2, Since: "coordd", Data: seal,
+		Name: logcmd.Seal, Arity: 1, Flags: write, SinceFeature: store.FeatureV2, Since: "coordd", Data: seal,
 		Summary: "Ends changes of this group's users and settings, and returns them.",
 	}
 	return commands.Group{Name: "server", Specs: append(slices.Concat(UserRows(), SettingRows()), sealRow)}

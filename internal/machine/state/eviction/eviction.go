@@ -19,12 +19,12 @@ const (
 
 // Commands returns the log commands of eviction. table returns the table that they become part of.
 func Commands(table func() *commands.Table, source ScriptSource) commands.Group {
-	const write = commands.Write | commands.Internal | commands.SinceV2
-	const read = commands.Read | commands.Internal | commands.SinceV2
+	const write = commands.Write | commands.Internal
+	const read = commands.Read | commands.Internal
 	return commands.Group{Name: "eviction", Specs: []commands.Spec{
-		{Name: logcmd.Evict, Arity: -5, Flags: write, Since: "coordd", Summary: "Evicts keys.", Data: evict},
+		{Name: logcmd.Evict, Arity: -5, Flags: write, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Evicts keys.", Data: evict},
 		{
-			Name: logcmd.NoTouch, Arity: -2, Flags: write, Since: "coordd", Summary: "Runs a command under CLIENT NO-TOUCH.",
+			Name: logcmd.NoTouch, Arity: -2, Flags: write, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Runs a command under CLIENT NO-TOUCH.",
 			Data: func(tx *store.Tx, args []string) resp.Reply {
 				before := tx.SetNoTouch(true)
 				defer tx.SetNoTouch(before)
@@ -32,11 +32,11 @@ func Commands(table func() *commands.Table, source ScriptSource) commands.Group 
 			},
 		},
 		{
-			Name: logcmd.Usage, Arity: -4, Flags: write, Since: "coordd", Summary: "Runs a command with its proposer's key usage.",
+			Name: logcmd.Usage, Arity: -4, Flags: write, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Runs a command with its proposer's key usage.",
 			Data: func(tx *store.Tx, args []string) resp.Reply { return runWithUsage(table(), tx, args) },
 		},
-		{Name: logcmd.UsageOf, Arity: -3, Flags: read, Since: "coordd", Summary: "Returns the usage of keys.", Data: UsageOf},
-		{Name: logcmd.AsksUsage, Arity: 3, Flags: read, Since: "coordd", Summary: "Reports whether a script may ask for key usage.", Data: source.AsksUsage},
+		{Name: logcmd.UsageOf, Arity: -3, Flags: read, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Returns the usage of keys.", Data: UsageOf},
+		{Name: logcmd.AsksUsage, Arity: 3, Flags: read, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Reports whether a script may ask for key usage.", Data: source.AsksUsage},
 	}}
 }
 

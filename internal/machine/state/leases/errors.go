@@ -30,12 +30,13 @@ func isNoLease(reply resp.Reply) bool {
 }
 
 var (
-	grantUsage = syntax.NewUsage("lease|grant", "ttl-ms [NAME text]")
-	listUsage  = syntax.NewUsage("lease|list", "cursor [COUNT count]")
+	grantUsage = syntax.NewUsage("lease|grant", "ttl-ms [NAME text]", nil)
+	listUsage  = syntax.NewUsage("lease|list", "cursor [COUNT count]", nil)
 )
 
 // errSyntax is the reply to invalid options of a subcommand.
 func errSyntax(tx *store.Tx, command *syntax.Usage, args []string) resp.Reply {
+	command = command.At(tx.FeatureVersion())
 	if tx.FeatureVersion() < store.FeatureV6 {
 		return resp.Error("ERR syntax error: use LEASE " + strings.ToUpper(args[1]) + " " + command.Syntax)
 	}

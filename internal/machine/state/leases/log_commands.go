@@ -13,8 +13,8 @@ import (
 
 func (h *handlers) internalSpecs() []commands.Spec {
 	const (
-		read  = commands.Read | commands.Internal | commands.SinceV2
-		write = commands.Write | commands.Internal | commands.SinceV2
+		read  = commands.Read | commands.Internal
+		write = commands.Write | commands.Internal
 	)
 	return []commands.Spec{
 		{Name: commands.LeaseAsName, Arity: -5, Flags: write, Data: h.runAs, Summary: "Runs a LEASE command for a user."},

@@ -31,18 +31,15 @@ type handlers struct{ Config }
 // commands in the table, so that a lease moves ahead of its waiters.
 func Commands(cfg Config) commands.Group {
 	h := &handlers{cfg}
-	const (
-		direct = commands.NoScript | commands.SinceV2
-		byID   = direct | commands.NotKeys
-	)
+	const byID = commands.NoScript | commands.NotKeys
 	id := commands.Keys{First: 2, Last: 2, Step: 1}
 	// Every command that DO accepts starts with a key. redis-py routes a subcommand only by this position.
 	keysOfDo := commands.Keys{First: doHead + 1, Last: doHead + 1, Step: 1, Find: h.keysOfDo}
 	specs := []commands.Spec{
-		{Name: "lease", Arity: -2, Flags: commands.SinceV2, Summary: "Keeps keys, members, locks and reservations alive with one renewal."},
+		{Name: "lease", Arity: -2, Summary: "Keeps keys, members, locks and reservations alive with one renewal."},
 		{
-			Name: "lease|grant", Arity: -3, Flags: commands.Write | commands.Fast | direct, Traits: trait.Lease | trait.GrantsLease | trait.Keyless, Data: h.grant,
-			Syntax: grantUsage.Syntax, Summary: "Creates a lease and returns its ID.",
+			Name: "lease|grant", Arity: -3, Flags: commands.Write | commands.Fast | commands.NoScript, Traits: trait.Lease | trait.GrantsLease | trait.Keyless, Data: h.grant,
+			Syntax: grantUsage.Syntax, OptionsSince: grantUsage.OptionsSince, Summary: "Creates a lease and returns its ID.",
 		},
 		{
 			Name: "lease|renew", Arity: 3, Flags: commands.Write | commands.Fast | byID, Traits: trait.Lease | trait.Renews, Keys: id, Data: h.renew,
@@ -59,18 +56,19 @@ func Commands(cfg Config) commands.Group {
 			Syntax: "id", Summary: "Returns a lease's name, user, time left and attachments.",
 		},
 		{
-			Name: "lease|list", Arity: -3, Flags: commands.Read | commands.NonDeterministic | direct, Traits: trait.Listing | trait.Lease | trait.Keyless, Data: h.list,
-			Syntax: listUsage.Syntax, Summary: "Iterates over the leases.",
+			Name: "lease|list", Arity: -3, Flags: commands.Read | commands.NonDeterministic | commands.NoScript, Traits: trait.Listing | trait.Lease | trait.Keyless, Data: h.list,
+			Syntax: listUsage.Syntax, OptionsSince: listUsage.OptionsSince, Summary: "Iterates over the leases.",
 		},
 		{
-			Name: "lease|do", Arity: -5, Flags: commands.Write | commands.Movable | commands.SinceV2, Traits: trait.LeaseDo | trait.Lease, Keys: keysOfDo, Data: h.do,
+			Name: "lease|do", Arity: -5, Flags: commands.Write | commands.Movable, Traits: trait.LeaseDo | trait.Lease, Keys: keysOfDo, Data: h.do,
 			Syntax: "id command [arg ...]", Summary: "Runs SET, SADD, ZADD, HSET, LOCK, RESERVE or PICK and attaches the result to a lease.",
 		},
-		{Name: "lease|help", Arity: 2, Flags: commands.Loading | commands.Stale | commands.SinceV2, Conn: h.help, Summary: "Lists the subcommands."},
+		{Name: "lease|help", Arity: 2, Flags: commands.Loading | commands.Stale, Conn: h.help, Summary: "Lists the subcommands."},
 	}
 	specs = append(specs, h.internalSpecs()...)
 	for i := range specs {
 		specs[i].Since = "coordd"
+		specs[i].SinceFeature = max(specs[i].SinceFeature, store.FeatureV2)
 	}
 	return commands.Group{Name: "coordination", Specs: specs, SlotStates: []commands.SlotState{slotState}, KeyStates: []commands.KeyState{keyState}, BeginEntry: h.expire}
 }

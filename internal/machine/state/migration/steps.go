@@ -16,17 +16,16 @@ import (
 // Commands returns the internal commands of this package. table returns the table that they
 // become part of.
 func Commands(table func() *commands.Table) commands.Group {
-	const internal = commands.Internal | commands.SinceV2
 	return commands.Group{Name: "move", Specs: []commands.Spec{
 		{
-			Name: logcmd.Move, Arity: 4, Flags: commands.Write | internal, Since: "coordd", Summary: "Applies a step of a slot move.",
+			Name: logcmd.Move, Arity: 4, Flags: commands.Write | commands.Internal, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Applies a step of a slot move.",
 			Data: func(tx *store.Tx, args []string) resp.Reply { return applyStep(tx, table().SlotStates(), args) },
 		},
 		{
-			Name: logcmd.MoveState, Arity: 1, Flags: commands.Read | internal, Since: "coordd", Summary: "Returns a group's slots and moves.",
+			Name: logcmd.MoveState, Arity: 1, Flags: commands.Read | commands.Internal, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Returns a group's slots and moves.",
 			Data: func(tx *store.Tx, _ []string) resp.Reply { return resp.Bulk(marshal(stateOf(tx))) },
 		},
-		{Name: logcmd.MoveCount, Arity: 1, Flags: commands.Read | internal, Since: "coordd", Summary: "Counts the keys of all databases.", Data: countKeys},
+		{Name: logcmd.MoveCount, Arity: 1, Flags: commands.Read | commands.Internal, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Counts the keys of all databases.", Data: countKeys},
 	}}
 }
 
