@@ -110,6 +110,9 @@ func ownImport(from, to string, test bool) string {
 	if slices.Contains(forCommands, to) && within(a, "commands") {
 		return ""
 	}
+	if to == "internal/hiddenkey" && (a == "store" || within(a, "commands")) {
+		return ""
+	}
 	if to == "internal/varint" && a == "store" || to == "internal/atomicfile" && a == "raftfsm" {
 		return ""
 	}

@@ -52,8 +52,9 @@
 //
 // Replicated state that is not a client's key lives in hidden databases: System, Waiting, Fences,
 // Leases, Feeds, Once, Holds, Transactions, and one per database for reservations, schedules and lease attachments, which are flushed,
-// swapped and moved with their keys. Member deadlines and PICK state hang off their collection
-// (notes.go). Leases and CHANGES see every write through tap.go, so handlers need no code for them.
+// swapped and moved with their keys. hidden_state.go declares each kind of key in those.
+// Member deadlines and PICK state hang off their collection (notes.go).
+// Leases and CHANGES see every write through tap.go, so handlers need no code for them.
 //
 // A watched key that is created and deleted again is detected through 16,384 shared buckets
 // (creations.go). A collision aborts EXEC needlessly.

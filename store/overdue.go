@@ -224,13 +224,23 @@ func (tx *Tx) gainsItems(list string) bool {
 	if trie.Len(&hidden.db.keys) == 0 {
 		return false
 	}
-	sources := []string{ItemsPrefix + list, SchedulePrefix + list}
-	if queue, isDeadLetterList := strings.CutSuffix(list, ":dead"); isDeadLetterList {
-		untagged := strings.TrimSuffix(strings.TrimPrefix(queue, "{"), "}")
-		sources = append(sources, ItemsPrefix+queue, ItemsPrefix+untagged)
+	if hidden.anySourceDue(listSourcePrefixes, list) {
+		return true
 	}
-	for _, key := range sources {
-		if hidden.expires(hidden.stored(key)) || hidden.losesAttachments(key) {
+	queue, isDeadLetterList := strings.CutSuffix(list, ":dead")
+	if !isDeadLetterList {
+		return false
+	}
+	untagged := strings.TrimSuffix(strings.TrimPrefix(queue, "{"), "}")
+	return hidden.anySourceDue(deadListSourcePrefixes, queue) || hidden.anySourceDue(deadListSourcePrefixes, untagged)
+}
+
+// anySourceDue reports whether something expires in the hidden keys of a list that have one of the prefixes.
+// tx is the Reserved database.
+func (tx *Tx) anySourceDue(prefixes []string, list string) bool {
+	for _, prefix := range prefixes {
+		key := prefix + list
+		if tx.expires(tx.stored(key)) || tx.losesAttachments(key) {
 			return true
 		}
 	}

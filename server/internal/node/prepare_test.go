@@ -12,8 +12,8 @@ import (
 	"coordd/store"
 )
 
-// startAtVersion returns a cluster of one node that has reached a feature version and stays there.
-func startAtVersion(t *testing.T, version int) *Node {
+// startNode starts a node on free loopback ports, and closes it when the test ends.
+func startNode(t *testing.T, flags ...string) *Node {
 	t.Helper()
 	listen := func() net.Listener {
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -23,10 +23,8 @@ func startAtVersion(t *testing.T, version int) *Node {
 		return ln
 	}
 	opts := Options{Listener: listen(), PeerListener: listen()}
-	n, err := New(mustParse(t, []string{
-		"--dir", t.TempDir(), "--max-feature-version", strconv.Itoa(version),
-		"--addr", opts.Listener.Addr().String(), "--peer-addr", opts.PeerListener.Addr().String(),
-	}), opts)
+	flags = append(flags, "--addr", opts.Listener.Addr().String(), "--peer-addr", opts.PeerListener.Addr().String())
+	n, err := New(mustParse(t, flags), opts)
 	if err == nil {
 		err = n.Start(t.Context())
 	}
@@ -37,6 +35,13 @@ func startAtVersion(t *testing.T, version int) *Node {
 		_ = n.Close()
 		n.Wait()
 	})
+	return n
+}
+
+// startAtVersion returns a cluster of one node that has reached a feature version and stays there.
+func startAtVersion(t *testing.T, version int) *Node {
+	t.Helper()
+	n := startNode(t, "--dir", t.TempDir(), "--max-feature-version", strconv.Itoa(version))
 	for began := time.Now(); n.raft.FeatureVersion() < version; time.Sleep(10 * time.Millisecond) {
 		if time.Since(began) > time.Minute {
 			t.Fatalf("feature version %d was not reached", version)

@@ -7,6 +7,7 @@ import (
 	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/coordination/records"
 	"coordd/commands/internal/core"
+	"coordd/internal/hiddenkey"
 	"coordd/internal/varint"
 	"coordd/store"
 )
@@ -14,8 +15,8 @@ import (
 // A list disappears whenever it is drained, so listings and eviction need a separate record of which names are
 // queues. RESERVE and SCHEDULE register the name with a deadline, at which the registration is reviewed.
 const (
-	registryKey     = "q"         // hash of name to registration, in the companion database
-	registryTimeout = 20 * 60_000 // ms
+	registryKey     = hiddenkey.QueueRegistry // hash of name to registration, in the companion database
+	registryTimeout = 20 * 60_000             // ms
 
 	// From feature version 7.
 	retention     = 7 * 24 * 3600_000 // ms for which an unused queue and a failure are kept

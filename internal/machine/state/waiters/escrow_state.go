@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/internal/hiddenkey"
 	"coordd/store"
 )
 
@@ -32,7 +33,7 @@ const (
 	escrowPrefix      = "e"
 	escrowReplyPrefix = "u"
 	chainPrefix       = "h"
-	undoPrefix        = "b"
+	undoPrefix        = hiddenkey.UndoPrefix
 )
 
 func encodeRecord(fields []string) string { return string(commands.EncodeCommand(nil, 0, fields)) }
