@@ -210,11 +210,21 @@ func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
 func hasAddedOption(s *Spec, args []string, version int) bool {
 	switch s.Name {
 	case "unlock":
-		return len(args) == 5 && handler.IsKeyword(args[3], "TOKEN") && version >= store.FeatureV5
+		return len(args) == 5 && isAddedOption(s, args[3], version)
 	case "pickinfo":
-		return len(args) == 3 && (handler.IsKeyword(args[2], "FULL") || handler.IsKeyword(args[2], "MARKED")) && version >= store.FeatureV7
+		return len(args) == 3 && isAddedOption(s, args[2], version)
 	case "pexpiremember":
-		return len(args) == 6 && handler.IsKeyword(args[4], "LEASE") && version >= store.FeatureV6
+		return len(args) == 6 && isAddedOption(s, args[4], version)
+	}
+	return false
+}
+
+// isAddedOption reports whether arg is one of a row's OptionsSince that a feature version has.
+func isAddedOption(s *Spec, arg string, version int) bool {
+	for option, since := range s.OptionsSince { // at most one matches, so the order does not matter
+		if handler.IsKeyword(arg, option) {
+			return version >= since
+		}
 	}
 	return false
 }

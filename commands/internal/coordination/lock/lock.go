@@ -32,8 +32,9 @@ var Specs = handler.WithUsage([]core.Spec{
 	},
 	{
 		Name: "unlock", Arity: 3, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: unlock,
-		Syntax:  "name owner [TOKEN token]",
-		Summary: "Releases a lock.",
+		Syntax:       "name owner [TOKEN token]",
+		OptionsSince: map[string]int{"TOKEN": store.FeatureV5},
+		Summary:      "Releases a lock.",
 	},
 }, tokenConflicts...)
 

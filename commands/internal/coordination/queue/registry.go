@@ -52,9 +52,7 @@ func registrationOf(tx *store.Tx, list string) (r registration, ok bool) {
 
 // usedNow returns r after a use.
 func (r registration) usedNow(tx *store.Tx) registration {
-	if tx.FeatureVersion() >= store.FeatureV7 {
-		r.first, r.used = cmp.Or(r.first, tx.Now()), tx.Now()
-	}
+	r.first, r.used = cmp.Or(r.first, tx.Now()), tx.Now()
 	return r
 }
 

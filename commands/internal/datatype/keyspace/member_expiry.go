@@ -34,10 +34,11 @@ var MemberExpirySpecs = []core.Spec{
 	},
 	{
 		Name: "pexpiremember", Arity: 4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: pexpireMember,
-		Renewal:    &core.Renewal{TTLAt: 3, Lost: handler.MemberLost},
-		EarlySince: earlyWithLease,
-		Syntax:     "key member milliseconds [LEASE id [EARLY]]",
-		Summary:    "Sets or renews the TTL of a set, sorted set or hash member in milliseconds.",
+		Renewal:      &core.Renewal{TTLAt: 3, Lost: handler.MemberLost},
+		EarlySince:   earlyWithLease,
+		Syntax:       "key member milliseconds [LEASE id [EARLY]]",
+		OptionsSince: map[string]int{"LEASE": store.FeatureV6},
+		Summary:      "Sets or renews the TTL of a set, sorted set or hash member in milliseconds.",
 	},
 	{
 		Name: "pexpirememberat", Arity: 4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: pexpireMemberAt,
