@@ -25,6 +25,8 @@
 //     replicas give the same replies, effects, charged work and state hashes. The logs run in one group, in two,
 //     through slot moves and through a raise. It fails if some write command or log command never succeeds in them.
 //   - TestReplayOfEarlierReleases: the same for the other releases; before 0.6.0, for their data commands.
+//   - TestEveryGateIsNoticed: removing any one gate of the latest release's feature version, or of the next, changes
+//     that replay. Outside the state machine it must fail a test of its own package.
 //   - TestGoAPI: apidiff finds no incompatible change in any importable package outside integration, bench and
 //     examples. A type may move if it leaves an alias. Since the latest release, no such package is new; existing
 //     ones may gain names.

@@ -20,8 +20,11 @@ var replayRounds = flag.Uint64("replay-rounds", 1, "rounds of random logs in Tes
 
 // replayLog is the input of testdata/replay.
 type replayLog struct {
-	Groups  int  // that each apply every entry; 0 means 1
-	Raised  bool // the first half runs at the previous feature version
+	Groups int  // that each apply every entry; 0 means 1
+	Raised bool // the first half runs at the previous feature version
+	// Ahead is a released feature version. At the one before it, the first half runs at Ahead. A group meets such
+	// state when it receives slots from a group that was raised first.
+	Ahead   int
 	Entries []logEntry
 }
 
@@ -33,7 +36,7 @@ type logEntry struct {
 }
 
 func allLogs(t *testing.T, root string) []replayLog {
-	return slices.Concat(dataLogs(t, root), featureLogs(t, root))
+	return slices.Concat(dataLogs(t, root), featureLogs(t, root), gateLogs())
 }
 
 // dataLogs returns the transcripts of the data commands, mutations of them, the differential tester's

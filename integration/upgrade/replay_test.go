@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -69,6 +70,7 @@ func TestReplayOfEarlierReleases(t *testing.T) {
 			case release.FeatureVersion == store.FeatureV6:
 				theirs = machineOfV6
 			}
+			logs = slices.DeleteFunc(logs, func(l replayLog) bool { return l.Ahead > release.FeatureVersion })
 			feature := fmt.Sprint("-feature=", release.FeatureVersion)
 			want := replay(t, logs, buildReplay(t, release.Source(t), theirs), feature)
 			compareReplays(t, logs, replay(t, logs, buildReplay(t, source, ours), feature), want)
@@ -77,7 +79,7 @@ func TestReplayOfEarlierReleases(t *testing.T) {
 }
 
 // buildReplay compiles testdata/replay as a package of a source tree, where it can import internal packages.
-func buildReplay(t *testing.T, source build.Source, files []string) string {
+func buildReplay(t *testing.T, source build.Source, files []string, patches ...build.Patch) string {
 	t.Helper()
 	const pkg = "server/internal/replay"
 	patch := build.Patch{Files: map[string]string{}}
@@ -93,7 +95,7 @@ func buildReplay(t *testing.T, source build.Source, files []string) string {
 		patch.Files[filepath.Join(dir, name)] = string(text)
 	}
 	dir := t.TempDir()
-	overlay, err := build.WriteOverlay(source.Root, dir, patch)
+	overlay, err := build.WriteOverlay(source.Root, dir, append(patches, patch)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,6 +109,15 @@ func buildReplay(t *testing.T, source build.Source, files []string) string {
 // replay returns one line for each entry, and then the commands that have never succeeded.
 func replay(t *testing.T, logs []replayLog, binary string, flags ...string) []string {
 	t.Helper()
+	out, err := replayCommand(t, logs, binary, flags...).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.Split(string(out), "\n")
+}
+
+func replayCommand(t *testing.T, logs []replayLog, binary string, flags ...string) *exec.Cmd {
+	t.Helper()
 	var input bytes.Buffer
 	if err := gob.NewEncoder(&input).Encode(logs); err != nil {
 		t.Fatal(err)
@@ -114,11 +125,7 @@ func replay(t *testing.T, logs []replayLog, binary string, flags ...string) []st
 	cmd := exec.CommandContext(t.Context(), binary, flags...)
 	cmd.Env = append(cmd.Environ(), "GOGC=400") // the heap is small, and restores make much garbage
 	cmd.Stdin, cmd.Stderr = &input, os.Stderr
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return strings.Split(string(out), "\n")
+	return cmd
 }
 
 // compareReplays reports the first difference in each log.

@@ -24,7 +24,7 @@ func describeEffect(effect any) any {
 	return string(b)
 }
 
-// runStep runs "@restrict" or "@move key" on two groups, and reports whether args are one of these.
+// runStep runs "@restrict" or "@move key" on two groups, or "@view command" on one. It reports whether args are one of these.
 func runStep(replicas []*replica, args []string) bool {
 	ctx := context.Background()
 	switch args[0] {
@@ -34,6 +34,10 @@ func runStep(replicas []*replica, args []string) bool {
 		}
 	case "@move":
 		fmt.Fprint(replicas[0].out, moveSlot(ctx, replicas, ring.SlotOf(args[1])))
+	case "@view":
+		replies, err := replicas[0].View(ctx, [][]byte{commands.EncodeCommand(nil, 0, args[1:])})
+		check(err)
+		fmt.Fprintf(replicas[0].out, "%q", replies[0].Append(nil, resp.RESP3))
 	default:
 		return false
 	}

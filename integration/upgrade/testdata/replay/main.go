@@ -26,7 +26,20 @@ import (
 type replayLog struct {
 	Groups  int
 	Raised  bool
+	Ahead   int
 	Entries []entry
+}
+
+// versionOf returns the feature version of entry i in a replay at feature.
+func (l replayLog) versionOf(i, feature int) int {
+	isFirstHalf := i < len(l.Entries)/2
+	switch {
+	case isFirstHalf && l.Raised:
+		return max(1, feature-1)
+	case isFirstHalf && l.Ahead == feature+1:
+		return l.Ahead
+	}
+	return feature
 }
 
 type entry struct {
@@ -70,11 +83,7 @@ func replay(out *bufio.Writer, machines *machines, l replayLog, feature, restore
 	for i, e := range l.Entries {
 		for _, r := range replicas {
 			r.now += e.Advance
-			if l.Raised && i < len(l.Entries)/2 {
-				r.setFeatureVersion(max(1, feature-1))
-			} else {
-				r.setFeatureVersion(feature)
-			}
+			r.setFeatureVersion(l.versionOf(i, feature))
 		}
 		e.Args = withLease(e.Args, lease)
 		if !runStep(replicas, e.Args) {

@@ -1,0 +1,45 @@
+package upgrade
+
+import (
+	"strconv"
+	"strings"
+
+	"coordd/store"
+)
+
+// gateLogs reach the gates that random logs miss. TestEveryGateIsNoticed says which those are.
+func gateLogs() []replayLog {
+	return []replayLog{
+		// An item times out, and stays hidden because its list has another type.
+		{Entries: entriesOf("LPUSH q a; RESERVE q w PX 100; SET q text; +200 QUEUEINFO q; DEL q; +60000 RESERVE q w PX 100")},
+		// A queue's registration is reviewed, with items and then without.
+		{Entries: entriesOf("LPUSH q a b; RESERVE q w PX 100; +1500000 QUEUESCAN 0; DEL q; +1500000 QUEUESCAN 0")},
+		// A collection is packed only from feature version 7.
+		{Entries: entriesOf("RPUSH l" + strings.Repeat(" element", 20) + "; MEMORY USAGE l")},
+		// A view finds a command whatever its feature version.
+		{Entries: entriesOf("SADD p a; @view PICKINFO p FULL")},
+		// A script across groups has run at a higher version, and changed the parts of a key that are new in it.
+		{Entries: []logEntry{{Args: []string{"coordd.txn-import", pack(int('k'), 0, "h", patchOfV7Parts, 0), "0"}}}},
+		// Each half has six entries.
+		{Ahead: store.FeatureV7, Entries: entriesOf(`LPUSH q a b c; RESERVE q w PX 900; NACK q 1; SADD p a b; POOLDRAIN p a; PICK p;
+			RESERVE q w PX 900; RESERVE q w PX 900; DEL q; PICK p; PICK p; PICKINFO p`)},
+	}
+}
+
+// patchOfV7Parts sets the hidden keys rh, dh, fh, oh and ah to empty strings.
+const patchOfV7Parts = "\x00\x00\x80\x1f" +
+	"\x05\x12\x00\x00\x00\x01\x02rh\x00" + "\x05\x12\x00\x00\x00\x02\x02dh\x00" + "\x05\x12\x00\x00\x00\x03\x02fh\x00" +
+	"\x05\x12\x00\x00\x00\x04\x02oh\x00" + "\x05\x12\x00\x00\x00\x05\x02ah\x00" + "\x00"
+
+// entriesOf splits commands at semicolons. One that begins with "+N" comes N ms after the previous.
+func entriesOf(commands string) (entries []logEntry) {
+	for command := range strings.SplitSeq(commands, ";") {
+		e := logEntry{Args: strings.Fields(command)}
+		if ms, waits := strings.CutPrefix(e.Args[0], "+"); waits {
+			e.Advance, _ = strconv.ParseInt(ms, 10, 64)
+			e.Args = e.Args[1:]
+		}
+		entries = append(entries, e)
+	}
+	return entries
+}
