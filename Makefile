@@ -60,6 +60,9 @@ GO_TEST = go test -vet=off -parallel 4 -timeout $(TEST_TIMEOUT) $(TEST_FLAGS)
 # To cache a result, go test resolves every path that the tests opened. For the simulated
 # clusters of raftfsm, that takes minutes.
 test-all race: GO_TEST += -count=1
+# .ci/run sets COORDD_PASSED, so that "make test-all" leaves out the tests that have already passed in full.
+once = $(if $(COORDD_PASSED),-exec "'$(CURDIR)/internal/tools/once.sh' $(1)")
+test-all: GO_TEST += $(call once,skip)
 
 BENCHMARKS = $(addprefix bench-,scale slow failover idle latency scaleout isolation backup reshard watch once renewal \
 	crossgroup schedule throttle reads dns miniredis fewclients roundtrips size workers)
@@ -134,7 +137,7 @@ docs:
 ### test        run quick tests of every package, and a failover of three real nodes; needs only Go
 # Compiling is most of the work. After "go install" it therefore uses the packages which that has
 # compiled, unless another target has filled the build cache too.
-INSTALL_GOFLAGS = $(USER_GOFLAGS) '-pgo=$(CURDIR)/cmd/coordd/default.pgo' $(LESS_GC)
+INSTALL_GOFLAGS = $(USER_GOFLAGS) '-pgo=$(CURDIR)/cmd/coordd/default.pgo' \"-toolexec='$(CURDIR)/internal/tools/quick-build.sh'\"
 CHECK_GOFLAGS = $(USER_GOFLAGS) -trimpath $(QUICK_BUILD)
 if-cached = $(if $(filter false,$(shell GOFLAGS="$(1)" go list -f '{{.Stale}}' github.com/redis/go-redis/v9)),$(1))
 TEST_GOFLAGS = $(or $(call if-cached,$(CHECK_GOFLAGS)),$(call if-cached,$(INSTALL_GOFLAGS)),$(CHECK_GOFLAGS))
@@ -160,7 +163,7 @@ test-all: test-deps
 
 # Fails if the disk fault tests cannot run here.
 can-mount:
-	@$(GO_TEST) -count=1 -run '^TestMountsArePossible$$' ./integration/internal/faultfs
+	@$(GO_TEST) $(call once,record) -count=1 -run '^TestMountsArePossible$$' ./integration/internal/faultfs
 
 ### race        run in-process clusters, the request path and the Go client under the race detector
 RACE_PACKAGES = ./server ./server/servertest ./server/internal/dns ./resp $(addprefix ./commands/,block crossgroup pubsub session) \

@@ -213,7 +213,7 @@ func judgeImport(from, imported string, test bool) string {
 	if imported == module+"/commands/shard/shardtest" && test || imported == module+"/commands/move" && from == "commands/shard/shardtest" {
 		return ""
 	}
-	if imported == module+"/internal/testing/redistest" && (test || from == "commands/transcript") {
+	if (imported == module+"/internal/testing/redistest" || imported == module+"/internal/testing/short") && (test || from == "commands/transcript") {
 		return ""
 	}
 	if why, decided := commandsInternalImport(from, imported, test); decided {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/simnet"
 )
 
@@ -52,7 +53,7 @@ func fewSnapshotEntries(c *Config) { c.SnapshotEntries = 20 }
 
 func TestAReturningNodeIsServedAtOnce(t *testing.T) {
 	absences := []time.Duration{15 * time.Second, 400 * time.Second}
-	if testing.Short() {
+	if short.Run(t) {
 		absences = absences[:1]
 	}
 	for name, meanwhile := range map[string]func(leader *simHost){

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/metadb"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
@@ -349,7 +350,7 @@ var harms = []harm{
 func onEachHarm(t *testing.T, f func(t *testing.T, h harm, cfg Config)) {
 	folders := map[string]Config{"wal": wholeFolder(t, "wal"), "bolt": wholeFolder(t, "bolt")}
 	for i, h := range harms {
-		if testing.Short() && i%8 != 0 {
+		if i%8 != 0 && short.Run(t) {
 			continue
 		}
 		if h.kind == "" {

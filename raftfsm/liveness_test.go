@@ -17,6 +17,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/simnet"
 	"coordd/raftfsm/internal/cluster"
 )
@@ -44,7 +45,7 @@ const (
 //     acknowledged write once. The check is repeated 3 s later.
 func TestLiveness(t *testing.T) {
 	seeds := 25
-	if testing.Short() {
+	if short.Run(t) {
 		seeds = 8
 	}
 	if text := os.Getenv("COORDD_LIVENESS_SEEDS"); text != "" {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"unsafe"
 
+	"coordd/internal/testing/short"
 	"coordd/store/internal/trie"
 
 	"pgregory.net/rapid"
@@ -48,6 +49,7 @@ func FuzzStore(f *testing.F) {
 		rand.NewChaCha8([32]byte{seed}).Read(data)
 		f.Add(data)
 	}
+	short.Run(f) // rapid then takes fewer steps
 	f.Fuzz(rapid.MakeFuzz(storeAgainstModel))
 }
 

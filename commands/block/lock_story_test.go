@@ -11,6 +11,7 @@ import (
 	"coordd/commands"
 	"coordd/internal/machine/logcmd"
 	"coordd/internal/machine/state/waiters"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -43,7 +44,7 @@ type lockClient struct {
 // behind, all nodes agree.
 func TestLockStories(t *testing.T) {
 	seeds := 60
-	if testing.Short() {
+	if short.Run(t) {
 		seeds = 6
 	}
 	for seed := range uint64(seeds) {

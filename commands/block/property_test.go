@@ -13,6 +13,7 @@ import (
 	"coordd/commands"
 	"coordd/internal/machine/logcmd"
 	"coordd/internal/machine/state/waiters"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -51,7 +52,7 @@ var storyKeys = []string{"k", "l", "m"}
 // nobody waits for what is there or is told that there is nothing, all nodes agree.
 func TestStories(t *testing.T) {
 	seeds := 60
-	if testing.Short() {
+	if short.Run(t) {
 		seeds = 6
 	}
 	for seed := range uint64(seeds) {

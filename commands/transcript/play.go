@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/resp"
 )
 
@@ -149,8 +150,9 @@ func Files(t *testing.T, folder string) []string {
 // players of transcripts that another test plays in full.
 func Sample(t *testing.T, folder string) (paths []string) {
 	t.Helper()
+	isShort := short.Run(t)
 	for i, path := range Files(t, folder) {
-		if i%4 == 0 || !testing.Short() {
+		if i%4 == 0 || !isShort {
 			paths = append(paths, path)
 		}
 	}

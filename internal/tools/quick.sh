@@ -19,28 +19,39 @@ client)
 	;;
 raftfsm)
 	only=(EveryNodeTakesWrites ExactlyOnce AbortedLeader AnIdleGroup AnFsync Checkpoint CloseReleases FormerLeader NewCluster
-		RecoverySkips RemoveIsForGood Snapshot TransferFromAnyNode Vote WritesApplyOnce)
+		RecoverySkips RemoveIsForGood Snapshot TransferFromAnyNode Vote)
 	;;
 server)
 	only=(InvalidConfig Listeners Import EphemeralNode LocalClient HTTPAccess DNSShows Metrics Stop Close LeasesSurvive RecoverDrops)
 	;;
 
 # The others leave out their sweeps and their largest inputs.
-cmd/coordd) except=(WaitingIsTold LocalGivesUp DamagedTickets) ;;
-commands) except=(TranscriptsOnColdKeys DefaultLimitsAdmit ManyMisses ApplyStopsAndDefers EveryReadAtEveryDeadline ReadsOfOtherKeys WhichReadsWait) ;;
+cmd/coordd) except=(WaitingIsTold LocalGivesUp DamagedTickets ClusterRemoveAtFeatureVersion1 BackupFixtures TokensGrowAcross) ;;
+cmd/coordd/internal/migrate) except=(CheckPredictsLoad TryLibraryAgrees) ;;
+commands)
+	except=(TranscriptsOnColdKeys TranscriptsOnASlowServer DefaultLimitsAdmit ManyMisses ApplyStopsAndDefers EveryReadAtEveryDeadline
+		ReadsOfOtherKeys WhichReadsWait ReadsAroundTheDeadlineOfABacklog)
+	;;
 commands/changes) except=(WatchersRebuildTheState) ;;
 commands/crossgroup) except=(CrashAtEveryStep) ;;
 commands/internal/coordination/calendar) except=(RangesAndSteps) ;;
+commands/internal/coordination/pick) except=(UpdatedPoolMatchesRebuiltPool) ;;
+commands/internal/coordination/queue) except=(FailuresAreLimitedInNumber) ;;
 commands/internal/handler) except=(RepeatsAreBounded) ;;
 commands/move) except=(MovesMatchOneEngine LeasesAndHistorySurviveEveryStep OnlyChangesAreSent) ;;
 commands/script) except=(ScriptOverLimitChangesNothing) ;;
 commands/session) except=(CrossingPipelinesAgree PipelinesAcrossMovesAgree RandomKeyOverGroups) ;;
 internal/machine/state/waiters) except=(LocksAgainstModel DeadlocksAgainstModel) ;;
 raftfsm/peer) except=(SecretWithByteOrderMark SecretsRotate) ;;
+resp) except=(WriteFromManyGoroutines LargeBuffersAreGivenBack MoreThanAMillionArguments) ;;
 ring/placement) except=(HundredNodes ConvergesAfterRandomEvents) ;;
 server/internal/node) except=(CostSweep StateSweep GroupsSweep ReloadedStateTakes PipelineAcrossGroupsHasLimits) ;;
 server/internal/reshard) except=(TakeoverAtEveryStep) ;;
-store) except=(ChunksMayEndAnywhere FreezeDoesNotHoldUp ReadFromRefusesDamage StreamsAgainstModel PatchStringMatchesPut) ;;
+server/servertest) except=(KillEndsCommands FastForwardLasts WriteDuringPartition) ;;
+store)
+	except=(ChunksMayEndAnywhere FreezeDoesNotHoldUp ReadFromRefusesDamage StreamsAgainstModel PatchStringMatchesPut
+		MeterFindsLargeElementsAnywhere CompactionIsInvisible)
+	;;
 esac
 
 for name in "${only[@]}" "${except[@]}"; do
@@ -54,4 +65,5 @@ IFS='|'
 flags=()
 [ -z "${only[*]}" ] || flags+=("-test.run=^Test(${only[*]})")
 [ -z "${except[*]}" ] || flags+=("-test.skip=^Test(${except[*]})")
-exec "$1" "${flags[@]}" "${@:2}"
+[ -n "$COORDD_PASSED" ] || exec "$1" "${flags[@]}" "${@:2}"
+exec "$root/internal/tools/once.sh" record "$1" "${flags[@]}" "${@:2}"

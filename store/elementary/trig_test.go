@@ -5,6 +5,8 @@ import (
 	"math/big"
 	"math/rand/v2"
 	"testing"
+
+	"coordd/internal/testing/short"
 )
 
 // exactly is far more than two doubles hold.
@@ -29,7 +31,7 @@ func bigSinCos(x *big.Float) (sine, cosine *big.Float) {
 
 func TestSinAndCosAreTheNearestDoubles(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	for range samples(5000) {
+	for range samples(t, 5000) {
 		x := (r.Float64()*2 - 1) * math.Pi * math.Pow(2, -float64(r.IntN(20)))
 		s, c := bigSinCos(new(big.Float).SetPrec(exactly).SetFloat64(x))
 		if want, _ := s.Float64(); Sin(x) != want {
@@ -51,7 +53,7 @@ func TestAsinIsTheNearestDouble(t *testing.T) {
 		s, _ := bigSinCos(x.Quo(x, new(big.Float).SetFloat64(2)))
 		return s
 	}
-	for i := range samples(5000) {
+	for i := range samples(t, 5000) {
 		x := r.Float64() * math.Pow(2, -float64(r.IntN(20)))
 		if i%5 == 0 {
 			x = 1 - x*0.001
@@ -101,7 +103,7 @@ func TestOtherArcsAreTheNearestDoubles(t *testing.T) {
 	}
 	tangent := func(x *big.Float) *big.Float { s, c := bigSinCos(x); return s.Quo(s, c) }
 	cosine := func(x *big.Float) *big.Float { _, c := bigSinCos(x); return c }
-	for range samples(2000) {
+	for range samples(t, 2000) {
 		x := math.Exp(r.Float64()*40 - 20)
 		if a := Atan(x); a < 1.57 {
 			if tangent(between(math.Nextafter(a, 0), a)).Cmp(precise(x)) > 0 || tangent(between(a, math.Nextafter(a, 2))).Cmp(precise(x)) < 0 {
@@ -120,8 +122,8 @@ func TestOtherArcsAreTheNearestDoubles(t *testing.T) {
 }
 
 // samples returns n, or a fifth of it under go test -short.
-func samples(n int) int {
-	if testing.Short() {
+func samples(t *testing.T, n int) int {
+	if short.Run(t) {
 		return n / 5
 	}
 	return n

@@ -14,6 +14,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/testing/short"
 	"coordd/ring"
 )
 
@@ -81,7 +82,7 @@ func eachSequence(t *testing.T, keep func(args []string) bool, test func(*testin
 	seeds := 3
 	if n, err := strconv.Atoi(os.Getenv("COORDD_SWEEP_SEEDS")); err == nil {
 		seeds = n
-	} else if testing.Short() {
+	} else if short.Run(t) {
 		seeds = 1
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the heap is small, and its garbage is not
@@ -90,7 +91,7 @@ func eachSequence(t *testing.T, keep func(args []string) bool, test func(*testin
 	for seed := range seeds {
 		for i, kind := range kinds {
 			t.Run(fmt.Sprint(kind, "-", seed), func(t *testing.T) {
-				g := sequencer{rand.New(rand.NewPCG(uint64(seed), uint64(i))), table, cases, kinds, kind, keep}
+				g := sequencer{rand.New(rand.NewPCG(uint64(seed), uint64(i))), table, cases, kinds, kind, keep, short.Run(t)}
 				test(t, g.sequence())
 			})
 		}
@@ -104,6 +105,8 @@ type sequencer struct {
 	kinds []string
 	kind  string
 	keep  func(args []string) bool
+
+	halved bool // a sequence has half of its cases
 }
 
 func oneOf[T any](g sequencer, of ...T) T { return of[g.IntN(len(of))] }
@@ -115,7 +118,7 @@ func (g sequencer) sequence() []sequenceStep {
 	}
 	blocking := slices.DeleteFunc(slices.Clone(g.cases[g.kind]), func(c costCase) bool { return slices.Contains(c.args, "&") || !g.blocks(c.args) })
 	order := g.Perm(len(g.cases[g.kind]))
-	if testing.Short() {
+	if g.halved {
 		order = order[:len(order)/2]
 	}
 	for _, i := range order {

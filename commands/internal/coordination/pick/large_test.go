@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/store"
 )
 
@@ -23,7 +24,7 @@ func largePool(t *testing.T, n, heaviest int) (*picker, map[string]int) {
 
 func TestUpdatedPoolMatchesRebuiltPool(t *testing.T) {
 	steps := 2000
-	if testing.Short() {
+	if short.Run(t) {
 		steps = 400
 	}
 	for _, version := range []int{store.FeatureV1, store.FeatureV2} {

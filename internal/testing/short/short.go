@@ -1,0 +1,14 @@
+// Package short lets a test do less under go test -short, and says so in its log.
+package short
+
+import "testing"
+
+// Run reports whether t must do less. internal/tools/once.sh looks for the line that it then logs, so that CI
+// runs the test again in full.
+func Run(t testing.TB) bool {
+	t.Helper()
+	if testing.Short() {
+		t.Log("SHORTENED by -short")
+	}
+	return testing.Short()
+}
