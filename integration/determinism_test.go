@@ -32,6 +32,11 @@ var replyFiles = []string{
 // applyPackages returns the directories of all code that may run in apply: what package machine imports,
 // directly or not.
 func applyPackages(files []sourceFile) map[string]bool {
+	return importedBy(files, "internal/machine", notInApply)
+}
+
+// importedBy returns a directory and all that it imports, directly or not, without passing through some others.
+func importedBy(files []sourceFile, root string, except []string) map[string]bool {
 	imports := map[string][]string{}
 	for _, f := range files {
 		for _, spec := range f.tree.Imports {
@@ -44,7 +49,7 @@ func applyPackages(files []sourceFile) map[string]bool {
 	found := map[string]bool{}
 	var visit func(dir string)
 	visit = func(dir string) {
-		if found[dir] || slices.Contains(notInApply, dir) {
+		if found[dir] || slices.Contains(except, dir) {
 			return
 		}
 		found[dir] = true
@@ -52,7 +57,7 @@ func applyPackages(files []sourceFile) map[string]bool {
 			visit(imported)
 		}
 	}
-	visit("internal/machine")
+	visit(root)
 	return found
 }
 

@@ -11,6 +11,17 @@ import (
 // internalLayers are the directories of internal that are no leaves.
 var internalLayers = []string{"internal/machine", "internal/testing", "internal/tools"}
 
+func TestImportsKeepTestSupportOutOfTheServer(t *testing.T) {
+	files := sourceTree(t)
+	for _, program := range []string{"cmd/coordd", "server", "client"} {
+		for dir := range importedBy(files, program, nil) {
+			if within(dir, "internal/testing") {
+				t.Errorf("%s depends on %s", program, dir)
+			}
+		}
+	}
+}
+
 // A leaf is in internal because several parts of the tree share it. One with a single user belongs to that user.
 func TestImportsShareEveryLeaf(t *testing.T) {
 	users := map[string]map[string]bool{} // the top-level directories that import each leaf
