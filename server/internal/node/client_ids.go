@@ -1,6 +1,11 @@
 package node
 
-import "hash/crc32"
+import (
+	"hash/crc32"
+	"time"
+
+	"coordd/server/internal/peerstatus"
+)
 
 // Behind a load balancer a client can take an ID from one node to another, so each process counts
 // from a number of its own. The client packages tell nodes apart by the bits above the counter.
@@ -10,17 +15,36 @@ const (
 	processNumbers    = 1 << 27
 )
 
-// processNumber returns what the client IDs of the process with a run ID have above their counter. 0 is
+// processNumber returns what the first client IDs of the process with a run ID have above their counter. 0 is
 // that of earlier releases.
 func processNumber(runID string) uint64 {
 	return 1 + uint64(crc32.ChecksumIEEE([]byte(runID)))%processNumbers
 }
 
-// peerProcess returns the processNumber of another node, or 0 if that is not known.
-func (n *Node) peerProcess(id string) uint64 {
-	runID := n.exchange.PeerRunID(id)
-	if runID == "" {
+// routableProcess returns what the next client IDs of another node have above their counter. It returns 0 if
+// that is not known, or if the node has no connections to spare.
+func routableProcess(x *peerstatus.Exchange, id string) uint64 {
+	runID, clients := x.PeerClients(id)
+	if runID == "" || clients.Crowded {
 		return 0
 	}
-	return processNumber(runID)
+	return processNumber(runID) + clients.Carry
+}
+
+// crowdedFor keeps routed clients from reconnecting as soon as their leaving has relieved a node.
+const crowdedFor = 10 * time.Second
+
+// clientReporter tells the peers about a node's connections. It is not safe for concurrent use.
+type clientReporter struct {
+	crowdedUntil time.Time
+}
+
+// report takes the connections that are open, their limit, and the number ever accepted. Routes are optional, so
+// they leave half of the connections to the clients that have no other node.
+func (r *clientReporter) report(open, limit int64, accepted uint64) peerstatus.Clients {
+	now := time.Now()
+	if 2*open >= limit {
+		r.crowdedUntil = now.Add(crowdedFor)
+	}
+	return peerstatus.Clients{Crowded: now.Before(r.crowdedUntil), Carry: (accepted + 1) >> clientCounterBits}
 }

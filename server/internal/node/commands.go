@@ -40,7 +40,8 @@ func (n *Node) buildMachine() error {
 		return err
 	}
 	routes := topology.Routes{
-		View: n.topology, FeatureVersion: func() int { return n.raft.FeatureVersion() }, Events: n.hub.Events, Process: n.peerProcess,
+		View: n.topology, FeatureVersion: func() int { return n.raft.FeatureVersion() }, Events: n.hub.Events,
+		Process: func(id string) uint64 { return routableProcess(n.exchange, id) },
 	}
 	local := slices.Concat(
 		[]commands.Group{session.Transactions(), n.backups.Specs(), routes.Specs()}, n.hub.Groups(), n.tracker.Groups(), n.users.Groups(), own,

@@ -190,10 +190,18 @@ func (n *Node) buildCluster() (err error) {
 		Budget: n.budget.Bytes, Sizing: n.shares.sizing, Full: n.pressure.RefusesGrowth,
 	}
 	n.topology = &topology.View{Raft: n.raft, Settings: s, Started: n.started, Running: n.running, Log: n.log}
+	var clients clientReporter
 	n.exchange = peerstatus.New(peerstatus.Config{
 		Raft: n.raft, RunID: n.runID, Ports: n.topology.OwnPorts(), Budget: n.budget.Own, Pressure: n.pressure.Own, OnBudget: n.budget.SetPeers,
 		DNS: peerstatus.DNS{On: s.DNSAddr != "", Prefix: s.DNSPrefix}, Leaving: n.leaver.leaving.Load,
 		DirectoryLost: func() bool { return n.raft.DirectoryLost() != nil },
+		Clients: func() peerstatus.Clients {
+			var stats resp.Stats
+			if n.wire != nil { // the first exchange precedes the client ports
+				stats = n.wire.Stats()
+			}
+			return clients.report(stats.Connections, n.live.Int("maxclients"), stats.Total)
+		},
 	})
 	n.topology.PeerPorts, n.pressure.Peers = n.exchange.PeerPorts, n.exchange.PeerPressure
 	n.topology.PeerIsLeaving = n.exchange.PeerIsLeaving

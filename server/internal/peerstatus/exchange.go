@@ -42,6 +42,14 @@ type Status struct {
 	Leaving  bool     `json:",omitzero"` // it has closed its client ports, and waits to be removed
 
 	DirectoryLost bool `json:",omitzero"`
+
+	Clients Clients `json:",omitzero"`
+}
+
+// Clients is what other nodes must know before they route clients to a node.
+type Clients struct {
+	Crowded bool   `json:",omitzero"` // it is short of connections
+	Carry   uint64 `json:",omitzero"` // what the counter of its client IDs has added to its process number
 }
 
 // DNS says which pools a node serves over DNS.
@@ -99,6 +107,7 @@ type Config struct {
 	Pressure      func() Pressure
 	Leaving       func() bool
 	DirectoryLost func() bool
+	Clients       func() Clients    // never called concurrently
 	OnBudget      func(least int64) // receives the smallest budget of any peer
 }
 
@@ -126,8 +135,11 @@ func New(cfg Config) *Exchange {
 // PeerPorts returns the cluster ports of another node.
 func (x *Exchange) PeerPorts(id string) Ports { return x.peer(id).Ports }
 
-// PeerRunID returns the Config.RunID of another node, or "" if it has not been heard yet.
-func (x *Exchange) PeerRunID(id string) string { return x.peer(id).Run }
+// PeerClients returns the Config.RunID and Status.Clients of another node. runID is "" if it has not been heard yet.
+func (x *Exchange) PeerClients(id string) (runID string, clients Clients) {
+	p := x.peer(id)
+	return p.Run, p.Clients
+}
 
 // PeerIsLeaving returns the Status.Leaving of another node.
 func (x *Exchange) PeerIsLeaving(id string) bool { return x.peer(id).Leaving }
@@ -215,7 +227,7 @@ func (x *Exchange) combine() {
 func (x *Exchange) sample() message {
 	x.sampling.Lock()
 	defer x.sampling.Unlock()
-	s := Status{x.cfg.Ports, x.cfg.Budget(), x.cfg.Pressure(), x.cfg.DNS, x.cfg.Leaving(), x.cfg.DirectoryLost()}
+	s := Status{x.cfg.Ports, x.cfg.Budget(), x.cfg.Pressure(), x.cfg.DNS, x.cfg.Leaving(), x.cfg.DirectoryLost(), x.cfg.Clients()}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if s != x.own.Status {

@@ -30,6 +30,7 @@ func newNode(s Status) *node {
 	n := &node{status: s}
 	n.Exchange = New(Config{
 		Raft: n, RunID: "run", Ports: s.Ports, OnBudget: n.least.Store, Leaving: func() bool { return false }, DirectoryLost: func() bool { return false },
+		Clients:  func() Clients { return s.Clients },
 		Budget:   func() (b int64) { n.locked(func() { b = n.status.Budget }); return b },
 		Pressure: func() (p Pressure) { n.locked(func() { p = n.status.Pressure }); return p },
 	})

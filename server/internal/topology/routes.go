@@ -2,6 +2,7 @@ package topology
 
 import (
 	"slices"
+	"strings"
 
 	"coordd/commands"
 	"coordd/internal/resputil"
@@ -11,7 +12,7 @@ import (
 	"coordd/store"
 )
 
-var routesUsage = syntax.NewUsage("routes", "[epoch]", nil)
+var routesUsage = syntax.NewUsage("routes", "[epoch [UNORDERED]]", nil)
 
 // Routes answers ROUTES, by which the client packages send writes to the leaders.
 type Routes struct {
@@ -19,7 +20,7 @@ type Routes struct {
 	FeatureVersion func() int
 	// Events returns the classes of keyspace events that are published.
 	Events func() commands.EventClass
-	// Process returns what the client IDs of another node have above their counter, or 0 if that is not known.
+	// Process returns what the next client IDs of another node have above their counter, or 0 if it should get no routes.
 	Process func(node string) uint64
 }
 
@@ -33,11 +34,12 @@ func (r Routes) Specs() commands.Group {
 }
 
 func (r Routes) reply(c *commands.Client, args []string) resp.Reply {
-	if len(args) > 2 {
+	unordered := len(args) == 3 && strings.EqualFold(args[2], "UNORDERED")
+	if len(args) > 2 && !unordered {
 		return routesUsage.SyntaxError(args)
 	}
 	m, known := r.View.Raft.Map(), int64(-1)
-	if len(args) == 2 {
+	if len(args) > 1 {
 		var isNumber bool
 		known, isNumber = commands.ParseInt(args[1])
 		if !isNumber {
@@ -49,7 +51,7 @@ func (r Routes) reply(c *commands.Client, args []string) resp.Reply {
 		slots = resp.Bulk(groupsOfSlots(m.Ring))
 	}
 	leaders := slices.Repeat([]resp.Reply{resp.Null}, m.Ring.Groups())
-	if r.mayRoute(c) && (len(leaders) == 1 || !r.writesCauseEvents()) {
+	if r.mayRoute(c) && (unordered || len(leaders) == 1 || !r.writesCauseEvents()) {
 		t := r.View.Current().For(c.TLS())
 		for i := range leaders {
 			leaders[i] = r.leader(t, i+1, c.TLS())
@@ -78,7 +80,8 @@ func (r Routes) mayRoute(c *commands.Client) bool {
 	return !onClusterPort && s.Reads != "stale" && r.FeatureVersion() >= store.FeatureV7
 }
 
-// writesCauseEvents reports whether a client's writes publish. Messages from several groups keep their order only on one connection.
+// writesCauseEvents reports whether a client's writes publish. Messages from several groups keep their order only on one
+// connection. That matters to callers without UNORDERED, such as the packages of 0.7.0, which route a program's own writes.
 func (r Routes) writesCauseEvents() bool {
 	const channels = commands.EventsByKey | commands.EventsByName | commands.SubkeyChannels
 	return r.Events()&^(channels|commands.ExpiredEvents|commands.EvictedEvents|commands.MissEvents) != 0
