@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -26,6 +27,8 @@ type TransportConfig struct {
 	Host string
 	// Base sends the requests. nil means http.DefaultTransport. For HTTPS it checks
 	// the certificate against the member's address unless it has a ServerName.
+	// Its proxy, if any, is asked for the member's address. That fails if Base is a wrapper
+	// that clones requests, as for tracing: put such a wrapper around the Transport instead.
 	Base http.RoundTripper
 	// Least picks the member with the fewest open requests instead of round robin.
 	Least bool
@@ -75,9 +78,25 @@ func NewTransport(pool *Pool, cfg TransportConfig) *Transport {
 // RoundTrip implements http.RoundTripper. The error matches ErrNoMember if no member
 // is in rotation. The response's Request has the member's address in its URL.
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	if !strings.EqualFold(req.URL.Host, t.cfg.Host) {
+	if req.URL == nil || !strings.EqualFold(req.URL.Host, t.cfg.Host) {
 		return t.cfg.Base.RoundTrip(req)
 	}
+	resp, err := t.balance(req)
+	if _, isNetError := err.(net.Error); err != nil && !isNetError && isTimeout(err) {
+		err = timeoutError{err}
+	}
+	return resp, err
+}
+
+// timeoutError shows the timeout inside an error, since url.Error and os.IsTimeout do not unwrap.
+type timeoutError struct{ error }
+
+func (e timeoutError) Unwrap() error { return e.error }
+func (timeoutError) Timeout() bool   { return true }
+func (timeoutError) Temporary() bool { return true }
+
+// balance tries members until one responds.
+func (t *Transport) balance(req *http.Request) (*http.Response, error) {
 	var tried []string
 	var failures error
 	for body := newSharedBody(req.Body); ; {
@@ -87,7 +106,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 			return nil, errors.Join(failures, fmt.Errorf("picking from pool %q: %w", t.pool.name, err))
 		}
 		attempt := &httpAttempt{req: req}
-		resp, err := t.cfg.Base.RoundTrip(attempt.request(load.Member, body))
+		resp, err := t.cfg.Base.RoundTrip(attempt.request(t.cfg.Base, load.Member, body))
 		if err == nil {
 			body.giveUp()
 			t.releaseOnClose(resp, load)
@@ -175,10 +194,7 @@ func (t *Transport) releaseOnClose(resp *http.Response, load *Load) {
 	}
 	body := &ticketBody{resp.Body, sync.OnceFunc(func() { t.release(load) })}
 	if w, ok := resp.Body.(io.Writer); ok { // 101 Switching Protocols
-		resp.Body = struct {
-			io.ReadCloser
-			io.Writer
-		}{body, w}
+		resp.Body = upgradedBody{body, w}
 		return
 	}
 	resp.Body = body
@@ -193,4 +209,18 @@ type ticketBody struct {
 func (b *ticketBody) Close() error {
 	defer b.release()
 	return b.ReadCloser.Close()
+}
+
+// upgradedBody is a ticketBody that is a whole connection.
+type upgradedBody struct {
+	*ticketBody
+	io.Writer
+}
+
+// CloseWrite ends only the caller's side, as httputil.ReverseProxy does when its own client has.
+func (b upgradedBody) CloseWrite() error {
+	if conn, ok := b.Writer.(interface{ CloseWrite() error }); ok {
+		return conn.CloseWrite()
+	}
+	return fmt.Errorf("CloseWrite: %w", http.ErrNotSupported)
 }

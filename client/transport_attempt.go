@@ -22,11 +22,15 @@ type httpAttempt struct {
 }
 
 // request returns a copy of the caller's request, addressed to member.
-func (a *httpAttempt) request(member string, body *sharedBody) *http.Request {
-	out := a.req.Clone(httptrace.WithClientTrace(a.req.Context(), &httptrace.ClientTrace{
-		GetConn: func(string) {
+func (a *httpAttempt) request(base http.RoundTripper, member string, body *sharedBody) (out *http.Request) {
+	standard, isStandard := base.(*http.Transport)
+	out = a.req.Clone(httptrace.WithClientTrace(a.req.Context(), &httptrace.ClientTrace{
+		GetConn: func(addr string) {
 			a.started.Store(true)
 			a.reused.Store(false)
+			if !isStandard && isProxyFor(addr, out.URL) { // only now does the transport inside a wrapper show its proxy
+				spellOutHost(out.URL)
+			}
 		},
 		GotConn: func(info httptrace.GotConnInfo) {
 			a.connected.Store(true)
@@ -37,6 +41,10 @@ func (a *httpAttempt) request(member string, body *sharedBody) *http.Request {
 		out.Host = out.URL.Host
 	}
 	out.URL.Host = member
+	if isStandard && usesHTTPProxy(standard, out) {
+		spellOutHost(out.URL)
+	}
+	out.Trailer = a.req.Trailer // the caller sets its values while the body is read
 	if body != nil {
 		out.Body = &observedBody{ReadCloser: body.lend(), attempt: a}
 	}
@@ -57,9 +65,11 @@ func (a *httpAttempt) callerFailed(err error) bool {
 
 // memberFailed reports whether to mark the member down. A healthy server may close
 // an idle connection just as it is reused; a dead one refuses the next.
-func (a *httpAttempt) memberFailed(err error) bool {
+func (a *httpAttempt) memberFailed(err error) bool { return !a.reused.Load() || isTimeout(err) }
+
+func isTimeout(err error) bool {
 	netErr, ok := errors.AsType[net.Error](err)
-	return !a.reused.Load() || ok && netErr.Timeout()
+	return ok && netErr.Timeout()
 }
 
 // canRetry reports whether the request can be sent again without a second effect.

@@ -106,6 +106,7 @@ func TestTransport(t *testing.T) {
 		"retries": testRetries, "caller faults": testCallerFaults, "tickets": testTickets, "upgrade": testUpgrade,
 		"responses": testResponses, "attempts": testAttempts, "reused connection": testReusedConnection, "operator mark": testOperatorMark,
 		"last members": testLastMembers, "body is closed": testBodyIsClosed,
+		"like DefaultTransport": testLikeDefaultTransport, "errors like DefaultTransport": testErrorsLikeDefaultTransport,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, db) })
 	}
