@@ -35,14 +35,14 @@ type DialConfig struct {
 	// and -1 no limit. A failed node is noticed sooner. A blocking command that is sent with Do
 	// must wait for less than this.
 	ReadTimeout time.Duration
-	// PoolSize limits the connections for commands, which are opened on demand. 0 means 256.
+	// PoolSize limits the connections for commands and pipelines, which are opened on demand. 0 means 256.
 	// A quarter as many lock waiters, and at least 8, keep their position in the server's queue.
 	PoolSize int
 	// OnOutage, if set, is called with the reason when the node in use fails or is full, and
 	// with nil when a node serves again. It must not block or call Close.
 	OnOutage func(error)
-	// NoRouting sends all writes to the node in use, which forwards them. That costs each a round trip
-	// between nodes, but relieves a leader that is short of CPU time.
+	// NoRouting sends the requests of locks, pools and queues to the node in use, like all others. That
+	// costs each a round trip between nodes, but relieves a leader that is short of CPU time.
 	NoRouting bool
 }
 
@@ -51,21 +51,23 @@ type DialConfig struct {
 // While its node is at maxclients, further connections go to the others. Behind a load balancer
 // it probes each node that it waits for, and closes only the connections to one that fails.
 //
-// Single writes that do not block go straight to their group's leader if the Client can reach it, and
-// fall back to that node. They stay there with Watch, Conn and WithTimeout, and after AddHook.
+// Your own commands always go to that node. Locks, pools and queues send their writes straight to the
+// leader if it answers within 200 ms, so a hook may not see those.
 //
 // Commands, pipelines and transactions that fail with their node are sent again, for up to 30 s
 // or until their context ends. Writes are sent with ONCE, so they are applied once. A write
 // that is given up, and may have run, fails with ErrUnknownOutcome. So does one whose reply is
 // lost if ONCE cannot cover it:
 //   - the cluster is below feature version 3;
-//   - it is sent through Watch or Conn, which depend on their connection;
+//   - it is sent through Watch or Conn, which depend on their connection, or with DoRawWriteTo;
 //   - it spans several Raft groups, as FLUSHALL or a DEL of several keys can, on a cluster
 //     port or with --redirect yes.
 //
 // A read in a repeated pipeline may see that pipeline's later writes. Commands on a connection
 // or a node, such as SELECT, CLIENT and CONFIG, are not repeated, nor is a pipeline that
 // contains one. Subscriptions resume on the new node, and miss the messages in between.
+//
+// WithTimeout and the auto-pipeliners keep these guarantees. For that they ignore the option FullDuplex.
 //
 // A blocking XREAD from "$" or "+" first looks up the last ID, so that a repeat skips nothing. In
 // a pipeline, or without permission for XREVRANGE, it is not repeated.
@@ -107,14 +109,6 @@ func (cfg DialConfig) connect(ctx context.Context, addrs []string, local bool) (
 		ReadTimeout: cmp.Or(cfg.ReadTimeout, defaultReadTimeout), PoolSize: cmp.Or(cfg.PoolSize, defaultPoolSize),
 	})
 	return &Client{db, sender}, nil
-}
-
-// WithTimeout returns a client with other read and write timeouts, the same connections and the
-// same guarantees. Always derive it from c: go-redis's own WithTimeout drops the hook that provides them.
-func (c *Client) WithTimeout(timeout time.Duration) *redis.Client {
-	db := c.Client.WithTimeout(timeout)
-	db.AddHook(c.sender)
-	return db
 }
 
 // Close takes up to a second to acknowledge the last replies, and closes all connections.

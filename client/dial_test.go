@@ -106,6 +106,9 @@ func TestDialWrapsEveryWriteAndNoRead(t *testing.T) {
 	}}
 	db := dial(t, client.DialConfig{Dialer: proxy.dial}, start(t, 1).Nodes[0].Addr)
 	for name, info := range must[map[string]*redis.CommandInfo](t)(db.Command(ctx).Result()) {
+		if strings.Contains(name, "|") { // a subcommand is treated like its container
+			continue
+		}
 		if write := strings.Contains(fmt.Sprint(info.Flags), "write"); (write || info.ReadOnly) && name != "once" {
 			wrapped.Store(false)
 			if db.Do(ctx, name); wrapped.Load() != write {

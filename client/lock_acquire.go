@@ -149,7 +149,7 @@ func (a *acquisition) clusterWorks(ctx context.Context) bool {
 // ask sends a request, and schedules the next.
 func (a *acquisition) ask(ctx context.Context) {
 	if !a.blocks {
-		a.try(ctx, doPoll)
+		a.try(ctx, sender(doPoll).routed(routeTo(a.lock.name)))
 		a.next.Reset(a.wait)
 		return
 	}

@@ -79,7 +79,7 @@ func (p *Pool) pick(ctx context.Context, r pickRequest) (*Load, error) {
 // ask sends a PICK. Only that of a least-loaded member gets a ticket.
 func (p *Pool) ask(ctx context.Context, r pickRequest) (*Load, error) {
 	var err error
-	load := &Load{pool: p}
+	load, send := &Load{pool: p}, sender(doOnce).routed(routeTo(p.name))
 	switch {
 	case r.subject != nil:
 		load.Member, err = doIdempotent(ctx, p.db, p.args([]any{"HASH", *r.subject}, r.except)...).Text()
@@ -89,11 +89,11 @@ func (p *Pool) ask(ctx context.Context, r pickRequest) (*Load, error) {
 			how = append(how, "PX", millis(r.ticketTTL))
 		}
 		var reply []any
-		if reply, err = doOnce(ctx, p.db, p.args(how, r.except)...).Slice(); err == nil {
+		if reply, err = send(ctx, p.db, p.args(how, r.except)...).Slice(); err == nil {
 			err = scan(reply, &load.Member, &load.ticket)
 		}
 	default:
-		load.Member, err = doOnce(ctx, p.db, p.args(nil, r.except)...).Text()
+		load.Member, err = send(ctx, p.db, p.args(nil, r.except)...).Text()
 	}
 	switch {
 	case errors.Is(err, redis.Nil):
@@ -191,7 +191,8 @@ func (l *Load) Done(ctx context.Context) error {
 	if l.ticket == 0 {
 		return nil
 	}
-	return doIdempotent(ctx, l.pool.db, "PICKDONE", l.pool.name, l.ticket).Err()
+	send := sender(doIdempotent).routed(releaseRoute(l.pool.name))
+	return send(ctx, l.pool.db, "PICKDONE", l.pool.name, l.ticket).Err()
 }
 
 // discard closes a pick that nobody has received. If that fails, it expires.

@@ -85,7 +85,7 @@ func (q *Queue) Push(ctx context.Context, items ...string) error {
 	for _, item := range items {
 		args = append(args, item)
 	}
-	return doOnce(ctx, q.db, args...).Err()
+	return sender(doOnce).routed(routeTo(q.list))(ctx, q.db, args...).Err()
 }
 
 // Item is an item that is reserved for this worker.

@@ -93,7 +93,7 @@ func (x *exchange) send(working context.Context, batch []*settlement) {
 		commands = append(commands, request.args)
 	}
 
-	results := doTogether(context.WithoutCancel(working), x.db, commands)
+	results := doTogether(context.WithoutCancel(working), x.db, x.list, commands)
 	for i, s := range others {
 		s.result = results[i]
 	}

@@ -25,6 +25,21 @@ func (noRetryCmd) NoRetry() bool { return true }
 // sender runs a command, and decides about retries.
 type sender func(ctx context.Context, db Doer, args ...any) *redis.Cmd
 
+// routed returns a sender for a request of a lock, pool or queue. A Client sends it to the leader of its key.
+// A client that is derived from one does not, since it may have a database or user of its own.
+func (send sender) routed(route *failover.Route) sender {
+	return func(ctx context.Context, db Doer, args ...any) *redis.Cmd {
+		if _, dialed := db.(*Client); dialed {
+			ctx = route.With(ctx)
+		}
+		return send(ctx, db, args...)
+	}
+}
+
+func routeTo(key string) *failover.Route { return &failover.Route{Key: key} }
+
+func releaseRoute(key string) *failover.Route { return &failover.Route{Key: key, IsRelease: true} }
+
 // doOnce runs a command at most once, whatever retries db is configured for. If it may have
 // run but there is no reply, the error wraps ErrUnknownOutcome.
 func doOnce(ctx context.Context, db Doer, args ...any) *redis.Cmd {
@@ -87,7 +102,7 @@ func doSingle(ctx context.Context, db Doer, pipelined bool, args []any) *redis.C
 
 // doTogether runs writes on one key in order, each at most once, and in one round trip if db has pipelines. They must not
 // block. Like a release, they do not wait behind blocked commands.
-func doTogether(ctx context.Context, db Doer, commands [][]any) []*redis.Cmd {
+func doTogether(ctx context.Context, db Doer, key string, commands [][]any) []*redis.Cmd {
 	defer findLeader(db, 0)()
 	results, pipeline := make([]*redis.Cmd, len(commands)), make([]redis.Cmder, len(commands))
 	for i, args := range commands {
@@ -96,7 +111,7 @@ func doTogether(ctx context.Context, db Doer, commands [][]any) []*redis.Cmd {
 	}
 	switch db := db.(type) {
 	case *Client:
-		db.sender.RunTogether(ctx, pipeline)
+		db.sender.RunTogether(routeTo(key).With(ctx), pipeline)
 	case *redis.Client, *redis.ClusterClient:
 		_, err := db.(redis.Cmdable).Pipelined(ctx, func(p redis.Pipeliner) error { return p.BatchProcess(ctx, pipeline...) })
 		reloadSlots(ctx, db, err)
@@ -189,7 +204,8 @@ func wasHeld(cmd *redis.Cmd) (bool, error) {
 type releaseCmd struct {
 	db         Doer
 	args       []any
-	session    *lockSession // if set, the command also revokes its requests
+	session    *lockSession    // if set, the command also revokes its requests
+	route      *failover.Route // nil if it is not routed
 	mayHaveRun bool
 }
 
@@ -201,7 +217,11 @@ func (r *releaseCmd) send(ctx context.Context) (released bool, err error) {
 		if r.session != nil {
 			send = r.session.revoke()
 		}
+		if r.route != nil {
+			send = send.routed(r.route)
+		}
 		held, err := wasHeld(send(ctx, r.db, r.args...))
+		r.mayHaveRun = r.mayHaveRun || r.route != nil && r.route.MayHaveRun
 		if !errors.Is(err, ErrUnknownOutcome) {
 			return err == nil && (held || r.mayHaveRun), err
 		}

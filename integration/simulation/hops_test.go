@@ -51,7 +51,7 @@ func TestPackageWritesTakeOneHop(t *testing.T) {
 				db, _ := dialTapped(t, n, c.DialContext, client.DialConfig{})
 				for _, key := range keysOfGroups(groups) {
 					expect(t, n, "SADD "+key+"pool member", ":...")
-					countFor(t, db, key, time.Second) // the client learns the route
+					pushFor(t, db, key, time.Second) // the client learns the route
 					requireOneHopEach(t, db, key)
 				}
 			}
@@ -69,7 +69,6 @@ func requireOneHopEach(t *testing.T, db *client.Client, key string) {
 		})
 	}
 	var lock *client.Lock
-	check("INCR", func() error { return db.Incr(ctx, key).Err() })
 	check("PICK", func() error { _, err := client.NewPool(db, key+"pool").Pick(ctx); return err })
 	check("LOCK", func() (err error) { lock, err = client.Acquire(ctx, db, key+"lock", client.LockConfig{}); return err })
 	check("UNLOCK", func() error { return lock.Unlock() })
@@ -80,7 +79,7 @@ func requireOneHopEach(t *testing.T, db *client.Client, key string) {
 	working, stop := context.WithCancel(ctx)
 	defer stop()
 	handled := 0
-	requireHops(t, fmt.Sprint(jobs, " jobs"), 1.4*jobs, func() {
+	requireHops(t, fmt.Sprint(jobs, " jobs"), 1.3*jobs, func() {
 		_ = queue.Work(working, 1, func(context.Context, client.Item) error {
 			if handled++; handled == jobs {
 				stop()

@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"net"
@@ -22,29 +21,24 @@ func newPool(opt redis.Options, dial func(context.Context) (net.Conn, error)) *r
 	return redis.NewClient(&opt)
 }
 
+// newSingleConn returns a go-redis client of one connection, whose commands need a deadline. Dialing before avoids
+// the log line and the pause that follow a failed dial in go-redis.
+func newSingleConn(cfg Config, db int, conn net.Conn) *redis.Client {
+	return newPool(redis.Options{
+		Username: cfg.Username, Password: cfg.Password, DB: db, Protocol: 2, DisableIdentity: true,
+		PoolSize: 1, PipelinePoolSize: -1, ReadTimeout: -1,
+	}, func(context.Context) (net.Conn, error) { return conn, nil })
+}
+
 // node is one period of use of an address. Its end closes the connections made during it.
 type node struct {
 	addr     string
 	ctx      context.Context
 	leave    context.CancelCauseFunc
 	backends *backends // nil unless it is the Monitor's node
-	process  int64     // that its connections must reach; 0 for any
-
-	subscribedAt atomic.Pointer[time.Time] // when one of them last sent a subscription change
 
 	fullAt atomic.Pointer[time.Time] // when addr last had no room for a connection
 	open   sync.Map                  // the set of its *conn, from the start of their dials
-}
-
-func (n *node) subscribedWithin(d time.Duration) bool {
-	at := n.subscribedAt.Load()
-	return at != nil && time.Since(*at) < d
-}
-
-// changesSubscription reports whether a request begins with SUBSCRIBE or one of its kind, as go-redis writes them.
-func changesSubscription(request []byte) bool {
-	const nameEnd = len("*1000\r\n$12\r\npunsubscribe\r\n")
-	return bytes.Contains(request[:min(len(request), nameEnd)], []byte("subscribe"))
 }
 
 // conns yields the connections that are open or being dialed.
@@ -120,9 +114,6 @@ func (c *conn) Read(b []byte) (int, error) {
 	if c.full.Load() {
 		c.node.fullAt.Store(new(time.Now()))
 	}
-	if wanted := c.node.process; n > 0 && wanted != 0 && c.process.Load() != wanted && !c.full.Load() {
-		return 0, errOtherProcess
-	}
 	if err != nil && c.ctx.Err() != nil {
 		err = context.Cause(c.ctx)
 	}
@@ -135,9 +126,6 @@ func (c *conn) Write(b []byte) (int, error) {
 	}
 	if c.ctx.Err() != nil { // it may not be closed yet
 		return 0, context.Cause(c.ctx)
-	}
-	if changesSubscription(b) {
-		c.node.subscribedAt.Store(new(time.Now()))
 	}
 	c.used.Store(true)
 	c.waiting.Add(1)

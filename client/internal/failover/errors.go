@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"strings"
 
@@ -46,11 +47,12 @@ func hasPrefix(err error, prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return redis.HasErrorPrefix(err, prefix) })
 }
 
-// connectionFailed reports whether err is an I/O error. go-redis returns the error of a context
-// only before it sends a command.
+// connectionFailed reports whether err is an I/O error. go-redis returns the error of a context alone
+// only before it sends a command. Afterwards that comes with the socket's timeout.
 func connectionFailed(err error) bool {
 	_, network := errors.AsType[net.Error](err)
-	return network && !errors.Is(err, context.DeadlineExceeded) ||
+	unsent := errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, os.ErrDeadlineExceeded)
+	return network && !unsent ||
 		errors.Is(err, errLeft) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 

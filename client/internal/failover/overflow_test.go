@@ -52,7 +52,7 @@ func TestAFullTargetIsNotLeft(t *testing.T) {
 				return own, nil
 			}
 			m := &Monitor{cfg: Config{Dial: dial}, ctx: t.Context(), node: &node{ctx: t.Context()}}
-			other := newTarget(m.ctx, m, "other:6379", 0, redis.Options{})
+			other := newTarget(m, "other:6379", redis.Options{})
 			used := other.current()
 			other.waiting.Add(1)
 			time.Sleep(2 * maxProbeTimeout) // for some probes

@@ -54,14 +54,23 @@ func (p pools) choose(ctx context.Context, shared redis.ProcessHook) redis.Proce
 	return shared
 }
 
+// chooseForPipeline is choose for several commands.
+func (p pools) chooseForPipeline(ctx context.Context, shared redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	pool := p[modeOf(ctx)]
+	if pool == nil {
+		return shared
+	}
+	return func(ctx context.Context, cmds []redis.Cmder) error { return processTogether(ctx, pool, cmds) }
+}
+
 func (p pools) close() {
 	for _, pool := range p {
 		pool.Close()
 	}
 }
 
-// sendTogether sends a pipeline on the connections for releases.
-func (p pools) sendTogether(ctx context.Context, cmds []redis.Cmder) error {
-	_, err := p[Urgent].Pipelined(ctx, func(pipe redis.Pipeliner) error { return pipe.BatchProcess(ctx, cmds...) })
+// processTogether sends commands as a pipeline.
+func processTogether(ctx context.Context, db *redis.Client, cmds []redis.Cmder) error {
+	_, err := db.Pipelined(ctx, func(pipe redis.Pipeliner) error { return pipe.BatchProcess(ctx, cmds...) })
 	return err
 }

@@ -43,17 +43,12 @@ type probe struct {
 // do sends a command. ctx must have a deadline.
 func (p *probe) do(ctx context.Context, args ...any) *redis.Cmd {
 	if p.db == nil {
-		// Dialing here avoids the log line and the pause that follow a failed dial in go-redis.
 		socket, err := p.cfg.Dial(ctx, p.addr)
 		if err != nil {
 			return redis.NewCmdResult(nil, err)
 		}
-		conn := &probeConn{Conn: socket}
-		p.conn = conn
-		p.db = newPool(redis.Options{
-			Username: p.cfg.Username, Password: p.cfg.Password, Protocol: 2, DisableIdentity: true,
-			PoolSize: 1, PipelinePoolSize: -1, ReadTimeout: -1,
-		}, func(context.Context) (net.Conn, error) { return conn, nil })
+		p.conn = &probeConn{Conn: socket}
+		p.db = newSingleConn(p.cfg, 0, p.conn)
 	}
 	conn := p.conn
 	defer context.AfterFunc(ctx, func() { conn.Close() })()

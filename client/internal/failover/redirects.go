@@ -41,7 +41,7 @@ func (r *redirects) target(addr string) *target {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.targets[addr] == nil {
-		r.targets[addr] = newTarget(r.monitor.ctx, r.monitor, addr, 0, r.opt)
+		r.targets[addr] = newTarget(r.monitor, addr, r.opt)
 	}
 	return r.targets[addr]
 }

@@ -78,6 +78,9 @@ const maxRefusals = 12
 // review takes note of the latest attempt, and reports whether to make another.
 func (r *request) review() (again bool) {
 	switch err := r.err(); {
+	case r.once != nil && r.refusesOnce(rawError(r.last())):
+		r.once = nil
+		return !r.mayHaveRun
 	case err == nil || pinned(err) || ScriptError(r.last()) || r.wouldSkip() && (replied(err) || !SafeToRetry(err)):
 		return false
 	case r.once != nil && len(r.cmds) == 1 && onceFull(err):
@@ -99,12 +102,6 @@ func (r *request) review() (again bool) {
 // the CROSSSLOT of a script, which may have written before it failed.
 func (r *request) refusesOnce(err error) bool {
 	return lacksOnce(err) || hasPrefix(err, "ONCE cannot wrap") || r.kind == spanningWrite && hasPrefix(err, "CROSSSLOT")
-}
-
-// streams reports whether cmd passes its reply on as it arrives, so that it cannot start over.
-func streams(cmd redis.Cmder) bool {
-	_, ok := cmd.(*redis.RawWriteToCmd)
-	return ok
 }
 
 // finish completes the error of a request that will not be sent again.

@@ -49,7 +49,6 @@ type Sender struct {
 	pools     pools
 	redirects *redirects
 	sessions  sessions
-	hooked    atomic.Bool // ProcessHook has been called
 }
 
 // NewClient returns a go-redis client that follows m, and its hook. Both must be closed.
@@ -58,9 +57,12 @@ func NewClient(m *Monitor, opt redis.Options) (*redis.Client, *Sender) {
 	r := &redirects{monitor: m, opt: opt, targets: map[string]*target{}}
 	s := &Sender{monitor: m, pools: newPools(opt, r.dial), redirects: r}
 	if !m.cfg.Local && !m.cfg.NoRouting {
-		m.routes.Store(newRoutes(m, opt))
+		m.routes.Store(newRoutes(m, opt.DB))
 	}
 	go wait.Every(m.ctx, acknowledgeAfter/2, func() { s.sessions.acknowledge(m.ctx, s.pools[Urgent], acknowledgeAfter) })
+	// A full-duplex auto-pipeliner writes a command before any hook sees it. Without a pool for pipelines,
+	// go-redis falls back to one that sends batches through the hooks.
+	opt.PipelinePoolSize = -1
 	db := newPool(opt, r.dial)
 	db.AddHook(s)
 	return db, s
@@ -78,8 +80,6 @@ func (s *Sender) DialHook(next redis.DialHook) redis.DialHook { return next }
 
 // ProcessHook implements redis.Hook. go-redis calls it again for each redis.Tx and redis.Conn.
 func (s *Sender) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
-	// Later calls are for one connection, another timeout or the application's hooks, which a routed command would miss.
-	plain := !s.hooked.Swap(true)
 	var queuing atomic.Bool // the caller has sent a MULTI of its own
 	return func(ctx context.Context, cmd redis.Cmder) error {
 		switch name := cmd.Name(); name {
@@ -90,72 +90,64 @@ func (s *Sender) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 		if kindOf(cmd) == direct && !numbered || queuing.Load() {
 			return next(ctx, cmd)
 		}
-		return s.runCommand(ctx, cmd, s.pools.choose(ctx, next), plain || s.pools[modeOf(ctx)] != nil)
+		return s.runCommand(ctx, cmd, s.pools.choose(ctx, next))
 	}
 }
 
-func (s *Sender) runCommand(ctx context.Context, cmd redis.Cmder, process redis.ProcessHook, mayRoute bool) error {
+func (s *Sender) runCommand(ctx context.Context, cmd redis.Cmder, process redis.ProcessHook) error {
 	r := &request{cmds: []redis.Cmder{cmd}, kind: kindOf(cmd)}
-	lookUp := func(ctx context.Context, lookup redis.Cmder) error { return s.runCommand(ctx, lookup, process, false) }
+	lookUp := func(ctx context.Context, lookup redis.Cmder) error { return s.runCommand(ctx, lookup, process) }
 	if err := r.pinStreams(ctx, lookUp); err != nil {
 		return err
 	}
-	requests := []*request{r}
-	s.run(ctx, requests, func(ctx context.Context, cmds []redis.Cmder) error {
-		routes := mayRoute && isRoutable(ctx, r)
-		mayRoute = false
-		err := s.deliver(requests, routes, func(t *target) error {
-			if t == nil {
-				return process(ctx, cmds[0])
-			}
-			return t.send(ctx, cmds[0])
-		})
+	s.runRouted(ctx, []*request{r}, func(ctx context.Context, cmds []redis.Cmder) error {
+		err := s.redirects.follow(process(ctx, cmds[0]), func(t *target) error { return t.send(ctx, cmds[0]) })
 		cmds[0].SetErr(err)
 		return err
 	})
 	return cmd.Err()
 }
 
-// RunTogether sends writes on one key as a pipeline with ONCE, to their leader if it can, and sets their results. They
-// must not block. They use the connections for releases, so hooks do not see them.
+// RunTogether sends writes on one key as a pipeline with ONCE, and sets their results. They must not block. They use
+// the connections for releases, so hooks do not see them.
 func (s *Sender) RunTogether(ctx context.Context, cmds []redis.Cmder) {
 	requests := make([]*request, len(cmds))
 	for i := range cmds {
 		requests[i] = &request{cmds: cmds[i : i+1]}
 	}
-	first := true
-	s.run(ctx, requests, func(ctx context.Context, attempt []redis.Cmder) error {
-		routes := first && requests[0].hasOnce()
-		first = false
-		return s.deliver(requests, routes, func(t *target) error {
-			if t == nil {
-				return s.pools.sendTogether(ctx, attempt)
-			}
-			return t.sendTogether(ctx, attempt)
-		})
+	s.runRouted(ctx, requests, func(ctx context.Context, cmds []redis.Cmder) error {
+		err := processTogether(ctx, s.pools[Urgent], cmds)
+		return s.redirects.follow(err, func(t *target) error { return t.sendTogether(ctx, cmds) })
 	})
 }
 
-// deliver makes one attempt at requests on one key. send takes a nil target for the client's own node.
-func (s *Sender) deliver(requests []*request, routable bool, send func(*target) error) error {
-	var to *leader
-	if routes := s.monitor.routes.Load(); routable && routes != nil {
-		to = routes.leaderOf(requests[0].last().Args())
+// runRouted is run, but the first attempt begins at the leader if ctx has a Route.
+func (s *Sender) runRouted(ctx context.Context, requests []*request, send redis.ProcessPipelineHook) {
+	route, ctx := takeRoute(ctx)
+	routes := s.monitor.routes.Load()
+	if route == nil || routes == nil {
+		s.run(ctx, requests, send)
+		return
 	}
-	if to != nil {
-		if stands, err := to.try(requests, send); stands {
-			return err
+	next := routes.leaderOf(route.Key)
+	s.run(ctx, requests, func(ctx context.Context, cmds []redis.Cmder) error {
+		to, first := next, requests[0]
+		next = nil
+		if to == nil || !first.hasOnce() && !route.IsRelease {
+			return send(ctx, cmds)
 		}
-		for _, r := range requests {
-			r.reset()
+		if to.try(ctx, requests, cmds) {
+			return firstErr(cmds)
 		}
-	}
-	return s.redirects.follow(send(nil), send)
+		route.MayHaveRun = first.mayHaveRun && !first.hasOnce()
+		return send(ctx, cmds)
+	})
 }
 
 // ProcessPipelineHook implements redis.Hook.
 func (s *Sender) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(ctx context.Context, cmds []redis.Cmder) error {
+		next := s.pools.chooseForPipeline(ctx, next)
 		isDirect := func(cmd redis.Cmder) bool { return kindOf(cmd) == direct }
 		switch last := len(cmds) - 1; {
 		case last > 0 && cmds[0].Name() == "multi" && cmds[last].Name() == "exec" && !slices.ContainsFunc(cmds[1:last], isDirect):

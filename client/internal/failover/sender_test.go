@@ -13,11 +13,6 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-type errorReply string
-
-func (e errorReply) Error() string { return string(e) }
-func (errorReply) RedisError()     {}
-
 var (
 	errDown    = errorReply("CLUSTERDOWN no leader")
 	errUnknown = errorReply("UNKNOWN outcome")

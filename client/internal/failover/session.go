@@ -20,7 +20,7 @@ type session struct {
 func (s *session) number(requests []*request) {
 	acked := s.seq
 	for _, r := range requests {
-		if r.kind != repeatable {
+		if r.kind != repeatable && !streams(r.last()) {
 			s.seq++
 			r.once = []any{"ONCE", s.name, s.seq, acked}
 		}

@@ -14,13 +14,11 @@ import (
 	"coordd/internal/wait"
 )
 
-// target is a leader, a node that MOVED has named, or one that takes the overflow of a full one. It is probed
-// while commands wait for it, and they start over at the client's own node if it fails.
+// target is a node that MOVED has named, or that takes the overflow of a full one. It is probed while
+// commands wait for it, and they start over at the client's own node if it fails.
 type target struct {
-	ctx     context.Context // its end closes the connections
 	monitor *Monitor
 	addr    string
-	process int64 // that its connections must reach; 0 for any
 	pool    *redis.Client
 	byMode  pools
 	waiting atomic.Int32
@@ -31,8 +29,8 @@ type target struct {
 	node *node
 }
 
-func newTarget(ctx context.Context, m *Monitor, addr string, process int64, opt redis.Options) *target {
-	t := &target{ctx: ctx, monitor: m, addr: addr, process: process}
+func newTarget(m *Monitor, addr string, opt redis.Options) *target {
+	t := &target{monitor: m, addr: addr}
 	dial := func(ctx context.Context) (net.Conn, error) { return t.current().connect(ctx, m.cfg, addr) }
 	t.pool = newPool(opt, dial)
 	t.byMode = newPools(opt, dial)
@@ -51,34 +49,34 @@ func (t *target) send(ctx context.Context, cmd redis.Cmder) error {
 func (t *target) sendTogether(ctx context.Context, cmds []redis.Cmder) error {
 	t.waiting.Add(1)
 	defer t.waiting.Add(-1)
-	return t.byMode.sendTogether(ctx, cmds)
+	return processTogether(ctx, t.byMode[Urgent], cmds)
 }
 
 func (t *target) current() *node {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.node == nil || t.node.ctx.Err() != nil {
-		t.node = &node{addr: t.addr, process: t.process}
+		t.node = &node{addr: t.addr}
 		t.node.ctx, t.node.leave = context.WithCancelCause(t.monitor.current().ctx)
 	}
 	return t.node
 }
 
-// watch ends with t.ctx. Its timeout grows until it fits a distant node.
+// watch ends with the Monitor. Its timeout grows until it fits a distant node.
 func (t *target) watch() {
 	p, timeout := &probe{cfg: t.monitor.cfg, addr: t.addr}, 2*minProbeTimeout
-	probed := &node{addr: t.addr, ctx: t.ctx} // its connections recognize a full node
+	probed := &node{addr: t.addr, ctx: t.monitor.ctx} // its connections recognize a full node
 	p.cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 		return probed.connect(ctx, t.monitor.cfg, addr)
 	}
 	defer p.close()
 	defer t.pool.Close()
 	defer t.byMode.close()
-	wait.Every(t.ctx, probeInterval, func() {
+	wait.Every(t.monitor.ctx, probeInterval, func() {
 		if t.waiting.Load() == 0 {
 			return
 		}
-		ctx, cancel := context.WithTimeout(t.ctx, timeout)
+		ctx, cancel := context.WithTimeout(t.monitor.ctx, timeout)
 		defer cancel()
 		began := time.Now()
 		if err := p.serves(ctx); err != nil && !errors.Is(err, errFull) {
