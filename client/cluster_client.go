@@ -32,9 +32,7 @@ func findLeader(db Doer, blocks time.Duration) (stop func()) {
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
 		for pause := blocks + overdue; wait.Sleep(ctx, pause); pause = overdue {
-			// A reload asks a random node, perhaps the frozen one. Unlike ReloadState, this
-			// does not wait for an earlier reload.
-			go cluster.ForEachShard(ctx, func(context.Context, *redis.Client) error { return nil })
+			cluster.ReloadState(ctx) // it may ask the frozen node too; see standby
 		}
 	}()
 	return stop

@@ -14,8 +14,9 @@ import (
 )
 
 // A go-redis Sentinel client asks one node for the master before each new connection, and keeps
-// asking that node while it is frozen. Nothing makes it ask another, so renewals and watches
-// that it does not answer go through a Client with the same settings.
+// asking that node while it is frozen. A Cluster client loads the slots from one node at a time, and
+// waits for a frozen one until its ReadTimeout. Nothing makes either ask another, so renewals,
+// registrations and watches that they do not answer go through a Client with the same settings.
 
 const (
 	sentinelClientAddr = "FailoverClient" // what go-redis puts in its Options
@@ -24,14 +25,15 @@ const (
 	standbyIdle = 15 * time.Second
 )
 
-// standbys maps a weak pointer to each Sentinel client in use to its *standby. The callers'
-// clients have no place for it.
+// standbys maps a weak pointer to each Sentinel or Cluster client in use to its *standby. The
+// callers' clients have no place for it.
 var standbys sync.Map
 
-// standby stands in for one Sentinel client.
+// standby stands in for one such client.
 type standby struct {
-	mu     sync.Mutex // guards addrs and listed
+	mu     sync.Mutex // guards addrs, cfg and listed
 	addrs  []string
+	cfg    DialConfig
 	listed time.Time
 
 	dialing sync.Mutex // guards db and idle
@@ -39,31 +41,46 @@ type standby struct {
 	idle    *time.Timer
 }
 
-// standbyOf returns nil unless db is a Sentinel client. It updates the list of nodes in the
+// standbyOf returns nil unless db is a Sentinel or Cluster client. It updates the list of nodes in the
 // background, because that cannot be asked for once it is needed.
 func standbyOf(db Doer) *standby {
-	sentinel, ok := db.(*redis.Client)
-	if !ok || sentinel.Options().Addr != sentinelClientAddr {
+	var s *standby
+	switch db := db.(type) {
+	case *redis.ClusterClient:
+		s = standbyFor(db)
+	case *redis.Client:
+		if db.Options().Addr == sentinelClientAddr {
+			s = standbyFor(db)
+		}
+	}
+	if s == nil {
 		return nil
 	}
-	key := weak.Make(sentinel)
-	value, known := standbys.LoadOrStore(key, new(standby))
-	if !known {
-		runtime.AddCleanup(sentinel, func(key weak.Pointer[redis.Client]) { standbys.Delete(key) }, key)
-	}
-	s := value.(*standby)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if time.Since(s.listed) > nodeListAge {
 		s.listed = time.Now()
-		go s.listNodes(sentinel)
+		go s.listNodes(db)
 	}
 	return s
 }
 
-func (s *standby) listNodes(db *redis.Client) {
+func standbyFor[T any](db *T) *standby {
+	key := weak.Make(db)
+	value, known := standbys.LoadOrStore(key, new(standby))
+	if !known {
+		runtime.AddCleanup(db, func(key weak.Pointer[T]) { standbys.Delete(key) }, key)
+	}
+	return value.(*standby)
+}
+
+func (s *standby) listNodes(of Doer) {
 	ctx, cancel := context.WithTimeout(context.Background(), nodeListAge)
 	defer cancel()
+	db, err := nodeFor(ctx, of, "")
+	if err != nil {
+		return
+	}
 	var addrs []string
 	//lint:ignore SA1019 unlike SHARDS, SLOTS gives the one port that suits this connection
 	for _, slots := range db.ClusterSlots(ctx).Val() {
@@ -71,10 +88,11 @@ func (s *standby) listNodes(db *redis.Client) {
 			addrs = append(addrs, node.Addr)
 		}
 	}
-	if len(addrs) > 1 && dialsDirectly(ctx, db.Options()) {
+	if opt := db.Options(); len(addrs) > 1 && dialsDirectly(ctx, opt) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.addrs = addrs
+		s.cfg = DialConfig{Username: opt.Username, Password: opt.Password, DB: opt.DB, TLS: opt.TLSConfig}
 	}
 }
 
@@ -93,21 +111,22 @@ func dialsDirectly(ctx context.Context, opt *redis.Options) bool {
 	return direct
 }
 
-func (s *standby) nodes() []string {
+func (s *standby) nodes() ([]string, DialConfig) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.addrs
+	return s.addrs, s.cfg
 }
 
 // connect returns the Client, which is closed once it has not been asked for in a while.
-func (s *standby) connect(ctx context.Context, opt *redis.Options) (*Client, error) {
+func (s *standby) connect(ctx context.Context) (*Client, error) {
 	s.dialing.Lock()
 	defer s.dialing.Unlock()
 	if s.db != nil && s.idle.Stop() {
 		s.idle.Reset(standbyIdle)
 		return s.db, nil
 	}
-	db, err := Dial(ctx, s.nodes(), DialConfig{Username: opt.Username, Password: opt.Password, DB: opt.DB, TLS: opt.TLSConfig})
+	addrs, cfg := s.nodes()
+	db, err := Dial(ctx, addrs, cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -115,8 +134,13 @@ func (s *standby) connect(ctx context.Context, opt *redis.Options) (*Client, err
 	return db, nil
 }
 
-// withStandby runs an idempotent request that may block for a time. If a Sentinel client fails
-// or is overdue with it, the request is sent through its standby as well.
+// doWithStandby is doIdempotent for the requests that restore a lost member.
+func doWithStandby(ctx context.Context, db Doer, args ...any) *redis.Cmd {
+	return withStandby(ctx, db, 0, func(db Doer) *redis.Cmd { return doIdempotent(ctx, db, args...) })
+}
+
+// withStandby runs an idempotent request that may block for a time. If a client with a standby
+// fails or is overdue with it, the request is sent through that as well.
 func withStandby(ctx context.Context, db Doer, blocks time.Duration, request func(Doer) *redis.Cmd) *redis.Cmd {
 	s := standbyOf(db)
 	if s == nil {
@@ -134,7 +158,7 @@ func withStandby(ctx context.Context, db Doer, blocks time.Duration, request fun
 	}
 	go func(other chan<- *redis.Cmd) { // ends with the request
 		defer close(other)
-		if standby, err := s.connect(ctx, db.(*redis.Client).Options()); err == nil {
+		if standby, err := s.connect(ctx); err == nil {
 			if cmd := request(standby); !isTemporary(cmd.Err()) && !errors.Is(cmd.Err(), redis.ErrClosed) {
 				other <- cmd
 			}
