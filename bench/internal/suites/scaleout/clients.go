@@ -88,7 +88,7 @@ func (w workload) measure(b *runner.B, sys *system.System) result {
 		addrs, work := w.pipelines(b, sys)
 		run = func(length time.Duration) load.Sample { return work.Run(b, addrs, connections, load.For(length)) }
 	}
-	run(b.Turn / 2) // the package learns its routes
+	run(b.Turn / 2) // warm-up
 	began, before := time.Now(), sys.CPUMicros()
 	s := run(b.Turn)
 	quotaMicros := coresEach * float64(sys.Size) * float64(time.Since(began).Microseconds())
@@ -98,7 +98,7 @@ func (w workload) measure(b *runner.B, sys *system.System) result {
 func (w workload) packageClients(b *runner.B, sys *system.System, count int) (ops []load.Op, closeAll func()) {
 	var dbs []*client.Client
 	for _, n := range sys.Nodes {
-		db, err := client.Dial(b.Context(), n.Addrs(), client.DialConfig{NoRouting: w.kind == forwardClient})
+		db, err := client.Dial(b.Context(), n.Addrs(), client.DialConfig{})
 		b.Check(err)
 		dbs = append(dbs, db)
 	}

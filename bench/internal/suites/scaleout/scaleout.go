@@ -30,7 +30,7 @@ generator has none. All share one disk and loopback, so this cannot show the gai
 
 One cluster runs at a time, and each round starts new ones. A load runs for %s after a warm-up. Figures are medians of %s,
 with the range in parentheses. The multiple is taken within a round, against the faster way to use three nodes for that load: Cluster
-or plain clients, or the Go package with or without routing. The last columns show how much of their total quota the
+or plain clients. The Go package is compared with itself. The last columns show how much of their total quota the
 servers used. It is low if followers have little to do, but also if the machine cannot supply it, which lowers the multiple.`
 
 // clientKind is how clients choose their node.
@@ -39,11 +39,10 @@ type clientKind string
 const (
 	clusterClient clientKind = "Cluster"
 	plainClient   clientKind = "plain"
-	routingClient clientKind = "Go package"
-	forwardClient clientKind = "Go package, no routing"
+	packageClient clientKind = "Go package"
 )
 
-func (k clientKind) isPackage() bool { return k == routingClient || k == forwardClient }
+func (k clientKind) isPackage() bool { return k == packageClient }
 
 // workload is a row of the table.
 type workload struct {
@@ -68,10 +67,8 @@ var workloads = []workload{
 
 // packageWorkloads run only with clients for each node.
 var packageWorkloads = []workload{
-	{kind: routingClient, command: "SET", depth: 1, perNode: true},
-	{kind: forwardClient, command: "SET", depth: 1, perNode: true},
-	{kind: routingClient, command: "GET", depth: 1, perNode: true},
-	{kind: forwardClient, command: "GET", depth: 1, perNode: true},
+	{kind: packageClient, command: "SET", depth: 1, perNode: true},
+	{kind: packageClient, command: "GET", depth: 1, perNode: true},
 }
 
 // isAlternativeTo reports whether the same library could do the other's work in this way.
