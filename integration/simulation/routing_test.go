@@ -174,8 +174,10 @@ func (incrementingHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redi
 func (h incrementingHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
 		if cmd.Name() == "lpush" {
-			time.Sleep(time.Second) // the route is known by then
-			h.db.Incr(ctx, "pushes")
+			for range 3 { // enough to learn and check a route
+				time.Sleep(100 * time.Millisecond)
+				h.db.Incr(ctx, "pushes")
+			}
 		}
 		return next(ctx, cmd)
 	}
