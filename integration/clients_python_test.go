@@ -40,24 +40,36 @@ func mustRun(t *testing.T, spec cluster.Spec) string {
 func TestPythonPackage(t *testing.T) {
 	slow(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
+	shared := startPythonNodes(t)
 	secure := startTLS(t, 1)
 	pinned := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--max-feature-version", "2"}})
-	c.WaitUpgraded(t)
 	secure.WaitUpgraded(t)
-	waitKnown(t, c, 3)
-	env := append(pythonEnv(t), "TEST_NODES="+strings.Join(addrs(c), ","), "TEST_TLS_NODE="+secure.secure[0],
+	env := append(pythonEnv(t), "TEST_TLS_NODE="+secure.secure[0],
 		"TEST_CA="+secure.ca.File, "TEST_CERT="+secure.own.File, "TEST_KEY="+secure.own.KeyFile, "TEST_V2_NODE="+pinned.Nodes[0].Addr)
 	eachPython(t, func(t *testing.T, python string) {
 		const waiting = "test_processes.py or test_waiters.py" // they take half of the time
-		for name, selection := range map[string]string{"waiting": waiting, "others": "not (" + waiting + ")"} {
+		const routing = "test_routing.py"
+		selections := map[string]string{"waiting": waiting, "routing": routing, "others": "not (" + waiting + " or " + routing + ")"}
+		for name, selection := range selections {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
+				nodes := shared
+				if selection == routing { // they pause nodes and change settings
+					nodes = startPythonNodes(t)
+				}
 				args := []string{"-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", "-k", selection}
-				t.Log(mustRun(t, cluster.Spec{Path: python, Args: args, Dir: pythonPackage, Env: env}))
+				t.Log(mustRun(t, cluster.Spec{Path: python, Args: args, Dir: pythonPackage, Env: append(slices.Clip(env), nodes)}))
 			})
 		}
 	})
+}
+
+// startPythonNodes starts three nodes with three groups, and returns the environment variable that names them.
+func startPythonNodes(t *testing.T) string {
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
+	c.WaitUpgraded(t)
+	waitKnown(t, c, 3)
+	return "TEST_NODES=" + strings.Join(addrs(c), ",")
 }
 
 // The Python snippets of the manual, and redis-py's RedisCluster with coordd's commands.

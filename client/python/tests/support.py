@@ -76,6 +76,7 @@ class Proxy:
         self.delayed = []
         self.requests = []
         self.connections = 0
+        self.open = set()  # the connections of clients
 
     def __enter__(self):
         threading.Thread(target=self._accept, daemon=True).start()
@@ -115,6 +116,7 @@ class Proxy:
             while True:
                 client, node = self._listener.accept()[0], socket.create_connection(self.node)
                 self.connections += 1
+                self.open.add(client)
                 self._sockets += client, node
                 losing = threading.Event()
                 for direction in self._requests, self._replies:
@@ -147,6 +149,7 @@ class Proxy:
                 elif not self.silent:
                     node.sendall(data)
         _close(client, node)
+        self.open.discard(client)
 
     def _replies(self, client, node, losing):
         with contextlib.suppress(OSError):

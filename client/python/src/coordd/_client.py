@@ -25,8 +25,8 @@ def connect(
     """Connects to a cluster through any of the addresses, given as "host:port,host:port", a URL or a list.
 
     timeout is how long a command is retried; keep it well below the server's once-retention. options are those of
-    redis.Redis for the database, authentication, TLS, the protocol and decoding. With routing=False, writes go through
-    the client's node, not straight to their leader.
+    redis.Redis for the database, authentication, TLS, the protocol and decoding. With routing=False, the requests of
+    locks, pools and queues go through the client's node like all others, not straight to their leader.
     """
     background = Background(Config.parse(addresses, timeout, options))
     try:

@@ -67,6 +67,7 @@ class AsyncConnection(redis.asyncio.Connection):
     following = False  # whether its node is probed while it is idle
     process: int | None = None  # the server's; None while it opens, and 0 for earlier releases and Redis
     required_process = 0  # if set, nothing is sent to any other
+    ip = ""  # of the node, once it is connected
     _scope: asyncio.Timeout | None = None
 
     def __init__(self, **kwargs: Any) -> None:
@@ -82,6 +83,7 @@ class AsyncConnection(redis.asyncio.Connection):
         try:
             self._reader, self._writer = await asyncio.open_connection(*self.address, ssl=self.tls)
             _tune(self._writer.get_extra_info("socket"), self.socket_keepalive_options)
+            self.ip = self._writer.get_extra_info("socket").getpeername()[0]
         except OSError as error:
             raise redis.ConnectionError(f"connecting to {self.address} failed: {error}") from error
 
@@ -145,6 +147,7 @@ class BlockingConnection(redis.Connection):
     following = False
     process: int | None = None
     required_process = 0
+    ip = ""  # if set, it spares the lookup of the host, which no timeout can end
     _sock: Any
     _timeout: float | None = None
     _latest_socket: Any = None  # also while it connects
@@ -156,7 +159,7 @@ class BlockingConnection(redis.Connection):
         super().set_parser(_keeping_errors(parser_class))  # type: ignore[no-untyped-call]
 
     def _connect(self) -> Any:
-        *others, last = socket.getaddrinfo(*self.address, 0, socket.SOCK_STREAM)
+        *others, last = socket.getaddrinfo(self.ip or self.address.host, self.address.port, 0, socket.SOCK_STREAM)
         for family, *_, target in others:
             try:
                 return self._dial(family, target)

@@ -8,7 +8,7 @@ import redis
 
 from ._config import Config
 from ._connection import BlockingConnection
-from ._protocol import STREAMING, SUBSCRIPTION_CHANGES, Args, Unpacked, split_name
+from ._protocol import STREAMING, Args, Unpacked, split_name
 from ._relay import Relay
 from ._thread import Background
 
@@ -60,11 +60,8 @@ class PooledConnection(BlockingConnection):
         return super().pack_commands(commands) if self._direct else Unpacked(commands)  # type: ignore[no-untyped-call]
 
     def send_command(self, *args: Any, **kwargs: Any) -> None:
-        name = split_name(args)[0]
-        if self._direct or name in STREAMING:
+        if self._direct or split_name(args)[0] in STREAMING:
             super().send_command(*args, **kwargs)  # type: ignore[no-untyped-call]
-            if name in SUBSCRIPTION_CHANGES:
-                self.background.thread.sender.routes.note_subscription()
         else:
             self.send_packed_command(Unpacked([args]))
 

@@ -18,6 +18,7 @@ class Connections:
     def __init__(self, config: Config) -> None:
         self._config = config
         self._idle: dict[tuple[Address, bool, bool], list[Connection]] = {}
+        self._retired: list[Connection] = []  # blocking ones that are shut down, but still have their file
         self.busy: dict[Connection, float] = {}  # since when each has waited for its node
         self.closed = False
         self.certificates = Certificates(config)
@@ -36,11 +37,12 @@ class Connections:
             conn = self.create(address, blocking)
             conn.idle_list = idle
         conn.sent = False
-        conn.required_process = 0
         return conn
 
     def create(self, address: Address, blocking: bool) -> Connection:
         """Returns a connection that opens when it is first used."""
+        if blocking:
+            _abort_all(self._retired)
         options = self._config.connection_options(address) | {"decode_responses": False}
         conn = BlockingConnection(**options) if blocking else AsyncConnection(**options)
         conn.address, conn.tls = address, self.certificates.context()
@@ -52,6 +54,12 @@ class Connections:
         else:
             conn.idle_list.append(conn)
 
+    def retire(self, conn: Connection) -> None:
+        """Ends an idle connection from the event loop, which must leave a green socket for another thread to close."""
+        conn.interrupt()
+        if isinstance(conn, BlockingConnection):
+            self._retired.append(conn)
+
     def interrupt(self, selects: Callable[[Connection], bool]) -> None:
         """Breaks some connections. Call it on the event loop."""
         for group in self.busy, *self._idle.copy().values():
@@ -61,7 +69,13 @@ class Connections:
 
     def close_blocking(self) -> None:
         """Closes the idle blocking connections. Green sockets must not be closed on the event loop's thread."""
+        _abort_all(self._retired)
         for (_, blocking, _), idle in self._idle.copy().items():
-            with contextlib.suppress(IndexError):
-                while blocking:
-                    idle.pop().abort()
+            if blocking:
+                _abort_all(idle)
+
+
+def _abort_all(connections: list[Connection]) -> None:
+    with contextlib.suppress(IndexError):
+        while True:
+            connections.pop().abort()

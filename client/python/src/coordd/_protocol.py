@@ -32,7 +32,6 @@ UNWRAPPABLE = {"ACL", "CLIENT", "CLUSTER", "CONFIG", "PUBLISH", "SPUBLISH", "WAI
 TEMPORARY = {"BUSY", "CLUSTERDOWN", "LOADING", "MOVED", "TRYAGAIN"}
 # After these a connection receives messages that it has not asked for.
 STREAMING = {"MONITOR", "PSUBSCRIBE", "SSUBSCRIBE", "SUBSCRIBE"}
-SUBSCRIPTION_CHANGES = {"PSUBSCRIBE", "PUNSUBSCRIBE", "SSUBSCRIBE", "SUBSCRIBE", "SUNSUBSCRIBE", "UNSUBSCRIBE"}
 # Commands that would change a connection which other calls share, and what to do instead.
 STATEFUL = {
     **dict.fromkeys(("AUTH", "HELLO", "RESET", "SELECT"), "pass db, username, password or protocol to connect"),

@@ -26,7 +26,7 @@ class Request:
     queued: Sequence[Args] | None = None  # between MULTI and EXEC
     wrap: bool = True  # in ONCE
     idempotent: bool = False  # may be repeated without ONCE
-    routable: bool = True  # may go to its leader, if it is a single write
+    route_key: str | None = None  # if set, it may go to that key's leader, with the rest of its pipeline
     ordered: bool = True  # the earlier requests of its pipeline must not run after it
     resolved: bool = False  # an XREAD whose positions were looked up
     lent: Any = None  # a Session of the caller's

@@ -17,12 +17,13 @@ from ._config import Address, Config
 from ._connection import Connection
 from ._fallback import Fallbacks
 from ._gate import Gate
+from ._leader import MIN_TIME_LEFT
 from ._nodes import Nodes, is_temporary
 from ._protocol import Args, code_of
 from ._redials import NotDialedError
 from ._renewer import Renewer
 from ._request import Request, keep_order
-from ._routes import Leader, Routes
+from ._routes import Routes
 from ._sessions import Session, Sessions
 from ._waiters import Waiters
 
@@ -58,6 +59,7 @@ class Sender:
             await self.sessions.acknowledge_all()
         finally:
             await self.nodes.close()
+            await self.routes.disconnect()
 
     def request(self, args: Args) -> Request:
         """Classifies a caller's command."""
@@ -80,9 +82,9 @@ class Sender:
         """Runs an idempotent command on a reserved connection, without using the server's memory for ONCE."""
         return await self.result(Request(args, wrap=False, idempotent=True), reserved=True)
 
-    async def release(self, *args: Any, session: Session | None = None) -> bool:
+    async def release(self, *args: Any, session: Session | None = None, route_key: str | None = None) -> bool:
         """Runs UNLOCK, ACK or the like, and returns whether there was anything to release."""
-        request = Request(args, idempotent=True, lent=session)
+        request = Request(args, idempotent=True, route_key=route_key, lent=session)
         await self.send([request])
         if request.reply == 0 or code_of(request.reply) == "NOLEASE":
             return request.may_have_run_twice  # an earlier attempt may have released it
@@ -111,22 +113,14 @@ class Sender:
     async def send(self, requests: list[Request], reserved: bool = False) -> None:
         """Runs requests in order and sets their replies."""
         self.nodes.bind()
-        if len(requests) == 1:
-            if requests[0].args[0] == "XREAD":
-                await self._resolve_positions(requests[0])
-            await self._send_batch(requests, reserved, requests[0].routable)
-            return
+        if len(requests) == 1 and requests[0].args[0] == "XREAD":
+            await self._resolve_positions(requests[0])
         start = 0
         for end, request in enumerate(requests, 1):
             # A command that may have to be resent without ONCE ends its batch, so that none overtakes it.
             if end == len(requests) or protocol.may_span_groups(request.args):
-                await self._send_batch(requests[start:end], reserved, routable=False)
+                await self._send_batch(requests[start:end], reserved)
                 start = end
-
-    async def send_to_one_leader(self, requests: list[Request]) -> None:
-        """Like send, for writes to one key whose order does not matter. Unlike other pipelines, they are routed."""
-        self.nodes.bind()
-        await self._send_batch(requests, reserved=False, routable=True)
 
     async def send_on(self, conn: Connection, commands: list[Args]) -> list[Any]:
         """Sends commands once, on the connection of a WATCH."""
@@ -154,7 +148,7 @@ class Sender:
                 args[index] = lookup.reply[0][0]
         xread.args, xread.resolved = args, True
 
-    async def _send_batch(self, requests: list[Request], reserved: bool, routable: bool) -> None:
+    async def _send_batch(self, requests: list[Request], reserved: bool) -> None:
         block, wrapped = 0.0, False
         for request in requests:
             block += protocol.block_time(request.args)
@@ -167,12 +161,10 @@ class Sender:
             timeout -= time.monotonic() - queued
         try:
             session = self.sessions.begin(requests) if wrapped else None
-            leader = self.routes.leader_for(requests[0].args) if routable and wrapped and not block else None
-            pending = requests
-            if leader and timeout > 0:
-                started = time.monotonic()
-                pending = await self._try_leader(requests, leader, min(_REPLY_TIMEOUT, timeout / 2))
-                timeout -= time.monotonic() - started
+            pending, key = requests, requests[0].route_key
+            if key is not None and timeout >= MIN_TIME_LEFT and (leader := self.routes.leader_for(key)):
+                await leader.attempt(requests)  # its time is not taken from the timeout
+                pending = [request for request in requests if not request.done]
             if pending:
                 await self._repeat(pending, timeout, block, reserved)
         finally:
@@ -180,16 +172,6 @@ class Sender:
                 self.sessions.end(session, requests)
             if limit:
                 limit.release()
-
-    async def _try_leader(self, requests: list[Request], leader: Leader, timeout: float) -> list[Request]:
-        """Returns the requests that have to be repeated at the current node."""
-        try:
-            await self._attempt(requests, leader.address, timeout, reserved=False, process=leader.process)
-        finally:  # also after a cancellation, or callers with short deadlines would never leave a silent leader
-            pending = [request for request in requests if not request.done]
-            if pending:
-                leader.drop()
-        return pending
 
     async def _repeat(self, pending: list[Request], timeout: float, block: float, reserved: bool) -> None:
         moved, pause, full_for = None, 0.01, 0.0
@@ -227,10 +209,8 @@ class Sender:
         for request in pending:
             request.give_up(self.nodes.closed)
 
-    async def _attempt(
-        self, requests: list[Request], address: Address, timeout: float, reserved: bool, process: int = 0
-    ) -> bool:
-        """Tries requests once, and returns whether they were sent. process is the leader's, if they are routed."""
+    async def _attempt(self, requests: list[Request], address: Address, timeout: float, reserved: bool) -> bool:
+        """Tries requests once, and returns whether they were sent."""
         nodes, first, conn = self.nodes, requests[0], None
         commands: list[Args] = []
         replies: list[Any] = []
@@ -238,11 +218,10 @@ class Sender:
             commands += request.commands(acked=first.seq - 1)
         try:
             conn = nodes.connections.take(address, nodes.blocking(), reserved)
-            conn.required_process = process
             await nodes.exchange(conn, commands, replies, timeout)
         except (redis.ConnectionError, redis.TimeoutError, redis.ResponseError) as error:  # the last, of AUTH or SELECT
             sent = conn is not None and conn.sent and not protocol.is_full(error)
-            final = not process and not is_temporary(error)
+            final = not is_temporary(error)
             for request in _deliver(requests, replies):
                 if final and not request.may_have_run:
                     request.finish(error)

@@ -8,7 +8,7 @@ import redis.asyncio
 
 from .._config import Config
 from .._connection import AsyncConnection
-from .._protocol import STREAMING, SUBSCRIPTION_CHANGES, Unpacked, split_name
+from .._protocol import STREAMING, Unpacked, split_name
 from .._relay import Relay
 from .._sender import Sender
 
@@ -52,11 +52,8 @@ class PooledConnection(AsyncConnection):
         return super().pack_commands(commands) if self._direct else Unpacked(commands)
 
     async def send_command(self, *args: Any, **kwargs: Any) -> None:
-        name = split_name(args)[0]
-        if self._direct or name in STREAMING:
+        if self._direct or split_name(args)[0] in STREAMING:
             await super().send_command(*args, **kwargs)
-            if name in SUBSCRIPTION_CHANGES:
-                self.relay.sender.routes.note_subscription()
         else:
             await self.relay.send([args])
 

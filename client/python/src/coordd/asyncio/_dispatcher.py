@@ -98,7 +98,7 @@ class Dispatcher:
         may_reserve = not self._is_stopped() and self._sender.gate.is_open
         reserves = self._reserver.commands(len(claims)) if may_reserve else []
         requests = [settle.request for settle in settles] + [reserve.request for reserve in reserves]
-        sending = self._sender.nodes.spawn(self._sender.send_to_one_leader(requests))
+        sending = self._sender.nodes.spawn(self._sender.send(requests))
         self._in_flight.add(sending)
         sending.add_done_callback(functools.partial(self._receive, settles, reserves, claims))
 

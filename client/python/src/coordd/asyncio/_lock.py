@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import functools
+import math
 import secrets
 import time
 from collections.abc import Awaitable
@@ -11,6 +12,7 @@ from typing import Any, Self
 import redis
 
 from .._connection import NoReplyError
+from .._leader import ATTEMPT_TIMEOUT, MIN_TIME_LEFT
 from .._pressure import is_pressure, wait_out
 from .._protocol import Args, Duration, fields, is_unknown_option, millis, seconds, split_name
 from .._renewer import COMMITTED, Forms
@@ -59,15 +61,16 @@ class Lock(Releasable):
         self._mode = (*(("SHARED",) if shared else ()), *(() if permits is None else ("PERMITS", permits)))
         self._fenced = False
 
-    async def _lock(self, session: Session, *options: Any) -> int | None:
+    async def _lock(self, session: Session, *options: Any, routed: bool = False) -> int | None:
         # ONCE keeps a delayed copy of an acquisition from taking the lock again after its release.
         args = ("LOCK", self.name, self.owner, self._ttl_ms, *self._mode, *options)
         send = self._lease._attach if self._lease else self._sender.result
-        token: int | None = await send(Request(args, idempotent=True, lent=session))
+        route_key = self.name if routed else None
+        token: int | None = await send(Request(args, idempotent=True, route_key=route_key, lent=session))
         return token
 
-    async def _try(self, session: Session) -> bool:
-        self.token = await self._lock(session) or 0
+    async def _try(self, session: Session, routed: bool = False) -> bool:
+        self.token = await self._lock(session, routed=routed) or 0
         return bool(self.token)
 
     async def _answer_by(self, deadline: float | None, min_timeout: float, answer: Awaitable[bool]) -> bool:
@@ -99,23 +102,29 @@ class Lock(Releasable):
     async def _acquire_in(self, session: Session, wait: float | None) -> bool:
         sent = time.monotonic()
         deadline = None if wait is None else sent + (wait or _TRY_TIMEOUT)
-        try_once = functools.partial(self._try, session)
-        granted = await self._answer_by(deadline, _MIN_REPLY_TIMEOUT, try_once())
+        routed = not wait or wait >= MIN_TIME_LEFT
+        min_timeout = _MIN_REPLY_TIMEOUT + (ATTEMPT_TIMEOUT if routed else 0)
+        granted = await self._answer_by(deadline, min_timeout, self._try(session, routed))
+        confirm = functools.partial(self._try, session)
         while True:
-            if granted and await self._answer_by(deadline, _MIN_CONFIRM_TIMEOUT, self._accept(sent, try_once)):
+            if granted and await self._answer_by(deadline, _MIN_CONFIRM_TIMEOUT, self._accept(sent, confirm)):
                 return True
             if wait == 0:
                 return False
             sent = time.monotonic()
             try:
                 async with asyncio.timeout(deadline and deadline - sent):
-                    granted = await (self._lease.run(self._wait(session)) if self._lease else self._wait(session))
+                    waiting = self._wait(session, deadline or math.inf)
+                    granted = await (self._lease.run(waiting) if self._lease else waiting)
             except TimeoutError:
                 return False
 
-    async def _wait(self, session: Session) -> bool:
+    async def _wait(self, session: Session, deadline: float) -> bool:
         """Returns False if the server ends the wait, as for CLIENT UNBLOCK, has no room for it or is silent."""
-        poll = functools.partial(self._lock, session)
+
+        async def poll() -> int | None:
+            return await self._lock(session, routed=deadline - time.monotonic() >= MIN_TIME_LEFT)
+
         waiter = Waiter(poll, functools.partial(self._block_in_queue, session), self._newest_token)
         try:
             self.token = await self._sender.waiters.wait(self.name, waiter) or 0
@@ -174,7 +183,7 @@ class Lock(Releasable):
         """
         owner = self.owner if self._unique else secrets.token_hex(16)
         with contextlib.suppress(redis.RedisError):
-            await self._sender.release("UNLOCK", self.name, owner, session=session)
+            await self._sender.release("UNLOCK", self.name, owner, session=session, route_key=self.name)
 
     def _renewal(self) -> Forms:
         lock = "LOCK", self.name, self.owner, self._ttl_ms
@@ -194,7 +203,7 @@ class Lock(Releasable):
     async def _give_back(self) -> bool:
         if self._refused:  # after a downgrade, the owner and token are those of the shared hold
             return False
-        unlock = functools.partial(self._sender.release, "UNLOCK", self.name, self.owner)
+        unlock = functools.partial(self._sender.release, "UNLOCK", self.name, self.owner, route_key=self.name)
         if self._unique:
             return await unlock()
         if self._lost:  # the owner may have acquired it again

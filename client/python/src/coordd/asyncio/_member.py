@@ -96,7 +96,7 @@ class Member:
     async def _add_with(self, add: tuple[Any, ...]) -> None:
         add = ("LEASE", "DO", self._lease_id, *add)
         if not self._down_ms:
-            await self._sender.result(Request(add, idempotent=True, routable=False))
+            await self._sender.result(Request(add, idempotent=True))
             return
         # In one step, so that no client picks it between the two.
         mark = ("PICKMARK", self._pool, self._name, "DOWN", *(("PX", self._down_ms) if self._down_ms > 0 else ()))
@@ -211,18 +211,14 @@ class Member:
         if holders and holders != [self._lease_id]:
             if not self._sender.renewer.accepts(6):
                 # The TTL may be this instance's, and end before the successor's next heartbeat.
-                await self._write("PERSIST")
+                await self._sender.call("PERSIST", self._pool, self._name)
             return
         try:
-            await self._write("SREM")
+            await self._sender.call("SREM", self._pool, self._name)
         except redis.ResponseError as error:
             if code_of(error) != "WRONGTYPE":
                 raise
-            await self._write("ZREM")
-
-    async def _write(self, command: str) -> None:
-        """Sends a command about the member through the current node, so that it does not overtake a heartbeat."""
-        await self._sender.result(Request((command, self._pool, self._name), routable=False))
+            await self._sender.call("ZREM", self._pool, self._name)
 
     async def _all_leases(self) -> list[str]:
         """Returns their IDs, but stops soon after more than are searched."""

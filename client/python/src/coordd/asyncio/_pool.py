@@ -8,6 +8,7 @@ import redis
 
 from .._log import log
 from .._protocol import Duration, millis, text
+from .._request import Request
 from .._sender import Sender
 from ..errors import NoMemberError
 from ._held import Opening
@@ -34,9 +35,10 @@ class Pool:
         """Returns a member and its ticket, which is 0 if it has none."""
         skipped = [exclude] if isinstance(exclude, str) else list(exclude)
         options = ("EXCLUDE", len(skipped), *skipped) if skipped else ()
+        route_key = self._name if subject is None else None  # a pick for a subject only reads
 
         async def ask() -> tuple[str, int]:
-            reply = await self._sender.call("PICK", self._name, *strategy, *options)
+            reply = await self._sender.result(Request(("PICK", self._name, *strategy, *options), route_key=route_key))
             if reply is None:
                 raise NoMemberError(f"the pool {self._name!r} has no member to pick")
             return (text(reply[0]), reply[1]) if isinstance(reply, list) else (text(reply), 0)
@@ -75,8 +77,9 @@ class Pool:
         if in_background:  # so that an outage delays no caller
             self._sender.nodes.spawn(self._done(ticket))
             return
+        request = Request(("PICKDONE", self._name, ticket), wrap=False, idempotent=True, route_key=self._name)
         try:
-            await self._sender.call("PICKDONE", self._name, ticket)
+            await self._sender.result(request)
         except redis.RedisError as error:  # the caller's work is done, and the ticket expires
             log.warning("returning a ticket of %r failed: %s", self._name, error)
 

@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Any
 
 from .._protocol import Duration, millis, text
+from .._request import Request
 from .._sender import Sender
 from ._job import Item, require_run
 from ._slices import TimeSlices
@@ -42,7 +43,7 @@ class Queue(Source):
 
     async def push(self, *items: str | bytes) -> None:
         """Adds items to the end of the queue."""
-        await self._sender.call("LPUSH", self._name, *items)
+        await self._sender.result(Request(("LPUSH", self._name, *items), route_key=self._name))
 
     async def schedule(
         self,

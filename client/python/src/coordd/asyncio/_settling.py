@@ -30,7 +30,8 @@ class Settle:
         self._settlements = settlements
         name, *options = settlements[0].outcome[0]
         tickets = [settlement.item.ticket for settlement in settlements]
-        self.request = Request((name, settlements[0].item._list, *tickets, *options), idempotent=True, ordered=False)
+        key = settlements[0].item._list
+        self.request = Request((name, key, *tickets, *options), idempotent=True, route_key=key, ordered=False)
 
     @classmethod
     def commands(cls, settlements: list[Settlement]) -> list["Settle"]:
