@@ -76,6 +76,7 @@ class Routes:
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
+        await asyncio.sleep(0)  # drop has left the closing to the event loop, which may be about to stop
 
     def _look_up(self, table: _Table, key: str) -> Leader | None:
         if not table.slots:
