@@ -50,7 +50,7 @@ async def send_pipeline(sender: Sender, pipeline: Any, transaction: bool) -> lis
         return [request.reply for request in requests]
     # A command with EMPTY_RESPONSE, such as MGET without keys, would abort the transaction.
     queued = [sender.request(args).args for args, options in stack if EMPTY_RESPONSE not in options]
-    replies = iter(await sender.result(Request(("EXEC",), queued)))
+    replies = iter(await sender.result(Request.transaction(queued)))
     return [redis.ResponseError() if EMPTY_RESPONSE in options else next(replies) for _, options in stack]
 
 

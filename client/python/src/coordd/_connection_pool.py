@@ -5,15 +5,18 @@ from collections.abc import Iterable
 from typing import Any, Self
 
 import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 
 from ._config import Config
 from ._connection import BlockingConnection
 from ._protocol import STREAMING, Args, Unpacked, split_name
-from ._relay import Relay
+from ._relay import Relay, WatchGuard
 from ._thread import Background
 
 # Django makes a pool for each thread or greenlet, so pools with equal settings share their thread and connections.
 _shared_background = functools.lru_cache(maxsize=32)(Background)
+_NO_RETRY = Retry(NoBackoff(), 0)
 
 
 class PooledConnection(BlockingConnection):
@@ -23,6 +26,7 @@ class PooledConnection(BlockingConnection):
 
     def __init__(self, **kwargs: Any) -> None:
         self._config = Config.from_pool(type(self), kwargs)
+        self._guard = WatchGuard()
         super().__init__(**self._config.connection_options(self._config.seeds[0]))
 
     @functools.cached_property
@@ -32,6 +36,14 @@ class PooledConnection(BlockingConnection):
     @functools.cached_property
     def _relay(self) -> Relay:
         return Relay(self.background.thread.sender)
+
+    @property
+    def retry(self) -> Any:
+        return _NO_RETRY
+
+    @retry.setter
+    def retry(self, ignored: Any) -> None:
+        """Ignores set_retry, because redis-py would repeat a write that may have run."""
 
     @property
     def _direct(self) -> bool:
@@ -44,8 +56,10 @@ class PooledConnection(BlockingConnection):
 
     def connect(self) -> None:
         self._relay.reset()
-        if self._direct:
+        if self.dedicated or self._connect_callbacks:
             super().connect()  # type: ignore[no-untyped-call]
+        elif self._sock:  # its last user sent raw bytes, which must not leave the next without ONCE
+            self.disconnect()
 
     def disconnect(self, *args: Any, **kwargs: Any) -> None:
         if "_relay" in vars(self):
@@ -57,10 +71,15 @@ class PooledConnection(BlockingConnection):
         return super().can_read(timeout) if self._direct else bool(self._relay.replies)  # type: ignore[no-untyped-call]
 
     def pack_commands(self, commands: Iterable[Args]) -> Any:
-        return super().pack_commands(commands) if self._direct else Unpacked(commands)  # type: ignore[no-untyped-call]
+        commands = Unpacked(commands)
+        if not self._direct:
+            return commands
+        self._guard.note(commands)
+        return super().pack_commands(commands)  # type: ignore[no-untyped-call]
 
     def send_command(self, *args: Any, **kwargs: Any) -> None:
         if self._direct or split_name(args)[0] in STREAMING:
+            self._guard.note([args])
             super().send_command(*args, **kwargs)  # type: ignore[no-untyped-call]
         else:
             self.send_packed_command(Unpacked([args]))
@@ -75,9 +94,13 @@ class PooledConnection(BlockingConnection):
     def read_response(self, disable_decoding: bool = False, **kwargs: Any) -> Any:
         if self._connect_callbacks and not self._sock:  # PubSub.listen does not reconnect in redis-py 4.3
             self.connect()
-        if self._direct:
+        if not self._direct:
+            return self._relay.read(disable_decoding)
+        try:
             return super().read_response(disable_decoding, **kwargs)  # type: ignore[no-untyped-call]
-        return self._relay.read(disable_decoding)
+        except redis.ConnectionError as error:
+            self._guard.note_break(error)
+            raise
 
 
 class ConnectionPool(redis.ConnectionPool):

@@ -38,6 +38,7 @@ STATEFUL = {
     **dict.fromkeys(("MULTI", "WATCH"), "use pipeline or transaction"),
     **dict.fromkeys(STREAMING, "use pubsub or monitor"),
 }
+SILENCING = ["REPLY", "OFF"], ["REPLY", "SKIP"]  # arguments of CLIENT
 # A script can return any error code, so only these texts show that an error is not its own.
 CLUSTER_ERRORS = (
     "BUSY the script was held back",

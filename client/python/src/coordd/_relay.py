@@ -1,6 +1,7 @@
 """Runs through a Sender what redis-py would write to a pooled connection. Transactions under WATCH run here."""
 
 import collections
+from collections.abc import Iterable
 from typing import Any
 
 import redis
@@ -11,6 +12,28 @@ from ._protocol import Args, code_of
 from ._request import Request
 from ._sender import Sender
 from .errors import UnknownOutcomeError
+
+
+class WatchGuard:
+    """Does for a connection with a socket of its own what Relay does: a write under WATCH is never a WatchError."""
+
+    def __init__(self) -> None:
+        self._watching = False
+        self._writes = False  # the last request has a write under WATCH
+
+    def note(self, commands: Iterable[Args]) -> None:
+        self._writes = False
+        for name, *_ in map(protocol.split_name, commands):
+            if name in ("DISCARD", "EXEC", "UNWATCH", "WATCH"):
+                self._watching = name == "WATCH"
+            elif self._watching and name not in protocol.IDEMPOTENT:
+                self._writes = True
+
+    def note_break(self, error: redis.ConnectionError) -> None:
+        """Raises if the reply to a write under WATCH was lost."""
+        self._watching = False
+        if self._writes:
+            raise UnknownOutcomeError(f"the write under WATCH ran once or not at all: {error}") from error
 
 
 class Relay:
@@ -50,7 +73,7 @@ class Relay:
         elif commands == [("UNWATCH",)]:  # after a failure, which has ended the WATCH
             self.replies.append(b"OK")
         elif transaction:
-            results = await self.sender.result(Request(("EXEC",), commands[1:-1]))
+            results = await self.sender.result(Request.transaction(commands[1:-1]))
             self.replies += [b"OK", *[b"QUEUED"] * len(requests), results]
         else:
             await self.sender.send(requests)

@@ -2,7 +2,7 @@
 
 import dataclasses
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, Self
 
 import redis
 
@@ -36,6 +36,11 @@ class Request:
     done: bool = False
     reply: Any = None  # until done, the last failure
     connection: Any = None  # of a successful WATCH, for the caller to keep
+
+    @classmethod
+    def transaction(cls, queued: Sequence[Args]) -> Self:
+        """If a command ends it early, ONCE would not cover those that run, so it is not repeated."""
+        return cls(("EXEC",), queued, wrap=not any(args[0] in ("DISCARD", "EXEC") for args in queued))
 
     @property
     def may_have_run_twice(self) -> bool:

@@ -72,6 +72,8 @@ class Sender:
             if list(map(protocol.text, args)) not in harmless:
                 raise redis.DataError(f"{name} would change a connection that calls share; {protocol.STATEFUL[name]}")
             return Request(args, wrap=False, idempotent=True)
+        if name == "CLIENT" and [protocol.text(arg).upper() for arg in args[1:]] in protocol.SILENCING:
+            raise redis.DataError("CLIENT REPLY would change a connection that calls share; use client")
         return Request(args, None, name not in protocol.UNWRAPPABLE)
 
     async def call(self, *args: Any) -> Any:

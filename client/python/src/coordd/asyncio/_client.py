@@ -42,6 +42,7 @@ def connect(
 class Client(redis.asyncio.Redis):
     """A redis.asyncio.Redis with failover and exactly-once writes. coordd.Client documents the methods."""
 
+    connection = None  # for the __del__ of redis-py 4.3, if __init__ has refused an option
     _closes_for_good = False
     _dedicated_pool: ConnectionPool | None = None
 

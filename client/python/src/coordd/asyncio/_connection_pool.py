@@ -5,14 +5,17 @@ from collections.abc import Iterable
 from typing import Any, Self
 
 import redis.asyncio
+from redis.asyncio.retry import Retry
+from redis.backoff import NoBackoff
 
 from .._config import Config
 from .._connection import AsyncConnection
 from .._protocol import STREAMING, Unpacked, split_name
-from .._relay import Relay
+from .._relay import Relay, WatchGuard
 from .._sender import Sender
 
 _CONNECT_TIMEOUT = 3.0
+_NO_RETRY = Retry(NoBackoff(), 0)
 
 
 class PooledConnection(AsyncConnection):
@@ -22,6 +25,15 @@ class PooledConnection(AsyncConnection):
         config = Config.from_pool(type(self), kwargs)
         super().__init__(**config.connection_options(config.seeds[0]))
         self.relay = Relay(Sender(config))  # a ConnectionPool replaces the sender with its own
+        self._guard = WatchGuard()
+
+    @property
+    def retry(self) -> Any:
+        return _NO_RETRY
+
+    @retry.setter
+    def retry(self, ignored: Any) -> None:
+        pass
 
     @property
     def _direct(self) -> bool:
@@ -34,8 +46,10 @@ class PooledConnection(AsyncConnection):
 
     async def connect(self) -> None:
         self.relay.reset()
-        if self._direct:
+        if self.dedicated or self._connect_callbacks:
             await super().connect()  # type: ignore[no-untyped-call]
+        elif self.is_connected:
+            await self.disconnect()
 
     async def disconnect(self, *args: Any, **kwargs: Any) -> None:
         self.relay.reset()
@@ -49,10 +63,15 @@ class PooledConnection(AsyncConnection):
         return self._direct and await super().can_read_destructive()  # type: ignore[no-untyped-call]
 
     def pack_commands(self, commands: Iterable[Any]) -> Any:
-        return super().pack_commands(commands) if self._direct else Unpacked(commands)
+        commands = Unpacked(commands)
+        if not self._direct:
+            return commands
+        self._guard.note(commands)
+        return super().pack_commands(commands)
 
     async def send_command(self, *args: Any, **kwargs: Any) -> None:
         if self._direct or split_name(args)[0] in STREAMING:
+            self._guard.note([args])
             await super().send_command(*args, **kwargs)
         else:
             await self.relay.send([args])
@@ -65,9 +84,13 @@ class PooledConnection(AsyncConnection):
             await super().send_packed_command(command, check_health)
 
     async def read_response(self, disable_decoding: bool = False, *args: Any, **kwargs: Any) -> Any:
-        if self._direct:
+        if not self._direct:
+            return self.relay.read(disable_decoding)
+        try:
             return await super().read_response(disable_decoding, *args, **kwargs)
-        return self.relay.read(disable_decoding)
+        except redis.ConnectionError as error:
+            self._guard.note_break(error)
+            raise
 
 
 class ConnectionPool(redis.asyncio.ConnectionPool):
