@@ -110,7 +110,10 @@ func TestNodePackage(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
 	secure := startTLS(t, 1, "--once-max-memory", "1mb")
 	pinned := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--max-feature-version", "2"}})
+	// The routing tests pause a node of this cluster, and switch on its keyspace events.
+	routed := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
 	c.WaitUpgraded(t)
+	routed.WaitUpgraded(t)
 	secure.WaitUpgraded(t)
 	waitKnown(t, c, 3)
 	env := []string{"TEST_NODES=" + strings.Join(addrs(c), ","), "TEST_TLS_NODE=" + secure.secure[0], "TEST_CA=" + secure.ca.File,
@@ -119,6 +122,7 @@ func TestNodePackage(t *testing.T) {
 		return cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--ephemeral", "yes"}}).Nodes[0].Addr
 	}
 	env = append(env, "TEST_SCRATCH_NODES="+scratch()+","+scratch(), "TEST_TRANSCRIPTS="+filepath.Join(moduleRoot(t), "commands", "testdata"))
+	env = append(env, "TEST_ROUTED_NODES="+strings.Join(addrs(routed), ","))
 	var app string
 	if cluster.IsReleaseRun() {
 		app = installNodePackage(t)

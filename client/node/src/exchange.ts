@@ -1,6 +1,5 @@
 import type { Arg } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
-import type { Session } from "./failover/session";
 import type { Delivery, Reserver, Taker } from "./reserver";
 
 const MAX_IN_FLIGHT = 4; // later requests merge meanwhile
@@ -61,32 +60,32 @@ export class Exchange {
   private async send(): Promise<void> {
     this.scheduled = false;
     this.inFlight++;
-    const session = this.sender.sessionFor(["ACK", this.key]);
     const settlements = this.settlements.splice(0);
     const acks = settlements.filter(isAck);
-    const commands = acks.length > 0 ? [this.release(acks, session)] : [];
-    for (const other of settlements) if (!isAck(other)) commands.push(this.release([other], session));
+    const commands = acks.length > 0 ? [this.release(acks)] : [];
+    for (const other of settlements) if (!isAck(other)) commands.push(this.release([other]));
     if (!this.sender.gate.isOpen) this.dismissTakers();
-    while (this.takers.length > 0) commands.push(this.reserve(this.takers.splice(0, this.reserver.limit), session));
+    while (this.takers.length > 0) commands.push(this.reserve(this.takers.splice(0, this.reserver.limit)));
     await Promise.all(commands);
     this.inFlight--;
     this.schedule();
   }
 
   /** Sends the command that some jobs have in common. Its reply tells how many were lost, but not which. */
-  private async release(settlements: Settlement[], session: Session): Promise<void> {
+  private async release(settlements: Settlement[]): Promise<void> {
     const [name, ...options] = settlements[0].command;
     const tickets = settlements.map(({ ticket }) => ticket);
     try {
-      const valid = await this.sender.release([name, this.key, ...tickets, ...options], { session });
+      const command = [name, this.key, ...tickets, ...options];
+      const valid = await this.sender.release(command, { routeBy: this.key, unordered: true });
       settlements.forEach((settlement, i) => settlement.resolve(i < valid));
     } catch (error) {
       for (const settlement of settlements) settlement.reject(error);
     }
   }
 
-  private async reserve(takers: Taker[], session: Session): Promise<void> {
-    const deliveries = await this.reserver.poll(takers.length, session);
+  private async reserve(takers: Taker[]): Promise<void> {
+    const deliveries = await this.reserver.poll(takers.length);
     takers.forEach((taker, i) => taker(deliveries[i]));
   }
 

@@ -87,7 +87,7 @@ export class Fallback {
     }
     const asking = request.ask();
     try {
-      if (await settlesWithin(FALLBACK_AFTER, asking)) return await asking;
+      if (await settlesWithin(FALLBACK_AFTER + this.sender.nodes.routes.maxDelay, asking)) return await asking;
       void this.finish(asking, request);
       this.beginOutage(new UnavailableError("no node answered within a second"));
     } catch (error) {

@@ -2,17 +2,19 @@ import { randomUUID } from "node:crypto";
 import { FencedError, HeldError, UnavailableError } from "./errors";
 import { isPressure, pauseAfter } from "./failover/pressure";
 import { type Arg, codeOf, fields, isUnknownOption, optional } from "./failover/protocol";
+import { MIN_TIME_LEFT } from "./failover/routes";
 import type { Sender } from "./failover/sender";
 import { Held } from "./held";
 import { checkLease, type Lease, ttlOf } from "./lease";
 import { processName } from "./names";
 import { type Grant, type Renewal, startRenewal } from "./renewal";
 import { type Forms, isCommitted, type RenewOptions } from "./renewer";
-import { after, controller, ignore, millis, now, settlesWithin } from "./time";
+import { after, controller, ignore, millis, now, settlesWithin, sleep } from "./time";
 
 const MIN_REPLY_WAIT = 1000; // a shorter wait must not fail on a free lock
 const MIN_CONFIRM_WAIT = 2000; // nor discard a late grant
 const MIN_WAIT = 1000; // of one request; it leaves time to send the next, whatever the TTL
+const UNLOCK_WAIT = 1000; // how long an acquisition waits for the client's earlier release of that lock
 const WITHDRAW_TIMEOUT = 2000; // how long an acquisition that has failed waits for its withdrawal
 
 /** The ONCE session of one acquisition at a time. Each request acknowledges the earlier ones, which then never run. */
@@ -147,12 +149,16 @@ export class Claim implements Grant {
     const late = () => this.sender.nodes.outage ?? held();
     const silent = () => new UnavailableError(`no node answered in time for ${this.what}`);
     const timeLeft = (least: number) => (wait === 0 ? Infinity : Math.max(deadline - now(), least));
-    const tryOnce = (ms: number) => this.within(ms, silent, (signal) => this.request([], numbering, signal));
+    const tryOnce = (ms: number, routeBy?: string) =>
+      this.within(ms, silent, (signal) => this.request([], numbering, signal, routeBy));
+    // A release has another session, and a route could delay it or let this acquisition pass it.
+    const unlock = this.sender.pendingUnlock(this.key);
+    if (unlock) await this.within(Infinity, silent, (signal) => Promise.race([unlock, sleep(UNLOCK_WAIT, signal)]));
     for (;;) {
       const sent = now();
-      let token = await tryOnce(timeLeft(MIN_REPLY_WAIT));
+      let token = await tryOnce(timeLeft(MIN_REPLY_WAIT) + this.sender.nodes.routes.maxDelay, this.key);
       if (token === null && now() >= deadline) throw held();
-      token ??= await this.within(deadline - now(), late, (signal) => this.wait(numbering, signal));
+      token ??= await this.within(deadline - now(), late, (signal) => this.wait(numbering, deadline, signal));
       if (token === null) continue;
       const confirmBy = now() + timeLeft(MIN_CONFIRM_WAIT);
       const renewal = await startRenewal(this, sent, () => tryOnce(confirmBy - now()));
@@ -162,13 +168,13 @@ export class Claim implements Grant {
     }
   }
 
-  private async wait(numbering: Numbering, signal: AbortSignal): Promise<number | null> {
+  private async wait(numbering: Numbering, deadline: number, signal: AbortSignal): Promise<number | null> {
     this.sender.prepareRenewals(); // before the waiters use up the node's connections
     for (;;) {
       try {
         return await this.sender.waiters.wait(this.key, {
           signal,
-          poll: () => this.request([], numbering, signal),
+          poll: () => this.request([], numbering, signal, deadline - now() < MIN_TIME_LEFT ? undefined : this.key),
           block: (scope) => this.blockInQueue(numbering, scope),
           newestToken: () => this.newestToken(signal),
         });
@@ -229,18 +235,25 @@ export class Claim implements Grant {
   }
 
   unlock(...options: Arg[]): Promise<boolean> {
-    return this.sender.unlock(["UNLOCK", this.key, this.owner, ...options]);
+    const unlock = this.sender.unlock(this.key, [this.owner, ...options]);
+    this.sender.trackUnlock(this.key, unlock);
+    return unlock;
   }
 
   /** Releases a grant that may exist, unless other acquisitions may share it. If that fails, it expires. */
   async abandon(once?: Arg[]): Promise<void> {
-    await this.sender.unlock(["UNLOCK", this.key, this.unique ? this.owner : randomUUID()], once).catch(ignore);
+    await this.sender.unlock(this.key, [this.unique ? this.owner : randomUUID()], once).catch(ignore);
   }
 
-  private async request(wait: Arg[], numbering: Numbering, signal: AbortSignal): Promise<number | null> {
+  private async request(
+    wait: Arg[],
+    numbering: Numbering,
+    signal: AbortSignal,
+    routeBy?: string,
+  ): Promise<number | null> {
     signal.throwIfAborted();
     try {
-      const options = { wrap: true, once: numbering.next(), idempotent: true, signal };
+      const options = { wrap: true, once: numbering.next(), idempotent: true, signal, routeBy };
       const token = await this.sender.call<number | null>([...this.command, ...wait], options);
       this.token = token ?? this.token;
       this.mayHold ||= token !== null;

@@ -239,8 +239,7 @@ export class Member {
 
   async #removeUnlessReplaced(): Promise<void> {
     const holder = (await this.#holder([this.#leaseId])) ?? (await this.#holder(await this.#allLeases()));
-    const session = this.#sender.calls; // a routed removal could overtake a heartbeat
-    const call = (command: string) => this.#sender.call([command, this.#pool, this.name], { session });
+    const call = (command: string) => this.#sender.call([command, this.#pool, this.name]);
     if (holder === undefined) return; // it expires, unless a successor renews it
     if (holder === null || holder === this.#leaseId) {
       if ((await call("SREM").catch(tolerate("WRONGTYPE"))) === undefined) await call("ZREM");

@@ -9,7 +9,7 @@ export interface ClientOptions extends RedisOptions {
   nodes?: Addresses;
   /** How long a command is retried, not counting the time that it blocks: 30,000 ms by default. */
   timeout?: number;
-  /** Whether writes go straight to the leader of their group, as they do by default. */
+  /** Whether the requests of locks, picks and queues go straight to the leader of their group, as by default. */
   routing?: boolean;
   /** Receives the errors of background work and of queue handlers. By default they are process warnings. */
   onError?: (error: Error) => void;

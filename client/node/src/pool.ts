@@ -66,9 +66,10 @@ export class Pool {
   #pick(strategy: Arg[], { subject, exclude = [], fallback }: PickOptions): Promise<Picked> {
     const skipped = typeof exclude === "string" ? [exclude] : [...exclude];
     const exclusion = skipped.length > 0 ? ["EXCLUDE", skipped.length, ...skipped] : [];
+    const routeBy = strategy[0] === "HASH" ? undefined : this.#key; // that pick only reads
     const ask = async () => {
       const command = ["PICK", this.#key, ...strategy, ...exclusion];
-      const reply = await this.#sender.call<Buffer | [Buffer, number] | null>(command);
+      const reply = await this.#sender.call<Buffer | [Buffer, number] | null>(command, { routeBy });
       if (reply === null) throw new NoMemberError(`the pool "${this.name}" has no member to pick`);
       return Array.isArray(reply) ? { member: String(reply[0]), ticket: reply[1] } : { member: String(reply) };
     };
@@ -80,7 +81,7 @@ export class Pool {
   async #done({ ticket }: Picked): Promise<void> {
     if (ticket === undefined) return;
     await this.#sender
-      .call(["PICKDONE", this.#key, ticket])
+      .call(["PICKDONE", this.#key, ticket], { routeBy: this.#key })
       .catch((error: unknown) => this.#sender.report(`returning a ticket of "${this.name}" failed`, error));
   }
 }

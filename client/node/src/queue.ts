@@ -103,7 +103,8 @@ export class Queue {
   /** Adds items to the end of the queue. */
   async push(...items: (string | Buffer)[]): Promise<void> {
     items.forEach(checkItem);
-    if (items.length > 0) await this.#sender.call(["LPUSH", this.#config.key, ...items]);
+    const { key } = this.#config;
+    if (items.length > 0) await this.#sender.call(["LPUSH", key, ...items], { routeBy: key });
   }
 
   /**

@@ -1,6 +1,5 @@
 import { type Arg, codeOf, isUnknownOption, optional } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
-import type { Session } from "./failover/session";
 import { processName } from "./names";
 import { now } from "./time";
 
@@ -55,8 +54,8 @@ export class Reserver {
   }
 
   /** Reserves up to count items that are ready. */
-  poll(count: number, session: Session): Promise<Delivery[]> {
-    return this.reserve(this.command, count, session);
+  poll(count: number): Promise<Delivery[]> {
+    return this.reserve(this.command, count, this.config.key);
   }
 
   /** Like poll, but waits a while for the first item. */
@@ -64,22 +63,22 @@ export class Reserver {
     return this.reserve([...this.command, "BLOCK", BLOCK], count);
   }
 
-  private async reserve(command: Arg[], count: number, session?: Session): Promise<Delivery[]> {
+  private async reserve(command: Arg[], count: number, routeBy?: string): Promise<Delivery[]> {
     const sent = now();
     const shared = this.sender.gate.slots > 1;
     const options = this.newerOptions(shared);
     const args = [...command, ...(count > 1 ? ["COUNT", count] : []), ...options];
     let reply: unknown;
     try {
-      reply = await this.sender.call(args, { session, signal: this.signal });
+      reply = await this.sender.call(args, { routeBy, unordered: true, signal: this.signal });
     } catch (error) {
       if (count > 1 && codeOf(error)) {
         this.limit = 1;
-        return this.reserve(command, 1, session);
+        return this.reserve(command, 1, routeBy);
       }
       if (options.length > 0 && isUnknownOption(error)) {
         this.refusedAt = now();
-        return this.reserve(command, count, session);
+        return this.reserve(command, count, routeBy);
       }
       await this.recover(error);
     }

@@ -37,7 +37,7 @@ export function test(name, body) {
     };
     const proxied = async (options, node = nodes[0]) => {
       const proxy = await proxyOf(node);
-      return [await open(options, `127.0.0.1:${proxy.server.address().port}`), proxy];
+      return [await open(options, proxy.address), proxy];
     };
     await body({ db: await open(), key: `{${randomUUID()}}`, open, proxied, proxyOf, closing, reported });
   });
@@ -80,7 +80,7 @@ class FaultyProxy {
   /** May change what a client has sent, or delay it and all that follows on its connection. */
   intercept = (data) => data;
   #sockets = new Set();
-  #lose;
+  #loss;
   #refusal;
 
   constructor(node) {
@@ -88,9 +88,33 @@ class FaultyProxy {
     this.server = net.createServer((client) => this.#pass(client, net.connect(port, host))).listen(0, "127.0.0.1");
   }
 
+  get address() {
+    return `127.0.0.1:${this.server.address().port}`;
+  }
+
+  /** How many clients are connected. */
+  get connections() {
+    return [...this.#sockets].filter((socket) => !socket.destroyed).length / 2;
+  }
+
+  /** Cuts the next connection that sends word, before the node gets it. */
+  loseRequest(word) {
+    this.#loss = { word, of: "request" };
+  }
+
   /** Cuts the next connection that sends word, when the node replies. */
   loseReply(word) {
-    this.#lose = word;
+    this.#loss = { word, of: "reply" };
+  }
+
+  /** Passes no more replies on the next connection that sends word. */
+  withholdReplies(word) {
+    this.#loss = { word, of: "all replies" };
+  }
+
+  /** Whether such a fault still waits for its word. */
+  get armed() {
+    return this.#loss !== undefined;
   }
 
   /** Answers the next command with this name with an error, and does not run it. */
@@ -109,7 +133,7 @@ class FaultyProxy {
   }
 
   #pass(client, node) {
-    let losing = false;
+    let losing;
     let error;
     let written = Promise.resolve();
     for (const socket of [client, node]) {
@@ -123,7 +147,8 @@ class FaultyProxy {
     if (this.down) client.destroy();
     client.on("data", (data) => {
       this.seen += data;
-      if (this.#lose && data.includes(this.#lose)) [losing, this.#lose] = [true, undefined];
+      if (this.#loss && data.includes(this.#loss.word)) [losing, this.#loss] = [this.#loss.of, undefined];
+      if (losing === "request") return client.destroy();
       if (this.#refusal && data.includes(this.#refusal.name)) {
         data = data.replace(this.#refusal.name, unknown);
         [error, this.#refusal] = [this.#refusal.error, undefined];
@@ -134,11 +159,11 @@ class FaultyProxy {
     });
     node.on("data", (data) => {
       this.replies += data;
-      if (losing) client.destroy();
-      else client.write(error ? data.replace(/ERR unknown command.*/, error) : data, "latin1");
+      if (losing === "reply") client.destroy();
+      else if (!losing) client.write(error ? data.replace(/ERR unknown command.*/, error) : data, "latin1");
     });
   }
 }
 
-const ROUTES = /\*2\r\n\$6\r\nROUTES\r\n\$\d+\r\n-?\d+\r\n/;
+const ROUTES = /\*3\r\n\$6\r\nROUTES\r\n\$\d+\r\n-?\d+\r\n\$9\r\nUNORDERED\r\n/;
 const unknown = (name) => "X".repeat(name.length);

@@ -19,8 +19,6 @@ export class Dispatcher {
   private opening?: Request;
   /** Whether the application knows the CLIENT ID of the connection. */
   private identified = false;
-  /** Whether the effect of writes depends on the connection, so that none is routed. */
-  private pinned = false;
 
   constructor(
     private readonly nodes: Nodes,
@@ -47,7 +45,6 @@ export class Dispatcher {
 
   dispatch(command: Command, pipeline?: object): void {
     const name = upper(command.name);
-    this.pinned ||= /^(CACHING|NO-TOUCH|TRACKING)$/.test(clientSubcommand(command));
     if (this.transaction && (name === "EXEC" || name === "DISCARD")) {
       const { transaction } = this;
       this.transaction = undefined;
@@ -77,8 +74,7 @@ export class Dispatcher {
   private send(command: Command, pipeline?: object): void {
     const args = argsOf(command, this);
     const idempotent = /^(SETNAME|GETNAME|ID|INFO|LIST)$/.test(clientSubcommand(command)) || undefined;
-    const route = !pipeline && !this.pinned && this.watches.length === 0;
-    const request = new Request(args, { idempotent, route, pipeline, keys: () => command.getKeys() }, (reply) => {
+    const request = new Request(args, { idempotent, pipeline, keys: () => command.getKeys() }, (reply) => {
       if (!(reply instanceof Error)) this.remember(request);
       else if (request.name === "SELECT") this.db = this.session.options.db ?? 0;
       else if (request.name === "WATCH") this.watches = this.watches.filter((watch) => watch !== request);

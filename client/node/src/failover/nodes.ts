@@ -10,7 +10,7 @@ import { Routes } from "./routes";
 const PROBES = [["ROLE"], ["LEASE", "INFO", Number.MAX_SAFE_INTEGER], ["DBSIZE"]];
 const PROBE_EVERY = 200;
 const SUSPECT_AFTER = 400; // then the other nodes are probed too
-const TARGET_TIMEOUT = 1000; // for a leader, or a node that MOVED has named
+const TARGET_TIMEOUT = 1000; // for a node that MOVED has named
 const PROBE_TIMEOUT = 3000;
 const DISCOVER_EVERY = 5000;
 const AVOID_FOR = 30_000; // a node that has failed is the last choice beside a full one
@@ -89,6 +89,7 @@ export class Nodes {
     this.closing.abort(new ClosedError());
     for (const connection of this.connections.values()) connection.close();
     this.backends.reset();
+    this.routes.forget();
     await Promise.all(closing);
   }
 
@@ -105,19 +106,12 @@ export class Nodes {
 
   leave(address: string): void {
     this.failedAt.set(address, now());
-    this.routes.leave(address);
     for (const dependent of this.dependents) dependent.leave(address);
   }
 
   /** Returns the current node's reply, also if it is an error. */
   async askCurrent(args: Arg[]): Promise<unknown> {
     return ask(this.connect(this.current), PROBE_TIMEOUT, args);
-  }
-
-  /** Returns the process at an address. Throws unless it can serve. */
-  async processAt(address: string): Promise<number | undefined> {
-    await this.probe(address, PROBE_TIMEOUT);
-    return this.connections.get(address)?.process;
   }
 
   private moveTo(address: string): void {

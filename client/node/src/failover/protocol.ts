@@ -5,7 +5,7 @@ import { DeadlockError, FencedError, NoLeaseError, ReplyError } from "../errors"
 
 export type Arg = string | Buffer | number;
 
-export const words = (names: string): Set<string> => new Set(names.split(" "));
+const words = (names: string) => new Set(names.split(" "));
 
 /** Safe to repeat, and sent without ONCE. */
 export const IDEMPOTENT = new Set([
@@ -51,7 +51,7 @@ export const upper = (arg: Arg): string => String(arg).toUpperCase();
 export const snapshot = (args: Arg[]): Arg[] => args.map((arg) => (Buffer.isBuffer(arg) ? Buffer.from(arg) : arg));
 
 /** Returns the command that FENCE or LEASE DO wraps, or else the command itself. */
-export function innermost(args: Arg[]): Arg[] {
+function innermost(args: Arg[]): Arg[] {
   const name = upper(args[0]);
   return name === "FENCE" || (name === "LEASE" && upper(args[1]) === "DO") ? innermost(args.slice(3)) : args;
 }

@@ -93,7 +93,7 @@ export class FailoverRedis extends Redis {
   protected sender(): Sender {
     if (this.status === "wait") this.connectInBackground();
     const { nodes, dispatcher, senders } = this.transport;
-    const sender = senders.get(dispatcher.db) ?? new Sender(nodes, dispatcher.db);
+    const sender = senders.get(dispatcher.db) ?? new Sender(nodes, dispatcher.db, dispatcher.session);
     senders.set(dispatcher.db, sender);
     return sender;
   }

@@ -16,7 +16,7 @@ import {
   UNWRAPPABLE,
   upper,
 } from "./protocol";
-import type { Leader } from "./routes";
+import type { Route } from "./route";
 
 // Replies that say only that this attempt did not run.
 const TEMPORARY = /^(BUSY|CLUSTERDOWN|LOADING|MOVED|TRYAGAIN|OOM ONCE|UNBLOCKED force unblock) /;
@@ -28,8 +28,6 @@ export interface RequestOptions {
   once?: Arg[];
   /** Whether it may be repeated without ONCE. */
   idempotent?: boolean;
-  /** Whether its first attempt may go straight to a leader. */
-  route?: boolean;
   /** How long the node may be silent before the connection is replaced, if less than usual. */
   replyTimeout?: number;
   /** Of an EXEC: the commands after MULTI, and the WATCH requests before it. */
@@ -50,10 +48,10 @@ export class Request {
   seq = 0;
   /** When its timeout began. */
   since = now();
-  /** The connection of the last attempt. */
+  /** The connection of the last attempt that was not routed. */
   connection?: Connection;
   /** Set if the last attempt was routed. */
-  leader?: Leader;
+  route?: Route;
   inFlight = false;
   /** The last attempt's replies to MULTI and the queued commands. */
   queueReplies: unknown[] = [];
@@ -119,6 +117,12 @@ export class Request {
 
   close(): void {
     this.finish(this.uncertain ? new UnknownOutcomeError(CLOSED_MESSAGE) : new ClosedError());
+  }
+
+  /** Takes the error of a routed attempt. The current node decides the result, and has the whole timeout for that. */
+  failAtLeader(error: Error): void {
+    this.mayHaveRun = ["", "UNKNOWN"].includes(codeOf(error));
+    this.since = now();
   }
 
   /** Takes the error of an attempt, and finishes unless another attempt is useful and safe. */

@@ -3,13 +3,13 @@ import { Command } from "ioredis";
 import { NoLeaseError } from "../errors";
 import { Gate } from "../gate";
 import { Renewer } from "../renewer";
-import { onAbort } from "../time";
+import { ignore, onAbort } from "../time";
 import { Waiters } from "../waiters";
 import { Batches } from "./batches";
 import type { Nodes } from "./nodes";
 import { type Arg, blockTime } from "./protocol";
 import { Request, type RequestOptions } from "./request";
-import { LeaderSessions } from "./routes";
+import type { Route } from "./route";
 import { Session } from "./session";
 
 const MAX_IDLE_SESSIONS = 64;
@@ -37,28 +37,36 @@ export function messageOf(error: unknown, causes = 2): string {
 export interface CallOptions extends RequestOptions {
   signal?: AbortSignal;
   session?: Session;
+  /** The key of a write that may go straight to its leader. It must not block. */
+  routeBy?: string;
+  /** Whether a routed write may pass the client's other calls, as those of a worker may. */
+  unordered?: boolean;
 }
 
 /** Sends the commands of locks, pools, watches and queues in one database, apart from the application's commands. */
 export class Sender {
   readonly calls: Session;
-  private readonly leaders: LeaderSessions<Session>;
-  /** Releases that are not routed use it too, so that they do not overtake a renewal. */
+  /** For unordered calls, so that those for different leaders do not wait for each other. */
+  private readonly unordered = new Map<Route, Session>();
+  /** Releases use it too, so that they do not overtake a renewal. */
   private readonly renewals: Session;
   /** A slow command delays the other renewals, but not these. */
   private readonly early: Batches;
   private readonly idle: Session[] = [];
+  /** The last unanswered release of each lock. It never rejects. */
+  private readonly unlocks = new Map<string, Promise<void>>();
   readonly waiters = new Waiters();
   readonly gate = new Gate();
   readonly renewer: Renewer = new Renewer(this);
   readonly prefix: string;
 
+  /** application is the session of the application's own commands. */
   constructor(
     readonly nodes: Nodes,
     readonly db: number,
+    private readonly application: Session,
   ) {
     this.calls = new Session(nodes, { db });
-    this.leaders = new LeaderSessions(nodes.routes, this.calls, () => new Session(nodes, { db }));
     this.renewals = new Session(nodes, { db });
     this.early = new Batches(nodes, db);
     this.prefix = String(nodes.settings.keyPrefix ?? "");
@@ -73,9 +81,7 @@ export class Sender {
   /** Runs a command and returns its undecoded reply. */
   async call<T = unknown>(args: Arg[], options: CallOptions = {}): Promise<T> {
     if (!options.session && blockTime(args)) return this.borrow((session) => this.call(args, { ...options, session }));
-    const [reply] = await (options.session
-      ? this.send(args, options.session, options)
-      : this.leaders.inOrder(args, (session) => this.send(args, session, options)));
+    const [reply] = await this.send(args, options);
     if (reply instanceof Error) {
       options.signal?.throwIfAborted();
       throw reply;
@@ -106,16 +112,21 @@ export class Sender {
     return this.call([...args, "EARLY"], { idempotent: true, session, signal });
   }
 
-  /** Returns the session for a pipeline of writes to the key of this one, in no order with other calls. */
-  sessionFor(write: Arg[]): Session {
-    return this.leaders.find(write) ?? this.calls;
+  /** Runs UNLOCK, and returns whether there was anything to release. */
+  async unlock(key: string, args: Arg[], once?: Arg[]): Promise<boolean> {
+    return (await this.release(["UNLOCK", key, ...args], { session: this.renewals, routeBy: key, once })) > 0;
   }
 
-  /** Runs UNLOCK, and returns whether there was anything to release. */
-  async unlock(args: Arg[], once?: Arg[]): Promise<boolean> {
-    // Where there are routes, renewals name their token. So one that is overtaken cannot acquire the lock again.
-    const session = this.leaders.find(args) ?? this.renewals;
-    return (await this.release(args, { session, once })) > 0;
+  /** Has pendingUnlock return a release until it has ended. */
+  trackUnlock(key: string, unlock: Promise<unknown>): void {
+    const ended = unlock.catch(ignore).then(() => {
+      if (this.unlocks.get(key) === ended) this.unlocks.delete(key);
+    });
+    this.unlocks.set(key, ended);
+  }
+
+  pendingUnlock(key: string): Promise<void> | undefined {
+    return this.unlocks.get(key);
   }
 
   /** Ends a lease, and returns whether it existed. */
@@ -124,8 +135,8 @@ export class Sender {
   }
 
   /** Runs UNLOCK, ACK or the like. Returns how many holds it has ended, or Infinity if it may have ended all. */
-  async release(args: Arg[], { session, once }: { session: Session; once?: Arg[] }): Promise<number> {
-    const [reply, request] = await this.send(args, session, { wrap: true, once, idempotent: true });
+  async release(args: Arg[], options: CallOptions): Promise<number> {
+    const [reply, request] = await this.send(args, { ...options, wrap: true, idempotent: true });
     if (reply instanceof Error && !(reply instanceof NoLeaseError)) throw reply;
     if (request.mayHaveRun && !request.wrap) return Infinity; // without ONCE, an earlier attempt may have done it
     if (reply instanceof NoLeaseError) return 0;
@@ -144,7 +155,7 @@ export class Sender {
   }
 
   async drain(): Promise<void> {
-    const sessions = [this.calls, this.renewals, ...this.leaders.all, ...this.early.sessions, ...this.idle];
+    const sessions = [this.calls, this.renewals, ...this.unordered.values(), ...this.early.sessions, ...this.idle];
     await Promise.all(sessions.map((session) => session.drain()));
   }
 
@@ -157,17 +168,38 @@ export class Sender {
     else process.emitWarning(escapeControls(error.message), "CoorddWarning");
   }
 
-  private send(args: Arg[], session: Session, options: CallOptions): Promise<[unknown, Request]> {
-    const { signal } = options;
-    const route = this.leaders.has(session);
+  private routeFor({ routeBy, unordered }: CallOptions): Route | undefined {
+    if (routeBy === undefined) return undefined;
+    if (this.application.writing && !unordered) return undefined; // the shorter path would overtake that write
+    return this.nodes.routes.find(routeBy, this.db);
+  }
+
+  /** Returns the session for the unordered calls of a route. It ends with the route. */
+  private unorderedSession(route: Route): Session {
+    const existing = this.unordered.get(route);
+    if (existing) return existing;
+    const session = new Session(this.nodes, { db: this.db });
+    this.unordered.set(route, session);
+    void route.closed.then(async () => {
+      await session.drain();
+      this.unordered.delete(route);
+      await session.close();
+    });
+    return session;
+  }
+
+  private send(args: Arg[], options: CallOptions): Promise<[unknown, Request]> {
+    const { signal, unordered } = options;
     signal?.throwIfAborted();
+    const route = this.routeFor(options);
+    const session = route && unordered ? this.unorderedSession(route) : (options.session ?? this.calls);
     return new Promise((resolve) => {
-      const request = new Request(args, { route, ...options }, (reply) => {
+      const request = new Request(args, options, (reply) => {
         detach();
         resolve([reply, request]);
       });
       const detach = onAbort(signal, () => session.cancel(request, new Error("cancelled")));
-      session.submit(request);
+      session.submit(request, route);
     });
   }
 }

@@ -4,9 +4,9 @@ import type { RedisOptions } from "ioredis";
 import { ignore, now, settlesWithin } from "../time";
 import { Connection, dialOptions, isPermanent, type Link } from "./connection";
 import type { Dependent, Nodes } from "./nodes";
-import { codeOf, maySpanGroups } from "./protocol";
+import { type Arg, codeOf, maySpanGroups } from "./protocol";
 import type { Request } from "./request";
-import type { Leader } from "./routes";
+import type { Route } from "./route";
 
 const MAX_IN_FLIGHT = 1024; // bounds the replies that the server must keep
 const REPLY_TIMEOUT = 15_000; // above the server's request-timeout
@@ -33,8 +33,11 @@ export class Session implements Dependent {
   private readonly connections = new Map<string, Connection>();
   /** The node that MOVED named last, or that stands in for a full one. */
   private target?: string;
-  /** The connection of the last request, if that was routed. */
-  private routed?: Connection;
+  /** The route that all requests from the seq routeSince on were submitted with. */
+  private route?: Route;
+  private routeSince = 0;
+  /** The seq of the last request that is not idempotent. */
+  private lastWrite = 0;
   private redirects = false;
   private pause = 0;
   private pauseTimer?: NodeJS.Timeout;
@@ -69,7 +72,7 @@ export class Session implements Dependent {
   }
 
   get waitingAt(): string | undefined {
-    return this.oldest && (this.sent.peekFront()?.leader?.address ?? this.address);
+    return this.oldest && this.address;
   }
 
   get links(): Link[] {
@@ -81,10 +84,19 @@ export class Session implements Dependent {
     return this.oldest?.since ?? Infinity;
   }
 
-  submit(request: Request): void {
+  /** Whether a write is unanswered. */
+  get writing(): boolean {
+    return this.lastWrite > this.acked;
+  }
+
+  /** The first attempt may take the route, so the request must have ONCE or be safe to repeat. */
+  submit(request: Request, route?: Route): void {
     if (this.closed || this.nodes.closed.aborted) return request.close();
     if (!this.oldest) this.silence = 0;
     request.seq = ++this.seq;
+    if (route !== this.route) this.routeSince = request.seq;
+    this.route = route;
+    if (!request.idempotent) this.lastWrite = request.seq;
     this.waiting.push(request);
     this.ticker ??= setInterval(() => this.tick(), TICK);
     this.nodes.watch();
@@ -134,7 +146,6 @@ export class Session implements Dependent {
     for (const resolve of this.onDrained) resolve();
     if (this.owesAcknowledgement) await settlesWithin(CLOSE_TIMEOUT, this.acknowledge());
     for (const connection of this.connections.values()) connection.close();
-    this.nodes.routes.disconnect(this);
     this.nodes.dependents.delete(this);
   }
 
@@ -166,8 +177,7 @@ export class Session implements Dependent {
     const { name, acked } = this;
     this.owesAcknowledgement = false;
     if (acked === 0) return;
-    const connection = this.routed?.ready ? this.routed : this.connect();
-    await connection.ask(["ONCE", name, acked, acked, "PERSIST", name]).catch(ignore);
+    await this.connect().ask(["ONCE", name, acked, acked, "PERSIST", name]).catch(ignore);
   }
 
   /** Sends what may be sent now. */
@@ -180,44 +190,44 @@ export class Session implements Dependent {
         continue;
       }
       if (this.pauseTimer || this.failed.length > 0) return;
-      const leader = this.nextLeader(request);
-      const routed = leader?.connect(this);
-      if (!this.mayFollow(request, routed)) return;
-      const connection = routed ?? this.connect();
+      const route = this.routeOf(request);
+      if (!this.mayFollow(request, route)) return;
+      if (route) {
+        this.waiting.shift();
+        this.transmitToLeader(request, route);
+        continue;
+      }
+      const connection = this.connect();
       if (!connection.ready) return;
       this.waiting.shift();
-      request.leader = routed && leader;
-      this.routed = routed;
       this.transmit(request, connection);
     }
     if (!this.oldest) for (const resolve of this.onDrained.splice(0)) resolve();
   }
 
-  private leaderOf(request: Request): Leader | undefined {
-    const routable = request.options.route && request.wrap && !request.connection;
-    return routable ? this.nodes.routes.leaderOf(request.args) : undefined;
+  /**
+   * Returns the route for the first waiting request, if all requests have the same one. A change of connection waits
+   * for the replies in flight, so mixed requests are faster in one pipeline at the node in use.
+   */
+  private routeOf(request: Request): Route | undefined {
+    if (!this.route?.usable || request.connection) return undefined;
+    return this.acked + 1 >= this.routeSince ? this.route : undefined;
   }
 
-  /** Returns the leader for the first waiting request, unless the requests around it go elsewhere. */
-  private nextLeader(request: Request): Leader | undefined {
-    const leader = this.leaderOf(request);
-    if (!leader) return undefined;
-    const last = this.sent.peekBack();
-    if (last) return last.leader === leader ? leader : undefined;
-    for (let i = 1; i < this.waiting.length; i++) {
-      if (this.leaderOf(this.waiting.peekAt(i)!) !== leader) return undefined;
-    }
-    return leader;
-  }
-
-  /** routed is its connection to a leader, if it goes there. */
-  private mayFollow(request: Request, routed?: Connection): boolean {
+  private mayFollow(request: Request, route: Route | undefined): boolean {
     const last = this.sent.peekBack();
     if (!last) return true;
     if (last.exclusive || request.exclusive || this.sent.length >= MAX_IN_FLIGHT) return false;
     if (this.redirects && last.wrap && maySpanGroups(last.args)) return false; // it may be resent without ONCE
-    if (last.leader) return last.connection === routed;
+    if (route || last.route) return route === last.route;
     return last.connection?.address === this.address && last.connection.ready;
+  }
+
+  private transmitToLeader(request: Request, route: Route): void {
+    request.route = route;
+    request.inFlight = true;
+    this.sent.push(request);
+    route.send(this.withOnce(request), (reply) => this.receive(request, reply));
   }
 
   private transmit(request: Request, connection: Connection): void {
@@ -229,19 +239,22 @@ export class Session implements Dependent {
     }
     if (!request.connection) request.since = Math.max(request.since, this.progressAt);
     request.connection = connection;
+    request.route = undefined;
     request.inFlight = true;
     this.sent.push(request);
     if (request.name === "SELECT" || request.name === "UNWATCH") {
       for (const other of this.connections.values()) if (other !== connection) other.close();
     }
-    if (request.name === "SELECT") this.nodes.routes.disconnect(this);
     if (queued) {
       request.queueReplies = [];
       for (const args of [["MULTI"], ...queued]) connection.send(args, (reply) => request.queueReplies.push(reply));
     }
+    connection.send(this.withOnce(request), (reply) => this.receive(request, reply));
+  }
+
+  private withOnce(request: Request): Arg[] {
     const { once = [this.name, request.seq, this.acked] } = request.options;
-    const args = request.wrap ? ["ONCE", ...once, ...request.args] : request.args;
-    connection.send(args, (reply) => this.receive(request, reply));
+    return request.wrap ? ["ONCE", ...once, ...request.args] : request.args;
   }
 
   private receive(request: Request, reply: unknown): void {
@@ -249,13 +262,14 @@ export class Session implements Dependent {
     this.silence = 0;
     this.owesAcknowledgement ||= request.wrap && (this.sent.length > 1 || !isTiny(reply));
     request.inFlight = false;
-    if (reply instanceof Error) {
+    if (reply instanceof Error && request.route) {
+      request.failAtLeader(reply);
+    } else if (reply instanceof Error) {
       const waitedAsAsked = request.block > 0 && !["BUSY", "CLUSTERDOWN"].includes(codeOf(reply));
       if (waitedAsAsked) request.since = Math.max(request.since, this.progressAt);
       // A server without ONCE has left the transaction open.
       if (request.options.queued && reply.message.startsWith("ERR unknown command")) request.connection?.close();
       request.fail(reply);
-      if (!request.done) request.leader?.drop();
     } else if (!this.readTooEarly(request)) {
       for (const earlier of this.failed) if (!earlier.done && earlier.mustPrecede(request)) earlier.giveUp();
       this.progressAt = now();
@@ -273,10 +287,10 @@ export class Session implements Dependent {
   }
 
   private requeue(): void {
-    const [{ failure, movedTo, refusedOnce, leader }] = this.failed;
+    const [{ failure, movedTo, refusedOnce, route }] = this.failed;
     for (const request of this.failed.reverse()) this.waiting.unshift(request);
     this.failed = [];
-    if (leader) return; // that says nothing about the node in use, which gets them at once
+    if (route) return; // that says nothing about the node in use, which gets them at once
     const redirected = movedTo !== undefined || codeOf(failure) === "CROSSSLOT";
     this.redirects ||= redirected;
     if (refusedOnce) return;
@@ -310,8 +324,7 @@ export class Session implements Dependent {
     if (this.silence <= block && !this.nodes.outage) this.progressAt = now();
     if (this.silence > block + Math.min(head.options.replyTimeout ?? Infinity, REPLY_TIMEOUT)) {
       this.silence = 0;
-      if (head.inFlight && head.leader) head.leader.leave();
-      else this.leave(this.address);
+      this.leave(this.address);
     }
     setImmediate(() => this.expire()); // after the replies that have arrived are read
   }

@@ -73,7 +73,6 @@ export class Subscriber extends Redis implements Dependent {
     if (/^unsubscribe$/i.test(command.name) && (channels.length === 0 || channels.includes(INVALIDATIONS)))
       this.dropAdopted();
     this.unanswered.add(command);
-    void this.nodes.routes.suspendUntil(command.promise);
     // The catch also covers resubscriptions, whose failure ioredis leaves unhandled.
     void command.promise.catch(ignore).then(() => this.unanswered.delete(command));
     return super.sendCommand(command);
