@@ -9,6 +9,7 @@ import "./queues.mjs";
 import "./renewals.mjs";
 import "./retries.mjs";
 import "./routes.mjs";
+import "./sending.mjs";
 import "./waiters.mjs";
 import "./workers.mjs";
 

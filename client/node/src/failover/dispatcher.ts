@@ -29,6 +29,10 @@ export class Dispatcher {
     this.session = new Session(nodes, { db, connectionName, protocol, replyMapping, stringNumbers, readOnly });
   }
 
+  get inTransaction(): boolean {
+    return this.transaction !== undefined;
+  }
+
   /** Opens the connection, and throws if its options are refused. */
   open(): Promise<void> {
     return new Promise((resolve, reject) => {

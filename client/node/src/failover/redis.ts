@@ -33,6 +33,11 @@ export class FailoverRedis extends Redis {
     if (!settings.lazyConnect) this.connectInBackground();
   }
 
+  /** Throws. The inherited method returns a plain ioredis client, which may apply a write twice. */
+  static override createClient(): never {
+    throw new TypeError("createClient is not supported; use connect or new Client");
+  }
+
   /** Resolves when a node has answered. If none does it rejects, and the client keeps trying until disconnect. */
   override connect(callback?: Callback<void>): Promise<void> {
     const opened = this.openTransport();
@@ -72,11 +77,13 @@ export class FailoverRedis extends Redis {
     const { transport } = this;
     command.setReplyContext?.(this.options); // since ioredis 6
     if (this.status === "wait") this.connectInBackground();
+    // Refusing a part of a transaction would leave it open, and later writes would only be queued.
+    const mayWait = enableOfflineQueue || transport.dispatcher.inTransaction;
     if (this.status === "end" || transport.quitting) {
       command.reject(new ClosedError());
     } else if (upper(command.name) === "QUIT") {
       transport.quitting = this.drainTransport(transport).then(() => void command.resolve(Buffer.from("OK")));
-    } else if (!enableOfflineQueue && this.status !== "ready") {
+    } else if (!mayWait && this.status !== "ready") {
       command.reject(new UnavailableError("no node is ready, and enableOfflineQueue is false"));
     } else {
       if (commandTimeout) command.setTimeout(commandTimeout);
