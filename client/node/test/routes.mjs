@@ -1,5 +1,6 @@
+import net from "node:net";
 import { PermanentError } from "coordd";
-import { acquire, assert, count, env, eventually, nodes, sleep, test } from "./support.mjs";
+import { acquire, assert, count, env, eventually, nodes, once, sleep, test } from "./support.mjs";
 
 /** Another three nodes with three groups, which only these tests use. */
 const routedNodes = env.TEST_ROUTED_NODES.split(",");
@@ -256,15 +257,17 @@ testRoutes("renewals and waits are not routed", async ({ db, client, home, leade
   await holds[0].release();
 });
 
-test("with keyspace events, each key goes to the leader of its own group", async ({ key, open }) => {
+test("with keyspace events, each key goes to the leader of its own group", async ({ key, open, closing }) => {
   const admins = await Promise.all(routedNodes.map((node) => open({}, node)));
   for (const admin of admins) await admin.config("SET", "notify-keyspace-events", "KEA");
   const processes = await Promise.all(admins.map(processOf));
-  const seen = processes.map(() => new Set());
-  for (const [i, admin] of admins.entries()) {
-    const monitor = await admin.monitor();
-    monitor.on("monitor", (_, args) => seen[i].add(args.at(-1)));
-    admin.once("end", () => monitor.disconnect());
+  const seen = routedNodes.map(() => "");
+  for (const [i, { options }] of admins.entries()) {
+    // The monitor of ioredis 5 can fail to start on a busy node.
+    const monitor = net.connect(options.port, options.host);
+    closing({ disconnect: () => monitor.destroy() });
+    monitor.on("data", (data) => (seen[i] += data)).write("MONITOR\r\n");
+    await once(monitor, "data");
   }
   let pushes = 0;
   for (const [home, admin] of admins.entries()) {
@@ -274,10 +277,10 @@ test("with keyspace events, each key goes to the leader of its own group", async
       await eventually(async () => {
         const [, slots, leaders] = await admin.callBuffer("ROUTES", -1, "UNORDERED");
         const leader = processes.indexOf(leaders[slots[slot]]?.[2] ?? processes[home]);
-        const item = `${key}${pushes++}`;
+        const item = `${key}${pushes++}.`;
         await client.queue(name).push(item);
-        await eventually(() => seen.some((items) => items.has(item)));
-        return seen[leader].has(item);
+        await eventually(() => seen.some((commands) => commands.includes(item)));
+        return seen[leader].includes(item);
       });
     }
   }

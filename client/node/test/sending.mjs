@@ -5,7 +5,7 @@ import { createRequire } from "node:module";
 import { promisify } from "node:util";
 import { Client } from "coordd";
 import { Command, Redis } from "ioredis";
-import { assert, eventually, once, test } from "./support.mjs";
+import { assert, env, eventually, once, test } from "./support.mjs";
 
 const INCR = { numberOfKeys: 1, lua: `return redis.call("INCR", KEYS[1])` };
 
@@ -225,7 +225,9 @@ for (const fault of ["loseRequest", "loseReply"]) {
   });
 }
 
-test("the other ways to send are refused", async ({ db, key }) => {
+test("the other ways to send are refused", async ({ open, key }) => {
+  // The monitor of ioredis 5 fails to start if another client's command arrives with the reply to MONITOR.
+  const db = await open({}, env.TEST_SCRATCH_NODES.split(",")[0]);
   for (const [name, { send, error }] of Object.entries(refusals)) await assert.rejects(send(db, key), error, name);
   assert.equal(await db.exists(key), 0);
 });
