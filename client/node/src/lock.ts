@@ -152,7 +152,7 @@ export class Claim implements Grant {
     const tryOnce = (ms: number, routeBy?: string) =>
       this.within(ms, silent, (signal) => this.request([], numbering, signal, routeBy));
     // A release has another session, and a route could delay it or let this acquisition pass it.
-    const unlock = this.sender.pendingUnlock(this.key);
+    const unlock = this.sender.unlocks.get(this.key)?.catch(ignore);
     if (unlock) await this.within(Infinity, silent, (signal) => Promise.race([unlock, sleep(UNLOCK_WAIT, signal)]));
     for (;;) {
       const sent = now();
@@ -236,8 +236,11 @@ export class Claim implements Grant {
 
   unlock(...options: Arg[]): Promise<boolean> {
     const unlock = this.sender.unlock(this.key, [this.owner, ...options]);
-    this.sender.trackUnlock(this.key, unlock);
-    return unlock;
+    const { unlocks } = this.sender;
+    unlocks.set(this.key, unlock);
+    return unlock.finally(() => {
+      if (unlocks.get(this.key) === unlock) unlocks.delete(this.key);
+    });
   }
 
   /** Releases a grant that may exist, unless other acquisitions may share it. If that fails, it expires. */

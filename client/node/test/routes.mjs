@@ -362,26 +362,18 @@ testRoutes("a call at the node does not overtake a routed push", async (context)
   await lock.release();
 });
 
-testRoutes("no push overtakes a write that is unanswered at the node", async (context) => {
-  const { client, home, leader, key, warm } = context;
-  const writes = {
-    "the application's": () => client.lpush(key, "slow"),
-    fenced: (lock) => lock.fence("LPUSH", key, "slow"),
-  };
-  for (const [name, write] of Object.entries(writes)) {
-    const lock = await client.fencedLock(`${key}lock`);
-    await warm();
-    const before = [count(home, "slow"), count(home, "later")];
-    const proceed = hold(home, "slow");
-    const calls = [write(lock)];
-    await eventually(() => count(home, "slow") > before[0]);
-    calls.push(client.queue(key).push("later"));
-    await eventually(() => count(home, "later") + count(leader, "later") > before[1]);
-    assert.equal(count(leader, "later"), 0, name);
-    proceed();
-    await Promise.all(calls);
-    await lock.release();
-  }
+testRoutes("a push does not overtake a call at the node", async ({ client, home, leader, key, warm }) => {
+  const lock = await client.fencedLock(`${key}lock`);
+  await warm();
+  const proceed = hold(home, "first");
+  const fenced = lock.fence("LPUSH", key, "first");
+  await eventually(() => count(home, "first") > 0);
+  const pushed = client.queue(key).push("second");
+  await eventually(() => count(home, "second") + count(leader, "second") > 0);
+  proceed();
+  await Promise.all([fenced, pushed]);
+  assert.deepEqual(await client.lrange(key, 0, -1), ["second", "first"]);
+  await lock.release();
 });
 
 testRoutes("an acquisition follows the release before it", async (context) => {

@@ -100,7 +100,7 @@ export class FailoverRedis extends Redis {
   protected sender(): Sender {
     if (this.status === "wait") this.connectInBackground();
     const { nodes, dispatcher, senders } = this.transport;
-    const sender = senders.get(dispatcher.db) ?? new Sender(nodes, dispatcher.db, dispatcher.session);
+    const sender = senders.get(dispatcher.db) ?? new Sender(nodes, dispatcher.db);
     senders.set(dispatcher.db, sender);
     return sender;
   }

@@ -1,7 +1,7 @@
 import Denque from "denque";
 import type { RedisOptions } from "ioredis";
 import { after, now, settlesWithin } from "../time";
-import { Connection } from "./connection";
+import { Connection, dialOptions } from "./connection";
 import type { Arg } from "./protocol";
 
 export const ATTEMPT_TIMEOUT = 200;
@@ -10,12 +10,31 @@ const IDLE_TIMEOUT = 5000;
 const FAILED_ATTEMPT_PAUSE = 1000;
 const FAILED_CHECK_PAUSE = 30_000;
 
-/** The server process at the end of a route. */
-interface Destination {
-  readonly address: string;
-  readonly process: number;
+/** A server process that leads a group. */
+export class Leader {
+  /** By database. */
+  private readonly routes = new Map<number, Route>();
+  private pausedUntil = 0;
+
+  constructor(
+    private readonly settings: RedisOptions,
+    readonly address: string,
+    readonly process: number,
+  ) {}
+
+  /** Returns the route for a database if it can be used now. Otherwise it opens one in the background. */
+  route(db: number): Route | undefined {
+    const route = this.routes.get(db);
+    if (route && !route.retired) return route.usable ? route : undefined;
+    if (now() >= this.pausedUntil) this.routes.set(db, new Route(this, { ...dialOptions(this.settings), db }));
+    return undefined;
+  }
+
   /** Retires its routes, and opens none for so many milliseconds. */
-  drop(pause: number): void;
+  drop(pause = 0): void {
+    this.pausedUntil = now() + pause;
+    for (const route of this.routes.values()) route.retire();
+  }
 }
 
 /** A connection to a leader, which the sessions of one database share. Opening it checks the leader's process. */
@@ -30,7 +49,7 @@ export class Route {
   private replyTimer?: NodeJS.Timeout;
 
   constructor(
-    private readonly leader: Destination,
+    private readonly leader: Leader,
     options: RedisOptions,
   ) {
     this.connection = new Connection(leader.address, options, () => leader.drop(FAILED_ATTEMPT_PAUSE));

@@ -3,9 +3,8 @@
 import slotOf from "cluster-key-slot";
 import { joinAddress, type Settings, splitAddress } from "../options";
 import { ignore, now } from "../time";
-import { dialOptions } from "./connection";
 import { type Arg, codeOf } from "./protocol";
-import { ATTEMPT_TIMEOUT, Route } from "./route";
+import { ATTEMPT_TIMEOUT, Leader, type Route } from "./route";
 
 /** A call with less time is not routed. */
 export const MIN_TIME_LEFT = 1000;
@@ -22,32 +21,6 @@ interface Cluster {
   readonly closed: AbortSignal;
   /** Returns the current node's reply, also if it is an error. */
   askCurrent(args: Arg[]): Promise<unknown>;
-}
-
-/** A server process that leads a group. */
-class Leader {
-  /** By database. */
-  private readonly routes = new Map<number, Route>();
-  private pausedUntil = 0;
-
-  constructor(
-    private readonly settings: Settings,
-    readonly address: string,
-    readonly process: number,
-  ) {}
-
-  /** Returns the route for a database if it can be used now. Otherwise it opens one in the background. */
-  route(db: number): Route | undefined {
-    const route = this.routes.get(db);
-    if (route && !route.retired) return route.usable ? route : undefined;
-    if (now() >= this.pausedUntil) this.routes.set(db, new Route(this, { ...dialOptions(this.settings), db }));
-    return undefined;
-  }
-
-  drop(pause = 0): void {
-    this.pausedUntil = now() + pause;
-    for (const route of this.routes.values()) route.retire();
-  }
 }
 
 /** The leader of each slot, as the current node last named it. No call waits for it. */

@@ -3,7 +3,7 @@ import { Command } from "ioredis";
 import { NoLeaseError } from "../errors";
 import { Gate } from "../gate";
 import { Renewer } from "../renewer";
-import { ignore, onAbort } from "../time";
+import { onAbort } from "../time";
 import { Waiters } from "../waiters";
 import { Batches } from "./batches";
 import type { Nodes } from "./nodes";
@@ -53,18 +53,16 @@ export class Sender {
   /** A slow command delays the other renewals, but not these. */
   private readonly early: Batches;
   private readonly idle: Session[] = [];
-  /** The last unanswered release of each lock. It never rejects. */
-  private readonly unlocks = new Map<string, Promise<void>>();
+  /** The last unanswered release of each lock, by key. */
+  readonly unlocks = new Map<string, Promise<unknown>>();
   readonly waiters = new Waiters();
   readonly gate = new Gate();
   readonly renewer: Renewer = new Renewer(this);
   readonly prefix: string;
 
-  /** application is the session of the application's own commands. */
   constructor(
     readonly nodes: Nodes,
     readonly db: number,
-    private readonly application: Session,
   ) {
     this.calls = new Session(nodes, { db });
     this.renewals = new Session(nodes, { db });
@@ -117,18 +115,6 @@ export class Sender {
     return (await this.release(["UNLOCK", key, ...args], { session: this.renewals, routeBy: key, once })) > 0;
   }
 
-  /** Has pendingUnlock return a release until it has ended. */
-  trackUnlock(key: string, unlock: Promise<unknown>): void {
-    const ended = unlock.catch(ignore).then(() => {
-      if (this.unlocks.get(key) === ended) this.unlocks.delete(key);
-    });
-    this.unlocks.set(key, ended);
-  }
-
-  pendingUnlock(key: string): Promise<void> | undefined {
-    return this.unlocks.get(key);
-  }
-
   /** Ends a lease, and returns whether it existed. */
   async revoke(lease: string): Promise<boolean> {
     return (await this.release(["LEASE", "REVOKE", lease], { session: this.renewals })) > 0;
@@ -168,12 +154,6 @@ export class Sender {
     else process.emitWarning(escapeControls(error.message), "CoorddWarning");
   }
 
-  private routeFor({ routeBy, unordered }: CallOptions): Route | undefined {
-    if (routeBy === undefined) return undefined;
-    if (this.application.writing && !unordered) return undefined; // the shorter path would overtake that write
-    return this.nodes.routes.find(routeBy, this.db);
-  }
-
   /** Returns the session for the unordered calls of a route. It ends with the route. */
   private unorderedSession(route: Route): Session {
     const existing = this.unordered.get(route);
@@ -189,9 +169,9 @@ export class Sender {
   }
 
   private send(args: Arg[], options: CallOptions): Promise<[unknown, Request]> {
-    const { signal, unordered } = options;
+    const { signal, routeBy, unordered } = options;
     signal?.throwIfAborted();
-    const route = this.routeFor(options);
+    const route = routeBy === undefined ? undefined : this.nodes.routes.find(routeBy, this.db);
     const session = route && unordered ? this.unorderedSession(route) : (options.session ?? this.calls);
     return new Promise((resolve) => {
       const request = new Request(args, options, (reply) => {

@@ -36,8 +36,6 @@ export class Session implements Dependent {
   /** The route that all requests from the seq routeSince on were submitted with. */
   private route?: Route;
   private routeSince = 0;
-  /** The seq of the last request that is not idempotent. */
-  private lastWrite = 0;
   private redirects = false;
   private pause = 0;
   private pauseTimer?: NodeJS.Timeout;
@@ -84,11 +82,6 @@ export class Session implements Dependent {
     return this.oldest?.since ?? Infinity;
   }
 
-  /** Whether a write is unanswered. */
-  get writing(): boolean {
-    return this.lastWrite > this.acked;
-  }
-
   /** The first attempt may take the route, so the request must have ONCE or be safe to repeat. */
   submit(request: Request, route?: Route): void {
     if (this.closed || this.nodes.closed.aborted) return request.close();
@@ -96,7 +89,6 @@ export class Session implements Dependent {
     request.seq = ++this.seq;
     if (route !== this.route) this.routeSince = request.seq;
     this.route = route;
-    if (!request.idempotent) this.lastWrite = request.seq;
     this.waiting.push(request);
     this.ticker ??= setInterval(() => this.tick(), TICK);
     this.nodes.watch();
