@@ -175,10 +175,6 @@ const refusals = {
   "MONITOR by call": { error: /MONITOR is not supported/, send: (r) => r.call("MONITOR") },
   "CLIENT REPLY": { error: /CLIENT is not supported/, send: (r) => r.client("REPLY", "OFF") },
   HIMPORT: { error: /unknown command 'himport'/i, send: (r, key) => r.call("himport", "SET", key, "set", 1) },
-  createClient: {
-    error: /createClient is not supported/,
-    send: async (r) => Client.createClient(r.options.port, r.options.host).disconnect(),
-  },
 };
 
 /** They send nothing, or are called only by the connection of the base class, which is never opened. */

@@ -33,11 +33,6 @@ export class FailoverRedis extends Redis {
     if (!settings.lazyConnect) this.connectInBackground();
   }
 
-  /** Throws. The inherited method returns a plain ioredis client, which may apply a write twice. */
-  static override createClient(): never {
-    throw new TypeError("createClient is not supported; use connect or new Client");
-  }
-
   /** Resolves when a node has answered. If none does it rejects, and the client keeps trying until disconnect. */
   override connect(callback?: Callback<void>): Promise<void> {
     const opened = this.openTransport();
