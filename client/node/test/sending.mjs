@@ -3,7 +3,6 @@ import { EventEmitter } from "node:events";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { promisify } from "node:util";
-import { Client } from "coordd";
 import { Command, Redis } from "ioredis";
 import { assert, env, eventually, once, test } from "./support.mjs";
 
