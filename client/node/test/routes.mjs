@@ -423,7 +423,7 @@ testRoutes("a leader that is named again is used again", async ({ leader, proces
 
 testRoutes("a table that is not refreshed expires", async ({ home, leader, isRouted, warm }) => {
   await warm();
-  home.intercept = (data) => (data.includes("EVAL") ? "PING\r\n" : data);
+  home.intercept = (data) => data.replace(/EVAL .*\r\n/, "PING\r\n"); // in place of ROUTES
   await eventually(async () => !(await isRouted()) && leader.connections === 0);
 });
 
