@@ -69,7 +69,7 @@ BENCHMARKS = $(addprefix bench-,scale slow failover idle latency scaleout isolat
 INSTALLERS = redis redis-conda etcd deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
 RELEASE_TESTS = $(addprefix release-,deploy upgrade processes liveness planted)
 
-.PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-release can-mount race race-all fuzz fuzz-short vuln differ simulate torture soak
+.PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-newest-go-redis test-release can-mount race race-all fuzz fuzz-short vuln differ simulate torture soak
 .PHONY: bench bench-quick bench-costs bench-python bench-micro pgo test-deps dist $(BENCHMARKS) $(INSTALLERS) $(RELEASE_TESTS)
 
 ### help        list the targets
@@ -160,6 +160,13 @@ test-all: test-deps
 	$(GO_TEST) -p 2 $(PROCESS_PACKAGES); process=$$?; \
 	wait $$unit && exit $$process
 	@cd bench/etcd && $(GO_TEST) ./...
+	@$(MAKE) --no-print-directory test-newest-go-redis
+
+# go.mod has the oldest go-redis that works, so that programs need not upgrade. integration/clients/go has the newest.
+test-newest-go-redis:
+	@dir=$$(mktemp -d) && trap 'rm -r "$$dir"' EXIT && cp go.mod go.sum "$$dir" && \
+	go get -modfile "$$dir/go.mod" $$(go -C integration/clients/go list -m -f '{{.Path}}@{{.Version}}' github.com/redis/go-redis/v9) && \
+	$(GO_TEST) -count=1 -modfile "$$dir/go.mod" -run '^Test(EveryWayToSend|AWriteThatOutlasts|RawReplies|Standby)' ./client
 
 # Fails if the disk fault tests cannot run here.
 can-mount:

@@ -32,7 +32,9 @@ func findLeader(db Doer, blocks time.Duration) (stop func()) {
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
 		for pause := blocks + overdue; wait.Sleep(ctx, pause); pause = overdue {
-			cluster.ReloadState(ctx) // it may ask the frozen node too; see standby
+			// A reload asks a random node, perhaps the frozen one. Unlike ReloadState, this
+			// does not wait for an earlier reload.
+			go cluster.ForEachShard(ctx, func(context.Context, *redis.Client) error { return nil })
 		}
 	}()
 	return stop

@@ -10,7 +10,6 @@ import (
 
 	"coordd/client"
 	"coordd/internal/testing/testrig/cluster"
-	"coordd/internal/testing/testwait"
 )
 
 // Each client has one thing to renew, and would by itself never give up on the leader.
@@ -25,7 +24,6 @@ func TestClusterClientLeavesAFailedLeader(t *testing.T) {
 			newClient := func() *redis.ClusterClient {
 				db := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{leader.Addr}, ReadTimeout: time.Hour, ClusterStateReloadInterval: time.Hour})
 				t.Cleanup(func() { db.Close() })
-				testwait.Until(t, "the client to know the nodes", func() bool { return client.HasStandby(db) })
 				return db
 			}
 			lock := must[*client.Lock](t)(client.Acquire(ctx, newClient(), "door", client.LockConfig{TTL: 15 * time.Second}))

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -67,7 +68,7 @@ type DialConfig struct {
 // or a node, such as SELECT, CLIENT and CONFIG, are not repeated, nor is a pipeline that
 // contains one. Subscriptions resume on the new node, and miss the messages in between.
 //
-// WithTimeout and the auto-pipeliners keep these guarantees. For that they ignore the option FullDuplex.
+// The auto-pipeliners keep these guarantees. For that they ignore the option FullDuplex.
 //
 // A blocking XREAD from "$" or "+" first looks up the last ID, so that a repeat skips nothing. In
 // a pipeline, or without permission for XREVRANGE, it is not repeated.
@@ -110,6 +111,19 @@ func (cfg DialConfig) connect(ctx context.Context, addrs []string, local bool) (
 	})
 	return &Client{db, sender}, nil
 }
+
+// WithTimeout returns a client with other read and write timeouts, the same connections and the
+// same guarantees. Always derive it from c: before 9.24, go-redis's own WithTimeout drops the hook that provides them.
+func (c *Client) WithTimeout(timeout time.Duration) *redis.Client {
+	db := c.Client.WithTimeout(timeout)
+	if !clonesKeepHooks() {
+		db.AddHook(c.sender)
+	}
+	return db
+}
+
+// clonesKeepHooks is false for the oldest go-redis that go.mod allows.
+func clonesKeepHooks() bool { return !strings.HasPrefix(redis.Version(), "9.23.") }
 
 // Close takes up to a second to acknowledge the last replies, and closes all connections.
 // Locks and leases are not released: they expire.

@@ -95,11 +95,8 @@ func allWays() []way {
 	fullDuplex := &redis.AutoPipelineOptions{FullDuplex: true}
 	var ways []way
 	for name, derive := range map[string]func(*client.Client) redis.Cmdable{
-		"Client":      func(db *client.Client) redis.Cmdable { return db },
-		"WithTimeout": func(db *client.Client) redis.Cmdable { return db.WithTimeout(time.Minute) },
-		"WithTimeout twice": func(db *client.Client) redis.Cmdable {
-			return db.Client.WithTimeout(time.Hour).WithTimeout(time.Minute)
-		},
+		"Client":            func(db *client.Client) redis.Cmdable { return db },
+		"WithTimeout":       func(db *client.Client) redis.Cmdable { return db.WithTimeout(time.Minute) },
 		"AddHook":           func(db *client.Client) redis.Cmdable { db.AddHook(passingHook{}); return db },
 		"AutoPipeline":      func(db *client.Client) redis.Cmdable { return orPanic(db.AutoPipeline()) },
 		"AsyncAutoPipeline": func(db *client.Client) redis.Cmdable { return orPanic(db.AsyncAutoPipeline()) },
@@ -115,7 +112,12 @@ func allWays() []way {
 	} {
 		ways = append(ways, waysOf(name, appliedOnce, derive)...)
 	}
+	ofClones := failed
+	if client.ClonesKeepHooks() {
+		ofClones = appliedOnce
+	}
 	return slices.Concat(ways,
+		waysOf("WithTimeout of go-redis", ofClones, func(db *client.Client) redis.Cmdable { return db.Client.WithTimeout(time.Minute) }),
 		waysOf("Conn", unknown, func(db *client.Client) redis.Cmdable { return db.Conn() }),
 		waysOf("EphemeralConn", unknown, func(db *client.Client) redis.Cmdable { return db.EphemeralConn() }),
 		otherWays(fullDuplex),

@@ -194,7 +194,7 @@ func (m *Member) addWith(ctx context.Context, weight string) error {
 	db, mark := m.pool.db, m.standing.markMillis()
 	lease := m.leaseID()
 	if lease == "" || mark != 0 {
-		err := doWithStandby(ctx, db, "EVAL", addScript, 1, m.pool.name, m.name, millis(m.cfg.TTL), weight, mark).Err()
+		err := doIdempotent(ctx, db, "EVAL", addScript, 1, m.pool.name, m.name, millis(m.cfg.TTL), weight, mark).Err()
 		if lease == "" || err != nil && !isDenied(err) {
 			return err
 		}
@@ -205,14 +205,14 @@ func (m *Member) addWith(ctx context.Context, weight string) error {
 	}
 	var err error
 	if m.cfg.Lease != nil {
-		err = m.cfg.Lease.attach(ctx, db, doWithStandby, args).Err()
+		err = m.cfg.Lease.attach(ctx, db, doIdempotent, args).Err()
 	} else {
-		err = doWithStandby(ctx, db, append([]any{"LEASE", "DO", lease}, args...)...).Err()
+		err = doIdempotent(ctx, db, append([]any{"LEASE", "DO", lease}, args...)...).Err()
 	}
 	if err != nil {
 		return err
 	}
-	extended, err := m.extend(ctx, doWithStandby, doWithStandby)
+	extended, err := m.extend(ctx, doIdempotent, doIdempotent)
 	m.extended.Store(extended)
 	return err
 }

@@ -68,7 +68,7 @@ func grantLease(ctx context.Context, db Doer, ttl time.Duration, name string) (i
 				return nil
 			}
 		}
-		id, err = doWithStandby(ctx, db, "LEASE", "GRANT", millis(ttl), "NAME", name).Text() // a duplicate is empty and expires
+		id, err = doIdempotent(ctx, db, "LEASE", "GRANT", millis(ttl), "NAME", name).Text() // a duplicate is empty and expires
 		return err
 	})
 	return id, sent, err

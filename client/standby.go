@@ -14,9 +14,9 @@ import (
 )
 
 // A go-redis Sentinel client asks one node for the master before each new connection, and keeps
-// asking that node while it is frozen. A Cluster client loads the slots from one node at a time, and
-// waits for a frozen one until its ReadTimeout. Nothing makes either ask another, so renewals,
-// registrations and watches that they do not answer go through a Client with the same settings.
+// asking that node while it is frozen. From go-redis 9.24, a Cluster client loads the slots from one node
+// at a time, and waits for a frozen one until its ReadTimeout. Nothing makes either ask another, so renewals
+// and watches that they do not answer go through a Client with the same settings.
 
 const (
 	sentinelClientAddr = "FailoverClient" // what go-redis puts in its Options
@@ -88,12 +88,28 @@ func (s *standby) listNodes(of Doer) {
 			addrs = append(addrs, node.Addr)
 		}
 	}
-	if opt := db.Options(); len(addrs) > 1 && dialsDirectly(ctx, opt) {
+	opt := db.Options()
+	if user, password, known := credentials(ctx, opt); known && len(addrs) > 1 && dialsDirectly(ctx, opt) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.addrs = addrs
-		s.cfg = DialConfig{Username: opt.Username, Password: opt.Password, DB: opt.DB, TLS: opt.TLSConfig}
+		s.cfg = DialConfig{Username: user, Password: password, DB: opt.DB, TLS: opt.TLSConfig}
 	}
+}
+
+// credentials returns those with which a client would log in now. Streamed ones are not known.
+func credentials(ctx context.Context, opt *redis.Options) (user, password string, known bool) {
+	switch {
+	case opt.StreamingCredentialsProvider != nil:
+		return "", "", false
+	case opt.CredentialsProviderContext != nil:
+		user, password, err := opt.CredentialsProviderContext(ctx)
+		return user, password, err == nil
+	case opt.CredentialsProvider != nil:
+		user, password = opt.CredentialsProvider()
+		return user, password, true
+	}
+	return opt.Username, opt.Password, true
 }
 
 // dialsDirectly reports whether Dial would connect in the same way as a client does. A Dialer
@@ -132,11 +148,6 @@ func (s *standby) connect(ctx context.Context) (*Client, error) {
 	}
 	s.db, s.idle = db, time.AfterFunc(standbyIdle, func() { db.Close() })
 	return db, nil
-}
-
-// doWithStandby is doIdempotent for the requests that restore a lost member.
-func doWithStandby(ctx context.Context, db Doer, args ...any) *redis.Cmd {
-	return withStandby(ctx, db, 0, func(db Doer) *redis.Cmd { return doIdempotent(ctx, db, args...) })
 }
 
 // withStandby runs an idempotent request that may block for a time. If a client with a standby

@@ -5,7 +5,7 @@ go 1.26.0
 require (
 	coordd v0.0.0
 	github.com/alicebob/miniredis/v2 v2.40.0
-	github.com/redis/go-redis/v9 v9.24.1
+	github.com/redis/go-redis/v9 v9.23.0
 )
 
 require (

@@ -64,8 +64,6 @@ const sessionFlags = commands.NoMulti | commands.Loading | commands.Stale | comm
 	commands.NonDeterministic | commands.NonDeterministicOrder
 
 // sinceFlags only repeat SinceFeature.
-//
-//lint:ignore SA1019 a table adds them to its rows
 const sinceFlags = commands.SinceV2 | commands.SinceV3 | commands.SinceV7
 
 // placeholderSource returns those fields of a row that scripts and ACL rules depend on.
