@@ -172,7 +172,7 @@ func (l *Lock) withdraw() {
 		defer lockSessions.Put(l.session)
 		ctx, cancel := context.WithTimeout(context.Background(), l.cfg.TTL)
 		defer cancel()
-		_, err := (&releaseCmd{db: l.db, args: []any{"UNLOCK", l.name, owner}, session: l.session, route: releaseRoute(l.name)}).send(ctx)
+		_, err := (&releaseCmd{db: l.db, args: []any{"UNLOCK", l.name, owner}, session: l.session, route: routeTo(l.name)}).send(ctx)
 		if l.session.bare.Load() {
 			l.tries.Wait() // each releases its own grant
 		}
@@ -355,7 +355,7 @@ func (l *Lock) Unlock() error {
 		ctx, cancel := context.WithTimeout(context.Background(), l.cfg.TTL)
 		defer cancel()
 		unlock := func(options ...any) func() (bool, error) {
-			cmd := releaseCmd{db: l.db, args: append([]any{"UNLOCK", l.name, l.cfg.Owner}, options...), session: l.session, route: releaseRoute(l.name)}
+			cmd := releaseCmd{db: l.db, args: append([]any{"UNLOCK", l.name, l.cfg.Owner}, options...), session: l.session, route: routeTo(l.name)}
 			return func() (bool, error) { return cmd.send(ctx) }
 		}
 		byToken := unlock("TOKEN", l.token) // however late it arrives, it spares the owner's next hold

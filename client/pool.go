@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"coordd/client/internal/failover"
 )
 
 // Pool is a set of live members, usually server addresses. Clients pick members from one
@@ -191,7 +193,7 @@ func (l *Load) Done(ctx context.Context) error {
 	if l.ticket == 0 {
 		return nil
 	}
-	send := sender(doIdempotent).routed(releaseRoute(l.pool.name))
+	send := sender(doIdempotent).routed(&failover.Route{Key: l.pool.name, Harmless: true})
 	return send(ctx, l.pool.db, "PICKDONE", l.pool.name, l.ticket).Err()
 }
 

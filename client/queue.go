@@ -78,14 +78,22 @@ func NewQueue(db Doer, list string, cfg QueueConfig) *Queue {
 	return &Queue{db, list, cfg}
 }
 
+// maxRoutedPush is in bytes. A larger push may outlast its attempt at a healthy leader, and be written twice.
+const maxRoutedPush = 1 << 20
+
 // Push adds items to the end of the queue. If it returns nil, a majority of the servers has
 // stored them. After ErrUnknownOutcome they were pushed once or not at all.
 func (q *Queue) Push(ctx context.Context, items ...string) error {
-	args := []any{"LPUSH", q.list}
+	args, size := []any{"LPUSH", q.list}, 0
 	for _, item := range items {
 		args = append(args, item)
+		size += len(item)
 	}
-	return sender(doOnce).routed(routeTo(q.list))(ctx, q.db, args...).Err()
+	send := sender(doOnce)
+	if size <= maxRoutedPush {
+		send = send.routed(routeTo(q.list))
+	}
+	return send(ctx, q.db, args...).Err()
 }
 
 // Item is an item that is reserved for this worker.

@@ -248,7 +248,7 @@ func (j *job) settleWithin(working context.Context, grace time.Duration, command
 // settle sends a command that ends the reservation. Its lease may be lost by this clock and yet not be
 // over, so one attempt is made in any case. first, unless nil, is an attempt that is under way.
 func (j *job) settle(ctx context.Context, command []any, first *settlement) error {
-	cmd := releaseCmd{db: j.db, args: command, route: releaseRoute(j.list)}
+	cmd := releaseCmd{db: j.db, args: command, route: routeTo(j.list)}
 	if first != nil {
 		<-first.done
 		released, err := wasHeld(first.result)

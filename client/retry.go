@@ -38,8 +38,6 @@ func (send sender) routed(route *failover.Route) sender {
 
 func routeTo(key string) *failover.Route { return &failover.Route{Key: key} }
 
-func releaseRoute(key string) *failover.Route { return &failover.Route{Key: key, IsRelease: true} }
-
 // doOnce runs a command at most once, whatever retries db is configured for. If it may have
 // run but there is no reply, the error wraps ErrUnknownOutcome.
 func doOnce(ctx context.Context, db Doer, args ...any) *redis.Cmd {
@@ -113,7 +111,7 @@ func doTogether(ctx context.Context, db Doer, key string, commands [][]any) []*r
 	case *Client:
 		db.sender.RunTogether(routeTo(key).With(ctx), pipeline)
 	case *redis.Client, *redis.ClusterClient:
-		_, err := db.(redis.Cmdable).Pipelined(ctx, func(p redis.Pipeliner) error { return p.BatchProcess(ctx, pipeline...) })
+		_, err := db.(redis.Cmdable).Pipelined(failover.Together.With(ctx), func(p redis.Pipeliner) error { return p.BatchProcess(ctx, pipeline...) })
 		reloadSlots(ctx, db, err)
 	default:
 		for i, args := range commands {
@@ -212,16 +210,21 @@ type releaseCmd struct {
 // send runs the command, and resends it a few times if its reply is lost. It may
 // be called again after an error.
 func (r *releaseCmd) send(ctx context.Context) (released bool, err error) {
+	session := r.session
+	if _, dialed := r.db.(*Client); dialed && r.route != nil && session == nil {
+		// Only with ONCE does a repeat at the client's node have the reply of the routed attempt.
+		session = lockSessions.Get().(*lockSession)
+		defer lockSessions.Put(session)
+	}
 	for attempt := 0; ; attempt++ {
 		send := sender(doUrgent)
-		if r.session != nil {
-			send = r.session.revoke()
+		if session != nil {
+			send = session.revoke()
 		}
 		if r.route != nil {
 			send = send.routed(r.route)
 		}
 		held, err := wasHeld(send(ctx, r.db, r.args...))
-		r.mayHaveRun = r.mayHaveRun || r.route != nil && r.route.MayHaveRun
 		if !errors.Is(err, ErrUnknownOutcome) {
 			return err == nil && (held || r.mayHaveRun), err
 		}

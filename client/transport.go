@@ -45,7 +45,7 @@ type TransportConfig struct {
 }
 
 // Transport is an http.RoundTripper that sends each request to a member of a pool.
-// Members are host:port addresses. The Host header is not changed.
+// Members are host:port addresses. The Host header is not changed, except by an HTTP proxy.
 //
 // A member that cannot be reached, or fails before it has sent response headers, is
 // marked down for all clients of the pool. A response is never a failure, whatever

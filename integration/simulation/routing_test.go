@@ -266,6 +266,43 @@ func TestAFailingRouteCostsOnlyItsTimeout(t *testing.T) {
 	}
 }
 
+func TestAFailingRouteDoesNotHideALostLock(t *testing.T) {
+	for name, fault := range routeFaults {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
+				leader, follower, _ := roles(t, c)
+				db, tap := dialTapped(t, follower, c.DialContext, client.DialConfig{})
+				pushFor(t, db, "warm", time.Second)
+				lock, err := client.Acquire(t.Context(), db, "door", client.LockConfig{})
+				if err := errors.Join(err, requireInt(db.Del(t.Context(), "door"), 1)); err != nil {
+					t.Fatal(err)
+				}
+				tap.spoil.Store(new(func(c *tappedConn, p []byte) (int, error) {
+					if c.addr != leader.Addr {
+						return c.Conn.Write(p)
+					}
+					return fault(c, p)
+				}))
+				if err := lock.Unlock(); !errors.Is(err, client.ErrNotHeld) || tap.count(leader, "UNLOCK") != 1 {
+					t.Errorf("Unlock returned %v after %d routed attempts", err, tap.count(leader, "UNLOCK"))
+				}
+			})
+		})
+	}
+}
+
+func TestALargePushIsNotRouted(t *testing.T) {
+	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
+		leader, follower, _ := roles(t, c)
+		db, tap := dialTapped(t, follower, c.DialContext, client.DialConfig{})
+		pushFor(t, db, "warm", time.Second)
+		err := client.NewQueue(db, "jobs", client.QueueConfig{}).Push(t.Context(), "large", string(make([]byte, 1<<20)))
+		if routed := tap.count(leader, "LARGE"); err != nil || routed != 0 {
+			t.Errorf("routed %d times (error: %v)", routed, err)
+		}
+	})
+}
+
 func TestACallThatCannotAffordTheTimeoutIsNotRouted(t *testing.T) {
 	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
 		leader, follower, _ := roles(t, c)

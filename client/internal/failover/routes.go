@@ -26,10 +26,9 @@ const (
 // A Route lets a request that does not block go to the leader of its key.
 type Route struct {
 	Key string
-	// IsRelease says that a repeat does no harm, however late it arrives. Other requests are routed only with ONCE.
-	IsRelease bool
-	// MayHaveRun is set if the leader may have run a request without ONCE, whose reply is then that of a repeat.
-	MayHaveRun bool
+	// Harmless says that a repeat does no harm, however late it arrives, and that its reply does not matter.
+	// Other requests are routed only with ONCE.
+	Harmless bool
 }
 
 type routeKey struct{}

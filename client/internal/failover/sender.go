@@ -31,6 +31,8 @@ const (
 	Waiting
 	// Early is Urgent for renewals that a slow command does not delay. They must not queue behind those that it does.
 	Early
+	// Together is a pipeline for RunTogether, which a derived client cannot call.
+	Together
 )
 
 type modeKey struct{}
@@ -133,13 +135,12 @@ func (s *Sender) runRouted(ctx context.Context, requests []*request, send redis.
 	s.run(ctx, requests, func(ctx context.Context, cmds []redis.Cmder) error {
 		to, first := next, requests[0]
 		next = nil
-		if to == nil || !first.hasOnce() && !route.IsRelease {
+		if to == nil || !first.hasOnce() && !route.Harmless {
 			return send(ctx, cmds)
 		}
 		if to.try(ctx, requests, cmds) {
 			return firstErr(cmds)
 		}
-		route.MayHaveRun = first.mayHaveRun && !first.hasOnce()
 		return send(ctx, cmds)
 	})
 }
@@ -147,6 +148,10 @@ func (s *Sender) runRouted(ctx context.Context, requests []*request, send redis.
 // ProcessPipelineHook implements redis.Hook.
 func (s *Sender) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(ctx context.Context, cmds []redis.Cmder) error {
+		if modeOf(ctx) == Together {
+			s.RunTogether(Mode(0).With(ctx), cmds)
+			return firstErr(cmds)
+		}
 		next := s.pools.chooseForPipeline(ctx, next)
 		isDirect := func(cmd redis.Cmder) bool { return kindOf(cmd) == direct }
 		switch last := len(cmds) - 1; {

@@ -62,6 +62,9 @@ function firstPush({ delay, at, every, cron }: ScheduleOptions): (string | numbe
   return ["AT", millis("at", Number(at), 0)];
 }
 
+/** In bytes. A larger push may outlast its attempt at a healthy leader, and be written twice. */
+const MAX_ROUTED_PUSH = 2 ** 20;
+
 function checkItem(item: unknown): void {
   if (typeof item !== "string" && !Buffer.isBuffer(item)) {
     throw new TypeError(`an item must be a string or Buffer, not of type ${typeof item}`);
@@ -104,7 +107,9 @@ export class Queue {
   async push(...items: (string | Buffer)[]): Promise<void> {
     items.forEach(checkItem);
     const { key } = this.#config;
-    if (items.length > 0) await this.#sender.call(["LPUSH", key, ...items], { routeBy: key });
+    const size = items.reduce((sum, item) => sum + Buffer.byteLength(item), 0);
+    const routeBy = size <= MAX_ROUTED_PUSH ? key : undefined;
+    if (items.length > 0) await this.#sender.call(["LPUSH", key, ...items], { routeBy });
   }
 
   /**

@@ -421,6 +421,12 @@ testRoutes("a leader that is named again is used again", async ({ leader, proces
   await warm();
 });
 
+testRoutes("a large push is not routed", async ({ client, key, leader, warm }) => {
+  await warm();
+  await client.queue(key).push("large", "x".repeat(2 ** 20));
+  assert.equal(count(leader, "large"), 0);
+});
+
 testRoutes("a table that is not refreshed expires", async ({ home, leader, isRouted, warm }) => {
   await warm();
   home.intercept = (data) => data.replace(/EVAL .*\r\n/, "PING\r\n"); // in place of ROUTES

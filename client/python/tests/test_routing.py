@@ -261,6 +261,7 @@ def unrouted_calls(client, key, held, lease):
         lambda: pool.pick(subject="s"),
         lambda: queue.schedule("a", delay=60, id="later"),
         lambda: queue.unschedule("later"),
+        lambda: queue.push("a", b"x" * 2**20),
     ]
 
 

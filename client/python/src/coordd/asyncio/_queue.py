@@ -3,7 +3,7 @@
 import asyncio
 import inspect
 import math
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sized
 from datetime import datetime
 from typing import Any
 
@@ -16,6 +16,8 @@ from ._source import Settings, Source
 from ._worker import Worker
 
 OnFailure = Callable[[Item, BaseException], object]
+
+_MAX_ROUTED_PUSH = 1 << 20  # a larger push may outlast its attempt at a healthy leader, and be written twice
 
 
 class Queue(Source):
@@ -43,7 +45,9 @@ class Queue(Source):
 
     async def push(self, *items: str | bytes) -> None:
         """Adds items to the end of the queue."""
-        await self._sender.result(Request(("LPUSH", self._name, *items), route_key=self._name))
+        size = sum(len(item) for item in items if isinstance(item, Sized))
+        route_key = self._name if size <= _MAX_ROUTED_PUSH else None
+        await self._sender.result(Request(("LPUSH", self._name, *items), route_key=route_key))
 
     async def schedule(
         self,
