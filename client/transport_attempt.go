@@ -28,7 +28,7 @@ func (a *httpAttempt) request(base http.RoundTripper, member string, body *share
 		GetConn: func(addr string) {
 			a.started.Store(true)
 			a.reused.Store(false)
-			if !isStandard && isProxyFor(addr, out.URL) { // only now does the transport inside a wrapper show its proxy
+			if !isStandard && isDefaultProxy(addr, out) { // only now does the transport inside a wrapper show its proxy
 				spellOutHost(out.URL)
 			}
 		},
@@ -41,7 +41,7 @@ func (a *httpAttempt) request(base http.RoundTripper, member string, body *share
 		out.Host = out.URL.Host
 	}
 	out.URL.Host = member
-	if isStandard && usesHTTPProxy(standard, out) {
+	if isStandard && httpProxy(standard, out) != nil {
 		spellOutHost(out.URL)
 	}
 	out.Trailer = a.req.Trailer // the caller sets its values while the body is read

@@ -237,6 +237,12 @@ func (n network) start(t *testing.T) (member *url.URL, base http.RoundTripper) {
 	if n.proxy {
 		transport.Proxy = http.ProxyURL(startProxy(t, member.Host))
 	}
+	if n.proxy && n.wrapped { // as HTTP_PROXY would, but for loopback too
+		standard := http.DefaultTransport.(*http.Transport)
+		before := standard.Proxy
+		standard.Proxy = transport.Proxy
+		t.Cleanup(func() { standard.Proxy = before })
+	}
 	if n.wrapped {
 		return member, wrappedTransport{transport}
 	}
@@ -244,10 +250,38 @@ func (n network) start(t *testing.T) (member *url.URL, base http.RoundTripper) {
 }
 
 func testLikeDefaultTransport(t *testing.T, db *redis.Client) {
-	for _, n := range []network{
+	compareWithDefaultTransport(t, db, []network{
 		{}, {tls: true}, {http2: true}, {tls: true, http2: true}, {wrapped: true},
-		{proxy: true}, {proxy: true, wrapped: true}, {proxy: true, tls: true, http2: true},
-	} {
+		{proxy: true}, {proxy: true, tls: true, http2: true},
+	})
+}
+
+// It changes http.DefaultTransport, so it is not parallel.
+func TestTransportFindsTheDefaultProxyInAWrapper(t *testing.T) {
+	compareWithDefaultTransport(t, connect(t, start(t, 1).Nodes[0]), []network{{proxy: true, wrapped: true}})
+}
+
+// tunnelingTransport connects to another address than the member's, as for SOCKS.
+type tunnelingTransport struct{ target *string }
+
+func (b tunnelingTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	httptrace.ContextClientTrace(req.Context()).GetConn("127.0.0.1:1080")
+	*b.target = req.URL.RequestURI()
+	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
+}
+
+func TestTransportLeavesTheRequestLineToATunnel(t *testing.T) {
+	t.Parallel()
+	var target string
+	b := newBalancer(t, connect(t, start(t, 1).Nodes[0]), client.TransportConfig{Base: tunnelingTransport{&target}}, "127.0.0.1:8080")
+	exchange(t, b.Transport, "http://web/path", "", func(*http.Request) {})
+	if target != "/path" {
+		t.Errorf("the request line has %q", target)
+	}
+}
+
+func compareWithDefaultTransport(t *testing.T, db *redis.Client, networks []network) {
+	for _, n := range networks {
 		for _, least := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%+v least=%v", n, least), func(t *testing.T) {
 				member, base := n.start(t)
