@@ -50,7 +50,7 @@ func TestStandbyKeepsTheLocksOfClusterClients(t *testing.T) {
 		locks = append(locks, must[*client.Lock](t)(client.Acquire(ctx, db, string(name), client.LockConfig{TTL: 15 * time.Second})))
 	}
 	leader.Pause(t)
-	time.Sleep(15 * time.Second)
+	time.Sleep(15 * time.Second) // a whole TTL, so only a renewal at the new leader keeps a lock
 	for _, lock := range locks {
 		if err := lock.Err(); err != nil {
 			t.Error(err)
