@@ -84,6 +84,7 @@ func (p *Proxy) Serve(client, node net.Conn) {
 		_, _ = io.Copy(client, node)
 	}()
 	var pending []byte
+	greeted := false
 	for buf := make([]byte, 4096); ; {
 		n, err := client.Read(buf)
 		if err != nil {
@@ -94,22 +95,26 @@ func (p *Proxy) Serve(client, node net.Conn) {
 			if err != nil {
 				break
 			}
-			if !p.relay(client, node, request, pending[:size]) {
+			if !p.relay(client, node, request, pending[:size], greeted) {
 				return
 			}
+			greeted = true
 			pending = pending[size:]
 		}
 	}
 }
 
-func (p *Proxy) relay(client, node net.Conn, request resp.Reply, wire []byte) (open bool) {
+// relay passes on one request. greeted tells whether its connection has had an earlier one.
+func (p *Proxy) relay(client, node net.Conn, request resp.Reply, wire []byte, greeted bool) (open bool) {
 	var args []string
 	for _, arg := range request.Elems {
 		args = append(args, strings.Clone(arg.Str))
 	}
 	if o := p.outage.Load(); o.refuses(args) {
 		if o.closes {
-			_, _ = io.WriteString(client, "-"+o.reply+"\r\n")
+			if !greeted { // a full node never refuses a connection that it has accepted
+				_, _ = io.WriteString(client, "-"+o.reply+"\r\n")
+			}
 			return false
 		}
 		// The node sends it, so that it keeps its place among the replies.
