@@ -7,7 +7,7 @@ import (
 
 // BenchmarkSmallCollections accesses one hot key, and more keys than stay decoded.
 func BenchmarkSmallCollections(b *testing.B) {
-	names := keysOf16(compactMaxElements)
+	names := keysOf16(listMax)
 	lock := func(tx *Tx, key, _ string) {
 		tx.Lock(key)
 		l, _ := tx.MakeLock(key)
@@ -21,8 +21,8 @@ func BenchmarkSmallCollections(b *testing.B) {
 		elements  int
 		fill, run func(tx *Tx, key, m string)
 	}{
-		{"HGET", 5, hset, hget}, {"HGET", compactMaxElements, hset, hget},
-		{"HSET", 5, hset, hset}, {"HSET", compactMaxElements, hset, hset},
+		{"HGET", 5, hset, hget}, {"HGET", listMax, hset, hget},
+		{"HSET", 5, hset, hset}, {"HSET", listMax, hset, hset},
 		{"LOCK", 1, lock, lock},
 	} {
 		for _, n := range []int{1, 100_000} {

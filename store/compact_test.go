@@ -17,7 +17,7 @@ import (
 // coolDown compacts the hot keys, as writes to other keys would.
 func coolDown(s *Store) {
 	for _, k := range s.compactor.written {
-		k.compact()
+		s.compactor.compact(k, s.epoch)
 	}
 }
 
@@ -107,7 +107,7 @@ func TestCompactionIsInvisible(t *testing.T) {
 			}
 			size := 0
 			for range 8 {
-				target := rapid.SampledFrom([]int{0, 1, 2, 5, compactMaxElements, compactMaxElements + 1}).Draw(t, "size")
+				target := rapid.SampledFrom([]int{0, 1, 2, 5, listMax, listMax + 1}).Draw(t, "size")
 				n := rapid.IntRange(0, listWordMax+1).Draw(t, "n")
 				run(func(tx *Tx) {
 					for i := size; i < target; i++ {

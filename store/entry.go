@@ -120,7 +120,7 @@ type object struct {
 
 	marker bool // one of markers; self is a nil pointer
 
-	packed  packed.Block        // the elements, unless it is zero; see compact.go
+	packed  packed.Block        // the elements, unless it is zero; see compact.go. A marker has only the capacity
 	notes   *notes              // of members; nil when there are none
 	tap     *tap                // only while it is open, and usually nil
 	account *budget.Account     // only while it is open, and in a handle

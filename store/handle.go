@@ -29,7 +29,7 @@ func (o *object) asHandle(self collection, of *object, a *budget.Account) *objec
 }
 
 func (l *List) handle(a *budget.Account) *object {
-	c := &List{items: seq.ReadOnly(&l.items), listpackBytes: l.listpackBytes, quick: l.quick}
+	c := &List{items: l.items.ReadOnly(), listpackBytes: l.listpackBytes, quick: l.quick}
 	return c.asHandle(c, &l.object, a)
 }
 

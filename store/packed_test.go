@@ -49,6 +49,7 @@ var packedSteps = map[string][]step{
 			from, to := o.span(l.Len())
 			l.Range(from, to, func(v string) bool { return see(v, l.At(from)) })
 			l.RangeBack(from, to, func(v string) bool { return see(v) && v != o.m })
+			l.Compare(o.m, o.i%2 == 0, func(equal bool) bool { return see(equal) })
 			see(tx.HasValue("k", uint64(len(o.m)), func(v string) uint64 { return uint64(len(v)) }))
 		},
 	},
@@ -90,6 +91,7 @@ var packedSteps = map[string][]step{
 			if h, _ := tx.Hash("k"); h != nil {
 				see(h.Get(o.m))
 				see(h.At(o.i % h.Len()))
+				see(tx.HasValue("k", uint64(len(o.v)), func(v string) uint64 { return uint64(len(v)) }))
 				see(h.MemberDeadlines(), h.MemberDeadline(o.m), h.FirstToExpire(LogClock))
 				h.Each(func(field, _ string) bool { return see(h.MemberExpiry(field)) })
 			}
@@ -158,10 +160,10 @@ func TestPackedCollectionsAreLikeUnpackedOnes(t *testing.T) {
 	for name, steps := range packedSteps {
 		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {
 			packed, unpacked := New(testSlot), New(testSlot)
-			feature := rapid.SampledFrom([]int{FeatureV1, FeatureV6, FeatureV7}).Draw(t, "feature")
+			feature := rapid.SampledFrom([]int{FeatureV1, FeatureV6, FeatureV7, FeatureV8}).Draw(t, "feature")
 			packed.head.feature, unpacked.head.feature = feature, feature
 			prefix := rapid.SampledFrom([]string{"", "", "m", strings.Repeat("m", 51)}).Draw(t, "prefix")
-			size := rapid.SampledFrom([]int{1, 3, 3, maxTimedFields, compactMaxElements - 1, compactMaxElements}).Draw(t, "size")
+			size := rapid.SampledFrom([]int{1, 3, 3, maxTimedFields, listMax - 1, listMax, hashListMax - 1}).Draw(t, "size")
 			run := func(s *Store, command func(tx *Tx, see func(...any) bool)) string {
 				var seen []any
 				tx := s.Begin(s.head.index+1, s.head.now+1)
@@ -208,7 +210,7 @@ func TestOneEditLeavesACollectionPacked(t *testing.T) {
 		for _, prefix := range []string{"", "m"} {
 			s := New(testSlot)
 			tx := s.Begin(1, 1)
-			for i := range compactMaxElements {
+			for i := range listMax {
 				steps[0](tx, operands{m: prefix + strconv.Itoa(i)}, func(...any) bool { return true })
 				tx.Done()
 				if i > 0 && !tx.find("k").obj.isPacked() {

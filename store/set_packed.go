@@ -1,14 +1,18 @@
 package store
 
-import "strconv"
+import (
+	"strconv"
+
+	"coordd/store/internal/packed"
+)
 
 // A packed set is in intForm or listForm. These methods charge nothing.
 
 func (s *Set) hasPacked(m string) bool {
 	if s.form == listForm {
-		return s.packed.Strings().Index(m) >= 0
+		return s.packed.Strings().Has(m)
 	}
-	v, isInt := parseInt(m)
+	v, isInt := packed.ParseInt(m)
 	return isInt && s.packed.Ints().Has(v)
 }
 
@@ -21,7 +25,7 @@ func (s *Set) packedAt(i int) string {
 
 func (s *Set) eachPacked(f func(m string) bool) {
 	if s.form == listForm {
-		s.packed.Strings().Each(0, s.packed.Len(), f)
+		s.packed.Strings().Each(f)
 		return
 	}
 	s.packed.Ints().Each(func(v int64) bool { return f(strconv.FormatInt(v, 10)) })
@@ -29,18 +33,18 @@ func (s *Set) eachPacked(f func(m string) bool) {
 
 // addPacked accepts any set. Unless it is done, the set is unpacked afterwards.
 func (s *Set) addPacked(m string) (added, done bool) {
-	if !s.editsPacked(len(m)) {
+	if !s.isPacked() {
 		return false, false
 	}
 	if s.hasPacked(m) {
 		return false, true
 	}
-	switch v, isInt := parseInt(m); {
-	case s.form == intForm && isInt:
-		s.packed, _ = s.packed.Ints().Add(v)
-	case s.form == listForm && s.Len() < listMax && len(m) <= listWordMax:
-		s.packed = s.packed.Strings().Insert(s.Len(), m)
-	default: // it changes its form
+	switch v, isInt := packed.ParseInt(m); {
+	case s.form == intForm && isInt && s.Len() < intsMax && s.packed.Fits(s.packed.Ints().GrowthFor(v), packed.MaxBytes):
+		s.packed = s.packed.Ints().Add(v)
+	case s.form == listForm && s.Len() < listMax && len(m) <= listWordMax && s.packed.Fits(len(m), packed.MaxBytes):
+		s.packed = s.packed.Strings().Append(m)
+	default: // it changes its form, or has a very long key
 		s.unpack()
 		return false, false
 	}
@@ -49,14 +53,11 @@ func (s *Set) addPacked(m string) (added, done bool) {
 
 func (s *Set) removePacked(m string) (removed bool) {
 	if s.form == intForm {
-		if v, isInt := parseInt(m); isInt {
+		if v, isInt := packed.ParseInt(m); isInt {
 			s.packed, removed = s.packed.Ints().Remove(v)
 		}
 		return removed
 	}
-	i := s.packed.Strings().Index(m)
-	if i >= 0 {
-		s.packed, _ = s.packed.Strings().Remove(i)
-	}
-	return i >= 0
+	s.packed, removed = s.packed.Strings().Remove(m)
+	return removed
 }

@@ -5,31 +5,9 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
-
-	"pgregory.net/rapid"
 )
-
-func TestParseIntIsCanonical(t *testing.T) {
-	for s, ok := range map[string]bool{
-		"0": true, "-1": true, "9223372036854775807": true, "-9223372036854775808": true,
-		"": false, "-": false, "+1": false, "-0": false, "01": false, "1 ": false, "1a": false, "--1": false,
-		"9223372036854775808": false, "-9223372036854775809": false, "10000000000000000000": false,
-	} {
-		v, got := parseInt(s)
-		if got != ok || ok && strconv.FormatInt(v, 10) != s {
-			t.Errorf("%q: %d, %v", s, v, got)
-		}
-	}
-	rapid.Check(t, func(t *rapid.T) {
-		want := rapid.Int64().Draw(t, "n")
-		if v, ok := parseInt(strconv.FormatInt(want, 10)); !ok || v != want {
-			t.Fatalf("%d: %d, %v", want, v, ok)
-		}
-	})
-}
 
 func TestStringEncoding(t *testing.T) {
 	for v, want := range map[string]string{

@@ -4,11 +4,10 @@ import (
 	"sync/atomic"
 
 	"coordd/store/internal/dict"
-	"coordd/store/internal/seq"
 )
 
 const (
-	// maxUnindexed is the length up to which a collection is searched instead.
+	// maxUnindexed is the length up to which a collection is searched instead, as is one that is packed.
 	maxUnindexed = 128
 	// indexedBytes is the memory of an element in a valueIndex.
 	indexedBytes = 32
@@ -58,7 +57,7 @@ func (o *object) hasValue(sum uint64, digest func(string) uint64) (found bool) {
 	if slot == nil {
 		return false
 	}
-	if o.self.Len() <= maxUnindexed {
+	if o.self.Len() <= maxUnindexed || o.isPacked() {
 		slot.Store(nil)
 		o.eachValue(func(v string) bool { found = digest(v) == sum; return !found })
 		return found
@@ -73,8 +72,11 @@ func (o *object) hasValue(sum uint64, digest func(string) uint64) (found bool) {
 func (o *object) eachValue(f func(string) bool) {
 	switch c := o.self.(type) {
 	case *List:
-		seq.Each(&c.items, 0, c.Len(), f)
+		c.each(0, c.Len(), f)
 	case *Hash:
+		if c.isPacked() {
+			c.packed.Pairs().Each(func(_, value string) bool { return f(value) })
+		}
 		for _, field := range c.list {
 			if !f(field.value) {
 				return
@@ -87,6 +89,7 @@ func (o *object) eachValue(f func(string) bool) {
 // HasValue reports whether digest returns sum for an element of a list, or a value of a hash. It takes
 // constant time, except for the first call on a large collection. digest must always be the same for a key.
 func (tx *Tx) HasValue(key string, sum uint64, digest func(string) uint64) bool {
-	e := tx.find(key)
-	return e != nil && e.kind() != StringType && e.collection().hasValue(sum, digest)
+	pos := tx.position(key)
+	e := tx.findAt(pos, key)
+	return e != nil && e.kind() != StringType && tx.s.compactor.read(pos, e).hasValue(sum, digest)
 }

@@ -55,8 +55,7 @@ func (tx *Tx) Detach() {
 	for i := range s.compactor.decoded { // a writer would change these in place
 		s.compactor.decoded[i].Store(nil)
 	}
-	s.mine, s.mineBySlot = 0, 0
-	s.epoch++
+	s.beginEpoch()
 	tx.turn.view.bind(c)
 }
 

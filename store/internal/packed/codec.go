@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
+	"unsafe"
 )
 
 // AppendUint appends an unsigned varint.
@@ -78,9 +79,47 @@ func skipString(text string, offset int) int {
 	return r.Offset
 }
 
+// load returns the first eight bytes of a text, as a little-endian number.
+func load(text string) uint64 {
+	return binary.LittleEndian.Uint64(unsafe.Slice(unsafe.StringData(text), len(text)))
+}
+
 func skipNumber(text string, offset int) int {
+	if len(text)-offset >= 8 {
+		if last := ^load(text[offset:]) & 0x8080808080808080; last != 0 {
+			return offset + 1 + bits.TrailingZeros64(last)/8
+		}
+	}
 	for text[offset] >= 0x80 {
 		offset++
 	}
 	return offset + 1
+}
+
+// ParseInt reads a decimal int64 that is written the one canonical way, so that
+// printing it gives s again.
+func ParseInt(s string) (v int64, ok bool) {
+	digits := s
+	negative := s != "" && s[0] == '-'
+	if negative {
+		digits = s[1:]
+	}
+	if digits == "" || len(digits) > 19 || digits[0] == '0' && s != "0" {
+		return 0, false
+	}
+	var u uint64 // 19 digits fit
+	for i := range len(digits) {
+		d := digits[i] - '0'
+		if d > 9 {
+			return 0, false
+		}
+		u = u*10 + uint64(d)
+	}
+	switch {
+	case negative && u <= 1<<63:
+		return -int64(u), true
+	case !negative && u < 1<<63:
+		return int64(u), true
+	}
+	return 0, false
 }

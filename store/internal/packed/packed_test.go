@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -22,7 +23,7 @@ func check[T comparable](t *rapid.T, b Block, want []T, at func(Block, int) T, e
 	if text[:offset] != prefix {
 		t.Fatalf("the text begins with %q", text[:offset])
 	}
-	for _, b := range []Block{b, Open(text, offset)} {
+	for _, b := range []Block{b, Open(strings.Clone(text), offset)} {
 		if b.Len() != len(want) {
 			t.Fatalf("%d records, want %d", b.Len(), len(want))
 		}
@@ -49,50 +50,153 @@ func check[T comparable](t *rapid.T, b Block, want []T, at func(Block, int) T, e
 	}
 }
 
+// keeper checks that strings which were read stay as they were.
+type keeper struct{ read, copies []string }
+
+func (k *keeper) keep(s string) string {
+	k.read, k.copies = append(k.read, s), append(k.copies, strings.Clone(s))
+	return s
+}
+
+func (k *keeper) check(t *rapid.T) {
+	for i, s := range k.read {
+		if s != k.copies[i] {
+			t.Fatalf("%q has become %q", k.copies[i], s)
+		}
+	}
+}
+
 func TestStrings(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		b, want := empty(), []string{}
-		for range rapid.SampledFrom([]int{0, 126}).Draw(t, "start") { // the count grows to two bytes
-			b, want = b.Strings().Insert(0, "x"), append(want, "x")
+		b, want, k := empty(), []string{}, keeper{}
+		for i := range rapid.SampledFrom([]int{0, 126}).Draw(t, "start") { // the count grows to two bytes
+			b, want = b.Strings().Append(strconv.Itoa(i)), append(want, strconv.Itoa(i))
 		}
 		for range 20 {
-			v := rapid.OneOf(words, rapid.Just(strings.Repeat("long", 70))).Draw(t, "v")
-			i, old := rapid.IntRange(0, len(want)).Draw(t, "i"), ""
+			v := rapid.OneOf(words, rapid.Just("7")).Draw(t, "v")
+			i, removed := slices.Index(want, v), false
+			if b.Strings().Has(v) != (i >= 0) {
+				t.Fatalf("Has is wrong for %q in %q", v, want)
+			}
+			if b, removed = b.Strings().Remove(v); removed {
+				want = slices.Delete(want, i, i+1)
+			} else {
+				b, want = b.Strings().Append(v), append(want, v)
+			}
+			var all []string
+			b.Strings().Each(func(v string) bool { all = append(all, k.keep(v)); return true })
+			check(t, b, want, func(b Block, i int) string { return k.keep(b.Strings().At(i)) }, nil, nil)
+			if !slices.Equal(all, want) {
+				t.Fatalf("visited %q, want %q", all, want)
+			}
+		}
+		k.check(t)
+	})
+}
+
+// items has strings on both sides of each limit of the encoding.
+var items = rapid.OneOf(
+	words,
+	rapid.Map(rapid.Int64(), func(i int64) string { return strconv.FormatInt(i, 10) }),
+	rapid.SampledFrom([]string{"-0", "01", "+1", "4611686018427387903", "4611686018427387904", "-4611686018427387904", "-4611686018427387905"}),
+	rapid.Map(rapid.SampledFrom([]int{63, 64, maxSharingItem, maxSharingItem + 1}), func(n int) string { return strings.Repeat("x", n) }),
+)
+
+// checkCompare compares the results of a Compare method with its model, in both directions.
+func checkCompare(t *rapid.T, compare func(string, bool, func(bool) bool), model []string, v string) {
+	var want []bool
+	for _, item := range model {
+		want = append(want, item == v)
+	}
+	for _, fromEnd := range []bool{false, true} {
+		var got []bool
+		limit := rapid.SampledFrom([]int{1, 70, math.MaxInt}).Draw(t, "limit")
+		compare(v, fromEnd, func(equal bool) bool { got = append(got, equal); return len(got) < limit })
+		if !slices.Equal(got, want[:min(limit, len(want))]) {
+			t.Fatalf("comparing with %q gives %v, want %v", v, got, want)
+		}
+		slices.Reverse(want)
+	}
+}
+
+func TestItems(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		b, want, k := empty(), []string{}, keeper{}
+		for range rapid.SampledFrom([]int{0, 126}).Draw(t, "start") { // the count grows to two bytes
+			b, want = b.Items().Insert(0, "x"), append(want, "x")
+		}
+		for range 20 {
+			v, i, old := items.Draw(t, "v"), rapid.IntRange(0, len(want)).Draw(t, "i"), ""
+			if got, length := ItemLen(v), len(AppendItem(nil, v)); got != length {
+				t.Fatalf("the record of %q has %d bytes, not %d", v, length, got)
+			}
 			switch op := rapid.IntRange(0, 9).Draw(t, "op"); {
 			case op < 5 || i == len(want):
-				b, want = b.Strings().Insert(i, v), slices.Insert(want, i, v)
+				b, want = b.Items().Insert(i, v), slices.Insert(want, i, v)
 			case op < 7:
-				if b, old = b.Strings().Replace(i, v); old != want[i] {
+				if b, old = b.Items().Replace(i, v); k.keep(old) != want[i] {
 					t.Fatalf("replaced %q, want %q", old, want[i])
 				}
 				want[i] = v
 			case op < 9:
-				if b, old = b.Strings().Remove(i); old != want[i] {
+				if b, old = b.Items().Remove(i); k.keep(old) != want[i] {
 					t.Fatalf("removed %q, want %q", old, want[i])
 				}
 				want = slices.Delete(want, i, i+1)
 			default:
 				to := rapid.IntRange(i, len(want)).Draw(t, "keep")
-				b, want = b.Strings().Keep(i, to), want[i:to]
+				b, want = b.Items().Keep(i, to), want[i:to]
 			}
-			if !slices.ContainsFunc(want, func(v string) bool { return len(v) > MaxWord }) && b.Strings().Index(v) != slices.Index(want, v) {
-				t.Fatalf("%q is at %d in %q", v, b.Strings().Index(v), want)
+			adapt := func(each func(Items, int, int, func(string) bool) bool) func(Block, int, int, func(string) bool) {
+				return func(b Block, from, to int, f func(string) bool) {
+					each(b.Items(), from, to, func(v string) bool { return f(k.keep(v)) })
+				}
 			}
-			check(t, b, want, func(b Block, i int) string { return b.Strings().At(i) },
-				func(b Block, from, to int, f func(string) bool) { b.Strings().Each(from, to, f) },
-				func(b Block, from, to int, f func(string) bool) { b.Strings().EachBack(from, to, f) })
+			check(t, b, want, func(b Block, i int) string { return k.keep(b.Items().At(i)) }, adapt(Items.Each), adapt(Items.EachBack))
+			checkCompare(t, b.Items().Compare, want, v)
 		}
+		k.check(t)
 	})
+}
+
+func TestOnlyTheFirstEditCopies(t *testing.T) {
+	b, _ := empty().Pairs().Put("name", "first")
+	text, offset := b.Text()
+	shared, clone := Open(strings.Clone(text), offset), b.Clone()
+	edited, _ := shared.Pairs().Put("name", "other")
+	if allocs := testing.AllocsPerRun(10, func() { b, _ = b.Pairs().Put("name", "again") }); allocs > 0 {
+		t.Errorf("an edit of an owned text made %v allocations", allocs)
+	}
+	for want, blocks := range map[string][]Block{"first": {shared, clone}, "other": {edited}, "again": {b}} {
+		for _, block := range blocks {
+			if got, _ := block.Pairs().Get("name"); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
+	}
+}
+
+func TestShrinkingReturnsCapacity(t *testing.T) {
+	b := empty()
+	for range 100 {
+		b = b.Items().Insert(0, strings.Repeat("x", 50))
+	}
+	for b.Len() > 1 {
+		b, _ = b.Items().Remove(0)
+		if size := len(b.text); b.Capacity() > 3*size+2 || b.Trimmed().Capacity() > size+size/4+16 {
+			t.Fatalf("%d bytes have a capacity of %d, and of %d when trimmed", size, b.Capacity(), b.Trimmed().Capacity())
+		}
+	}
 }
 
 func TestPairs(t *testing.T) {
 	type pair struct{ name, value string }
 	rapid.Check(t, func(t *rapid.T) {
-		b, want := empty(), []pair{}
+		b, want, k := empty(), []pair{}, keeper{}
 		for range 25 {
 			p := pair{words.Draw(t, "name"), words.Draw(t, "value")}
 			i := slices.IndexFunc(want, func(at pair) bool { return at.name == p.name })
-			if v, ok := b.Pairs().Get(p.name); b.Pairs().Index(p.name) != i || ok != (i >= 0) || ok && v != want[i].value {
+			if v, ok := b.Pairs().Get(p.name); b.Pairs().Index(p.name) != i || ok != (i >= 0) || ok && k.keep(v) != want[i].value {
 				t.Fatalf("%q has %q, %v in %q", p.name, v, ok, want)
 			}
 			var added, removed bool
@@ -110,12 +214,16 @@ func TestPairs(t *testing.T) {
 				t.Fatalf("added %v, removed %v, at %d", added, removed, i)
 			}
 			var all []pair
-			b.Pairs().Each(func(name, value string) bool { all = append(all, pair{name, value}); return true })
-			check(t, b, want, func(b Block, i int) pair { name, value := b.Pairs().At(i); return pair{name, value} }, nil, nil)
+			b.Pairs().Each(func(name, value string) bool { all = append(all, pair{k.keep(name), k.keep(value)}); return true })
+			check(t, b, want, func(b Block, i int) pair {
+				name, value := b.Pairs().At(i)
+				return pair{k.keep(name), k.keep(value)}
+			}, nil, nil)
 			if !slices.Equal(all, want) {
 				t.Fatalf("visited %q, want %q", all, want)
 			}
 		}
+		k.check(t)
 	})
 }
 
@@ -127,7 +235,9 @@ func TestInts(t *testing.T) {
 			i, found := slices.BinarySearch(want, v)
 			has, add, changed := b.Ints().Has(v), rapid.Bool().Draw(t, "add"), false
 			if add {
-				b, changed = b.Ints().Add(v)
+				if changed = !has; changed {
+					b = b.Ints().Add(v)
+				}
 			} else {
 				b, changed = b.Ints().Remove(v)
 			}
@@ -145,6 +255,7 @@ func TestInts(t *testing.T) {
 			if !slices.Equal(all, want) {
 				t.Fatalf("visited %d, want %d", all, want)
 			}
+			check(t, Open(string(AppendInts([]byte(prefix), want)), len(prefix)), want, func(b Block, i int) int64 { return b.Ints().At(i) }, nil, nil)
 		}
 	})
 }
@@ -155,7 +266,7 @@ func TestScores(t *testing.T) {
 		score float64
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		b, want := empty(), []scored{}
+		b, want, k := empty(), []scored{}, keeper{}
 		for range 40 {
 			s := scored{words.Draw(t, "m"), rapid.SampledFrom([]float64{math.Inf(-1), -1, 0, 5e-324, 0.1, 1, 1, math.Inf(1)}).Draw(t, "score")}
 			i := slices.IndexFunc(want, func(at scored) bool { return at.m == s.m })
@@ -176,11 +287,12 @@ func TestScores(t *testing.T) {
 			}
 			adapt := func(each func(Scores, int, int, func(string, float64) bool)) func(Block, int, int, func(scored) bool) {
 				return func(b Block, from, to int, f func(scored) bool) {
-					each(b.Scores(), from, to, func(m string, score float64) bool { return f(scored{m, score}) })
+					each(b.Scores(), from, to, func(m string, score float64) bool { return f(scored{k.keep(m), score}) })
 				}
 			}
-			check(t, b, want, func(b Block, i int) scored { m, score := b.Scores().At(i); return scored{m, score} }, adapt(Scores.Each), adapt(Scores.EachBack))
+			check(t, b, want, func(b Block, i int) scored { m, score := b.Scores().At(i); return scored{k.keep(m), score} }, adapt(Scores.Each), adapt(Scores.EachBack))
 		}
+		k.check(t)
 	})
 }
 
@@ -230,6 +342,25 @@ func TestEntries(t *testing.T) {
 			if !ok() {
 				t.Fatalf("check %d has failed", i)
 			}
+		}
+	})
+}
+
+func TestParseIntIsCanonical(t *testing.T) {
+	for s, ok := range map[string]bool{
+		"0": true, "-1": true, "9223372036854775807": true, "-9223372036854775808": true,
+		"": false, "-": false, "+1": false, "-0": false, "01": false, "1 ": false, "1a": false, "--1": false,
+		"9223372036854775808": false, "-9223372036854775809": false, "10000000000000000000": false,
+	} {
+		v, got := ParseInt(s)
+		if got != ok || ok && strconv.FormatInt(v, 10) != s {
+			t.Errorf("%q: %d, %v", s, v, got)
+		}
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		want := rapid.Int64().Draw(t, "n")
+		if v, ok := ParseInt(strconv.FormatInt(want, 10)); !ok || v != want {
+			t.Fatalf("%d: %d, %v", want, v, ok)
 		}
 	})
 }

@@ -30,21 +30,22 @@ func (p Pairs) Get(name string) (value string, ok bool) {
 	if i < 0 {
 		return "", false
 	}
-	return p.text[at+1 : skipWord(p.text, at)], true
+	return p.stable(p.text[at+1 : skipWord(p.text, at)]), true
 }
 
 // At returns pair i, which must be in range.
 func (p Pairs) At(i int) (name, value string) {
-	r := p.reader()
+	start := int(p.body)
 	for range 2 * i {
-		r.Offset = skipWord(p.text, r.Offset)
+		start = skipWord(p.text, start)
 	}
+	r := Reader{Text: p.stable(p.text[start:skipWord(p.text, skipWord(p.text, start))])}
 	return r.Next(), r.Next()
 }
 
 // Each visits all pairs until f returns false.
 func (p Pairs) Each(f func(name, value string) bool) {
-	for r := p.reader(); r.More() && f(r.Next(), r.Next()); {
+	for r := (Reader{Text: p.stable(p.text[p.body:])}); r.More() && f(r.Next(), r.Next()); {
 	}
 }
 

@@ -1,85 +1,53 @@
 package packed
 
-// Strings is a Block of strings: a list, or a set in the order of insertion. Indexes must be in range.
+// Strings is a Block of distinct strings in the order of insertion. None may exceed MaxWord.
 type Strings struct{ Block }
 
 // Strings views b as that.
 func (b Block) Strings() Strings { return Strings{b} }
 
-// offset accepts Len too.
-func (s Strings) offset(i int) int {
-	if i == s.Len() {
-		return len(s.text)
-	}
-	offset := int(s.body)
-	for range i {
-		offset = skipString(s.text, offset)
-	}
-	return offset
-}
-
-// At returns string i.
-func (s Strings) At(i int) string {
-	r := Reader{s.text, s.offset(i)}
-	return r.Next()
-}
-
-// Index returns the index of a string, or -1. No string of the block may exceed MaxWord.
-func (s Strings) Index(word string) int {
-	for i, from := 0, int(s.body); from < len(s.text); i++ {
-		to := skipWord(s.text, from)
+// find returns the bytes of a string, or the empty range at the end.
+func (s Strings) find(word string) (from, to int) {
+	for from = int(s.body); from < len(s.text); from = to {
+		to = skipWord(s.text, from)
 		if isWord(s.text, from, to, word) {
-			return i
+			return from, to
 		}
-		from = to
 	}
-	return -1
+	return from, from
 }
 
-// Each visits [from, to) until f returns false.
-func (s Strings) Each(from, to int, f func(v string) bool) {
-	if from >= to {
-		return
+// Has reports whether a string is in the block.
+func (s Strings) Has(word string) bool {
+	from, to := s.find(word)
+	return from < to
+}
+
+// At returns string i, which must be in range.
+func (s Strings) At(i int) string {
+	r := Reader{s.text, int(s.body)}
+	for range i {
+		r.Offset = skipWord(s.text, r.Offset)
 	}
-	r := Reader{s.text, s.offset(from)}
-	for i := from; i < to && f(r.Next()); i++ {
+	return s.stable(r.Next())
+}
+
+// Each visits all strings until f returns false.
+func (s Strings) Each(f func(word string) bool) {
+	for r := (Reader{Text: s.stable(s.text[s.body:])}); r.More() && f(r.Next()); {
 	}
 }
 
-// EachBack is Each from the end.
-func (s Strings) EachBack(from, to int, f func(v string) bool) {
-	s.eachBack(from, to, skipString, func(offset int) bool {
-		r := Reader{s.text, offset}
-		return f(r.Next())
-	})
+// Append adds a string that is not in the block.
+func (s Strings) Append(word string) Block {
+	return s.splice(len(s.text), len(s.text), AppendString(make([]byte, 0, recordSize), word), 1)
 }
 
-// Insert adds v before string i, or at the end if i is Len.
-func (s Strings) Insert(i int, v string) Block {
-	at := s.offset(i)
-	return s.splice(at, at, AppendString(make([]byte, 0, recordSize), v), 1)
-}
-
-// Replace overwrites string i.
-func (s Strings) Replace(i int, v string) (b Block, old string) {
-	from := s.offset(i)
-	r := Reader{s.text, from}
-	old = r.Next()
-	return s.splice(from, r.Offset, AppendString(make([]byte, 0, recordSize), v), 0), old
-}
-
-// Remove deletes string i.
-func (s Strings) Remove(i int) (b Block, old string) {
-	from := s.offset(i)
-	r := Reader{s.text, from}
-	old = r.Next()
-	return s.splice(from, r.Offset, nil, -1), old
-}
-
-// Keep deletes all but [from, to).
-func (s Strings) Keep(from, to int) Block {
-	if from >= to {
-		return s.rebuild(0)
+// Remove deletes a string, if it exists.
+func (s Strings) Remove(word string) (b Block, removed bool) {
+	from, to := s.find(word)
+	if from == to {
+		return s.Block, false
 	}
-	return s.rebuild(to-from, s.text[s.offset(from):s.offset(to)])
+	return s.splice(from, to, nil, -1), true
 }

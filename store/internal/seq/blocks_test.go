@@ -19,8 +19,9 @@ func TestRanksAcrossBlocks(t *testing.T) {
 		switch count := rng.IntN(2 * ChunkSize); rng.IntN(5) {
 		case 0:
 			q = Clone(&q)
-			Keep(&q, count, q.n-count)
-			want = want[count : len(want)-count]
+			Delete(&q, q.n-count-1, q.n)
+			Delete(&q, 0, count+1)
+			want = want[count+1 : len(want)-count-1]
 		case 1:
 			at = min(at, q.n-count)
 			for range count {

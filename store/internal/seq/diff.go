@@ -29,32 +29,3 @@ func DiffSorted[T any](from, to *Seq[T], before func(x, y T) bool, f func(old, n
 		}
 	}
 }
-
-// Splices reports the edits that turn a into b, from the front: at index from, remove so many
-// items and insert b's items [from, to). It skips the chunks that the two share.
-func Splices(a, b *Seq[string], splice func(from, to, removed int)) {
-	starts, n := make(map[*string]int, len(a.chunks)), 0
-	for _, p := range a.chunks {
-		starts[&p.items[0]] = n
-		n += len(p.items)
-	}
-	i, j := 0, 0 // a[:i] has become b[:j]
-	gap := func(endA, endB int) {
-		for n := 0; n < ChunkSize && i < endA && j < endB && At(a, i) == At(b, j); n++ {
-			i, j = i+1, j+1
-		}
-		for n := 0; n < ChunkSize && i < endA && j < endB && At(a, endA-1) == At(b, endB-1); n++ {
-			endA, endB = endA-1, endB-1
-		}
-		splice(j, endB, endA-i)
-	}
-	n = 0
-	for _, p := range b.chunks {
-		if start, shared := starts[&p.items[0]]; shared && start >= i {
-			gap(start, n)
-			i, j = start+len(p.items), n+len(p.items)
-		}
-		n += len(p.items)
-	}
-	gap(a.n, b.n)
-}

@@ -29,14 +29,4 @@ func TestDiffsFollowTheChanges(t *testing.T) {
 	if !slices.Equal(changes, []string{"remove 00300", "add 04000+"}) || visited > 3*ChunkSize {
 		t.Errorf("DiffSorted visited %d items and found %q", visited, changes)
 	}
-
-	var splices [][3]int
-	Splices(&old, &q, func(from, to, removed int) {
-		if from < to || removed > 0 {
-			splices = append(splices, [3]int{from, to, removed})
-		}
-	})
-	if want := [][3]int{{300, 300, 1}, {4000, 4001, 0}}; !slices.Equal(splices, want) {
-		t.Errorf("Splices reported %v, want %v", splices, want)
-	}
 }

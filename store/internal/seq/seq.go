@@ -1,5 +1,4 @@
-// Package seq implements a copy-on-write sequence: the elements of a list, the ranks of a
-// sorted set and other sorted indexes.
+// Package seq implements a copy-on-write sequence: the ranks of a sorted set, and other sorted indexes.
 //
 // Items are stored in chunks. Access to either end is O(1). Access by index walks the blocks
 // (about 120 for a million items) and the chunks of one block. Chunk boundaries depend on

@@ -21,7 +21,6 @@ func TestAgainstSlice(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"insert": func(t *rapid.T) { pick(t).insert(t) },
 			"remove": func(t *rapid.T) { pick(t).remove(t) },
-			"keep":   func(t *rapid.T) { pick(t).keep(t) },
 			"delete": func(t *rapid.T) {
 				q := pick(t)
 				from := q.spot(t, len(q.model))
@@ -78,12 +77,6 @@ func (q *sequence) remove(t *rapid.T) {
 		}
 		q.model = slices.Delete(q.model, i, i+1)
 	}
-}
-
-func (q *sequence) keep(t *rapid.T) {
-	from, to := q.spot(t, len(q.model)), q.spot(t, len(q.model))
-	Keep(&q.seq, from, to)
-	q.model = slices.Clone(q.model[from:max(from, to)])
 }
 
 func (q *sequence) check(t *rapid.T) {
@@ -168,35 +161,4 @@ func TestChunksAreFullAtTheEnds(t *testing.T) {
 			t.Errorf("%s: %d chunks for 100 times %d items", name, len(q.chunks), ChunkSize)
 		}
 	}
-}
-
-func TestRemoveEach(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		var q sequence
-		for i := range rapid.SampledFrom([]int{1, 200, 1000, 2*blockChunks*ChunkSize + 9}).Draw(t, "length") {
-			Insert(&q.seq, End(&q.seq), i)
-			q.model = append(q.model, i)
-		}
-		original := sequence{Clone(&q.seq), slices.Clone(q.model)}
-		from := q.spot(t, len(q.model)-1)
-		to := from + q.spot(t, len(q.model)-1-from)
-		period, sparse := rapid.IntRange(1, 300).Draw(t, "period"), rapid.Bool().Draw(t, "sparse")
-		goes := func(i int) bool { return i == to || from <= i && i < to && (i%period == 0) == sparse }
-		var want, got []int
-		for i := to; i >= from; i-- {
-			if goes(i) {
-				want = append(want, i)
-			}
-		}
-		RemoveEach(&q.seq, want, func(v int) { got = append(got, v) })
-		if !slices.Equal(got, want) {
-			t.Fatalf("removed %v, want %v", got, want)
-		}
-		q.model = slices.DeleteFunc(q.model, goes)
-		q.check(t)
-		original.check(t)
-		if most := q.seq.n/(ChunkSize/4) + 1; len(q.seq.chunks) > most {
-			t.Errorf("%d items in %d chunks, want no more than %d", q.seq.n, len(q.seq.chunks), most)
-		}
-	})
 }

@@ -109,45 +109,6 @@ func Remove[T any](q *Seq[T], at Cursor) T {
 	return v
 }
 
-// RemoveEach deletes the items at one or more descending indexes, and passes each to removed. Unlike a
-// series of Removes, it shifts the table of chunks only once.
-func RemoveEach[T any](q *Seq[T], descending []int, removed func(T)) {
-	last := Seek(q, descending[0])
-	p, start := last.chunk, descending[0]-last.off
-	for _, i := range descending {
-		for i < start {
-			p--
-			start -= len(q.chunks[p].items)
-		}
-		c, off := mutable(q, p), i-start
-		v := c.items[off]
-		c.items = slices.Delete(c.items, off, off+1)
-		resized(q, p, -1)
-		removed(v)
-	}
-	mergeSmall(q, max(0, p-1), min(last.chunk+2, len(q.chunks)))
-}
-
-// mergeSmall drops the empty chunks in [from, to), and merges small neighbours.
-func mergeSmall[T any](q *Seq[T], from, to int) {
-	end := from
-	for _, c := range q.chunks[from:to] {
-		switch {
-		case len(c.items) == 0:
-		case end > from && len(q.chunks[end-1].items)+len(c.items) <= ChunkSize/2:
-			previous := mutable(q, end-1)
-			previous.items = append(previous.items, c.items...)
-		default:
-			q.chunks[end] = c
-			end++
-		}
-	}
-	if end < to {
-		q.chunks = slices.Delete(q.chunks, end, to)
-		recount(q, from)
-	}
-}
-
 // Delete drops [from, to), which must not be empty.
 func Delete[T any](q *Seq[T], from, to int) {
 	// Whole chunks go at once. Remove then merges those at the two ends.
@@ -160,26 +121,4 @@ func Delete[T any](q *Seq[T], from, to int) {
 	for ; to > from; to-- {
 		Remove(q, Seek(q, to-1))
 	}
-}
-
-// Keep drops everything but [from, to).
-func Keep[T any](q *Seq[T], from, to int) {
-	if from >= to {
-		q.chunks, q.blocks, q.n = nil, nil, 0
-		return
-	}
-	first, last := Seek(q, from), Seek(q, to-1)
-	end := mutable(q, last.chunk)
-	end.items = slices.Delete(end.items, last.off+1, len(end.items))
-	start := mutable(q, first.chunk)
-	start.items = slices.Delete(start.items, 0, first.off)
-	q.chunks = slices.Delete(q.chunks, last.chunk+1, len(q.chunks))
-	q.chunks = slices.Delete(q.chunks, 0, first.chunk)
-	if first.chunk > 0 {
-		recount(q, 0)
-	} else {
-		resized(q, 0, -first.off)
-		recount(q, last.chunk)
-	}
-	q.n = to - from
 }

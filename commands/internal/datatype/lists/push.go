@@ -47,8 +47,8 @@ func linsert(tx *store.Tx, args []string) resp.Reply {
 		return resp.Int(0)
 	}
 	at := 0
-	l.Range(0, l.Len(), func(v string) bool {
-		if v == pivot {
+	l.Compare(pivot, false, func(equal bool) bool {
+		if equal {
 			return false
 		}
 		at++

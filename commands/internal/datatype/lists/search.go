@@ -22,13 +22,13 @@ type listSearch struct {
 // matches returns the indexes of the elements equal to v, in the order found.
 func matches(tx *store.Tx, l *store.List, v string, s listSearch) []int {
 	var found []int
-	i, step, visit := 0, 1, l.Range
+	i, step := 0, 1
 	if s.fromEnd {
-		i, step, visit = l.Len()-1, -1, l.RangeBack
+		i, step = l.Len()-1, -1
 	}
 	var looked, paid int64
-	visit(0, l.Len(), func(at string) bool {
-		if at == v {
+	l.Compare(v, s.fromEnd, func(equal bool) bool {
+		if equal {
 			if s.skip > 0 {
 				s.skip--
 			} else {

@@ -1,0 +1,264 @@
+package packed
+
+import (
+	"slices"
+	"strings"
+)
+
+// mutable returns group g, after copying its table of blocks if l does not own it.
+func (l *List) mutable(g int) *group {
+	at := &l.groups[g]
+	if at.owner != l.owner {
+		at.owner, at.blocks = l.owner, slices.Clone(at.blocks)
+		for b := range at.blocks {
+			at.blocks[b].capacity = 0
+		}
+	}
+	return at
+}
+
+// accepts reports whether a block of a List has room for v.
+func (b Block) accepts(v string) bool {
+	const headBytes = 2
+	return !b.isLone() && len(v) <= maxSharingItem && b.n < blockItems && len(b.text)+headBytes+len(v) <= blockBytes
+}
+
+// Insert adds a copy of v before item i, or at the end if i is Len.
+func (l *List) Insert(i int, v string) {
+	if l.n == 0 {
+		l.groups = append(l.groups, group{owner: l.owner})
+	}
+	g, index := 0, 0
+	if i > 0 {
+		g, index = l.findGroup(i - 1)
+		index++
+	}
+	at := l.mutable(g)
+	b := at.insert(index, v, l.n/4)
+	l.n++
+	if len(at.blocks) > groupBlocks {
+		l.splitGroup(g, b)
+	}
+}
+
+// insert adds v before item i, and returns its block. If that must grow, it gets room for up to
+// so many more items.
+func (g *group) insert(i int, v string, spare int) (b int) {
+	index := 0
+	if i > 0 {
+		b, index = g.findBlock(i - 1)
+		index++
+	}
+	if g.n == 0 || !g.blocks[b].accepts(v) {
+		b, index = g.makeRoom(b, index, v)
+	}
+	g.n++
+	if block := &g.blocks[b]; !block.isLone() {
+		*block = block.withRoom(v, spare).Items().Insert(index, v)
+	}
+	return b
+}
+
+// makeRoom returns another block and index for a position whose block does not accept v. A long v
+// is already in that block.
+func (g *group) makeRoom(b, index int, v string) (_, _ int) {
+	for index > 0 && index < g.blocks[b].Len() {
+		cut := g.blocks[b].Len() / 2
+		if len(v) > maxSharingItem {
+			cut = index
+		}
+		g.splitBlock(b, cut)
+		if index > cut {
+			b, index = b+1, index-cut
+		}
+		if g.blocks[b].accepts(v) {
+			return b, index
+		}
+	}
+	if g.n > 0 {
+		g.blocks[b] = g.blocks[b].Trimmed().Owning(0) // it is unlikely to change, and reads then copy nothing
+	}
+	if index > 0 {
+		b++
+		if b < len(g.blocks) && g.blocks[b].accepts(v) {
+			return b, 0
+		}
+	}
+	fresh := Open("\x00", 0)
+	if len(v) > maxSharingItem {
+		fresh = loneItem(strings.Clone(v))
+	}
+	g.blocks = slices.Insert(g.blocks, b, fresh)
+	return b, 0
+}
+
+// splitBlock moves the items from cut on to a new block.
+func (g *group) splitBlock(b, cut int) {
+	items := g.blocks[b].Items()
+	offset, _ := items.span(cut, cut)
+	g.blocks[b] = joinItems(cut, items.text[items.body:offset], "")
+	g.blocks = slices.Insert(g.blocks, b+1, joinItems(items.Len()-cut, items.text[offset:], ""))
+}
+
+// withRoom returns b with the capacity for v. If it must grow, it also gets that for up to so many more like it.
+func (b Block) withRoom(v string, spare int) Block {
+	length := ItemLen(v)
+	if len(b.text)+length <= b.Capacity() {
+		return b
+	}
+	items := min(1+spare, blockItems-b.Len(), (blockBytes-len(b.text))/length)
+	return b.reallocate(len(b.text)+items*length, b.text)
+}
+
+// splitGroup splits a group whose block b is new. It is halved, except at the ends of the list, so that one
+// that grows there has full groups.
+func (l *List) splitGroup(g, b int) {
+	blocks := l.groups[g].blocks
+	cut := len(blocks) / 2
+	switch {
+	case g == 0 && b == 0:
+		cut = len(blocks) / 16 // not 1, or alternating pushes and pops would shift the table of groups each time
+	case g == len(l.groups)-1 && b == len(blocks)-1:
+		cut = b
+	}
+	l.groups[g] = l.newGroup(blocks[:cut])
+	l.groups = slices.Insert(l.groups, g+1, l.newGroup(blocks[cut:]))
+}
+
+// newGroup returns a group with a copy of a table of blocks.
+func (l *List) newGroup(blocks []Block) group {
+	g := group{owner: l.owner, blocks: slices.Clone(blocks)}
+	for _, b := range blocks {
+		g.n += b.Len()
+	}
+	return g
+}
+
+// Replace overwrites item i with a copy of v.
+func (l *List) Replace(i int, v string) (old string) {
+	g, b, index := l.find(i)
+	block := &l.mutable(g).blocks[b]
+	switch {
+	case block.isLone() && len(v) > maxSharingItem:
+		old, block.text = block.text, strings.Clone(v)
+	case !block.isLone() && len(v) <= maxSharingItem && len(block.text)+len(v) <= blockBytes+maxSharingItem:
+		*block, old = block.Items().Replace(index, v)
+	default:
+		old = l.Remove(i)
+		l.Insert(i, v)
+	}
+	return old
+}
+
+// Remove deletes and returns item i.
+func (l *List) Remove(i int) string {
+	g, index := l.findGroup(i)
+	v := l.mutable(g).remove(index)
+	l.n--
+	l.mergeGroups(g, g)
+	return v
+}
+
+// RemoveEach deletes the items at one or more descending indexes, and passes each to removed. Unlike a
+// series of Removes, it passes the table of groups only once.
+func (l *List) RemoveEach(descending []int, removed func(v string)) {
+	last, index := l.findGroup(descending[0])
+	g, start := last, descending[0]-index
+	for _, i := range descending {
+		for i < start {
+			g--
+			start -= l.groups[g].n
+		}
+		l.n--
+		removed(l.mutable(g).remove(i - start))
+	}
+	l.mergeGroups(g, last)
+}
+
+// remove merges small neighbors, so that blocks are a quarter full on average.
+func (g *group) remove(i int) (v string) {
+	b, index := g.findBlock(i)
+	g.n--
+	switch block := &g.blocks[b]; {
+	case block.isLone():
+		v = block.text
+		g.blocks = slices.Delete(g.blocks, b, b+1)
+	case block.Len() == 1:
+		v = block.Owning(0).Items().At(0) // it never changes again
+		g.blocks = slices.Delete(g.blocks, b, b+1)
+	default:
+		*block, v = block.Items().Remove(index)
+		g.mergeBlocks(b + 1)
+	}
+	g.mergeBlocks(b)
+	return v
+}
+
+// mergeBlocks merges block b into the one before it, if both exist and are small.
+func (g *group) mergeBlocks(b int) {
+	if b == 0 || b >= len(g.blocks) {
+		return
+	}
+	first, second := &g.blocks[b-1], &g.blocks[b]
+	n, bytes := first.Len()+second.Len(), len(first.text)+len(second.text)
+	if n > blockItems/2 || bytes > blockBytes/2 || first.isLone() || second.isLone() {
+		return
+	}
+	*first = joinItems(n, first.text[first.body:], second.text[second.body:])
+	g.blocks = slices.Delete(g.blocks, b, b+1)
+}
+
+// mergeGroups drops the empty groups from first to last, and merges the small ones with their neighbors.
+func (l *List) mergeGroups(first, last int) {
+	from, to := max(0, first-1), min(last+2, len(l.groups))
+	end := from
+	for g := from; g < to; g++ {
+		switch {
+		case l.groups[g].n == 0:
+		case end > from && len(l.groups[end-1].blocks)+len(l.groups[g].blocks) <= groupBlocks/2:
+			previous, next := l.mutable(end-1), l.mutable(g)
+			previous.blocks = append(previous.blocks, next.blocks...)
+			previous.n += next.n
+		case end < g:
+			l.groups[end] = l.groups[g]
+			end++
+		default:
+			end++
+		}
+	}
+	l.groups = slices.Delete(l.groups, end, to)
+}
+
+// Keep deletes all but [from, to).
+func (l *List) Keep(from, to int) {
+	if from >= to {
+		l.groups, l.n = nil, 0
+		return
+	}
+	if to < l.n {
+		g, last := l.findGroup(to - 1)
+		l.mutable(g).keep(0, last+1)
+		l.groups, l.n = slices.Delete(l.groups, g+1, len(l.groups)), to
+	}
+	if from > 0 {
+		g, first := l.findGroup(from)
+		at := l.mutable(g)
+		at.keep(first, at.n)
+		l.groups, l.n = slices.Delete(l.groups, 0, g), to-from
+	}
+}
+
+// keep is Keep for a range that is not empty.
+func (g *group) keep(from, to int) {
+	first, start := g.findBlock(from)
+	last, end := g.findBlock(to - 1)
+	if block := &g.blocks[last]; end+1 < block.Len() {
+		*block = block.Items().Keep(0, end+1)
+	}
+	if block := &g.blocks[first]; start > 0 {
+		*block = block.Items().Keep(start, block.Len())
+	}
+	g.blocks = slices.Delete(g.blocks, last+1, len(g.blocks))
+	g.blocks = slices.Delete(g.blocks, 0, first)
+	g.n = to - from
+}
