@@ -9,7 +9,7 @@
 //
 // Reading order: entry.go (a key and its value), internal/trie (the ordered table of
 // keys, also of large sets, hashes and sorted sets), internal/seq (the sequence
-// behind lists and ranks), internal/deadline (the index of expiry), store.go and tx.go (how they are used), then the types.
+// behind ranks), internal/deadline (the index of expiry), store.go and tx.go (how they are used), then the types.
 //
 // # Duties of the caller
 //
@@ -31,10 +31,10 @@
 //
 // # Compact entries
 //
-// An idle collection of at most 128 elements and 7 KB, or a lock with one holder, is serialized
-// into the allocation of its key, and commands work on that text (compact.go, internal/packed).
-// Collections with member deadlines or PICK state are not, except hashes of up to 16 fields. The form
-// is invisible to callers and snapshots.
+// An idle collection that Redis would keep in a listpack or intset, or a lock with one holder, is serialized
+// into the allocation of its key, and commands edit that text in place (compact.go, internal/packed). A list
+// of over 128 elements is in blocks of such text. Collections with member deadlines or PICK state are not
+// packed, except hashes of up to 16 fields. The form is invisible to callers and snapshots.
 //
 // # Copy on write
 //

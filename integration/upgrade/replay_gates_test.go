@@ -16,6 +16,9 @@ func gateLogs() []replayLog {
 		{Entries: entriesOf("LPUSH q a b; RESERVE q w PX 100; +1500000 QUEUESCAN 0; DEL q; +1500000 QUEUESCAN 0")},
 		// A collection is packed only from feature version 7.
 		{Entries: entriesOf("RPUSH l" + strings.Repeat(" element", 20) + "; MEMORY USAGE l")},
+		// From feature version 8, lists have integers and blocks, and more sets are packed.
+		{Entries: entriesOf("RPUSH short" + numbers(100) + "; MEMORY USAGE short; RPUSH long" + numbers(200) + "; MEMORY USAGE long")},
+		{Entries: entriesOf("SADD s" + numbers(128) + "; MEMORY USAGE s; SADD s 0; MEMORY USAGE s; HSET h" + numbers(300) + "; MEMORY USAGE h")},
 		// A view finds a command whatever its feature version.
 		{Entries: entriesOf("SADD p a; @view PICKINFO p FULL")},
 		// A script across groups has run at a higher version, and changed the parts of a key that are new in it.
@@ -24,6 +27,14 @@ func gateLogs() []replayLog {
 		{Ahead: store.FeatureV7, Entries: entriesOf(`LPUSH q a b c; RESERVE q w PX 900; NACK q 1; SADD p a b; POOLDRAIN p a; PICK p;
 			RESERVE q w PX 900; RESERVE q w PX 900; DEL q; PICK p; PICK p; PICKINFO p`)},
 	}
+}
+
+// numbers returns so many different arguments, each after a space.
+func numbers(count int) (arguments string) {
+	for i := range count {
+		arguments += " " + strconv.Itoa(1_000_000+i)
+	}
+	return arguments
 }
 
 // patchOfV7Parts sets the hidden keys rh, dh, fh, oh and ah to empty strings.

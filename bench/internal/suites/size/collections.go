@@ -41,18 +41,37 @@ func collectionOf(name, command string, n int) shape {
 	return shape{fmt.Sprintf("%s of %d", name, n), 8_000_000 / n, 1, func(item, _ int) []string { return create(command, load.Key(item), n) }}
 }
 
+func idsOf(name, command string, n int) shape {
+	return shape{fmt.Sprintf("%s of %d IDs", name, n), 20_000_000 / n, 1, func(item, _ int) []string {
+		args := []string{command, load.Key(item)}
+		for i := range n {
+			args = append(args, strconv.Itoa(1_000_000+i))
+		}
+		return args
+	}}
+}
+
+func timedHashesOf(n int) shape {
+	return shape{fmt.Sprintf("hashes of %d with field TTLs", n), 2_000_000 / n, 2, func(item, i int) []string {
+		if i == 0 {
+			return create("HSET", load.Key(item), n)
+		}
+		args := []string{"HEXPIRE", load.Key(item), "86400", "FIELDS", strconv.Itoa(n)}
+		for f := range n {
+			args = append(args, field(f))
+		}
+		return args
+	}}
+}
+
 func shapes() []shape {
 	value := strings.Repeat("v", 200)
 	return []shape{
 		{"200-byte strings with TTLs", 1_000_000, 1, func(item, _ int) []string { return []string{"SET", load.Key(item), value, "EX", "86400"} }},
 		collectionOf("hashes", "HSET", 8), collectionOf("hashes", "HSET", 20), collectionOf("hashes", "HSET", 128),
-		collectionOf("sets", "SADD", 20), collectionOf("sorted sets", "ZADD", 20), collectionOf("lists", "RPUSH", 50),
-		{"hashes of 5 with field TTLs", 400_000, 2, func(item, i int) []string {
-			if i == 0 {
-				return create("HSET", load.Key(item), 5)
-			}
-			return []string{"HEXPIRE", load.Key(item), "86400", "FIELDS", "5", field(0), field(1), field(2), field(3), field(4)}
-		}},
+		collectionOf("hashes", "HSET", 500), collectionOf("sets", "SADD", 20), collectionOf("sets", "SADD", 200), idsOf("sets", "SADD", 500),
+		collectionOf("sorted sets", "ZADD", 20), collectionOf("lists", "RPUSH", 50), collectionOf("lists", "RPUSH", 1000),
+		idsOf("lists", "RPUSH", 1000), timedHashesOf(5), timedHashesOf(20),
 		{"stream entries of 2 fields", 1_500_000, 1, func(item, _ int) []string {
 			return []string{"XADD", load.Key(item % 10), "*", "user", strconv.Itoa(item), "event", member(item % 1000)}
 		}},
@@ -61,7 +80,8 @@ func shapes() []shape {
 
 func collections(b *runner.B, setups []system.Setup) {
 	b.Section("Memory at rest", b.RedisVersion(b.Redis))
-	b.Text("Resident bytes for each item, beyond those of the empty server, after MEMORY PURGE. Fields have 8 bytes, and members and values 12.")
+	b.Text("Resident bytes for each item, beyond those of the empty server, after MEMORY PURGE. " +
+		"Fields have 8 bytes, members and values 12, and IDs 7 digits.")
 	b.Table(1, "data | items | "+columns(setups)+" | ratio to Redis")
 	for _, s := range shapes() {
 		items := b.Size(s.items)
