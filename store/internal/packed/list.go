@@ -9,7 +9,7 @@ import (
 
 // An edit walks and moves the bytes of one block, and shifts the blocks of one group.
 const (
-	blockItems  = 64
+	blockItems  = 63 // with the count, 64 records of one length would just miss a size class
 	blockBytes  = 1024
 	groupBlocks = 127 // with the allocator's header, 128 would just miss a size class
 	// maxSharingItem is the longest item that shares a block. A longer one gains nothing from that.

@@ -34,7 +34,7 @@ func (l *List) Insert(i int, v string) {
 		index++
 	}
 	at := l.mutable(g)
-	b := at.insert(index, v, l.n/4)
+	b := at.insert(index, v, l.n/8)
 	l.n++
 	if len(at.blocks) > groupBlocks {
 		l.splitGroup(g, b)
