@@ -73,7 +73,7 @@ func TestEditsInPlaceChangeNothingThatIsShared(t *testing.T) {
 			t.Run(name+"/"+how, rapid.MakeCheck(func(t *rapid.T) {
 				s, next := New(testSlot), 0
 				prefix := rapid.SampledFrom([]string{"1", "m"}).Draw(t, "prefix")
-				size := rapid.SampledFrom([]int{20, 200}).Draw(t, "size")
+				size := rapid.SampledFrom([]int{20, 300}).Draw(t, "size")
 				rotate := func() {
 					tx := s.Begin(s.head.index+1, 1)
 					if next >= size {
@@ -173,6 +173,27 @@ func TestCompactFormEndsWithTheEncoding(t *testing.T) {
 			small := slices.Contains([]string{"listpack", "intset"}, tx.Encoding("k"))
 			if want := n <= c.most; isCompact(s, "k") != want || small != want {
 				t.Fatalf("a %s of %d is a %s; compact: %v", c.name, n, tx.Encoding("k"), isCompact(s, "k"))
+			}
+		}
+	}
+}
+
+// A packed list does not track the size that makes it a quicklist, so it must be unpacked before it can reach that.
+func TestListsBecomeQuicklistsAlikeInEitherState(t *testing.T) {
+	for _, long := range []int{1, 20, 100, 200} {
+		cold, hot := New(testSlot), New(testSlot)
+		for i := 0; hot.View(0).Encoding("k") != "quicklist"; i++ {
+			v := "2147483648" // of all elements, a listpack has the most extra bytes for this
+			if i >= compactListItems-long {
+				v = strings.Repeat("x", (packedMax-10*(compactListItems-long))/long)
+			}
+			for _, s := range []*Store{cold, hot} {
+				tx := s.Begin(1, 1)
+				smallTypes["list"].add(tx, "k", v, 0)
+				tx.Done()
+			}
+			if coolDown(cold); cold.Hash() != hot.Hash() {
+				t.Fatalf("with %d long elements, the stores differ at element %d", long, i)
 			}
 		}
 	}

@@ -2,6 +2,12 @@ package store
 
 import "coordd/store/internal/packed"
 
+// The limits of the compact form in the releases of earlier feature versions.
+const (
+	maxElementsV6, maxBytesV6 = 16, 1024
+	maxElementsV7, maxBytesV7 = 128, 7 << 10
+)
+
 // Memory estimates the bytes that a key and its value take, 0 when the key is
 // absent. Of a collection it looks at no more than samples elements and takes
 // the others to be like them.
@@ -42,7 +48,7 @@ func (e *entry) canonicalText(db *database, feature int) (text string, marker *o
 // listTextV7 is compacted for a list before feature version 8, when it had the bytes of a snapshot.
 func (e *entry) listTextV7() (text string, marker *object) {
 	l := e.collection().self.(*List)
-	if l.quick || l.Len() > compactListItems {
+	if l.quick || l.Len() > maxElementsV7 {
 		return "", nil
 	}
 	b := packed.AppendUint([]byte(e.Name()), uint64(l.Len()))
@@ -55,10 +61,6 @@ func (e *entry) listTextV7() (text string, marker *object) {
 
 // countsAsCompact reports whether e is compact, and would be in the release of a feature version.
 func (e *entry) countsAsCompact(feature int) bool {
-	const (
-		maxElementsV6, maxBytesV6 = 16, 1024
-		maxElementsV7, maxBytesV7 = 128, 7 << 10
-	)
 	switch {
 	case !e.compact() || feature < FeatureV2:
 		return false

@@ -163,7 +163,7 @@ func TestPackedCollectionsAreLikeUnpackedOnes(t *testing.T) {
 			feature := rapid.SampledFrom([]int{FeatureV1, FeatureV6, FeatureV7, FeatureV8}).Draw(t, "feature")
 			packed.head.feature, unpacked.head.feature = feature, feature
 			prefix := rapid.SampledFrom([]string{"", "", "m", strings.Repeat("m", 51)}).Draw(t, "prefix")
-			size := rapid.SampledFrom([]int{1, 3, 3, maxTimedFields, listMax - 1, listMax, hashListMax - 1}).Draw(t, "size")
+			size := rapid.SampledFrom([]int{1, 3, 3, maxTimedFields, listMax - 1, listMax, compactListItems - 1, hashListMax - 1}).Draw(t, "size")
 			run := func(s *Store, command func(tx *Tx, see func(...any) bool)) string {
 				var seen []any
 				tx := s.Begin(s.head.index+1, s.head.now+1)

@@ -17,7 +17,7 @@ func gateLogs() []replayLog {
 		// A collection is packed only from feature version 7.
 		{Entries: entriesOf("RPUSH l" + strings.Repeat(" element", 20) + "; MEMORY USAGE l")},
 		// From feature version 8, lists have integers and blocks, and more sets are packed.
-		{Entries: entriesOf("RPUSH short" + numbers(100) + "; MEMORY USAGE short; RPUSH long" + numbers(200) + "; MEMORY USAGE long")},
+		{Entries: entriesOf("RPUSH short" + numbers(100) + "; MEMORY USAGE short; RPUSH long" + numbers(300) + "; MEMORY USAGE long")},
 		{Entries: entriesOf("SADD s" + numbers(128) + "; MEMORY USAGE s; SADD s 0; MEMORY USAGE s; HSET h" + numbers(300) + "; MEMORY USAGE h")},
 		// A view finds a command whatever its feature version.
 		{Entries: entriesOf("SADD p a; @view PICKINFO p FULL")},
