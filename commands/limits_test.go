@@ -79,6 +79,15 @@ func TestSlowReadInAPipelineLeavesTheLog(t *testing.T) {
 	}
 }
 
+func TestBitPosInAPipelineSearchesAsFarAsItsLimit(t *testing.T) {
+	for offset, want := range map[int]string{100_000: "0 :0 :800001", 200_000: "1 :0", 300_000: "1 :0"} {
+		set := fmt.Sprint("SETBIT bits ", 8*offset+1, " 1")
+		if got := applyBatches(batchEngine(), batchOf(commands.BatchHeader{}, set, "BITPOS bits 1")); got[0] != want {
+			t.Errorf("with a bit in byte %d: got %q, want %q", offset, got, want)
+		}
+	}
+}
+
 // The read applies an entry from inside an iterator, which would deadlock if it still held the lock.
 func TestSlowReadLetsWritesPassAndKeepsItsState(t *testing.T) {
 	l := enginetest.NewLog(t)

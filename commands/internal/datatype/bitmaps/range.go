@@ -77,7 +77,7 @@ func bitPos(tx *store.Tx, args []string) resp.Reply {
 		return refusal
 	}
 	from, to := unit.span(start, end, v)
-	at := findBit(v, from, to, bit)
+	at := findBit(v, from, affordable(tx, from, to), bit)
 	if at < 0 {
 		searched(tx, to-from)
 	} else {
@@ -89,10 +89,19 @@ func bitPos(tx *store.Tx, args []string) resp.Reply {
 	return resp.Int(int64(at))
 }
 
+const bitsPerStep = 32
+
 // searched reports that a command examined n bits.
-func searched(tx *store.Tx, n int) {
-	const bitsPerStep = 32
-	core.Searched(tx, n/bitsPerStep, 1)
+func searched(tx *store.Tx, n int) { core.Searched(tx, n/bitsPerStep, 1) }
+
+// affordable returns where a search from one bit to another can end, because searched will then stop the
+// request anyway. That holds only for a command of its own, whose failure has a fixed price.
+func affordable(tx *store.Tx, from, to int) int {
+	alone := tx.Cost().Direct && tx.Account().Counting() && tx.FeatureVersion() >= store.FeatureV2
+	if steps := tx.Account().Limits().Steps; alone && (to-from)/bitsPerStep > steps {
+		return from + (steps+1)*bitsPerStep
+	}
+	return to
 }
 
 // parseBitPosRange reads [start [end [BYTE | BIT]]], in Redis's order.
