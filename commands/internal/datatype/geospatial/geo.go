@@ -201,7 +201,7 @@ func coordinatesReply(p geo.Point) resp.Reply {
 // distanceReply is a text with four digits after the point, in RESP3 too.
 func distanceReply(distance float64) resp.Reply {
 	const digits = 4
-	scaled := math.RoundToEven(distance * 1e4)
+	scaled := scaledDistance(distance)
 	if scaled >= 1<<53 { // no fractional part
 		return resp.Bulk(strconv.FormatFloat(distance, 'f', digits, 64))
 	}
@@ -225,3 +225,6 @@ func radiusKeySpecs(options int) []core.KeySpec {
 func storesNothing(keys func(args []string) []int) func(args []string) bool {
 	return func(args []string) bool { return len(keys(args)) == 1 }
 }
+
+// scaledDistance is the number of ten-thousandths that distanceReply prints.
+func scaledDistance(distance float64) float64 { return math.RoundToEven(distance * 1e4) }

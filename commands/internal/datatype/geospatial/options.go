@@ -32,6 +32,7 @@ func (a geoAround) options() int { return [...]int{2, 6, 5}[a] }
 // geoOptions are the options of a search.
 type geoOptions struct {
 	shape                         geo.Shape
+	search                        *geo.Search // of shape
 	withDist, withHash, withCoord bool
 	ascending, descending         bool
 	count                         int64 // 0: all

@@ -1,12 +1,6 @@
 package geospatial
 
-import (
-	"cmp"
-	"slices"
-)
-
-// byDistance compares two results, the nearest first.
-func byDistance(a, b geoFound) int { return cmp.Compare(a.metres, b.metres) }
+import "slices"
 
 // sortFirst sorts only the first count results. The algorithm decides ties, so it is
 // the same as in Redis: a partial Bentley-McIlroy quicksort ("Engineering a Sort

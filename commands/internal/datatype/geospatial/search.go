@@ -1,6 +1,7 @@
 package geospatial
 
 import (
+	"cmp"
 	"slices"
 
 	"coordd/commands/internal/core"
@@ -12,11 +13,11 @@ import (
 	"coordd/store/geo"
 )
 
-// geoFound is a search result with its distance from the center in metres.
+// geoFound is a search result.
 type geoFound struct {
-	zsets.Scored
-	at     geo.Point
-	metres float64
+	member string
+	geo.Hit
+	position int // among those found
 }
 
 func geoRadius(tx *store.Tx, args []string) resp.Reply {
@@ -59,6 +60,7 @@ func searchMembers(tx *store.Tx, args []string, form geoForm) resp.Reply {
 	if o.stores && tx.Type(o.destination) == store.LockType {
 		return errs.WrongType
 	}
+	o.search = geo.NewSearch(o.shape)
 	found := o.within(o.sorted(o.collect(tx, z)))
 	if o.stores {
 		return o.store(tx, found, form)
@@ -84,9 +86,8 @@ func (o *geoOptions) collect(tx *store.Tx, z *store.ZSet) (found []geoFound) {
 		z.Range(from, max(from, to), func(m string, score float64) bool {
 			const distanceSteps = 256
 			core.Searched(tx, 1, distanceSteps)
-			at := geo.At(score)
-			if metres, ok := o.shape.Has(at); ok {
-				found = append(found, geoFound{zsets.Scored{Member: m, Score: score}, at, metres})
+			if hit, ok := o.search.Find(score); ok {
+				found = append(found, geoFound{m, hit, len(found)})
 			}
 			return !enough()
 		})
@@ -100,12 +101,12 @@ func (o *geoOptions) sorted(found []geoFound) []geoFound {
 	if !o.descending && !o.ascending && (o.count == 0 || o.any) {
 		return found
 	}
-	order := byDistance
+	order := func(a, b geoFound) int { return o.search.Compare(a.Hit, b.Hit) }
 	if o.descending {
-		order = func(a, b geoFound) int { return byDistance(b, a) }
+		order = func(a, b geoFound) int { return o.search.Compare(b.Hit, a.Hit) }
 	}
 	if o.count == 0 || o.count >= int64(len(found)) {
-		slices.SortStableFunc(found, order)
+		slices.SortFunc(found, func(a, b geoFound) int { return cmp.Or(order(a, b), a.position-b.position) })
 	} else {
 		sortFirst(found, int(o.count), order)
 	}
@@ -123,29 +124,39 @@ func (o *geoOptions) within(found []geoFound) []geoFound {
 // reply is a member, with what was asked for beside it.
 func (o *geoOptions) reply(f geoFound) resp.Reply {
 	if !o.withDist && !o.withHash && !o.withCoord {
-		return resp.Bulk(f.Member)
+		return resp.Bulk(f.member)
 	}
-	parts := []resp.Reply{resp.Bulk(f.Member)}
+	parts := append(make([]resp.Reply, 0, 2), resp.Bulk(f.member))
 	if o.withDist {
-		parts = append(parts, distanceReply(f.metres/o.shape.Unit))
+		parts = append(parts, distanceReply(o.printedDistance(f)))
 	}
 	if o.withHash {
 		parts = append(parts, resp.Int(geo.Integer(f.Score)))
 	}
 	if o.withCoord {
-		parts = append(parts, coordinatesReply(f.at))
+		parts = append(parts, coordinatesReply(geo.At(f.Score)))
 	}
 	return resp.Array(parts...)
+}
+
+// printedDistance returns a distance that distanceReply prints like the exact one.
+func (o *geoOptions) printedDistance(f geoFound) float64 {
+	least, most := f.Bounds()
+	if scaledDistance(least/o.shape.Unit) == scaledDistance(most/o.shape.Unit) {
+		return least / o.shape.Unit
+	}
+	return o.search.Distance(f.Hit) / o.shape.Unit
 }
 
 // store saves the results or their distances, overwriting anything except a lock.
 func (o *geoOptions) store(tx *store.Tx, found []geoFound, form geoForm) resp.Reply {
 	members := make([]zsets.Scored, 0, len(found))
 	for _, f := range found {
+		score := f.Score
 		if o.storeDist {
-			f.Score = f.metres / o.shape.Unit
+			score = o.search.Distance(f.Hit) / o.shape.Unit
 		}
-		members = append(members, f.Scored)
+		members = append(members, zsets.Scored{Member: f.member, Score: score})
 	}
 	event := "georadiusstore"
 	if form.stores {
