@@ -49,7 +49,13 @@ func (e *sizeEstimate) admits(inner []command) bool {
 	return true
 }
 
-// generatedBy estimates the bytes that a call may need although neither its arguments nor its keys have them.
+// GeneratedBytes estimates the bytes that a command may need although neither its arguments nor its keys have
+// them. A Pipeline ends before a command that needs many.
+func GeneratedBytes(spec *commands.Spec, args []string) int {
+	return generatedBy(&command{spec: spec, args: args})
+}
+
+// generatedBy is GeneratedBytes for a call.
 func generatedBy(c *command) (bytes int) {
 	const unknown = math.MaxInt32
 	offset := func(arg string) int {

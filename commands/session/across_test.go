@@ -141,13 +141,14 @@ func (g observedGroup) View(ctx context.Context, cmds [][]byte) ([]resp.Reply, e
 func TestCrossingPipelinesAgreeWithOneGroup(t *testing.T) {
 	forms := strings.Split("INCR A,INCR B,INCR A\nINCR B\nINCR A\nINCR B\nGET A\nINCR B,GET A,GET A\nGET B\nSTRLEN A,DEL A B,MGET A B,MSET A 1 B 2,"+
 		"MSETNX A 3 B 4,RENAME A B,DBSIZE,FLUSHDB,select 1,select 0,MULTI\nINCR A\nGET B\nEXEC,MULTI\nGET A\nDBSIZE\nEXEC,nonsense,"+
-		"MULTI\nPING\nINCR A\nselect 0\nINCR B\nEXEC,WATCH A\nINCR B\nMULTI\nINCR B\nEXEC,SETRANGE A 70000 x", ",")
+		"MULTI\nPING\nINCR A\nselect 0\nINCR B\nEXEC,WATCH A\nINCR B\nMULTI\nINCR B\nEXEC,SETRANGE A 70000 x,"+
+		"GETRANGE A 0 -1,INCR A\nBITCOUNT B\nINCR B\nMGET A B\nINCR A\nGETRANGE B 0 9", ",")
 	for seed := range uint64(24) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		r, one := newCrossingRig(t, 1+int(seed%3)), newRig(t, 1)
 		r.coordinator.ordered = seed%4 > 0
 		if seed%5 > 0 {
-			r.host.Version = store.FeatureV4
+			r.host.Version = []int{store.FeatureV4, store.FeatureV7, store.FeatureV7, store.FeatureV7}[seed%5-1]
 			r.Host(1, seed%2 == 0)
 		}
 		for range 6 {

@@ -223,6 +223,7 @@ func (s *Session) answerNow(p *pipeline) (ended bool) {
 	for i := range p.ops {
 		s.reply(p, &p.ops[i])
 	}
+	p.head = len(p.ops)
 	s.endQueue(p)
 	s.endPipeline(p)
 	return true

@@ -15,17 +15,18 @@ import (
 // op is a command in a queue.
 type op struct {
 	// As it was admitted.
-	number  uint64
-	spec    *commands.Spec // nil if it was refused or queued; the log command for EXEC
-	args    []string
-	rules   commands.Judge   // that have allowed it
-	once    *onceRequest     // may be nil
-	tx      *txn.Transaction // of EXEC
-	leased  bool             // its leases are confirmed
-	slow    bool             // a read that must not go through the log
-	early   bool             // see early.go
-	renewal renewalKind
-	extras  *extras // may be nil
+	number   uint64
+	spec     *commands.Spec // nil if it was refused or queued; the log command for EXEC
+	args     []string
+	rules    commands.Judge   // that have allowed it
+	once     *onceRequest     // may be nil
+	tx       *txn.Transaction // of EXEC
+	leased   bool             // its leases are confirmed
+	slow     bool             // a read that must not go through the log
+	enclosed bool             // a read that goes through the log unless it is slow; see enclosed.go
+	early    bool             // see early.go
+	renewal  renewalKind
+	extras   *extras // may be nil
 
 	// Where it runs. Both change with the layout.
 	route  route
@@ -147,12 +148,6 @@ func (c *call) scriptName() string {
 		names = append(names, rest[0])
 	}
 	return strings.Join(names, "\n")
-}
-
-// isSlowRead reports whether a command is a read that takes long or returns many values. In the
-// log it would delay all writes, on every node.
-func isSlowRead(spec *commands.Spec) bool {
-	return spec.Flags&commands.Read != 0 && (spec.Flags&(commands.Fast|commands.AllShards) != commands.Fast || spec.Is(trait.ManyValues))
 }
 
 func hasKeys(spec *commands.Spec, args []string) bool {

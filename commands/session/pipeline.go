@@ -2,6 +2,7 @@ package session
 
 import (
 	"bytes"
+	"time"
 
 	"coordd/commands"
 	"coordd/commands/session/internal/output"
@@ -23,7 +24,12 @@ type pipeline struct {
 	number       uint64       // of the command that is being added
 	once         *onceRequest // of that command, or nil
 	earlySince   int          // of that command; see cutEarly
+	lastWrite    uint64       // the number of the pipeline's last write, if it is known
 	writes, slow bool         // the queue has a write, or a slow read
+
+	// The queue's intervals of the statistics that have ended.
+	timedOps int
+	timed    time.Duration
 }
 
 // newOp adds the op of the current command.
@@ -39,9 +45,17 @@ func (p *pipeline) refuse(text string) { p.newOp(nil, nil).answer(resp.Error(tex
 // report ends an interval of the statistics.
 func (p *pipeline) report() { p.stats.Report(p) }
 
+// reportTaken ends an interval with the ops that have been taken.
+func (p *pipeline) reportTaken() {
+	began := p.stats.Began
+	p.report() // begins the next interval
+	p.timed += p.stats.Began.Sub(began)
+	p.timedOps = p.head
+}
+
 // Counted implements stats.Commands.
 func (p *pipeline) Counted(yield func(*commands.Spec, []string) bool) {
-	for i := range p.ops {
+	for i := p.timedOps; i < p.head; i++ {
 		if o := &p.ops[i]; o.counted() && !yield(o.spec, o.args) {
 			return
 		}
@@ -51,12 +65,14 @@ func (p *pipeline) Counted(yield func(*commands.Spec, []string) bool) {
 // newOp adds the op of a data command. Slow reads are timed apart from writes, so the queue may be executed first.
 func (s *Session) newOp(p *pipeline, spec *commands.Spec, args []string) *op {
 	writes, slow := spec.Flags&commands.Write != 0, isSlowRead(spec)
+	enclosed := slow && p.writes && p.number < p.lastWrite && p.once == nil && s.mayEnclose(spec, args)
+	slow = slow && !enclosed
 	if writes && p.slow || slow && p.writes {
 		s.execute(p)
 	}
 	p.writes, p.slow = p.writes || writes, p.slow || slow
 	o := p.newOp(spec, args)
-	o.rules, o.slow = s.auth.judge, slow
+	o.rules, o.slow, o.enclosed = s.auth.judge, slow, enclosed
 	o.renewal = renewalOf(s.node.Table, spec, args)
 	o.early = p.earlySince > 0 && s.node.Replication.FeatureVersion() >= p.earlySince
 	return o
@@ -90,7 +106,12 @@ func (s *Session) join(p *pipeline, spec *commands.Spec, args []string, extras *
 // execute answers the queue, and writes the replies in the order of the commands. The queue is empty afterwards.
 func (s *Session) execute(p *pipeline) {
 	for p.head < len(p.ops) {
-		s.reply(p, p.next())
+		o := p.next()
+		s.reply(p, o)
+		if p.head < len(p.ops) && p.ops[p.head].leftLog() != o.leftLog() {
+			p.reportTaken() // so that SLOWLOG names the large read
+			s.turn.Pass(o.number + 1)
+		}
 		if p.out.Buffered() >= output.SendAt {
 			p.out.Flush()
 		}
@@ -103,10 +124,9 @@ func (s *Session) execute(p *pipeline) {
 func (s *Session) endQueue(p *pipeline) {
 	if len(p.ops) > 0 {
 		p.out.Follow(p.ops[len(p.ops)-1].number)
-		began := p.stats.Began
-		p.report() // begins the next interval
-		if waited := p.stats.Began.Sub(began); waited >= lateReply {
-			s.exec.reportLateRenewals(p.ops, waited)
+		p.reportTaken()
+		if p.timed >= lateReply {
+			s.exec.reportLateRenewals(p.ops, p.timed)
 		}
 		p.reset()
 	}
@@ -116,6 +136,7 @@ func (p *pipeline) reset() {
 	p.x.replies.Release(p.x.replies.Held())
 	p.queue.reset()
 	p.writes, p.slow = false, false
+	p.timedOps, p.timed = 0, 0
 }
 
 // reply writes the reply to an op.

@@ -73,6 +73,7 @@ func (p *plan) make(ops []op, m mode) {
 		p.runner, p.covered, p.complete = orderedReads, n, n == len(ops)
 	case together != byGroup:
 		p.whole(together, ops[:n])
+		p.covered = n
 	case head.route == acrossGroups:
 		p.whole(atomically, ops[:1])
 	default:
@@ -136,6 +137,11 @@ func (p *plan) segmentOf(group int) *segment {
 	s := &p.segments[len(p.segments)-1]
 	s.group = group
 	return s
+}
+
+// needsSizes reports whether the plan has enclosed reads that apply could not stop.
+func (p *plan) needsSizes() bool {
+	return (p.runner == batched || p.runner == evaluated) && p.segments[0].enclosed > 0
 }
 
 // lastProposals returns how many proposals end the queue's work, or 0 if more may follow them.

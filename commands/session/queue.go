@@ -157,6 +157,11 @@ func (q *queue) prepare() {
 		m.ordered, m.shares = x.keepsOrder(), x.sharing()
 	}
 	q.plan.make(ops, m)
+	if q.plan.needsSizes() {
+		shared := ops[:q.plan.covered]
+		q.plan.make(shared[:measure(x, shared).admit(shared)], m)
+		q.plan.complete = false
+	}
 	if q.plan.runner == orderedReads && !x.markReplicas(&q.plan) {
 		q.plan.whole(remoteReads, ops[:q.plan.covered])
 	}

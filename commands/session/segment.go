@@ -30,7 +30,7 @@ type segment struct {
 	traits                trait.Set
 	classes               uint8 // a bit for each commands.BatchClass
 	newest                *commands.Spec
-	bytes                 int
+	bytes, enclosed       int
 
 	mark commands.ReadMark // see markReplicas
 
@@ -64,8 +64,18 @@ func (s *segment) fits(o *op) bool {
 		return o.early && bytes <= renewalBytes
 	case s.slow && o.writes(), s.writes && o.slow:
 		return false
+	case !s.fitsEnclosed(o):
+		return false
 	}
 	return len(s.ops) != s.ops[0].lastStop().window && bytes <= segmentBytes
+}
+
+// fitsEnclosed limits the enclosed reads of a proposal. It keeps them apart from renewals, which apply could then defer.
+func (s *segment) fitsEnclosed(o *op) bool {
+	if o.enclosed {
+		return !s.writes || s.enclosed < maxEnclosed && s.class() != commands.RenewalBatch
+	}
+	return s.enclosed == 0 || !o.writes() || s.enclosed <= maxEnclosed && !o.renews()
 }
 
 func (s *segment) add(o *op) {
@@ -76,6 +86,9 @@ func (s *segment) add(o *op) {
 	s.early = s.ops[0].early && o.early
 	s.writes = s.writes || o.writes()
 	s.slow = s.slow || o.slow
+	if o.enclosed {
+		s.enclosed++
+	}
 	s.scripts = s.scripts || o.call.script > 0
 	repeats := len(s.ops) > 1 && o.spec == s.ops[len(s.ops)-2].spec
 	if repeats && o.tx == nil && !o.spec.Is(trait.LeaseDo) {

@@ -25,7 +25,7 @@ const (
 	plainReads  opKinds = 1 << iota // use just the keys that they name, and need no metadata of their own
 	plainWrites                     // likewise
 	wrappedOps                      // ONCE and transactions
-	scriptOps
+	scriptOps                       // and enclosed reads of several groups, which need copies too
 
 	allKinds = plainReads | plainWrites | wrappedOps | scriptOps
 )
@@ -55,6 +55,7 @@ func shareable(ops []op, m mode) (_ runner, n int) {
 type sharedRun struct {
 	kinds         opKinds
 	writes        bool
+	leftLog       bool // one is a read that has turned out to be large
 	inPlace       bool // one should not run on copies
 	weight, bytes int
 	trips         int // that they would take one by one, beyond the first
@@ -64,6 +65,7 @@ type sharedRun struct {
 func (r sharedRun) with(o *op, kind opKinds, m mode) sharedRun {
 	r.kinds |= kind
 	r.writes = r.writes || o.writes()
+	r.leftLog = r.leftLog || o.leftLog()
 	if m.shares&scriptOps != 0 && o.any(needsItsGroup) {
 		r.inPlace = true
 	}
@@ -74,7 +76,8 @@ func (r sharedRun) with(o *op, kind opKinds, m mode) sharedRun {
 	}
 	switch {
 	case r.last == nil:
-	case o.route == acrossGroups:
+	case r.writes && r.last.enclosed && o.enclosed: // adjacent reads need no transaction to share their round trips
+	case o.route == acrossGroups && !o.enclosed:
 		r.trips += evaluatedTrips
 	case m.ordered && o.groups != r.last.groups:
 		r.trips++
@@ -86,7 +89,7 @@ func (r sharedRun) with(o *op, kind opKinds, m mode) sharedRun {
 func (r sharedRun) needsCopies() bool { return r.kinds&scriptOps != 0 }
 
 func (r sharedRun) fits() bool {
-	if r.inPlace && r.needsCopies() {
+	if r.inPlace && r.needsCopies() || r.leftLog && r.writes {
 		return false
 	}
 	return r.weight <= sharedWeight && r.bytes <= segmentBytes
@@ -120,11 +123,11 @@ func (o *op) kind() opKinds {
 	switch {
 	case o.answered, o.early, o.lastStop().waits(), isRefusal(o.call.spec):
 		return 0
-	case o.route == scattered, o.route == acrossGroups && o.call.script == 0, o.any(reachesOtherKeys):
+	case o.route == scattered, o.route == acrossGroups && o.call.script == 0 && !o.enclosed, o.any(reachesOtherKeys):
 		return 0
 	case o.tx != nil && (len(o.tx.Watched) > 0 || len(o.tx.Queue) == 0 || o.tx.Mixed()):
 		return 0
-	case o.call.script > 0:
+	case o.call.script > 0, o.route == acrossGroups:
 		return scriptOps
 	case o.once != nil || o.tx != nil:
 		return wrappedOps

@@ -123,3 +123,30 @@ func TestScriptForAFailedGroupDelaysNoOthersOnItsChannel(t *testing.T) {
 		})
 	})
 }
+
+func TestPipelinedReadsShareTheProposalsOfWrites(t *testing.T) {
+	const pairs, most = 120, 15
+	for _, flags := range []string{"--groups 1", "--groups 3", "--groups 1 --replicas 1", "--groups 3 --replicas 1"} {
+		simulate(t, 3, flags, func(t *testing.T, c *sim.Cluster) {
+			var lines, want []string
+			for i := range pairs {
+				c.Nodes[0].Do(t, "HSET", fmt.Sprint("session:", i), "user", fmt.Sprint(i))
+				lines = append(lines, fmt.Sprint("HGETALL session:", i), fmt.Sprint("EXPIRE session:", i, " 1800"))
+				want = append(want, fmt.Sprintf("[user %d]", i), ":1")
+			}
+			for _, n := range c.Nodes {
+				var proposals atomic.Int64
+				stop := c.Observe(func(s sim.Step) {
+					if s.Stage == testhook.Proposed {
+						proposals.Add(1)
+					}
+				})
+				connect(t, n).send(lines...).receive(want...)
+				stop()
+				if got := proposals.Load(); got == 0 || got > most {
+					t.Errorf("%s, at %s: %d proposals", flags, n.Name, got)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,46 @@
+package session
+
+import (
+	"coordd/commands"
+	"coordd/commands/trait"
+	"coordd/store"
+)
+
+// A read whose cost depends on its values stays out of the log, where it would delay all writes on every node.
+// Between two writes that costs the pipeline a commit, so such an enclosed read joins them unless it turns out
+// to be large. In one group apply finds that out: it gives the read low limits (store.Cost.Brief), and stops the
+// batch there. A transaction across groups cannot stop, so the values are measured first (sizes.go).
+
+// maxEnclosed is how many enclosed reads a proposal may have. At their limit each takes apply about 0.1 ms.
+const maxEnclosed = 64
+
+// isSlowRead reports whether a command is a read that may take long or return many values.
+func isSlowRead(spec *commands.Spec) bool {
+	return spec.Flags&commands.Read != 0 && (spec.Flags&(commands.Fast|commands.AllShards) != commands.Fast || spec.Is(trait.ManyValues))
+}
+
+// lastWrite returns the position of the last write among specs, or -1. An unknown command is nil.
+func lastWrite(specs []*commands.Spec) int {
+	at := len(specs) - 1
+	for at >= 0 && (specs[at] == nil || specs[at].Flags&commands.Write == 0) {
+		at--
+	}
+	return at
+}
+
+// mayEnclose reports whether apply can stop a slow read without a trace.
+func (c *connection) mayEnclose(spec *commands.Spec, args []string) bool {
+	switch {
+	case c.node.Replication.FeatureVersion() < store.FeatureV7: // older releases need not agree on where to stop
+		return false
+	case reachesOtherKeys(spec, args), spec.Flags&commands.NotKeys != 0:
+		return false
+	case c.state.NoTouch, c.needsRules(spec, args): // the low limits apply to no wrapper or script
+		return false
+	}
+	severalKeys := spec.Keys.Find != nil || spec.Keys.First != spec.Keys.Last
+	return !severalKeys || !c.node.PubSub.EventsEnabled() // a second run would repeat its keymiss events
+}
+
+// leftLog reports whether an enclosed read has turned out to be large.
+func (o *op) leftLog() bool { return o.enclosed && o.slow }

@@ -1,0 +1,117 @@
+package session
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"coordd/commands"
+	"coordd/commands/crossgroup"
+	"coordd/commands/shard"
+)
+
+const (
+	// smallValues is the memory in bytes that the values of an enclosed read may have in a transaction across groups.
+	smallValues = 16 << 10
+	// sizeSamples is enough to see every element of such a value.
+	sizeSamples = "2048"
+	// unknownSize counts as large.
+	unknownSize = smallValues + 1
+	// maxMeasuring is how long a stalled group delays the commands before its reads.
+	maxMeasuring = 250 * time.Millisecond
+)
+
+// valueSizes has the keys that enclosed reads name. It is a hint, since they are not held yet. The
+// transaction has a higher limit of its own (txn.MaxBatchData).
+type valueSizes map[string]*valueSize
+
+// valueSize is in bytes.
+type valueSize struct {
+	stored  int
+	written int // by the earlier ops, at most
+}
+
+// measure asks the groups for the sizes, all at once.
+func measure(x *executor, ops []op) valueSizes {
+	sizes, calls := valueSizes{}, map[int][][]string{}
+	for i := range ops {
+		o := &ops[i]
+		if !o.enclosed {
+			continue
+		}
+		for at := range o.spec.Keys.In(o.args) {
+			if key := o.args[at]; sizes[key] == nil {
+				group := x.router.GroupOfKey(key)
+				calls[group] = append(calls[group], []string{"MEMORY", "USAGE", key, "SAMPLES", sizeSamples})
+				sizes[key] = &valueSize{stored: unknownSize}
+			}
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), maxMeasuring)
+	defer cancel()
+	var groups sync.WaitGroup
+	for group, usages := range calls {
+		groups.Go(func() {
+			replies, _ := shard.Read(ctx, x.router.Cluster.Group(group), encode(x.state.DB, usages)) // or they stay unknown
+			for i, reply := range replies {
+				if key := usages[i][2]; !reply.IsError() {
+					sizes[key].stored = int(reply.Int)
+				}
+			}
+		})
+	}
+	groups.Wait()
+	return sizes
+}
+
+// admit marks the enclosed reads of large values as slow. It returns how many ops may run before the
+// values must be measured again, because the writes may have made one large or the small ones add up.
+func (sizes valueSizes) admit(ops []op) int {
+	total := 0
+	for i := range ops {
+		o := &ops[i]
+		if o.enclosed {
+			read := sizes.of(o)
+			bytes := read.stored + read.written
+			if read.stored > smallValues || crossgroup.GeneratedBytes(o.spec, o.args) > 0 {
+				o.slow = true
+			} else if total += bytes; bytes > smallValues || total > segmentBytes {
+				return i
+			}
+		} else if !o.answered && o.writes() {
+			sizes.write(o)
+		}
+	}
+	return len(ops)
+}
+
+// of sums up the keys of a read.
+func (sizes valueSizes) of(read *op) (sum valueSize) {
+	for at := range read.spec.Keys.In(read.args) {
+		s := sizes[read.args[at]]
+		sum.stored += s.stored
+		sum.written += s.written
+	}
+	return sum
+}
+
+// write counts what an op may add to its keys. A script needs no more care, since its transaction runs outside apply.
+func (sizes valueSizes) write(o *op) {
+	o.any(func(spec *commands.Spec, args []string) bool {
+		keys := 0
+		for range spec.Keys.In(args) {
+			keys++
+		}
+		mayCopy := keys > 1 && spec.Flags&commands.MultiShard == 0 && o.call.script == 0
+		for at := range spec.Keys.In(args) {
+			switch s := sizes[args[at]]; {
+			case s == nil:
+			case mayCopy, crossgroup.GeneratedBytes(spec, args) > smallValues:
+				s.stored = unknownSize
+			default:
+				s.written += size(args) / keys
+			}
+		}
+		return false
+	})
+}
