@@ -67,17 +67,20 @@ func series(x long, n float64) long {
 // sinCos is the sine and the cosine.
 func sinCos(x long) (sine, cosine long) {
 	x, turns := quarters(x)
-	square := x.times(x)
-	sine, cosine = x.times(series(square, 2)), series(square, 1)
-	switch turns {
-	case 1:
-		return cosine, sine.negative()
-	case 2:
-		return sine.negative(), cosine.negative()
-	case 3:
-		return cosine.negative(), sine
+	return turnedSine(x, turns), turnedSine(x, turns+1)
+}
+
+// turnedSine is the sine of some quarter turns plus a rest.
+func turnedSine(rest long, turns int) (sine long) {
+	if square := rest.times(rest); turns&1 == 0 {
+		sine = rest.times(series(square, 2))
+	} else {
+		sine = series(square, 1)
 	}
-	return sine, cosine
+	if turns&2 != 0 {
+		return sine.negative()
+	}
+	return sine
 }
 
 // Sin is the sine.
@@ -88,8 +91,7 @@ func Sin(x float64) float64 {
 	case special(x):
 		return math.NaN()
 	}
-	s, _ := sinCos(long{x, 0})
-	return s.hi
+	return turnedSine(quarters(long{x, 0})).hi
 }
 
 // Cos is the cosine.
@@ -97,8 +99,8 @@ func Cos(x float64) float64 {
 	if special(x) {
 		return math.NaN()
 	}
-	_, c := sinCos(long{x, 0})
-	return c.hi
+	rest, turns := quarters(long{x, 0})
+	return turnedSine(rest, turns+1).hi
 }
 
 // Tan is the tangent.

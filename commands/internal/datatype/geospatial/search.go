@@ -1,7 +1,6 @@
 package geospatial
 
 import (
-	"cmp"
 	"slices"
 
 	"coordd/commands/internal/core"
@@ -106,7 +105,12 @@ func (o *geoOptions) sorted(found []geoFound) []geoFound {
 		order = func(a, b geoFound) int { return o.search.Compare(b.Hit, a.Hit) }
 	}
 	if o.count == 0 || o.count >= int64(len(found)) {
-		slices.SortFunc(found, func(a, b geoFound) int { return cmp.Or(order(a, b), a.position-b.position) })
+		slices.SortFunc(found, func(a, b geoFound) int {
+			if c := order(a, b); c != 0 {
+				return c
+			}
+			return a.position - b.position
+		})
 	} else {
 		sortFirst(found, int(o.count), order)
 	}
