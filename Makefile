@@ -65,7 +65,7 @@ once = $(if $(COORDD_PASSED),-exec "'$(CURDIR)/internal/tools/once.sh' $(1)")
 test-all: GO_TEST += $(call once,skip)
 
 BENCHMARKS = $(addprefix bench-,scale slow failover idle latency scaleout isolation backup reshard watch once renewal \
-	crossgroup schedule throttle reads dns miniredis fewclients roundtrips size workers)
+	crossgroup schedule throttle reads dns miniredis fewclients roundtrips size workers libraries)
 INSTALLERS = redis redis-conda etcd deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
 RELEASE_TESTS = $(addprefix release-,deploy upgrade processes liveness planted)
 
@@ -110,11 +110,11 @@ lint:
 lint-web: $(WEB)/node_modules/.package-lock.json client/node/node_modules/.package-lock.json
 	@cd client/node && npm run --silent lint
 	@cd $(WEB) && npm run --silent lint
-	@cd bench && ../$(WEB)/node_modules/.bin/eslint --config ../$(WEB)/eslint.config.js bullmq.mjs workers/worker.mjs
+	@cd bench && ../$(WEB)/node_modules/.bin/eslint --config ../$(WEB)/eslint.config.js bullmq.mjs workers/worker.mjs libraries/bullmq_jobs.mjs
 
 ### lint-python lint and type-check the Python package; needs micromamba
 lint-python: export PATH := $(CACHE_DIR)/python/bin:$(PATH)
-lint-python: FILES = --no-cache --quiet --config pyproject.toml . ../../bench/python ../../integration/upgrade/testdata $(patsubst %,../../integration/clients/python/%.py,cluster_commands driver frameworks guides holder jobs test_guide webapp worker)
+lint-python: FILES = --no-cache --quiet --config pyproject.toml . ../../bench/python ../../bench/libraries ../../integration/upgrade/testdata $(patsubst %,../../integration/clients/python/%.py,cluster_commands driver frameworks guides holder jobs test_guide webapp worker)
 lint-python: python-tools
 	@cd client/python && ruff check $(FILES) && ruff format --diff $(FILES) && mypy --cache-dir /dev/null
 
@@ -285,6 +285,7 @@ bench-quick: redis integration/clients/node/node_modules/.package-lock.json
 ### bench-failover time the loss of a leader, beside etcd and Redis Sentinel; updates bench/RESULTS.md (about 6 minutes; BENCH=-quick)
 ### bench-fewclients measure GET and SET with few clients, beside Redis 8.8; updates bench/RESULTS.md (about 3 minutes; BENCH="-before BINARY")
 ### bench-workers measure the packages' queue workers beside BullMQ and asynq on Redis 8.8; updates bench/RESULTS.md (about 5 minutes; needs Node.js)
+### bench-libraries measure unchanged BullMQ, Sidekiq and RQ beside Redis 8.8; updates bench/RESULTS.md (about 3 minutes; needs nodejs, ruby-sidekiq and python3-rq; BENCH="-before BINARY")
 ### bench-roundtrips measure latency in round trips between nodes, beside etcd; updates bench/RESULTS.md (about 2 minutes; BENCH="-before BINARY")
 ### bench-idle  measure idle CPU time and wake-ups, beside etcd and Redis; updates bench/SCALING.md (about 3 minutes; BENCH="-before BINARY")
 ### bench-latency time how soon an idle cluster wakes a waiting client; updates bench/RESULTS.md (about 4 minutes; BENCH="-before BINARY")
@@ -314,6 +315,8 @@ $(addprefix bench-,scale failover idle scaleout isolation backup reshard once cr
 $(addprefix bench-,slow failover idle watch roundtrips): etcd
 bench-crossgroup: integration/clients/node/node_modules/.package-lock.json
 bench-dns: dns-tools
+bench-libraries: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server"
+bench-libraries: redis integration/clients/node/node_modules/.package-lock.json
 bench-workers: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server"
 bench-workers: export PATH := $(CACHE_DIR)/python/bin:$(PATH)
 bench-workers: redis python-tools integration/clients/node/node_modules/.package-lock.json client/node/dist/index.js

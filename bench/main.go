@@ -13,6 +13,7 @@ import (
 	"coordd/bench/internal/suites/fewclients"
 	"coordd/bench/internal/suites/idle"
 	"coordd/bench/internal/suites/isolation"
+	"coordd/bench/internal/suites/libraries"
 	"coordd/bench/internal/suites/reshard"
 	"coordd/bench/internal/suites/scale"
 	"coordd/bench/internal/suites/scaleout"
@@ -23,7 +24,7 @@ import (
 func main() {
 	os.Exit(runner.Main(os.Args[1:],
 		compare.Suite(), scale.Suite(), slow.Suite(), failover.Suite(),
-		fewclients.Rates(), fewclients.RoundTrips(),
+		fewclients.Rates(), fewclients.RoundTrips(), libraries.Suite(),
 		idle.Cost(), idle.Latency(), scaleout.Suite(),
 		isolation.Suite(), reshard.Suite(), crossgroup.Suite(), backup.Suite(),
 		costs.Complexity(), costs.Footprint(), costs.Cache(), size.Suite(),

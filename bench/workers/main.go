@@ -39,7 +39,7 @@ func main() {
 }
 
 func run(b *runner.B) {
-	b.Section("Queue workers", b.RedisVersion(b.Redis), bullMQVersion(b), asynqVersion())
+	b.Section("Queue workers", b.RedisVersion(b.Redis), load.BullMQVersion(b), asynqVersion())
 	b.Text(method, load.ShortestTurn(b.Turn), runner.Count(b.Rule.Min, "round"), stats.WideMark, 100*b.Rule.Within)
 	coordd, redis := system.Coordd(3).Start(b), system.Redis(2).Start(b)
 	follower, master := coordd.ByRole()[1].Addr, redis.Leader().Addr

@@ -74,7 +74,18 @@ func rateRows(results resultPage) string {
 	}
 	fmt.Fprintf(&table, "| [Jobs](bench/RESULTS.md#queue-workers), 10 Node workers, to BullMQ | %s | - | %.2f | - | - |\n",
 		formatRate(results.number("10", "coordd, Node", "jobs a second")), results.number("10", "coordd, Node", "to BullMQ"))
-	return table.String()
+	return table.String() + librariesRow(results)
+}
+
+func librariesRow(results resultPage) string {
+	libraries := []string{"BullMQ", "Sidekiq", "RQ"}
+	var rates, ratios []string
+	for _, library := range libraries {
+		rates = append(rates, formatRate(results.number(library, "coordd, 1 group", "jobs a second")))
+		ratios = append(ratios, fmt.Sprintf("%.2f", results.number(library, "coordd, 1 group", "to Redis")))
+	}
+	return fmt.Sprintf("| [%s](bench/RESULTS.md#job-libraries), one process | %s | - | %s | - | - |\n",
+		strings.Join(libraries, "/"), strings.Join(rates, "/"), strings.Join(ratios, "/"))
 }
 
 func TestReadmeIsShort(t *testing.T) {
