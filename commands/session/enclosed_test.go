@@ -182,6 +182,16 @@ func TestEnclosedReadsOfAnEntryAreLimited(t *testing.T) {
 	})
 }
 
+func TestSmallReadsOfATransactionAddUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newEnclosingRig(t, 3)
+		r.fill(500)
+		if r.expectAsBefore(t, 300, "GETRANGE "+r.tags[0]+"s 0 -1\nSET @w 1"); r.largest > sharedValues {
+			t.Errorf("%d bytes of replies in one entry", r.largest)
+		}
+	})
+}
+
 func TestReadsThatAreNotEnclosed(t *testing.T) {
 	const enclosing = "SET @w 1\nHGETALL @h\nSET @w 1"
 	for why, c := range map[string]struct {

@@ -71,7 +71,8 @@ func (r sharedRun) with(o *op, kind opKinds, m mode) sharedRun {
 	}
 	r.bytes += o.call.size
 	r.weight += max(1, len(o.queued()))
-	if !o.writes() || commands.ClassOf(o.call.spec) == commands.SlowBatch {
+	heavy := !o.writes() || commands.ClassOf(o.call.spec) == commands.SlowBatch
+	if heavy && !o.enclosed { // which is measured instead
 		r.weight += heavyOp - 1
 	}
 	switch {

@@ -13,7 +13,9 @@ import (
 const (
 	// smallValues is the memory in bytes that the values of an enclosed read may have in a transaction across groups.
 	smallValues = 16 << 10
-	// sizeSamples is enough to see every element of such a value.
+	// sharedValues is the same for all enclosed reads of a pipeline in one transaction.
+	sharedValues = 256 << 10
+	// sizeSamples is enough to see every element of a small value.
 	sizeSamples = "2048"
 	// unknownSize counts as large.
 	unknownSize = smallValues + 1
@@ -75,7 +77,7 @@ func (sizes valueSizes) admit(ops []op) int {
 			bytes := read.stored + read.written
 			if read.stored > smallValues || crossgroup.GeneratedBytes(o.spec, o.args) > 0 {
 				o.slow = true
-			} else if total += bytes; bytes > smallValues || total > segmentBytes {
+			} else if total += bytes; bytes > smallValues || total > sharedValues {
 				return i
 			}
 		} else if !o.answered && o.writes() {
