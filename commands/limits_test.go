@@ -80,9 +80,9 @@ func TestSlowReadInAPipelineLeavesTheLog(t *testing.T) {
 }
 
 func TestBitPosInAPipelineSearchesAsFarAsItsLimit(t *testing.T) {
-	for offset, want := range map[int]string{100_000: "0 :0 :800001", 200_000: "1 :0", 300_000: "1 :0"} {
+	for offset, want := range map[int]string{190_000: "0 :0 :0 :1520001", 210_000: "1 :0 :0"} {
 		set := fmt.Sprint("SETBIT bits ", 8*offset+1, " 1")
-		if got := applyBatches(batchEngine(), batchOf(commands.BatchHeader{}, set, "BITPOS bits 1")); got[0] != want {
+		if got := applyBatches(batchEngine(), batchOf(commands.BatchHeader{}, "SETBIT bits 4000000 0", set, "BITPOS bits 1")); got[0] != want {
 			t.Errorf("with a bit in byte %d: got %q, want %q", offset, got, want)
 		}
 	}

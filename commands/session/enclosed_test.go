@@ -1,6 +1,7 @@
 package session
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/session/internal/output"
 	"coordd/commands/trait"
+	"coordd/ring"
 	"coordd/store"
 )
 
@@ -22,6 +24,9 @@ var enclosedReads = strings.Split("BITCOUNT @s,BITPOS @s 0,DEADSCAN @l 0,DUMP @h
 	"SRANDMEMBER @t 99999,SSCAN @t 0 COUNT 99999,SUNION @t @t,XINFO CONSUMERS @x g,XINFO GROUPS @x,XINFO STREAM @x FULL COUNT 0,XPENDING @x g,"+
 	"XRANGE @x - +,XREVRANGE @x + -,XREAD STREAMS @x 0,ZDIFF 2 @z @none,ZINTER 2 @z @z,ZINTERCARD 2 @z @z,ZRANDMEMBER @one,ZRANGE @z 0 -1 WITHSCORES,"+
 	"ZRANGEBYLEX @z - +,ZRANGEBYSCORE @z -inf +inf,ZREVRANGE @z 0 -1,ZREVRANGEBYLEX @z + -,ZREVRANGEBYSCORE @z +inf -inf,ZSCAN @z 0 COUNT 99999,ZUNION 2 @z @z", ",")
+
+// addElement adds the element with the number # to each collection.
+var addElement = []string{"HSET @h m# #", "RPUSH @l m#", "SADD @t m#", "ZADD @z # m#", "XADD @x 1-* f #", "PFADD @p #"}
 
 // enclosingRig has the newest feature version, and watches its log.
 type enclosingRig struct {
@@ -53,7 +58,7 @@ func (r *enclosingRig) fill(elements int) {
 	for group, tag := range r.tags {
 		do := func(line string) { r.cluster.Do(group, strings.Fields(strings.ReplaceAll(line, "@", tag))...) }
 		for i := range elements {
-			for _, line := range []string{"HSET @h m# #", "RPUSH @l m#", "SADD @t m#", "ZADD @z # m#", "XADD @x 1-# f v", "PFADD @p #"} {
+			for _, line := range addElement {
 				do(strings.ReplaceAll(line, "#", fmt.Sprint(i)))
 			}
 		}
@@ -180,6 +185,46 @@ func TestEnclosedReadsOfAnEntryAreLimited(t *testing.T) {
 			t.Errorf("%d entries with up to %d bytes of replies", r.entries, r.largest)
 		}
 	})
+}
+
+// Replicas keep a value in different forms, and would diverge if that decided where a batch stops.
+func TestReplicasStopAtTheSameReads(t *testing.T) {
+	table := newRig(t, 1).node.Table
+	edited, restored := commands.NewEngine(table, store.New(ring.SlotOf)), commands.NewEngine(table, store.New(ring.SlotOf))
+	var reads, writes [][]byte
+	for _, read := range enclosedReads {
+		header := commands.BatchHeader{Budget: 1 << 20}.Append(nil)
+		reads = append(reads, commands.EncodeCommand(header, 0, strings.Fields(read)))
+	}
+	for n := range uint64(700) {
+		for _, add := range addElement {
+			writes = append(writes, commands.EncodeCommand(nil, 0, strings.Fields(strings.ReplaceAll(add, "#", fmt.Sprintf("%040d", n)))))
+		}
+		if n%5 != 0 {
+			continue
+		}
+		edited.Apply(2*n+1, 1, writes)
+		writes = nil
+		copyState(t, edited, restored)
+		got, want := restored.Apply(2*n+2, 1, reads), edited.Apply(2*n+2, 1, reads)
+		for i, read := range enclosedReads {
+			if !bytes.Equal(got[i], want[i]) {
+				t.Fatalf("%s of %d elements: %.80q after a restart, and %.80q before", read, n+1, got[i], want[i])
+			}
+		}
+	}
+}
+
+func copyState(t *testing.T, from, to *commands.Engine) {
+	frozen := from.Freeze()
+	defer frozen.Release()
+	var snapshot bytes.Buffer
+	if _, err := frozen.WriteTo(&snapshot); err != nil {
+		t.Fatal(err)
+	}
+	if err := to.Restore(&snapshot); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func TestSmallReadsOfATransactionAddUp(t *testing.T) {
