@@ -27,6 +27,8 @@
 //	blocking           an op that may wait for data            block.go
 //	changeFeed         CHANGES, which has its own checks       block.go
 //
+// A read that may be slow goes through the log only between two writes (enclosed.go, sizes.go).
+//
 // An event loop of package resp takes the same steps for many connections at once (batch.go), and
 // joins their segments into one proposal or read confirmation per group (joint.go). A segment that
 // would make the others wait continues on its connection's goroutine.
