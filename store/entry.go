@@ -118,7 +118,7 @@ type object struct {
 	dirty bool // and changed since
 	gone  bool // and deleted or replaced since
 
-	marker bool // one of markers; self is a nil pointer
+	marker bool // like those in markers; self is a nil pointer, or empty
 
 	packed  packed.Block        // the elements, unless it is zero; see compact.go. A marker has only the capacity
 	notes   *notes              // of members; nil when there are none

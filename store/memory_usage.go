@@ -35,11 +35,11 @@ func (e *entry) canonicalText(db *database, feature int) (text string, marker *o
 		return e.listTextV7()
 	}
 	text, marker = e.compacted(db)
-	if marker == nil || marker == &timedHashMarker {
-		return text, marker
+	c := entry{text: text, keyLen: e.keyLen, obj: marker}
+	if marker != nil && marker.packed.Capacity() > 0 {
+		c.obj = &object{self: marker.self, marker: true}
 	}
-	c := entry{text: text, keyLen: e.keyLen, obj: &markers[e.kind()]}
-	if e.kind() == SetType && setForm(c.value()[0]) == intForm {
+	if c.kind() == SetType && setForm(c.value()[0]) == intForm {
 		c.text = string(appendStoredInts([]byte(e.Name()), c.block().Ints()))
 	}
 	return c.text, c.obj
@@ -66,6 +66,8 @@ func (e *entry) countsAsCompact(feature int) bool {
 		return false
 	case feature >= FeatureV8:
 		return true
+	case e.isCompactTable():
+		return false
 	case feature >= FeatureV7:
 		return e.isWithin(maxElementsV7, maxBytesV7)
 	}

@@ -97,6 +97,29 @@ var packedSteps = map[string][]step{
 			}
 		},
 	},
+	"table": {
+		func(tx *Tx, o operands, see func(...any) bool) {
+			h, _ := tx.MakeHash("k")
+			see(h.Put("long", strings.Repeat("v", listWordMax+1+o.i)), h.Put(o.m, "v"))
+		},
+		func(tx *Tx, o operands, see func(...any) bool) { see(tx.SetFields("k", []string{o.m, o.v, o.v, o.m})) },
+		func(tx *Tx, o operands, see func(...any) bool) {
+			h, _ := tx.MakeHash("k")
+			see(h.Remove(o.m), h.Remove("long"))
+		},
+		func(tx *Tx, o operands, _ func(...any) bool) {
+			h, _ := tx.MakeHash("k")
+			h.Set(o.m, o.v)
+			h.SetMemberExpiry(o.m, tx.ExpiryIn(LogClock, 2))
+		},
+		func(tx *Tx, o operands, see func(...any) bool) {
+			if h, _ := tx.Hash("k"); h != nil {
+				see(h.Get(o.m))
+				see(h.At(o.i % h.Len()))
+				see(h.Scan(uint64(o.j)<<45, 1+o.i%4, func(field, value string) { see(field, value) }))
+			}
+		},
+	},
 	"zset": {
 		func(tx *Tx, o operands, see func(...any) bool) { z, _ := tx.MakeZSet("k"); see(z.Put(o.m, o.score)) },
 		func(tx *Tx, o operands, see func(...any) bool) {
@@ -163,7 +186,7 @@ func TestPackedCollectionsAreLikeUnpackedOnes(t *testing.T) {
 			feature := rapid.SampledFrom([]int{FeatureV1, FeatureV6, FeatureV7, FeatureV8}).Draw(t, "feature")
 			packed.head.feature, unpacked.head.feature = feature, feature
 			prefix := rapid.SampledFrom([]string{"", "", "m", strings.Repeat("m", 51)}).Draw(t, "prefix")
-			size := rapid.SampledFrom([]int{1, 3, 3, maxTimedFields, listMax - 1, listMax, compactListItems - 1, hashListMax - 1}).Draw(t, "size")
+			size := rapid.SampledFrom([]int{1, 3, 3, maxTimedFields, maxPackedTableFields - 2, listMax - 1, listMax, compactListItems - 1, hashListMax - 1}).Draw(t, "size")
 			run := func(s *Store, command func(tx *Tx, see func(...any) bool)) string {
 				var seen []any
 				tx := s.Begin(s.head.index+1, s.head.now+1)
@@ -204,13 +227,21 @@ func TestPackedCollectionsAreLikeUnpackedOnes(t *testing.T) {
 	}
 }
 
+// elementsFor returns a number of elements that a type of packedSteps can have while it is packed.
+func elementsFor(name string) int {
+	if name == "table" {
+		return maxPackedTableFields - 1
+	}
+	return listMax
+}
+
 // A command on one element of an idle key must not take time for the others.
 func TestOneEditLeavesACollectionPacked(t *testing.T) {
 	for name, steps := range packedSteps {
 		for _, prefix := range []string{"", "m"} {
 			s := New(testSlot)
 			tx := s.Begin(1, 1)
-			for i := range listMax {
+			for i := range elementsFor(name) {
 				steps[0](tx, operands{m: prefix + strconv.Itoa(i)}, func(...any) bool { return true })
 				tx.Done()
 				if i > 0 && !tx.find("k").obj.isPacked() {
@@ -229,7 +260,7 @@ func TestUnpackingReleasesALongText(t *testing.T) {
 	for name, steps := range packedSteps {
 		s := New(testSlot)
 		tx := s.Begin(1, 1)
-		for i := range 100 {
+		for i := range elementsFor(name) {
 			steps[0](tx, operands{m: strings.Repeat("m", 30) + strconv.Itoa(i)}, func(...any) bool { return true })
 			tx.Done()
 		}

@@ -19,6 +19,7 @@ func gateLogs() []replayLog {
 		// From feature version 8, lists have integers and blocks, and more sets are packed.
 		{Entries: entriesOf("RPUSH short" + numbers(100) + "; MEMORY USAGE short; RPUSH long" + numbers(300) + "; MEMORY USAGE long")},
 		{Entries: entriesOf("SADD s" + numbers(128) + "; MEMORY USAGE s; SADD s 0; MEMORY USAGE s; HSET h" + numbers(300) + "; MEMORY USAGE h")},
+		{Entries: entriesOf("HSET job data " + strings.Repeat("x", 100) + "; MEMORY USAGE job")},
 		// A view finds a command whatever its feature version.
 		{Entries: entriesOf("SADD p a; @view PICKINFO p FULL")},
 		// A script across groups has run at a higher version, and changed the parts of a key that are new in it.

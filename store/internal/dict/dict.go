@@ -25,6 +25,12 @@ type Pair[V any] struct {
 // Name implements trie.Named.
 func (p *Pair[V]) Name() string { return p.Key }
 
+// Precedes reports whether Each visits a key before another.
+func Precedes(key, other string) bool {
+	a, b := trie.Hash(key), trie.Hash(other)
+	return a < b || a == b && key < other
+}
+
 // Clone copies d in O(1). Both maps can be modified afterwards.
 func Clone[V any](d *Dict[V]) Dict[V] { return Dict[V]{trie.Clone(&d.pairs)} }
 

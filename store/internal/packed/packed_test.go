@@ -160,11 +160,11 @@ func TestItems(t *testing.T) {
 }
 
 func TestOnlyTheFirstEditCopies(t *testing.T) {
-	b, _ := empty().Pairs().Put("name", "first")
+	b, _ := empty().Pairs().Put("name", "first", nil)
 	text, offset := b.Text()
 	shared, clone := Open(strings.Clone(text), offset), b.Clone()
-	edited, _ := shared.Pairs().Put("name", "other")
-	if allocs := testing.AllocsPerRun(10, func() { b, _ = b.Pairs().Put("name", "again") }); allocs > 0 {
+	edited, _ := shared.Pairs().Put("name", "other", nil)
+	if allocs := testing.AllocsPerRun(10, func() { b, _ = b.Pairs().Put("name", "again", nil) }); allocs > 0 {
 		t.Errorf("an edit of an owned text made %v allocations", allocs)
 	}
 	for want, blocks := range map[string][]Block{"first": {shared, clone}, "other": {edited}, "again": {b}} {
@@ -193,19 +193,23 @@ func TestPairs(t *testing.T) {
 	type pair struct{ name, value string }
 	rapid.Check(t, func(t *rapid.T) {
 		b, want, k := empty(), []pair{}, keeper{}
+		precedes := rapid.SampledFrom([]func(a, b string) bool{nil, cmp.Less[string]}).Draw(t, "order")
 		for range 25 {
-			p := pair{words.Draw(t, "name"), words.Draw(t, "value")}
+			p := pair{words.Draw(t, "name"), items.Draw(t, "value")}
 			i := slices.IndexFunc(want, func(at pair) bool { return at.name == p.name })
 			if v, ok := b.Pairs().Get(p.name); b.Pairs().Index(p.name) != i || ok != (i >= 0) || ok && k.keep(v) != want[i].value {
 				t.Fatalf("%q has %q, %v in %q", p.name, v, ok, want)
 			}
 			var added, removed bool
 			if rapid.Bool().Draw(t, "put") {
-				b, added = b.Pairs().Put(p.name, p.value)
+				b, added = b.Pairs().Put(p.name, p.value, precedes)
 				if added {
 					want = append(want, p)
 				} else {
 					want[i] = p
+				}
+				if precedes != nil {
+					slices.SortFunc(want, func(a, b pair) int { return cmp.Compare(a.name, b.name) })
 				}
 			} else if b, removed = b.Pairs().Remove(p.name); i >= 0 {
 				want = slices.Delete(want, i, i+1)

@@ -1,10 +1,12 @@
 package packed
 
-// Pairs is a Block of names with values, in the order of insertion. Neither may exceed MaxWord.
+// Pairs is a Block of names with values, in the order that the caller gives them. No name may exceed MaxWord.
 type Pairs struct{ Block }
 
 // Pairs views b as that.
 func (b Block) Pairs() Pairs { return Pairs{b} }
+
+func skipPair(text string, offset int) int { return skipString(text, skipWord(text, offset)) }
 
 // find returns the index of a name, or -1, and the offsets of its record and its value.
 func (p Pairs) find(name string) (i, record, value int) {
@@ -13,7 +15,7 @@ func (p Pairs) find(name string) (i, record, value int) {
 		if isWord(p.text, record, value, name) {
 			return i, record, value
 		}
-		record = skipWord(p.text, value)
+		record = skipString(p.text, value)
 	}
 	return -1, record, record
 }
@@ -30,16 +32,17 @@ func (p Pairs) Get(name string) (value string, ok bool) {
 	if i < 0 {
 		return "", false
 	}
-	return p.stable(p.text[at+1 : skipWord(p.text, at)]), true
+	r := Reader{p.text, at}
+	return p.stable(r.Next()), true
 }
 
 // At returns pair i, which must be in range.
 func (p Pairs) At(i int) (name, value string) {
 	start := int(p.body)
-	for range 2 * i {
-		start = skipWord(p.text, start)
+	for range i {
+		start = skipPair(p.text, start)
 	}
-	r := Reader{Text: p.stable(p.text[start:skipWord(p.text, skipWord(p.text, start))])}
+	r := Reader{Text: p.stable(p.text[start:skipPair(p.text, start)])}
 	return r.Next(), r.Next()
 }
 
@@ -49,14 +52,21 @@ func (p Pairs) Each(f func(name, value string) bool) {
 	}
 }
 
-// Put sets the value of a name.
-func (p Pairs) Put(name, value string) (b Block, added bool) {
+// Put sets the value of a name. A new name goes before the first one that it precedes, or last if precedes is nil.
+// That function must not keep its arguments.
+func (p Pairs) Put(name, value string, precedes func(name, other string) bool) (b Block, added bool) {
 	record := make([]byte, 0, recordSize)
 	i, _, at := p.find(name)
-	if i < 0 {
-		return p.splice(at, at, AppendString(AppendString(record, name), value), 1), true
+	if i >= 0 {
+		return p.splice(at, skipString(p.text, at), AppendString(record, value), 0), false
 	}
-	return p.splice(at, skipWord(p.text, at), AppendString(record, value), 0), false
+	if precedes != nil {
+		at = int(p.body)
+		for at < len(p.text) && !precedes(name, p.text[at+1:skipWord(p.text, at)]) {
+			at = skipPair(p.text, at)
+		}
+	}
+	return p.splice(at, at, AppendString(AppendString(record, name), value), 1), true
 }
 
 // Remove deletes a name, if it exists.
@@ -65,5 +75,5 @@ func (p Pairs) Remove(name string) (b Block, removed bool) {
 	if i < 0 {
 		return p.Block, false
 	}
-	return p.splice(record, skipWord(p.text, value), nil, -1), true
+	return p.splice(record, skipString(p.text, value), nil, -1), true
 }
