@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
-	"unsafe"
 )
 
 // AppendUint appends an unsigned varint.
@@ -79,17 +78,7 @@ func skipString(text string, offset int) int {
 	return r.Offset
 }
 
-// load returns the first eight bytes of a text, as a little-endian number.
-func load(text string) uint64 {
-	return binary.LittleEndian.Uint64(unsafe.Slice(unsafe.StringData(text), len(text)))
-}
-
 func skipNumber(text string, offset int) int {
-	if len(text)-offset >= 8 {
-		if last := ^load(text[offset:]) & 0x8080808080808080; last != 0 {
-			return offset + 1 + bits.TrailingZeros64(last)/8
-		}
-	}
 	for text[offset] >= 0x80 {
 		offset++
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math/bits"
 	"sort"
+	"unsafe"
 )
 
 // Ints is a Block of distinct integers in ascending order. They are little-endian and have the same
@@ -31,6 +32,11 @@ func widthOf(v int64) int { return bits.Len64(uint64(v^v>>63))/8 + 1 }
 
 func appendFixed(b []byte, v int64, width int) []byte {
 	return binary.LittleEndian.AppendUint64(b, uint64(v))[:len(b)+width]
+}
+
+// load returns the first eight bytes of a text, as a little-endian number.
+func load(text string) uint64 {
+	return binary.LittleEndian.Uint64(unsafe.Slice(unsafe.StringData(text), len(text)))
 }
 
 // width is 0 for an empty block.

@@ -52,17 +52,24 @@ func ItemLen(v string) int {
 	return length + len(v)
 }
 
-func skipItem(text string, offset int) int {
-	switch first := text[offset]; {
-	case first&1 != 0:
-		return skipNumber(text, offset)
-	case first < 0x80:
-		return offset + 1 + int(first>>1)
+// skipItems returns the offset after n records.
+func skipItems(text string, offset, n int) int {
+	for ; n > 0; n-- {
+		switch first := text[offset]; {
+		case first&1 != 0:
+			offset = skipNumber(text, offset)
+		case first < 0x80:
+			offset += 1 + int(first>>1)
+		default:
+			r := Reader{text, offset}
+			length := int(r.Uint() >> 1)
+			offset = r.Offset + length
+		}
 	}
-	r := Reader{text, offset}
-	length := int(r.Uint() >> 1)
-	return r.Offset + length
+	return offset
 }
+
+func skipItem(text string, offset int) int { return skipItems(text, offset, 1) }
 
 // itemReader reads records that do not change.
 type itemReader struct {
@@ -92,18 +99,11 @@ func (s Items) span(from, to int) (start, end int) {
 	if from == s.Len() {
 		return len(s.text), len(s.text)
 	}
-	start = int(s.body)
-	for range from {
-		start = skipItem(s.text, start)
-	}
+	start = skipItems(s.text, int(s.body), from)
 	if to == s.Len() {
 		return start, len(s.text)
 	}
-	end = start
-	for range to - from {
-		end = skipItem(s.text, end)
-	}
-	return start, end
+	return start, skipItems(s.text, start, to-from)
 }
 
 // item reads the record in the bytes [start, end).
@@ -209,10 +209,14 @@ func (s Items) Remove(i int) (b Block, old string) {
 	return s.splice(start, end, nil, -1), old
 }
 
-// Keep deletes all but [from, to).
-func (s Items) Keep(from, to int) Block {
+// Keep deletes all but [from, to), and passes those items to removed, unless that is nil.
+func (s Items) Keep(from, to int, removed func(v string)) Block {
 	to = max(from, to)
 	start, end := s.span(from, to)
+	if removed != nil {
+		s.visit(s.text[s.body:start], from, removed)
+		s.visit(s.text[end:], s.Len()-to, removed)
+	}
 	b := s.Block
 	if to < s.Len() {
 		b = b.splice(end, len(b.text), nil, to-s.Len())
@@ -221,6 +225,13 @@ func (s Items) Keep(from, to int) Block {
 		b = b.splice(int(b.body), int(b.body)+start-int(s.body), nil, -from)
 	}
 	return b
+}
+
+// visit passes n records of the text to f.
+func (s Items) visit(records string, n int, f func(v string)) {
+	for r := (itemReader{Reader: Reader{Text: s.stable(records)}, left: n}); r.More(); {
+		f(r.next())
+	}
 }
 
 // joinItems returns a block of n items without a prefix, from their records.

@@ -253,10 +253,10 @@ func (g *group) keep(from, to int) {
 	first, start := g.findBlock(from)
 	last, end := g.findBlock(to - 1)
 	if block := &g.blocks[last]; end+1 < block.Len() {
-		*block = block.Items().Keep(0, end+1)
+		*block = block.Items().Keep(0, end+1, nil)
 	}
 	if block := &g.blocks[first]; start > 0 {
-		*block = block.Items().Keep(start, block.Len())
+		*block = block.Items().Keep(start, block.Len(), nil)
 	}
 	g.blocks = slices.Delete(g.blocks, last+1, len(g.blocks))
 	g.blocks = slices.Delete(g.blocks, 0, first)

@@ -145,7 +145,12 @@ func TestItems(t *testing.T) {
 				want = slices.Delete(want, i, i+1)
 			default:
 				to := rapid.IntRange(i, len(want)).Draw(t, "keep")
-				b, want = b.Items().Keep(i, to), want[i:to]
+				var removed []string
+				b = b.Items().Keep(i, to, func(v string) { removed = append(removed, k.keep(v)) })
+				if !slices.Equal(removed, slices.Concat(want[:i], want[to:])) {
+					t.Fatalf("keeping [%d, %d) of %q removed %q", i, to, want, removed)
+				}
+				want = want[i:to]
 			}
 			adapt := func(each func(Items, int, int, func(string) bool) bool) func(Block, int, int, func(string) bool) {
 				return func(b Block, from, to int, f func(string) bool) {
