@@ -52,3 +52,20 @@ const ShortageFeatureVersion = store.FeatureV3
 //
 // Deprecated: Use store.FeatureV4.
 const HeadroomFeatureVersion = store.FeatureV4
+
+// HasFrozenViews reports whether the heap may include a result of Freeze, with the old values that it
+// keeps. It stays true until a GC has freed them. It does not block.
+//
+// Deprecated: A node no longer needs it, because the heap does not count against maxmemory.
+func (e *Engine) HasFrozenViews() bool { return e.frozen.Load() > 0 }
+
+// OnLargeRequest makes the engine call f when a request has used more memory than its budget. f must not block.
+// Call it before the first request.
+//
+// Deprecated: A node no longer needs it, because the heap does not count against maxmemory.
+func (e *Engine) OnLargeRequest(f func()) { e.journal.Monitor = largeRequestMonitor{&f} }
+
+type largeRequestMonitor struct{ report *func() } // a pointer keeps store.Cost comparable
+
+func (largeRequestMonitor) Slow()    {}
+func (m largeRequestMonitor) Large() { (*m.report)() }

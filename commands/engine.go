@@ -102,10 +102,6 @@ func (e *Engine) Freeze() *store.Frozen {
 	return f
 }
 
-// HasFrozenViews reports whether the heap may include a result of Freeze, with the old values that it
-// keeps. It stays true until a GC has freed them. It does not block.
-func (e *Engine) HasFrozenViews() bool { return e.frozen.Load() > 0 }
-
 // Restore replaces the state by a snapshot that a Frozen has written. After
 // an error the state is what it was. Reads wait meanwhile.
 func (e *Engine) Restore(r io.Reader) error {

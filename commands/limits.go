@@ -43,15 +43,6 @@ func RunUntracked(spec *Spec, tx *store.Tx, args []string) resp.Reply {
 	return core.RunUntracked(spec, tx, args)
 }
 
-// OnLargeRequest makes the engine call f when a request has used more memory than its budget. f must not block.
-// Call it before the first request.
-func (e *Engine) OnLargeRequest(f func()) { e.journal.Monitor = largeRequestMonitor{&f} }
-
-type largeRequestMonitor struct{ report *func() } // a pointer keeps store.Cost comparable
-
-func (largeRequestMonitor) Slow()    {}
-func (m largeRequestMonitor) Large() { (*m.report)() }
-
 func limitsGroup() Group {
 	return Group{Name: "server", Specs: []Spec{{
 		Name: logcmd.RequestLimits, Arity: 3, Flags: Write | Internal, Since: "coordd", Data: core.SetLimits,

@@ -28,7 +28,7 @@ func TestMaxMemory(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
 	one := c.Nodes[0]
 	one.Do(t, "SET", "there", "1")
-	one.Do(t, "CONFIG", "SET", "maxmemory", "1mb")
+	one.Do(t, "CONFIG", "SET", "maxmemory", "1kb")
 	for _, n := range c.Nodes {
 		cluster.Poll(t, cluster.ReadyWithin, n.Name+" to refuse", func() error {
 			if reply, err := cluster.Do(n.Addr, "SET", "k", "v"); err != nil || reply.Str != oom {
@@ -49,7 +49,7 @@ func TestMaxMemory(t *testing.T) {
 		n.Do(t, "LOCK", "lock", "me", "60000")
 		n.Do(t, "UNLOCK", "lock", "me")
 		n.Do(t, "DEL", "none")
-		if info := n.Do(t, "INFO", "memory").Str; !strings.Contains(info, "\r\nmaxmemory:1048576\r\n") {
+		if info := n.Do(t, "INFO", "memory").Str; !strings.Contains(info, "\r\nmaxmemory:1024\r\n") {
 			t.Errorf("INFO memory of %s shows no limit:\n%s", n.Name, info)
 		}
 	}
@@ -187,7 +187,7 @@ func TestWhatNoEntryCanHold(t *testing.T) {
 	n.Do(t, "SET", "k", "v")
 }
 
-// With the ballast, each kind would fill the heap of such a node.
+// With the ballast, each kind would fill such a node if it counted.
 func TestHistoryAndCachesDoNotFillANode(t *testing.T) {
 	slow(t)
 	t.Parallel()
@@ -210,12 +210,12 @@ func TestHistoryAndCachesDoNotFillANode(t *testing.T) {
 			}
 			client := n.Dial(t)
 			n.Do(t, "SETRANGE", "ballast", "4000000", "x")
-			for _, args := range append(commands, []string{"MEMORY", "PURGE"}) {
+			for _, args := range commands {
 				if reply, err := client.Do(args...); err != nil || reply.IsError() {
 					t.Fatalf("%s got %q (error: %v)", args[0], reply.Str, err)
 				}
 			}
-			n.Do(t, "CONFIG", "SET", "maxmemory", "13mb") // which compares it with the heap at once
+			n.Do(t, "CONFIG", "SET", "maxmemory", "13mb") // which measures the data at once
 			n.Do(t, "SET", "data", "v")
 		})
 	}

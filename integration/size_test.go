@@ -78,6 +78,32 @@ func TestSnapshotsAndTheLogFollowTheSizeOfTheData(t *testing.T) {
 	}
 }
 
+// A savepoint keeps the old value of each key that is written within a second: here, all of them.
+func TestTransactionsCauseNoOOM(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	node := singleNode(t, "--maxmemory", "16mb")
+	c, fields := node.Dial(t), []string{}
+	for i := range 100 {
+		fields = append(fields, fmt.Sprint(i), strings.Repeat("v", 48))
+	}
+	do := func(args ...string) {
+		t.Helper()
+		if reply, err := c.Do(args...); err != nil || reply.IsError() {
+			t.Fatalf("%s: %q, error %v", args[0], reply.Str, err)
+		}
+	}
+	const keys = 2400
+	for i := range keys {
+		do(append([]string{"HSET", fmt.Sprint(i)}, fields...)...)
+	}
+	const rewrite = "for i = ARGV[1], ARGV[1] + 99 do redis.call('HSET', i, 7, ARGV[2]) end"
+	for i := 0; i < 3*keys; i += 100 {
+		do("EVAL", rewrite, "0", fmt.Sprint(i%keys), fmt.Sprintf("%048d", i))
+		do("CONFIG", "SET", "maxmemory", "16mb")
+	}
+}
+
 func TestSnapshotsCauseNoOOM(t *testing.T) {
 	slow(t)
 	t.Parallel()

@@ -25,7 +25,7 @@ func TestCoordinationReserve(t *testing.T) {
 		"attachment": func(i int, lease any) []any { return []any{"LEASE", "DO", lease, "SET", i, long(i)} },
 	}
 	for kind, command := range kinds {
-		// The test process's heap is above any of these limits, so noeviction is always full.
+		// Even an empty node is above a limit of 1, so noeviction is always full.
 		for policy, limit := range map[string]string{"noeviction": "1", "allkeys-lru": "3mb"} {
 			t.Run(kind+"/"+policy, func(t *testing.T) {
 				ctx, node := t.Context(), servertest.Start(t)

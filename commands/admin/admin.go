@@ -74,8 +74,10 @@ type Config struct {
 	// BlockingKeys counts the keys that clients are blocked on, and those whose deletion
 	// unblocks one. It is optional.
 	BlockingKeys func() (total, onDeletion int)
-	// CachedBytes, if set and ok, is shown as used_memory: the size that eviction limits.
+	// CachedBytes, if set and ok, is shown as used_memory: the size that maxmemory limits.
 	CachedBytes func() (bytes uint64, ok bool)
+	// MeasureData, if set, brings CachedBytes up to date for a client that asks. It may wait for running commands.
+	MeasureData func()
 	// KeyCounts, if set, replaces Keys in INFO. It may wait briefly for other nodes.
 	KeyCounts func(groups commands.GroupSet) KeyCounts
 	// Keyspace, if set, replaces KeyCounts.

@@ -59,9 +59,12 @@ func (a *admin) infoClients(p *page) {
 
 // memory is what the Go runtime says of the process's memory, in bytes.
 type memory struct {
-	used   uint64 // by what is in use, and by garbage not collected yet
+	heap   uint64 // by what is in use, and by garbage not collected yet
 	live   uint64 // by what the last collection found in use
 	mapped uint64 // taken from the system
+
+	used       uint64 // shown as used_memory: the heap, unless usedIsData
+	usedIsData bool
 }
 
 // readMemory does not stop the program, as runtime.ReadMemStats would.
@@ -74,7 +77,7 @@ func readMemory() memory {
 	}
 	metrics.Read(s)
 	return memory{
-		used: s[0].Value.Uint64(), live: s[3].Value.Uint64(),
+		heap: s[0].Value.Uint64(), used: s[0].Value.Uint64(), live: s[3].Value.Uint64(),
 		mapped: s[1].Value.Uint64() - s[2].Value.Uint64(),
 	}
 }
@@ -90,7 +93,7 @@ func (m memory) resident() uint64 {
 }
 
 func (a *admin) infoMemory(p *page) {
-	m, peak := a.seeMemory()
+	m, peak := a.measureMemory()
 	p.line("used_memory", m.used)
 	p.line("used_memory_human", human(m.used))
 	p.line("used_memory_live", m.live)

@@ -21,12 +21,20 @@ func (a *admin) memory() []commands.Spec {
 	}
 }
 
+// measureMemory is seeMemory for a client, which expects to see the effect of its writes.
+func (a *admin) measureMemory() (now memory, peak uint64) {
+	if a.MeasureData != nil {
+		a.MeasureData()
+	}
+	return a.seeMemory()
+}
+
 // seeMemory is readMemory, remembering the most that was in use.
 func (a *admin) seeMemory() (now memory, peak uint64) {
 	now = readMemory()
 	if a.CachedBytes != nil {
 		if bytes, ok := a.CachedBytes(); ok {
-			now.used = bytes
+			now.used, now.usedIsData = bytes, true
 		}
 	}
 	for {
@@ -40,7 +48,7 @@ func (a *admin) seeMemory() (now memory, peak uint64) {
 // memoryStats answers Redis's fields. What Redis counts apart and the Go runtime
 // does not is 0.
 func (a *admin) memoryStats(client *commands.Client, _ []string) resp.Reply {
-	m, peak := a.seeMemory()
+	m, peak := a.measureMemory()
 	buffers := 0
 	for _, c := range a.Clients() {
 		query, output := c.Buffers()
@@ -55,14 +63,15 @@ func (a *admin) memoryStats(client *commands.Client, _ []string) resp.Reply {
 				resp.Bulk("overhead.hashtable.main"), resp.Int(0), resp.Bulk("overhead.hashtable.expires"), resp.Int(0)))
 		}
 	}
-	overhead := min(a.begun, m.used)
+	startup := either(m.usedIsData, 0, a.begun)
+	overhead := min(startup, m.used)
 	dataset := m.used - overhead
 	var fields []resp.Reply
 	add := func(name string, value resp.Reply) { fields = append(fields, resp.Bulk(name), value) }
 	count := func(name string, n uint64) { add(name, resp.Int(int64(n))) }
 	count("peak.allocated", peak)
 	count("total.allocated", m.used)
-	count("startup.allocated", a.begun)
+	count("startup.allocated", startup)
 	count("replication.backlog", 0)
 	count("clients.slaves", 0)
 	count("clients.normal", uint64(buffers))
@@ -82,12 +91,12 @@ func (a *admin) memoryStats(client *commands.Client, _ []string) resp.Reply {
 	count("dataset.bytes", dataset)
 	add("dataset.percentage", resp.Double(percent(dataset, m.used)))
 	add("peak.percentage", resp.Double(percent(m.used, peak)))
-	count("allocator.allocated", m.used)
+	count("allocator.allocated", m.heap)
 	count("allocator.active", m.mapped)
 	count("allocator.resident", m.mapped)
 	count("allocator.muzzy", 0)
-	add("allocator-fragmentation.ratio", resp.Double(ratio(m.mapped, m.used)))
-	add("allocator-fragmentation.bytes", resp.Int(int64(m.mapped)-int64(m.used)))
+	add("allocator-fragmentation.ratio", resp.Double(ratio(m.mapped, m.heap)))
+	add("allocator-fragmentation.bytes", resp.Int(int64(m.mapped)-int64(m.heap)))
 	add("allocator-rss.ratio", resp.Double(1))
 	count("allocator-rss.bytes", 0)
 	rss := m.resident()
@@ -108,10 +117,10 @@ func (a *admin) memoryDoctor(*commands.Client, []string) resp.Reply {
 		small   = 64 << 20 // below, figures say nothing
 		waiting = 16 << 20 // bytes in one client's buffers that are worth a word
 	)
-	m, _ := a.seeMemory()
+	m := readMemory()
 	var advice []string
-	if m.mapped > small && ratio(m.mapped, m.used) > 3 {
-		advice = append(advice, fmt.Sprintf("The process holds %s and uses %s of it. MEMORY PURGE releases the rest to the operating system.", human(m.mapped), human(m.used)))
+	if m.mapped > small && ratio(m.mapped, m.heap) > 3 {
+		advice = append(advice, fmt.Sprintf("The process holds %s and uses %s of it. MEMORY PURGE releases the rest to the operating system.", human(m.mapped), human(m.heap)))
 	}
 	for _, c := range a.Clients() {
 		if query, output := c.Buffers(); query+output > waiting {

@@ -6,8 +6,8 @@
 // groups it leads, or all of them if groups are placed. Apply (package internal/machine/state/eviction) checks
 // each victim again and deletes it on every replica.
 //
-// The limit applies to the estimated size of the data rather than to the heap, so garbage,
-// snapshots and a host program's memory cause no eviction.
+// Under every policy, the limit applies to the estimated size of the data rather than to the heap. So
+// garbage, snapshots, savepoints, connections and a host program's memory cause no eviction and no OOM.
 //
 // Each key has a node-local LRU or LFU stamp, outside snapshots and the state hash. A logged command
 // that asks for one carries its proposer's value. If several replicas propose victims, a round number

@@ -15,7 +15,7 @@ import (
 	"coordd/store"
 )
 
-// Config connects an Evictor to its node. Every field but HeapFull and SharedHeap is required.
+// Config connects an Evictor to its node. Every field but PoolPrefixes and the deprecated ones is required.
 type Config struct {
 	Table          *commands.Table
 	RequestTimeout time.Duration
@@ -24,10 +24,6 @@ type Config struct {
 	Placed func() bool
 	// PeerLagging reports whether a node with other groups is Lagging.
 	PeerLagging func() bool
-	// HeapFull reports whether the heap is above maxmemory, under noeviction.
-	HeapFull func() bool
-	// SharedHeap says that HeapFull does not show the growth of the data, as in an embedded node.
-	SharedHeap bool
 	// PoolPrefixes, if set, returns key prefixes whose sets and sorted sets in database 0 are not evicted.
 	PoolPrefixes func() []string
 	// SyncSettings tries to bring the settings up to date.
@@ -40,6 +36,11 @@ type Config struct {
 	// lose messages.
 	Broadcast    func(message []byte)
 	ScriptSource ScriptSource
+
+	// Deprecated: It is ignored, because only the size of the data counts.
+	HeapFull func() bool
+	// Deprecated: It is ignored, because only the size of the data counts.
+	SharedHeap bool
 }
 
 // ScriptSource returns the source of a stored script or of a function's library.
@@ -69,9 +70,9 @@ type Evictor struct {
 	reserveFull atomic.Bool
 	growth      growth
 
-	lastUsed     atomic.Int64
-	coordination atomic.Int64 // the part of lastUsed that is coordination state
-	history      atomic.Int64 // see ChangeHistory
+	total              totalSize
+	allocated          func() int64 // the bytes that the process has allocated so far
+	allocatedAtMeasure atomic.Int64
 
 	mu      sync.Mutex // guards both
 	groups  []*group
@@ -87,7 +88,8 @@ type Evictor struct {
 
 // New returns an Evictor with no replicas and the noeviction policy.
 func New(cfg Config) *Evictor {
-	e := &Evictor{cfg: cfg, changed: wait.NewSignal()}
+	e := &Evictor{cfg: cfg, changed: wait.NewSignal(), allocated: allocatedBytes}
+	e.total.last.Store(new(size))
 	e.reads.ready = wait.NewSignal()
 	e.settings.Store(&Settings{Policy: NoEviction})
 	return e
@@ -115,30 +117,6 @@ func (e *Evictor) supported() bool {
 	return e.upgraded.Load()
 }
 
-// Used returns the estimated size of the data in bytes. It leaves out the history of CHANGES, for which
-// no key is evicted and no write refused.
-func (e *Evictor) Used() (total int64) {
-	var coordination, history int64
-	for _, g := range e.hosted() {
-		g.measure(func(m *store.Meter, bytes int64) {
-			total += bytes - m.ChangeHistory()
-			coordination += m.Coordination()
-			history += m.ChangeHistory()
-		})
-	}
-	e.coordination.Store(coordination)
-	e.history.Store(history)
-	e.lastUsed.Store(total)
-	return total
-}
-
-// ChangeHistory returns the bytes that the last call of Used has left out.
-func (e *Evictor) ChangeHistory() int64 { return e.history.Load() }
-
-// LastUsed returns the latest result of Used without taking a lock. Run keeps it current
-// while there is a limit; under noeviction it can be seconds old.
-func (e *Evictor) LastUsed() int64 { return e.lastUsed.Load() }
-
 // excess returns the bytes above the limit, or 0 if eviction is off.
 func (e *Evictor) excess(s *Settings) int64 {
 	if s.MaxMemory == 0 || s.Policy == NoEviction || !e.supported() {
@@ -164,11 +142,9 @@ func (e *Evictor) Behind() bool { return e.Lagging() || e.cfg.PeerLagging() }
 // Throttle delays a writer briefly while Behind holds.
 func (e *Evictor) Throttle() { waitWhile(e.Behind) }
 
-// Settle waits briefly for eviction to meet a new limit or policy.
+// Settle measures the data, and waits briefly for eviction to meet a new limit or policy.
 func (e *Evictor) Settle() {
-	if e.cfg.SharedHeap {
-		e.Refresh()
-	}
+	e.Refresh()
 	waitWhile(func() bool { return !e.stuck.Load() && e.excess(e.settings.Load()) > 0 })
 }
 

@@ -3,16 +3,15 @@ package evict
 import (
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestCopiesCountUnderNoEviction(t *testing.T) {
 	r := newRig(t, NoEviction, 1)
-	r.each(100, "HSET h %d "+strings.Repeat("v", 1000))
-	r.limit(1 << 20)
+	r.each(100, "HSET h %d "+strings.Repeat("v", 10_000))
+	r.follower.allocated = func() int64 { return 0 }
+	r.limit(10 << 20)
 	check := func(want bool) {
 		t.Helper()
-		r.follower.growth.measureAt = time.Now().Add(time.Hour)
 		if _, _ = r.follower.round(t.Context()); r.follower.DataFull() != want {
 			t.Errorf("DataFull is not %v at %d bytes", want, r.follower.Used())
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"coordd/commands"
 	"coordd/store"
@@ -29,8 +30,10 @@ type Group struct {
 
 type group struct {
 	Group
-	mu    sync.Mutex // guards meter; taken before the engine's lock
-	meter store.Meter
+	mu      sync.Mutex // guards meter; taken before the engine's lock
+	meter   store.Meter
+	size    atomic.Pointer[size]
+	awaited atomic.Bool // a call of eachIdle is running
 }
 
 func (g *group) withMeter(f func(*store.Meter, *store.Tx)) {
@@ -39,34 +42,14 @@ func (g *group) withMeter(f func(*store.Meter, *store.Tx)) {
 	g.Engine.Inspect(g.Log.Now(), func(tx *store.Tx) { f(&g.meter, tx) })
 }
 
-// measure passes the size of the replica to f. Writes may run between its steps.
-func (g *group) measure(f func(m *store.Meter, bytes int64)) {
-	for complete := false; !complete; {
-		g.withMeter(func(m *store.Meter, tx *store.Tx) {
-			var bytes int64
-			if bytes, complete = m.Measure(tx); complete {
-				f(m, bytes)
-			}
-		})
-	}
-}
-
-// GroupSize returns the estimated bytes of one replica's state, if it serves.
-func (e *Evictor) GroupSize(index int) (size int64, ok bool) {
-	for _, g := range e.hosted() {
-		if g.Index == index {
-			g.measure(func(_ *store.Meter, bytes int64) { size, ok = bytes, true })
-		}
-	}
-	return size, ok
-}
-
 // Add registers a replica that has opened.
 func (e *Evictor) Add(g Group) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.track(g, e.settings.Load())
-	e.groups = append(e.groups, &group{Group: g})
+	added := &group{Group: g}
+	added.size.Store(new(size))
+	e.groups = append(e.groups, added)
 }
 
 // Drop forgets a replica that has closed, but keeps its counters.

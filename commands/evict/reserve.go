@@ -17,12 +17,14 @@ func (e *Evictor) ReserveFull() bool { return e.reserveFull.Load() }
 // been measured.
 func (e *Evictor) checkReserve(s *Settings) {
 	evicting := e.Enabled()
-	full := e.stuck.Load()
-	if !evicting {
-		full = s.MaxMemory > 0 && e.checkFull()
+	full := evicting && e.stuck.Load()
+	if !evicting && s.MaxMemory > 0 {
+		e.measureNear(s.MaxMemory)
+		full = e.DataFull()
 	}
-	e.growth.update(e.LastUsed()-e.coordination.Load(), s.MaxMemory, full)
-	e.reserveFull.Store(exceedsReserve(e.coordination.Load(), e.LastUsed(), s.MaxMemory, full, evicting))
+	total := e.total.last.Load()
+	e.growth.update(total.data-total.coordination, s.MaxMemory, full)
+	e.reserveFull.Store(exceedsReserve(total.coordination, total.data, s.MaxMemory, full, evicting))
 }
 
 // exceedsReserve takes sizes in bytes. full means that growing writes are refused.

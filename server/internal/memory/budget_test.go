@@ -6,7 +6,7 @@ import (
 )
 
 func TestBudgetFollowsTheLimits(t *testing.T) {
-	const mb, none = 1 << 20, math.MaxInt64
+	const none = math.MaxInt64
 	for _, c := range []struct{ container, setting, maxMemory, want int64 }{
 		{none, 0, 0, MaxBudget},
 		{none, 0, 256 * mb, 64 * mb},

@@ -6,7 +6,7 @@ import (
 )
 
 func TestChangeHistoryGivesWayToData(t *testing.T) {
-	const mb, none = 1 << 20, math.MaxInt64
+	const none = math.MaxInt64
 	for s, want := range map[Sizing]int64{
 		{MaxMemory: 64 * mb, Container: none, Data: 1 * mb, Replicas: 1}:  32 * mb,
 		{MaxMemory: 64 * mb, Container: none, Data: 1 * mb, Replicas: 16}: 2 * mb,

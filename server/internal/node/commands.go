@@ -59,7 +59,9 @@ func (n *Node) adminConfig() admin.Config {
 		Clients:    n.clients.Listed, RemoteClients: n.remoteClients, Unblock: n.blocker.Unblock, BlockingKeys: n.blocker.BlockingKeys,
 		Cluster: n.status, Scoped: status.Scoped{Reporter: n.status}, Standalone: topology.StandaloneClients(&n.settings),
 		Keys: n.keyspace.LocalKeys, Keyspace: n.keyspace.Counts, Read: n.keyspace.ReadKey,
-		Node: n.nodeInfo, Stats: n.counters.Info, CachedBytes: n.cachedBytes, SharedProcess: n.opts.GC == nil, Save: n.saveAll, Stop: n.shutDown,
+		Node: n.nodeInfo, Stats: n.counters.Info, SharedProcess: n.opts.GC == nil, Save: n.saveAll, Stop: n.shutDown,
+		CachedBytes:   func() (uint64, bool) { return uint64(n.usedMemory()), true },
+		MeasureData:   func() { n.evictor.Used() },
 		SetSampler:    func(sample func(admin.Node)) { n.sampleInfo = sample },
 		ReportsMaster: func() bool { return n.live.Get("report-role") == "master" },
 		DebugCommand:  func() string { return n.live.Get("enable-debug-command") },
@@ -114,8 +116,7 @@ func (n *Node) scriptConfig() script.Config {
 	levels := [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn}
 	return script.Config{
 		Observer: n.observed, Undeclared: n.countUndeclared, Kill: n.killScripts,
-		Evicted:   func() { n.counters.EvictedScripts.Add(1) },
-		CacheSize: n.shares.scriptCache.Store,
+		Evicted: func() { n.counters.EvictedScripts.Add(1) },
 		Log: func(level int, message string) {
 			n.log.Log(context.Background(), levels[level], message, "from", "script")
 		},

@@ -18,15 +18,13 @@ const policySetting = "maxmemory-policy"
 func (n *Node) buildEviction() {
 	n.evictor = evict.New(evict.Config{
 		Table: n.table, RequestTimeout: n.settings.RequestTimeout, Applied: n.applied, ScriptSource: script.Source,
-		Placed: n.raft.Placed, PeerLagging: n.pressure.PeerLagging, SyncSettings: n.syncEvictionSettings, HeapFull: n.memory.Full,
+		Placed: n.raft.Placed, PeerLagging: n.pressure.PeerLagging, SyncSettings: n.syncEvictionSettings,
 		PoolPrefixes:   n.exchange.DNSPrefixes,
-		SharedHeap:     n.opts.embedded(),
 		FeatureVersion: func() int { return n.raft.FeatureVersion() },
 		Broadcast:      func(message []byte) { n.raft.Broadcast(message) },
 		View:           func(key string, args []string) resp.Reply { return n.keyspace.ViewSlot(ring.SlotOf(key), 0, args) },
 	})
 	n.pressure.Raft, n.pressure.Evictor = n.raft, n.evictor
-	n.pressure.HeapFull = func() bool { return n.memory.FullWith(n.evictor.LastUsed()) }
 }
 
 // evictionLog implements evict.Log.
@@ -48,19 +46,19 @@ func (n *Node) syncEvictionSettings(ctx context.Context) {
 	}
 }
 
-// startEviction ties the evictor, the heap limiter and the request budget to the settings.
+// startEviction ties the evictor, the GC and the request budget to the settings.
 func (n *Node) startEviction() {
-	n.memory.YieldTo(n.evictor.Enabled)
 	for _, name := range []string{"maxmemory", policySetting, "maxmemory-samples", "lfu-log-factor", "lfu-decay-time"} {
 		n.live.Watch(name, func(string) { n.configureMemory() })
 	}
 	for _, name := range []string{"request-max-memory", "maxmemory"} {
 		n.live.Watch(name, func(string) { n.budget.Configure(n.live.Int("request-max-memory"), n.live.Int("maxmemory")) })
 	}
-	n.background(n.evictor.Run, n.evictor.ShareReads, n.receiveReads)
+	n.evictor.Refresh() // before the first client
+	n.background(n.evictor.Run, n.evictor.ShareReads, n.receiveReads, n.measureData, n.logFullness)
 	n.every(time.Second, n.shares.limitCaches) // replicas come and go
-	if n.opts.embedded() {
-		n.every(sampleInterval, func() { n.evictor.Used() }) // for used_memory, also without a limit
+	if !n.opts.embedded() {
+		n.background(func(ctx context.Context) { n.gcLimit.Run(ctx, n.RaftActivity()) })
 	}
 }
 
@@ -70,7 +68,7 @@ func (n *Node) configureMemory() {
 		LogFactor: n.live.Int("lfu-log-factor"), DecayMinutes: n.live.Int("lfu-decay-time"),
 	}
 	n.evictor.Configure(s)
-	n.memory.SetLimit(uint64(s.MaxMemory))
+	n.gcLimit.Configure(s.MaxMemory)
 	n.shares.limitCaches()
 }
 
@@ -86,7 +84,7 @@ func (n *Node) receiveReads(ctx context.Context) {
 }
 
 // prepareEviction refuses an evicting policy until every node supports it. Otherwise
-// CONFIG SET lets eviction catch up before it answers.
+// CONFIG SET puts the new limit into effect before it answers.
 func (n *Node) prepareEviction(name, value string) (done func(), refusal string) {
 	if name != policySetting && name != "maxmemory" {
 		return func() {}, ""
@@ -97,15 +95,4 @@ func (n *Node) prepareEviction(name, value string) (done func(), refusal string)
 		}
 	}
 	return n.evictor.Settle, ""
-}
-
-// cachedBytes is the size of the data, if that rather than the heap decides whether the node is full.
-func (n *Node) cachedBytes() (bytes uint64, ok bool) {
-	if n.opts.embedded() && !n.evictor.Enabled() {
-		return max(uint64(n.evictor.LastUsed()), n.memory.Used()), true
-	}
-	if !n.evictor.Enabled() && (n.memory.Full() || !n.evictor.DataFull()) {
-		return 0, false
-	}
-	return uint64(n.evictor.Used()), true
 }

@@ -63,14 +63,9 @@ func (n *Node) collectClients(s *metrics.Scrape) {
 }
 
 func (n *Node) collectMemory(s *metrics.Scrape) {
-	used, limit := float64(n.memory.Used()), n.live.Int("maxmemory")
+	limit := n.live.Int("maxmemory")
 	evicting := limit > 0 && n.evictor.Enabled()
-	if evicting {
-		used = float64(n.evictor.LastUsed())
-	} else if limit > 0 || n.opts.embedded() {
-		used = max(used, float64(n.evictor.LastUsed()))
-	}
-	s.Gauge("memory_used_bytes", "What counts against maxmemory: the data, or under noeviction the live heap if that is larger.", used)
+	s.Gauge("memory_used_bytes", "The estimated size of the data, which is what counts against maxmemory.", float64(n.usedMemory()))
 	s.Gauge("memory_max_bytes", "The maxmemory setting; 0 means no limit.", float64(limit))
 	s.Flag("memory_eviction_enabled", "Whether there is a limit with an evicting policy.", evicting)
 	s.Flag("memory_reserve_full", "Whether new leases, locks and other coordination state fail with OOM.", n.evictor.ReserveFull())

@@ -101,7 +101,7 @@ type Node struct {
 	transactions  *crossgroup.Coordinator
 	pipelineOrder atomic.Bool // the setting
 
-	memory   *memory.Limiter
+	gcLimit  *memory.GCLimit
 	shares   memoryShares
 	budget   *memory.Budget
 	evictor  *evict.Evictor
@@ -120,7 +120,7 @@ type Node struct {
 // New builds a node without starting anything.
 func New(s settings.Settings, opts Options) (n *Node, err error) {
 	if !s.Durable() {
-		opts.GC, opts.SetMemoryLimit = nil, nil // the heap holds the log too, so only the data can count toward maxmemory
+		opts.GC, opts.SetMemoryLimit = nil, nil // the heap holds the log too, so it does not follow the size of the data
 	} else if err := raftfsm.Accessible(s.Dir); err != nil {
 		return nil, err
 	}
@@ -134,12 +134,8 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 	n.level.Set(s.Level())
 	n.leaver.raft, n.leaver.log = n.raft, n.log
 	n.leaver.wanted.Store(s.LeaveOnShutdown == "yes")
-	n.memory = memory.NewLimiter(n.log, opts.GC, opts.SetMemoryLimit)
+	n.gcLimit = memory.NewGCLimit(opts.SetMemoryLimit)
 	n.shares.n = n
-	n.memory.Exclude(n.shares.overhead)
-	if !opts.embedded() {
-		n.memory.AllowFor(&memory.FrozenViews{Exist: n.shares.hasFrozenViews, DataSize: func() int64 { return n.evictor.Used() }})
-	}
 	n.blocker, n.observed = block.New(n.commandTable), observe.New(n.commandTable, time.Now)
 	shown := s.RedisConfig()
 	shown["requirepass"] = "" // CONFIG GET only shows whether there is one

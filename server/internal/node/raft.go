@@ -71,7 +71,6 @@ func (n *Node) newMachine(raftID uint32, groups int) raftfsm.Machine {
 	s.CountFrom(n.started.UnixMilli())
 	e := n.machine.NewEngine(s)
 	e.LimitViews(n.budget.Bytes)
-	e.OnLargeRequest(n.memory.NoteSpike)
 	e.OnMiss(func(missed []any) { n.hub.Missed(index, missed) })
 	n.evictor.Add(evict.Group{Index: index, Log: evictionLog{n.raft.Shard(id), n.raft, id}, Engine: e})
 	return n.raft.Open(id, e)

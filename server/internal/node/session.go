@@ -67,10 +67,7 @@ type sessionMemory struct{ n *Node }
 
 func (m sessionMemory) Budget() int { return m.n.budget.Bytes() }
 
-func (m sessionMemory) Refresh() {
-	m.n.memory.Refresh()
-	m.n.evictor.Refresh()
-}
+func (m sessionMemory) Refresh() { m.n.evictor.Refresh() }
 
 func (m sessionMemory) Full(group int) bool {
 	if group < 0 {

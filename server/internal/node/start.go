@@ -187,7 +187,7 @@ const leadershipCheck = 50 * time.Millisecond
 func (s *startup) startTasks() error {
 	s.wired.Store(true)
 	for _, loop := range []func(context.Context, *wait.Activity){
-		s.raft.Run, s.logged.Run, s.memory.Run, s.exchange.Run, s.sentinel.Run, s.drainWhenLeaving,
+		s.raft.Run, s.logged.Run, s.exchange.Run, s.sentinel.Run, s.drainWhenLeaving,
 		func(ctx context.Context, a *wait.Activity) {
 			a.Every(ctx, leadershipCheck, s.leases.CheckLeadership)
 		},

@@ -28,10 +28,9 @@ type Raft interface {
 
 // Monitor combines the state of this node with the reports of the others.
 type Monitor struct {
-	Raft     Raft
-	Evictor  *evict.Evictor
-	HeapFull func() bool
-	Peers    func() []peerstatus.Pressure
+	Raft    Raft
+	Evictor *evict.Evictor
+	Peers   func() []peerstatus.Pressure
 }
 
 // Own returns this node's report.
@@ -95,7 +94,7 @@ func (m *Monitor) Full() bool {
 	if m.Evictor.Enabled() {
 		return m.Evictor.Full()
 	}
-	return m.HeapFull() || m.Evictor.DataFull()
+	return m.Evictor.DataFull()
 }
 
 // GroupFull reports whether any host of a group is Full.

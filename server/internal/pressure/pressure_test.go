@@ -22,7 +22,7 @@ func (*fakeRaft) Replica(id int) (shards.Replica, bool) { return shards.Replica{
 
 func TestReportsApplyToHostedGroups(t *testing.T) {
 	m := &Monitor{
-		Raft: &fakeRaft{}, Evictor: evict.New(evict.Config{}), HeapFull: func() bool { return false },
+		Raft: &fakeRaft{}, Evictor: evict.New(evict.Config{}),
 		Peers: func() []peerstatus.Pressure { return []peerstatus.Pressure{{Full: 4, Lagging: true}} },
 	}
 	if m.GroupFull(2) || !m.GroupFull(3) || !m.PeerLagging() || !m.Overfills(1, 3) || m.Overfills(3, 1) {

@@ -40,7 +40,7 @@ func ParseCapacity(info map[string]string) Capacity {
 		c.feature = min(c.feature, cmp.Or(number("feature_version"), store.FeatureV1))
 	}
 	if limit := number("maxmemory"); limit > 0 {
-		c.free = max(0, limit-number("used_memory_live"))
+		c.free = max(0, limit-number("used_memory"))
 	}
 	return c
 }

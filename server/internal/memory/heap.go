@@ -1,0 +1,21 @@
+package memory
+
+import "runtime/metrics"
+
+// heap holds the runtime's memory statistics. Sizes are in bytes.
+type heap struct {
+	live     int64 // in use, as of the last GC
+	overhead int64 // stacks and runtime metadata
+}
+
+func readHeap() heap {
+	s := []metrics.Sample{
+		{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/total:bytes"},
+		{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/objects:bytes"},
+		{Name: "/memory/classes/heap/released:bytes"}, {Name: "/memory/classes/heap/unused:bytes"},
+	}
+	metrics.Read(s)
+	value := func(i int) int64 { return int64(s[i].Value.Uint64()) }
+	live, total, free, objects, released, unused := value(0), value(1), value(2), value(3), value(4), value(5)
+	return heap{live: live, overhead: total - free - objects - released - unused}
+}
