@@ -70,9 +70,8 @@ type Evictor struct {
 	reserveFull atomic.Bool
 	growth      growth
 
-	total              totalSize
-	allocated          func() int64 // the bytes that the process has allocated so far
-	allocatedAtMeasure atomic.Int64
+	total totalSize
+	pacer pacer
 
 	mu      sync.Mutex // guards both
 	groups  []*group
@@ -88,7 +87,7 @@ type Evictor struct {
 
 // New returns an Evictor with no replicas and the noeviction policy.
 func New(cfg Config) *Evictor {
-	e := &Evictor{cfg: cfg, changed: wait.NewSignal(), allocated: allocatedBytes}
+	e := &Evictor{cfg: cfg, changed: wait.NewSignal(), pacer: pacer{allocated: allocatedBytes}}
 	e.total.last.Store(new(size))
 	e.reads.ready = wait.NewSignal()
 	e.settings.Store(&Settings{Policy: NoEviction})

@@ -3,12 +3,14 @@ package evict
 import (
 	"strings"
 	"testing"
+
+	"coordd/internal/testing/testwait"
 )
 
 func TestCopiesCountUnderNoEviction(t *testing.T) {
 	r := newRig(t, NoEviction, 1)
 	r.each(100, "HSET h %d "+strings.Repeat("v", 10_000))
-	r.follower.allocated = func() int64 { return 0 }
+	r.follower.pacer.allocated = func() int64 { return 0 }
 	r.limit(10 << 20)
 	check := func(want bool) {
 		t.Helper()
@@ -21,6 +23,41 @@ func TestCopiesCountUnderNoEviction(t *testing.T) {
 	check(true)
 	r.each(5, "DEL %d")
 	check(false)
+}
+
+func TestLargeElementsInALongListCountAtOnce(t *testing.T) {
+	r := newRig(t, NoEviction, 1)
+	r.do("RPUSH list%s", strings.Repeat(" x", 20_000))
+	r.limit(2 << 20)
+	for range 40 { // the log's clock stands still
+		r.do("RPUSH list %s", strings.Repeat("x", 50_000))
+		_, _ = r.follower.round(t.Context())
+	}
+	if !r.follower.DataFull() {
+		t.Errorf("not full at %d bytes", r.follower.LastUsed())
+	}
+}
+
+func TestABusyGroupDoesNotHideTheGrowthOfOthers(t *testing.T) {
+	r := newRig(t, NoEviction, 2)
+	r.limit(1 << 20)
+	busy := r.follower.groups[1]
+	busy.mu.Lock() // as while a measurement waits for a slow command
+	defer busy.mu.Unlock()
+	r.do("SETRANGE k 2000000 x")
+	testwait.Until(t, "a full node", func() bool {
+		_, _ = r.follower.round(t.Context())
+		return r.follower.DataFull()
+	})
+}
+
+func TestAnEmptyNodeIsAboveATinyLimit(t *testing.T) {
+	r := newRig(t, NoEviction, 1)
+	for limit, want := range map[int64]bool{0: false, 1: true, EmptyNode - 1: true, EmptyNode: false} {
+		if r.limit(limit); r.follower.DataFull() != want {
+			t.Errorf("DataFull is not %v at a limit of %d", want, limit)
+		}
+	}
 }
 
 func TestHeadroom(t *testing.T) {

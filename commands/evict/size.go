@@ -1,7 +1,6 @@
 package evict
 
 import (
-	"runtime/metrics"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,53 +12,56 @@ import (
 // such as "maxmemory 1" therefore refuses even the first write.
 const EmptyNode = 64 << 10
 
-const (
-	// busyTimeout is how long eachIdle waits for a group that is executing a command.
-	busyTimeout = 20 * time.Millisecond
-	// allocationLag covers the allocations that the runtime has not counted yet.
-	allocationLag = 4 << 20
-)
+// busyTimeout is how long eachIdle waits for a group that is executing a command.
+const busyTimeout = 20 * time.Millisecond
 
 // size is the result of measuring a replica, in bytes.
 type size struct {
 	data         int64
 	coordination int64 // the part of data that is coordination state
 	history      int64 // of CHANGES; not part of data
+	scaled       int64 // elements rather than bytes; see store.Meter.Scaled
 }
 
 // measure updates g.size. Writes may run between its steps.
-func (g *group) measure() {
+func (g *group) measure(d depth) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	m := &g.meter
-	var bytes int64
-	for complete := false; !complete; {
-		g.Engine.Inspect(g.Log.Now(), func(tx *store.Tx) { bytes, complete = m.Measure(tx) })
+	if d == scaledCollections {
+		m.Revisit()
 	}
-	g.size.Store(&size{data: bytes - m.ChangeHistory(), coordination: m.Coordination(), history: m.ChangeHistory()})
+	bytes := g.runMeter()
+	if m.WalkSampled(g.Engine.Freeze) {
+		bytes = g.runMeter()
+	}
+	g.size.Store(&size{data: bytes - m.ChangeHistory(), coordination: m.Coordination(), history: m.ChangeHistory(), scaled: int64(m.Scaled())})
+}
+
+// runMeter repeats Measure until it is complete. mu must be held.
+func (g *group) runMeter() (bytes int64) {
+	for complete := false; !complete; {
+		g.Engine.Inspect(g.Log.Now(), func(tx *store.Tx) { bytes, complete = g.meter.Measure(tx) })
+	}
+	return bytes
 }
 
 // Used returns the estimated size of the data in bytes. It leaves out the history of CHANGES, for which
 // no key is evicted and no write refused. It waits for running commands.
 func (e *Evictor) Used() int64 {
-	groups := e.hosted()
-	e.allocatedAtMeasure.Store(e.allocated())
+	groups, d := e.hosted(), e.pacer.next(e.total.last.Load(), e.settings.Load().MaxMemory, changedKeys)
 	for _, g := range groups {
-		g.measure()
+		g.measure(d)
 	}
 	return e.total.update(groups)
 }
 
-// measureNear measures the data if it may be above a limit. Doing that after every write would slow writes down.
+// measureNear measures the data if it may be above a limit.
 func (e *Evictor) measureNear(limit int64) {
-	groups, allocated := e.hosted(), e.allocated()
-	near := e.mayExceed(limit, allocated-e.allocatedAtMeasure.Load())
-	if near {
-		e.allocatedAtMeasure.Store(allocated)
-	}
+	groups, d := e.hosted(), e.pacer.next(e.total.last.Load(), limit, noKeys)
 	eachIdle(groups, func(g *group) {
-		if near || g.copied() {
-			g.measure()
+		if d != noKeys || g.copied() {
+			g.measure(d)
 		}
 	})
 	e.total.update(groups)
@@ -94,18 +96,6 @@ func eachIdle(groups []*group, f func(*group)) {
 	}
 }
 
-// mayExceed reports whether the data may have outgrown a limit while the process allocated so many bytes.
-// Only a COPY grows without allocating. The estimate of a key is less than twice its memory.
-func (e *Evictor) mayExceed(limit, allocated int64) bool {
-	return e.LastUsed()+2*allocated+allocationLag > limit
-}
-
-func allocatedBytes() int64 {
-	s := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
-	metrics.Read(s)
-	return int64(s[0].Value.Uint64())
-}
-
 // totalSize is the sum of the replicas' last sizes.
 type totalSize struct {
 	mu   sync.Mutex // keeps an older sum from replacing a newer one
@@ -121,6 +111,7 @@ func (t *totalSize) update(groups []*group) (data int64) {
 		sum.data += s.data
 		sum.coordination += s.coordination
 		sum.history += s.history
+		sum.scaled += s.scaled
 	}
 	t.last.Store(&sum)
 	return sum.data
@@ -137,7 +128,7 @@ func (e *Evictor) ChangeHistory() int64 { return e.total.last.Load().history }
 func (e *Evictor) GroupSize(index int) (bytes int64, ok bool) {
 	for _, g := range e.hosted() {
 		if g.Index == index {
-			g.measure()
+			g.measure(changedKeys)
 			s := g.size.Load()
 			return s.data + s.history, true
 		}

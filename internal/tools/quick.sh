@@ -45,12 +45,12 @@ internal/machine/state/waiters) except=(LocksAgainstModel DeadlocksAgainstModel)
 raftfsm/peer) except=(SecretWithByteOrderMark SecretsRotate) ;;
 resp) except=(WriteFromManyGoroutines LargeBuffersAreGivenBack MoreThanAMillionArguments) ;;
 ring/placement) except=(HundredNodes ConvergesAfterRandomEvents) ;;
-server/internal/node) except=(CostSweep StateSweep GroupsSweep ReloadedStateTakes PipelineAcrossGroupsHasLimits) ;;
+server/internal/node) except=(CostSweep StateSweep GroupsSweep ReloadedStateTakes HiddenStateTakes PipelineAcrossGroupsHasLimits) ;;
 server/internal/reshard) except=(TakeoverAtEveryStep) ;;
 server/servertest) except=(KillEndsCommands FastForwardLasts WriteDuringPartition) ;;
 store)
 	except=(ChunksMayEndAnywhere FreezeDoesNotHoldUp ReadFromRefusesDamage StreamsAgainstModel PatchStringMatchesPut
-		MeterFindsLargeElementsAnywhere CompactionIsInvisible)
+		MeterFindsLargeElementsAnywhere MeterCountsRareLargeElements CompactionIsInvisible)
 	;;
 esac
 

@@ -2,7 +2,9 @@ package node
 
 import (
 	"bytes"
+	"math"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -21,6 +23,17 @@ type replica struct {
 	index uint64
 	lease string
 	meter store.Meter
+
+	ticket     int64 // of the last RESERVE
+	token      int64 // of the last LOCK
+	heapBefore int64 // see checkAccounting
+}
+
+// newMeasuredReplica returns a replica for checkAccounting.
+func newMeasuredReplica(t *testing.T, version int) *replica {
+	r := newReplica(t, version)
+	r.heapBefore = liveHeap()
+	return r
 }
 
 func newReplica(t *testing.T, version int) *replica {
@@ -41,22 +54,75 @@ func (r *replica) apply(args ...string) resp.Reply {
 // which stands for the number. ~ stands for padding, and LEASED for LEASE DO with a lease.
 func (r *replica) run(lines string, n int, padding string) {
 	r.t.Helper()
-	lines = strings.NewReplacer("~", padding, "LEASED", "LEASE DO "+r.lease).Replace(lines)
 	for line := range strings.SplitSeq(lines, ";") {
-		for i := 1; i == 1 || i <= n && strings.Contains(line, "#"); i++ {
-			if reply := r.apply(strings.Fields(strings.ReplaceAll(line, "#", strconv.Itoa(i)))...); reply.IsError() {
-				r.t.Fatalf("%.80s: %s", line, reply.Str)
-			}
-		}
+		r.applyEach(line, n, padding)
 		r.measure() // so that the next command must invalidate what is cached
 	}
 }
 
+// applyEach applies the commands of a line, which are separated by a comma and a space.
+func (r *replica) applyEach(line string, n int, padding string) {
+	r.t.Helper()
+	var parsed [][]string
+	for command := range strings.SplitSeq(strings.NewReplacer("~", padding, "LEASED", "LEASE DO "+r.lease).Replace(line), ", ") {
+		parsed = append(parsed, strings.Fields(command))
+	}
+	for i := 1; i == 1 || i <= n && strings.Contains(line, "#"); i++ {
+		for _, words := range parsed {
+			r.applyNumbered(words, i)
+		}
+	}
+}
+
+// applyNumbered also replaces $RESERVE by the last ticket, $LOCK by the last token, and $LIBRARY by the first
+// line of a library.
+func (r *replica) applyNumbered(words []string, i int) {
+	r.t.Helper()
+	args, number := slices.Clone(words), strconv.Itoa(i)
+	for j, word := range args {
+		word = strings.ReplaceAll(word, "#", number)
+		word = strings.ReplaceAll(word, "$RESERVE", strconv.FormatInt(r.ticket, 10))
+		word = strings.ReplaceAll(word, "$LOCK", strconv.FormatInt(r.token, 10))
+		args[j] = strings.ReplaceAll(word, "$LIBRARY", "#!lua name=l"+number+"\n")
+	}
+	if args[0] == "ONCE" { // and a session
+		args = commands.Request{Once: new(commands.OnceRequest{Session: args[1], Seq: 1}).Encode(), Command: args[2:]}.Encode()
+	}
+	reply := r.apply(args...)
+	if reply.IsError() {
+		r.t.Fatalf("%.80q: %s", args, reply.Str)
+	}
+	if args[0] == "RESERVE" && len(reply.Elems) > 0 {
+		r.ticket = reply.Elems[0].Int
+	}
+	if args[0] == "LOCK" {
+		r.token = reply.Int
+	}
+}
+
 func (r *replica) measure() (bytes int64) {
-	for complete := false; !complete; {
+	for complete := false; !complete || r.meter.WalkSampled(r.Freeze); {
 		r.Inspect(0, func(tx *store.Tx) { bytes, complete = r.meter.Measure(tx) })
 	}
 	return bytes
+}
+
+// runPaced is run. It checks the bound by which package evict spares measurements: without a copy, the size grows
+// by at most twice what is allocated.
+func (r *replica) runPaced(lines string, n int, padding string) {
+	r.t.Helper()
+	for line := range strings.SplitSeq(lines, ";") {
+		var before, after runtime.MemStats
+		size, copied := r.measure(), false
+		runtime.ReadMemStats(&before)
+		r.applyEach(line, n, padding)
+		runtime.ReadMemStats(&after)
+		r.Inspect(0, func(tx *store.Tx) { copied = r.meter.Copied(tx) })
+		r.meter.Revisit()
+		if grown, allocated := r.measure()-size, int64(after.TotalAlloc-before.TotalAlloc); grown > 2*allocated && !copied {
+			r.t.Errorf("%s added %d bytes, and allocated only %d", line, grown, allocated)
+		}
+	}
 }
 
 func liveHeap() int64 {
@@ -82,27 +148,42 @@ func (r *replica) reloadedBytes() int64 {
 	return liveHeap() - before
 }
 
-func (r *replica) checkAccounting() {
-	const (
-		factor = 1.5
-		fixed  = 100 << 10 // bytes of a store that do not depend on its keys
-	)
-	accounted, heap := float64(r.measure()), float64(r.reloadedBytes())
-	r.t.Logf("accounted %.0f, reloaded %.0f bytes: %.2f times", accounted, heap, heap/accounted)
-	if heap > accounted*factor+fixed || accounted > 2*heap {
-		r.t.Errorf("want 0.5 to %v times", factor)
+// accountedFactor is how much more heap than its size the data may take. The GC adds a quarter, which the
+// sizing rule covers.
+const accountedFactor = 1.5
+
+// checkAccounting compares the size of the data with the heap that it takes after a restart, and with the
+// heap that it takes now, which may be up to runningFactor times as much.
+func (r *replica) checkAccounting(runningFactor float64) {
+	const fixed = 100 << 10 // bytes of a store that do not depend on its keys
+	running := float64(liveHeap() - r.heapBefore)
+	accounted, reloaded := float64(r.measure()), float64(r.reloadedBytes())
+	r.t.Logf("accounted %.0f bytes; the heap has %.2f times that, and %.2f after a restart", accounted, running/accounted, reloaded/accounted)
+	if running > accounted*runningFactor+fixed || reloaded > accounted*accountedFactor+fixed || accounted > 2*max(running, reloaded) {
+		r.t.Errorf("want 0.5 to %v times, and at most %v after a restart", runningFactor, accountedFactor)
 	}
 }
 
 func TestReloadedHoldsTakeWhatWasAccounted(t *testing.T) {
-	s := store.New(ring.SlotOf)
+	before, s := liveHeap(), store.New(ring.SlotOf)
 	tx := s.Begin(1, 1)
 	for i := range 3000 {
 		tx.Hold(strconv.Itoa(i) + strings.Repeat("x", 400))
 		tx.Done()
 	}
-	r := replica{Engine: commands.NewEngine(commands.NewTable(), s), t: t}
-	r.checkAccounting()
+	r := replica{Engine: commands.NewEngine(commands.NewTable(), s), t: t, heapBefore: before}
+	r.checkAccounting(accountedFactor)
+}
+
+// runningFactorOf names the kinds of data that take more heap than their size until a restart, as the manual says.
+func runningFactorOf(kind string) float64 {
+	switch {
+	case kind == "scripts" || kind == "functions":
+		return math.Inf(1) // the cache of their compiled form has a limit of its own
+	case strings.HasPrefix(kind, "thinned"):
+		return 2.5 // tables keep some of the space of deleted elements
+	}
+	return accountedFactor
 }
 
 func TestReloadedStateTakesWhatWasAccounted(t *testing.T) {
@@ -139,14 +220,59 @@ func TestReloadedStateTakesWhatWasAccounted(t *testing.T) {
 		"leased keys":     "LEASED SET #~ v",
 		"leased members":  "LEASED SADD k #~",
 		"scripts":         "SCRIPT LOAD --#~",
+		"functions":       "FUNCTION LOAD $LIBRARYredis.register_function('f#',function()return'~'end)",
+		"ONCE records":    "ONCE s# GETDEL k",
+		"fence records":   "LOCK #~ me 9000000, FENCE #~ $LOCK DEL k, UNLOCK #~ me",
+		"lock waiters":    "LOCK k me 9000000; coordd.wait node 1 # LOCK k #~ 9000000 WAIT 0",
+		"repeating items": "SCHEDULE k #~ DELAY 9000000 EVERY 9000000 ID #",
+		"rate limits":     "CL.THROTTLE #~ 10 1 9000",
+		"HyperLogLogs":    "PFADD #~ a b c",
+		"appended string": "APPEND k #~",
+		"edited strings":  "SETRANGE # 5000 x; SETRANGE # 1 x~; SETRANGE # 2000 x",
+		"sparse strings":  "SETBIT #~ 40000 1",
+		"small lists":     "RPUSH # a~ b c",
+		"small sets":      "SADD # a~ b c",
+		"small zsets":     "ZADD # 1 a~ 2 b",
+		"integers":        "SADD k #",
+		"coordinates":     "GEOADD k 1.# 2.# #~",
+		"pool":            "ZADD k # #~; PICK k RR; PICK k LEAST PX 9000000",
+		"stored results":  "SADD k #~; SUNIONSTORE a k; ZUNIONSTORE b 1 k; SORT k ALPHA STORE c",
+		"thinned keys":    "SET #~ v; SET a#~ v; SET b#~ v; SET c#~ v; DEL a#~ b#~ c#~",
+		"thinned list":    "RPUSH k #~ a~ a~ a~; LREM k 0 a~",
+		"trimmed lists":   "RPUSH # a~ b~ c~ d~ e~ f~; LTRIM # 0 0",
+		"thinned set":     "SADD k #~ a#~ b#~ c#~; SREM k a#~ b#~ c#~",
+		"thinned hash":    "HSET k # v~ a# v~ b# v~ c# v~; HDEL k a# b# c#",
+		"thinned zset":    "ZADD k # #~ # a#~ # b#~ # c#~; ZREM k a#~ b#~ c#~",
+		"thinned stream":  "XADD k #-1 f v~, XADD k #-2 f v~, XADD k #-3 f v~, XADD k #-4 f v~; XDEL k #-1 #-2 #-3",
+		"acknowledged":    stream + "XREADGROUP GROUP g c STREAMS k >; XACK k g #-1",
 		"blocked clients": "coordd.wait node 1 # BLPOP #~ 0",
 	} {
 		for _, padding := range []string{"", strings.Repeat("x", 400)} {
 			t.Run(kind, func(t *testing.T) {
-				r := newReplica(t, store.LatestFeatureVersion)
-				r.run(lines, elements, padding)
-				r.checkAccounting()
+				r := newMeasuredReplica(t, store.LatestFeatureVersion)
+				r.runPaced(lines, elements, padding)
+				r.checkAccounting(runningFactorOf(kind))
 			})
 		}
+	}
+}
+
+// A new kind of hidden state must have a sample, and so is covered.
+func TestHiddenStateTakesWhatWasAccounted(t *testing.T) {
+	for _, s := range readHiddenSamples(t) {
+		t.Run(s.prefix, func(t *testing.T) {
+			version := store.LatestFeatureVersion
+			if s.is("version-6") {
+				version = store.FeatureV6
+			}
+			r := newMeasuredReplica(t, version)
+			var setup []string
+			for _, words := range s.setup {
+				setup = append(setup, strings.Join(words, " "))
+			}
+			line := strings.NewReplacer(s.key, "key#", "$LEASE", r.lease, "elsewhere", "node#").Replace(strings.Join(setup, ", "))
+			r.runPaced(line, 1000, "")
+			r.checkAccounting(accountedFactor)
+		})
 	}
 }
