@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -109,7 +108,7 @@ func runServe(cmd *cobra.Command, args []string) error {
 	limitGarbage()
 	goMemLimit := debug.SetMemoryLimit(-1)
 	return standalone.Run(ctx, cfg, standalone.Process{
-		Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr(), Exit: exit, GC: runtime.GC,
+		Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr(), Exit: exit, GC: debug.FreeOSMemory,
 		SetMemoryLimit: func(bytes int64) { debug.SetMemoryLimit(min(bytes, goMemLimit)) },
 		OnSIGHUP:       func(f func()) { onSIGHUP(ctx, f) },
 		Started:        func(activity func() uint64) { go newIdleGC(activity).run(ctx) },

@@ -96,7 +96,7 @@ type Process struct {
 
 	Exit           func(error)       // ends the process after a fatal error
 	OnSIGHUP       func(f func())    // arranges for f to be called on SIGHUP
-	GC             func()            // forces a garbage collection
+	GC             func()            // forces a garbage collection, and should return the free memory to the OS
 	SetMemoryLimit func(bytes int64) // sets the runtime's soft memory limit
 	// Started is called once the node serves. activity counts its commands and log entries.
 	Started func(activity func() uint64)

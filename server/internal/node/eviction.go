@@ -9,6 +9,7 @@ import (
 	"coordd/commands/shard"
 	"coordd/resp"
 	"coordd/ring"
+	"coordd/server/internal/memory"
 	"coordd/server/internal/shards"
 	"coordd/store"
 )
@@ -59,6 +60,8 @@ func (n *Node) startEviction() {
 	n.every(time.Second, n.shares.limitCaches) // replicas come and go
 	if !n.opts.embedded() {
 		n.background(func(ctx context.Context) { n.gcLimit.Run(ctx, n.RaftActivity()) })
+		dataSize := func() int64 { return n.evictor.LastUsed() + n.evictor.ChangeHistory() }
+		n.background(memory.NewReclaimer(dataSize, n.opts.GC).Run)
 	}
 }
 

@@ -27,7 +27,7 @@ type Options struct {
 
 	// OnFatal is called after an unrecoverable error, before the node shuts down.
 	OnFatal func(error)
-	// GC and SetMemoryLimit let a node that owns its process keep it near maxmemory.
+	// GC and SetMemoryLimit let a node that owns its process keep it near the size of its data.
 	GC             func()
 	SetMemoryLimit func(bytes int64)
 }
