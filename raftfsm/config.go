@@ -74,8 +74,9 @@ type Config struct {
 	// and for Idle groups.
 	DiskReserve func() int64
 
-	// DataSize, if not nil, estimates the bytes of a group's state in memory. It is called every few seconds while
-	// that is large. With DiskReserve, the node takes a snapshot to free disk space once the state has halved.
+	// DataSize, if not nil, estimates the bytes of a group's state in memory. It is called several times a second,
+	// and may return a size that is a few seconds old. With DiskReserve, the node takes a snapshot to free disk
+	// space once the state has halved.
 	DataSize func(group uint32) (bytes int64, ok bool)
 
 	// MaxFeatureVersion keeps the cluster from raising its feature version above this

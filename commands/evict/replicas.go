@@ -32,8 +32,8 @@ type group struct {
 	Group
 	mu      sync.Mutex // guards meter; taken before the engine's lock
 	meter   store.Meter
-	size    atomic.Pointer[size]
-	awaited atomic.Bool // a call of eachIdle is running
+	size    atomic.Pointer[size] // nil until the first measurement
+	awaited atomic.Bool          // a call of eachIdle is running
 }
 
 func (g *group) withMeter(f func(*store.Meter, *store.Tx)) {
@@ -47,9 +47,7 @@ func (e *Evictor) Add(g Group) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.track(g, e.settings.Load())
-	added := &group{Group: g}
-	added.size.Store(new(size))
-	e.groups = append(e.groups, added)
+	e.groups = append(e.groups, &group{Group: g})
 }
 
 // Drop forgets a replica that has closed, but keeps its counters.

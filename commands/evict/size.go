@@ -108,6 +108,9 @@ func (t *totalSize) update(groups []*group) (data int64) {
 	var sum size
 	for _, g := range groups {
 		s := g.size.Load()
+		if s == nil {
+			continue
+		}
 		sum.data += s.data
 		sum.coordination += s.coordination
 		sum.history += s.history
@@ -124,12 +127,10 @@ func (e *Evictor) LastUsed() int64 { return e.total.last.Load().data }
 // ChangeHistory returns the bytes that the last call of Used has left out.
 func (e *Evictor) ChangeHistory() int64 { return e.total.last.Load().history }
 
-// GroupSize returns the estimated bytes of one replica's state, if it serves.
-func (e *Evictor) GroupSize(index int) (bytes int64, ok bool) {
+// LastGroupSize returns the estimated bytes of one replica's state, if it serves and has been measured. It does not block.
+func (e *Evictor) LastGroupSize(index int) (bytes int64, ok bool) {
 	for _, g := range e.hosted() {
-		if g.Index == index {
-			g.measure(changedKeys)
-			s := g.size.Load()
+		if s := g.size.Load(); g.Index == index && s != nil {
 			return s.data + s.history, true
 		}
 	}

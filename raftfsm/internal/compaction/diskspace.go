@@ -55,11 +55,12 @@ type DiskMonitor struct {
 	Reserve func() int64 // 0 selects the default; if the function is nil, the monitor does nothing
 	Idle    cluster.Idle
 	Groups  func() []*Snapshotter
-	// DataSize, if not nil, returns the bytes of a group's data in memory.
+	// DataSize, if not nil, returns the bytes of a group's data in memory. It is called often, and must not block.
 	DataSize func(group uint32) (bytes int64, ok bool)
 
 	status atomic.Pointer[DiskStatus]
-	inUse  atomic.Int64 // groups that are not idle
+	inUse  atomic.Int64   // groups that are not idle
+	shrink shrinkDetector // used by compact only
 }
 
 // Start checks once, and then runs on goroutines from spawn until ctx ends. Checks do not wait for snapshots.
@@ -125,12 +126,15 @@ func (m *DiskMonitor) isIdle(group uint32) bool {
 // compact snapshots the groups that can free space, one at a time. paused holds the time
 // before which a group is left alone, unless it has filled a log segment.
 func (m *DiskMonitor) compact(paused map[uint32]time.Time) {
-	for _, s := range m.Groups() {
+	groups := m.Groups()
+	m.detectDeletion(groups)
+	for _, s := range groups {
 		g := s.replica
 		if g.Closed() {
 			continue
 		}
-		if m.compactAfterDeletion(s); !m.savesSpace(g.ID) {
+		s.compactAfterDeletion()
+		if !m.savesSpace(g.ID) {
 			continue
 		}
 		if m.isIdle(g.ID) {
@@ -150,17 +154,26 @@ func (m *DiskMonitor) compact(paused map[uint32]time.Time) {
 	}
 }
 
-func (m *DiskMonitor) compactAfterDeletion(s *Snapshotter) {
+func (m *DiskMonitor) detectDeletion(groups []*Snapshotter) {
 	if m.DataSize == nil {
 		return
 	}
-	measure := func() (int64, bool) { return m.DataSize(s.replica.ID) }
-	shrank := s.shrink.shrank(time.Now(), s.replica.Backlog(), measure)
+	data := make([]*groupData, len(groups))
+	for i, s := range groups {
+		measured, ok := m.DataSize(s.replica.ID)
+		s.data.observe(s.replica.Backlog(), measured, ok)
+		data[i] = &s.data
+	}
+	m.shrink.check(time.Now(), data)
+}
+
+func (s *Snapshotter) compactAfterDeletion() {
 	retained := s.replica.Snapshots.RetainsLog // then a snapshot would not shorten the log
-	if !shrank || s.Running.Load() > 0 || retained() {
+	if !s.data.due || s.Running.Load() > 0 || retained() {
 		return
 	}
-	if s.takeToFreeSpace(max(s.shrink.size/2, tightTrailingBytes)) == nil && !retained() {
-		s.shrink.reset(s.replica.Backlog())
+	s.data.due = false // after a failure, the next check marks it again
+	if s.takeToFreeSpace(max(s.data.size/2, tightTrailingBytes)) == nil && !retained() {
+		s.data.reset(s.replica.Backlog())
 	}
 }

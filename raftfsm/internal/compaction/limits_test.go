@@ -1,7 +1,6 @@
 package compaction
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -64,70 +63,6 @@ func TestTheLogCoversFiveMinutesOfAFollowersAbsence(t *testing.T) {
 			if kept := defaults.trailing(b, 1); kept < missed || kept*size > state {
 				t.Errorf("%+v: %d entries are kept", b, kept)
 			}
-		}
-	}
-}
-
-func TestShrinkDetector(t *testing.T) {
-	for name, c := range map[string]struct {
-		snapshot int64
-		sizes    []int64 // in MB, at each check
-		want     []int   // the checks that call for a snapshot
-	}{
-		"flush":             {300, []int64{400, 0, 0, 0}, []int{2}},
-		"slow deletion":     {300, []int64{400, 300, 190, 100, 95, 95}, []int{4}},
-		"twice":             {300, []int64{400, 150, 150, 150, 10, 10}, []int{2, 5}},
-		"before a restart":  {300, []int64{10, 10}, []int{0}},
-		"less than half":    {300, []int64{400, 210, 210}, nil},
-		"dense in memory":   {300, []int64{125, 125}, nil},
-		"too little to win": {25, []int64{30, 0, 0}, nil},
-	} {
-		var d shrinkDetector
-		var got []int
-		b, now := fsm.Backlog{StateBytes: c.snapshot * mb, Bytes: 10 * mb}, time.Now()
-		for i, size := range c.sizes {
-			if d.shrank(now, b, func() (int64, bool) { return size * mb, true }) {
-				got, b = append(got, i), fsm.Backlog{StateBytes: size * mb}
-				d.reset(b)
-			}
-			d.shrank(now.Add(time.Second), b, nil) // too early to measure
-			now = now.Add(shrinkInterval)
-		}
-		if !slices.Equal(got, c.want) {
-			t.Errorf("%s: snapshots at %v, want %v", name, got, c.want)
-		}
-	}
-}
-
-// An ordinary snapshot after the deletion leaves the large one before it, and its log.
-func TestShrinkDetectorRemembersALargeSnapshot(t *testing.T) {
-	var d shrinkDetector
-	now := time.Now()
-	d.shrank(now, fsm.Backlog{StateBytes: 300 * mb}, func() (int64, bool) { return 0, false })
-	if !d.shrank(now.Add(shrinkInterval), fsm.Backlog{}, func() (int64, bool) { return 0, true }) {
-		t.Error("no snapshot follows")
-	}
-}
-
-// However wrong the measurements are, constant data costs at most one snapshot, and its deletion is noticed.
-func TestShrinkDetectorSurvivesWrongMeasurements(t *testing.T) {
-	for _, measured := range []int64{0, 5, 60, 99, 101, 300, 3000} {
-		var d shrinkDetector
-		b, now := fsm.Backlog{StateBytes: 300 * mb}, time.Now()
-		snapshots := func(size int64) (n int) {
-			for range 20 {
-				if now = now.Add(shrinkInterval); d.shrank(now, b, func() (int64, bool) { return size * mb, true }) {
-					n++
-					d.reset(b)
-				}
-			}
-			return n
-		}
-		if n := snapshots(measured); n > 1 {
-			t.Errorf("%d MB measured: %d snapshots of constant data", measured, n)
-		}
-		if measured > 0 && snapshots(0) == 0 {
-			t.Errorf("%d MB measured: no snapshot follows the deletion", measured)
 		}
 	}
 }

@@ -30,7 +30,7 @@ type Snapshotter struct {
 	replica  *replica.Replica
 	limits   Limits
 	disk     *DiskMonitor
-	shrink   shrinkDetector // used by disk only
+	data     groupData // used by disk only
 }
 
 // NewSnapshotter returns the Snapshotter of r.

@@ -37,7 +37,7 @@ func (n *Node) raftConfig() raftfsm.Config {
 		SnapshotEntries: int64(s.SnapshotEntries), SnapshotBytes: s.SnapshotBytes, SnapshotApplyTime: snapshotApplyTime,
 		// An ephemeral node keeps its log in memory.
 		ScaleSnapshotEntries: s.DefaultSnapshotEntries && s.Durable(), ScaleSnapshotBytes: s.DefaultSnapshotBytes && s.Durable(),
-		DataSize:    func(group uint32) (int64, bool) { return n.evictor.GroupSize(shards.Index(int(group))) },
+		DataSize:    func(group uint32) (int64, bool) { return n.evictor.LastGroupSize(shards.Index(int(group))) },
 		DiskReserve: func() int64 { return n.live.Int("disk-reserve") },
 		NewMachine:  n.newMachine,
 		DropMachine: n.dropMachine, OnPlacement: n.raft.SetPlaced, OnMeta: n.metaChanged, GroupCalls: n.groupCalls(),
