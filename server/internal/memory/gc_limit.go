@@ -53,13 +53,15 @@ func (l *GCLimit) Run(ctx context.Context, activity *wait.Activity) {
 // update allows a quarter more than maxmemory, or than the live heap if that is larger, which avoids
 // continuous GC. It reports whether there is a limit.
 func (l *GCLimit) update() (limited bool) {
-	maxMemory, limit := l.maxMemory.Load(), int64(math.MaxInt64)
+	maxMemory, limit, least := l.maxMemory.Load(), int64(math.MaxInt64), int64(0)
 	limited = maxMemory > 0 && maxMemory < math.MaxInt64/2
 	if limited {
 		h := l.read()
-		limit = max(maxMemory, h.live)/4*5 + leastGarbage + h.overhead
+		least = h.live + h.unused + h.overhead + leastGarbage // the runtime counts gaps, which no GC removes
+		limit = max(max(maxMemory, h.live)/4*5+h.overhead+leastGarbage, least+h.live/8)
 	}
-	if change := limit - l.current; max(change, -change) > l.current/16 { // setting it stops the world
+	change := limit - l.current
+	if l.current < least || max(change, -change) > l.current/16 { // setting it stops the world
 		l.current = limit
 		l.set(limit)
 	}

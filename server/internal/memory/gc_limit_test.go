@@ -29,3 +29,17 @@ func TestGCLimitFollowsMaxMemoryAndTheLiveHeap(t *testing.T) {
 		t.Errorf("the limits were %d, want %d", limits, want)
 	}
 }
+
+// Without that space, the runtime collects continuously.
+func TestGCLimitLeavesSpaceForGarbageInAFragmentedHeap(t *testing.T) {
+	var limit int64
+	l := NewGCLimit(func(bytes int64) { limit = bytes })
+	l.Configure(100 * mb)
+	for unused := int64(0); unused < 1000*mb; unused += 10 * mb {
+		l.read = func() heap { return heap{live: 40 * mb, unused: unused} }
+		l.update()
+		if limit < 40*mb+unused+leastGarbage {
+			t.Fatalf("a limit of %d MB with gaps of %d MB", limit/mb, unused/mb)
+		}
+	}
+}
