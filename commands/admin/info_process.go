@@ -62,6 +62,7 @@ type memory struct {
 	heap   uint64 // by what is in use, and by garbage not collected yet
 	live   uint64 // by what the last collection found in use
 	mapped uint64 // taken from the system
+	gaps   uint64 // between objects, which cannot be returned to it
 
 	used       uint64 // shown as used_memory: the heap, unless usedIsData
 	usedIsData bool
@@ -74,11 +75,12 @@ func readMemory() memory {
 		{Name: "/memory/classes/total:bytes"},
 		{Name: "/memory/classes/heap/released:bytes"},
 		{Name: "/gc/heap/live:bytes"},
+		{Name: "/memory/classes/heap/unused:bytes"},
 	}
 	metrics.Read(s)
 	return memory{
 		heap: s[0].Value.Uint64(), used: s[0].Value.Uint64(), live: s[3].Value.Uint64(),
-		mapped: s[1].Value.Uint64() - s[2].Value.Uint64(),
+		mapped: s[1].Value.Uint64() - s[2].Value.Uint64(), gaps: s[4].Value.Uint64(),
 	}
 }
 

@@ -110,18 +110,23 @@ func (a *admin) memoryStats(client *commands.Client, _ []string) resp.Reply {
 func ratio(a, b uint64) float64   { return float64(a) / float64(max(b, 1)) }
 func percent(a, b uint64) float64 { return 100 * ratio(a, b) }
 
+// advice describes the memory that the runtime holds without use, if that is much.
+func (m memory) advice() (advice []string) {
+	const small = 64 << 20 // below, figures say nothing
+	if releasable := m.mapped - m.gaps; releasable > small && ratio(releasable, m.heap) > 3 {
+		advice = append(advice, fmt.Sprintf("The process holds %s and uses %s of it. MEMORY PURGE releases the rest to the operating system.", human(m.mapped), human(m.heap)))
+	}
+	if m.gaps > max(small, m.heap) {
+		advice = append(advice, fmt.Sprintf("The heap is fragmented: it has %s of gaps between %s of values. Only values of the same sizes reuse them. A restart of this node frees them.", human(m.gaps), human(m.heap)))
+	}
+	return advice
+}
+
 // memoryDoctor looks at the two things that can be wrong here: memory that the
 // runtime holds without use, and clients that do not read.
 func (a *admin) memoryDoctor(*commands.Client, []string) resp.Reply {
-	const (
-		small   = 64 << 20 // below, figures say nothing
-		waiting = 16 << 20 // bytes in one client's buffers that are worth a word
-	)
-	m := readMemory()
-	var advice []string
-	if m.mapped > small && ratio(m.mapped, m.heap) > 3 {
-		advice = append(advice, fmt.Sprintf("The process holds %s and uses %s of it. MEMORY PURGE releases the rest to the operating system.", human(m.mapped), human(m.heap)))
-	}
+	const waiting = 16 << 20 // bytes in one client's buffers that are worth a word
+	advice := readMemory().advice()
 	for _, c := range a.Clients() {
 		if query, output := c.Buffers(); query+output > waiting {
 			advice = append(advice, fmt.Sprintf("Client id=%d has %s in its buffers: it sends requests faster than it reads replies. See CLIENT LIST.", c.ID(), human(uint64(query+output))))

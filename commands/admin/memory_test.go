@@ -56,3 +56,17 @@ func TestWaitAOF(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestMemoryDoctorTellsGapsFromFreeMemory(t *testing.T) {
+	const mb = 1 << 20
+	for m, want := range map[memory]string{
+		{mapped: 265 * mb, heap: 200 * mb, gaps: 30 * mb}: "",
+		{mapped: 265 * mb, heap: 40 * mb, gaps: 5 * mb}:   "MEMORY PURGE",
+		{mapped: 265 * mb, heap: 40 * mb, gaps: 213 * mb}: "fragmented",
+	} {
+		got := m.advice()
+		if len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
+			t.Errorf("%+v: got %q, want %q", m, got, want)
+		}
+	}
+}
