@@ -7,11 +7,12 @@ import (
 )
 
 const (
-	shortCollection = 8       // items
-	walkCredit      = 256     // items per change
-	longestWalk     = 1 << 17 // items; of more, Measure takes a sample
-	minSizeAge      = 1000    // ms
-	revisitRate     = 1000    // items per ms; about 1% of the time
+	shortCollection  = 8       // items
+	walkCredit       = 256     // items per change
+	longestWalk      = 1 << 17 // items; of more, Measure takes a sample
+	frozenWalkFactor = 4       // see walkCost
+	minSizeAge       = 1000    // ms
+	revisitRate      = 1000    // items per ms; about 1% of the time
 )
 
 // collectionSizes has the sizes of the collections that are too long to walk at each change. One is walked again
@@ -21,9 +22,9 @@ type collectionSizes struct {
 	known  map[location]collectionSize
 	pruned int // len(known) after the last prune
 
-	scaled      map[location]int // the lengths at their last walk of those that have changed since
-	scaledItems int              // the sum of scaled
-	revisitAt   int64            // log time at which they are walked again
+	scaled     map[location]int // the walkCost of those that have changed since their last walk
+	scaledCost int              // the sum of scaled
+	revisitAt  int64            // log time at which they are walked again
 
 	sampled map[location]struct{} // they await walkSampled
 	walked  []location            // by walkSampled; the trie still caches their samples
@@ -55,6 +56,15 @@ func (e *entry) collectionState() collectionState {
 // items counts the elements and names that a walk visits.
 func (o *object) items() int { return o.self.Len() + o.names() }
 
+// walkCost returns the work of walking so many items, in items. A walk in a frozen view costs more, because later
+// writes must copy what they change.
+func walkCost(items int) int {
+	if items > longestWalk {
+		return frozenWalkFactor * items
+	}
+	return items
+}
+
 // walk measures a collection that is not compact, from up to samples items of each kind.
 func (e *entry) walk(samples int) collectionSize {
 	bytes := e.memory(LatestFeatureVersion, spreadSample(samples)) - e.obj.sideBytes(LatestFeatureVersion) + e.obj.nameBytes(samples)
@@ -84,16 +94,16 @@ func (c *collectionSizes) update(where location, e *entry, state collectionState
 	size = c.known[where]
 	size.state = state
 	size.credit += walkCredit
-	c.scaledItems -= c.scaled[where]
-	if size.credit >= items || max(items-size.items, size.items-items) > items/8 {
+	c.scaledCost -= c.scaled[where]
+	if cost := walkCost(items); size.credit >= cost || max(items-size.items, size.items-items) > cost/8 {
 		size, visited = e.walk(longestWalk), min(items, longestWalk)
 		delete(c.scaled, where)
 		if items > longestWalk {
 			c.sampled[where] = struct{}{}
 		}
 	} else {
-		c.scaled[where] = size.items
-		c.scaledItems += size.items
+		c.scaled[where] = cost
+		c.scaledCost += cost
 	}
 	c.known[where] = size
 	return size, visited
@@ -112,9 +122,9 @@ func (c *collectionSizes) invalidate(s *Store, now int64) {
 		delete(c.known, where)
 		trie.InvalidateSize(&s.dbs[where.db].keys, where.pos)
 	}
-	c.revisitAt = now + int64(max(minSizeAge, c.scaledItems/revisitRate))
+	c.revisitAt = now + int64(max(minSizeAge, c.scaledCost/revisitRate))
 	clear(c.scaled)
-	c.scaledItems = 0
+	c.scaledCost = 0
 }
 
 // walkSampled replaces the samples by the sizes of the whole collections in f.

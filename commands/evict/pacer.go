@@ -8,8 +8,8 @@ import (
 const (
 	// allocationLag covers the allocations that the runtime has not counted yet.
 	allocationLag = 4 << 20
-	// Collections are walked again only once the process has allocated walkPrice bytes for each of their
-	// elements, which bounds the work, and a walkShare of the limit, which is an excess that does no harm.
+	// Collections are walked again only once the process has allocated walkPrice bytes for each element of
+	// that work, which bounds it, and a walkShare of the limit, which is an excess that does no harm.
 	walkPrice = 32
 	walkShare = 8
 )
