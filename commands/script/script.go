@@ -36,6 +36,8 @@ type Config struct {
 	// Evicted is optional. It is called when a script leaves the cache of EVAL to make room.
 	Evicted func()
 	// CacheSize is optional. It is called with the estimated memory of the compiled scripts when that changes.
+	//
+	// Deprecated: A node no longer needs it, because the heap does not count against maxmemory.
 	CacheSize func(bytes int64)
 	// Kill is optional. It drops the slow scripts that are not in the log yet. It returns how
 	// many slow ones it has found in all, and how many requests with one are in the log.

@@ -94,6 +94,8 @@ func (t *Tracker) Stats() Stats {
 }
 
 // Bytes returns the memory that Config.MaxBytes limits.
+//
+// Deprecated: A node no longer needs it, because the heap does not count against maxmemory.
 func (t *Tracker) Bytes() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
