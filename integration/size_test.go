@@ -18,7 +18,7 @@ func writeMegabytes(t *testing.T, node *cluster.Node, n int) {
 	for i := range n {
 		args := []string{"MSET"}
 		for j := range 10 {
-			args = append(args, fmt.Sprint("page:", i, ":", j), value)
+			args = append(args, fmt.Sprint("{", i, "}page:", j), value)
 		}
 		if reply, err := c.Do(args...); err != nil || reply.IsError() {
 			t.Fatalf("megabyte %d: %q, error %v", i, reply.Str, err)
@@ -76,6 +76,33 @@ func TestSnapshotsAndTheLogFollowTheSizeOfTheData(t *testing.T) {
 			return nil
 		})
 	}
+}
+
+// No group has much of the data, and the node has nothing else to do.
+func TestMemoryAndDiskSpaceReturnAfterADeletion(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	node := singleNode(t, "--groups", "8")
+	megabytes := func() (disk, heap int64) {
+		_, live, _ := strings.Cut(node.Do(t, "INFO", "memory").Str, "used_memory_live:")
+		_, _ = fmt.Sscan(live, &heap)
+		return directoryMegabytes(node.Dir), heap >> 20
+	}
+	emptyDisk, _ := megabytes()
+	writeMegabytes(t, node, 100)
+	cluster.Poll(t, time.Minute, "the node to go idle", func() error { // then only the deletion can cause a GC
+		if _, heap := megabytes(); heap < 95 || heap > 110 {
+			return fmt.Errorf("the heap has %d MB", heap)
+		}
+		return nil
+	})
+	node.Do(t, "FLUSHALL")
+	cluster.Poll(t, time.Minute, "memory and disk space to return", func() error {
+		if disk, heap := megabytes(); disk > emptyDisk+40 || heap > 30 {
+			return fmt.Errorf("the directory has %d MB, against %d when empty, and the heap %d MB", disk, emptyDisk, heap)
+		}
+		return nil
+	})
 }
 
 // A savepoint keeps the old value of each key that is written within a second: here, all of them.

@@ -30,10 +30,9 @@ func TestMaxmemoryCountsOnlyTheNodesData(t *testing.T) {
 			}
 		}
 	}
-	until("used_memory to show the data", func() bool {
-		used, _ := strconv.Atoi(db.InfoMap(ctx, "memory").Item("Memory", "used_memory"))
-		return used >= limit/2 && used < limit
-	})
+	if used, _ := strconv.Atoi(db.InfoMap(ctx, "memory").Item("Memory", "used_memory")); used < limit/2 || used >= limit {
+		t.Errorf("used_memory is %d", used)
+	}
 	next := 0
 	until("OOM", func() bool {
 		next++
