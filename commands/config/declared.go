@@ -131,8 +131,8 @@ var declared = [...][]Setting{
 		{"protected-mode", "yes", yesNo, Local,
 			"Reject remote clients while no password is set. With no and no password, anyone who can reach addr can read and write."},
 		{"maxmemory", "0", memory(0, maxLong), Replicated,
-			"Memory limit, in bytes or with kb, mb or gb; 0 for none. With noeviction it limits the live heap and the data, and growing writes fail with " +
-				"OOM above it. Otherwise it limits the data. Give the process 2.5 times this plus 96mb, and 40kb for each connection beyond 1000."},
+			"Limit on the size of the data, in bytes or with kb, mb or gb; 0 for none. Above it, keys are evicted or, with noeviction, growing writes " +
+				"fail with OOM. Give the process 2.5 times this plus 96mb, and 40kb for each connection beyond 1000."},
 		{"maxmemory-policy", "noeviction", policies.as("WORD"), Replicated,
 			"What to evict above maxmemory: noeviction, volatile-ttl, or allkeys- or volatile- followed by lru, lfu, lrm or random. Use the " +
 				"same value on all nodes."},
