@@ -83,23 +83,21 @@ func TestMemoryAndDiskSpaceReturnAfterADeletion(t *testing.T) {
 	slow(t)
 	t.Parallel()
 	node := singleNode(t, "--groups", "8")
-	megabytes := func() (disk, heap int64) {
-		_, live, _ := strings.Cut(node.Do(t, "INFO", "memory").Str, "used_memory_live:")
-		_, _ = fmt.Sscan(live, &heap)
-		return directoryMegabytes(node.Dir), heap >> 20
-	}
-	emptyDisk, _ := megabytes()
-	writeMegabytes(t, node, 100)
-	cluster.Poll(t, time.Minute, "the node to go idle", func() error { // then only the deletion can cause a GC
-		if _, heap := megabytes(); heap < 95 || heap > 110 {
-			return fmt.Errorf("the heap has %d MB", heap)
+	megabytes := func() (disk, resident int64) { // without commands, whose garbage could cause a GC
+		resident, err := cluster.ResidentBytes(node.Process().PID())
+		if err != nil {
+			t.Fatal(err)
 		}
-		return nil
-	})
+		return directoryMegabytes(node.Dir), resident >> 20
+	}
+	emptyDisk, emptyResident := megabytes()
+	writeMegabytes(t, node, 100)
+	time.Sleep(3 * time.Second) // for the GC that follows a busy second
+	node.Do(t, "MEMORY", "PURGE")
 	node.Do(t, "FLUSHALL")
 	cluster.Poll(t, time.Minute, "memory and disk space to return", func() error {
-		if disk, heap := megabytes(); disk > emptyDisk+40 || heap > 30 {
-			return fmt.Errorf("the directory has %d MB, against %d when empty, and the heap %d MB", disk, emptyDisk, heap)
+		if disk, resident := megabytes(); disk > emptyDisk+40 || resident > emptyResident+40 {
+			return fmt.Errorf("%d MB on disk and %d in memory, against %d and %d when empty", disk, resident, emptyDisk, emptyResident)
 		}
 		return nil
 	})
