@@ -43,7 +43,7 @@ func TestInfoShowsLoadingDuringReplay(t *testing.T) {
 			<-resumed
 		}
 	})
-	node := servertest.Start(t, func(cfg *server.Config) { cfg.Logger = slog.New(hook) })
+	node := servertest.Start(t, servertest.WithSetting("maxmemory", "1gb"), func(cfg *server.Config) { cfg.Logger = slog.New(hook) })
 	db := connect(t, redis.Options{Addr: node.Addr()})
 	loading := func() string {
 		t.Helper()

@@ -76,7 +76,7 @@ type Config struct {
 	BlockingKeys func() (total, onDeletion int)
 	// CachedBytes, if set and ok, is shown as used_memory: the size that maxmemory limits.
 	CachedBytes func() (bytes uint64, ok bool)
-	// MeasureData, if set, brings CachedBytes up to date for a client that asks. It may wait for running commands.
+	// MeasureData, if set, brings CachedBytes up to date for a client that asks. It may wait briefly.
 	MeasureData func()
 	// KeyCounts, if set, replaces Keys in INFO. It may wait briefly for other nodes.
 	KeyCounts func(groups commands.GroupSet) KeyCounts

@@ -61,7 +61,7 @@ func (n *Node) adminConfig() admin.Config {
 		Keys: n.keyspace.LocalKeys, Keyspace: n.keyspace.Counts, Read: n.keyspace.ReadKey,
 		Node: n.nodeInfo, Stats: n.counters.Info, SharedProcess: n.opts.GC == nil, Save: n.saveAll, Stop: n.shutDown,
 		CachedBytes:   func() (uint64, bool) { return uint64(n.usedMemory()), true },
-		MeasureData:   func() { n.evictor.Used() },
+		MeasureData:   n.measureNow,
 		SetSampler:    func(sample func(admin.Node)) { n.sampleInfo = sample },
 		ReportsMaster: func() bool { return n.live.Get("report-role") == "master" },
 		DebugCommand:  func() string { return n.live.Get("enable-debug-command") },

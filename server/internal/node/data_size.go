@@ -12,6 +12,7 @@ const (
 	// measureShare limits the periodic measurement of the data to one part in so many of the time.
 	measureShare    = 100
 	maxMeasurePause = 3 * time.Second
+	measureTimeout  = time.Second
 )
 
 // usedMemory returns what counts against maxmemory, as of the last measurement. It does not block.
@@ -20,6 +21,19 @@ func (n *Node) usedMemory() int64 {
 		return n.evictor.LastUsed()
 	}
 	return max(n.evictor.LastUsed(), evict.EmptyNode)
+}
+
+// measureNow updates usedMemory, unless a slow command holds up the measurement, as during a replay of the log.
+func (n *Node) measureNow() {
+	done := make(chan struct{})
+	go func() { // ends soon after that command
+		defer close(done)
+		n.evictor.Used()
+	}()
+	select {
+	case <-done:
+	case <-time.After(measureTimeout):
+	}
 }
 
 // measureData keeps the size of the data recent until ctx ends. The evictor measures it only when the

@@ -55,7 +55,9 @@ func (n *Node) startEviction() {
 	for _, name := range []string{"request-max-memory", "maxmemory"} {
 		n.live.Watch(name, func(string) { n.budget.Configure(n.live.Int("request-max-memory"), n.live.Int("maxmemory")) })
 	}
-	n.evictor.Refresh() // before the first client
+	if n.live.Int("maxmemory") > 0 {
+		n.measureNow() // before the first client
+	}
 	n.background(n.evictor.Run, n.evictor.ShareReads, n.receiveReads, n.measureData, n.logFullness)
 	n.every(time.Second, n.shares.limitCaches) // replicas come and go
 	if !n.opts.embedded() {
