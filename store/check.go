@@ -95,6 +95,13 @@ func checkCollection(c collection) error {
 			packed += packedLen(c.At(i))
 		}
 		ok = packed == c.listpackBytes
+	case *Hash:
+		text := 0
+		c.Each(func(name, value string) bool {
+			text += fieldTextBytes(name, value)
+			return true
+		})
+		ok = text == c.textBytes
 	case *ZSet:
 		ok = !c.large || dict.Len(&c.scores) == c.Len()
 		for i := range c.Len() {
@@ -103,11 +110,12 @@ func checkCollection(c collection) error {
 			ok = ok && found && score == r.score && (i == 0 || seq.At(&c.ranks, i-1).before(r))
 		}
 	case *Stream:
-		entries := 0
+		entries, text := 0, 0
 		for _, n := range c.nodes {
 			entries += n.entries.Len()
+			text += n.textBytes()
 		}
-		ok = entries == c.n
+		ok = entries == c.n && text == c.textBytes
 		for i := range seq.Len(&c.groups) {
 			ok = ok && seq.At(&c.groups, i).consistent()
 		}
@@ -128,13 +136,15 @@ func (g *Group) consistent() bool {
 	for i := range seq.Len(&g.byTime) {
 		timed[seq.At(&g.byTime, i).id]++
 	}
+	names := 0
 	for i := range seq.Len(&g.consumers) {
 		c := seq.At(&g.consumers, i)
+		names += textBytes(len(c.name))
 		for j := range seq.Len(&c.pending) {
 			listed[seq.At(&c.pending, j)] += c.name
 		}
 	}
-	return maps.Equal(owned, listed) && maps.Equal(pending, timed)
+	return maps.Equal(owned, listed) && maps.Equal(pending, timed) && names == g.nameBytes
 }
 
 // check rebuilds the indexes and counts of the notes, and compares them.
@@ -161,6 +171,7 @@ func (n *notes) check() (err error) {
 		err = cmp.Or(err, invariant(n.indexed[c] == want.firstOn(c).ms, "not indexed by its first deadline"))
 	}
 	return cmp.Or(err, invariant(n.marked == want.marked, "wrong count of marks"),
+		invariant(n.ticketNameBytes == want.ticketNameBytes, "wrong size of tickets"),
 		invariant(equalSeqs(&n.lapses, &want.lapses), "wrong index of deadlines"), invariant(equalSeqs(&n.holders, &want.holders), "wrong index of tickets"))
 }
 

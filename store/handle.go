@@ -39,7 +39,7 @@ func (s *Set) handle(a *budget.Account) *object {
 }
 
 func (h *Hash) handle(a *budget.Account) *object {
-	c := &Hash{large: h.large, list: h.list, packedTTLs: h.packedTTLs, table: dict.ReadOnly(&h.table)}
+	c := &Hash{large: h.large, list: h.list, packedTTLs: h.packedTTLs, table: dict.ReadOnly(&h.table), textBytes: h.textBytes}
 	return c.asHandle(c, &h.object, a)
 }
 

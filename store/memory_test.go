@@ -85,9 +85,9 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// The Meter samples a long collection. Where its large elements are must not matter.
+// Where the large elements of a long collection are must not matter.
 func TestMeterFindsLargeElementsAnywhere(t *testing.T) {
-	const large, size = 10_000, 2000
+	const small, large, size = 1 << 17, 10_000, 2000
 	for name, add := range map[string]func(tx *Tx, i int, v string){
 		"list":       func(tx *Tx, _ int, v string) { l, _ := tx.MakeList("k"); l.PushBack(v) },
 		"sorted set": func(tx *Tx, i int, v string) { z, _ := tx.MakeZSet("k"); z.Put(v, float64(i)) },
@@ -95,7 +95,7 @@ func TestMeterFindsLargeElementsAnywhere(t *testing.T) {
 	} {
 		measure := func(firstLarge int) float64 {
 			tx, padding := New(testSlot).Begin(1, 1), strings.Repeat("x", size)
-			for i := range longestWalk + 2*large {
+			for i := range small + 2*large {
 				v := strconv.Itoa(i)
 				if i >= firstLarge && i < firstLarge+large {
 					v += padding
@@ -107,7 +107,7 @@ func TestMeterFindsLargeElementsAnywhere(t *testing.T) {
 			return float64(bytes)
 		}
 		without := measure(-large)
-		for _, firstLarge := range []int{0, longestWalk + large} {
+		for _, firstLarge := range []int{0, small + large} {
 			if share := (measure(firstLarge) - without) / (large * size); share < 0.85 || share > 1.25 {
 				t.Errorf("%s: large elements from %d on count %.2f times their size", name, firstLarge, share)
 			}

@@ -7,7 +7,7 @@ import (
 )
 
 func measureAll(m *Meter, s *Store, now int64) (bytes int64) {
-	for complete := false; !complete || m.WalkSampled(s.Freeze); {
+	for complete := false; !complete; {
 		bytes, complete = m.Measure(s.View(now))
 	}
 	return bytes
@@ -15,7 +15,7 @@ func measureAll(m *Meter, s *Store, now int64) (bytes int64) {
 
 // A sample would miss a few large elements among very many, or count them several times.
 func TestMeterCountsRareLargeElements(t *testing.T) {
-	const small, large, size = 2*longestWalk + 200, 3, 1 << 20
+	const small, large, size = 20_000, 3, 1 << 20
 	stream := func(tx *Tx) *Stream { s, _ := tx.MakeStream("k"); return s }
 	for name, add := range map[string]func(tx *Tx, i int, v string){
 		"list":         func(tx *Tx, _ int, v string) { l, _ := tx.MakeList("k"); l.PushBack(v) },
@@ -42,14 +42,13 @@ func TestMeterCountsRareLargeElements(t *testing.T) {
 		addAll(0, small, "")
 		before := measureAll(&m, s, 1)
 		addAll(small, small+large, strings.Repeat("x", size))
-		if measureAll(&m, s, 1); m.Scaled() < small {
-			t.Errorf("%s: %d elements count as scaled", name, m.Scaled())
-		}
-		m.Revisit()
-		for when, after := range map[string]int64{"a revisit": measureAll(&m, s, 1), "a restart": measureAll(new(Meter), reloaded(t, s), 1)} {
+		for when, after := range map[string]int64{"the writes": measureAll(&m, s, 1), "a restart": measureAll(new(Meter), reloaded(t, s), 1)} {
 			if share := float64(after-before) / (large * size); share < 0.95 || share > 1.2 {
 				t.Errorf("%s: after %s, the large elements count %.2f times their size", name, when, share)
 			}
+		}
+		if err := s.View(1).CheckInvariants(); err != nil {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }

@@ -38,6 +38,9 @@ var packedSteps = map[string][]step{
 		listStep(func(l *List, o operands, _ func(...any) bool) { l.PushBack(o.m) }),
 		listStep(func(l *List, o operands, see func(...any) bool) { l.PushFront(o.v); see(l.PopBack()) }),
 		listStep(func(l *List, o operands, see func(...any) bool) { see(l.PopFront()) }),
+		listStep(func(l *List, o operands, see func(...any) bool) {
+			l.PopEach(min(o.i%5, l.Len()), o.j%2 == 0, func(v string) { see(v) })
+		}),
 		listStep(func(l *List, o operands, _ func(...any) bool) { l.Insert(o.i%(l.Len()+1), o.v) }),
 		listStep(func(l *List, o operands, _ func(...any) bool) { l.PushBack(o.m); l.Set(o.i%l.Len(), o.v) }),
 		listStep(func(l *List, o operands, _ func(...any) bool) { l.Trim(o.i%3, max(0, l.Len()-o.j%3)) }),
@@ -91,6 +94,7 @@ var packedSteps = map[string][]step{
 			if h, _ := tx.Hash("k"); h != nil {
 				see(h.Get(o.m))
 				see(h.At(o.i % h.Len()))
+				see(h.Indexer()(o.j % h.Len()))
 				see(tx.HasValue("k", uint64(len(o.v)), func(v string) uint64 { return uint64(len(v)) }))
 				see(h.MemberDeadlines(), h.MemberDeadline(o.m), h.FirstToExpire(LogClock))
 				h.Each(func(field, _ string) bool { return see(h.MemberExpiry(field)) })

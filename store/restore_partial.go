@@ -16,7 +16,7 @@ type PartialSnapshot struct {
 }
 
 func (p PartialSnapshot) omits(db int, e *entry) bool {
-	return p.Omit != nil && db < Databases && e.kind() != LockType && p.Omit(db, e.Name(), e.memory(LatestFeatureVersion, spreadSample(longestWalk)))
+	return p.Omit != nil && db < Databases && e.kind() != LockType && p.Omit(db, e.Name(), e.size())
 }
 
 // Orphans returns the keys of the database that a PartialSnapshot left out while they had attachments.

@@ -24,10 +24,13 @@ func (s *Stream) Append(id StreamID, fields []string) {
 		}
 		s.nodes = append(s.nodes, newNode(s.own, id, fields))
 		last++
+		s.textBytes += s.nodes[last].textBytes()
 		s.account.Write(s.nodes[last].namesPrice())
 	}
 	node := s.mutable(last)
+	before := node.entries.Bytes()
 	node.add(id, fields)
+	s.textBytes += node.entries.Bytes() - before
 	s.account.Write(node.entriesPrice(node.entries.Len()-1, node.entries.Len()))
 	s.n++
 	s.added++
@@ -50,6 +53,7 @@ func (s *Stream) Remove(id StreamID) bool {
 	s.change()
 	if s.nodes[node].entries.Len() == 1 {
 		s.account.Remove(1, s.nodes[node].price())
+		s.textBytes -= s.nodes[node].textBytes()
 		s.nodes = slices.Delete(s.nodes, node, node+1)
 	} else {
 		s.take(node, at, at+1)
@@ -64,7 +68,9 @@ func (s *Stream) Remove(id StreamID) bool {
 // take removes the entries [from, to) of a node.
 func (s *Stream) take(node, from, to int) {
 	s.account.Remove(to-from, s.nodes[node].entriesPrice(from, to))
+	before := s.nodes[node].entries.Bytes()
 	s.mutable(node).take(from, to)
+	s.textBytes -= before - s.nodes[node].entries.Bytes()
 }
 
 // StreamTrim says what Trim takes away.
@@ -97,6 +103,7 @@ func (s *Stream) Trim(t StreamTrim) (removed int) {
 		if s.account.Counting() {
 			s.account.Remove(live, s.nodes[0].price())
 		}
+		s.textBytes -= s.nodes[0].textBytes()
 		s.nodes[0] = nil
 		s.nodes = s.nodes[1:]
 		s.n -= live
@@ -141,6 +148,9 @@ func (s *Stream) SetID(last StreamID, added int64, deleted StreamID) {
 	// put behind them.
 	for i := len(s.nodes) - 1; i >= 0 && last.Before(s.nodes[i].last); i-- {
 		if s.nodes[i].entries.Len() == 0 {
+			for _, dropped := range s.nodes[i:] {
+				s.textBytes -= dropped.textBytes()
+			}
 			s.nodes = s.nodes[:i]
 		} else {
 			s.mutable(i).last = last

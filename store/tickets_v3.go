@@ -111,6 +111,7 @@ func (n *notes) clearTickets() {
 		return true
 	})
 	n.tickets, n.holders, n.unordered = seq.Seq[Ticket]{}, seq.Seq[holder]{}, false
+	n.ticketNameBytes = 0
 	standings := dict.Clone(&n.standings)
 	dict.Each(&standings, func(m string, s Standing) bool {
 		s.Out = 0

@@ -2,17 +2,11 @@ package evict
 
 import (
 	"runtime/metrics"
-	"sync"
+	"sync/atomic"
 )
 
-const (
-	// allocationLag covers the allocations that the runtime has not counted yet.
-	allocationLag = 4 << 20
-	// Collections are walked again only once the process has allocated walkPrice bytes for each element of
-	// that work, which bounds it, and a walkShare of the limit, which is an excess that does no harm.
-	walkPrice = 32
-	walkShare = 8
-)
+// allocationLag covers the allocations that the runtime has not counted yet.
+const allocationLag = 4 << 20
 
 // pacer decides when the data must be measured, because doing that after every write would slow writes down.
 // It rests on one bound: unless a store.Meter reports a copy, the size of the data grows by at most twice
@@ -20,41 +14,16 @@ const (
 type pacer struct {
 	allocated func() int64 // the bytes that the process has allocated so far
 
-	mu        sync.Mutex // guards the rest
-	atMeasure int64      // allocated, before the last measurement
-	atExact   int64      // allocated, before the last one that scaled no collection
+	atMeasure atomic.Int64 // allocated, before the last measurement
 }
 
-// depth is how much work a measurement does.
-type depth int
-
-const (
-	noKeys            depth = iota
-	changedKeys             // a long collection among them may be scaled by its length
-	scaledCollections       // those are walked as well
-)
-
-// next returns the depth, at least least, that shows whether the data has exceeded a limit since it had the
-// last size. The caller must then measure to that depth.
-func (p *pacer) next(last *size, limit int64, least depth) depth {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if last.scaled == 0 {
-		p.atExact = max(p.atExact, p.atMeasure)
-	}
-	now := p.allocated()
-	mayExceed := func(since int64) bool { return limit > 0 && last.data+2*(now-since)+allocationLag > limit }
-	walkIsPaid := now-p.atExact > max(last.scaled*walkPrice, limit/walkShare)
-	switch {
-	case last.scaled > 0 && walkIsPaid && mayExceed(p.atExact):
-		p.atMeasure, p.atExact = now, now
-		return scaledCollections
-	case least == changedKeys || mayExceed(p.atMeasure):
-		p.atMeasure = now
-		return changedKeys
-	}
-	return noKeys
+// mayExceed reports whether data of the last measured size may have exceeded a limit since.
+func (p *pacer) mayExceed(data, limit int64) bool {
+	return limit > 0 && data+2*(p.allocated()-p.atMeasure.Load())+allocationLag > limit
 }
+
+// measuring must precede each measurement.
+func (p *pacer) measuring() { p.atMeasure.Store(p.allocated()) }
 
 func allocatedBytes() int64 {
 	s := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}

@@ -20,48 +20,40 @@ type size struct {
 	data         int64
 	coordination int64 // the part of data that is coordination state
 	history      int64 // of CHANGES; not part of data
-	scaled       int64 // elements rather than bytes; see store.Meter.Scaled
 }
 
 // measure updates g.size. Writes may run between its steps.
-func (g *group) measure(d depth) {
+func (g *group) measure() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	m := &g.meter
-	if d == scaledCollections {
-		m.Revisit()
-	}
-	bytes := g.runMeter()
-	if m.WalkSampled(g.Engine.Freeze) {
-		bytes = g.runMeter()
-	}
-	g.size.Store(&size{data: bytes - m.ChangeHistory(), coordination: m.Coordination(), history: m.ChangeHistory(), scaled: int64(m.Scaled())})
-}
-
-// runMeter repeats Measure until it is complete. mu must be held.
-func (g *group) runMeter() (bytes int64) {
+	var bytes int64
 	for complete := false; !complete; {
-		g.Engine.Inspect(g.Log.Now(), func(tx *store.Tx) { bytes, complete = g.meter.Measure(tx) })
+		g.Engine.Inspect(g.Log.Now(), func(tx *store.Tx) { bytes, complete = m.Measure(tx) })
 	}
-	return bytes
+	g.size.Store(&size{data: bytes - m.ChangeHistory(), coordination: m.Coordination(), history: m.ChangeHistory()})
 }
 
 // Used returns the estimated size of the data in bytes. It leaves out the history of CHANGES, for which
 // no key is evicted and no write refused. It waits for running commands.
 func (e *Evictor) Used() int64 {
-	groups, d := e.hosted(), e.pacer.next(e.total.last.Load(), e.settings.Load().MaxMemory, changedKeys)
+	groups := e.hosted()
+	e.pacer.measuring()
 	for _, g := range groups {
-		g.measure(d)
+		g.measure()
 	}
 	return e.total.update(groups)
 }
 
 // measureNear measures the data if it may be above a limit.
 func (e *Evictor) measureNear(limit int64) {
-	groups, d := e.hosted(), e.pacer.next(e.total.last.Load(), limit, noKeys)
+	groups, near := e.hosted(), e.pacer.mayExceed(e.LastUsed(), limit)
+	if near {
+		e.pacer.measuring()
+	}
 	eachIdle(groups, func(g *group) {
-		if d != noKeys || g.copied() {
-			g.measure(d)
+		if near || g.copied() {
+			g.measure()
 		}
 	})
 	e.total.update(groups)
@@ -114,7 +106,6 @@ func (t *totalSize) update(groups []*group) (data int64) {
 		sum.data += s.data
 		sum.coordination += s.coordination
 		sum.history += s.history
-		sum.scaled += s.scaled
 	}
 	t.last.Store(&sum)
 	return sum.data

@@ -101,7 +101,7 @@ func (r *replica) applyNumbered(words []string, i int) {
 }
 
 func (r *replica) measure() (bytes int64) {
-	for complete := false; !complete || r.meter.WalkSampled(r.Freeze); {
+	for complete := false; !complete; {
 		r.Inspect(0, func(tx *store.Tx) { bytes, complete = r.meter.Measure(tx) })
 	}
 	return bytes
@@ -118,7 +118,6 @@ func (r *replica) runPaced(lines string, n int, padding string) {
 		r.applyEach(line, n, padding)
 		runtime.ReadMemStats(&after)
 		r.Inspect(0, func(tx *store.Tx) { copied = r.meter.Copied(tx) })
-		r.meter.Revisit()
 		if grown, allocated := r.measure()-size, int64(after.TotalAlloc-before.TotalAlloc); grown > 2*allocated && !copied {
 			r.t.Errorf("%s added %d bytes, and allocated only %d", line, grown, allocated)
 		}

@@ -13,3 +13,6 @@ func Copy[T any](items []T) []T {
 
 // Capacity returns the capacity that Copy allocates for n items.
 func Capacity(n int) int { return n + n/4 + 1 }
+
+// TextBytes estimates the allocation for a string of n bytes, by the step of the allocator's smaller size classes.
+func TextBytes(n int) int { return (n + 15) &^ 15 }

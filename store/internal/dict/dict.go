@@ -8,12 +8,14 @@ import (
 	"slices"
 	"strings"
 
+	"coordd/store/internal/cow"
 	"coordd/store/internal/trie"
 )
 
 // Dict maps strings to Vs. The zero value is empty.
 type Dict[V any] struct {
-	pairs trie.Trie[Pair[V], *Pair[V]]
+	pairs    trie.Trie[Pair[V], *Pair[V]]
+	keyBytes int
 }
 
 // Pair is a key with its value.
@@ -32,13 +34,16 @@ func Precedes(key, other string) bool {
 }
 
 // Clone copies d in O(1). Both maps can be modified afterwards.
-func Clone[V any](d *Dict[V]) Dict[V] { return Dict[V]{trie.Clone(&d.pairs)} }
+func Clone[V any](d *Dict[V]) Dict[V] { return Dict[V]{trie.Clone(&d.pairs), d.keyBytes} }
 
 // ReadOnly returns a shallow copy for reading, which is valid until d is modified. It may run beside Clone.
-func ReadOnly[V any](d *Dict[V]) Dict[V] { return Dict[V]{trie.ReadOnly(&d.pairs)} }
+func ReadOnly[V any](d *Dict[V]) Dict[V] { return Dict[V]{trie.ReadOnly(&d.pairs), d.keyBytes} }
 
 // Len returns the number of keys.
 func Len[V any](d *Dict[V]) int { return trie.Len(&d.pairs) }
+
+// KeyBytes returns the sum of cow.TextBytes for all keys.
+func KeyBytes[V any](d *Dict[V]) int { return d.keyBytes }
 
 // Get returns the value of key.
 func Get[V any](d *Dict[V], key string) (v V, ok bool) {
@@ -71,12 +76,17 @@ func Set[V any](d *Dict[V], key string, v V) (added bool) {
 		return false
 	}
 	key = strings.Clone(key)
+	d.keyBytes += cow.TextBytes(len(key))
 	return trie.Put(&d.pairs, pos, key, Pair[V]{v, key})
 }
 
 // SetNoCopy is Set for a key that d may keep.
 func SetNoCopy[V any](d *Dict[V], key string, v V) (added bool) {
-	return trie.Put(&d.pairs, trie.Hash(key), key, Pair[V]{v, key})
+	added = trie.Put(&d.pairs, trie.Hash(key), key, Pair[V]{v, key})
+	if added {
+		d.keyBytes += cow.TextBytes(len(key))
+	}
+	return added
 }
 
 // Delete removes key and reports whether it was present.
@@ -89,6 +99,7 @@ func Delete[V any](d *Dict[V], key string) bool {
 		return false
 	}
 	trie.Remove(&d.pairs, pos, key)
+	d.keyBytes -= cow.TextBytes(len(key))
 	return true
 }
 
@@ -102,13 +113,20 @@ func DeleteAll[V any](d *Dict[V], keys []string) {
 		trie.Prefetch(&d.pairs, positions[:len(some)])
 		for i, key := range some {
 			trie.Remove(&d.pairs, positions[i], key)
+			d.keyBytes -= cow.TextBytes(len(key))
 		}
 	}
 }
 
 // DeleteFunc removes the keys for which del returns true.
 func DeleteFunc[V any](d *Dict[V], del func(key string, v V) bool) {
-	trie.RemoveFunc(&d.pairs, func(p *Pair[V]) bool { return del(p.Key, p.Value) })
+	trie.RemoveFunc(&d.pairs, func(p *Pair[V]) bool {
+		deleted := del(p.Key, p.Value)
+		if deleted {
+			d.keyBytes -= cow.TextBytes(len(p.Key))
+		}
+		return deleted
+	})
 }
 
 // Each visits all keys until f returns false.

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"testing"
 	"unsafe"
 )
@@ -93,5 +94,25 @@ func TestSetCopiesTheKey(t *testing.T) {
 	clear(buf)
 	if _, ok := Get(&d, "key"); !ok {
 		t.Fatal("the key changed with the caller's buffer")
+	}
+}
+
+func TestKeyBytesFollowsEveryEdit(t *testing.T) {
+	var d Dict[int]
+	long := strings.Repeat("k", 17)
+	for _, step := range []struct {
+		edit func()
+		want int
+	}{
+		{func() { Set(&d, "a", 1); Set(&d, "a", 2); Set(&d, "b", 1) }, 32},
+		{func() { SetNoCopy(&d, long, 1); SetNoCopy(&d, long, 2); Set(&d, "c", 1) }, 80},
+		{func() { Delete(&d, "a"); Delete(&d, "a") }, 64},
+		{func() { DeleteAll(&d, []string{"b"}) }, 48},
+		{func() { DeleteFunc(&d, func(_ string, v int) bool { return v == 2 }) }, 16},
+	} {
+		step.edit()
+		if clone, view := Clone(&d), ReadOnly(&d); KeyBytes(&d) != step.want || KeyBytes(&clone) != step.want || KeyBytes(&view) != step.want {
+			t.Fatalf("%d bytes, want %d", KeyBytes(&d), step.want)
+		}
 	}
 }

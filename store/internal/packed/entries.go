@@ -13,6 +13,9 @@ type Entries struct {
 // Len returns the number of entries.
 func (e *Entries) Len() int { return len(e.starts) }
 
+// Bytes returns the size of the entries, without spare capacity and deleted ones.
+func (e *Entries) Bytes() int { return len(e.data) - e.deleted + 4*len(e.starts) }
+
 // Append adds an entry at the end. Those before it must take less than 4 GB.
 func (e *Entries) Append(millis, seq uint64, text []byte) {
 	e.starts = append(e.starts, uint32(len(e.data)))

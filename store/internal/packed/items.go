@@ -209,6 +209,18 @@ func (s Items) Remove(i int) (b Block, old string) {
 	return s.splice(start, end, nil, -1), old
 }
 
+// RemoveEach deletes the items at descending indexes, and passes each to removed. It walks the text once.
+func (s Items) RemoveEach(descending []int, removed func(v string)) Block {
+	offsets := appendOffsets(make([]uint16, 0, usualRecords), s.text[s.body:], skipItem)
+	for _, i := range descending {
+		start := int(s.body) + int(offsets[i])
+		end := skipItem(s.text, start)
+		removed(s.item(start, end))
+		s.Block = s.splice(start, end, nil, -1)
+	}
+	return s.Block
+}
+
 // Keep deletes all but [from, to), and passes those items to removed, unless that is nil.
 func (s Items) Keep(from, to int, removed func(v string)) Block {
 	to = max(from, to)

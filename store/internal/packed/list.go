@@ -38,16 +38,6 @@ func loneItem(v string) Block { return Block{text: v, n: 1} }
 
 func (b Block) isLone() bool { return b.body == 0 }
 
-// ListItemBytes estimates the memory that an item takes in a List, before the allocator's rounding.
-func ListItemBytes(v string) int {
-	const blockOverhead = 32
-	if len(v) > maxSharingItem {
-		return blockOverhead + len(v)
-	}
-	length := ItemLen(v)
-	return length + (blockOverhead*length+blockBytes/2)/blockBytes
-}
-
 // Len returns the number of items.
 func (l *List) Len() int { return l.n }
 

@@ -202,3 +202,31 @@ func TestSplicesFollowTheChanges(t *testing.T) {
 		}
 	}
 }
+
+// Nothing counts the spare capacity of a list, so only its ends may have much.
+func TestBlocksInTheMiddleHaveLittleSpareCapacity(t *testing.T) {
+	const n = 2000
+	long, short := strings.Repeat("x", maxSharingItem+1), strings.Repeat("x", 40)
+	for name, c := range map[string]struct {
+		fill string
+		edit func(l *List, i int)
+	}{
+		"short items replace long ones": {long, func(l *List, i int) { l.Replace(i, short) }},
+		"they come between long ones":   {long, func(l *List, i int) { l.Insert(i, short) }},
+		"they replace longer ones":      {long[1:], func(l *List, i int) { l.Replace(i, short) }},
+		"half of the items are removed": {short, func(l *List, i int) { l.Remove(i) }},
+	} {
+		var l List
+		for i := range n {
+			l.Insert(i, c.fill)
+		}
+		for i := n - 2; i > 0; i -= 2 {
+			c.edit(&l, i)
+		}
+		text := 0
+		l.Each(0, l.Len(), func(v string) bool { text += len(v); return true })
+		if _, capacity := l.countBlocks(); capacity > text+text/4 {
+			t.Errorf("%s: %d bytes for %d of text", name, capacity, text)
+		}
+	}
+}

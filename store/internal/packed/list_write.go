@@ -25,6 +25,14 @@ func (b Block) accepts(v string) bool {
 
 // Insert adds a copy of v before item i, or at the end if i is Len.
 func (l *List) Insert(i int, v string) {
+	if len(v) > maxSharingItem { // a shorter one is copied into a block
+		v = strings.Clone(v)
+	}
+	l.InsertNoCopy(i, v)
+}
+
+// InsertNoCopy is Insert for a string that l may keep.
+func (l *List) InsertNoCopy(i int, v string) {
 	if l.n == 0 {
 		l.groups = append(l.groups, group{owner: l.owner})
 	}
@@ -41,8 +49,8 @@ func (l *List) Insert(i int, v string) {
 	}
 }
 
-// insert adds v before item i, and returns its block. If that must grow, it gets room for up to
-// so many more items.
+// insert adds v before item i, and returns its block. If that is at an end and must grow, it gets
+// room for up to so many more items.
 func (g *group) insert(i int, v string, spare int) (b int) {
 	index := 0
 	if i > 0 {
@@ -53,11 +61,17 @@ func (g *group) insert(i int, v string, spare int) (b int) {
 		b, index = g.makeRoom(b, index, v)
 	}
 	g.n++
+	if !g.isEnd(b) {
+		spare = 0
+	}
 	if block := &g.blocks[b]; !block.isLone() {
 		*block = block.withRoom(v, spare).Items().Insert(index, v)
 	}
 	return b
 }
+
+// isEnd reports whether block b may keep spare capacity, because a queue is pushed and popped there.
+func (g *group) isEnd(b int) bool { return b == 0 || b == len(g.blocks)-1 }
 
 // makeRoom returns another block and index for a position whose block does not accept v. A long v
 // is already in that block.
@@ -86,7 +100,7 @@ func (g *group) makeRoom(b, index int, v string) (_, _ int) {
 	}
 	fresh := Open("\x00", 0)
 	if len(v) > maxSharingItem {
-		fresh = loneItem(strings.Clone(v))
+		fresh = loneItem(v)
 	}
 	g.blocks = slices.Insert(g.blocks, b, fresh)
 	return b, 0
@@ -143,9 +157,10 @@ func (l *List) Replace(i int, v string) (old string) {
 		old, block.text = block.text, strings.Clone(v)
 	case !block.isLone() && len(v) <= maxSharingItem && len(block.text)+len(v) <= blockBytes+maxSharingItem:
 		*block, old = block.Items().Replace(index, v)
+		*block = block.Trimmed()
 	default:
-		old = l.Remove(i)
-		l.Insert(i, v)
+		l.Insert(i, v) // first, so that it is not at an end unless the old item was
+		old = l.Remove(i + 1)
 	}
 	return old
 }
@@ -188,6 +203,9 @@ func (g *group) remove(i int) (v string) {
 		g.blocks = slices.Delete(g.blocks, b, b+1)
 	default:
 		*block, v = block.Items().Remove(index)
+		if !g.isEnd(b) {
+			*block = block.Trimmed()
+		}
 		g.mergeBlocks(b + 1)
 	}
 	g.mergeBlocks(b)

@@ -46,6 +46,16 @@ func (p Pairs) At(i int) (name, value string) {
 	return r.Next(), r.Next()
 }
 
+// Indexer returns an At that takes constant time, for the pairs that the block has now.
+func (p Pairs) Indexer() func(i int) (name, value string) {
+	records := p.stable(p.text[p.body:])
+	offsets := appendOffsets(make([]uint16, 0, p.Len()), records, skipPair)
+	return func(i int) (name, value string) {
+		r := Reader{records, int(offsets[i])}
+		return r.Next(), r.Next()
+	}
+}
+
 // Each visits all pairs until f returns false.
 func (p Pairs) Each(f func(name, value string) bool) {
 	for r := (Reader{Text: p.stable(p.text[p.body:])}); r.More() && f(r.Next(), r.Next()); {

@@ -108,14 +108,15 @@ func hrandFields(tx *store.Tx, args []string) resp.Reply {
 		return parts.all(tx, h, kind)
 	}
 	var drawn []int
+	at := h.Indexer()
 	if count >= 0 {
 		drawn = handler.Sample(tx, h.Len(), count)
-	} else if drawn, refusal = handler.SampleRepeats(tx, h.Len(), -count, func(i int) int { return parts.size(h.At(i)) }); refusal.IsError() {
+	} else if drawn, refusal = handler.SampleRepeats(tx, h.Len(), -count, func(i int) int { return parts.size(at(i)) }); refusal.IsError() {
 		return refusal
 	}
 	found := handler.NewReply(tx, kind, len(drawn))
 	for _, i := range drawn {
-		field, value := h.At(i)
+		field, value := at(i)
 		parts.add(&found, field, value)
 	}
 	return found.Reply()

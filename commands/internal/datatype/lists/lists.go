@@ -164,9 +164,7 @@ func (end listEnd) pop(l *store.List) string {
 func (end listEnd) popUpTo(tx *store.Tx, l *store.List, n int64) resp.Reply {
 	n = min(n, int64(l.Len()))
 	popped := handler.NewReply(tx, resp.ArrayKind, int(n))
-	for range n {
-		popped.AddBulk(end.pop(l))
-	}
+	l.PopEach(int(n), end == right, func(v string) { popped.AddBulk(v) })
 	return popped.Reply()
 }
 
