@@ -9,6 +9,7 @@ import (
 
 	"coordd/commands/internal/coordination/fence"
 	"coordd/commands/internal/core"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -164,7 +165,9 @@ func (a *applier) runBatch(r *request) {
 		reply := a.run(i)
 		cost := *a.root.Cost()
 		large := cost.Replies > largeReply || cost.Account.Steps > 0 && core.IsLimitError(reply)
-		if *a.root.Cost() = ofEntry; large && a.isRead(i) {
+		repeated := large && a.isRead(i)
+		a.root.EndTrialRead(repeated)
+		if *a.root.Cost() = ofEntry; repeated {
 			used.work += cost.Account.Steps
 			a.replies[outcome] |= byte(core.StoppedAtRead)
 			a.endCommand()
@@ -205,7 +208,14 @@ func (a *applier) run(i int) resp.Reply {
 	}
 	tx := a.root.On(a.cmds[i].DB)
 	tx.Seed(core.Seed(tx.Index(), uint64(i)))
-	return a.table.Run(tx, a.cmds[i].Args)
+	spec, refusal := a.table.resolve(a.cmds[i].Args, tx.FeatureVersion())
+	if spec == nil {
+		return refusal
+	}
+	if spec.Flags&Read != 0 && tx.Cost().Brief && !spec.Is(trait.Script) { // runBatch may stop at it
+		tx.BeginTrialRead()
+	}
+	return a.table.runResolved(tx, spec, a.cmds[i].Args)
 }
 
 func (a *applier) endCommand() {

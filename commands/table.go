@@ -250,9 +250,14 @@ func (t *Table) findRow(args []string, version int) (*Spec, resp.Reply) {
 // caller ends the command with tx.Done.
 func (t *Table) Run(tx *store.Tx, args []string) resp.Reply {
 	spec, refusal := t.resolve(args, tx.FeatureVersion())
-	switch {
-	case spec == nil:
+	if spec == nil {
 		return refusal
+	}
+	return t.runResolved(tx, spec, args)
+}
+
+func (t *Table) runResolved(tx *store.Tx, spec *Spec, args []string) resp.Reply {
+	switch {
 	case spec.Data == nil: // never proposed by a session
 		return errUnknownCommand(args)
 	case !Serves(tx, spec, args):

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"coordd/commands"
 	"coordd/commands/session/internal/output"
@@ -278,4 +279,29 @@ func TestALargeEnclosedReadIsTimedAlone(t *testing.T) {
 	if got, want := strings.Join(w.told, "; "), "INCR n; MGET n; INCR n; MGET big; DECR n"; got != want {
 		t.Errorf("told of %s, want %s", got, want)
 	}
+}
+
+func TestAReadThatLeavesTheLogCountsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newEnclosingRig(t, 1)
+		r.fill(4000)
+		r.repeat(1, "SETRANGE @s 300000 x")
+		e := r.cluster.Engine(0)
+		for _, c := range []struct {
+			read, key string
+			misses    uint64
+		}{{"LRANGE @l 0 -1", "l", 0}, {"SUNION @t @none", "t", 1}, {"GET @s", "s", 0}, {"ZRANGE @one 0 -1", "one", 0}} {
+			frequency := func() (n uint8) {
+				e.Inspect(time.Now().UnixMilli(), func(tx *store.Tx) { n = tx.Usage(r.tags[0] + c.key).Freq })
+				return n
+			}
+			e.Track(store.Tracking{Frequency: true})
+			before, used := e.CacheStats(), frequency()
+			r.repeat(1, "SET @w 1\n"+c.read+"\nSET @w 1")
+			after := e.CacheStats()
+			if hits, misses, uses := after.Hits-before.Hits, after.Misses-before.Misses, frequency()-used; hits != 1 || misses != c.misses || uses != 1 {
+				t.Errorf("%s: %d hits, %d misses, %d uses", c.read, hits, misses, uses)
+			}
+		}
+	})
 }

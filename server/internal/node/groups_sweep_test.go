@@ -189,7 +189,6 @@ func transcribe(t *testing.T, groups int, steps []sequenceStep) (seen [][]string
 			hitsBefore, missesBefore, _ := p.usage()
 			repeats := slices.ContainsFunc(steps[:len(seen)], func(s sequenceStep) bool { return s.action == sendBlocking && s.calls[0][0] == "XREAD" })
 			for i, reply := range p.play(step) {
-				repeats = repeats || reply.Size() > 64<<10 // it leaves the log, and runs again
 				lines = append(lines, fmt.Sprintf("reply %d: %s", i, p.showReply(step.calls[i], reply)))
 			}
 			if hits, misses, used := p.usage(); p.usesKeysOnce(step) && !repeats {
