@@ -3,6 +3,7 @@ package session
 import (
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/resp"
 	"coordd/store"
 )
 
@@ -11,21 +12,36 @@ import (
 // to be large. In one group apply finds that out: it gives the read low limits (store.Cost.Brief), and stops the
 // batch there. A transaction across groups cannot stop, so the values are measured first (sizes.go).
 
-// maxEnclosed is how many enclosed reads a proposal may have. At their limit each takes apply about 0.1 ms.
-const maxEnclosed = 64
+const (
+	// The slow reads between two writes together save one commit, and then run on every replica instead of one.
+	// So none of them is enclosed if they are more than readsPerCommit, or have more than wordsPerCommit.
+	readsPerCommit, wordsPerCommit = 16, 256
+	// maxEnclosed is how many enclosed reads a proposal may have. At their limit each takes apply about 0.1 ms.
+	maxEnclosed = 64
+)
 
 // isSlowRead reports whether a command is a read that may take long or return many values.
 func isSlowRead(spec *commands.Spec) bool {
 	return spec.Flags&commands.Read != 0 && (spec.Flags&(commands.Fast|commands.AllShards) != commands.Fast || spec.Is(trait.ManyValues))
 }
 
-// lastWrite returns the position of the last write among specs, or -1. An unknown command is nil.
-func lastWrite(specs []*commands.Spec) int {
-	at := len(specs) - 1
-	for at >= 0 && (specs[at] == nil || specs[at].Flags&commands.Write == 0) {
-		at--
+// isWrite takes nil for an unknown command.
+func isWrite(spec *commands.Spec) bool { return spec != nil && spec.Flags&commands.Write != 0 }
+
+// reachesWrite reports whether some commands have a write, and so little to read before it that its commit is worth saving.
+func reachesWrite(specs []*commands.Spec, cmds []resp.Command) bool {
+	reads, words := 0, 0
+	for i, spec := range specs {
+		switch {
+		case isWrite(spec):
+			return true
+		case spec != nil && isSlowRead(spec):
+			if reads, words = reads+1, words+len(cmds[i].Args); reads > readsPerCommit || words > wordsPerCommit {
+				return false
+			}
+		}
 	}
-	return at
+	return false
 }
 
 // mayEnclose reports whether apply can stop a slow read without a trace.

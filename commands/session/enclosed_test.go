@@ -181,8 +181,9 @@ func TestEnclosedReadsOfAnEntryAreLimited(t *testing.T) {
 		r := newEnclosingRig(t, 1)
 		r.fill(1)
 		read := len(r.repeat(1, "LRANGE @l 0 -1")) + 8 // with its framing in the log
-		r.expectAsBefore(t, 3, "SET @w 1\n"+strings.Repeat("LRANGE @l 0 -1\n", 10*maxEnclosed))
-		if r.entries != 3 || r.largest > (maxEnclosed+2)*read {
+		write := len(r.repeat(1, "SET @w 1")) + 8
+		r.expectAsBefore(t, 3*maxEnclosed, "SET @w 1\nLRANGE @l 0 -1")
+		if r.entries != 3 || r.largest > (maxEnclosed+2)*(read+write) {
 			t.Errorf("%d entries with up to %d bytes of replies", r.entries, r.largest)
 		}
 	})
@@ -301,6 +302,37 @@ func TestAReadThatLeavesTheLogCountsOnce(t *testing.T) {
 			after := e.CacheStats()
 			if hits, misses, uses := after.Hits-before.Hits, after.Misses-before.Misses, frequency()-used; hits != 1 || misses != c.misses || uses != 1 {
 				t.Errorf("%s: %d hits, %d misses, %d uses", c.read, hits, misses, uses)
+			}
+		}
+	})
+}
+
+// Each of these reads would cost more in the log than the commit that it saves.
+func TestReadsThatSaveTooLittleTakeNoEntries(t *testing.T) {
+	eachLayout(t, func(t *testing.T, r *enclosingRig) {
+		r.fill(3)
+		r.node.MaxCommand = segmentBytes
+		r.repeat(len(r.tags), "SETRANGE @medium 6000 x")
+		type pipeline struct {
+			n     int
+			lines string
+		}
+		pipelines := []pipeline{
+			{2, "SET @w 1" + strings.Repeat("\nHGETALL @h\nHGETALL %h", 100)},
+			{20, "SET @w 1" + strings.Repeat("\nHGETALL @h", 40)},
+			{20, "SET @w 1\nMGET" + strings.Repeat(" @none", 300)},
+		}
+		if len(r.tags) > 1 {
+			pipelines = append(pipelines,
+				pipeline{20, "SET @w 1\nMGET" + strings.Repeat(" @s %s", 50)},
+				pipeline{20, "SET @w 1" + strings.Repeat("\nSUNION %t %t %t %t", 4)},
+				pipeline{20, "SET @w 1" + strings.Repeat("\nGETRANGE %medium 0 0", 4)},
+				pipeline{5, "SET @w 1\nHGETALL %h"})
+		}
+		for _, p := range pipelines {
+			r.expectAsBefore(t, p.n, p.lines)
+			if r.entries != p.n || r.largest > 100 {
+				t.Errorf("%d times %.50q: %d entries with up to %d bytes of replies", p.n, p.lines, r.entries, r.largest)
 			}
 		}
 	})

@@ -157,6 +157,13 @@ func hasKeys(spec *commands.Spec, args []string) bool {
 	return false
 }
 
+func countKeys(spec *commands.Spec, args []string) (n int) {
+	for range spec.Keys.In(args) {
+		n++
+	}
+	return n
+}
+
 func parseLogReply(wire []byte) resp.Reply {
 	reply, _, err := resp.ParseDeep(wire)
 	if err != nil {

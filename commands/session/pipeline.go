@@ -24,7 +24,7 @@ type pipeline struct {
 	number       uint64       // of the command that is being added
 	once         *onceRequest // of that command, or nil
 	earlySince   int          // of that command; see cutEarly
-	lastWrite    uint64       // the number of the pipeline's last write, if it is known
+	enclosing    bool         // that command is between two writes with few slow reads; see enclosed.go
 	writes, slow bool         // the queue has a write, or a slow read
 
 	// The queue's intervals of the statistics that have ended.
@@ -65,7 +65,7 @@ func (p *pipeline) Counted(yield func(*commands.Spec, []string) bool) {
 // newOp adds the op of a data command. Slow reads are timed apart from writes, so the queue may be executed first.
 func (s *Session) newOp(p *pipeline, spec *commands.Spec, args []string) *op {
 	writes, slow := spec.Flags&commands.Write != 0, isSlowRead(spec)
-	enclosed := slow && p.writes && p.number < p.lastWrite && p.once == nil && s.mayEnclose(spec, args)
+	enclosed := slow && p.writes && p.enclosing && p.once == nil && s.mayEnclose(spec, args)
 	slow = slow && !enclosed
 	if writes && p.slow || slow && p.writes {
 		s.execute(p)

@@ -71,11 +71,12 @@ func (s *segment) fits(o *op) bool {
 }
 
 // fitsEnclosed limits the enclosed reads of a proposal. It keeps them apart from renewals, which apply could then defer.
+// Those before the first write stay out of it, since they would save no commit and waste one if they are large.
 func (s *segment) fitsEnclosed(o *op) bool {
 	if o.enclosed {
 		return !s.writes || s.enclosed < maxEnclosed && s.class() != commands.RenewalBatch
 	}
-	return s.enclosed == 0 || !o.writes() || s.enclosed <= maxEnclosed && !o.renews()
+	return s.enclosed == 0 || !o.writes() || s.writes && !o.renews()
 }
 
 func (s *segment) add(o *op) {

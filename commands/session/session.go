@@ -77,8 +77,10 @@ func (s *Session) Serve(cmds []resp.Command) {
 	}
 	anonymous := !s.awaitTurn(p.specs, cmds)
 	s.beginPipeline(p)
-	p.lastWrite = s.number + uint64(lastWrite(p.specs)+1)
 	for i := range cmds {
+		if isWrite(p.specs[i]) {
+			p.enclosing = reachesWrite(p.specs[i+1:], cmds[i+1:])
+		}
 		s.take(p, p.specs[i], cmds[i].Args)
 		if s.state.Closing {
 			break
@@ -140,7 +142,7 @@ func (s *Session) beginPipeline(p *pipeline) {
 	s.exec.loop.request(now)
 	s.outage.began = now
 	p.begin(&s.exec)
-	p.lastWrite = 0
+	p.enclosing = false
 	p.stats.Begin(s.node.Observer, s.client, now)
 	p.out.Begin(output.Target{Conn: s.wire, Client: s.client, State: &s.state, Memory: s.replies, Errors: &p.stats})
 }

@@ -16,6 +16,11 @@ const (
 	// The round trips that a transaction must save.
 	batchedTrips   = 4
 	evaluatedTrips = 8
+
+	// Enclosed reads need no transaction to share their round trips, and in one their keys must be measured and
+	// held. So it must save measuredCommits, and may have keysPerCommit of those keys before each write.
+	measuredCommits = 8
+	keysPerCommit   = 8
 )
 
 // opKinds is a set of the kinds of ops that can share.
@@ -30,11 +35,12 @@ const (
 	allKinds = plainReads | plainWrites | wrappedOps | scriptOps
 )
 
-// shareable returns the cheapest runner that saves enough round trips by running the first n ops together, or byGroup.
-func shareable(ops []op, m mode) (_ runner, n int) {
+// shareable returns the most ops for which running together saves enough round trips, and their cheapest runner.
+// That is byGroup if there are none.
+func shareable(ops []op, m mode) (together runner, n int) {
 	var run sharedRun
-	for ; n < len(ops); n++ {
-		o := &ops[n]
+	for i := range ops {
+		o := &ops[i]
 		if o.answered && o.groups == 0 { // a refusal, or QUEUED
 			continue
 		}
@@ -42,13 +48,14 @@ func shareable(ops []op, m mode) (_ runner, n int) {
 		if kind&m.shares == 0 || o.groups&m.failed != 0 || run.isSpoiledBy(kind) {
 			break
 		}
-		longer := run.with(o, kind, m)
-		if !longer.fits() {
+		if run.add(o, kind, m); !run.fits() {
 			break
 		}
-		run = longer
+		if r := run.runner(); r != byGroup {
+			together, n = r, i+1
+		}
 	}
-	return run.runner(), n
+	return together, n
 }
 
 // sharedRun sums up adjacent ops.
@@ -59,10 +66,16 @@ type sharedRun struct {
 	inPlace       bool // one should not run on copies
 	weight, bytes int
 	trips         int // that they would take one by one, beyond the first
+	commits       int // those of the trips that separate writes
+	enclosed      bool
 	last          *op
+
+	// Since the last write.
+	gapTrips int // the most that one op has added
+	gapKeys  int // of enclosed reads
 }
 
-func (r sharedRun) with(o *op, kind opKinds, m mode) sharedRun {
+func (r *sharedRun) add(o *op, kind opKinds, m mode) {
 	r.kinds |= kind
 	r.writes = r.writes || o.writes()
 	r.leftLog = r.leftLog || o.leftLog()
@@ -70,36 +83,45 @@ func (r sharedRun) with(o *op, kind opKinds, m mode) sharedRun {
 		r.inPlace = true
 	}
 	r.bytes += o.call.size
-	r.weight += max(1, len(o.queued()))
-	heavy := !o.writes() || commands.ClassOf(o.call.spec) == commands.SlowBatch
-	if heavy && !o.enclosed { // which is measured instead
-		r.weight += heavyOp - 1
+	switch {
+	case o.enclosed: // its values are measured
+		keys := countKeys(o.spec, o.args)
+		r.enclosed, r.weight, r.gapKeys = true, r.weight+keys, r.gapKeys+keys
+	case !o.writes(), commands.ClassOf(o.call.spec) == commands.SlowBatch:
+		r.weight += max(1, len(o.queued())) + heavyOp - 1
+	default:
+		r.weight += max(1, len(o.queued()))
 	}
+	trips := 0
 	switch {
 	case r.last == nil:
-	case r.writes && r.last.enclosed && o.enclosed: // adjacent reads need no transaction to share their round trips
 	case o.route == acrossGroups && !o.enclosed:
-		r.trips += evaluatedTrips
+		trips = evaluatedTrips
 	case m.ordered && o.groups != r.last.groups:
-		r.trips++
+		trips = 1
 	}
-	r.last = o
-	return r
+	r.trips, r.gapTrips, r.last = r.trips+trips, max(r.gapTrips, trips), o
+	if o.writes() && r.gapKeys <= keysPerCommit { // or else the run does not fit
+		r.commits += r.gapTrips
+		r.gapTrips, r.gapKeys = 0, 0
+	}
 }
 
-func (r sharedRun) needsCopies() bool { return r.kinds&scriptOps != 0 }
+func (r *sharedRun) needsCopies() bool { return r.kinds&scriptOps != 0 }
 
-func (r sharedRun) fits() bool {
-	if r.inPlace && r.needsCopies() || r.leftLog && r.writes {
+func (r *sharedRun) fits() bool {
+	if r.inPlace && r.needsCopies() || r.writes && (r.leftLog || r.gapKeys > keysPerCommit) {
 		return false
 	}
 	return r.weight <= sharedWeight && r.bytes <= segmentBytes
 }
 
-func (r sharedRun) runner() runner {
+func (r *sharedRun) runner() runner {
 	switch {
 	case r.kinds == plainReads && r.trips > 0:
 		return orderedReads
+	case r.enclosed && (r.commits < measuredCommits || r.gapKeys > 0): // reads at the end would save nothing
+		return byGroup
 	case r.writes && !r.needsCopies() && r.trips >= batchedTrips:
 		return batched
 	case r.writes && r.trips >= evaluatedTrips:
@@ -109,7 +131,7 @@ func (r sharedRun) runner() runner {
 }
 
 // isSpoiledBy reports whether the run pays as it is, and an op of some kind would need a costlier runner.
-func (r sharedRun) isSpoiledBy(kind opKinds) bool {
+func (r *sharedRun) isSpoiledBy(kind opKinds) bool {
 	switch r.runner() {
 	case orderedReads:
 		return kind == wrappedOps || kind == scriptOps

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// smallValues is the memory in bytes that the values of an enclosed read may have in a transaction across groups.
+	// smallValues is the memory in bytes that the values of the enclosed reads between two writes may have in a
+	// transaction across groups.
 	smallValues = 16 << 10
 	// sharedValues is the same for all enclosed reads of a pipeline in one transaction.
 	sharedValues = 256 << 10
@@ -69,19 +70,20 @@ func measure(x *executor, ops []op) valueSizes {
 // admit marks the enclosed reads of large values as slow. It returns how many ops may run before the
 // values must be measured again, because the writes may have made one large or the small ones add up.
 func (sizes valueSizes) admit(ops []op) int {
-	total := 0
+	total, sinceWrite := 0, 0
 	for i := range ops {
 		o := &ops[i]
 		if o.enclosed {
 			read := sizes.of(o)
 			bytes := read.stored + read.written
-			if read.stored > smallValues || crossgroup.GeneratedBytes(o.spec, o.args) > 0 {
+			if sinceWrite += read.stored; sinceWrite > smallValues || crossgroup.GeneratedBytes(o.spec, o.args) > 0 {
 				o.slow = true
 			} else if total += bytes; bytes > smallValues || total > sharedValues {
 				return i
 			}
 		} else if !o.answered && o.writes() {
 			sizes.write(o)
+			sinceWrite = 0
 		}
 	}
 	return len(ops)
@@ -100,10 +102,7 @@ func (sizes valueSizes) of(read *op) (sum valueSize) {
 // write counts what an op may add to its keys. A script needs no more care, since its transaction runs outside apply.
 func (sizes valueSizes) write(o *op) {
 	o.any(func(spec *commands.Spec, args []string) bool {
-		keys := 0
-		for range spec.Keys.In(args) {
-			keys++
-		}
+		keys := countKeys(spec, args)
 		mayCopy := keys > 1 && spec.Flags&commands.MultiShard == 0 && o.call.script == 0
 		for at := range spec.Keys.In(args) {
 			switch s := sizes[args[at]]; {
