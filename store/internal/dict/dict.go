@@ -91,16 +91,24 @@ func SetNoCopy[V any](d *Dict[V], key string, v V) (added bool) {
 
 // Delete removes key and reports whether it was present.
 func Delete[V any](d *Dict[V], key string) bool {
+	_, found := Take(d, key)
+	return found
+}
+
+// Take is Delete that also returns the value.
+func Take[V any](d *Dict[V], key string) (v V, found bool) {
 	if Len(d) == 0 {
-		return false
+		return v, false
 	}
 	pos := trie.Hash(key)
-	if trie.Get(&d.pairs, pos, key) == nil {
-		return false
+	p := trie.Get(&d.pairs, pos, key)
+	if p == nil {
+		return v, false
 	}
+	v = p.Value
 	trie.Remove(&d.pairs, pos, key)
 	d.keyBytes -= cow.TextBytes(len(key))
-	return true
+	return v, true
 }
 
 // DeleteAll removes keys, which must be present. Their cache misses overlap.

@@ -121,6 +121,10 @@ func (b Block) splice(from, to int, records []byte, added int) Block {
 		return b
 	}
 	b.n = uint16(b.Len() + added)
+	if b.body == b.count+1 && b.n < 0x80 { // the count stays one byte long
+		b.allocation()[b.count] = byte(b.n)
+		return b
+	}
 	count := AppendUint(make([]byte, 0, binary.MaxVarintLen16), uint64(b.n))
 	b = b.replace(int(b.count), int(b.body), count)
 	b.body = b.count + uint16(len(count))
