@@ -33,8 +33,9 @@
 //
 // An idle collection that Redis would keep in a listpack or intset, or a lock with one holder, is serialized
 // into the allocation of its key, and commands edit that text in place (compact.go, internal/packed). A list
-// of over 256 elements is in blocks of such text. Collections with member deadlines or PICK state are not
-// packed, except hashes of up to 16 fields. The form is invisible to callers and snapshots.
+// of over 256 elements is in blocks of such text, and a small hash with long values is packed too (hash_packed.go).
+// Collections with member deadlines or PICK state are not packed, except hashes of up to 16 fields. The form
+// is invisible to callers and snapshots.
 //
 // # Copy on write
 //

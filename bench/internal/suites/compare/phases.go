@@ -36,7 +36,7 @@ func manyKeys(b *runner.B) {
 	b.Text(`### %d small strings
 
 Keys and values of 16 bytes, set one by one. Memory is RSS growth shortly after the last write. The server's own
-count is in parentheses; coordd's includes uncollected garbage. Restart time runs from process start, after a clean
+count is in parentheses; coordd's is its estimate of the data. Restart time runs from process start, after a clean
 shutdown, until all keys are served. Redis loads its AOF, with default rewrite settings.`, keys)
 	b.Table(1, "| bytes per key | restart, s")
 	for i, seconds := range runner.Rounds(b, restarts...) {
