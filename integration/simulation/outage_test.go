@@ -247,10 +247,11 @@ func TestUnorderedOutageSparesHealthyGroups(t *testing.T) {
 // A pause blocks the simulated disk while timers run, so the node sees a write that hangs.
 func TestAHungWriteStopsItsNode(t *testing.T) {
 	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
+		time.Sleep(5 * time.Second) // the startup proposes entries, and a SET that waits behind one never reaches the disk
 		leader, follower, _ := roles(t, c)
 		m := sim.MachineOf(leader)
 		stop := c.Observe(func(s sim.Step) {
-			if s.Machine == m && s.Stage == testhook.Proposed {
+			if s.Machine == m && s.Stage == testhook.Proposed && s.Is("SET") {
 				m.Interrupt()
 			}
 		})
