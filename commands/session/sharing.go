@@ -48,7 +48,8 @@ func shareable(ops []op, m mode) (together runner, n int) {
 		if kind&m.shares == 0 || o.groups&m.failed != 0 || run.isSpoiledBy(kind) {
 			break
 		}
-		if run.add(o, kind, m); !run.fits() {
+		run.add(o, kind, m)
+		if !run.fits() {
 			break
 		}
 		if r := run.runner(); r != byGroup {
