@@ -67,6 +67,7 @@ type Coordinator struct {
 
 	copyMemory *semaphore.Weighted
 	running    *semaphore.Weighted // evaluations, each of which may use a script's memory
+	exploring  *semaphore.Weighted // those that may also wait; see explorer
 
 	batches, evaluations combiner
 
@@ -82,6 +83,7 @@ func New(cfg Config) *Coordinator {
 	c := &Coordinator{
 		cfg: cfg, prefix: rand.Uint64(), turns: map[string]wait.Signal{},
 		copyMemory: semaphore.NewWeighted(copyMemory), running: semaphore.NewWeighted(int64(max(2, runtime.GOMAXPROCS(0)))),
+		exploring: semaphore.NewWeighted(maxExplorers),
 	}
 	everyBatch := []string{""}
 	c.batches = combiner{run: c.runBatches, names: func(*member) []string { return everyBatch }, maxCommands: maxBatchCommands, maxWait: maxBatchWait}

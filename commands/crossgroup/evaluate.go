@@ -37,7 +37,7 @@ const (
 
 func errNotEvaluated(name string) resp.Reply {
 	return resp.Error("CROSSSLOT '" + name + "' cannot share a transaction with a script or another command that " +
-		"copies values between Raft groups; nothing was changed")
+		"copies values between Raft groups; nothing was changed. Send it outside MULTI")
 }
 
 // evaluation runs a transaction on copies of its keys. It has no I/O.
@@ -52,6 +52,7 @@ type evaluation struct {
 
 	// Of the current attempt.
 	copies    []*stateCopy
+	copied    map[store.Need]bool
 	bytes     int
 	lastToken uint64
 	// now is the wall time of all rounds. It rises only when a group joins, whose clock may be ahead.
@@ -64,7 +65,15 @@ type evaluation struct {
 	used     map[store.Need]bool // by the last command
 	imported int                 // copies
 	start    *store.Savepoint    // of scratch, with those
+	existing keyCounts           // of those
+
+	// Of the current run.
+	previewed keyCounts // see explorer
+	unlisted  bool      // it has needed a listing that has not been read
 }
+
+// keyCounts has the number of imported keys that exist, by database.
+type keyCounts [commands.Databases]int
 
 // stateCopy is a txn.Copy during an evaluation.
 type stateCopy struct {
@@ -85,7 +94,7 @@ func newEvaluation(table *commands.Table, version int) *evaluation {
 // add notes what a command declares, or refuses one that needs a real group. home has its script.
 func (e *evaluation) add(c command, home int) (refusal resp.Reply) {
 	switch {
-	case c.spec == nil:
+	case c.spec == nil, c.spec.Is(trait.ListsKeys):
 		return refusal
 	case c.spec.Flags&commands.AllShards != 0, c.spec.Is(trait.PerChannel), c.spec.Is(trait.Lease) && !c.spec.Is(trait.LeaseDo):
 		return errNotEvaluated(c.spec.Name)
@@ -133,13 +142,14 @@ func (e *evaluation) need(n store.Need) {
 // restart forgets the copies of an earlier attempt.
 func (e *evaluation) restart(keepTime bool) {
 	e.copies, e.bytes, e.lastToken, e.earliest, e.scratch, e.imported = nil, 0, 0, math.MaxInt64, nil, 0
+	e.copied, e.existing = map[store.Need]bool{}, keyCounts{}
 	if !keepTime {
 		e.now, e.joined = 0, 0
 	}
 }
 
-// complete reports whether there is a copy for every need.
-func (e *evaluation) complete() bool { return len(e.copies) == len(e.needs) }
+// complete reports whether the run has had a copy for every need, and its listings.
+func (e *evaluation) complete() bool { return len(e.copies) == len(e.needs) && !e.unlisted }
 
 // missingNames returns the keys and channels that have no copy yet.
 func (e *evaluation) missingNames() (names []string) {
@@ -206,6 +216,7 @@ func (e *evaluation) accept(probes []txn.Ref, probed txn.Replies, limit int, bor
 				}
 			}
 			e.copies, e.bytes = append(e.copies, s), e.bytes+len(s.Key)
+			e.copied[s.Need] = true
 		}
 	}
 	if e.bytes > limit {
@@ -224,15 +235,17 @@ type result struct {
 	first   bool // of its round, so it includes what was due in any of the copies
 }
 
-// rewind begins a round.
-func (e *evaluation) rewind() {
+// rewind begins a run of the commands.
+func (e *evaluation) rewind(originals store.Originals) {
 	if e.scratch == nil {
 		e.scratch = store.NewScratch(ring.SlotOf, e.need)
 		e.scratch.SetFeatureVersion(e.version)
+		e.scratch.SetOriginals(originals)
 	} else if e.start != nil {
 		e.scratch.Rollback(e.start)
 	}
 	e.start = nil
+	e.previewed, e.unlisted = keyCounts{}, false
 	for _, s := range e.copies {
 		s.written, s.patched = s.Hidden, false
 	}
@@ -250,18 +263,25 @@ func (e *evaluation) runNext(run commands.ScratchRun) (r result) {
 		tx.DrawTokens(e.lastToken)
 		for _, s := range e.copies[e.imported:] {
 			if s.Kind == store.NeedsKey {
-				if err := r.scratch.Import(s.DB, s.Name, s.Key); err != nil {
-					panic("crossgroup: malformed copy of a key: " + err.Error())
-				}
-			}
-			if s.Version != 0 {
-				r.scratch.Borrow(s.DB, s.loan)
+				e.importKey(tx, s, &e.existing)
 			}
 			s.ImportHidden(e.table, tx)
 		}
 		e.imported, e.start = len(e.copies), e.scratch.Savepoint()
 	})
 	return r
+}
+
+// importKey adds a key to the scratch store, and counts it if it exists.
+func (e *evaluation) importKey(tx *store.Tx, s *stateCopy, counts *keyCounts) {
+	before := tx.On(s.DB).Len()
+	if err := e.scratch.Import(s.DB, s.Name, s.Key); err != nil {
+		panic("crossgroup: malformed copy of a key: " + err.Error())
+	}
+	if s.Version != 0 {
+		e.scratch.Borrow(s.DB, s.loan)
+	}
+	counts[s.DB] += tx.On(s.DB).Len() - before
 }
 
 // hasWaiters reports whether clients are blocked on the key.

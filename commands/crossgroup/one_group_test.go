@@ -213,7 +213,7 @@ func TestLargeValuesAreNotCopied(t *testing.T) {
 		inRig(t, c.call, func(r *rig) {
 			r.expect(`EVAL "local k,v=KEYS[1],('v'):rep(60000) for i=1,300 do redis.call(`+c.add+`) end return redis.call('pexpire',k,9000)" 1 @ak`, "1")
 			script := `"local k=KEYS[1] redis.call(` + c.call + `) redis.call('incr',KEYS[2]) `
-			r.check("EVAL "+script+`redis.call('keys','*')" 2 @ak @bn`, "ERR This command concerns all groups")
+			r.check("EVAL "+script+`redis.call('flushdb')" 2 @ak @bn`, "ERR This command concerns all groups")
 			r.check("EVAL "+script+`return redis.call('pttl',k)" 2 @ak @bn`, "9000")
 			r.check(`EVAL_RO "return redis.call('`+c.read+`',KEYS[1])" 2 @ak @bn`, c.want)
 			r.expect(c.read+" @ak ; PTTL @ak", "["+c.want+" 9000]")

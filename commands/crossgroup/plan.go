@@ -168,6 +168,8 @@ func (p *plan) splitCommand(c command) pendingCall {
 	case c.spec == nil:
 	case p.table.RunsProgram(c.spec, c.args) || len(commands.SortPatterns(c.spec, c.args)) > 0:
 		return nil // it may reach any key
+	case c.spec.Is(trait.Scan):
+		return nil // no txn.Merge joins its pages
 	case c.spec.Flags&commands.AllShards != 0:
 		return p.splitBySlots(c)
 	}

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"coordd/commands"
 	"coordd/commands/shard"
+	"coordd/commands/trait"
 	"coordd/internal/machine/state/txn"
 	"coordd/resp"
 )
@@ -38,6 +40,9 @@ type evaluator struct {
 	limit    int  // of the copies, and its share of copyMemory
 	rounds   int  // of a read
 	noLoans  bool // a store.Loan has failed
+
+	listings listings
+	explorer *explorer // only while it runs the commands
 }
 
 // evaluatedCommand is a command, script or transaction of a client.
@@ -171,7 +176,7 @@ func (e *evaluator) readCopies(ctx context.Context, p *plan, probes []txn.Ref) (
 		s.calls = s.Probes
 	}
 	if copies, err = e.read(ctx, p); err == nil {
-		err = e.runRound(ctx, p, probes, copies, nil)
+		err = e.runRound(ctx, p, e.rounds+1, probes, copies, nil)
 	}
 	if err == nil && !e.complete() {
 		e.rounds++
@@ -191,7 +196,8 @@ func (e *evaluator) readCopies(ctx context.Context, p *plan, probes []txn.Ref) (
 func (e *evaluator) probeKeyless(p *plan) func(reply resp.Reply, probed txn.Replies) resp.Reply {
 	probes := map[int]txn.Ref{}
 	for i, c := range e.commands[0].inner {
-		if !e.shared && !e.alone && !e.writes(c.Call) && len(c.keys) == 0 && !p.table.RunsProgram(c.spec, c.args) {
+		keyless := !e.writes(c.Call) && len(c.keys) == 0 && !c.spec.Is(trait.ListsKeys)
+		if !e.shared && !e.alone && keyless && !p.table.RunsProgram(c.spec, c.args) {
 			probes[i] = p.share(p.home).probe(c.DB, txn.OnKeys(c.args)...)
 		}
 	}
@@ -212,7 +218,7 @@ func (e *evaluator) runRounds(ctx context.Context, p *plan, probes []txn.Ref, fi
 		if round == MaxRounds && e.v4 { // as slow as a long script
 			defer e.announceIfSlow()()
 		}
-		if err = e.runRound(ctx, p, probes, probed, first); err != nil {
+		if err = e.runRound(ctx, p, round, probes, probed, first); err != nil {
 			return err
 		}
 		missing, tooMany := e.missingNames(), len(e.needs) > manyKeys
@@ -222,14 +228,14 @@ func (e *evaluator) runRounds(ctx context.Context, p *plan, probes []txn.Ref, fi
 			groups |= 1 << p.groupOf(name)
 		}
 		switch down := !e.haveLeaders(groups); {
-		case e.ran > 0 && (e.complete() || round >= maxSharedRounds || tooMany || down):
+		case e.ran > 0 && (e.complete() || e.unlisted || round >= maxSharedRounds || tooMany || down):
 			return nil
 		case down:
 			e.groups |= groups
 			return errNoLeader
 		case len(e.commands) > 1 && (tooMany || tooLong):
 			return errTooManyRounds
-		case round > MaxRounds && time.Since(began) > e.cfg.RequestTimeout*3/4:
+		case round > MaxRounds && time.Since(began) > e.timeToFindKeys():
 			return errTooManyRounds
 		case e.mayYield() && !e.evaluations.claim(e.commands[0].of, missing):
 			return errYielded
@@ -239,6 +245,9 @@ func (e *evaluator) runRounds(ctx context.Context, p *plan, probes []txn.Ref, fi
 		}
 	}
 }
+
+// timeToFindKeys leaves a quarter of the request's time for the commit.
+func (e *evaluator) timeToFindKeys() time.Duration { return e.cfg.RequestTimeout * 3 / 4 }
 
 // mayYield reports whether the commands would gain from another's transaction. One that wakes a blocked client ends it.
 func (e *evaluator) mayYield() bool {
@@ -261,20 +270,31 @@ func (e *evaluator) extend(ctx context.Context, p *plan) (probes []txn.Ref, prob
 	return probes, probed, err
 }
 
-// runRound takes further copies, and runs the commands. After one that lacks a key, the others run only to find
-// their keys too. first has the replies to the probes of ONCE.
-func (e *evaluator) runRound(ctx context.Context, p *plan, probes []txn.Ref, copies, first txn.Replies) error {
+// runRound takes further copies, and runs the commands. first has the replies to the probes of ONCE.
+// One further round is enough for most scripts, so only after that does an explorer look for keys.
+func (e *evaluator) runRound(ctx context.Context, p *plan, round int, probes []txn.Ref, copies, first txn.Replies) error {
 	if err := e.accept(probes, copies, e.limit, func(group int, s *stateCopy) error { return e.borrow(ctx, group, s) }); err != nil {
 		return err
 	}
 	if e.running.Acquire(ctx, 1) != nil {
 		return e.cfg.Unavailable
 	}
-	defer e.running.Release(1)
+	release := sync.OnceFunc(func() { e.running.Release(1) })
+	defer release()
 	if e.v4 && e.reads == 0 {
 		defer e.announceIfSlow()()
 	}
-	e.rewind()
+	run := func() error { return e.runCommands(p, first) }
+	if err := run(); err != nil || e.ran > 0 || round == 1 && !e.unlisted {
+		return err
+	}
+	release()
+	return e.explore(ctx, p, run)
+}
+
+// runCommands runs them from the start. After one that lacks a key, the others run only to find their keys too.
+func (e *evaluator) runCommands(p *plan, first txn.Replies) error {
+	e.rewind(e)
 	e.ran = 0
 	for i, bytes, began := 0, 0, time.Now(); i < len(e.commands); i++ {
 		c := e.commands[i]

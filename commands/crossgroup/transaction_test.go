@@ -170,10 +170,10 @@ func TestLimits(t *testing.T) {
 		const chase = `EVAL "redis.call('incr',KEYS[1]) local k='@c0' for i=1,ARGV[1] do k=redis.call('get',k) end return k" 1 @bn `
 		r.check("RENAME @abig @bbig", string(errOverLimit))
 		r.check(`EVAL "redis.call('incr',KEYS[1]) redis.call('setrange',KEYS[2],17000000,1)" 2 @bn @cbig`, string(errOverLimit))
-		r.delaySteps(100 * time.Millisecond)
+		r.cluster.DelayReads(2, 100*time.Millisecond)
 		r.check(chase+"50", string(errTooManyRounds))
-		r.on(nil)
-		r.check(`EVAL "redis.call('incr',KEYS[1]) redis.pcall('keys','*')" 2 @bn @an`, "ERR This command concerns all groups")
+		r.cluster.DelayReads(2, 0)
+		r.check(`EVAL "redis.call('incr',KEYS[1]) redis.pcall('flushdb')" 2 @bn @an`, "ERR This command concerns all groups")
 		r.check("INCR @bn ; RENAME @a @c ; FLUSHDB", "CROSSSLOT 'flushdb' cannot share")
 		r.check("EXISTS @bn @abig @bbig @cbig", "1")
 		r.check(chase+"50", "@c50")

@@ -17,16 +17,29 @@ import (
 // checkKeys ends the script unless it may run a command here and now.
 func (r *run) checkKeys(m *lua.Machine, spec *commands.Spec, args []string) {
 	switch why := r.foreign(spec, args); {
-	case why == textAllGroups:
+	case why == textAllGroups && r.tx.FeatureVersion() < store.FeatureV8:
 		m.Abort(why)
+	case why == textAllGroups:
+		r.refuse(m, commands.Spans("ERR "+needsAllGroups(spec)+"; nothing was changed"))
 	case why != "":
 		r.refuse(m, commands.Spans("ERR "+why+" script: "+r.name+"; nothing was changed"))
-	case r.tx.IsScratch() && (spec.Flags&commands.AllShards != 0 || spec.Is(trait.Scan|trait.Listing) || spec.Name == "pubsub|numpat"):
-		m.Abort(textAllGroups)
+	case r.tx.IsScratch() && cannotRunOnCopies(spec):
+		m.Abort(needsAllGroups(spec))
+	}
+	if originals := r.tx.Originals(); originals != nil && spec.Flags&commands.NotKeys == 0 {
+		originals.Preload(r.tx, args, spec.Keys.In(args))
 	}
 	if refusal := commands.RefuseHeld(r.tx, spec, args); refusal.IsError() {
 		r.refuse(m, refusal)
 	}
+}
+
+func cannotRunOnCopies(spec *commands.Spec) bool {
+	return spec.Flags&commands.AllShards != 0 && !spec.Is(trait.ListsKeys) || spec.Name == "pubsub|numpat"
+}
+
+func needsAllGroups(spec *commands.Spec) string {
+	return textAllGroups + "; call '" + spec.Name + "' outside the script"
 }
 
 // checkReply is checkKeys for what only a handler finds out.

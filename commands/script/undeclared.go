@@ -18,7 +18,7 @@ type undeclared struct {
 // noteUndeclared records a call for reportUndeclared.
 func (r *run) noteUndeclared(spec *commands.Spec, args []string) {
 	u := &r.undeclared
-	u.wholeKeyspace = u.wholeKeyspace || spec.Flags&commands.AllShards != 0 || spec.Is(trait.Scan)
+	u.wholeKeyspace = u.wholeKeyspace || spec.Flags&commands.AllShards != 0 && !spec.Is(trait.ListsKeys)
 	if r.Undeclared == nil || u.found {
 		return
 	}
@@ -33,6 +33,9 @@ func (r *run) noteUndeclared(spec *commands.Spec, args []string) {
 	for _, pattern := range commands.SortPatterns(spec, args) {
 		_, one := ring.SlotOfPattern(pattern)
 		note(pattern, one)
+	}
+	if spec.Is(trait.ListsKeys) {
+		note("*", false)
 	}
 	if spec.Is(trait.LeaseDo) {
 		note(args[2], true)

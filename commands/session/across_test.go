@@ -312,7 +312,7 @@ func TestClusterClientsKeepCrossSlot(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newCrossingRig(t, 3)
-			r.check(t, "MSET A 1 B 2\nMULTI\nSCAN 0\nDISCARD", "+OK|+OK|-CROSSSLOT 'scan' visits one Raft group after another, which a transaction cannot|+OK|")
+			r.check(t, "MSET A 1 B 2\nMULTI\nLOCKSCAN 0\nDISCARD", "+OK|+OK|-CROSSSLOT 'lockscan' visits one Raft group after another, which a transaction cannot; send it outside MULTI|+OK|")
 			change(r)
 			r.check(t, "MSET A 3 B 4\nMULTI\nINCR A\nINCR B\nEXEC\nMGET A B\nDEL A B", cross+"+OK|+QUEUED|+QUEUED|"+cross+"*2|$1|1|$1|2|:2|")
 		})

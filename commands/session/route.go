@@ -97,7 +97,7 @@ func (x *executor) mayCrossWith(o *op) bool { return x.mayCross() && !o.any(iter
 
 // iterates reports whether a command visits one group after another, and so cannot be part of a
 // transaction across groups.
-func iterates(spec *commands.Spec, _ []string) bool { return spec.Is(trait.Scan | trait.Listing) }
+func iterates(spec *commands.Spec, _ []string) bool { return spec.Is(trait.Listing) }
 
 // keepsOrder reports whether the connection's commands on different groups take effect in their order.
 func (x *executor) keepsOrder() bool { return x.node.Transactions.PipelineOrder() && x.mayCross() }

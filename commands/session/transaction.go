@@ -74,7 +74,7 @@ func (s *Session) queue(p *pipeline, spec *commands.Spec, args []string) {
 	case refusal != "":
 		s.reject(p, args, refusal)
 	case spans && iterates(spec, args) && s.exec.mayCross():
-		s.reject(p, args, s.tx.Refuse(args, "CROSSSLOT '"+spec.Name+"' visits one Raft group after another, which a transaction cannot"))
+		s.reject(p, args, s.tx.Refuse(args, "CROSSSLOT '"+spec.Name+"' visits one Raft group after another, which a transaction cannot; send it outside MULTI"))
 	case spans && !s.exec.mayCross():
 		s.reject(p, args, s.tx.Refuse(args, "CROSSSLOT '"+spec.Name+"' runs on all Raft groups, but a transaction is limited to one"))
 	default:

@@ -80,4 +80,5 @@ const (
 	InspectsKey     // reports how a key is stored or used, which a copy of it does not show
 	UsesAttachments // shows or copies those attachments to leases that its user may see
 	NeedsQuorum     // a local command that commits a change, or confirms a read
+	ListsKeys       // lists or counts the keys of all groups, also in a store.Scratch
 )

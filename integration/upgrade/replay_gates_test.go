@@ -20,6 +20,8 @@ func gateLogs() []replayLog {
 		{Entries: entriesOf("RPUSH short" + numbers(100) + "; MEMORY USAGE short; RPUSH long" + numbers(300) + "; MEMORY USAGE long")},
 		{Entries: entriesOf("SADD s" + numbers(128) + "; MEMORY USAGE s; SADD s 0; MEMORY USAGE s; HSET h" + numbers(300) + "; MEMORY USAGE h")},
 		{Entries: entriesOf("HSET job data " + strings.Repeat("x", 100) + "; MEMORY USAGE job")},
+		// From feature version 8, a script that needs all groups runs again on copies.
+		{Groups: 2, Entries: entriesOf("EVAL return(redis.call('dbsize')) 0")},
 		// A view finds a command whatever its feature version.
 		{Entries: entriesOf("SADD p a; @view PICKINFO p FULL")},
 		// A script across groups has run at a higher version, and changed the parts of a key that are new in it.

@@ -74,6 +74,9 @@ type ScanOptions struct {
 	Type    string // lower case; valid if HasType
 }
 
+// Selects reports whether the TYPE option admits a type.
+func (o *ScanOptions) Selects(t store.Type) bool { return !o.HasType || o.Type == t.String() }
+
 // ParseScan parses the cursor and options of SCAN.
 func ParseScan(args []string) (o ScanOptions, refusal resp.Reply) {
 	const defaultCount = 10

@@ -32,7 +32,6 @@ func allowances() []allowance {
 		{"no-negative-zero", noNegativeZero},
 		{"keyspace-in-script", keyspaceInScript},
 		{"keyspace-with-copies", keyspaceWithCopies},
-		{"scan-in-transaction", scanInTransaction},
 	}
 }
 
@@ -79,9 +78,9 @@ func allowed(h history, args []string, redis, coordd Node) bool {
 	return inner != nil && allowed(h, inner, redis, coordd)
 }
 
-// usesKeyspace reports whether a word names a command on the whole keyspace.
+// usesKeyspace reports whether a word names a command on the whole keyspace that cannot run on copies.
 func usesKeyspace(word string) bool {
-	return slices.Contains([]string{"dbsize", "flushall", "flushdb", "keys", "randomkey", "scan", "swapdb"}, strings.ToLower(word))
+	return slices.Contains([]string{"flushall", "flushdb", "randomkey", "swapdb"}, strings.ToLower(word))
 }
 
 func keyspaceInScript(h history, args []string, _, coordd Node) bool {
@@ -91,10 +90,6 @@ func keyspaceInScript(h history, args []string, _, coordd Node) bool {
 
 func keyspaceWithCopies(h history, args []string, _, coordd Node) bool {
 	return h.sharded && name(args) == "exec" && strings.HasPrefix(coordd.Text, "CROSSSLOT") && strings.Contains(coordd.Text, "cannot share a transaction")
-}
-
-func scanInTransaction(h history, args []string, redis, coordd Node) bool {
-	return h.sharded && name(args) == "scan" && redis.Text == "QUEUED" && strings.HasPrefix(coordd.Text, "CROSSSLOT")
 }
 
 // sameDoubles lets numbers be written in two ways.

@@ -230,8 +230,10 @@ func (g sequencer) allows(a action, calls [][]string) bool {
 		spec, _ := g.table.Resolve(args)
 		wide := spec.Flags&commands.AllShards != 0 || spec.Is(trait.Lease) && !spec.Is(trait.LeaseDo)
 		switch {
-		case spec.Is(trait.Scan|trait.Listing) || spec.Name == "changes":
+		case spec.Is(trait.Scan|trait.Listing) || spec.Name == "changes": // pages differ
 			return a != sendAlone
+		case spec.Is(trait.ListsKeys):
+			return false
 		case g.blocks(args):
 			return a != sendInMulti && a != sendInScript
 		case wide || spec.Is(trait.PerChannel):

@@ -47,7 +47,7 @@ var GenericGroup = core.Group{Name: "generic", Specs: []core.Spec{
 		Summary: "Returns a key's expiry as a Unix time in seconds.",
 	},
 	{
-		Name: "keys", Arity: 2, Flags: core.Read | core.Dangerous | core.AllShards | core.NonDeterministicOrder, Traits: trait.Streaming, Since: "1.0.0", Data: listKeys,
+		Name: "keys", Arity: 2, Flags: core.Read | core.Dangerous | core.AllShards | core.NonDeterministicOrder, Traits: trait.Streaming | trait.ListsKeys, Since: "1.0.0", Data: listKeys,
 		Syntax:  "pattern",
 		Summary: "Lists the keys that match a pattern.",
 	},
@@ -131,7 +131,7 @@ var GenericGroup = core.Group{Name: "generic", Specs: []core.Spec{
 		Summary: "Creates a key from a DUMP payload.",
 	},
 	{
-		Name: "scan", Arity: -2, Flags: core.Read | core.NonDeterministic, Traits: trait.Streaming | trait.Scan, Since: "2.8.0", Data: scan,
+		Name: "scan", Arity: -2, Flags: core.Read | core.NonDeterministic, Traits: trait.Streaming | trait.Scan | trait.ListsKeys, Since: "2.8.0", Data: scan,
 		Syntax:  "cursor [MATCH pattern] [COUNT count] [TYPE type]",
 		Summary: "Iterates over the keys with a cursor.",
 	},

@@ -8,6 +8,9 @@ import (
 )
 
 func listKeys(tx *store.Tx, args []string) resp.Reply {
+	if tx.Originals() != nil {
+		return keysWithOriginals(tx, args)
+	}
 	pattern := glob.NewMatcher(tx, args[1])
 	found := handler.NewReply(tx, resp.ArrayKind, 0)
 	tx.Each(func(key string, _ store.Type) bool {
@@ -32,10 +35,13 @@ func scan(tx *store.Tx, args []string) resp.Reply {
 	if o.Cursor >= scanEnd {
 		return handler.ScanReply(0, nil)
 	}
+	if tx.Originals() != nil {
+		return scanWithOriginals(tx, args, o)
+	}
 	found := handler.NewValues(tx, 0)
 	pattern := glob.NewMatcher(tx, o.Pattern)
 	next := handler.ScanPage(tx, o, tx.Scan, func(key string, t store.Type) {
-		if (!o.HasType || o.Type == t.String()) && pattern.Fits(key) {
+		if o.Selects(t) && pattern.Fits(key) {
 			found.AddBulk(key)
 		}
 	})

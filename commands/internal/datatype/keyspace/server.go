@@ -13,7 +13,7 @@ import (
 // group.
 var ServerGroup = core.Group{Name: "server", Specs: []core.Spec{
 	{
-		Name: "dbsize", Arity: 1, Flags: core.Read | core.Fast | core.AllShards | core.AggSum, Since: "1.0.0", Data: dbSize,
+		Name: "dbsize", Arity: 1, Flags: core.Read | core.Fast | core.AllShards | core.AggSum, Traits: trait.ListsKeys, Since: "1.0.0", Data: dbSize,
 		Summary: "Counts the keys of the database.",
 	},
 	{
@@ -42,7 +42,10 @@ var ServerGroup = core.Group{Name: "server", Specs: []core.Spec{
 	},
 }}
 
-func dbSize(tx *store.Tx, _ []string) resp.Reply {
+func dbSize(tx *store.Tx, args []string) resp.Reply {
+	if tx.Originals() != nil {
+		return dbSizeWithOriginals(tx, args)
+	}
 	return resp.Int(int64(tx.Len()))
 }
 

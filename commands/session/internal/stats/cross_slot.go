@@ -138,7 +138,7 @@ func (c *CrossSlot) Transaction(t *txn.Transaction, strict bool) {
 func (c *CrossSlot) cannotCross(t *txn.Transaction) bool {
 	var calls []commands.Call
 	for _, q := range t.Queue {
-		if q.Spec.Is(trait.Scan | trait.Listing) {
+		if q.Spec.Is(trait.Listing) {
 			return true
 		}
 		if q.Spec.Data != nil && q.Denied == "" {
