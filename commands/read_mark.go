@@ -12,12 +12,18 @@ const writeBuckets = 1 << 13
 // recentWrites tells when a key was last written, in entries that this engine has applied. It is local to
 // the node. Apply updates it before readers can see the entry.
 type recentWrites struct {
+	id      atomic.Uint64 // tells this engine from others; 0 until the first RemoteMark
 	entries atomic.Uint64
 	all     atomic.Uint64                               // the last entry that may have changed any key
 	byKey   atomic.Pointer[[writeBuckets]atomic.Uint64] // nil until the first ReadMark
 }
 
 func writeBucket(key string) uint64 { return xxh3.HashString(key) % writeBuckets }
+
+// wroteAfter must follow a ReadMark.
+func (w *recentWrites) wroteAfter(entry uint64, key string) bool {
+	return w.byKey.Load()[writeBucket(key)].Load() > entry
+}
 
 func (w *recentWrites) noteAll() { w.all.Store(w.entries.Add(1)) }
 
@@ -62,7 +68,7 @@ func (e *Engine) UnchangedSince(m ReadMark, spec *Spec, args []string) bool {
 		return false
 	}
 	for i := range spec.Keys.In(args) {
-		if e.writes.byKey.Load()[writeBucket(args[i])].Load() > m.entry {
+		if e.writes.wroteAfter(m.entry, args[i]) {
 			return false
 		}
 	}

@@ -67,6 +67,10 @@ func (v *Views) RunEncoded(seed uint64, cmds [][]byte) ([]resp.Reply, error) {
 		if err != nil {
 			return nil, fmt.Errorf("commands: view: %w", err)
 		}
+		if len(args) >= 3 && args[0] == checkMarkName {
+			replies[i] = e.checkMark(seed, args)
+			continue
+		}
 		noTouch := len(args) > 1 && args[0] == NoTouchViewName
 		if noTouch {
 			args = args[1:]

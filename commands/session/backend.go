@@ -28,6 +28,8 @@ type backend struct {
 	marks    submit.Marks
 	wait     func(block.Request) block.Outcome // runs a blocking command
 
+	remoteMarks remoteMarks
+
 	versionKnown atomic.Bool
 	raised       [ring.MaxGroups]groupVersion
 

@@ -20,7 +20,7 @@
 //
 //	byGroup            one proposal or read in each group      propose.go, read.go
 //	orderedReads       the same, for reads in several groups   ordered_reads.go
-//	remoteReads        those, without all the replicas         across.go
+//	remoteReads        those, if other nodes have no marks     across.go
 //	atomically         one op across groups                    across.go
 //	batched, evaluated many ops in one such transaction        across.go
 //	scatter            a part in each group, not atomic        scatter.go

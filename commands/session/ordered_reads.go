@@ -1,22 +1,46 @@
 package session
 
-import "math"
+import (
+	"math"
 
-// Reads in several groups keep their order without waiting for each other. All local replicas are marked,
+	"coordd/store"
+)
+
+// Reads in several groups keep their order without waiting for each other. A replica of each group is marked,
 // then confirmed, then read. A key that is unchanged since its mark had that value when the last mark was
 // taken. So the replies hold up to and including the first read of a changed key, and the rest are dropped.
 
-// markReplicas marks the replicas of a plan, and reports whether this node has all of them.
+// markReplicas marks the replicas of a plan. It reports false if that needs other nodes, and they may be too old for it.
 func (x *executor) markReplicas(p *plan) bool {
+	var unmarked []*segment
 	for i := range p.segments {
 		s := &p.segments[i]
-		e := x.router.Cluster.Group(s.group).Engine()
-		if e == nil {
+		if e := x.router.Cluster.Group(s.group).Engine(); e != nil {
+			s.mark = e.ReadMark()
+			continue
+		}
+		if x.node.Replication.FeatureVersion() < store.FeatureV8 {
 			return false
 		}
-		s.mark = e.ReadMark()
+		mark, recent := x.backend.remoteMarks.recent(s.group)
+		s.remote = remoteReplica{used: true, mark: mark}
+		if !recent {
+			unmarked = append(unmarked, s)
+		}
+	}
+	if len(unmarked) > 0 {
+		x.fetchMarks(unmarked)
 	}
 	return true
+}
+
+// isUnchanged reports whether the keys of a segment's op, which has been read, were as at its mark.
+func (x *executor) isUnchanged(s *segment, position int) bool {
+	if s.remote.used {
+		return position < s.remote.unchanged
+	}
+	e, c := x.router.Cluster.Group(s.group).Engine(), &s.ops[:s.planned][position].call
+	return e != nil && e.UnchangedSince(s.mark, c.spec, c.args)
 }
 
 // dropUnorderedReads takes back the outcomes that do not hold.
@@ -25,9 +49,8 @@ func (q *queue) dropUnorderedReads() {
 	last := uint64(math.MaxUint64) // the number of the last op whose outcome holds
 	for i := range p.segments {
 		s := &p.segments[i]
-		e := x.router.Cluster.Group(s.group).Engine()
-		for _, o := range s.ops[:s.planned] {
-			if !o.answered || o.err != nil || e == nil || !e.UnchangedSince(s.mark, o.call.spec, o.call.args) {
+		for position, o := range s.ops[:s.planned] {
+			if !o.answered || o.err != nil || !x.isUnchanged(s, position) {
 				last = min(last, o.number)
 				break
 			}

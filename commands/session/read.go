@@ -158,7 +158,23 @@ func (x *executor) readView(g shard.Group, s *segment, ops []*op) ([]resp.Reply,
 	for _, o := range ops {
 		s.logged = append(s.logged, commands.Request{NoTouch: x.state.NoTouch, View: true, Command: o.call.args}.Encode())
 	}
-	return g.View(ctx, encode(x.state.DB, s.logged))
+	reads := encode(x.state.DB, s.logged)
+	if !s.remote.used {
+		return g.View(ctx, reads)
+	}
+	check := s.checkMark(ops)
+	views, err := g.View(ctx, append(reads, check))
+	if err == nil && len(views) <= len(ops) { // the replies were large
+		var checked []resp.Reply
+		checked, err = g.View(s.ctx, [][]byte{check})
+		views = append(views, checked...)
+	}
+	if err != nil {
+		return nil, err
+	}
+	last := len(views) - 1
+	s.remote.unchanged = x.countUnchanged(ops, x.backend.remoteMarks.accept(s.group, views[last]))
+	return views[:last], nil
 }
 
 // needsLog reports whether a read runs a script whose calls may have to appear in this

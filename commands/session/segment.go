@@ -32,7 +32,9 @@ type segment struct {
 	newest                *commands.Spec
 	bytes, enclosed       int
 
-	mark commands.ReadMark // see markReplicas
+	// Of ordered reads; see markReplicas.
+	mark   commands.ReadMark
+	remote remoteReplica
 
 	// What the checks have obtained for this attempt.
 	confirmation confirmation     // zero without one

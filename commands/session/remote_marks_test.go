@@ -1,0 +1,108 @@
+package session
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"coordd/commands"
+	"coordd/store"
+)
+
+// inRemoteRig runs a test on a node without replicas.
+func inRemoteRig(t *testing.T, name string, test func(*testing.T, *crossingRig)) {
+	t.Run(name, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			r := newCrossingRig(t, 3)
+			r.host.Version = store.FeatureV8
+			r.Host(0, false)
+			r.Host(2, false)
+			test(t, r)
+		})
+	})
+}
+
+func TestRemoteReadsTakeOneRoundOnABusyNode(t *testing.T) {
+	inRemoteRig(t, "", func(t *testing.T, r *crossingRig) {
+		r.check(t, "MSET A 1 B 2", "+OK|")
+		for _, step := range []struct {
+			name   string
+			pause  time.Duration
+			rounds int // for each group
+		}{{"without marks", 0, 2}, {"with those of the last replies", markLifetime, 1}, {"after a pause", markLifetime + 1, 2}} {
+			time.Sleep(step.pause)
+			r.cluster.Do(0, "INCR", keyIn(r.rig, 0, 1)) // another key
+			r.rounds = 0
+			r.check(t, strings.Repeat("GET A\nGET B\nGET C\n", 20), strings.Repeat("$1|1|$1|2|$-1|", 20))
+			if r.rounds != 3*step.rounds {
+				t.Errorf("%s: %d round trips", step.name, r.rounds)
+			}
+		}
+	})
+}
+
+// Another client changes B and then A while the pipeline reads A and then B. The reply for B must not be the older one.
+func TestRemoteReadsKeepTheirOrder(t *testing.T) {
+	for _, c := range []struct{ setUp, change, read string }{
+		{"SET KEY 0", "INCR KEY", "GET KEY"},
+		{"SET KEY 0", "DEL KEY", "GET KEY"},
+		{"DEL KEY", "SET KEY 1", "GET KEY"},
+		{"SET KEY 0", "INCR KEY", "MGET {KEY}other KEY"},
+		{"SET KEY 0", "coordd.slots 0-16383 FLUSHDB", "GET KEY"},
+		{"SADD KEY m", "PICKMARK KEY m DOWN", "PICKINFO KEY MARKED"},
+	} {
+		for _, marked := range []bool{false, true} {
+			inRemoteRig(t, fmt.Sprint(c, marked), func(t *testing.T, r *crossingRig) {
+				in := func(group int, line string) string { return strings.ReplaceAll(line, "KEY", keyIn(r.rig, group, 0)) }
+				do := func(group int, line string) {
+					if reply := r.cluster.Do(group, strings.Fields(in(group, line))...); reply.IsError() {
+						t.Error(reply.Str)
+					}
+				}
+				do(0, c.setUp)
+				do(1, c.setUp)
+				pipeline := "GET " + keyIn(r.rig, 2, 0) + "\n" + in(0, c.read) + "\n" + in(1, c.read)
+				before := r.serve(pipeline)
+				if !marked {
+					time.Sleep(2 * markLifetime)
+				}
+				views := 0
+				r.before = func(group int, _ string) {
+					if group != 0 {
+						return
+					}
+					views++
+					if views == 2 || marked && views == 1 { // the one with the reads
+						time.Sleep(time.Millisecond)
+						do(1, c.change)
+						do(0, c.change)
+						views = 2
+					}
+				}
+				got := r.serve(pipeline)
+				r.before = nil
+				if after := r.serve(pipeline); got != after || got == before {
+					t.Errorf("got %s; it was %s before, and %s afterwards", got, before, after)
+				}
+			})
+		}
+	}
+}
+
+func TestMarkOfAnotherReplicaShowsNothing(t *testing.T) {
+	r := newCrossingRig(t, 2)
+	check := func(group int, m commands.RemoteMark) commands.MarkCheck {
+		replies, err := r.cluster.Engine(group).ViewEncoded(0, uint64(2*group), [][]byte{m.Check([]string{"k"})})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, _ := commands.ParseMarkCheck(replies[0])
+		return c
+	}
+	mark := check(0, commands.RemoteMark{}).Now
+	if own, other := check(0, mark), check(1, mark); !own.Idle || own.Unchanged != 1 || other.Idle || other.Unchanged != 0 {
+		t.Errorf("its own replica reports %+v, and another %+v", own, other)
+	}
+}
