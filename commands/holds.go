@@ -39,6 +39,8 @@ func RefuseHeld(tx *store.Tx, spec *Spec, args []string) resp.Reply {
 	switch {
 	case !tx.Guarded() || spec.Flags&Internal != 0:
 		return resp.Reply{}
+	case tx.IsScratch() && spec.Is(trait.Script): // it needs only the keys of its calls
+		return resp.Reply{}
 	case spec.Flags&NotKeys != 0:
 		// From feature version 5. A message could otherwise overtake the one of a transaction that has caused it.
 		if spec.Is(trait.MayPublish) && tx.FeatureVersion() >= store.FeatureV5 && (tx.Held(args[1]) || tx.KeyspaceHeld(false)) {

@@ -70,6 +70,7 @@ type Coordinator struct {
 	exploring  *semaphore.Weighted // those that may also wait; see explorer
 
 	batches, evaluations combiner
+	wide                 wideScripts
 
 	mu       sync.Mutex               // guards all below
 	turns    map[string]wait.Signal   // of the attempts in progress, by ID

@@ -91,18 +91,33 @@ func newEvaluation(table *commands.Table, version int) *evaluation {
 	return e
 }
 
-// add notes what a command declares, or refuses one that needs a real group. home has its script.
-func (e *evaluation) add(c command, home int) (refusal resp.Reply) {
+// refusalOf returns the error for a command that needs a real group, or the zero Reply.
+func refusalOf(c command) (refusal resp.Reply) {
 	switch {
 	case c.spec == nil, c.spec.Is(trait.ListsKeys):
-		return refusal
 	case c.spec.Flags&commands.AllShards != 0, c.spec.Is(trait.PerChannel), c.spec.Is(trait.Lease) && !c.spec.Is(trait.LeaseDo):
 		return errNotEvaluated(c.spec.Name)
-	case e.table.RunsProgram(c.spec, c.args):
-		if source := sourceOf(e.table, commands.DecodeRequest(c.args).Inner); !e.known[source] {
-			e.homes[source] = home
-			e.need(source)
-		}
+	}
+	return refusal
+}
+
+// addScript notes and returns the script or function that a command runs, if any. home has it.
+func (e *evaluation) addScript(c command, home int) (script store.Need) {
+	if c.spec == nil || !e.table.RunsProgram(c.spec, c.args) {
+		return script
+	}
+	script = sourceOf(e.table, commands.DecodeRequest(c.args).Inner)
+	if !e.known[script] {
+		e.homes[script] = home
+		e.need(script)
+	}
+	return script
+}
+
+// addKeys notes those that a command declares.
+func (e *evaluation) addKeys(c command) {
+	if len(c.keys) == 0 {
+		return
 	}
 	kind := store.NeedsKey
 	if c.spec.Flags&commands.NotKeys != 0 {
@@ -111,16 +126,15 @@ func (e *evaluation) add(c command, home int) (refusal resp.Reply) {
 	for _, at := range c.keys {
 		e.need(store.Need{Kind: kind, DB: c.DB, Name: c.args[at]})
 	}
-	return refusal
 }
 
 // sourceOf names the script or function that a command runs.
 func sourceOf(table *commands.Table, args []string) store.Need {
 	switch spec := table.Lookup(args[0]); {
 	case spec.Is(trait.UsesFunctions):
-		return store.Need{Kind: store.NeedsFunction, Name: args[1]}
+		return store.Need{Kind: store.NeedsFunction, Name: strings.Clone(args[1])}
 	case spec.Is(trait.ByDigest):
-		return store.Need{Kind: store.NeedsScript, Name: strings.ToLower(args[1])}
+		return store.Need{Kind: store.NeedsScript, Name: strings.Clone(strings.ToLower(args[1]))}
 	}
 	digest := sha1.Sum([]byte(args[1]))
 	return store.Need{Kind: store.NeedsScript, Name: hex.EncodeToString(digest[:])}
@@ -152,8 +166,11 @@ func (e *evaluation) restart(keepTime bool) {
 func (e *evaluation) complete() bool { return len(e.copies) == len(e.needs) && !e.unlisted }
 
 // missingNames returns the keys and channels that have no copy yet.
-func (e *evaluation) missingNames() (names []string) {
-	for _, n := range e.needs[len(e.copies):] {
+func (e *evaluation) missingNames() []string { return namesOf(e.needs[len(e.copies):]) }
+
+// namesOf returns the keys and channels among some needs.
+func namesOf(needs []store.Need) (names []string) {
+	for _, n := range needs {
 		if hasSlot(n) {
 			names = append(names, n.Name)
 		}

@@ -30,6 +30,13 @@ type explorer struct {
 	imported map[store.Need]bool
 }
 
+func (e *evaluator) newExplorer(ctx context.Context, p *plan) *explorer {
+	return &explorer{
+		replicas: &replicas{Coordinator: e.Coordinator, ctx: ctx, slots: p.slots},
+		previews: map[store.Need]*stateCopy{}, room: e.limit - e.bytes, imported: map[store.Need]bool{},
+	}
+}
+
 // explore runs the commands until they have had a copy or a preview of all their keys, and all their listings.
 func (e *evaluator) explore(ctx context.Context, p *plan, run func() error) error {
 	limited, cancel := context.WithTimeout(ctx, e.timeToFindKeys())
@@ -38,14 +45,14 @@ func (e *evaluator) explore(ctx context.Context, p *plan, run func() error) erro
 		return e.cfg.Unavailable
 	}
 	defer e.exploring.Release(1)
-	x := &explorer{replicas: &replicas{Coordinator: e.Coordinator, ctx: limited, slots: p.slots}, previews: map[store.Need]*stateCopy{}}
-	x.room = e.limit - e.bytes
+	x := e.newExplorer(limited, p)
 	e.explorer = x
 	defer func() { e.explorer = nil }()
 	missing := x.missing(e.evaluation)
 	for waits := 1; ; waits *= 2 {
 		x.preview(missing)
-		x.waits, x.imported = waits, map[store.Need]bool{}
+		x.waits = waits
+		clear(x.imported)
 		if err := run(); err != nil {
 			return err
 		}

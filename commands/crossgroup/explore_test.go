@@ -3,13 +3,16 @@ package crossgroup
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"coordd/commands"
 	"coordd/internal/machine/logcmd"
+	"coordd/resp"
 	"coordd/ring"
+	"coordd/store"
 )
 
 // fill runs a command for 1 to n in the group of its key, with # replaced by the number and + by the next.
@@ -222,5 +225,49 @@ func TestListingsCountAsCopies(t *testing.T) {
 		r.fill(21, "SET #"+name+" 1")
 		r.check(count, string(errOverLimit))
 		r.expect("GET @an", "1")
+	})
+}
+
+func TestKnownScriptHoldsItsKeysInOneRound(t *testing.T) {
+	const job = `EVAL "local id=redis.call('incr',KEYS[1]) if ARGV[1] then redis.call('hset','@ajob'..id,'f',1) end return id" 2 @aid @bunused `
+	inRig(t, "", func(r *rig) {
+		r.Host(2, true)
+		eval, runs := r.table.Lookup("eval"), 0
+		run := eval.Data
+		eval.Data = func(tx *store.Tx, args []string) resp.Reply {
+			runs++
+			return run(tx, args)
+		}
+		holds := r.countHolds()
+		for i, step := range []struct {
+			name, args  string
+			holds, runs int
+		}{
+			{"the first call", "x", 3, 2}, {"the second", "x", 1, 2},
+			{"one that needs no undeclared key", "", 1, 2}, {"the next", "", 2, 1},
+		} {
+			holds.Store(0)
+			runs = 0
+			r.check(job+step.args, fmt.Sprint(i+1))
+			if int(holds.Load()) != step.holds || runs != step.runs {
+				r.Errorf("%s: %d holds and %d runs", step.name, holds.Load(), runs)
+			}
+		}
+	})
+}
+
+func TestWrongGuessChangesNoResult(t *testing.T) {
+	const job = `EVAL "local id=redis.call('incr',KEYS[1]) if id>5 then redis.call('incr',KEYS[2]) end ` +
+		`return {redis.call('incr','@cjob'..id),redis.call('dbsize')}" 2 @aid @blate`
+	inRig(t, "", func(r *rig) {
+		r.Host(2, true)
+		r.check(job, "[1 2]")
+		overtake := sync.OnceFunc(func() { r.expect("SET @aid 8", "OK") })
+		r.on(func(_ string, _ int, apply func() ([][]byte, error)) ([][]byte, error) {
+			overtake()
+			return apply()
+		})
+		r.check(job, "[1 4]")
+		r.check("MGET @cjob2 @cjob9 @blate", "[nil 1 1]")
 	})
 }

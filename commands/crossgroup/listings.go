@@ -24,7 +24,7 @@ func (e *evaluator) List(tx *store.Tx, args []string) store.Listing {
 	const stepsPerKey = 16 // as for a key of the store
 	call := string(commands.EncodeCommand(nil, tx.DB(), args))
 	l, known := e.listings.byCall[call]
-	if !known && e.explorer != nil && e.listings.bytes <= e.limit {
+	if !known && e.explorer != nil && !e.explorer.stale && e.listings.bytes <= e.limit {
 		l, known = e.explorer.list(tx, e.transaction.table.Lookup(args[0]), args)
 		if known {
 			e.listings.add(call, l)

@@ -5,14 +5,12 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/shard"
-	"coordd/store"
 )
 
 // MayRefuse reports whether a transaction would be refused for its mix of commands if each slot
 // were in a group of its own.
 func MayRefuse(table *commands.Table, calls []commands.Call) bool {
-	e := newEvaluation(table, store.LatestFeatureVersion)
-	if !slices.ContainsFunc(calls, func(c commands.Call) bool { return e.add(parse(table, c), 0).IsError() }) {
+	if !slices.ContainsFunc(calls, func(c commands.Call) bool { return refusalOf(parse(table, c)).IsError() }) {
 		return false
 	}
 	p := &plan{table: table, slots: &shard.Map{}, groupPerSlot: true, claimed: map[string]bool{}}

@@ -19,6 +19,7 @@ type replicas struct {
 	ctx       context.Context
 	slots     *shard.Map
 	owned     []slots.Set // by group; see slotsOf
+	stale     bool        // local replicas answer at once instead, on database 0
 	confirmed [ring.MaxGroups]confirmedReplica
 
 	failure error             // for the driver; nothing is read after it
@@ -47,7 +48,7 @@ func (r *replicas) read(groups []int, db int, command func(group int) []string) 
 	ctx, cancel := r.whileLed(set)
 	defer cancel()
 	replies, errs := inParallel(groups, func(group int) (resp.Reply, error) {
-		return r.readGroup(ctx, group, commands.EncodeCommand(nil, db, command(group)))
+		return r.readGroup(ctx, group, db, command(group))
 	})
 	if cmp.Or(errs...) != nil {
 		return nil
@@ -67,7 +68,11 @@ func (r *replicas) whileLed(groups commands.GroupSet) (context.Context, context.
 	return ctx, cancel
 }
 
-func (r *replicas) readGroup(ctx context.Context, group int, cmd []byte) (resp.Reply, error) {
+func (r *replicas) readGroup(ctx context.Context, group int, db int, args []string) (resp.Reply, error) {
+	if r.stale {
+		return r.viewOn(ctx, group, false, args)
+	}
+	cmd := commands.EncodeCommand(nil, db, args)
 	g, local := r.cfg.Cluster.Group(group), &r.confirmed[group]
 	if engine := g.Engine(); engine != nil && engine != local.engine {
 		now, err := g.Read(ctx)

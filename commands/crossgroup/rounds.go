@@ -12,6 +12,7 @@ import (
 	"coordd/commands/trait"
 	"coordd/internal/machine/state/txn"
 	"coordd/resp"
+	"coordd/store"
 )
 
 const (
@@ -52,6 +53,9 @@ type evaluatedCommand struct {
 	of    *member // nil unless the transaction is shared
 	once  string  // likewise
 
+	script  store.Need // if that is all it runs
+	guessed bool       // its declared keys are left out; see guess
+
 	// Of the current round.
 	recorded txn.Ref // the probe of once
 	reply    resp.Reply
@@ -82,6 +86,9 @@ func (e *evaluator) run(ctx context.Context) (reply resp.Reply, err error) {
 			return refusal, nil
 		}
 		if err = e.reserve(ctx, limit); err == nil {
+			err = e.guess(ctx)
+		}
+		if err == nil {
 			reply, err = e.transaction.run(ctx, e.build)
 		}
 		switch _, limited := err.(limitError); {
@@ -114,8 +121,15 @@ func (e *evaluator) declare() (refusal resp.Reply) {
 
 func (e *evaluator) declareCommand(c *evaluatedCommand) (refusal resp.Reply) {
 	for _, inner := range c.inner {
-		if refusal = e.add(inner, c.Group); refusal.IsError() {
+		if refusal = refusalOf(inner); refusal.IsError() {
 			return refusal
+		}
+		script := e.addScript(inner, c.Group)
+		if len(c.inner) == 1 && script.Kind != 0 {
+			c.script, c.guessed = script, e.mayGuess(script)
+		}
+		if !c.guessed {
+			e.addKeys(inner)
 		}
 	}
 	if e.shared {
@@ -301,7 +315,7 @@ func (e *evaluator) runCommands(p *plan, first txn.Replies) error {
 		c.writes, c.effects = &plan{table: p.table, slots: p.slots, home: p.home}, commands.Effects{}
 		var written changes
 		var err error
-		if c.once != "" && !commands.IsWrongGroup(first.At(c.recorded)) {
+		if c.once != "" && first != nil && !commands.IsWrongGroup(first.At(c.recorded)) {
 			c.reply = first.At(c.recorded)
 		} else if written, err = e.runCommand(c, i); err != nil && i == 0 {
 			return err
@@ -326,13 +340,16 @@ func (e *evaluator) runCommand(c *evaluatedCommand, position int) (written chang
 	c.reply, c.effects = r.reply, commands.Effects{Emitted: r.effects.Emitted}
 	failed := r.reply.IsError() || slices.ContainsFunc(r.reply.Elems, resp.Reply.IsError)
 	switch {
-	case !e.complete():
+	case !e.complete(), e.explorer != nil && e.explorer.stale:
 		return written, nil
 	case e.reads > 0:
 		e.noteReads(c.writes, r)
 		return written, nil
 	case failed && !c.Spans && !commands.ExceededScriptLimit(r.reply): // some commands fail only on copies
 		return written, ErrBusy
+	}
+	if c.script.Kind != 0 {
+		e.wide.note(c.script, c.inner[0], e.used)
 	}
 	written, err = e.writeBack(c.writes, r, e.Events || c.of != nil && c.of.Events)
 	if c.once != "" {
