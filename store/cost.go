@@ -132,12 +132,16 @@ func (tx *Tx) indexWork(steps int) {
 // chargeSamples charges for estimating a key's memory.
 func (tx *Tx) chargeSamples(e *entry, samples int) {
 	const stepsPerSample = 16
-	if a := tx.account(); a.Counting() && e.kind() != StringType {
-		c := e.collection().self
-		if s, ok := c.(*Stream); ok {
+	a := tx.account()
+	switch {
+	case !a.Counting(), e.kind() == StringType:
+	case e.kind() == LockType:
+		a.Spend(min(samples, e.collection().self.Len()) * stepsPerSample)
+	default:
+		if s, ok := e.obj.self.(*Stream); ok {
 			a.Spend(s.Groups() * stepsPerSample)
 		}
-		a.Spend(min(samples, c.Len()) * stepsPerSample)
+		a.Spend(min(samples, e.elements()) * stepsPerSample)
 	}
 }
 

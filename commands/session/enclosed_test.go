@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"coordd/commands/session/internal/output"
 	"coordd/commands/trait"
 	"coordd/ring"
+	"coordd/resp"
 	"coordd/store"
 )
 
@@ -232,9 +234,32 @@ func copyState(t *testing.T, from, to *commands.Engine) {
 func TestSmallReadsOfATransactionAddUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newEnclosingRig(t, 3)
-		r.fill(500)
+		r.fill(300)
 		if r.expectAsBefore(t, 300, "GETRANGE "+r.tags[0]+"s 0 -1\nSET @w 1"); r.largest > sharedValues {
 			t.Errorf("%d bytes of replies in one entry", r.largest)
+		}
+	})
+}
+
+func TestEachValueIsMeasuredOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const keys = 200
+		r, pipeline := newEnclosingRig(t, 3), ""
+		for i := range keys {
+			key := fmt.Sprint(r.tags[i%3], i)
+			r.cluster.Do(i%3, "SET", key, strings.Repeat("x", smallValues/2))
+			pipeline += "GETRANGE " + key + " 0 0\nEXPIRE " + key + " 99\n"
+		}
+		var measured atomic.Int32
+		usage, _ := r.node.Table.Resolve([]string{"MEMORY", "USAGE", "k"})
+		run := usage.Data
+		usage.Data = func(tx *store.Tx, args []string) resp.Reply {
+			measured.Add(1)
+			return run(tx, args)
+		}
+		r.repeat(1, pipeline)
+		if n := measured.Load(); n == 0 || n > keys || r.entries > keys/4 {
+			t.Errorf("%d measurements and %d entries", n, r.entries)
 		}
 	})
 }

@@ -21,6 +21,7 @@ type queue struct {
 	parts   bool // the ops are those of a scatter, which handles their refusals itself
 
 	plan    plan
+	sizes   valueSizes      // kept while each plan needs them; may be nil
 	ctx     context.Context // of the attempts since the last reply or backoff; may be nil
 	backoff backoff
 	outage  *outage
@@ -159,8 +160,14 @@ func (q *queue) prepare() {
 	q.plan.make(ops, m)
 	if q.plan.needsSizes() {
 		shared := ops[:q.plan.covered]
-		q.plan.make(shared[:measure(x, shared).admit(shared)], m)
+		if q.sizes == nil {
+			q.sizes = valueSizes{}
+		}
+		q.sizes.measure(x, shared)
+		q.plan.make(shared[:q.sizes.admit(shared)], m)
 		q.plan.complete = false
+	} else {
+		q.sizes = nil // it would miss the writes of this plan
 	}
 	if q.plan.runner == orderedReads && !x.markReplicas(&q.plan) {
 		q.plan.whole(remoteReads, ops[:q.plan.covered])
@@ -235,6 +242,7 @@ func (q *queue) replyTo(o *op) resp.Reply {
 func (q *queue) reset() {
 	clear(q.ops)
 	q.plan.reset()
+	q.sizes = nil
 	q.ops, q.head, q.scripts = trimmed(q.ops), 0, 0
 }
 

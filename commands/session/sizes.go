@@ -13,11 +13,11 @@ import (
 const (
 	// smallValues is the memory in bytes that the values of the enclosed reads between two writes may have in a
 	// transaction across groups.
-	smallValues = 16 << 10
+	smallValues = 8 << 10
 	// sharedValues is the same for all enclosed reads of a pipeline in one transaction.
 	sharedValues = 256 << 10
-	// sizeSamples is enough to see every element of a small value.
-	sizeSamples = "2048"
+	// sizeSamples is enough to see nearly every element of a small value.
+	sizeSamples = "256"
 	// unknownSize counts as large.
 	unknownSize = smallValues + 1
 	// maxMeasuring is how long a stalled group delays the commands before its reads.
@@ -34,9 +34,9 @@ type valueSize struct {
 	written int // by the earlier ops, at most
 }
 
-// measure asks the groups for the sizes, all at once.
-func measure(x *executor, ops []op) valueSizes {
-	sizes, calls := valueSizes{}, map[int][][]string{}
+// measure asks the groups for the sizes that are missing, all at once.
+func (sizes valueSizes) measure(x *executor, ops []op) {
+	calls := map[int][][]string{}
 	for i := range ops {
 		o := &ops[i]
 		if !o.enclosed {
@@ -64,11 +64,10 @@ func measure(x *executor, ops []op) valueSizes {
 		})
 	}
 	groups.Wait()
-	return sizes
 }
 
-// admit marks the enclosed reads of large values as slow. It returns how many ops may run before the
-// values must be measured again, because the writes may have made one large or the small ones add up.
+// admit marks the enclosed reads of large values as slow. It returns how many ops may run together. They
+// end where the small values add up, or before a read whose keys the writes may have made large. Those are measured again.
 func (sizes valueSizes) admit(ops []op) int {
 	total, sinceWrite := 0, 0
 	for i := range ops {
@@ -76,10 +75,19 @@ func (sizes valueSizes) admit(ops []op) int {
 		if o.enclosed {
 			read := sizes.of(o)
 			bytes := read.stored + read.written
-			if sinceWrite += read.stored; sinceWrite > smallValues || crossgroup.GeneratedBytes(o.spec, o.args) > 0 {
+			sinceWrite += read.stored
+			switch {
+			case sinceWrite > smallValues, crossgroup.GeneratedBytes(o.spec, o.args) > 0:
 				o.slow = true
-			} else if total += bytes; bytes > smallValues || total > sharedValues {
+			case bytes > smallValues:
+				for at := range o.spec.Keys.In(o.args) {
+					delete(sizes, o.args[at])
+				}
 				return i
+			case total+bytes > sharedValues:
+				return i
+			default:
+				total += bytes
 			}
 		} else if !o.answered && o.writes() {
 			sizes.write(o)
