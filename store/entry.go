@@ -120,11 +120,11 @@ type object struct {
 
 	marker bool // like those in markers; self is a nil pointer, or empty
 
-	packed  packed.Block        // the elements, unless it is zero; see compact.go. A marker has only the capacity
-	notes   *notes              // of members; nil when there are none
-	tap     *tap                // only while it is open, and usually nil
-	account *budget.Account     // only while it is open, and in a handle
-	derived atomic.Pointer[any] // see timed.Derive; no part of the state
+	packed  packed.Block                 // the elements, unless it is zero; see compact.go. A marker has only the capacity
+	notes   *notes                       // of members; nil when there are none
+	tap     *tap                         // only while it is open, and usually nil
+	account *budget.Account              // only while it is open, and in a handle
+	derived atomic.Pointer[derivedValue] // see timed.Derive; no part of the state
 }
 
 // mustBeOpen guards frozen views and views against a handler that changes what

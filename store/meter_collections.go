@@ -6,6 +6,8 @@ import (
 )
 
 const (
+	// rootBytes is the size of the roots of an unpacked collection's tables.
+	rootBytes = 24 * wordBytes
 	// notesBytes is the size of notes with the roots of their indexes, and their place in the database's index.
 	notesBytes = 64 * wordBytes
 	// poolMemberBytes is the size of a member in the index that PICK derives from a set or sorted set.
@@ -28,7 +30,7 @@ func (e *entry) size() int64 {
 		text, _ := o.packed.Text()
 		return bytes + objectBytes + int64(max(textBytes(len(text)), o.packed.Capacity()))
 	}
-	return bytes + objectBytes + int64(o.elementBytes()+o.indexBytes()) + o.sideBytes(LatestFeatureVersion)
+	return bytes + objectBytes + rootBytes + int64(o.elementBytes()+o.indexBytes()) + o.sideBytes(LatestFeatureVersion)
 }
 
 // elementBytes is the size of the elements of an unpacked collection.

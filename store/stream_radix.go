@@ -11,7 +11,7 @@ func (s *Stream) RadixTree() (keys, nodes int) {
 	}
 	last := s.nodes[len(s.nodes)-1]
 	if v := s.derived.Load(); v != nil {
-		if c := (*v).(radixCount); c.last == last && c.keys == len(s.nodes) {
+		if c := v.value.(radixCount); c.last == last && c.keys == len(s.nodes) {
 			return c.keys, c.nodes
 		}
 	}
@@ -21,8 +21,7 @@ func (s *Stream) RadixTree() (keys, nodes int) {
 		binary.BigEndian.PutUint64(ids[i][8:], n.first.Seq)
 	}
 	nodes = radixNodes(ids, 0)
-	var count any = radixCount{last, len(ids), nodes}
-	s.derived.Store(&count)
+	s.derived.Store(&derivedValue{value: radixCount{last, len(ids), nodes}})
 	return len(ids), nodes
 }
 

@@ -1,6 +1,10 @@
 package store
 
-import "slices"
+import (
+	"slices"
+
+	"coordd/store/internal/cow"
+)
 
 // mutable makes a node one that s may change.
 func (s *Stream) mutable(i int) *streamNode {
@@ -54,7 +58,7 @@ func (s *Stream) Remove(id StreamID) bool {
 	if s.nodes[node].entries.Len() == 1 {
 		s.account.Remove(1, s.nodes[node].price())
 		s.textBytes -= s.nodes[node].textBytes()
-		s.nodes = slices.Delete(s.nodes, node, node+1)
+		s.nodes = cow.Delete(s.nodes, node, node+1)
 	} else {
 		s.take(node, at, at+1)
 	}
@@ -108,6 +112,9 @@ func (s *Stream) Trim(t StreamTrim) (removed int) {
 		s.nodes = s.nodes[1:]
 		s.n -= live
 		removed += live
+	}
+	if removed > s.n { // the table still has room for the nodes that were dropped
+		s.nodes = slices.Clone(s.nodes)
 	}
 	s.dirty = s.dirty || removed > 0
 	return removed

@@ -1,6 +1,8 @@
 // Package cow has what the store's copy-on-write containers share.
 package cow
 
+import "slices"
+
 // Owner identifies the container that may modify a node in place. Any other copies the node first.
 // Owners are compared by address; the field keeps two of them from sharing one.
 type Owner struct{ _ byte }
@@ -9,6 +11,17 @@ type Owner struct{ _ byte }
 // every key 20 bytes.
 func Copy[T any](items []T) []T {
 	return append(make([]T, 0, Capacity(len(items))), items...)
+}
+
+// Delete is slices.Delete, and frees the spare capacity once that is most of the slice.
+func Delete[T any](items []T, from, to int) []T { return Trim(slices.Delete(items, from, to)) }
+
+// Trim returns items, or a Copy if they have far more capacity than that would.
+func Trim[T any](items []T) []T {
+	if cap(items) > 2*Capacity(len(items)) {
+		return Copy(items)
+	}
+	return items
 }
 
 // Capacity returns the capacity that Copy allocates for n items.

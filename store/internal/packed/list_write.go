@@ -3,6 +3,8 @@ package packed
 import (
 	"slices"
 	"strings"
+
+	"coordd/store/internal/cow"
 )
 
 // mutable returns group g, after copying its table of blocks if l does not own it.
@@ -197,10 +199,10 @@ func (g *group) remove(i int) (v string) {
 	switch block := &g.blocks[b]; {
 	case block.isLone():
 		v = block.text
-		g.blocks = slices.Delete(g.blocks, b, b+1)
+		g.blocks = cow.Delete(g.blocks, b, b+1)
 	case block.Len() == 1:
 		v = block.Owning(0).Items().At(0) // it never changes again
-		g.blocks = slices.Delete(g.blocks, b, b+1)
+		g.blocks = cow.Delete(g.blocks, b, b+1)
 	default:
 		*block, v = block.Items().Remove(index)
 		if !g.isEnd(b) {
@@ -223,7 +225,7 @@ func (g *group) mergeBlocks(b int) {
 		return
 	}
 	*first = joinItems(n, first.text[first.body:], second.text[second.body:])
-	g.blocks = slices.Delete(g.blocks, b, b+1)
+	g.blocks = cow.Delete(g.blocks, b, b+1)
 }
 
 // mergeGroups drops the empty groups from first to last, and merges the small ones with their neighbors.
@@ -244,7 +246,7 @@ func (l *List) mergeGroups(first, last int) {
 			end++
 		}
 	}
-	l.groups = slices.Delete(l.groups, end, to)
+	l.groups = cow.Delete(l.groups, end, to)
 }
 
 // Keep deletes all but [from, to).
@@ -256,13 +258,13 @@ func (l *List) Keep(from, to int) {
 	if to < l.n {
 		g, last := l.findGroup(to - 1)
 		l.mutable(g).keep(0, last+1)
-		l.groups, l.n = slices.Delete(l.groups, g+1, len(l.groups)), to
+		l.groups, l.n = cow.Delete(l.groups, g+1, len(l.groups)), to
 	}
 	if from > 0 {
 		g, first := l.findGroup(from)
 		at := l.mutable(g)
 		at.keep(first, at.n)
-		l.groups, l.n = slices.Delete(l.groups, 0, g), to-from
+		l.groups, l.n = cow.Delete(l.groups, 0, g), to-from
 	}
 }
 
@@ -276,7 +278,7 @@ func (g *group) keep(from, to int) {
 	if block := &g.blocks[first]; start > 0 {
 		*block = block.Items().Keep(start, block.Len(), nil)
 	}
-	g.blocks = slices.Delete(g.blocks, last+1, len(g.blocks))
-	g.blocks = slices.Delete(g.blocks, 0, first)
+	g.blocks = cow.Delete(g.blocks, last+1, len(g.blocks))
+	g.blocks = cow.Delete(g.blocks, 0, first)
 	g.n = to - from
 }

@@ -1,6 +1,10 @@
 package seq
 
-import "slices"
+import (
+	"slices"
+
+	"coordd/store/internal/cow"
+)
 
 // mutable returns chunk p, after copying it if q does not own it.
 func mutable[T any](q *Seq[T], p int) *chunk[T] {
@@ -88,10 +92,10 @@ func addChunk[T any](q *Seq[T], p int, items []T) {
 func Remove[T any](q *Seq[T], at Cursor) T {
 	c := mutable(q, at.chunk)
 	v := c.items[at.off]
-	c.items = slices.Delete(c.items, at.off, at.off+1)
+	c.items = cow.Delete(c.items, at.off, at.off+1)
 	resized(q, at.chunk, -1)
 	if len(c.items) == 0 {
-		q.chunks = slices.Delete(q.chunks, at.chunk, at.chunk+1)
+		q.chunks = cow.Delete(q.chunks, at.chunk, at.chunk+1)
 		recount(q, at.chunk)
 		return v
 	}
@@ -101,7 +105,7 @@ func Remove[T any](q *Seq[T], at Cursor) T {
 		if len(q.chunks[p].items)+len(next) <= ChunkSize/2 {
 			c := mutable(q, p)
 			c.items = append(c.items, next...)
-			q.chunks = slices.Delete(q.chunks, p+1, p+2)
+			q.chunks = cow.Delete(q.chunks, p+1, p+2)
 			recount(q, p)
 			break
 		}
@@ -114,7 +118,7 @@ func Delete[T any](q *Seq[T], from, to int) {
 	// Whole chunks go at once. Remove then merges those at the two ends.
 	if first, last := Seek(q, from).chunk+1, Seek(q, to-1).chunk; first < last {
 		dropped := itemsIn(q.chunks[first:last])
-		q.chunks = slices.Delete(q.chunks, first, last)
+		q.chunks = cow.Delete(q.chunks, first, last)
 		recount(q, first)
 		q.n, to = q.n-dropped, to-dropped
 	}

@@ -124,9 +124,9 @@ func shrink[V any, P Named[V]](at **node[V, P], removed int) {
 	switch {
 	case n.count == 0:
 		*at = nil
-	case n.children == nil && cap(n.items) > 2*cow.Capacity(len(n.items)):
-		n.items = cow.Copy(n.items)
-	case n.children != nil && n.count <= leafMin:
+	case n.children == nil:
+		n.items = cow.Trim(n.items)
+	case n.count <= leafMin:
 		n.items = gather(n, make([]item[V], 0, cow.Capacity(int(n.count))))
 		n.children = nil
 	}
