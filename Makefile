@@ -289,7 +289,7 @@ bench-quick: redis integration/clients/node/node_modules/.package-lock.json
 ### bench-roundtrips measure latency in round trips between nodes, beside etcd; updates bench/RESULTS.md (about 2 minutes; BENCH="-before BINARY")
 ### bench-idle  measure idle CPU time and wake-ups, beside etcd and Redis; updates bench/SCALING.md (about 3 minutes; BENCH="-before BINARY")
 ### bench-latency time how soon an idle cluster wakes a waiting client; updates bench/RESULTS.md (about 4 minutes; BENCH="-before BINARY")
-### bench-scaleout compare nine nodes with three under CPU quotas, beside Redis Cluster; updates bench/SCALING.md (about 15 minutes; needs root; BENCH="-before BINARY")
+### bench-scaleout compare nine nodes with three under CPU quotas, beside Redis Cluster; updates bench/SCALING.md (about 11 minutes; needs root; BENCH="-before BINARY")
 ### bench-isolation make one client's mistakes beside a lock holder, on coordd and Redis; updates bench/COSTS.md (about 13 minutes; ISOLATION="-run script")
 ### bench-backup time backup and restore beside Redis 8.8's save and load
 ### bench-reshard measure placement and resharding beside Redis Cluster (about 9 minutes; RESHARD="-run move,redis")

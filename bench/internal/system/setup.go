@@ -38,6 +38,8 @@ type Setup struct {
 	Groups   int // Raft groups, or masters of Redis Cluster that have slots; 0: the default
 	Replicas int // nodes that hold each group; 0: all
 
+	ClusterPorts bool // each node of coordd has one
+
 	Link *delay.Link // between the nodes of coordd or etcd; nil: plain loopback
 }
 
@@ -133,6 +135,9 @@ func (s *System) startCoordd() {
 	}
 	s.Cluster = cluster.New(s.b, options)
 	for _, n := range s.Cluster.Nodes {
+		if s.ClusterPorts {
+			n.Args = append(slices.Clone(n.Args), "--cluster-port", strconv.Itoa(cluster.FreePorts(s.b, 1)))
+		}
 		s.add(n, func() *cluster.Process {
 			n.Start(s.b)
 			return n.Process()

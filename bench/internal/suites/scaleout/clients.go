@@ -1,63 +1,36 @@
 package scaleout
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"coordd/bench/internal/load"
 	"coordd/bench/internal/runner"
 	"coordd/bench/internal/system"
 	"coordd/client"
-	"coordd/ring"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 const keys = load.Keyspace
 
-// shard is a node and the keys that its clients use.
-type shard struct {
-	addr string
-	keys []string
-}
+func randomKey(b *runner.B) string { return load.Key(rand.IntN(b.Size(keys))) }
 
-// shardsOf asks for the keys that each node leads, as a Cluster client does.
-func shardsOf(b *runner.B, sys *system.System) (shards []shard) {
-	var owners [ring.Slots]int
-	for _, r := range sys.Nodes[0].Do("CLUSTER", "SLOTS").Elems {
-		addr := fmt.Sprint("127.0.0.1:", r.Elems[2].Elems[1].Int)
-		i := slices.IndexFunc(shards, func(s shard) bool { return s.addr == addr })
-		if i < 0 {
-			i, shards = len(shards), append(shards, shard{addr: addr})
-		}
-		for slot := r.Elems[0].Int; slot <= r.Elems[1].Int; slot++ {
-			owners[slot] = i
-		}
-	}
+// fill writes all keys.
+func fill(b *runner.B, sys *system.System) {
+	const depth = 1000
+	db := newClusterClient(b, sys, 1)
+	defer db.Close()
+	pipeline := db.Pipeline()
 	for i := range b.Size(keys) {
-		key := load.Key(i)
-		s := &shards[owners[ring.SlotOf(key)]]
-		s.keys = append(s.keys, key)
+		pipeline.Set(b.Context(), load.Key(i), load.Value, 0)
+		if pipeline.Len() == depth || i == b.Size(keys)-1 {
+			_, err := pipeline.Exec(b.Context())
+			b.Check(err)
+		}
 	}
-	return shards
-}
-
-// String returns the cells for the load, the clients and the work.
-func (w workload) String() string {
-	work := w.command
-	if w.depth > 1 {
-		work += fmt.Sprint(" -P ", w.depth)
-	}
-	if w.unordered {
-		work += ", `pipeline-order no`"
-	} else if w.kind == plainClient && w.depth > 1 {
-		work += ", in order"
-	}
-	scope := "in all"
-	if w.perNode {
-		scope = "for each node"
-	}
-	return fmt.Sprintf("%d %s | %s | %s", clients, scope, w.kind, work)
 }
 
 func setPipelineOrder(sys *system.System, value string) {
@@ -66,8 +39,12 @@ func setPipelineOrder(sys *system.System, value string) {
 	}
 }
 
-// result is one turn of a workload. quotaUsed is a fraction of the sum of all quotas.
-type result struct{ perSecond, quotaUsed float64 }
+// result is one turn of a workload.
+type result struct {
+	perSecond float64
+	cpuMicros float64 // of all servers, for one command
+	quotaUsed float64 // percent of the sum of all quotas
+}
 
 func (w workload) measure(b *runner.B, sys *system.System) result {
 	if w.unordered {
@@ -75,70 +52,94 @@ func (w workload) measure(b *runner.B, sys *system.System) result {
 		defer setPipelineOrder(sys, "yes")
 	}
 	sys.Await()
-	connections := clients
+	count := clients
 	if w.perNode {
-		connections *= sys.Size
+		count *= sys.Size
 	}
-	var run func(time.Duration) load.Sample
-	if w.kind.isPackage() {
-		ops, closeAll := w.packageClients(b, sys, connections)
-		defer closeAll()
-		run = func(length time.Duration) load.Sample { return load.Closed(b, ops, load.For(length)) }
-	} else {
-		addrs, work := w.pipelines(b, sys)
-		run = func(length time.Duration) load.Sample { return work.Run(b, addrs, connections, load.For(length)) }
-	}
-	run(b.Turn / 2) // warm-up
+	ops := w.connect(b, sys, count)
+	load.Closed(b, ops, load.For(b.Turn/2)) // warm-up
 	began, before := time.Now(), sys.CPUMicros()
-	s := run(b.Turn)
+	s := load.Closed(b, ops, load.For(b.Turn))
+	usedMicros := sys.CPUMicros() - before
 	quotaMicros := coresEach * float64(sys.Size) * float64(time.Since(began).Microseconds())
-	return result{s.PerSecond, (sys.CPUMicros() - before) / quotaMicros}
+	return result{
+		perSecond: s.PerSecond * float64(w.depth),
+		cpuMicros: usedMicros / float64(s.Operations*w.depth),
+		quotaUsed: 100 * usedMicros / quotaMicros,
+	}
 }
 
-func (w workload) packageClients(b *runner.B, sys *system.System, count int) (ops []load.Op, closeAll func()) {
-	var dbs []*client.Client
+// connect returns clients whose operation is one pipeline. Their connections end with the part.
+func (w workload) connect(b *runner.B, sys *system.System, count int) []load.Op {
+	switch w.kind {
+	case clusterClient:
+		return w.clusterClients(b, sys, count)
+	case packageClient:
+		return w.packageClients(b, sys, count)
+	}
+	return w.plainClients(b, sys, count)
+}
+
+// newClusterClient returns a client whose pools have a connection for each of its callers.
+func newClusterClient(b *runner.B, sys *system.System, callers int) *redis.ClusterClient {
+	db := redis.NewClusterClient(&redis.ClusterOptions{
+		Addrs: sys.Nodes[0].Addrs(), PoolSize: callers, ReadTimeout: cluster.OpTimeout, ClusterStateReloadInterval: time.Second,
+	})
+	b.Check(db.Ping(b.Context()).Err())
+	return db
+}
+
+func (w workload) clusterClients(b *runner.B, sys *system.System, count int) []load.Op {
+	db := newClusterClient(b, sys, count)
+	b.Cleanup(func() { db.Close() })
+	return slices.Repeat([]load.Op{w.goRedisOp(b, db)}, count)
+}
+
+func (w workload) packageClients(b *runner.B, sys *system.System, count int) []load.Op {
+	var perNode []load.Op
 	for _, n := range sys.Nodes {
 		db, err := client.Dial(b.Context(), n.Addrs(), client.DialConfig{})
 		b.Check(err)
-		dbs = append(dbs, db)
+		b.Cleanup(func() { db.Close() })
+		perNode = append(perNode, w.goRedisOp(b, db))
 	}
-	for i := range count {
-		db := dbs[i%len(dbs)]
-		ops = append(ops, func(int) {
-			if key := load.Key(rand.IntN(b.Size(keys))); w.command == "GET" {
-				b.Check(db.Get(b.Context(), key).Err())
-			} else {
-				b.Check(db.Set(b.Context(), key, load.Value, 0).Err())
-			}
-		})
+	ops := make([]load.Op, count)
+	for i := range ops {
+		ops[i] = perNode[i%len(perNode)]
 	}
-	return ops, func() {
-		for _, db := range dbs {
-			db.Close()
+	return ops
+}
+
+func (w workload) goRedisOp(b *runner.B, db redis.Cmdable) load.Op {
+	send := func(to redis.Cmdable) redis.Cmder {
+		if w.command == "GET" {
+			return to.Get(b.Context(), randomKey(b))
 		}
+		return to.Set(b.Context(), randomKey(b), load.Value, 0)
+	}
+	if w.depth == 1 {
+		return func(int) { b.Check(send(db).Err()) }
+	}
+	return func(int) {
+		pipeline := db.Pipeline()
+		for range w.depth {
+			send(pipeline)
+		}
+		_, err := pipeline.Exec(b.Context())
+		b.Check(err)
 	}
 }
 
-func (w workload) pipelines(b *runner.B, sys *system.System) (addrs []string, work load.Work) {
-	shards := shardsOf(b, sys)
-	if w.kind == plainClient {
-		var all []string
-		for _, s := range shards {
-			all = append(all, s.keys...)
-		}
-		shards = nil
-		for _, n := range sys.Nodes {
-			shards = append(shards, shard{n.Addr, all})
-		}
-	}
-	for _, s := range shards {
-		addrs = append(addrs, s.addr)
-	}
-	return addrs, load.Pipeline(w.depth, func(i, _ int) []string {
-		own := shards[i%len(shards)].keys
+func (w workload) plainClients(b *runner.B, sys *system.System, count int) []load.Op {
+	work := load.Pipeline(w.depth, func(_, _ int) []string {
 		if w.command == "GET" {
-			return []string{"GET", own[rand.IntN(len(own))]}
+			return []string{"GET", randomKey(b)}
 		}
-		return []string{"SET", own[rand.IntN(len(own))], load.Value}
+		return []string{"SET", randomKey(b), load.Value}
 	})
+	ops := make([]load.Op, count)
+	for i := range ops {
+		ops[i] = work.Open(load.Dial(b, sys.Nodes[i%len(sys.Nodes)].Addr), i)
+	}
+	return ops
 }
