@@ -2,10 +2,12 @@ package main
 
 import (
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
 	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/health"
 )
 
 const nodeArgumentHelp = `NODE is a node's id, a unique prefix of it (4 characters or more), or its client
@@ -44,7 +46,7 @@ func clusterCommand() *cobra.Command {
 		Use: "cluster", Short: "Manage nodes, replicas and groups", Args: noSubcommand,
 		Example: "  coordd cluster drain --addr a:6379 b:6379",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return usagef(cmd, "expected drain, undrain, remove, replicas or reshard")
+			return usagef(cmd, "expected drain, undrain, remove, replicas, reshard or locate")
 		},
 	}
 	opts.AddFlags(cmd.PersistentFlags())
@@ -62,7 +64,7 @@ func clusterCommand() *cobra.Command {
 			},
 		})
 	}
-	cmd.AddCommand(replicasCommand(&opts), reshardCommand(&opts))
+	cmd.AddCommand(replicasCommand(&opts), reshardCommand(&opts), locateCommand(&opts))
 	return cmd
 }
 
@@ -95,4 +97,10 @@ func (a nodeAction) run(cmd *cobra.Command, opts *remote.Options, node string) e
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "node %s is %s and %s\n", remote.Printable(id.Str), a.state, a.now)
 	return err
+}
+
+func printProblems(stderr io.Writer, report health.Report) {
+	for _, problem := range report.Problems {
+		fmt.Fprintln(stderr, "warning:", remote.Printable(problem))
+	}
 }

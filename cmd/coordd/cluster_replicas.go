@@ -86,9 +86,7 @@ func runReplicas(cmd *cobra.Command, opts *remote.Options, args []string) error 
 	if err != nil {
 		return err
 	}
-	for _, problem := range report.Problems {
-		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", remote.Printable(problem))
-	}
+	printProblems(cmd.ErrOrStderr(), report)
 	if opts.JSON {
 		return remote.WriteJSON(cmd.OutOrStdout(), map[string]any{"replicas": report.Replicas, "rebalancing": report.Rebalancing})
 	}

@@ -58,9 +58,8 @@ func runStatus(ctx context.Context, opts *remote.Options, stdout io.Writer) erro
 			report, err = fetchStatus(conn)
 		}
 	}
-	for start := time.Now(); err == nil && slices.ContainsFunc(report.Groups, electing) && time.Since(start) < electionWait; {
-		time.Sleep(100 * time.Millisecond)
-		report, err = fetchStatus(conn)
+	if err == nil {
+		report, err = awaitElections(conn, report)
 	}
 	if err != nil {
 		return err
@@ -74,6 +73,15 @@ func runStatus(ctx context.Context, opts *remote.Options, stdout io.Writer) erro
 		return reportedError{fmt.Errorf("the cluster is unavailable: %s", remote.Printable(strings.Join(report.Problems, "; ")))}
 	}
 	return err
+}
+
+// awaitElections returns a newer report if groups that have a quorum are still without a leader.
+func awaitElections(conn *remote.Conn, report health.Report) (_ health.Report, err error) {
+	for start := time.Now(); err == nil && slices.ContainsFunc(report.Groups, electing) && time.Since(start) < electionWait; {
+		time.Sleep(100 * time.Millisecond)
+		report, err = fetchStatus(conn)
+	}
+	return report, err
 }
 
 func electing(g health.Group) bool { return !g.Available && g.HealthyVoters >= g.Quorum }
