@@ -57,6 +57,7 @@ func New(cfg Config) http.Handler {
 	mux.HandleFunc("GET /api/targets", func(w http.ResponseWriter, r *http.Request) { cfg.serveTargets(turns, w, r) })
 	for name, e := range map[string]endpoint{
 		"cluster":      clusterReport,
+		"locate":       locateKeys,
 		"stats":        cfg.stats,
 		"locks":        locks,
 		"pools":        cfg.pools,

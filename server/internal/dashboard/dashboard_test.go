@@ -228,7 +228,7 @@ func TestPermissions(t *testing.T) {
 			r.expectAll("/api/pools?", 50, "mine:p")
 			r.expectAll("/api/queues?", 50, "mine:q")
 			r.expectAll("/api/reserved?"+id("mine:q"), 50, "a")
-			for _, path := range []string{"stats", "cluster", "members?" + id("secret:p"), "reserved?" + id("writable:q"), "scheduled?" + id("writable:q"), "dead?" + id("mine:q"), "dead-letters?" + id("mine:q"), "failures?" + id("writable:q")} {
+			for _, path := range []string{"stats", "cluster", "locate?keys=mine:l", "members?" + id("secret:p"), "reserved?" + id("writable:q"), "scheduled?" + id("writable:q"), "dead?" + id("mine:q"), "dead-letters?" + id("mine:q"), "failures?" + id("writable:q")} {
 				r.expect("/api/"+path, 403, "NOPERM")
 			}
 			r.run("ACL SETUSER app -lockscan -pickinfo")

@@ -50,6 +50,25 @@ async function overview() {
   await screenshot("overview");
 }
 
+async function locate() {
+  const keys = page.getByLabel("Locate keys");
+  await keys.fill("web {web}:a");
+  await see("#located-summary", "share group 3 and a slot");
+  await keys.fill('"web');
+  await see("#locate-notice", "unbalanced quotes");
+  assert.equal(await page.locator("#located tr, #marks circle").count(), 0);
+  await keys.fill("");
+  await page.locator("#locate-notice").waitFor({ state: "hidden" });
+
+  await keys.fill(String.raw`report "<img src=x>\xff" ""`); // stays for the later steps
+  await see("#located tr", /report4432group 2(127\.0\.0\.1:\d+ ?){4}$/);
+  await see("#located code", String.raw`<img src=x>\xff`);
+  await see("#located tr", "(empty string)0group 3");
+  assert.equal(await page.locator("#located img").count(), 0);
+  assert.equal(await page.locator("#marks circle").count(), 3);
+  await screenshot("locate");
+}
+
 async function locks() {
   await open("Locks");
   await see("#lists tr", /invoices.*exclusive.*billing-1 held for.*token \d+.*1\. billing-2/);
@@ -139,10 +158,12 @@ async function failures() {
   await see("#banner", "coordd cluster remove --addr");
   await see("#ring", "16,384");
   await page.locator("#groups", { hasNotText: leader }).waitFor();
+  await see("#located tr", `${leader} down`);
   await screenshot("failover");
 
   await ask("kill");
   await see("#banner", "Unavailable 1 of 3 nodes up");
+  await see("#located tr", "no leader");
   await open("Locks");
   await see("#lists tr", "billing-1");
   await screenshot("no-quorum");
@@ -154,7 +175,7 @@ async function failures() {
 }
 
 try {
-  for (const step of [overview, locks, leases, poolsAndQueues, narrowScreen, failures]) {
+  for (const step of [overview, locate, locks, leases, poolsAndQueues, narrowScreen, failures]) {
     console.log(`${step.name}, after ${Math.round(process.uptime())} s`);
     await step();
   }

@@ -86,6 +86,11 @@ interface RaftGroup {
   removing?: string[];
 }
 
+type Host = { id: string; name: string; up: boolean };
+type LocatedKey = { name: string; slot: number; group: number; leader: Host | null; replicas: Host[] };
+/** summary is empty for fewer than two keys. */
+type Located = { keys: LocatedKey[]; summary: string };
+
 type Content = Node | string;
 type Query = Record<string, string>;
 type Failure = { message: string; denied: boolean };

@@ -3,6 +3,7 @@
 import { watchCluster } from "./cluster.js";
 import { byId } from "./dom.js";
 import { leases } from "./leases.js";
+import { setUpLocate } from "./locate.js";
 import { locks } from "./locks.js";
 import { togglePause } from "./poll.js";
 import { pools } from "./pools.js";
@@ -76,6 +77,7 @@ addEventListener("keydown", (event) => {
 addEventListener("hashchange", route);
 
 setUpTheme(byId("theme"));
+setUpLocate();
 route();
 watchCluster();
 watchStats();

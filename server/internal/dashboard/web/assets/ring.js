@@ -3,6 +3,7 @@ import { count, plural } from "./format.js";
 
 const slots = 16384;
 const radius = 82;
+const viewBox = "-100 -100 200 200";
 
 /** @type {(group: RaftGroup) => string} */
 export const groupColour = ({ id, leader }) => (leader ? `oklch(0.68 0.13 ${(350 - id * 87) % 360})` : "#8b93a7");
@@ -38,9 +39,18 @@ export function slotRing(groups) {
   );
   return svg(
     "svg",
-    { viewBox: "-100 -100 200 200", role: "img", "aria-label": `${count(served)} of ${count(slots)} slots available` },
+    { viewBox, role: "img", "aria-label": `${count(served)} of ${count(slots)} slots available` },
     ...paths,
     svg("text", { "font-size": "24", "font-weight": "600" }, count(served)),
     svg("text", { y: "20", "font-size": "13" }, "slots available"),
   );
+}
+
+/**
+ * Draws a dot for each key, to lie on top of the ring. The table beside it has the same facts.
+ * @param {LocatedKey[]} keys
+ */
+export function slotMarks(keys) {
+  const dots = keys.map(({ slot }) => svg("circle", { r: "5", transform: `translate(${point(slot + 0.5)})` }));
+  return svg("svg", { viewBox, "aria-hidden": "true" }, ...dots);
 }
