@@ -52,6 +52,7 @@ func (s *Session) block(p *pipeline, spec *commands.Spec, args []string) {
 		p.stats.SkipWait()
 	}
 	p.stats.Note(spec, args)
+	s.exec.span.add(o)
 	if b.waited && wait.IsClosed(s.wire.Gone()) {
 		s.end() // its next commands may depend on what it waited for
 		stopping := s.wire.Draining() && o.reply().IsError()

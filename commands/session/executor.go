@@ -32,6 +32,7 @@ type executor struct {
 	runaway  runaway.Conn
 	loop     closedLoop
 	messages shard.MessageOrder
+	span     span // of the current pipeline
 }
 
 // requestContext ends after the request timeout.

@@ -37,6 +37,7 @@ type Handler struct {
 
 	featureVersion   atomic.Int64 // one that the cluster is known to have reached
 	commands, errors atomic.Uint64
+	acrossGroups     atomic.Uint64
 }
 
 // NewHandler returns the Handler of a node, or an error if one of its fields is missing.
@@ -125,10 +126,16 @@ type Stats struct {
 	Errors   uint64 // of them with an error, and errors inside transactions
 
 	WatchedKeys int // distinct keys of WATCH, now
+
+	// AcrossGroups counts the data commands of the pipelines that needed several groups. A single command
+	// is a pipeline too, and a transaction counts with its MULTI and EXEC.
+	AcrossGroups uint64
 }
 
 // Stats returns the counters. It is safe for concurrent use.
-func (h *Handler) Stats() Stats { return Stats{h.commands.Load(), h.errors.Load(), h.watchers.Keys()} }
+func (h *Handler) Stats() Stats {
+	return Stats{Commands: h.commands.Load(), Errors: h.errors.Load(), WatchedKeys: h.watchers.Keys(), AcrossGroups: h.acrossGroups.Load()}
+}
 
 // CrossSlotCount counts the calls of a command that may fail after resharding.
 type CrossSlotCount = stats.CrossSlotCount

@@ -149,6 +149,7 @@ func (s *Session) reply(p *pipeline, o *op) {
 	if o.counted() {
 		p.stats.Count(o.spec)
 	}
+	s.exec.span.add(o)
 	if finish := o.extra().finish; o.wire == nil || finish != nil {
 		reply := p.replyTo(o)
 		if finish != nil {

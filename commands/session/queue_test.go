@@ -106,8 +106,8 @@ func TestRepliesInOrder(t *testing.T) {
 			"-ERR unknown command 'nosuch', with args beginning with: |"+
 			"-ERR wrong number of arguments for 'set' command|$1|3|:3|:3|:0|"+
 			"+OK|-ERR value is not an integer or out of range|")
-	if got := r.handler.Stats(); got != (Stats{Commands: 16, Errors: 4}) {
-		t.Errorf("counted %+v, want 16 commands and 4 errors", got)
+	if got := r.handler.Stats(); got != (Stats{Commands: 16, Errors: 4, AcrossGroups: 12}) {
+		t.Errorf("counted %+v, want 16 commands, 4 errors and 12 across groups", got)
 	}
 }
 

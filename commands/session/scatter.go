@@ -70,6 +70,7 @@ func (p *parts) Send(calls ...fanout.Call) []fanout.Result {
 		o := p.next()
 		results[i] = fanout.Result{Reply: o.reply(), Err: o.err}
 		p.of.held += o.held
+		p.x.span.groups |= o.groups
 	}
 	for _, s := range p.plan.segments {
 		if s.outcome.local {

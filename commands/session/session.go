@@ -143,6 +143,7 @@ func (s *Session) beginPipeline(p *pipeline) {
 	s.outage.began = now
 	p.begin(&s.exec)
 	p.enclosing = false
+	s.exec.span = span{}
 	p.stats.Begin(s.node.Observer, s.client, now)
 	p.out.Begin(output.Target{Conn: s.wire, Client: s.client, State: &s.state, Memory: s.replies, Errors: &p.stats})
 }
@@ -162,6 +163,9 @@ func (s *Session) endPipeline(p *pipeline) {
 	}
 	s.h.commands.Add(p.out.Served)
 	s.h.errors.Add(p.stats.Errors)
+	if s.exec.span.several() {
+		s.h.acrossGroups.Add(s.exec.span.commands)
+	}
 	s.exec.loop.answered = p.stats.Began // the last interval has ended by then
 	s.h.pipelines.Put(p)
 }
