@@ -22,6 +22,8 @@ import (
 
 const statusHelp = `Show the nodes and Raft groups of a running cluster, and how many more node failures it
 tolerates. Any node can answer, even without a quorum. Lag is counted in log entries.
+With several groups, it also shows what share of the last minute's commands needed more
+than one, alone or with their pipeline or transaction.
 
 The exit status is 0 while every group has a leader and a quorum, and 1 otherwise.
 An ACL user needs the permission +cluster|status.`
@@ -129,6 +131,9 @@ func printStatus(stdout io.Writer, r health.Report) error {
 	if n := fullestDisk(r.Nodes); n != nil {
 		row("Fullest disk:", fmt.Sprintf("%s (%s)", n.Disk, n.Name()))
 	}
+	if text := acrossGroupsText(r); text != "" {
+		row("Across groups:", text)
+	}
 	if r.Reshard != nil {
 		row("Resharding:", reshardSummary(*r.Reshard))
 	}
@@ -198,6 +203,33 @@ func passwordTexts(nodes []health.Node) (texts []string) {
 		texts = append(texts, text)
 	}
 	return texts
+}
+
+// acrossGroupsText gives the share of recent commands that needed several groups. It is "" if there
+// is only one data group, or if no node counts them.
+func acrossGroupsText(r health.Report) string {
+	owners := 0
+	for _, g := range r.Groups {
+		owners += min(len(g.Slots), 1)
+	}
+	var sum health.Traffic
+	counted := 0
+	for _, n := range r.Nodes {
+		if n.LastMinute != nil {
+			sum.Commands += n.LastMinute.Commands
+			sum.AcrossGroups += n.LastMinute.AcrossGroups
+			counted++
+		}
+	}
+	if owners < 2 || counted == 0 {
+		return ""
+	}
+	percent := 100 * float64(sum.AcrossGroups) / float64(max(sum.Commands, 1))
+	text := fmt.Sprintf("%.1f%% of commands in the last minute (%d of %d)", percent, sum.AcrossGroups, sum.Commands)
+	if counted < len(r.Nodes) {
+		text += fmt.Sprintf(", on %d of %d nodes", counted, len(r.Nodes))
+	}
+	return text
 }
 
 // fullestDisk returns the node that has the least disk space to spare, or nil if none is known.

@@ -71,10 +71,19 @@ type Node struct {
 	DirectoryLost string    `json:"directory_lost,omitempty"` // what has happened to its data directory
 	TLSProblem    string    `json:"tls_problem,omitempty"`    // what is wrong with its certificate files
 
+	LastMinute *Traffic `json:"last_minute,omitempty"` // nil if unknown
+
 	Role  string  `json:"role"`  // "leader" of any data group, "follower", "nonvoter", or "unknown" while down
 	Leads []int   `json:"leads"` // group IDs
 	Hosts []int   `json:"hosts"` // the data groups of which it has a replica
 	Lag   *uint64 `json:"lag"`   // the highest of its replicas; nil if unknown
+}
+
+// Traffic counts the commands of a node's clients.
+type Traffic struct {
+	Commands uint64 `json:"commands"`
+	// AcrossGroups are those that needed several groups, alone or with their pipeline or transaction.
+	AcrossGroups uint64 `json:"across_groups"`
 }
 
 // Password says whether a node's clients have to log in.

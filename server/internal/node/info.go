@@ -7,13 +7,19 @@ import (
 	"time"
 
 	"coordd/commands/admin"
+	"coordd/internal/health"
 	"coordd/server/internal/metrics"
 )
 
-// sampleInterval is how often INFO's rates and memory peak are sampled.
+// sampleInterval is how often INFO's rates and memory peak, and the recent traffic, are sampled.
 const sampleInterval = 500 * time.Millisecond
 
 func (n *Node) commandsServed() uint64 { return n.handler.Stats().Commands }
+
+func (n *Node) traffic() health.Traffic {
+	stats := n.handler.Stats()
+	return health.Traffic{Commands: stats.Commands, AcrossGroups: stats.AcrossGroups}
+}
 
 // Activity counts the entries that this node has applied and the commands of its clients.
 func (n *Node) Activity() (total uint64) {

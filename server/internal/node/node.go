@@ -225,7 +225,7 @@ func (n *Node) buildCluster() (err error) {
 	n.status = &status.Reporter{
 		Raft: n.raft, Topology: n.topology, Rebalancer: n.rebalancer, Settings: s, Live: n.live, Version: Version, Started: n.started,
 		HasStarted: n.wired.Load, Backups: n.backups.Stats, LeaseHeld: n.shared.Lease.Held, Go: n.tasks.Go, ContainerLimit: math.MaxInt64,
-		DefaultUser: n.shared.DefaultUser.Result, Certificate: n.certs.Health,
+		DefaultUser: n.shared.DefaultUser.Result, Certificate: n.certs.Health, Traffic: &status.RecentTraffic{Totals: n.traffic},
 	}
 	if n.opts.GC != nil {
 		n.status.ContainerLimit = memory.ContainerLimit()

@@ -200,7 +200,10 @@ func (s *startup) startTasks() error {
 		reshard.Driver{Cluster: s.resharder, Log: s.log, Changed: s.planChanged, Activity: s.commandsServed, Transactions: s.transactions}.Run,
 		func(ctx context.Context) { s.backups.RunSchedule(ctx, s.settings.Backups) },
 	)
-	s.every(sampleInterval, func() { s.sampleInfo(s.counters.Traffic()) })
+	s.every(sampleInterval, func() {
+		s.sampleInfo(s.counters.Traffic())
+		s.status.Traffic.Sample()
+	})
 	return nil
 }
 

@@ -54,6 +54,7 @@ type Reporter struct {
 	Go          func(func())         // starts a goroutine that the node waits for when it stops
 	DefaultUser func() (_ defaultuser.Result, known bool)
 	Certificate func() certs.Health
+	Traffic     *RecentTraffic
 	// ContainerLimit is memory.ContainerLimit, or math.MaxInt64 if the node shares its process.
 	ContainerLimit int64
 }
@@ -75,6 +76,7 @@ type nodeHealth struct {
 	Password          *health.Password    `json:"password,omitempty"`
 	DirectoryLost     string              `json:"directory_lost,omitempty"`
 	TLSProblem        string              `json:"tls_problem,omitempty"`
+	LastMinute        *health.Traffic     `json:"last_minute,omitempty"`
 	Groups            map[int]health.View `json:"groups"` // empty while the node starts
 }
 
@@ -95,7 +97,7 @@ func (r *Reporter) Health(ctx context.Context) health.Report {
 		report.Nodes = append(report.Nodes, health.Node{
 			ID: m.ID, Addr: addr, PeerAddr: m.PeerAddr, Up: failure == "", Error: failure, Drained: r.Raft.IsDrained(m.ID),
 			Zone: r.Raft.Zone(m.ID), Version: h.Version, MaxFeatureVersion: h.MaxFeatureVersion, UptimeSeconds: h.UptimeSeconds, Disk: h.Disk, Backup: h.Backup,
-			Warning: h.Warning, Password: h.Password, DirectoryLost: h.DirectoryLost, TLSProblem: h.TLSProblem,
+			Warning: h.Warning, Password: h.Password, DirectoryLost: h.DirectoryLost, TLSProblem: h.TLSProblem, LastMinute: h.LastMinute,
 		})
 	}
 	own := r.ownHealth(true)
@@ -151,6 +153,7 @@ func (r *Reporter) ownHealth(started bool) nodeHealth {
 	}
 	if started {
 		r.addFindings(&h)
+		h.LastMinute = new(r.Traffic.LastMinute())
 		if disk := r.Raft.Disk(); disk.Total > 0 {
 			h.Disk = &health.Disk{FreeBytes: disk.Free, RequiredBytes: disk.Required, Low: disk.Low}
 		}
