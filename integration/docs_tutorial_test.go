@@ -2,6 +2,7 @@ package integration
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -44,19 +45,31 @@ func TestDocsTutorial(t *testing.T) {
 }
 
 // replayShellTranscript runs the "$ command" lines in one shell. redis-cli prints as it does
-// on a terminal.
+// on a terminal. The page leaves out the progress lines and warnings of coordd.
 func replayShellTranscript(t *testing.T, cli, want string) {
 	t.Helper()
 	var script strings.Builder
 	script.WriteString(`redis-cli() { command "$CLI" --no-raw "$@"; }` + "\n")
+	script.WriteString(`coordd() { "$SERVER" "$@" 2>"$LOG" || { cat "$LOG" >&2; return 1; }; }` + "\n")
 	for line := range strings.Lines(want) {
 		if command, ok := strings.CutPrefix(line, "$ "); ok {
 			fmt.Fprintf(&script, "cat <<'END'\n%sEND\n%s", line, command)
 		}
 	}
-	spec := cluster.Spec{Path: "bash", Args: []string{"-ec", script.String()}, Env: []string{"CLI=" + cli}}
+	env := []string{"CLI=" + cli, "SERVER=" + binary(t), "LOG=" + filepath.Join(t.TempDir(), "stderr")}
+	spec := cluster.Spec{Path: "bash", Args: []string{"-ec", script.String()}, Env: env}
 	got, stderr, code, err := cluster.Run(spec, "", time.Minute)
-	if err != nil || code != 0 || stderr != "" || got != want {
+	if err != nil || code != 0 || stderr != "" || !transcriptPattern(want).MatchString(got) {
 		t.Fatalf("exit status %d, %v\n%s\nthe shell printed:\n%s\nthe page shows:\n%s", code, err, stderr, got, want)
 	}
+}
+
+// leaderColumn is a leader's address, or its heading, with the padding that depends on the port.
+var leaderColumn = regexp.MustCompile(`(LEADER|127\\\.0\\\.0\\\.1:\d+)  +`)
+
+// transcriptPattern matches a transcript exactly, except that a line "..." stands for any output,
+// and that any node may lead a group.
+func transcriptPattern(transcript string) *regexp.Regexp {
+	pattern := strings.ReplaceAll(regexp.QuoteMeta(transcript), "\n"+`\.\.\.`+"\n", "\n(.*\n)+")
+	return regexp.MustCompile("^" + leaderColumn.ReplaceAllLiteralString(pattern, `(LEADER|127\.0\.0\.1:\d+) +`) + "$")
 }
