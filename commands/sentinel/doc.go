@@ -8,5 +8,5 @@
 // takes every command. ROLE and INFO (commands/admin) say the same.
 //
 // While no leader is known, the master is a stand-in (ring.Topology.Leader). Like Sentinel, a
-// node always names one: some clients do not ask another node after a nil.
+// node that serves keys always names one: some clients do not ask another node after a nil.
 package sentinel

@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"slices"
 	"strconv"
 
 	"coordd/commands"
@@ -33,6 +34,11 @@ func (v view) others(but string) []ring.Node {
 	return nodes
 }
 
+// servesKeys reports whether this node knows the leader of any data group.
+func (v view) servesKeys() bool {
+	return slices.ContainsFunc(v.Groups, func(g ring.GroupInfo) bool { return g.ID > 0 && g.LeaderID != "" })
+}
+
 // majority is how many votes of the first group elect a leader.
 func (v view) majority() int { return len(v.Group(1).Voters)/2 + 1 }
 
@@ -61,6 +67,8 @@ func (v view) masterFlags() string {
 	case v.known:
 		return flagsOf(v.master, "master")
 	case v.CutOff(1): // it cannot tell how the others are
+		return "master"
+	case v.Group(1).LeaderID != "": // only the leader's address is unknown
 		return "master"
 	}
 	return "o_down,master"
@@ -156,9 +164,10 @@ func (s *sentinel) sentinels(v view) resp.Reply {
 	return resp.Array(list...)
 }
 
+// masterAddr is nil if the node could only name itself and serves nothing, so that the client asks another.
 func (s *sentinel) masterAddr(client *commands.Client, args []string) resp.Reply {
 	v := s.viewFor(client)
-	if args[2] != s.MasterName || !v.known && v.master.ID == v.Self {
+	if args[2] != s.MasterName || v.master.ID == v.Self && !v.servesKeys() {
 		return resp.NullArray
 	}
 	host, port := v.master.Client()

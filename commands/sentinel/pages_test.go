@@ -107,6 +107,25 @@ func TestWithoutALeader(t *testing.T) {
 	}
 }
 
+// After a bootstrap the registry may not have the other nodes' addresses yet.
+func TestNodeThatServesKeysNamesAMaster(t *testing.T) {
+	const itself = "1) \"10.0.0.2\"\n2) \"6380\""
+	for _, c := range []struct{ first, second, addr, flags string }{
+		{first: idA, addr: itself, flags: "master"},
+		{second: idA, addr: itself, flags: "o_down,master"},
+		{addr: "(nil)", flags: "o_down,master"},
+	} {
+		topology := three(c.first)
+		topology.Nodes = topology.Nodes[1:2]
+		topology.Groups = append(topology.Groups, ring.GroupInfo{ID: 2, LeaderID: c.second})
+		r := newRig(t, topology)
+		requirePage(t, r.ask(t, "GET-MASTER-ADDR-BY-NAME", "mymaster"), c.addr)
+		if got := r.field(t, 0, "flags", "MASTERS"); got != c.flags {
+			t.Errorf("%+v: the master's flags are %q", c, got)
+		}
+	}
+}
+
 // A Sentinel that is cut off keeps its last master. Clients must accept it, and must not read here.
 func TestCutOffNode(t *testing.T) {
 	r := newRig(t, cutOff(idC, time.Minute))

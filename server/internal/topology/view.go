@@ -191,11 +191,24 @@ func (v *View) ForCluster() ring.Topology {
 func afterElections(view func() ring.Topology, highest int) ring.Topology {
 	for began := time.Now(); ; time.Sleep(cacheAge) {
 		t := view()
-		electing := func(g ring.GroupInfo) bool { return g.LeaderID == "" && g.ID <= highest && t.HearsMajority(g.ID) }
-		if !slices.ContainsFunc(t.Groups[shards.First:], electing) || time.Since(began) > electionWait {
+		awaited := func(g ring.GroupInfo) bool { return g.ID <= highest && leaderIsDue(t, g) }
+		if !slices.ContainsFunc(t.Groups[shards.First:], awaited) || time.Since(began) > electionWait {
 			return t
 		}
 	}
+}
+
+// leaderIsDue reports whether t cannot name a group's leader, but soon should. Besides an election, that
+// is so after a bootstrap or restart: a data group can serve keys before the registry has its voters' addresses.
+func leaderIsDue(t ring.Topology, g ring.GroupInfo) bool {
+	lacksAddress := func(id string) bool {
+		_, listed := t.Node(id)
+		return !listed && !slices.Contains(t.Leaving, id)
+	}
+	if g.LeaderID != "" {
+		return lacksAddress(g.LeaderID)
+	}
+	return t.HearsMajority(g.ID) || slices.ContainsFunc(g.Voters, lacksAddress)
 }
 
 // LoadMembers reads the saved addresses. An unreadable file counts as empty and is replaced later.

@@ -52,6 +52,32 @@ func TestLostGroupIsNotTheMaster(t *testing.T) {
 	}
 }
 
+func TestDiscoveryWaitsForAddresses(t *testing.T) {
+	for _, c := range []struct {
+		name, leader string
+		leaving      []string
+		waits        bool
+	}{
+		{name: "of the leader", leader: "b", waits: true},
+		{name: "of the voters in an election", waits: true},
+		{name: "but not of a follower", leader: "a"},
+		{name: "nor of a removed leader", leader: "b", leaving: []string{"b"}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			voters, registered := []string{"a", "b", "c"}, time.Now().Add(electionWait/2)
+			view := func() ring.Topology {
+				if time.Now().After(registered) {
+					return ring.Topology{Nodes: []ring.Node{{ID: "a"}, {ID: "b"}}, Groups: []ring.GroupInfo{{}, {ID: 1, LeaderID: "b"}}}
+				}
+				return ring.Topology{Nodes: []ring.Node{{ID: "a"}}, Groups: []ring.GroupInfo{{}, {ID: 1, LeaderID: c.leader, Voters: voters}}, Leaving: c.leaving}
+			}
+			if _, waited := afterElections(view, 1).Node("b"); waited != c.waits {
+				t.Errorf("%s: waited: %v", c.name, waited)
+			}
+		})
+	}
+}
+
 func TestRedirectUsesTheClusterPort(t *testing.T) {
 	raft := &fakeRaft{leaders: [3]string{"a", "b", "a"}, members: []raftfsm.Member{{ID: "b", ClientAddr: "b:1"}}}
 	v := &View{PeerIsLeaving: nobody, Raft: raft, Settings: &settings.Settings{}}
