@@ -38,6 +38,8 @@ type Node struct {
 	Silent time.Duration
 	// NoClientPort says that the node has only in-process clients.
 	NoClientPort bool
+	// SentinelPort and SentinelTLSPort are on the host of ClientAddr, and answer only as a Sentinel; 0: none.
+	SentinelPort, SentinelTLSPort int
 }
 
 // DownAfter is the silence after which a node counts as down. Nodes ask one
@@ -76,7 +78,7 @@ type GroupInfo struct {
 }
 
 // For is the topology as a client should see it: to one that speaks TLS, the
-// address of a node is where it does, if it does at all. See also Substitutes.
+// address of a node is where it does, if it does at all, and its SentinelPort is the one for TLS. See also Substitutes.
 func (t Topology) For(tls bool) Topology {
 	t = t.withSubstitutes()
 	if !tls {
@@ -84,6 +86,7 @@ func (t Topology) For(tls bool) Topology {
 	}
 	t.Nodes = slices.Clone(t.Nodes)
 	for i, n := range t.Nodes {
+		t.Nodes[i].SentinelPort = n.SentinelTLSPort
 		if host, _ := n.Client(); n.TLSPort != 0 {
 			t.Nodes[i].ClientAddr = net.JoinHostPort(host, strconv.Itoa(n.TLSPort))
 		}

@@ -76,6 +76,9 @@ type Config struct {
 	// if there are several groups. It must be on the same host as the client port, and is
 	// closed like Listener.
 	ClusterListener net.Listener
+	// SentinelListener replaces the sentinel-port setting, for Sentinel clients that check the
+	// kind of server. The rules of ClusterListener apply.
+	SentinelListener net.Listener
 	// TLSConfig makes the client port serve TLS only. If the tls-port setting is given,
 	// it applies to that port instead and the client port stays plain. It replaces the
 	// settings tls-auth-clients and tls-protocols.
@@ -105,6 +108,7 @@ func (c *Config) values() (settings.Values, error) {
 		{"PeerAddr", "peer-addr", c.PeerAddr},
 		{"PeerListener", "peer-addr", addrOf(c.PeerListener)},
 		{"ClusterListener", "cluster-port", cmp.Or(portOf(c.ClusterListener), addrOf(c.ClusterListener))},
+		{"SentinelListener", "sentinel-port", cmp.Or(portOf(c.SentinelListener), addrOf(c.SentinelListener))},
 		{"Advertise", "advertise", c.Advertise},
 		{"PeerAdvertise", "peer-advertise", c.PeerAdvertise},
 		{"HTTPAddr", "http-addr", c.HTTPAddr},

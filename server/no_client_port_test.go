@@ -21,7 +21,7 @@ import (
 
 func TestNoClientPortRefusesEveryOtherWayIn(t *testing.T) {
 	configs := []server.Config{{Addr: anyPort}, {Listener: listen(t, anyPort)}, {ClusterListener: listen(t, anyPort)}, {Advertise: "db:1"}}
-	for name, value := range map[string]string{"port": "1", "bind": "127.0.0.1", "tls-port": "1", "cluster-port": "1", "cluster-tls-port": "1", "unixsocket": "s"} {
+	for name, value := range map[string]string{"port": "1", "bind": "127.0.0.1", "tls-port": "1", "cluster-port": "1", "cluster-tls-port": "1", "sentinel-port": "1", "sentinel-tls-port": "1", "unixsocket": "s"} {
 		configs = append(configs, server.Config{Settings: map[string]string{name: value}})
 	}
 	for _, cfg := range configs {

@@ -81,7 +81,7 @@ func portOf(ln net.Listener) string {
 }
 
 func (c *Config) closeListeners() {
-	for _, ln := range []net.Listener{c.Listener, c.ClusterListener, c.PeerListener} {
+	for _, ln := range []net.Listener{c.Listener, c.ClusterListener, c.SentinelListener, c.PeerListener} {
 		if ln != nil {
 			_ = ln.Close() // the node may have closed it already
 		}

@@ -79,7 +79,7 @@ func (s *Server) start(ctx context.Context, cfg *Config) error {
 	}
 	cfg.defaultLogLevel(ctx, values)
 	opts := node.Options{
-		Listener: cfg.Listener, PeerListener: cfg.PeerListener, ClusterListener: cfg.ClusterListener,
+		Listener: cfg.Listener, PeerListener: cfg.PeerListener, ClusterListener: cfg.ClusterListener, SentinelListener: cfg.SentinelListener,
 		ClientTLS: cfg.TLSConfig, PeerTLS: cfg.PeerTLSConfig, Harness: testmode.HarnessOf(ctx),
 		WrapListener: func(ln net.Listener) net.Listener {
 			s.listener = listen.Merge(ln)
@@ -144,6 +144,18 @@ func (s *Server) Addr() string {
 // cluster port, or Addr if there is none.
 func (s *Server) ClusterAddr() string {
 	port, _ := s.settings.AdvertisedClusterPorts()
+	return s.addrWithPort(port)
+}
+
+// SentinelAddr returns the HOST:PORT for Sentinel clients: that of the Sentinel port, or Addr
+// if there is none.
+func (s *Server) SentinelAddr() string {
+	port, _ := s.settings.AdvertisedSentinelPorts()
+	return s.addrWithPort(port)
+}
+
+// addrWithPort returns Addr with another port, unless that is 0.
+func (s *Server) addrWithPort(port int) string {
 	if port == 0 {
 		return s.Addr()
 	}

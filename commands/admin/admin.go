@@ -65,6 +65,10 @@ type Config struct {
 	Standalone func(*commands.Client) bool
 	// ReportsMaster, which may be nil, says whether connections without a scope see a master even on a follower.
 	ReportsMaster func() bool
+	// MasterName and SentinelInfo, which returns the lines of INFO's section Sentinel, are needed
+	// only if there is a Sentinel port. SentinelInfo may wait briefly for an election.
+	MasterName   string
+	SentinelInfo func(*commands.Client) string
 	// RemoteClients, if not nil, returns the lines that other nodes add to CLIENT LIST
 	// with these arguments. It may wait for them.
 	RemoteClients func(filter []string) string

@@ -24,8 +24,8 @@ func (a *admin) command() []commands.Spec {
 	}
 }
 
-func (a *admin) commandAll(*commands.Client, []string) resp.Reply {
-	all := a.Table().All()
+func (a *admin) commandAll(c *commands.Client, _ []string) resp.Reply {
+	all := a.commandsFor(c)
 	rows := make([]resp.Reply, len(all))
 	for i, s := range all {
 		rows[i] = row(a.Table(), s)
@@ -33,8 +33,8 @@ func (a *admin) commandAll(*commands.Client, []string) resp.Reply {
 	return resp.Array(rows...)
 }
 
-func (a *admin) commandCount(*commands.Client, []string) resp.Reply {
-	return resp.Int(int64(len(a.Table().All())))
+func (a *admin) commandCount(c *commands.Client, _ []string) resp.Reply {
+	return resp.Int(int64(len(a.commandsFor(c))))
 }
 
 func (a *admin) commandInfo(c *commands.Client, args []string) resp.Reply {
@@ -44,20 +44,20 @@ func (a *admin) commandInfo(c *commands.Client, args []string) resp.Reply {
 	rows := make([]resp.Reply, len(args)-2)
 	for i, name := range args[2:] {
 		rows[i] = resp.Null
-		if s := a.Table().Lookup(name); s != nil {
+		if s := a.lookupFor(c, name); s != nil {
 			rows[i] = row(a.Table(), s)
 		}
 	}
 	return resp.Array(rows...)
 }
 
-func (a *admin) commandDocs(_ *commands.Client, args []string) resp.Reply {
+func (a *admin) commandDocs(c *commands.Client, args []string) resp.Reply {
 	t := a.Table()
-	specs := t.All()
+	specs := a.commandsFor(c)
 	if len(args) > 2 {
 		specs = nil
 		for _, name := range args[2:] {
-			if s := t.Lookup(name); s != nil {
+			if s := a.lookupFor(c, name); s != nil {
 				specs = append(specs, s)
 			}
 		}
@@ -69,10 +69,10 @@ func (a *admin) commandDocs(_ *commands.Client, args []string) resp.Reply {
 	return resp.Map(docs...)
 }
 
-// everyName lists all commands, each followed by its subcommands.
-func everyName(t *commands.Table, wanted func(s *commands.Spec) bool) resp.Reply {
+// everyName lists the commands of all, each followed by its subcommands.
+func everyName(t *commands.Table, all []*commands.Spec, wanted func(s *commands.Spec) bool) resp.Reply {
 	names := []resp.Reply{}
-	for _, s := range t.All() {
+	for _, s := range all {
 		for _, each := range append([]*commands.Spec{s}, t.Subs(s.Name)...) {
 			if wanted(each) {
 				names = append(names, resp.Bulk(each.Name))
@@ -82,7 +82,7 @@ func everyName(t *commands.Table, wanted func(s *commands.Spec) bool) resp.Reply
 	return resp.Array(names...)
 }
 
-func (a *admin) commandList(_ *commands.Client, args []string) resp.Reply {
+func (a *admin) commandList(c *commands.Client, args []string) resp.Reply {
 	wanted := func(*commands.Spec) bool { return true }
 	if len(args) > 2 {
 		if len(args) != 5 || !strings.EqualFold(args[2], "FILTERBY") {
@@ -101,13 +101,13 @@ func (a *admin) commandList(_ *commands.Client, args []string) resp.Reply {
 			return resputil.ErrSyntax
 		}
 	}
-	return everyName(a.Table(), wanted)
+	return everyName(a.Table(), a.commandsFor(c), wanted)
 }
 
 // keysOf finds the keys of the command that follows COMMAND GETKEYS.
-func (a *admin) keysOf(args []string) (keys []string, refusal resp.Reply) {
+func (a *admin) keysOf(c *commands.Client, args []string) (keys []string, refusal resp.Reply) {
 	t := a.Table()
-	s := t.Lookup(args[0])
+	s := a.lookupFor(c, args[0])
 	if s != nil && len(args) > 1 && len(t.Subs(s.Name)) > 0 {
 		s = t.LookupSub(args[0], args[1])
 	}
@@ -128,16 +128,16 @@ func (a *admin) keysOf(args []string) (keys []string, refusal resp.Reply) {
 	return keys, resp.Reply{}
 }
 
-func (a *admin) commandGetKeys(_ *commands.Client, args []string) resp.Reply {
-	keys, refusal := a.keysOf(args[2:])
+func (a *admin) commandGetKeys(c *commands.Client, args []string) resp.Reply {
+	keys, refusal := a.keysOf(c, args[2:])
 	if refusal.IsError() {
 		return refusal
 	}
 	return resp.Array(resputil.Bulks(keys)...)
 }
 
-func (a *admin) commandGetKeysAndFlags(_ *commands.Client, args []string) resp.Reply {
-	keys, refusal := a.keysOf(args[2:])
+func (a *admin) commandGetKeysAndFlags(c *commands.Client, args []string) resp.Reply {
+	keys, refusal := a.keysOf(c, args[2:])
 	if refusal.IsError() {
 		return refusal
 	}

@@ -105,17 +105,15 @@ func (a *admin) hello(c *commands.Client, args []string) resp.Reply {
 }
 
 func (a *admin) welcome(c *commands.Client) resp.Reply {
-	role := "replica"
-	if a.statusFor(c).Leads {
-		role = "master"
-	}
-	return resp.Map(
+	fields := []resp.Reply{
 		resp.Bulk("server"), resp.Bulk("redis"),
 		resp.Bulk("version"), resp.Bulk(RedisVersion),
 		resp.Bulk("proto"), resp.Int(int64(c.State().Proto)),
 		resp.Bulk("id"), resp.Int(int64(c.ID())),
-		resp.Bulk("mode"), resp.Bulk("standalone"),
-		resp.Bulk("role"), resp.Bulk(role),
-		resp.Bulk("modules"), resp.Array(),
-	)
+		resp.Bulk("mode"), resp.Bulk(modeFor(c)),
+	}
+	if !c.OnSentinelPort() {
+		fields = append(fields, resp.Bulk("role"), resp.Bulk(either(a.statusFor(c).Leads, "master", "replica")))
+	}
+	return resp.Map(append(fields, resp.Bulk("modules"), resp.Array())...)
 }

@@ -65,7 +65,7 @@ func (a *admin) info(c *commands.Client, args []string) resp.Reply {
 		}
 	}
 	p := page{client: c}
-	for _, s := range sections {
+	for _, s := range sectionsFor(c) {
 		if !all && (!normal || s.asked) && !named[strings.ToLower(s.name)] {
 			continue
 		}

@@ -47,6 +47,9 @@ func (a *admin) time(*commands.Client, []string) resp.Reply {
 // role answers in the form for a master on the leader of the first group of
 // keys, and in that for a replica elsewhere.
 func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
+	if c.OnSentinelPort() {
+		return resp.Array(resp.Bulk("sentinel"), resp.Array(resp.Bulk(a.MasterName)))
+	}
 	st, asMaster := a.actualStatus(c), a.reportsMaster(c)
 	following := st.HasLeader && !st.LeaderLink.Syncing
 	if asMaster && !st.Leads && !following {

@@ -35,7 +35,7 @@ func (h *Hub) beginChange(p *place, c *commands.Client, s *subscriber, k subscri
 func (p *place) begin(c change) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	for _, part := range p.partsOf(c.name) {
+	for _, part := range p.partsFor(c.client, c.name) {
 		if part == p.here {
 			c.subscriber.local = append(c.subscriber.local, c)
 		} else {

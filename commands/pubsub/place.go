@@ -189,6 +189,15 @@ func (p *place) partsOf(t subscribers.Topic) []*part {
 	return parts[home : home+1]
 }
 
+// partsFor is partsOf for one client. On the Sentinel port it hears only this node's own
+// messages, and so subscribes without a quorum.
+func (p *place) partsFor(c *commands.Client, t subscribers.Topic) []*part {
+	if c.OnSentinelPort() {
+		return []*part{p.here}
+	}
+	return p.partsOf(t)
+}
+
 // eachTopic visits the topics of all parts.
 func (p *place) eachTopic(visit func(subscribers.Topic, *topic)) {
 	p.mu.RLock()
@@ -206,7 +215,7 @@ func (p *place) eachTopic(visit func(subscribers.Topic, *topic)) {
 func (p *place) drop(name subscribers.Topic, c *commands.Client) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	for _, part := range p.partsOf(name) {
+	for _, part := range p.partsFor(c, name) {
 		part.drop(name, c)
 	}
 }

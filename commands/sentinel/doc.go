@@ -1,5 +1,6 @@
 // Package sentinel is the face that coordd shows to clients of Redis Sentinel:
-// every node is a Sentinel too, on the port that it serves clients on.
+// every node is a Sentinel too, on the port that it serves clients on. On its optional
+// Sentinel port it is nothing else, and the other Sentinels are the other nodes' Sentinel ports.
 //
 // Every page is rendered from one ring.Topology, which main makes. There is one
 // master under one name: the leader of the first group of keys. All other nodes

@@ -19,16 +19,23 @@ type Watcher struct {
 	master ring.Node            // the last one known
 	lost   bool                 // none is known now
 	events []Event
+
+	sentinelPort bool // whether it is for the clients of the Sentinel port
 }
 
 // NewWatcher makes a Watcher for a master of that name.
 func NewWatcher(masterName string) *Watcher { return &Watcher{name: masterName} }
 
+// NewPortWatcher is NewWatcher for the clients of the Sentinel port.
+func NewPortWatcher(masterName string) *Watcher {
+	return &Watcher{name: masterName, sentinelPort: true}
+}
+
 // Look returns what has happened since the look before. It tells nothing until it
 // has seen a master. Of the topology it wants the nodes, groups 0 and 1 and an
 // epoch.
 func (w *Watcher) Look(t ring.Topology) []Event {
-	v := view{Topology: t}
+	v := view{Topology: t, sentinelPort: w.sentinelPort}
 	v.master, v.known = v.Leader(1)
 	w.events = nil
 	switch {
@@ -87,20 +94,23 @@ func (w *Watcher) lookAtMaster(v view) {
 	}
 }
 
-// lookAtNodes tells who came, who went, and who no longer answers. Every node is
-// a Sentinel, too.
+// lookAtNodes tells who came, who went, and who no longer answers.
 func (w *Watcher) lookAtNodes(v view) {
 	for _, n := range v.others(v.Self) {
-		switch old, known := w.nodes[n.ID]; {
+		old, known := w.nodes[n.ID]
+		if known && w.sentinelPort && n.SentinelPort != old.SentinelPort {
+			w.sayOfSentinel(v, "+sentinel", n)
+		}
+		switch {
 		case !known:
 			if n.ID != w.master.ID {
 				w.say("+slave", w.slaveText(n, w.master))
 			}
-			w.say("+sentinel", w.sentinelText(n))
+			w.sayOfSentinel(v, "+sentinel", n)
 		case n.Down() && !old.Down():
-			w.sayOf("+sdown", n)
+			w.sayOf(v, "+sdown", n)
 		case !n.Down() && old.Down():
-			w.sayOf("-sdown", n)
+			w.sayOf(v, "-sdown", n)
 		}
 	}
 	for id := range w.nodes {
@@ -112,13 +122,19 @@ func (w *Watcher) lookAtNodes(v view) {
 }
 
 // sayOf says something of a node in both its parts.
-func (w *Watcher) sayOf(channel string, n ring.Node) {
+func (w *Watcher) sayOf(v view, channel string, n ring.Node) {
 	if n.ID == w.master.ID {
 		w.say(channel, w.masterText(n))
 	} else {
 		w.say(channel, w.slaveText(n, w.master))
 	}
-	w.say(channel, w.sentinelText(n))
+	w.sayOfSentinel(v, channel, n)
+}
+
+func (w *Watcher) sayOfSentinel(v view, channel string, n ring.Node) {
+	if other, isSentinel := v.asSentinel(n); isSentinel {
+		w.say(channel, w.sentinelText(other))
+	}
 }
 
 // masterText and the following are instances in the words of Sentinel's events.

@@ -132,3 +132,19 @@ func TestOddAddress(t *testing.T) {
 		}
 	}
 }
+
+// Clients of the Sentinel port hear of a node as a Sentinel only once it has such a port for them.
+func TestEventsNameSentinelPorts(t *testing.T) {
+	withPort := three(idA)
+	withPort.Nodes[2].SentinelPort, withPort.Nodes[2].SentinelTLSPort = 26379, 26443
+	const at = " @ mymaster 10.0.0.1 6379"
+	looks(t, NewPortWatcher("mymaster"),
+		look{three(idA), ""},
+		look{silent(three(idA), 2, time.Hour), "+sdown slave 10.0.0.3:6381 10.0.0.3 6381" + at},
+		look{withPort, "+sentinel sentinel " + idC + " 10.0.0.3 26379" + at + `
+			-sdown slave 10.0.0.3:6381 10.0.0.3 6381` + at + `
+			-sdown sentinel ` + idC + " 10.0.0.3 26379" + at},
+		look{withPort.For(true), "+sentinel sentinel " + idC + " 10.0.0.3 26443" + at},
+	)
+	looks(t, NewWatcher("mymaster"), look{three(idA), ""}, look{withPort, ""})
+}

@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"net"
 	"slices"
 	"strconv"
 
@@ -14,11 +15,13 @@ type view struct {
 	ring.Topology
 	master ring.Node // the first group's leader, or its stand-in
 	known  bool      // whether it is the leader
+
+	sentinelPort bool // whether it is for a client of the Sentinel port
 }
 
 // viewFor is the cluster with the addresses that a client should be told.
-func (s *sentinel) viewFor(client *commands.Client) view {
-	v := view{Topology: s.Topology().ReachedAt(client.LocalAddr()).For(client.TLS())}
+func (c Config) viewFor(client *commands.Client) view {
+	v := view{Topology: c.Topology().ReachedAt(client.LocalAddr()).For(client.TLS()), sentinelPort: client.OnSentinelPort()}
 	v.master, v.known = v.Leader(1)
 	return v
 }
@@ -29,6 +32,27 @@ func (v view) others(but string) []ring.Node {
 	for _, n := range v.Nodes {
 		if n.ID != but {
 			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// asSentinel returns a node with its address as a Sentinel. A client of the Sentinel port
+// would reject an ordinary port, so for that client a node without a Sentinel port is none.
+func (v view) asSentinel(n ring.Node) (_ ring.Node, isSentinel bool) {
+	if !v.sentinelPort {
+		return n, true
+	}
+	host, _ := n.Client()
+	n.ClientAddr = net.JoinHostPort(host, strconv.Itoa(n.SentinelPort))
+	return n, n.SentinelPort != 0
+}
+
+// otherSentinels returns the other nodes as Sentinels.
+func (v view) otherSentinels() (nodes []ring.Node) {
+	for _, n := range v.others(v.Self) {
+		if other, isSentinel := v.asSentinel(n); isSentinel {
+			nodes = append(nodes, other)
 		}
 	}
 	return nodes
@@ -60,18 +84,19 @@ func flagsOf(n ring.Node, role string) string {
 	return role
 }
 
+// masterIsDown reports whether the first group has no leader. A node that is cut off cannot tell.
+func (v view) masterIsDown() bool { return v.Group(1).LeaderID == "" && !v.CutOff(1) }
+
 // masterFlags never has s_down for a stand-in, unlike Sentinel's for a master that it cannot
 // reach: node-redis would refuse it, and keep asking this node instead of the next.
 func (v view) masterFlags() string {
 	switch {
 	case v.known:
 		return flagsOf(v.master, "master")
-	case v.CutOff(1): // it cannot tell how the others are
-		return "master"
-	case v.Group(1).LeaderID != "": // only the leader's address is unknown
-		return "master"
+	case v.masterIsDown():
+		return "o_down,master"
 	}
-	return "o_down,master"
+	return "master"
 }
 
 // describe begins an instance with what masters, replicas and Sentinels have in
@@ -112,7 +137,7 @@ func (s *sentinel) master(v view) resp.Reply {
 	i.role(v.master, "master")
 	i.number("config-epoch", int64(v.Epoch))
 	i.number("num-slaves", int64(len(v.others(v.master.ID))))
-	i.number("num-other-sentinels", int64(len(v.others(v.Self))))
+	i.number("num-other-sentinels", int64(len(v.otherSentinels())))
 	i.number("quorum", int64(v.majority()))
 	i.number("failover-timeout", s.FailoverTimeout.Milliseconds())
 	i.number("parallel-syncs", int64(max(1, len(v.others(v.master.ID)))))
@@ -154,7 +179,7 @@ func (s *sentinel) replicas(v view) resp.Reply {
 
 func (s *sentinel) sentinels(v view) resp.Reply {
 	list := []resp.Reply{}
-	for _, n := range v.others(v.Self) {
+	for _, n := range v.otherSentinels() {
 		i := describe(n.ID, n, flagsOf(n, "sentinel"))
 		i.number("last-hello-message", n.Silent.Milliseconds())
 		i.add("voted-leader", "?")

@@ -43,6 +43,11 @@ var admissionChecks = [...]func(*admission, *commands.Spec, []string) string{
 
 // admit takes the result of Table.Resolve. It returns the row to run, or nil and the error text.
 func (a *admission) admit(spec *commands.Spec, args []string) (_ *commands.Spec, refusal string) {
+	if a.client.OnSentinelPort() {
+		if reply := a.node.Table.SentinelRefusal(args); reply.IsError() {
+			return nil, reply.Str
+		}
+	}
 	if spec == nil {
 		_, reply := a.node.Table.Resolve(args)
 		return nil, reply.Str

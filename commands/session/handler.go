@@ -88,8 +88,9 @@ func (h *Handler) Open(c *resp.Conn) resp.Session {
 		Origin: h.node.Users.Origin(), Authenticated: h.node.Users.Open(),
 		Disconnect: func() <-chan struct{} { return c.End(disconnectTimeout) },
 	}
+	client.SentinelPort = h.node.Ports != nil && h.node.Ports.IsSentinelPort(c.LocalAddr())
 	inProcess := c.LocalAddr() == inProcessAddr
-	if !inProcess {
+	if !inProcess && !client.SentinelPort {
 		client.Scope = h.node.Topology.ScopeFor(c.LocalAddr(), c.Encrypted())
 	}
 	s := h.open(c, commands.NewClient(client))

@@ -46,6 +46,8 @@ type Node struct {
 
 	// Redirects sends clients to the node that Topology.Redirect names.
 	Redirects bool
+	// Ports may be nil if the node has no Sentinel port.
+	Ports Ports
 	// Unavailable is the error by which a group reports that nothing was changed.
 	Unavailable error
 	// RequestTimeout bounds how long a request waits for its groups, as during an election.
@@ -59,7 +61,7 @@ type Node struct {
 
 func (n *Node) validate() error {
 	for field, v := range reflect.ValueOf(*n).Fields() {
-		optional := v.Kind() == reflect.Bool || slices.Contains([]string{"Quorum", "Unsubscriber", "Stopped"}, field.Name)
+		optional := v.Kind() == reflect.Bool || slices.Contains([]string{"Quorum", "Unsubscriber", "Ports", "Stopped"}, field.Name)
 		missing, negative := v.IsZero() && !optional, v.CanInt() && v.Int() < 0
 		if missing || negative {
 			return fmt.Errorf("session: Node.%s is missing or invalid", field.Name)
@@ -101,6 +103,12 @@ type Topology interface {
 	Redirect(slot uint16, tls bool) string
 	// ScopeFor returns the scope of a new connection, or nil for the whole cluster.
 	ScopeFor(localAddr string, tls bool) commands.Scope
+}
+
+// Ports tells a node's client ports apart.
+type Ports interface {
+	// IsSentinelPort reports whether a connection with this local address is on a Sentinel port.
+	IsSentinelPort(localAddr string) bool
 }
 
 // Access decides who may connect, and with which permissions.

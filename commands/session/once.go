@@ -92,7 +92,7 @@ func isAcknowledgement(request []string) bool {
 
 // acknowledgement returns nil for a request that takes the usual path, if only to be refused.
 func (a *admission) acknowledgement(spec *commands.Spec, request []string) *onceRequest {
-	if spec == nil || !isAcknowledgement(request) || a.state.Subscribed() {
+	if spec == nil || !isAcknowledgement(request) || a.state.Subscribed() || a.client.OnSentinelPort() {
 		return nil
 	}
 	head, args := commands.CutOnce(request)

@@ -89,7 +89,7 @@ func (n *Node) Restart() {
 	n.Stop()
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	for _, ln := range []*net.Listener{&n.cfg.Listener, &n.cfg.PeerListener, &n.cfg.ClusterListener} {
+	for _, ln := range []*net.Listener{&n.cfg.Listener, &n.cfg.PeerListener, &n.cfg.ClusterListener, &n.cfg.SentinelListener} {
 		if *ln != nil {
 			*ln = listen(n.t, (*ln).Addr().String())
 		}

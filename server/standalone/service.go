@@ -66,7 +66,7 @@ func (s service) ready(n *node.Node, stdout io.Writer) {
 	isJSON := s.settings.LogFormat == "json"
 	if isJSON || n.Log().Enabled(context.Background(), slog.LevelInfo) {
 		attrs := []any{"version", node.Version, "node", n.Raft().ID()}
-		for _, name := range []string{"addr", "tls-port", "cluster-port", "unixsocket", "peer-addr", "dir"} {
+		for _, name := range []string{"addr", "tls-port", "cluster-port", "sentinel-port", "unixsocket", "peer-addr", "dir"} {
 			if value := s.Get(name); value != "" && value != "0" {
 				attrs = append(attrs, strings.ReplaceAll(name, "-", "_"), value)
 			}

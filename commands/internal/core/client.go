@@ -33,8 +33,9 @@ type Client struct {
 	awaitPushed func()
 	stream      io.Writer
 
-	scope      Scope
-	usedGroups atomic.Uint64 // a GroupSet
+	sentinelPort bool
+	scope        Scope
+	usedGroups   atomic.Uint64 // a GroupSet
 
 	seen    atomic.Int64 // when it last sent something, in ms since 1970
 	running atomic.Pointer[Spec]
@@ -76,6 +77,8 @@ type ClientConfig struct {
 	Authenticated bool
 	// Scope is nil for a connection that sees the whole cluster.
 	Scope Scope
+	// SentinelPort says that it has connected to a port that answers only as a Redis Sentinel.
+	SentinelPort bool
 }
 
 // StaleAfter is how long a READONLY client waits for a leader before it reads local,
@@ -149,8 +152,8 @@ func NewClient(c ClientConfig) *Client {
 	client := &Client{
 		id: c.ID, addr: c.Addr, localAddr: c.LocalAddr, tls: c.TLS, created: c.Created, origin: c.Origin,
 		buffers: c.Buffers, fd: c.FD, push: c.Push, kill: c.Kill, awaitPushed: c.AwaitPushed, stream: c.Stream, scope: c.Scope,
-		disconnect: c.Disconnect,
-		state:      ClientState{User: DefaultUser, Authenticated: c.Authenticated, Proto: resp.RESP2},
+		disconnect: c.Disconnect, sentinelPort: c.SentinelPort,
+		state: ClientState{User: DefaultUser, Authenticated: c.Authenticated, Proto: resp.RESP2},
 	}
 	client.seen.Store(c.Created.UnixMilli())
 	return client
@@ -167,6 +170,10 @@ func (c *Client) LocalAddr() string { return c.localAddr }
 
 // TLS reports whether the client uses TLS, and so should be given TLS addresses.
 func (c *Client) TLS() bool { return c.tls }
+
+// OnSentinelPort reports whether the client should see a Redis Sentinel and nothing else.
+// c may be nil, as the handlers of COMMAND allow.
+func (c *Client) OnSentinelPort() bool { return c != nil && c.sentinelPort }
 
 // Buffers is how many bytes wait in the connection's buffers.
 func (c *Client) Buffers() (query, output int) {

@@ -1,6 +1,6 @@
 // Package listen opens a node's client ports and limits the connections to them.
 //
-// The plain, TLS and cluster ports on every bind address, and the Unix socket, become one
+// The plain, TLS, cluster and Sentinel ports on every bind address, and the Unix socket, become one
 // listener. A node checks them when it starts but opens them last, so that clients of a node that
 // is waiting for peers are refused and try another.
 package listen
@@ -21,8 +21,8 @@ import (
 // Ports describes the client ports.
 type Ports struct {
 	Settings *settings.Settings
-	// Plain, TLS and Cluster, if set, replace the ports in Settings.
-	Plain, TLS, Cluster net.Listener
+	// Plain, TLS, Cluster and Sentinel, if set, replace the ports in Settings.
+	Plain, TLS, Cluster, Sentinel net.Listener
 
 	TLSConfig  func() *tls.Config // for the next connection
 	Handshakes int                // the limit of concurrent TLS handshakes
@@ -33,7 +33,7 @@ type Ports struct {
 
 // Check fails if a TCP port is in use.
 func (p Ports) Check() error {
-	if p.Plain != nil || p.TLS != nil || p.Cluster != nil {
+	if p.Plain != nil || p.TLS != nil || p.Cluster != nil || p.Sentinel != nil {
 		return nil
 	}
 	plain, secure, err := p.openTCP()
@@ -78,6 +78,8 @@ func (p Ports) openTCP() (plain, secure net.Listener, err error) {
 		{"client port for TLS", s.TLSPort, p.TLS, &secure},
 		{"cluster port", s.ClusterPort, p.Cluster, main},
 		{"cluster port for TLS", s.ClusterTLSPort, nil, &secure},
+		{"Sentinel port", s.SentinelPort, p.Sentinel, main},
+		{"Sentinel port for TLS", s.SentinelTLSPort, nil, &secure},
 	} {
 		ln := p.ordered(each.ln, each.into == &secure)
 		if ln == nil && each.port > 0 {

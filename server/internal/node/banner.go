@@ -24,6 +24,9 @@ func (n *Node) PrintBanner(w io.Writer) {
 	if s.ClusterPort > 0 {
 		clients += fmt.Sprintf(", cluster port %d", s.ClusterPort)
 	}
+	if s.SentinelPort > 0 {
+		clients += fmt.Sprintf(", Sentinel port %d", s.SentinelPort)
+	}
 	web := ""
 	if s.HTTPTLS == "yes" {
 		web = "  http     https://" + n.HTTPAddr() + "/\n"

@@ -65,6 +65,8 @@ func (n *Node) adminConfig() admin.Config {
 		SetSampler:    func(sample func(admin.Node)) { n.sampleInfo = sample },
 		ReportsMaster: func() bool { return n.live.Get("report-role") == "master" },
 		DebugCommand:  func() string { return n.live.Get("enable-debug-command") },
+		MasterName:    n.settings.MasterName,
+		SentinelInfo:  n.sentinelConfig().InfoSection,
 	}
 	if n.testClock != nil {
 		cfg.FastForward = func(ms int64) error { return n.testClock.FastForward(ms, n.settings.RequestTimeout) }
@@ -108,8 +110,16 @@ func (n *Node) sentinelConfig() sentinel.Config {
 		MasterName: n.settings.MasterName, Topology: n.sentinel.Topology, Offset: n.offset, NodeOffset: n.status.NodeOffset,
 		Failover: n.maintainer.Failover, FailoverTimeout: n.settings.RequestTimeout,
 		Drained: func(id string) bool { return n.raft.IsDrained(id) },
-		Info:    func(c *commands.Client) string { return n.table.Lookup("info").Conn(c, []string{"info"}).Str },
+		Info:    n.dataInfo,
 	}
+}
+
+// dataInfo returns the INFO of this node as a data server, also for a client of the Sentinel port.
+func (n *Node) dataInfo(c *commands.Client) string {
+	if c.OnSentinelPort() {
+		c = commands.NewClient(commands.ClientConfig{TLS: c.TLS()})
+	}
+	return n.table.Lookup("info").Conn(c, []string{"info"}).Str
 }
 
 func (n *Node) scriptConfig() script.Config {

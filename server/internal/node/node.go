@@ -190,6 +190,7 @@ func (n *Node) buildCluster() (err error) {
 	n.exchange = peerstatus.New(peerstatus.Config{
 		Raft: n.raft, RunID: n.runID, Ports: n.topology.OwnPorts(), Budget: n.budget.Own, Pressure: n.pressure.Own, OnBudget: n.budget.SetPeers,
 		DNS: peerstatus.DNS{On: s.DNSAddr != "", Prefix: s.DNSPrefix}, Leaving: n.leaver.leaving.Load,
+		SentinelPorts: n.topology.OwnSentinelPorts(),
 		DirectoryLost: func() bool { return n.raft.DirectoryLost() != nil },
 		Clients: func() peerstatus.Clients {
 			var stats resp.Stats
@@ -203,7 +204,7 @@ func (n *Node) buildCluster() (err error) {
 	n.topology.PeerIsLeaving = n.exchange.PeerIsLeaving
 	n.topology.LoadMembers()
 	n.buildTestMode()
-	n.sentinel = topology.NewSentinel(n.topology, n.hub.PublishHere)
+	n.sentinel = topology.NewSentinel(n.topology, n.exchange.PeerSentinelPorts, n.hub.PublishHere)
 	n.transactions = crossgroup.New(n.transactionConfig())
 	n.rebalancer = &rebalance.Rebalancer{Raft: n.raft, Topology: n.topology, Settings: s, Live: n.live, Migrate: n.shared.Migrate, Log: n.log}
 	n.rebalancer.DirectoryLost = func(id string) bool {

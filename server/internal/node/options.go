@@ -17,7 +17,7 @@ type Options struct {
 	LogHandler slog.Handler // filtered by log-level; nil discards
 
 	// Listeners replace the ports in the settings. If Start fails, the caller closes them.
-	Listener, TLSListener, ClusterListener, PeerListener net.Listener
+	Listener, TLSListener, ClusterListener, SentinelListener, PeerListener net.Listener
 	// WrapListener wraps the combined client listener.
 	WrapListener func(net.Listener) net.Listener
 	// ClientTLS and PeerTLS replace the certificate files.

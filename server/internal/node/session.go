@@ -26,7 +26,7 @@ func (n *Node) sessionNode() session.Node {
 		Observer: guardedRecorder{n.observed, n.shared},
 
 		Redirects: n.settings.Redirect != "no", Unavailable: raftfsm.ErrUnavailable, RequestTimeout: n.settings.RequestTimeout, MaxCommand: maxCommand,
-		Stopped: n.running.Done(),
+		Ports: &n.settings, Stopped: n.running.Done(),
 	}
 }
 

@@ -80,7 +80,8 @@ func (s *startup) checkPorts() error {
 		return err
 	}
 	s.ports = listen.Ports{
-		Settings: &s.settings, Plain: s.opts.Listener, TLS: s.opts.TLSListener, Cluster: s.opts.ClusterListener, TLSConfig: s.clientTLS, Log: s.log,
+		Settings: &s.settings, TLSConfig: s.clientTLS, Log: s.log,
+		Plain: s.opts.Listener, TLS: s.opts.TLSListener, Cluster: s.opts.ClusterListener, Sentinel: s.opts.SentinelListener,
 	}
 	return s.ports.Check()
 }

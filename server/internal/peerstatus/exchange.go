@@ -1,5 +1,5 @@
 // Package peerstatus is the status exchange between servers. It carries what must stay outside
-// the log: cluster ports, request budgets and the signals for backpressure. It needs no quorum.
+// the log: cluster and Sentinel ports, request budgets and the signals for backpressure. It needs no quorum.
 //
 // A node swaps its Status with each peer every second, and at once when it changes. Two nodes
 // that both have nothing to report stop asking. Release 0.2.0 has other queries; see legacy.go.
@@ -44,6 +44,8 @@ type Status struct {
 	DirectoryLost bool `json:",omitzero"`
 
 	Clients Clients `json:",omitzero"`
+
+	SentinelPorts Ports `json:",omitzero"`
 }
 
 // Clients is what other nodes must know before they route clients to a node.
@@ -61,7 +63,7 @@ type DNS struct {
 // quiet reports whether s means the same to a peer as no status.
 func (s Status) quiet() bool { return s == Status{} || s == Status{Budget: commands.MaxBudget} }
 
-// Ports are the ports that a node advertises to Cluster clients; 0 means none.
+// Ports are the cluster ports or the Sentinel ports that a node advertises; 0 means none.
 type Ports struct {
 	Main int `json:"port,omitempty"`
 	TLS  int `json:"tls,omitempty"`
@@ -102,6 +104,7 @@ type Config struct {
 	Raft          Raft
 	RunID         string
 	Ports         Ports
+	SentinelPorts Ports
 	DNS           DNS
 	Budget        func() int64 // neither this nor Pressure is called before Swap or Run
 	Pressure      func() Pressure
@@ -127,13 +130,17 @@ func New(cfg Config) *Exchange {
 	if !cfg.DNS.On {
 		cfg.DNS = DNS{} // see quiet
 	}
-	x := &Exchange{cfg: cfg, own: message{Status: Status{Ports: cfg.Ports}, Run: cfg.RunID}, peers: map[string]peer{}}
+	initial := Status{Ports: cfg.Ports, SentinelPorts: cfg.SentinelPorts}
+	x := &Exchange{cfg: cfg, own: message{Status: initial, Run: cfg.RunID}, peers: map[string]peer{}}
 	x.pressure.Store(new([]Pressure))
 	return x
 }
 
 // PeerPorts returns the cluster ports of another node.
 func (x *Exchange) PeerPorts(id string) Ports { return x.peer(id).Ports }
+
+// PeerSentinelPorts returns the Sentinel ports of another node.
+func (x *Exchange) PeerSentinelPorts(id string) Ports { return x.peer(id).SentinelPorts }
 
 // PeerClients returns the Config.RunID and Status.Clients of another node. runID is "" if it has not been heard yet.
 func (x *Exchange) PeerClients(id string) (runID string, clients Clients) {
@@ -227,7 +234,7 @@ func (x *Exchange) combine() {
 func (x *Exchange) sample() message {
 	x.sampling.Lock()
 	defer x.sampling.Unlock()
-	s := Status{x.cfg.Ports, x.cfg.Budget(), x.cfg.Pressure(), x.cfg.DNS, x.cfg.Leaving(), x.cfg.DirectoryLost(), x.cfg.Clients()}
+	s := Status{x.cfg.Ports, x.cfg.Budget(), x.cfg.Pressure(), x.cfg.DNS, x.cfg.Leaving(), x.cfg.DirectoryLost(), x.cfg.Clients(), x.cfg.SentinelPorts}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if s != x.own.Status {

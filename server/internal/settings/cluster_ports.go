@@ -1,7 +1,5 @@
 package settings
 
-import "cmp"
-
 // ClusterPorts are the ports for Redis Cluster clients, on the host of Addr; 0 means none.
 type ClusterPorts struct {
 	ClusterPort, ClusterTLSPort                   int
@@ -29,33 +27,13 @@ func (s *Settings) clusterPortRows() []setting {
 // Standalone reports whether the ordinary ports hide Redis Cluster. They cannot if they reply MOVED.
 func (s *Settings) Standalone() bool { return s.ClusterEnabled == "no" && s.Redirect == "no" }
 
-func (s *Settings) checkClusterPorts(values Values) error {
-	if s.ClusterTLSPort > 0 && (s.TLSPort == 0 || s.PlainPort() == 0) {
-		return values["cluster-tls-port"].invalid("requires both a plain port and tls-port: with only one of them, use cluster-port")
-	}
-	taken := map[string]string{s.Addr: "the client port", s.ClientAddress(s.TLSPort): "the TLS port", s.PeerAddr: "the peer port"}
-	for _, p := range []struct {
-		name             string
-		port, advertised int
-	}{{"cluster-port", s.ClusterPort, s.AdvertiseClusterPort}, {"cluster-tls-port", s.ClusterTLSPort, s.AdvertiseClusterTLSPort}} {
-		addr := s.ClientAddress(p.port)
-		switch {
-		case p.port == 0 && p.advertised > 0:
-			return values["advertise-"+p.name].invalid("requires %s", p.name)
-		case p.port > 0 && taken[addr] != "":
-			return values[p.name].invalid("%d is already %s", p.port, taken[addr])
-		}
-		taken[addr] = "the cluster port"
-	}
-	return nil
+func (s *Settings) clusterPorts() extraPorts {
+	return extraPorts{"cluster", s.ClusterPort, s.ClusterTLSPort, s.AdvertiseClusterPort, s.AdvertiseClusterTLSPort}
 }
 
 // AdvertisedClusterPorts returns what Cluster clients are told in place of the port of
 // Advertise and of AnnouncedTLSPort; 0 keeps that port.
-func (s *Settings) AdvertisedClusterPorts() (main, tls int) {
-	main = cmp.Or(s.AdvertiseClusterPort, s.ClusterPort)
-	if s.PlainPort() == 0 {
-		return main, main
-	}
-	return main, cmp.Or(s.AdvertiseClusterTLSPort, s.ClusterTLSPort)
-}
+func (s *Settings) AdvertisedClusterPorts() (main, tls int) { return s.advertised(s.clusterPorts()) }
+
+// IsClusterPort reports whether a connection with this local address is on a cluster port.
+func (s *Settings) IsClusterPort(localAddr string) bool { return s.clusterPorts().has(localAddr) }

@@ -35,7 +35,7 @@ var unsafeDirectives = map[string]unsafeDirective{
 	"rename-command": {"the command would stay available; deny it with an ACL rule such as -flushall", nil},
 	"replicaof":      {"this node would accept writes as a separate master; use join, or coordd import --from to copy from Redis", equals("no one", "")},
 	"loadmodule":     {"modules cannot be loaded; remove it if no client uses the module's commands", nil},
-	"sentinel":       {"coordd does not monitor Redis servers; its nodes answer Sentinel clients themselves (see master-name)", nil},
+	"sentinel":       {"coordd does not monitor Redis servers; its nodes answer Sentinel clients themselves (see master-name and sentinel-port)", nil},
 
 	"databases":         {"the value must be from 1 to 16, and there are always 16 databases", enoughDatabases},
 	"cluster-databases": {"the value must be from 1 to 16, and there are always 16 databases", enoughDatabases},

@@ -78,7 +78,8 @@ func (s *Settings) checkUnused(origin Value, addr string) error {
 	switch addr {
 	case s.PeerAddr:
 		return origin.invalid("%s is already the peer address", addr)
-	case s.Addr, s.ClientAddress(s.TLSPort), s.ClientAddress(s.ClusterPort), s.ClientAddress(s.ClusterTLSPort):
+	case s.Addr, s.ClientAddress(s.TLSPort), s.ClientAddress(s.ClusterPort), s.ClientAddress(s.ClusterTLSPort),
+		s.ClientAddress(s.SentinelPort), s.ClientAddress(s.SentinelTLSPort):
 		return origin.invalid("%s is already a client address", addr)
 	}
 	return nil

@@ -11,7 +11,7 @@ const noPort = loopbackHost + ":0"
 // DisableClientPort leaves only in-process clients. It refuses the settings that would open
 // or advertise a way in for others.
 func (v Values) DisableClientPort(from string) error {
-	for _, name := range []string{"addr", "advertise", "tls-port", "cluster-port", "cluster-tls-port", "unixsocket"} {
+	for _, name := range []string{"addr", "advertise", "tls-port", "cluster-port", "cluster-tls-port", "sentinel-port", "sentinel-tls-port", "unixsocket"} {
 		if cmp.Or(v[name].Text, "0") != "0" {
 			return Invalidf("%s conflicts with %s: set only one", from, v[name].From)
 		}

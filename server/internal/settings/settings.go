@@ -37,6 +37,7 @@ type Settings struct {
 
 	ClusterPorts
 	ClusterEnabled string // "yes" or "no"; see Standalone
+	SentinelPorts
 
 	BootstrapExpect int      // voters of a new cluster; 0: join one that exists
 	Join            []string // peer addresses, HOST:PORT
@@ -104,6 +105,7 @@ func (s *Settings) sections() []section {
 		{"Replica placement", s.placementRows()},
 		{"Clients", s.clientRows()},
 		{"Redis Cluster clients", s.clusterPortRows()},
+		{"Sentinel clients", s.sentinelPortRows()},
 		{"TLS and peer authentication", s.tlsRows()},
 		{"Monitoring", s.httpRows()},
 		{"Service discovery", s.dnsRows()},

@@ -22,7 +22,7 @@ func (s *Settings) complete(values Values) error {
 		s.checkHTTP,
 		s.checkDNS,
 		s.completeTLS,
-		s.checkClusterPorts,
+		s.checkExtraPorts,
 		s.completeAdvertise,
 		s.completePortless,
 		s.completeBootstrap,

@@ -17,6 +17,12 @@ func (v *View) OwnPorts() (p peerstatus.Ports) {
 	return p
 }
 
+// OwnSentinelPorts returns the Sentinel ports that this node advertises.
+func (v *View) OwnSentinelPorts() (p peerstatus.Ports) {
+	p.Main, p.TLS = v.Settings.AdvertisedSentinelPorts()
+	return p
+}
+
 // HasClusterPort reports whether this node advertises a cluster port.
 func (v *View) HasClusterPort() bool { return v.OwnPorts() != peerstatus.Ports{} }
 

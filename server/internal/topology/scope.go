@@ -1,8 +1,6 @@
 package topology
 
 import (
-	"strconv"
-	"strings"
 	"time"
 
 	"coordd/commands"
@@ -23,8 +21,7 @@ type masterScope struct {
 // ScopeFor returns the scope of a new connection, or nil if it sees the whole cluster.
 func (v *View) ScopeFor(localAddr string, tls bool) commands.Scope {
 	s, m := v.Settings, v.Raft.Map()
-	on := func(port int) bool { return port > 0 && strings.HasSuffix(localAddr, ":"+strconv.Itoa(port)) }
-	if !on(s.ClusterPort) && !on(s.ClusterTLSPort) && (s.Redirect == "no" || m.Ring.Groups() == 1) {
+	if !s.IsClusterPort(localAddr) && (s.Redirect == "no" || m.Ring.Groups() == 1) {
 		return nil
 	}
 	scope := &masterScope{view: v, tls: tls, epoch: m.Epoch, terms: make([]uint64, m.Groups)}

@@ -9,6 +9,7 @@ import (
 	"coordd/commands/sentinel"
 	"coordd/internal/wait"
 	"coordd/ring"
+	"coordd/server/internal/peerstatus"
 	"coordd/server/internal/shards"
 )
 
@@ -19,20 +20,38 @@ const sentinelInterval = 100 * time.Millisecond
 // reply and for each new subscriber. A client therefore hears of the replacement of the master
 // that it was given or that led when it subscribed, however briefly that master led.
 type Sentinel struct {
-	view    *View
-	publish func(channel, payload string, to func(*commands.Client) bool)
+	view      *View
+	peerPorts func(id string) peerstatus.Ports
+	publish   func(channel, payload string, to func(*commands.Client) bool)
 
-	mu            sync.Mutex // guards the watchers, and keeps topologies and events in order
-	plain, secure *sentinel.Watcher
+	mu        sync.Mutex // guards the watchers, and keeps topologies and events in order
+	audiences []audience
 }
 
-// NewSentinel returns a Sentinel that publishes to this node's subscribers.
-func NewSentinel(v *View, publish func(channel, payload string, to func(*commands.Client) bool)) *Sentinel {
-	return &Sentinel{view: v, publish: publish, plain: sentinel.NewWatcher(v.Settings.MasterName), secure: sentinel.NewWatcher(v.Settings.MasterName)}
+// audience is the subscribers that are told the same addresses.
+type audience struct {
+	tls, sentinelPort bool
+	watcher           *sentinel.Watcher
 }
 
-// Observe returns the topology after publishing what has changed since the last call. Plain and
-// TLS clients each get their own ports.
+func (a audience) has(c *commands.Client) bool {
+	return c.TLS() == a.tls && c.OnSentinelPort() == a.sentinelPort
+}
+
+// NewSentinel returns a Sentinel that publishes to this node's subscribers. peerPorts returns
+// the Sentinel ports of another node.
+func NewSentinel(v *View, peerPorts func(id string) peerstatus.Ports, publish func(channel, payload string, to func(*commands.Client) bool)) *Sentinel {
+	s, name := &Sentinel{view: v, peerPorts: peerPorts, publish: publish}, v.Settings.MasterName
+	for _, tls := range []bool{false, true} {
+		s.audiences = append(s.audiences, audience{tls: tls, watcher: sentinel.NewWatcher(name)})
+		if v.OwnSentinelPorts() != (peerstatus.Ports{}) {
+			s.audiences = append(s.audiences, audience{tls: tls, sentinelPort: true, watcher: sentinel.NewPortWatcher(name)})
+		}
+	}
+	return s
+}
+
+// Observe returns the topology after publishing what has changed since the last call.
 func (s *Sentinel) Observe() ring.Topology {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -41,13 +60,23 @@ func (s *Sentinel) Observe() ring.Topology {
 		t.Groups = []ring.GroupInfo{t.Group(shards.Registry), s.view.Raft.Info(id)}
 		t.Groups[shards.First].ID = shards.First
 	}
-	for _, e := range s.plain.Look(t.For(false)) {
-		s.publish(e.Channel, e.Payload, func(c *commands.Client) bool { return !c.TLS() })
+	for i, node := range t.Nodes {
+		ports := s.portsOf(node.ID)
+		t.Nodes[i].SentinelPort, t.Nodes[i].SentinelTLSPort = ports.Main, ports.TLS
 	}
-	for _, e := range s.secure.Look(t.For(true)) {
-		s.publish(e.Channel, e.Payload, (*commands.Client).TLS)
+	for _, a := range s.audiences {
+		for _, e := range a.watcher.Look(t.For(a.tls)) {
+			s.publish(e.Channel, e.Payload, a.has)
+		}
 	}
 	return t
+}
+
+func (s *Sentinel) portsOf(id string) peerstatus.Ports {
+	if id == s.view.Raft.ID() {
+		return s.view.OwnSentinelPorts()
+	}
+	return s.peerPorts(id)
 }
 
 // Topology is Observe after a short wait for an election.

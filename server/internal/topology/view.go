@@ -1,7 +1,7 @@
 // Package topology is one node's view of the cluster: its nodes, groups and leaders, as CLUSTER,
 // SENTINEL, ROLE and redirects show them. It needs no quorum, so it works during an outage.
 //
-// Two facts stay outside the log. Nodes exchange their cluster ports directly, since in the
+// Two facts stay outside the log. Nodes exchange their cluster and Sentinel ports directly, since in the
 // registry those of a node that went back to an older binary would stay advertised. And each
 // keeps the members' addresses in a file: the registry is out of date until a leader supplies
 // the commit index, and a node that starts cut off must still send clients to the others.
