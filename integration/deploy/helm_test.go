@@ -270,6 +270,21 @@ func TestChartForOneAddress(t *testing.T) {
 	}
 }
 
+func TestChartOpensTheSentinelPort(t *testing.T) {
+	requireTool(t, "helm")
+	t.Parallel()
+	if plain := render(t, ""); strings.Contains(fmt.Sprint(plain.Args, plain.Ports, plain.servicePorts), "sentinel") {
+		t.Errorf("it is open by default: %q", plain.Args)
+	}
+	r := render(t, "replicaCount=1,sentinel=true")
+	if ports := fmt.Sprint(r.Ports, r.servicePorts); !strings.Contains(ports, "{sentinel 26379 }") || !strings.Contains(ports, "{26379 sentinel }") {
+		t.Errorf("no Sentinel port in %s", ports)
+	}
+	if !slices.Contains(r.Args, "--sentinel-port=26379") {
+		t.Errorf("no Sentinel port in %q", r.Args)
+	}
+}
+
 func TestChartRejectsBadValues(t *testing.T) {
 	requireTool(t, "helm")
 	for name, value := range map[string]string{"replicaCount": "0", "groups": "many", "selfrepair": "false", "dns": "true"} {

@@ -24,6 +24,8 @@ clusterDomain: cluster.local
 # Makes the Service look like one standalone Redis: every pod calls itself a master, and hides Redis Cluster.
 # Set it for clients that refuse a replica, such as Valkey GLIDE. The Service uses only pods that pass /readyz.
 oneAddress: false
+# Opens port 26379, which answers only as a Redis Sentinel, for clients that check that, such as StackExchange.Redis.
+sentinel: false
 
 auth:
   # A Secret with the keys "password" and "cluster-secret". If empty, the chart generates one.

@@ -13,6 +13,9 @@ spec:
   ports:
     - {name: redis, port: 6379, targetPort: redis}
     - {name: http, port: 9379, targetPort: http}
+    {{- if .Values.sentinel }}
+    - {name: sentinel, port: 26379, targetPort: sentinel}
+    {{- end }}
     {{- if (.Values.dns).enabled }}
     - {name: dns, port: 53, targetPort: dns, protocol: UDP}
     - {name: dns-tcp, port: 53, targetPort: dns-tcp, protocol: TCP}

@@ -79,6 +79,9 @@ spec:
             {{- if gt (int .Values.groups) 1 }}
             - --cluster-port=6380
             {{- end }}
+            {{- if .Values.sentinel }}
+            - --sentinel-port=26379
+            {{- end }}
             {{- if (.Values.dns).enabled }}
             - --dns-addr=0.0.0.0:8653
             - {{ print "--dns-prefix=" (.Values.dns.prefix | default "svc:") | quote }}
@@ -131,6 +134,9 @@ spec:
             {{- end }}
             {{- if gt (int .Values.groups) 1 }}
             - {name: cluster, containerPort: 6380}
+            {{- end }}
+            {{- if .Values.sentinel }}
+            - {name: sentinel, containerPort: 26379}
             {{- end }}
           # With the Parallel policy, a rollout deletes the next pod even if a lower-numbered one is
           # down. The hook keeps that pod voting until the quorum can spare it, or until the Service
