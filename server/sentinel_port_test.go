@@ -174,3 +174,22 @@ func TestSentinelPortIsAdvertisedOverTLS(t *testing.T) {
 		t.Errorf("SentinelAddr is %s", srv.SentinelAddr())
 	}
 }
+
+func TestSentinelPortsForPlainAndTLSClients(t *testing.T) {
+	freePort := func() string {
+		ln := listen(t, anyPort)
+		defer ln.Close()
+		return port(ln.Addr().String())
+	}
+	cfg := loopbackTLS()
+	var secure []string
+	c := servertest.StartCluster(t, 2, withSentinelPort(t), func(c *server.Config) {
+		c.TLSConfig, c.Settings["tls-port"], c.Settings["sentinel-tls-port"] = cfg, freePort(), freePort()
+		secure = append(secure, "127.0.0.1:"+c.Settings["sentinel-tls-port"])
+	})
+	testwait.Until(t, "each kind of client to get its own port", func() bool {
+		plain := otherSentinels(t, redis.Options{Addr: c.Nodes[0].Server().SentinelAddr()})
+		encrypted := otherSentinels(t, redis.Options{Addr: secure[0], TLSConfig: cfg})
+		return slices.Equal(plain, []string{c.Nodes[1].Server().SentinelAddr()}) && slices.Equal(encrypted, secure[1:])
+	})
+}
