@@ -72,7 +72,7 @@ func (l *localCluster) requireTable(t *testing.T) {
 	for _, n := range l.nodes {
 		row := ""
 		for _, line := range strings.Split(table, "\n") {
-			if strings.Contains(line, n.Addr) {
+			if strings.HasPrefix(line, "node-") && strings.Contains(line, n.Addr) {
 				row = line
 			}
 		}
@@ -221,17 +221,22 @@ func TestLocalLosesLeader(t *testing.T) {
 	}
 }
 
+// portsForGroups returns the first of three ports whose cluster ports no outgoing connection can hold.
+func portsForGroups(t *testing.T) int {
+	const clusterPortOffset, firstEphemeral = 20000, 32768
+	port := cluster.FreePorts(t, 3)
+	for port+3+clusterPortOffset > firstEphemeral {
+		port = cluster.FreePorts(t, 3)
+	}
+	return port
+}
+
 // Three groups have three leaders on three nodes, and every node still takes
 // every command.
 func TestLocalGroups(t *testing.T) {
 	slow(t)
 	t.Parallel()
-	dir, port := t.TempDir(), cluster.FreePorts(t, 3)
-	const clusterPortOffset, firstEphemeral = 20000, 32768
-	for port+3+clusterPortOffset > firstEphemeral { // an outgoing connection could hold a cluster port
-		port = cluster.FreePorts(t, 3)
-	}
-	l := startLocal(t, dir, port, "--groups", "3")
+	l := startLocal(t, t.TempDir(), portsForGroups(t), "--groups", "3")
 	cluster.Poll(t, cluster.LeaderWithin, "leaders on three nodes", func() error {
 		led := map[string]bool{}
 		for g := 1; g <= 3; g++ {

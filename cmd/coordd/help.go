@@ -38,10 +38,12 @@ CONFIG GET uses the Redis name of a setting if there is one.
 
 const localHelp = `Run a cluster on this machine, one process per node, until Ctrl-C.
 
-Once every node responds, a table of the nodes, a command to try and the line
-"ready" are printed to standard output. If a node exits, the others keep running.
-Running the command again on the same directory resumes the cluster, with the
-nodes and groups that it has.
+Once every node responds, a table of the nodes, the ports for each kind of client,
+commands to try and the line "ready" are printed to standard output.
+
+If a node exits, the others keep running. Running
+the command again on the same directory resumes the cluster, with the nodes and
+groups that it has.
 
 The nodes' warnings and errors go to standard error. For their whole logs, add
 "-- --log-level info", or "-- --logfile node.log" for a file in each data directory.

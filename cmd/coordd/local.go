@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -13,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -32,12 +30,12 @@ type localOptions struct {
 	port      int
 	dir       string
 	tls       bool
-	password  bool     // clients need one
+	clients   clientSettings
 	extra     []string // settings for every node, as flags of coordd serve
 
 	wantedGroups int // the value of --groups if it was given, or 0
 
-	httpPort int // first one to try; 0: no HTTP
+	httpPort, sentinelPort int // the first ones to try; 0: none
 
 	readyWithin time.Duration // from the start of the nodes to their first leaders
 	stopWithin  time.Duration // from SIGTERM to SIGKILL
@@ -45,7 +43,8 @@ type localOptions struct {
 
 // ownSettings are those that coordd local decides for each node.
 var ownSettings = []string{"addr", "peer-addr", "advertise", "peer-advertise", "dir", "bootstrap-expect", "join", "groups", "tls-port", "cluster-announce-tls-port",
-	"cluster-port", "cluster-tls-port", "advertise-cluster-port", "advertise-cluster-tls-port", "http-addr", "bind", "port", "daemonize", "pidfile", "unixsocket"}
+	"cluster-port", "cluster-tls-port", "advertise-cluster-port", "advertise-cluster-tls-port",
+	"sentinel-port", "sentinel-tls-port", "advertise-sentinel-port", "advertise-sentinel-tls-port", "http-addr", "bind", "port", "daemonize", "pidfile", "unixsocket"}
 
 // nodePrefix begins the name of every local node, and of its folder.
 const nodePrefix = "node-"
@@ -60,8 +59,9 @@ type localNode struct {
 	peerAddr   string
 	dir        string
 
-	clusterPort int    // 0: none
-	httpAddr    string // "": none
+	clusterPort  int    // 0: none
+	sentinelPort int    // 0: none
+	httpAddr     string // "": none
 }
 
 func localCommand() *cobra.Command {
@@ -82,6 +82,7 @@ func localCommand() *cobra.Command {
 	flags.String("replicas", "all", "keep each group on `N` nodes, unless the cluster already has a number")
 	flags.String("port", remote.LocalPort, "first client `PORT` on 127.0.0.1; peer ports are 10000 higher")
 	flags.String("http-port", "9379", "serve dashboards and metrics on free ports from `PORT` on; 0 for none")
+	flags.String("sentinel-port", "29379", "serve Sentinel clients on free ports from `PORT` on; 0 for none")
 	flags.String("dir", "./coordd-local", "keep the nodes' data directories in `DIR`")
 	flags.String("log-format", "text", "write all output in `FORMAT`, text or json")
 	flags.Bool("tls", false, "serve clients over TLS only, with a new self-signed certificate")
@@ -107,6 +108,9 @@ func parseLocal(cmd *cobra.Command) (localOptions, error) {
 		number("groups", &o.groups, ring.MaxGroups), number("port", &o.port, maxPort))
 	if value("http-port") != "0" {
 		err = cmp.Or(err, number("http-port", &o.httpPort, 65535))
+	}
+	if value("sentinel-port") != "0" {
+		err = cmp.Or(err, number("sentinel-port", &o.sentinelPort, 65535))
 	}
 	if err != nil {
 		return o, err
@@ -186,6 +190,7 @@ func (o localOptions) serveArgs(node localNode, all []localNode) []string {
 	if node.clusterPort > 0 {
 		args = append(args, "--cluster-port", strconv.Itoa(node.clusterPort))
 	}
+	args = append(args, "--sentinel-port", strconv.Itoa(node.sentinelPort))
 	if len(all) > 1 {
 		args = append(args, "--join", strings.Join(peers, ","))
 	}
@@ -209,12 +214,17 @@ func (o localOptions) run(ctx context.Context, stdout, stderr io.Writer) error {
 		return err
 	}
 	defer release()
+	releaseSentinel, err := o.assignSentinelPorts(nodes)
+	if err != nil {
+		return err
+	}
+	defer releaseSentinel()
 	// One line here is better than the same line from every node.
 	cfg, err := loadConfig(o.serveArgs(nodes[0], nodes)[1:])
 	if err != nil {
 		return err
 	}
-	o.password = cfg.Get("requirepass") != ""
+	o.clients = clientSettingsOf(cfg)
 	if cfg.Get("daemonize") == "yes" || cfg.Get("pidfile") != "" || cfg.Get("unixsocket") != "" { // from a file written for one server
 		o.extra = append([]string{"--daemonize=no", "--pidfile=", "--unixsocket="}, o.extra...)
 	}
@@ -268,49 +278,4 @@ func (o localOptions) supervise(ctx context.Context, cfg *standalone.Config, nod
 		return err
 	}
 	return supervisor.watch(ctx)
-}
-
-// printTable writes once, so that no log line of a node lands inside the table or the "ready" line.
-func (o localOptions) printTable(w io.Writer, nodes []localNode, roles, urls []string) error {
-	var text bytes.Buffer
-	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "node\trole\tclients\tpeers\tdata")
-	var clusterPorts []string
-	for i, n := range nodes {
-		data := n.dir
-		if o.ephemeral {
-			data = "in memory"
-		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", n.name, roles[i], n.clientAddr, n.peerAddr, data)
-		if n.clusterPort > 0 {
-			clusterPorts = append(clusterPorts, strconv.Itoa(n.clusterPort))
-		}
-	}
-	if len(clusterPorts) > 0 {
-		fmt.Fprintln(table, "cluster ports:", strings.Join(clusterPorts, " "))
-	}
-	if len(urls) > 0 {
-		fmt.Fprintln(table, "dashboard:", strings.Join(urls, " "))
-	}
-	fmt.Fprintln(table, "next:", o.sampleCommand(roles))
-	fmt.Fprintln(table, "ready")
-	_ = table.Flush() // a bytes.Buffer does not fail
-	_, err := text.WriteTo(w)
-	return err
-}
-
-// sampleCommand returns a redis-cli command for the first node that is running.
-func (o localOptions) sampleCommand(roles []string) string {
-	command := "redis-cli"
-	if o.tls {
-		command += " --tls --cacert " + o.certificate().file
-	}
-	if o.password {
-		command += " --askpass"
-	}
-	return fmt.Sprintf("%s -p %d SET greeting hello", command, o.port+firstRunning(roles))
-}
-
-func firstRunning(roles []string) int {
-	return max(0, slices.IndexFunc(roles, func(role string) bool { return role != roleEnded }))
 }

@@ -1,44 +1,12 @@
 package main
 
-import (
-	"fmt"
-	"math"
-	"net"
-	"slices"
-	"strconv"
-)
-
-// assignHTTPPorts gives each node the next free port from --http-port on. Until release, a
-// UDP socket of the same number keeps another coordd local from choosing it too.
+// assignHTTPPorts gives each node the next free port from --http-port on.
 func (o localOptions) assignHTTPPorts(nodes []localNode) (release func(), err error) {
-	var claims []net.PacketConn
-	release = func() {
-		for _, claim := range claims {
-			_ = claim.Close() // nothing was written
-		}
+	ports, release, err := claimPorts(nodes, o.httpPort, "HTTP", "--http-port")
+	for i, port := range ports {
+		nodes[i].httpAddr = loopbackAddr(port)
 	}
-	for port := o.httpPort; port > 0 && len(claims) < len(nodes); port++ {
-		if port > math.MaxUint16 {
-			release()
-			return nil, fmt.Errorf("there are not %d free HTTP ports from %d on; choose another --http-port", len(nodes), o.httpPort)
-		}
-		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-		used := func(n localNode) bool { return addr == n.clientAddr || addr == n.peerAddr || port == n.clusterPort }
-		if slices.ContainsFunc(nodes, used) {
-			continue
-		}
-		claim, err := net.ListenPacket("udp", addr)
-		if err != nil {
-			continue
-		}
-		if checkFree(addr) != nil { // only after the claim, since it briefly binds the port
-			_ = claim.Close()
-			continue
-		}
-		nodes[len(claims)].httpAddr = addr
-		claims = append(claims, claim)
-	}
-	return release, nil
+	return release, err
 }
 
 func (o localOptions) httpArgs(node localNode) []string {

@@ -74,9 +74,9 @@ func (o localOptions) noteGroups(ctx context.Context, watch clusterWatch, node l
 	}
 	command := fmt.Sprintf("coordd cluster reshard --groups %d --addr %s", o.wantedGroups, node.clientAddr)
 	if o.tls {
-		command += " --cacert " + o.certificate().file
+		command += " --cacert " + shellWord(o.certificate().file)
 	}
-	if o.password || info == "" {
+	if o.clients.password || info == "" {
 		command += " --password PASSWORD"
 	}
 	out.line("coordd", "--groups applies only to a new cluster; to change this one, run: "+command)

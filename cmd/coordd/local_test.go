@@ -152,6 +152,16 @@ func TestLocalCluster(t *testing.T) {
 	if len(urls) != len(nodes) {
 		t.Fatalf("dashboard URLs: %q", urls)
 	}
+	sentinels := regexp.MustCompile(`sentinel ports: (\d+) (\d+) (\d+)`).FindStringSubmatch(r.stdout.String())
+	if sentinels == nil {
+		t.Fatal("no Sentinel ports")
+	}
+	want = append(want, table(fmt.Sprintf(`client ports: %[1]d %d %d
+		for plain clients: redis-cli -p %[1]d DBSIZE
+		for Cluster clients: redis-cli --cluster info 127.0.0.1:%[1]d
+		%[4]s
+		for Sentinel clients: redis-cli -p %s SENTINEL GET-MASTER-ADDR-BY-NAME mymaster`,
+		r.options.port, r.options.port+1, r.options.port+2, sentinels[0], sentinels[1]))...)
 	want = append(want, []string{"dashboard:", urls[0][0], urls[1][0], urls[2][0]},
 		strings.Fields(fmt.Sprintf("next: redis-cli -p %d SET greeting hello", r.options.port)), []string{"ready"})
 	if got := r.stdout.String(); fmt.Sprint(table(got)) != fmt.Sprint(want) {
@@ -164,8 +174,8 @@ func TestLocalCluster(t *testing.T) {
 	}
 	peers := nodes[0].peerAddr + "," + nodes[1].peerAddr + "," + nodes[2].peerAddr
 	for i, n := range nodes {
-		line := fmt.Sprintf("%s: serving with --addr %s --peer-addr %s --advertise %s --peer-advertise %s --dir %s --bootstrap-expect 3 --groups 1 --join %s --http-addr %s --log-level warn\n",
-			n.name, n.clientAddr, n.peerAddr, n.clientAddr, n.peerAddr, n.dir, peers, urls[i][1])
+		line := fmt.Sprintf("%s: serving with --addr %s --peer-addr %s --advertise %s --peer-advertise %s --dir %s --bootstrap-expect 3 --groups 1 --sentinel-port %s --join %s --http-addr %s --log-level warn\n",
+			n.name, n.clientAddr, n.peerAddr, n.clientAddr, n.peerAddr, n.dir, sentinels[i+1], peers, urls[i][1])
 		if !strings.Contains(r.stderr.String(), line) {
 			t.Errorf("standard error lacks %q", line)
 		}
@@ -221,12 +231,17 @@ func TestLocalTableShowsHowToConnect(t *testing.T) {
 	const want = `node    role    clients  peers  data
 node-1  ended   a:1      a:11   in memory
 node-2  leader  a:2      a:12   in memory
+client ports: 1 2
+  for plain clients: redis-cli --askpass -p 2 DBSIZE
+  for Sentinel clients: redis-cli --askpass -p 2 SENTINEL GET-MASTER-ADDR-BY-NAME shop
 cluster ports: 21 22
+  for Cluster clients: redis-cli --askpass --cluster info 127.0.0.1:22
 next: redis-cli --askpass -p 2 SET greeting hello
 ready
 `
 	var got strings.Builder
-	err := localOptions{port: 1, ephemeral: true, password: true}.printTable(&got, nodes, []string{"ended", "leader"}, nil)
+	o := localOptions{port: 1, ephemeral: true, clients: clientSettings{masterName: "shop", password: true}}
+	err := o.printTable(&got, nodes, []string{"ended", "leader"}, nil)
 	if err != nil || got.String() != want {
 		t.Errorf("printed\n%s%v", &got, err)
 	}
@@ -287,6 +302,16 @@ func TestLocalWithoutThePassword(t *testing.T) {
 		r.awaitReady(t)
 		if got := r.stdout.String(); !strings.Contains(got, "node-1  leader") || !strings.Contains(got, "node-2  unknown") {
 			t.Errorf("the table is\n%s", got)
+		}
+	}
+}
+
+func TestLocalLogsThePortsOfEachKind(t *testing.T) {
+	var out strings.Builder
+	localOptions{}.logReady(&out, []localNode{{clusterPort: 21, sentinelPort: 31}}, []string{"leader"}, nil)
+	for _, want := range []string{`"cluster_addr":"127.0.0.1:21"`, `"sentinel_addr":"127.0.0.1:31"`} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("no %s in %s", want, &out)
 		}
 	}
 }

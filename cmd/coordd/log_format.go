@@ -62,6 +62,12 @@ func (o localOptions) logReady(w io.Writer, nodes []localNode, roles, urls []str
 	rows := make([]map[string]string, len(nodes))
 	for i, n := range nodes {
 		rows[i] = map[string]string{"name": n.name, "role": roles[i], "addr": n.clientAddr, "peer_addr": n.peerAddr, "dir": n.dir}
+		if n.clusterPort > 0 {
+			rows[i]["cluster_addr"] = loopbackAddr(n.clusterPort)
+		}
+		if n.sentinelPort > 0 {
+			rows[i]["sentinel_addr"] = loopbackAddr(n.sentinelPort)
+		}
 	}
 	attrs := []any{"process", "coordd local", "nodes", rows, "dashboards", urls}
 	if o.tls {

@@ -87,6 +87,10 @@ func LoadWithInput(flags map[string]string, environ []string, input string) (*Co
 // Get returns a setting by its CONFIG GET name. The password is not redacted.
 func (c *Config) Get(name string) string { return c.settings.RedisConfig()[name] }
 
+// HidesCluster reports whether the ordinary ports refuse Cluster clients. Get cannot tell, because
+// CONFIG GET always shows cluster-enabled as no.
+func (c *Config) HidesCluster() bool { return c.settings.Standalone() }
+
 // FormatError wraps a non-nil err in JSONError if log-format is json.
 func (c *Config) FormatError(err error) error { return inFormat(c.settings.LogFormat, err) }
 
