@@ -1,10 +1,13 @@
 package integration
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"coordd/internal/testing/testrig/cluster"
@@ -65,4 +68,33 @@ func spacedDir(t *testing.T) string {
 		t.Fatal(err)
 	}
 	return dir
+}
+
+func TestLocalBringsBackAKilledNode(t *testing.T) {
+	slow(t)
+	for _, ephemeral := range []string{"no", "yes"} {
+		t.Run("ephemeral "+ephemeral, func(t *testing.T) {
+			l := startLocal(t, t.TempDir(), cluster.FreePorts(t, 3), "--", "--ephemeral", ephemeral)
+			l.nodes[0].Do(t, "SET", "greeting", "hello")
+			if err := syscall.Kill(l.children[0], syscall.SIGKILL); err != nil {
+				t.Fatal(err)
+			}
+			l.AwaitOutput(t, " back, run: ")
+			l.runHint(t, "back, run", "")
+			for _, n := range l.nodes {
+				cluster.Poll(t, cluster.ReadyWithin, n.Name+" to serve", func() error {
+					reply, err := cluster.Do(n.Addr, "GET", "greeting")
+					if reply.Str != "hello" {
+						return fmt.Errorf("got %q, %v", reply.Str, err)
+					}
+					return nil
+				})
+			}
+			children, err := cluster.Children(l.PID())
+			if err != nil || len(children) != 3 || slices.Contains(children, l.children[0]) {
+				t.Errorf("coordd local has the children %v, and had %v (%v)", children, l.children, err)
+			}
+			l.children = children // which must end with it
+		})
+	}
 }

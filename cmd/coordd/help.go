@@ -41,7 +41,7 @@ const localHelp = `Run a cluster on this machine, one process per node, until Ct
 Once every node responds, a table of the nodes, the ports for each kind of client,
 commands to try and the line "ready" are printed to standard output.
 
-If a node exits, the others keep running. Running
+If a node exits, the others keep running, and SIGUSR1 starts it again. Running
 the command again on the same directory resumes the cluster, with the nodes and
 groups that it has.
 

@@ -250,7 +250,7 @@ func (o localOptions) supervise(ctx context.Context, cfg *standalone.Config, nod
 	out := &console{out: stderr, json: cfg.Get("log-format") == "json"}
 	// The table replaces the banner that a node prints to standard output. Its log may go there too.
 	out.withStdout = strings.HasPrefix(cfg.Get("logfile"), "/dev/") || strings.HasPrefix(cfg.Get("logfile"), "/proc/")
-	supervisor, err := startSupervisor(nodes, func(n localNode) []string { return o.serveArgs(n, nodes) }, out)
+	supervisor, err := startSupervisor(nodes, func(n localNode) []string { return o.serveArgs(n, nodes) }, o.ephemeral, out)
 	if err != nil {
 		return err
 	}

@@ -306,6 +306,29 @@ func TestLocalWithoutThePassword(t *testing.T) {
 	}
 }
 
+func TestLocalOffersARestartOnlyIfItCanWork(t *testing.T) {
+	for _, c := range []struct {
+		ephemeral bool
+		alive     int
+		want      string
+	}{
+		{false, 1, fmt.Sprintf("to bring node-1 back, run: kill -USR1 %d\n", os.Getpid())},
+		{true, 2, fmt.Sprintf("to bring node-1 back, run: kill -USR1 %d\n", os.Getpid())},
+		{true, 1, "press Ctrl-C and start a new cluster\n"},
+		{false, 0, "0 of 3 nodes running\n"},
+	} {
+		var out strings.Builder
+		s := &supervisor{size: 3, alive: map[*child]struct{}{}, ephemeral: c.ephemeral, console: &console{out: &out}}
+		for range c.alive {
+			s.alive[&child{}] = struct{}{}
+		}
+		s.report(&child{name: "node-1"})
+		if !strings.HasSuffix(out.String(), c.want) {
+			t.Errorf("%+v: printed %q", c, &out)
+		}
+	}
+}
+
 func TestLocalLogsThePortsOfEachKind(t *testing.T) {
 	var out strings.Builder
 	localOptions{}.logReady(&out, []localNode{{clusterPort: 21, sentinelPort: 31}}, []string{"leader"}, nil)

@@ -27,13 +27,9 @@ func onSIGHUP(ctx context.Context, f func()) {
 // forwardSIGHUP passes SIGHUP on to the nodes of coordd local until ctx ends. Call
 // it after starting them: until then they inherit that the signal is ignored.
 func (s *supervisor) forwardSIGHUP(ctx context.Context) {
-	var nodes []*os.Process
-	for c := range s.alive {
-		nodes = append(nodes, c.cmd.Process)
-	}
 	onSIGHUP(ctx, func() {
-		for _, node := range nodes {
-			_ = node.Signal(syscall.SIGHUP) // fails only for a node that has exited
+		for _, node := range s.processes.Range {
+			_ = node.(*os.Process).Signal(syscall.SIGHUP) // fails only for a node that has exited
 		}
 	})
 }

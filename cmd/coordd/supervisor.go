@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -16,17 +18,24 @@ import (
 // supervisor runs the child processes of coordd local. Only the goroutine that started it
 // may use it.
 type supervisor struct {
+	program string
 	alive   map[*child]struct{}
+	down    []*child // those that have ended, and have not been started again
 	size    int
 	ended   chan *child // buffered for all children
 	spare   int         // how many may end before the cluster is ready
 	lost    sync.Map    // names of those that did; safe for concurrent use
 	console *console
+
+	processes sync.Map // the latest *os.Process by node name; safe for concurrent use
+	restarts  chan os.Signal
+	ephemeral bool // a node that ends loses its data
 }
 
 // child is one node's process.
 type child struct {
 	name   string
+	args   []string
 	cmd    *exec.Cmd
 	status string // exit status; set before the child is sent on ended
 }
@@ -37,19 +46,23 @@ const outputDelay = time.Second
 
 // startSupervisor runs this executable once per node and copies the output to out,
 // prefixed with the node name. The caller must stay locked to its OS thread.
-func startSupervisor(nodes []localNode, args func(localNode) []string, out *console) (*supervisor, error) {
+func startSupervisor(nodes []localNode, args func(localNode) []string, ephemeral bool, out *console) (*supervisor, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
 	s := &supervisor{
-		alive:   map[*child]struct{}{},
-		size:    len(nodes),
-		ended:   make(chan *child, len(nodes)),
-		console: out,
+		program:   program,
+		alive:     map[*child]struct{}{},
+		size:      len(nodes),
+		ended:     make(chan *child, len(nodes)),
+		console:   out,
+		restarts:  make(chan os.Signal, 1),
+		ephemeral: ephemeral,
 	}
+	signal.Notify(s.restarts, syscall.SIGUSR1)
 	for _, n := range nodes {
-		if err := s.start(n.name, program, args(n)); err != nil {
+		if err := s.start(n.name, args(n)); err != nil {
 			s.stop(0)
 			return nil, fmt.Errorf("starting %s: %w", n.name, err)
 		}
@@ -58,9 +71,9 @@ func startSupervisor(nodes []localNode, args func(localNode) []string, out *cons
 }
 
 // start adds one child, and a goroutine that waits for its end.
-func (s *supervisor) start(name, program string, args []string) error {
+func (s *supervisor) start(name string, args []string) error {
 	output := &prefixed{console: s.console, name: name}
-	c := &child{name: name, cmd: exec.Command(program, args...)}
+	c := &child{name: name, args: args, cmd: exec.Command(s.program, args...)}
 	c.cmd.Stderr = output
 	if s.console.withStdout {
 		c.cmd.Stdout = output
@@ -71,6 +84,7 @@ func (s *supervisor) start(name, program string, args []string) error {
 		return err
 	}
 	s.alive[c] = struct{}{}
+	s.processes.Store(name, c.cmd.Process)
 	go func() {
 		// ProcessState describes the exit better than the error does.
 		_ = c.cmd.Wait()
@@ -112,11 +126,38 @@ func (s *supervisor) during(ctx context.Context, within time.Duration, task func
 	}
 }
 
+// report records that a child has ended, and says how to bring it back.
 func (s *supervisor) report(c *child) {
+	s.down = append(s.down, c)
 	s.console.line("coordd local", fmt.Sprintf("%s ended: %s; %d of %d nodes running", c.name, c.status, len(s.alive), s.size))
+	switch {
+	case len(s.alive) == 0: // coordd local ends too
+	case s.ephemeral && len(s.alive) <= s.size/2:
+		s.console.line("coordd local", "too few ephemeral nodes are left to bring it back; press Ctrl-C and start a new cluster")
+	default:
+		s.console.line("coordd local", fmt.Sprintf("to bring %s back, run: kill -USR1 %d", c.name, os.Getpid()))
+	}
 }
 
-// watch reports children that end, until ctx ends or none is left.
+// restart starts the children that have ended. An ephemeral one must join as a replacement of itself.
+func (s *supervisor) restart() {
+	down := s.down
+	s.down = nil
+	for _, c := range down {
+		args := c.args
+		if s.ephemeral {
+			args = append(slices.Clone(args), "--self-repair", "yes")
+		}
+		if err := s.start(c.name, args); err != nil {
+			s.down = append(s.down, c)
+			s.console.line("coordd local", fmt.Sprintf("cannot start %s: %v", c.name, err))
+			continue
+		}
+		s.console.line("coordd local", fmt.Sprintf("%s started again; %d of %d nodes running", c.name, len(s.alive), s.size))
+	}
+}
+
+// watch reports children that end and restarts them on SIGUSR1, until ctx ends or none is left.
 func (s *supervisor) watch(ctx context.Context) error {
 	for len(s.alive) > 0 {
 		select {
@@ -125,6 +166,8 @@ func (s *supervisor) watch(ctx context.Context) error {
 		case c := <-s.ended:
 			delete(s.alive, c)
 			s.report(c)
+		case <-s.restarts:
+			s.restart()
 		}
 	}
 	return errors.New("all nodes have exited")
@@ -132,6 +175,7 @@ func (s *supervisor) watch(ctx context.Context) error {
 
 // stop sends SIGTERM, then SIGKILL after the grace period, and waits for all children.
 func (s *supervisor) stop(within time.Duration) {
+	signal.Stop(s.restarts)
 	for c := range s.alive {
 		// An error means that the process has ended already.
 		_ = c.cmd.Process.Signal(syscall.SIGTERM)
