@@ -51,3 +51,19 @@ func TestReportRoleSparesClusterPorts(t *testing.T) {
 		t.Errorf("the ordinary ports report\n%s\nand the cluster ports\n%s", ordinary, clusterPorts)
 	}
 }
+
+// A plain client that follows CLUSTER NODES writes at a cluster port. The manual has it skip that
+// command, or has the nodes refuse it. It then writes at the master's ordinary port.
+func TestPlainClientIsNotLedToAClusterPort(t *testing.T) {
+	c := servertest.StartCluster(t, 3, servertest.WithSetting("groups", "6"), servertest.WithSetting("cluster-enabled", "no"))
+	seed := dialRESP(t, c.Nodes[0].Addr(), "DBSIZE")
+	if reply := sendEach(t, seed, "CLUSTER NODES"); !reply.IsError() {
+		t.Errorf("CLUSTER NODES lists %s", reply.Str)
+	}
+	master := sendEach(t, seed, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster").Elems
+	transaction := []string{"MULTI"}
+	for i := range 20 {
+		transaction = append(transaction, fmt.Sprintf("SET item:%d 1", i))
+	}
+	dialRESP(t, master[0].Str+":"+master[1].Str, append(transaction, "EXEC")...)
+}
