@@ -8,6 +8,8 @@ type Originals interface {
 	Preload(tx *Tx, args []string, keys iter.Seq[int])
 	// List runs SCAN, KEYS or DBSIZE on tx's database, without the keys for which the Scratch answers.
 	List(tx *Tx, args []string) Listing
+	// ScriptSteps returns how many steps a script may take, given the configured limit.
+	ScriptSteps(limit int) int
 }
 
 // Listing is the result of Originals.List.

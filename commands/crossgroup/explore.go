@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"coordd/commands"
 	"coordd/internal/machine/state/txn"
 	"coordd/ring"
 	"coordd/store"
@@ -13,6 +14,14 @@ import (
 
 // maxExplorers is how many evaluations of a node may wait for reads in the middle of a script, with its memory.
 const maxExplorers = 16
+
+// Previews are from different moments, so a script may loop for ever on them, as on a linked list that seems to have
+// a cycle. Such a run ends after firstPreviewSteps, and a round holds the keys that it has found. A script that
+// needs more steps gets previewStepsGrowth times as many after each such run.
+const (
+	firstPreviewSteps  = 1 << 22
+	previewStepsGrowth = 8
+)
 
 // explorer finds the keys of a script that fails on an absent one, or follows a chain of names. Each round would
 // find only one more. The explorer runs the script on previews instead, which are copies of keys that are not
@@ -28,6 +37,7 @@ type explorer struct {
 	// Of the current run.
 	waits    int // for other nodes, that are left
 	imported map[store.Need]bool
+	limited  bool // a script has had fewer steps than are configured
 }
 
 func (e *evaluator) newExplorer(ctx context.Context, p *plan) *explorer {
@@ -51,7 +61,7 @@ func (e *evaluator) explore(ctx context.Context, p *plan, run func() error) erro
 	missing := x.missing(e.evaluation)
 	for waits := 1; ; waits *= 2 {
 		x.preview(missing)
-		x.waits = waits
+		x.waits, x.limited = waits, false
 		clear(x.imported)
 		if err := run(); err != nil {
 			return err
@@ -65,11 +75,28 @@ func (e *evaluator) explore(ctx context.Context, p *plan, run func() error) erro
 		case x.failure != nil:
 			e.groups |= x.failed
 			return x.failure
+		case x.limited && slices.ContainsFunc(e.commands, (*evaluatedCommand).exceededScriptLimit):
+			e.ran, e.previewSteps = 0, max(e.previewSteps, firstPreviewSteps)*previewStepsGrowth
+			if len(e.needs) > len(e.copies) {
+				return nil
+			}
 		case len(missing) == 0, x.room < 0: // then the next round finds out whether the copies are too large
 			return nil
 		}
 	}
 }
+
+// ScriptSteps implements store.Originals.
+func (e *evaluator) ScriptSteps(limit int) int {
+	steps := max(e.previewSteps, firstPreviewSteps)
+	if e.explorer == nil || limit <= steps {
+		return limit
+	}
+	e.explorer.limited = true
+	return steps
+}
+
+func (c *evaluatedCommand) exceededScriptLimit() bool { return commands.ExceededScriptLimit(c.reply) }
 
 // missing returns the keys that have neither a copy nor a preview.
 func (x *explorer) missing(e *evaluation) []store.Need {

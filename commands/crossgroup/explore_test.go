@@ -117,6 +117,51 @@ func TestPreviewsAreOnlyAGuess(t *testing.T) {
 	})
 }
 
+// Each state of the list is finite, but its old first half and new second half form a cycle.
+func TestPreviewsFromDifferentMomentsEndTheirRun(t *testing.T) {
+	const walk = `EVAL "local k,n=KEYS[1],0 while k~='end' do k,n=redis.call('get',k) or 'end',n+1 end return n" 1 @ahead`
+	for _, known := range []bool{false, true} {
+		inRig(t, fmt.Sprint("known ", known), func(r *rig) {
+			r.Host(2, true)
+			r.check("MSET @ahead @a1 @a1 @a2 @a2 @a3 @a3 @b4 @b4 end", "OK")
+			if known {
+				r.check(walk, "5")
+			}
+			get, reads := r.table.Lookup("get"), 0
+			run := get.Data
+			get.Data = func(tx *store.Tx, args []string) resp.Reply {
+				reply := run(tx, args)
+				if reads++; tx.Originals().(*evaluator).explorer != nil && reply.Str == "end" {
+					return resp.Bulk(argsOf("GET @a3")[1])
+				}
+				return reply
+			}
+			r.check(walk, "5")
+			if reads < 100 || reads > firstPreviewSteps/10 {
+				r.Errorf("%d reads", reads)
+			}
+		})
+	}
+}
+
+func TestLongScriptIsExploredToItsEnd(t *testing.T) {
+	const work = `for i=1,1e7 do end `
+	for line, want := range map[string]string{
+		`EVAL "` + work + `local n=0 for i=1,100 do n=n+redis.call('get','k'..i) end return n" 1 @a`:                                       "200",
+		`EVAL "local n=redis.call('dbsize') ` + work + `return n" 1 @a`:                                                                    "100",
+		`EVAL "local n=redis.call('dbsize') ` + work + `return n" 1 @a | EVAL "return redis.call('get',redis.call('get','k1') or 0)" 1 @a`: "[100",
+	} {
+		inRig(t, line, func(r *rig) {
+			r.fill(100, "SET k# 2")
+			holds := r.countHolds()
+			r.check(line, want)
+			if holds.Load() > 5*3 {
+				r.Errorf("%d holds", holds.Load())
+			}
+		})
+	}
+}
+
 const scanAll = `local keys,cursor={},0 repeat local page=redis.call('scan',cursor,unpack(ARGV)) cursor=page[1] ` +
 	`for _,k in ipairs(page[2]) do keys[#keys+1]=k end until cursor=='0' `
 

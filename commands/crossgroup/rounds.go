@@ -42,8 +42,9 @@ type evaluator struct {
 	rounds   int  // of a read
 	noLoans  bool // a store.Loan has failed
 
-	listings listings
-	explorer *explorer // only while it runs the commands
+	listings     listings
+	explorer     *explorer // only while it runs the commands
+	previewSteps int       // of a script in an explorer's run, once firstPreviewSteps have been too few
 }
 
 // evaluatedCommand is a command, script or transaction of a client.

@@ -53,6 +53,9 @@ func limitsAt(tx *store.Tx) lua.Limits {
 		const enoughToFail = 1000
 		l.Steps = min(l.Steps, max(enoughToFail, max(l.Steps, DefaultMaxSteps)-cost.Work))
 	}
+	if originals := tx.Originals(); originals != nil {
+		l.Steps = originals.ScriptSteps(l.Steps)
+	}
 	return l
 }
 
