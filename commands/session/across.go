@@ -70,5 +70,6 @@ func (x *executor) readAcross(s *segment) outcome {
 	if len(replies) < len(s.ops) {
 		return stopAfter(len(replies), &stop{reason: mustRunAlone})
 	}
+	x.largeReads = x.largeReads && result.Reply.Size() >= largeReply
 	return outcome{answered: len(replies)}
 }

@@ -13,8 +13,8 @@ import (
 	"coordd/commands"
 	"coordd/commands/session/internal/output"
 	"coordd/commands/trait"
-	"coordd/ring"
 	"coordd/resp"
+	"coordd/ring"
 	"coordd/store"
 )
 

@@ -33,6 +33,10 @@ type executor struct {
 	loop     closedLoop
 	messages shard.MessageOrder
 	span     span // of the current pipeline
+
+	// largeReads is set from when a group has left ordered reads unanswered, as it does once its replies are large,
+	// until remoteReads has had small ones. The other groups' later replies would be sent only to be dropped.
+	largeReads bool
 }
 
 // requestContext ends after the request timeout.

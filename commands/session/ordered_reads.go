@@ -10,7 +10,8 @@ import (
 // then confirmed, then read. A key that is unchanged since its mark had that value when the last mark was
 // taken. So the replies hold up to and including the first read of a changed key, and the rest are dropped.
 
-// markReplicas marks the replicas of a plan. It reports false if that needs other nodes, and they may be too old for it.
+// markReplicas marks the replicas of a plan. It reports false if that needs other nodes, and they may be too old for
+// it or the connection's replies are large.
 func (x *executor) markReplicas(p *plan) bool {
 	var unmarked []*segment
 	for i := range p.segments {
@@ -19,7 +20,7 @@ func (x *executor) markReplicas(p *plan) bool {
 			s.mark = e.ReadMark()
 			continue
 		}
-		if x.node.Replication.FeatureVersion() < store.FeatureV8 {
+		if x.largeReads || x.node.Replication.FeatureVersion() < store.FeatureV8 {
 			return false
 		}
 		mark, recent := x.backend.remoteMarks.recent(s.group)
@@ -52,6 +53,7 @@ func (q *queue) dropUnorderedReads() {
 		for position, o := range s.ops[:s.planned] {
 			if !o.answered || o.err != nil || !x.isUnchanged(s, position) {
 				last = min(last, o.number)
+				x.largeReads = x.largeReads || !o.answered
 				break
 			}
 		}

@@ -11,7 +11,7 @@ type runner uint8
 const (
 	byGroup      runner = iota // a segment for each group, in parallel: a proposal, or reads
 	orderedReads               // the same for reads that must keep their order
-	remoteReads                // orderedReads for a node that lacks a replica, before feature version 8
+	remoteReads                // orderedReads for a node that lacks a replica, if markReplicas fails
 	atomically                 // one op, as a transaction across groups
 	batched                    // ops of several groups, each in its own, in one transaction
 	evaluated                  // the same on copies of their keys, which scripts need

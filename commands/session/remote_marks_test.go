@@ -43,6 +43,23 @@ func TestRemoteReadsTakeOneRoundOnABusyNode(t *testing.T) {
 	})
 }
 
+func TestLargeRemoteRepliesAreNotReadAgainAndAgain(t *testing.T) {
+	inRemoteRig(t, "", func(t *testing.T, r *crossingRig) {
+		const repeats = 10
+		r.Host(0, true)
+		r.cluster.Do(0, "SET", keyIn(r.rig, 0, 0), strings.Repeat("v", largeReply/2))
+		others := "\nGET " + keyIn(r.rig, 1, 0) + "\nGET " + keyIn(r.rig, 2, 0) + "\n"
+		r.serve(strings.Repeat("GET "+keyIn(r.rig, 0, 0)+others, repeats))
+		if r.rounds > 2+3+5 { // for marks, ordered reads and one run of remoteReads
+			t.Errorf("%d round trips", r.rounds)
+		}
+		r.serve("STRLEN " + keyIn(r.rig, 0, 0) + others)
+		if r.exec.largeReads {
+			t.Error("small replies do not return to marks")
+		}
+	})
+}
+
 // Another client changes B and then A while the pipeline reads A and then B. The reply for B must not be the older one.
 func TestRemoteReadsKeepTheirOrder(t *testing.T) {
 	for _, c := range []struct{ setUp, change, read string }{
