@@ -3,6 +3,7 @@ package commands
 import (
 	"strconv"
 
+	"coordd/internal/machine/logcmd"
 	"coordd/resp"
 )
 
@@ -12,13 +13,10 @@ type RemoteMark struct {
 	entry  uint64
 }
 
-// checkMarkName is the read "name engine entry key...". It runs only in Views.RunEncoded, and is in no table.
-const checkMarkName = "coordd.check-mark"
-
 // Check returns Engine.UnchangedSince as an encoded read. Nodes know it from feature version 8.
 func (m RemoteMark) Check(keys []string) []byte {
 	args := make([]string, 0, 3+len(keys))
-	args = append(args, checkMarkName, strconv.FormatUint(m.engine, 10), strconv.FormatUint(m.entry, 10))
+	args = append(args, logcmd.CheckMark, strconv.FormatUint(m.engine, 10), strconv.FormatUint(m.entry, 10))
 	return EncodeCommand(nil, 0, append(args, keys...))
 }
 

@@ -67,7 +67,7 @@ func (v *Views) RunEncoded(seed uint64, cmds [][]byte) ([]resp.Reply, error) {
 		if err != nil {
 			return nil, fmt.Errorf("commands: view: %w", err)
 		}
-		if len(args) >= 3 && args[0] == checkMarkName {
+		if len(args) >= 3 && args[0] == logcmd.CheckMark {
 			replies[i] = e.checkMark(seed, args)
 			continue
 		}

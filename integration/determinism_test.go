@@ -190,7 +190,7 @@ func TestForbiddenLogCommandsOutsideCatalogue(t *testing.T) {
 			t.Errorf("%s spells out %q; use package logcmd", f.path, names)
 		}
 	}
-	served := []string{logcmd.NoTouchView, logcmd.Version}
+	served := []string{logcmd.NoTouchView, logcmd.Version, logcmd.CheckMark}
 	for _, spec := range nodeTable(t).Internal() {
 		served = append(served, spec.Name)
 	}

@@ -32,6 +32,7 @@ const RelayPrefix = "relay:"
 const (
 	NoTouchView = "coordd.notouch-view" // command
 	Version     = "coordd.version"      // key
+	CheckMark   = "coordd.check-mark"   // engine entry key...
 )
 
 // Transactions in one group, ONCE, FENCE and renewals: package commands.
