@@ -36,6 +36,7 @@ var hiddenKinds = []hiddenKind{
 	{prefix: DrainsPrefix, owner: ownedByKey, since: FeatureV7},
 	{prefix: AbsencesPrefix, owner: ownedByKey, traits: countsAsData, since: FeatureV7},
 	{prefix: AbsenceIndex, owner: ownedByGroup, traits: countsAsData}, // and UnsureAbsenceIndex
+	{prefix: hiddenkey.FailureIndex, owner: ownedByGroup, traits: countsAsData},
 }
 
 // hiddenKind describes the keys of a Reserved database that begin with a prefix.

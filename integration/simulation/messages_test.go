@@ -49,7 +49,7 @@ func TestSyntaxErrorsNameTheirCause(t *testing.T) {
 		for line, cause := range syntaxMistakes {
 			conn.expect(line, "-ERR syntax error at "+cause+"; usage: "+strings.Fields(line)[0]+" ...")
 		}
-		const wrong, reply = "NACK q 1 LATER", "-ERR syntax error at 'LATER': unknown option; usage: NACK list ticket [DELAY ms | UNTRIED] [BACK] [ERROR text]"
+		const wrong, reply = "NACK q 1 LATER", "-ERR syntax error at 'LATER': unknown option; usage: NACK list ticket [DELAY ms | UNTRIED | POSTPONE ms] [BACK] [ERROR text]"
 		conn.expect("ONCE s 1 0 "+wrong, reply)
 		conn.send("MULTI", "SET other v", wrong, "EXEC").receive("OK", "QUEUED", "QUEUED", "[OK "+reply+"]")
 		conn.expect(`EVAL "return redis.pcall(unpack(ARGV))" 0 `+wrong, reply)

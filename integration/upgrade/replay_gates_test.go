@@ -22,6 +22,9 @@ func gateLogs() []replayLog {
 		{Entries: entriesOf("HSET job data " + strings.Repeat("x", 100) + "; MEMORY USAGE job")},
 		// From feature version 8, a script that needs all groups runs again on copies.
 		{Groups: 2, Entries: entriesOf("EVAL return(redis.call('dbsize')) 0")},
+		// The options and totals of queues that feature version 8 adds.
+		{Entries: entriesOf(`LPUSH q a b c; RESERVE q w PX 900 SUSPECTS; RESERVE q w PX 900 COUNT 3; NACK q 1 POSTPONE 5; EXTEND q 1 CONCURRENT 900;
+			RESERVEDSCAN q 0 STATE reserved; QUEUEDISCARD q RESERVED 1; ACK q 2; NACK q 3 ERROR e; QUEUESCAN 0 FULL`)},
 		// A view finds a command whatever its feature version.
 		{Entries: entriesOf("SADD p a; @view PICKINFO p FULL")},
 		// A script across groups has run at a higher version, and changed the parts of a key that are new in it.

@@ -7,4 +7,6 @@ const (
 	UndoPrefix = "b"
 	// QueueRegistry is the hash of a database's queues.
 	QueueRegistry = "q"
+	// FailureIndex begins the keys that index the failures of a database's queues.
+	FailureIndex = "e"
 )

@@ -44,16 +44,21 @@ func pushDeadLetter(tx *store.Tx, list string, dead *store.List, f failure) {
 		return
 	}
 	name, _ := core.DeadLetterKey(list)
-	log := records.OfElements(tx, name)
+	log := deadFailuresOf(tx, name)
 	f.digest = hashItem(f.value)
 	f.value = ""
-	log.Add(f.record(), deadFailureLimit(tx))
-	pruneDeadFailures(tx, log, dead)
+	log.add(f, deadFailureLimit(tx))
+	pruneDeadFailures(tx, log.Log, dead)
+	log.index()
+	addOutcomes(tx, list, outcomes{deadLettered: 1})
 }
 
 // deadFailureLimit returns how many errors of dead letters each queue keeps now.
 func deadFailureLimit(tx *store.Tx) int {
 	const fullShares = 4 // queues that can each have all that is affordable
+	if hasOneBound(tx) {
+		return max(1, min(maxDeadFailures, records.Affordable(tx)))
+	}
 	_, queues := tx.Reserved().Size(registryKey)
 	return max(1, min(maxDeadFailures, fullShares*records.Affordable(tx)/max(fullShares, queues)))
 }

@@ -5,5 +5,6 @@
 // database (store.Tx.Reserved), so they survive DEL and RENAME of the list, but not FLUSHDB.
 //
 // Lists hold bare payloads, so all else is kept beside them: the delivery counts of returned items
-// (returned.go), why items have failed (failures.go, dead.go), and which lists are queues (registry.go).
+// (returned.go), why items have failed (failures.go, dead.go, failure_index.go), and which lists are queues, with
+// their totals and pauses (registry.go). docs/guides/QUEUES.md has the diagram of an item's states.
 package queue

@@ -12,11 +12,15 @@ var (
 	errDelay       = resp.Error("ERR DELAY is not a positive integer or out of range")
 	errBlockMillis = resp.Error("ERR BLOCK is not an integer, or negative")
 	errAlone       = resp.Error("ERR ALONE is not a positive integer or out of range")
+	errConcurrent  = resp.Error("ERR CONCURRENT is not a positive integer or out of range")
+	errPostpone    = resp.Error("ERR POSTPONE is not a positive integer or out of range")
+	errState       = resp.Error("ERR STATE is neither RESERVED nor DELAYED")
 	errPX          = resp.Error("ERR PX is not a positive integer or out of range")
 
-	errNoDeadLetters = resp.Error("ERR a queue whose name has '}' but no hash tag cannot have a dead-letter list")
-	errDeadType      = resp.Error("ERR the key of the queue's dead-letter list holds another type")
-	errSelection     = resp.Error("ERR expected DELAYED and tickets, or DEAD and one of COUNT n, TICKET ticket and ITEM item")
+	errNoDeadLetters    = resp.Error("ERR a queue whose name has '}' but no hash tag cannot have a dead-letter list")
+	errDeadType         = resp.Error("ERR the key of the queue's dead-letter list holds another type")
+	errDiscardSelection = resp.Error("ERR expected RESERVED or DELAYED and tickets, or DEAD and one of COUNT n, TICKET ticket and ITEM item")
+	errSelection        = resp.Error("ERR expected DELAYED and tickets, or DEAD and one of COUNT n, TICKET ticket and ITEM item")
 
 	errScheduleTimeV5 = resp.Error("ERR exactly one of DELAY and AT must be given")
 	errScheduleDelay  = resp.Error("ERR DELAY is not an integer of milliseconds from 0 to 100 years")

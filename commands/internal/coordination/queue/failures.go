@@ -5,6 +5,7 @@ import (
 
 	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/coordination/records"
+	"coordd/commands/internal/core"
 	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
 	"coordd/internal/varint"
@@ -15,11 +16,13 @@ import (
 // From feature version 7, each failed delivery adds a record to the log of its queue. The log is deleted
 // with the queue's registration.
 const (
-	maxFailures    = 1000   // of one queue
-	sharedFailures = 50_000 // are divided among the queues of a group's database
-	minShares      = 16     // leave room for queues that come later
+	maxFailures    = 1000 // of one queue
 	maxWorkerBytes = 256
 	maxItemBytes   = 256
+
+	// At feature version 7.
+	sharedFailures = 50_000 // are divided among the queues of a group's database
+	minShares      = 16     // leave room for queues that come later
 )
 
 // The reasons that no worker gives.
@@ -75,6 +78,9 @@ func (f failure) reply() resp.Reply {
 
 // failureLimit returns how many failures each queue keeps now.
 func failureLimit(tx *store.Tx) int {
+	if hasOneBound(tx) {
+		return max(1, min(maxFailures, records.Affordable(tx)))
+	}
 	_, queues := tx.Reserved().Size(registryKey)
 	share := min(sharedFailures, records.Affordable(tx)) / max(minShares, queues)
 	return max(1, min(maxFailures, share))
@@ -82,15 +88,20 @@ func failureLimit(tx *store.Tx) int {
 
 func logFailure(tx *store.Tx, list string, f failure) {
 	if tx.FeatureVersion() >= store.FeatureV7 {
-		records.Of(tx, list).Add(f.record(), failureLimit(tx))
+		failuresOf(tx, list).add(f, failureLimit(tx))
+		addOutcomes(tx, list, outcomes{failed: 1})
 	}
 }
 
-// trimFailures applies the limits to a queue's log.
+// trimFailures applies the limits to a queue's log, and brings the index of both its logs up to date.
 func trimFailures(tx *store.Tx, list string) {
-	if log := records.Of(tx, list); log.Len() > 0 {
+	log := failuresOf(tx, list)
+	if log.Len() > 0 {
 		log.Trim(failureLimit(tx), tx.Now()-retention)
 	}
+	log.index()
+	dead, _ := core.DeadLetterKey(list)
+	deadFailuresOf(tx, dead).index()
 }
 
 // loggedFailure returns how the delivery of a parked item has ended, as far as that is still known.
@@ -99,6 +110,9 @@ func loggedFailure(tx *store.Tx, list, ticket string, i item) failure {
 	for at := range log.Len() {
 		if logged := parseFailure(log.At(at)); logged.ticket == f.ticket {
 			f.time, f.reason = logged.time, logged.reason
+			if i.timeouts == provenTimeouts { // it has been in the list, which keeps no worker
+				f.worker = logged.worker
+			}
 			break
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/coordination/queue"
+	"coordd/store"
 )
 
 func TestEveryKindOfFailureIsRecorded(t *testing.T) {
@@ -85,7 +86,7 @@ func TestFailuresAreLimitedInNumber(t *testing.T) {
 		r.do("RESERVE q%d w PX 100", i)
 	}
 	r.fail("q", "last", "MAXTRIES 1", "e")
-	expect(t, "failures among 500 queues", len(r.column("item", "FAILEDSCAN q", "")), fmt.Sprint(queue.SharedFailures/500))
+	expect(t, "failures among 500 queues", len(r.column("item", "FAILEDSCAN q", "")), fmt.Sprint(queue.MaxFailures))
 }
 
 func TestFailuresFitASmallMemoryLimit(t *testing.T) {
@@ -94,13 +95,78 @@ func TestFailuresFitASmallMemoryLimit(t *testing.T) {
 	for range 200 {
 		r.fail("q", "a", "MAXTRIES 1", "e")
 	}
-	expect(t, "failures", len(r.column("item", "FAILEDSCAN q", "")), "8")
+	expect(t, "failures", len(r.column("item", "FAILEDSCAN q", "")), "128")
 	expect(t, "the first dead letter without its error", slices.Index(r.column("error", "DEADSCAN q", ""), ""), "128")
 	for i := range 15 {
 		r.do("RESERVE other%d w PX 1", i)
 	}
 	r.fail("q", "a", "MAXTRIES 1", "e")
-	expect(t, "the same among 16 queues", slices.Index(r.column("error", "DEADSCAN q", ""), ""), "32")
+	expect(t, "the same among 16 queues", slices.Index(r.column("error", "DEADSCAN q", ""), ""), "128")
+}
+
+func TestQueuesHaveEqualSharesAtVersion7(t *testing.T) {
+	r := newRig(t)
+	r.Engine.SetFeatureVersion(store.FeatureV7)
+	for i := range 499 {
+		r.do("RESERVE q%d w PX 100", i)
+	}
+	for range queue.MaxFailures {
+		r.fail("q", "a", "MAXTRIES 1", "e")
+	}
+	expect(t, "failures among 500 queues", len(r.column("item", "FAILEDSCAN q", "")), fmt.Sprint(queue.SharedFailures/500))
+}
+
+// The bound is 512 records, and each log has at most 128.
+func TestOneBoundDropsTheOldestFailures(t *testing.T) {
+	r := newRig(t)
+	r.Do(r.now, commands.RequestLimits{Steps: commands.DefaultMaxSteps, Budget: 1 << 20}.Command()...)
+	fail := func(q string, times int) {
+		for range times {
+			r.now++
+			r.fail(q, "a", "", "e")
+		}
+	}
+	kept := func() (counts []int) {
+		for _, q := range strings.Fields("rare a b c d") {
+			counts = append(counts, len(r.column("item", "FAILEDSCAN "+q, "")))
+		}
+		return counts
+	}
+	fail("rare", 5)
+	fail("a", 2000)
+	expect(t, "beside a queue that is at its own limit", kept(), "[5 128 0 0 0]")
+	fail("b", 128)
+	r.Log = r.Restored()
+	fail("c", 128)
+	fail("d", 126)
+	expect(t, "above the bound", kept(), "[2 128 128 128 126]")
+
+	r.now++
+	r.fail("dead", "a", "MAXTRIES 1", "e") // has two records
+	expect(t, "after a dead letter", kept(), "[0 128 128 128 126]")
+	r.do("DEL {dead}:dead")
+	fail("d", 1)
+	expect(t, "once that is deleted", kept(), "[0 128 128 128 127]")
+
+	for _, q := range strings.Fields("rare a b c d dead") {
+		r.do("DEL %s", q)
+	}
+	r.pass(20 * minute)
+	r.pass(8 * day)
+	expect(t, "hidden keys after a week", r.hiddenKeys(), "0")
+}
+
+func TestFailuresFromVersion7JoinTheBound(t *testing.T) {
+	r := newRig(t)
+	r.Engine.SetFeatureVersion(store.FeatureV7)
+	r.fail("old", "a", "MAXTRIES 1", "e")
+	r.Engine.SetFeatureVersion(store.FeatureV8)
+	r.Do(r.now, commands.RequestLimits{Steps: commands.DefaultMaxSteps, Budget: 1 << 20}.Command()...)
+	r.pass(20 * minute)
+	for i := range 512 {
+		r.fail(fmt.Sprint("q", i%4), "a", "", "e")
+	}
+	expect(t, "errors", slices.Concat(r.column("error", "FAILEDSCAN old", ""), r.column("error", "DEADSCAN old", "")), "[]")
 }
 
 func TestWorkerOfADeadLetterListLeavesTheOtherErrors(t *testing.T) {

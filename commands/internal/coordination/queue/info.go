@@ -17,7 +17,17 @@ func queueInfo(tx *store.Tx, args []string) resp.Reply {
 	if err != nil {
 		return errs.FromStore(err)
 	}
-	return resp.Map(queueCounts(tx, args[1], items, ready)...)
+	counts := queueCounts(tx, args[1], items, ready)
+	r, _ := registrationOf(tx, args[1])
+	return resp.Map(withPause(counts, r)...)
+}
+
+// withPause adds a field only for a paused queue, so that others reply as in 0.7.0.
+func withPause(fields []resp.Reply, r registration) []resp.Reply {
+	if r.paused {
+		return append(fields, resp.Bulk("paused"), resp.Int(1))
+	}
+	return fields
 }
 
 func queueCounts(tx *store.Tx, list string, items *store.Hash, ready *store.List) []resp.Reply {

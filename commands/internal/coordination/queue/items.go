@@ -3,7 +3,6 @@ package queue
 import (
 	"strings"
 
-	"coordd/commands/internal/coordination/records"
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/handler"
 	"coordd/internal/varint"
@@ -26,7 +25,7 @@ type history struct {
 	// suspect is set from feature version 3 on, and only with MAXTRIES: an item that has timed out may have
 	// killed its worker, so it is not delivered in a batch.
 	suspect  bool
-	timeouts uint64 // in a row, up to isolatingTimeouts; from feature version 7
+	timeouts uint64 // in a row, up to isolatingTimeouts, or provenTimeouts; from feature version 7
 }
 
 // Any crash of a worker causes a timeout, and deploys may cause two in a row. An item that runs alone holds up
@@ -34,6 +33,7 @@ type history struct {
 const (
 	repeatedTimeouts  = 2
 	isolatingTimeouts = 3
+	provenTimeouts    = 4 // see returnForReport
 )
 
 // item is a stored reservation.
@@ -49,6 +49,10 @@ type item struct {
 	since  int64 // Unix ms at which it was reserved or delayed; 0 if unknown
 	back   bool  // it returns behind the other items; while it is reserved, only after repeatedTimeouts
 	parked bool  // its delivery has ended, but no list could take it
+
+	// From feature version 8.
+	reports bool // it was reserved with SUSPECTS
+	alone   bool // with that, while EXTEND ALONE is in force
 }
 
 func (i item) isExhausted() bool { return i.maxTries != 0 && i.tries >= i.maxTries }
@@ -62,8 +66,8 @@ func (i item) mustRunAlone() bool {
 const hasFlags = 'x'
 
 // flags lists the fields that are stored as bits, lowest first.
-func (i *item) flags() [5]*bool {
-	return [...]*bool{&i.delayed, &i.batched, &i.suspect, &i.back, &i.parked}
+func (i *item) flags() [7]*bool {
+	return [...]*bool{&i.delayed, &i.batched, &i.suspect, &i.back, &i.parked, &i.reports, &i.alone}
 }
 
 func (i item) encode() string {
@@ -160,6 +164,16 @@ func OnExpiry(hidden *store.Tx, key, field, text string) {
 // timeOut ends a reservation that has expired.
 func timeOut(tx *store.Tx, list, ticket string, i item) {
 	f := newFailure(tx, ticket, i, reasonTimeout)
+	if _, err := tx.List(list); err == nil && i.hasCrashedForGood() {
+		returnForReport(tx, list, ticket, i)
+	} else {
+		requeue(tx, list, ticket, i.afterTimeout(tx), "lapse", f)
+	}
+	logFailure(tx, list, f) // last, because it may review the registration, which must see the item
+}
+
+// afterTimeout returns i with one more timeout in its history.
+func (i item) afterTimeout(tx *store.Tx) item {
 	i.suspect = isolates(tx, i.maxTries)
 	if i.batched {
 		i.tries = min(i.tries, i.maxTries-1)
@@ -169,8 +183,7 @@ func timeOut(tx *store.Tx, list, ticket string, i item) {
 		i.timeouts = min(i.timeouts+1, isolatingTimeouts)
 		i.back = i.back && i.timeouts >= repeatedTimeouts
 	}
-	requeue(tx, list, ticket, i, "lapse", f)
-	logFailure(tx, list, f) // last, because it may review the registration, which must see the item
+	return i
 }
 
 // isolates reports whether items that time out are delivered alone afterwards.
@@ -211,5 +224,7 @@ func OnListLost(tx *store.Tx, list string) {
 		return
 	}
 	tx.Reserved().Delete(returnedPrefix + list)
-	records.OfElements(tx, list).Delete()
+	log := deadFailuresOf(tx, list)
+	log.Delete()
+	log.index()
 }

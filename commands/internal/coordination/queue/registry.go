@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"coordd/commands/internal/coordination/listing"
-	"coordd/commands/internal/coordination/records"
 	"coordd/commands/internal/core"
 	"coordd/internal/hiddenkey"
 	"coordd/internal/varint"
@@ -13,7 +12,7 @@ import (
 )
 
 // A list disappears whenever it is drained, so listings and eviction need a separate record of which names are
-// queues. RESERVE and SCHEDULE register the name with a deadline, at which the registration is reviewed.
+// queues. RESERVE, SCHEDULE and QUEUEPUSH register the name with a deadline, at which the registration is reviewed.
 const (
 	registryKey     = hiddenkey.QueueRegistry // hash of name to registration, in the companion database
 	registryTimeout = 20 * 60_000             // ms
@@ -27,21 +26,45 @@ const (
 
 // registration has the Unix times in ms at which a queue was first and last in use, and at which a worker last
 // asked for an item. They are 0 if unknown, as up to feature version 6.
-type registration struct{ first, used, asked int64 }
+type registration struct {
+	first, used, asked int64
+
+	// From feature version 8.
+	paused bool
+	outcomes
+}
+
+// outcomes count the ends of a queue's deliveries.
+type outcomes struct{ finished, failed, deadLettered uint64 }
+
+// pausedMark ends the registration of a paused queue.
+const pausedMark = 'p'
 
 func (r registration) encode() string {
 	if r == (registration{}) {
 		return ""
 	}
-	return string(varint.AppendUints(nil, uint64(r.first), uint64(r.used), uint64(r.asked)))
+	b := varint.AppendUints(make([]byte, 0, 64), uint64(r.first), uint64(r.used), uint64(r.asked)) // on the stack
+	if r.paused || r.outcomes != (outcomes{}) {
+		b = varint.AppendUints(b, r.finished, r.failed, r.deadLettered)
+	}
+	if r.paused {
+		b = append(b, pausedMark)
+	}
+	return string(b)
 }
 
 func parseRegistration(text string) registration {
 	if text == "" {
 		return registration{}
 	}
-	r := varint.Reader{Rest: []byte(text)}
-	return registration{first: int64(r.Uint()), used: int64(r.Uint()), asked: int64(r.Uint())}
+	in := varint.Reader{Rest: []byte(text)}
+	r := registration{first: int64(in.Uint()), used: int64(in.Uint()), asked: int64(in.Uint())}
+	if in.More() {
+		r.outcomes = outcomes{in.Uint(), in.Uint(), in.Uint()}
+		r.paused = in.More()
+	}
+	return r
 }
 
 func registrationOf(tx *store.Tx, list string) (r registration, ok bool) {
@@ -86,19 +109,36 @@ func register(tx *store.Tx, list string) {
 	}
 }
 
-// registerWorker is register for a worker that asks for an item.
-func registerWorker(tx *store.Tx, list string) {
+// registerWorker is register for a worker that asks for an item. It reports whether the queue is paused.
+func registerWorker(tx *store.Tx, list string) (paused bool) {
 	if tx.FeatureVersion() < store.FeatureV7 {
 		register(tx, list)
-		return
+		return false
 	}
 	r, _ := registrationOf(tx, list)
-	if isRecent(tx, r.asked) {
+	if !isRecent(tx, r.asked) {
+		r.asked = tx.Now()
+		putRegistration(tx, list, r.usedNow(tx), registryTimeout)
+		trimFailures(tx, list)
+	}
+	return r.paused
+}
+
+// addOutcomes adds to the totals of a queue.
+func addOutcomes(tx *store.Tx, list string, more outcomes) {
+	if tx.FeatureVersion() < store.FeatureV8 {
 		return
 	}
-	r.asked = tx.Now()
-	putRegistration(tx, list, r.usedNow(tx), registryTimeout)
-	trimFailures(tx, list)
+	r, registered := registrationOf(tx, list)
+	r.finished += more.finished
+	r.failed += more.failed
+	r.deadLettered += more.deadLettered
+	if !registered {
+		putRegistration(tx, list, r.usedNow(tx), registryTimeout)
+		return
+	}
+	names, _ := tx.Reserved().MakeHash(registryKey)
+	names.Put(list, r.encode())
 }
 
 // importRegistration takes over the registration of another store.
@@ -128,14 +168,16 @@ func reviewRegistration(tx *store.Tx, list, text string) {
 	switch {
 	case tx.Held(list): // its log must not change now
 		putRegistration(tx, list, r, registryTimeout)
-	case hasItems:
+	case hasItems, r.paused:
 		putRegistration(tx, list, r, registryTimeout)
 		trimFailures(tx, list)
 	case left > 0:
 		putRegistration(tx, list, r, left)
 		trimFailures(tx, list)
 	default:
-		records.Of(tx, list).Delete()
+		log := failuresOf(tx, list)
+		log.Delete()
+		log.index()
 	}
 }
 
@@ -158,7 +200,7 @@ func isQueue(tx *store.Tx, list string) bool {
 	return registered || hasHiddenState(tx, list)
 }
 
-// InUse reports whether a list is a queue that RESERVE or SCHEDULE uses, or the dead-letter list of one.
+// InUse reports whether a list is a queue that RESERVE, SCHEDULE or QUEUEPUSH uses, or the dead-letter list of one.
 func InUse(tx *store.Tx, list string) bool {
 	if tx.Reserved().Len() == 0 {
 		return false

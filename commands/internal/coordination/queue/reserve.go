@@ -21,6 +21,7 @@ type reservation struct {
 	count            int64
 	maxTries         uint64 // 0: no limit
 	concurrent, back bool
+	suspects         bool
 }
 
 // parseReserve reads RESERVE's arguments at log time now (ms).
@@ -30,7 +31,7 @@ func parseReserve(args []string, now int64, version int) (r reservation, refusal
 		return r, errWorker
 	}
 	for rest := args[3:]; len(rest) > 0; {
-		if version >= store.FeatureV7 && r.setFlag(rest[0]) {
+		if version >= store.FeatureV7 && r.setFlag(rest[0], version) {
 			rest = rest[1:]
 			continue
 		}
@@ -52,12 +53,14 @@ func parseReserve(args []string, now int64, version int) (r reservation, refusal
 }
 
 // setFlag reports whether an argument is an option without a value that was not given before.
-func (r *reservation) setFlag(name string) bool {
+func (r *reservation) setFlag(name string, version int) bool {
 	switch {
 	case handler.IsKeyword(name, "CONCURRENT") && !r.concurrent:
 		r.concurrent = true
 	case handler.IsKeyword(name, "BACK") && !r.back:
 		r.back = true
+	case handler.IsKeyword(name, "SUSPECTS") && !r.suspects && version >= store.FeatureV8:
+		r.suspects = true
 	default:
 		return false
 	}
@@ -111,7 +114,7 @@ func reserve(tx *store.Tx, args []string) resp.Reply {
 	if refusal := core.ShortageOf(tx).RefuseNewState(); refusal.IsError() {
 		return refusal
 	}
-	registerWorker(tx, r.list)
+	paused := registerWorker(tx, r.list)
 	// Requeue expired items before taking any.
 	if _, err := tx.Reserved().Hash(itemsPrefix + r.list); err != nil {
 		return errs.FromStore(err)
@@ -120,17 +123,17 @@ func reserve(tx *store.Tx, args []string) resp.Reply {
 	switch {
 	case err != nil:
 		return errs.FromStore(err)
-	case l == nil:
+	case l == nil, paused:
 		return resp.NullArray
 	}
 	l, _ = tx.MakeList(r.list)
 	items := handler.NewValues(tx, 1)
-	takeItems(tx, r, l, func(i item) { items.Add(reserveItem(tx, r, i)) })
+	reported := takeItems(tx, r, l, items.Add)
 	taken := items.Reply().Elems
 	if len(taken) > 1 && isolates(tx, r.maxTries) {
 		markBatched(tx, r, strconv.FormatInt(taken[0].Elems[0].Int, 10))
 	}
-	if len(taken) > 0 {
+	if len(taken) > 0 && !reported {
 		core.Notify(tx, core.ListEvents, "reserve", r.list)
 	}
 	if l.Len() == 0 {
@@ -145,17 +148,26 @@ func reserve(tx *store.Tx, args []string) resp.Reply {
 	return taken[0]
 }
 
-// takeItems pops up to count items for delivery, and dead-letters those that have no try left.
-func takeItems(tx *store.Tx, r reservation, l *store.List, deliver func(item)) {
+// takeItems reserves up to count items, and dead-letters those that have no try left. A report of giveUp is the only element of its reply.
+func takeItems(tx *store.Tx, r reservation, l *store.List, deliver func(resp.Reply)) (reported bool) {
 	bytes := 0
 	for taken := int64(0); taken < r.count && l.Len() > 0; {
 		first := peek(tx, r.list, l)
 		tooLarge := r.concurrent && bytes+len(first.value) > maxConcurrentBytes
-		if taken > 0 && (first.suspect || tooLarge) {
-			return
+		crashed := first.timeouts == provenTimeouts && r.maxTries != 0
+		if taken > 0 && (first.suspect || tooLarge || crashed) {
+			return false
 		}
 		first.pop(tx, r.list, l)
 		i := item{history: first.history, maxTries: r.maxTries, worker: r.worker, value: first.value}
+		if crashed {
+			report := giveUp(tx, r.list, first.member, i)
+			if !r.suspects {
+				continue
+			}
+			deliver(report)
+			return true
+		}
 		if i.isExhausted() {
 			ticket := strconv.FormatUint(tx.NextToken(), 10)
 			requeue(tx, r.list, ticket, i, "", newFailure(tx, ticket, i, reasonNoTries))
@@ -163,17 +175,18 @@ func takeItems(tx *store.Tx, r reservation, l *store.List, deliver func(item)) {
 		}
 		i.tries++
 		i.batched = (taken > 0 || r.concurrent) && isolates(tx, r.maxTries)
-		i.back = r.back
+		i.back, i.reports = r.back, r.suspects
 		if tx.FeatureVersion() >= store.FeatureV7 {
 			i.since = tx.Now()
 		}
-		deliver(i)
+		deliver(reserveItem(tx, r, i))
 		if i.suspect {
-			return
+			return false
 		}
 		taken++
 		bytes += len(i.value)
 	}
+	return false
 }
 
 // reserveItem hides an item under a new, increasing ticket.
@@ -185,12 +198,12 @@ func reserveItem(tx *store.Tx, r reservation, i item) resp.Reply {
 	putItem(tx, items, ticket, i)
 	items.SetMemberExpiry(ticket, core.HoldExpiry(tx, r.px))
 	reply := []resp.Reply{resp.Int(int64(id)), resp.Bulk(i.value), resp.Int(int64(i.tries))}
-	if r.concurrent {
-		alone := int64(0)
+	if r.concurrent || r.suspects {
+		how := int64(runFreely)
 		if i.mustRunAlone() {
-			alone = 1
+			how = runAlone
 		}
-		reply = append(reply, resp.Int(alone))
+		reply = append(reply, resp.Int(how))
 	}
 	return resp.Array(reply...)
 }

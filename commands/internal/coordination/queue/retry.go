@@ -11,8 +11,8 @@ import (
 	"coordd/store"
 )
 
-// selectionSyntax is that of QUEUERETRY and QUEUEDISCARD.
-const selectionSyntax = "list <DELAYED ticket [ticket ...] | DEAD <COUNT n | TICKET ticket | ITEM item>>"
+// selections are those that QUEUERETRY and QUEUEDISCARD share.
+const selections = "DELAYED ticket [ticket ...] | DEAD <COUNT n | TICKET ticket | ITEM item>"
 
 // maxTakenBytes ends a call with COUNT early, so that large items do not stall the group.
 const maxTakenBytes = 4 << 20
@@ -23,7 +23,7 @@ func queueRetry(tx *store.Tx, args []string) resp.Reply {
 		return errs.FromStore(err)
 	}
 	if handler.IsKeyword(args[2], "DELAYED") {
-		return takeDelayed(tx, list, args[3:], func(ticket string, i item) {
+		return takeHidden(tx, list, args[3:], true, func(ticket string, i item) {
 			l, _ := tx.MakeList(list)
 			pushReturned(tx, list, l, ticket, i)
 			core.Notify(tx, core.ListEvents, "delayed", list)
@@ -45,24 +45,28 @@ func queueRetry(tx *store.Tx, args []string) resp.Reply {
 
 func queueDiscard(tx *store.Tx, args []string) resp.Reply {
 	list := args[1]
-	if handler.IsKeyword(args[2], "DELAYED") {
-		return takeDelayed(tx, list, args[3:], func(string, item) { core.Notify(tx, core.ListEvents, "ack", list) })
+	takesReserved, delayed := tx.FeatureVersion() >= store.FeatureV8, handler.IsKeyword(args[2], "DELAYED")
+	if delayed || takesReserved && handler.IsKeyword(args[2], "RESERVED") {
+		return takeHidden(tx, list, args[3:], delayed, func(string, item) { core.Notify(tx, core.ListEvents, "ack", list) })
 	}
 	values, refusal := takeDead(tx, list, args[2:])
-	if refusal.IsError() {
+	switch {
+	case takesReserved && refusal.Str == errSelection.Str:
+		return errDiscardSelection
+	case refusal.IsError():
 		return refusal
 	}
 	return resp.Int(int64(len(values)))
 }
 
-// takeDelayed removes the delayed items among some tickets, and replies with their number.
-func takeDelayed(tx *store.Tx, list string, tickets []string, use func(ticket string, i item)) resp.Reply {
+// takeHidden removes the delayed items among some tickets, or the reserved ones, and replies with their number.
+func takeHidden(tx *store.Tx, list string, tickets []string, delayed bool, use func(ticket string, i item)) resp.Reply {
 	if slices.ContainsFunc(tickets, func(arg string) bool { return !isTicket(arg) }) {
 		return errs.Ticket
 	}
 	taken := int64(0)
 	for _, ticket := range tickets {
-		if items, i, ok := hiddenItem(tx, list, ticket, true); ok && i.delayed {
+		if items, i, ok := hiddenItem(tx, list, ticket, true); ok && i.delayed == delayed {
 			items.Remove(ticket)
 			use(ticket, i)
 			taken++
@@ -80,7 +84,7 @@ func takeDead(tx *store.Tx, list string, selection []string) (values []string, r
 	if refusal.IsError() {
 		return nil, refusal
 	}
-	log := records.OfElements(tx, name)
+	log := deadFailuresOf(tx, name)
 	var indexes []int // descending
 	switch option, arg := selection[1], selection[2]; {
 	case handler.IsKeyword(option, "COUNT"):
@@ -95,7 +99,7 @@ func takeDead(tx *store.Tx, list string, selection []string) (values []string, r
 		if !isTicket(arg) {
 			return nil, errs.Ticket
 		}
-		indexes = takeFailure(tx, log, dead, arg)
+		indexes = takeFailure(tx, log.Log, dead, arg)
 	default:
 		return nil, errSelection
 	}
@@ -111,7 +115,8 @@ func takeDead(tx *store.Tx, list string, selection []string) (values []string, r
 	if dead.Len() == 0 {
 		core.Notify(tx, core.GenericEvents, "del", name)
 	} else {
-		pruneDeadFailures(tx, log, dead)
+		pruneDeadFailures(tx, log.Log, dead)
+		log.index()
 	}
 	return values, resp.Reply{}
 }

@@ -14,11 +14,24 @@ func queueScan(tx *store.Tx, args []string) resp.Reply {
 	args, full := listing.CutFull(tx, args)
 	describe := func(tx *store.Tx, list string) []resp.Reply {
 		fields := describeQueue(tx, list)
-		if full {
-			r, _ := registrationOf(tx, list)
-			fields = append(fields, resp.Bulk("idle"), resp.Int(r.idle(tx)))
+		r, _ := registrationOf(tx, list)
+		if !full {
+			return withPause(fields, r)
 		}
-		return fields
+		fields = append(fields, resp.Bulk("idle"), resp.Int(r.idle(tx)))
+		if tx.FeatureVersion() < store.FeatureV8 {
+			return fields
+		}
+		paused := int64(0)
+		if r.paused {
+			paused = 1
+		}
+		return append(fields,
+			resp.Bulk("paused"), resp.Int(paused),
+			resp.Bulk("finished"), resp.Int(int64(r.finished)),
+			resp.Bulk("failed"), resp.Int(int64(r.failed)),
+			resp.Bulk("dead-lettered"), resp.Int(int64(r.deadLettered)),
+		)
 	}
 	return listing.Keys{Command: "queuescan", Names: registeredQueues, Describe: describe}.Run(tx, args)
 }
@@ -41,6 +54,10 @@ func describeQueue(tx *store.Tx, list string) []resp.Reply {
 // reservedScan lists a queue's reserved and delayed items. MATCH applies to the worker.
 func reservedScan(tx *store.Tx, args []string) resp.Reply {
 	options, full := listing.CutFull(tx, args[1:])
+	options, wanted, refusal := cutState(tx, options)
+	if refusal.IsError() {
+		return refusal
+	}
 	o, refusal := listing.Parse(options)
 	if refusal.IsError() {
 		return refusal
@@ -55,14 +72,14 @@ func reservedScan(tx *store.Tx, args []string) resp.Reply {
 	found := handler.NewReply(tx, resp.ArrayKind, 0)
 	next := handler.ScanPage(tx, o, items.Scan, func(ticket, text string) {
 		i := parseItem(text)
-		if !workers.Fits(i.worker) {
-			return
-		}
-		id, _ := handler.ParseInt(ticket)
 		state := "reserved"
 		if i.delayed {
 			state = "delayed"
 		}
+		if wanted != "" && state != wanted || !workers.Fits(i.worker) {
+			return
+		}
+		id, _ := handler.ParseInt(ticket)
 		fields := []resp.Reply{
 			resp.Bulk("ticket"), resp.Int(id),
 			resp.Bulk("state"), resp.Bulk(state),
@@ -77,4 +94,17 @@ func reservedScan(tx *store.Tx, args []string) resp.Reply {
 		found.Add(resp.Map(fields...))
 	})
 	return workers.Reply(handler.ScanReply(next, found.Reply().Elems))
+}
+
+// cutState removes the option STATE from the arguments of listing.Parse. state is "" without it.
+func cutState(tx *store.Tx, args []string) (rest []string, state string, refusal resp.Reply) {
+	rest, option := listing.CutOption(tx, args, "state", 2)
+	if option == nil || tx.FeatureVersion() < store.FeatureV8 {
+		return args, "", refusal
+	}
+	state = string(handler.AppendLower(nil, option[1]))
+	if state != "reserved" && state != "delayed" {
+		return nil, "", errState
+	}
+	return rest, state, refusal
 }

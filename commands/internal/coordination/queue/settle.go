@@ -38,6 +38,7 @@ func ack(tx *store.Tx, args []string) resp.Reply {
 	}
 	if done > 0 {
 		core.Notify(tx, core.ListEvents, "ack", args[1])
+		addOutcomes(tx, args[1], outcomes{finished: uint64(done)})
 	}
 	return resp.Int(done)
 }
@@ -68,6 +69,11 @@ func parseNack(tx *store.Tx, args []string) (o nackOptions, refusal resp.Reply) 
 			rest = rest[1:]
 			if o.delay, refusal = parseDelay(tx, rest[0]); refusal.IsError() {
 				return o, refusal
+			}
+		case handler.IsKeyword(name, "POSTPONE") && hasValue && isUndecided && tx.FeatureVersion() >= store.FeatureV8:
+			rest, o.untried = rest[1:], true
+			if o.delay, refusal = parseDelay(tx, rest[0]); refusal.IsError() {
+				return o, errPostpone
 			}
 		default:
 			return o, errs.Option("NACK", name)
@@ -113,7 +119,7 @@ func nack(tx *store.Tx, args []string) resp.Reply {
 		return resp.Int(0)
 	}
 	f := newFailure(tx, ticket, i, o.reason)
-	i.batched, i.back = false, o.back
+	i.batched, i.alone, i.back = false, false, o.back
 	if o.untried {
 		i.tries--
 	} else {
@@ -164,13 +170,17 @@ func deadLetter(tx *store.Tx, args []string) resp.Reply {
 
 func extend(tx *store.Tx, args []string) resp.Reply {
 	alone := handler.IsKeyword(args[3], "ALONE") && tx.FeatureVersion() >= store.FeatureV7
-	if !alone && !handler.IsKeyword(args[3], "PX") {
+	concurrent := handler.IsKeyword(args[3], "CONCURRENT") && tx.FeatureVersion() >= store.FeatureV8
+	if !alone && !concurrent && !handler.IsKeyword(args[3], "PX") {
 		return errs.Option("EXTEND", args[3])
 	}
 	px, ok := handler.ParseInt(args[4])
 	if !ok || px <= 0 || px > math.MaxInt64-tx.Now() {
-		if alone {
+		switch {
+		case alone:
 			return errAlone
+		case concurrent:
+			return errConcurrent
 		}
 		return errPX
 	}
@@ -181,8 +191,8 @@ func extend(tx *store.Tx, args []string) resp.Reply {
 	if !ok {
 		return resp.Int(0)
 	}
-	if alone {
-		i.batched = false
+	if alone || concurrent {
+		i.batched, i.alone = concurrent && isolates(tx, i.maxTries), alone && i.reports
 		items.Put(args[2], i.encode())
 	}
 	items.SetMemberExpiry(args[2], tx.ExpiryIn(store.LeaseClock, px))

@@ -30,8 +30,8 @@ var Specs = handler.WithUsage([]core.Spec{
 		Name: "extend", Arity: 5, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: extend,
 		Renewal:      &core.Renewal{TTLAt: 4, Lost: handler.MemberLost},
 		EarlySince:   func([]string) int { return store.FeatureV5 },
-		Syntax:       "list ticket <PX ms | ALONE ms> [EARLY]",
-		OptionsSince: map[string]int{"ALONE": store.FeatureV7},
+		Syntax:       "list ticket <PX ms | ALONE ms | CONCURRENT ms> [EARLY]",
+		OptionsSince: map[string]int{"ALONE": store.FeatureV7, "CONCURRENT": store.FeatureV8},
 		Summary:      "Resets the timeout of a reservation.",
 	},
 	{
@@ -41,14 +41,15 @@ var Specs = handler.WithUsage([]core.Spec{
 	},
 	{
 		Name: "nack", Arity: -3, Flags: core.Write | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: nack,
-		Syntax:       "list ticket [DELAY ms | UNTRIED] [BACK] [ERROR text]",
-		OptionsSince: map[string]int{"BACK": store.FeatureV7, "ERROR": store.FeatureV7},
-		Summary:      "Returns a reserved item to its queue, immediately or after a delay. UNTRIED does not count the delivery.",
+		Syntax:       "list ticket [DELAY ms | UNTRIED | POSTPONE ms] [BACK] [ERROR text]",
+		OptionsSince: map[string]int{"BACK": store.FeatureV7, "ERROR": store.FeatureV7, "POSTPONE": store.FeatureV8},
+		Summary:      "Returns a reserved item to its queue, immediately or after a delay. UNTRIED and POSTPONE do not count the delivery.",
 	},
 	{
 		Name: "queuediscard", Arity: -4, Flags: core.Write, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyDelete, Categories: []string{"list"}, Since: "coordd", Data: queueDiscard,
-		Syntax:  selectionSyntax,
-		Summary: "Deletes delayed items or dead letters of a queue.",
+		Syntax:       "list <RESERVED ticket [ticket ...] | " + selections + ">",
+		OptionsSince: map[string]int{"RESERVED": store.FeatureV8},
+		Summary:      "Deletes reserved items, delayed items or dead letters of a queue.",
 	},
 	{
 		Name: "queueinfo", Arity: 2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: queueInfo,
@@ -56,8 +57,23 @@ var Specs = handler.WithUsage([]core.Spec{
 		Summary: "Counts a queue's ready, reserved, delayed, dead-lettered and scheduled items.",
 	},
 	{
+		Name: "queuepause", Arity: 2, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV8, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: queuePause,
+		Syntax:  "list",
+		Summary: "Pauses a queue: it accepts items, but RESERVE gets none.",
+	},
+	{
+		Name: "queuepush", Arity: -3, Flags: core.Write | core.DenyOOM | core.Fast, SinceFeature: store.FeatureV8, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyInsert, Categories: []string{"list"}, Since: "coordd", Data: queuePush,
+		Syntax:  "list item [item ...]",
+		Summary: "Pushes items as LPUSH does, and lists the name as a queue.",
+	},
+	{
+		Name: "queueresume", Arity: 2, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV8, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: queueResume,
+		Syntax:  "list",
+		Summary: "Ends the pause of a queue.",
+	},
+	{
 		Name: "queueretry", Arity: -4, Flags: core.Write, SinceFeature: store.FeatureV7, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: queueRetry,
-		Syntax:  selectionSyntax,
+		Syntax:  "list <" + selections + ">",
 		Summary: "Returns delayed items or dead letters to their queue now.",
 	},
 	{
@@ -68,14 +84,14 @@ var Specs = handler.WithUsage([]core.Spec{
 	},
 	{
 		Name: "reserve", Arity: -5, Flags: core.Write | core.Fast | core.Blocking, Unbounded: core.HasOption(5, "COUNT", "MAXTRIES"), Traits: trait.AwaitsData | trait.Acquires, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: reserve,
-		Syntax:       "list worker PX ms [BLOCK ms] [COUNT n] [MAXTRIES n] [CONCURRENT] [BACK]",
-		OptionsSince: map[string]int{"CONCURRENT": store.FeatureV7, "BACK": store.FeatureV7},
+		Syntax:       "list worker PX ms [BLOCK ms] [COUNT n] [MAXTRIES n] [CONCURRENT] [BACK] [SUSPECTS]",
+		OptionsSince: map[string]int{"CONCURRENT": store.FeatureV7, "BACK": store.FeatureV7, "SUSPECTS": store.FeatureV8},
 		Summary:      "Reserves items from a list. Items not acknowledged in time return to the same key, even if the list was deleted or renamed. BLOCK waits for an item (0: no timeout).",
 	},
 	{
 		Name: "reservedscan", Arity: -3, Flags: listing.Flags, SinceFeature: store.FeatureV2, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: reservedScan,
-		Syntax:       "list cursor [MATCH pattern] [COUNT count] [FULL]",
-		OptionsSince: map[string]int{"FULL": store.FeatureV7},
+		Syntax:       "list cursor [MATCH pattern] [COUNT count] [STATE state] [FULL]",
+		OptionsSince: map[string]int{"FULL": store.FeatureV7, "STATE": store.FeatureV8},
 		Summary:      "Iterates over a queue's reserved and delayed items, with their workers.",
 	},
 	{

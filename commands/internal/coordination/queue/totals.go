@@ -14,7 +14,7 @@ import (
 // Totals are sums of what QUEUEINFO reports.
 type Totals struct {
 	Queues, Ready, Reserved, Delayed, Dead, Scheduled int
-	// WithoutWorkers counts the queues that have ready items and no reserved ones, and from which
+	// WithoutWorkers counts the queues that are not paused, have ready items and no reserved ones, and from which
 	// no worker has asked for some time.
 	WithoutWorkers int
 }
@@ -29,6 +29,9 @@ type Summary struct {
 	Name           string
 	Idle           int64 // ms since a worker last asked, or -1
 	LastDeadLetter int64 // Unix ms, or 0
+	Paused         bool
+	// Finished, Failed and DeadLettered count deliveries while the queue has been listed, from feature version 8.
+	Finished, Failed, DeadLettered uint64
 }
 
 // Summarize visits those queues on a page of the registry that match a pattern.
@@ -38,7 +41,8 @@ func Summarize(tx *store.Tx, pattern string, cursor uint64, count int, visit fun
 		if matcher := glob.NewMatcher(tx, pattern); !matcher.Fits(list) {
 			return
 		}
-		s := Summary{DB: tx.DB(), Name: list, Idle: parseRegistration(text).idle(tx)}
+		r := parseRegistration(text)
+		s := Summary{DB: tx.DB(), Name: list, Idle: r.idle(tx), Paused: r.paused, Finished: r.finished, Failed: r.failed, DeadLettered: r.deadLettered}
 		s.add(tx, list)
 		deadKey, _ := core.DeadLetterKey(list)
 		if log := records.OfElements(tx, deadKey); log.Len() > 0 {
@@ -79,7 +83,8 @@ func (t *Totals) add(tx *store.Tx, list string) {
 	t.Dead += dead.Len()
 	t.Scheduled += scheduledIn(tx, list).Len()
 	r, _ := registrationOf(tx, list)
-	if ready.Len() > 0 && items.Len() == delayed && listing.Age(tx, cmp.Or(r.asked, r.first)) > workerTimeout {
+	awaitsWorker := ready.Len() > 0 && items.Len() == delayed && !r.paused
+	if awaitsWorker && listing.Age(tx, cmp.Or(r.asked, r.first)) > workerTimeout {
 		t.WithoutWorkers++
 	}
 }

@@ -1,0 +1,62 @@
+package queue_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// Each crash is a reservation that expires. The result has the fourth element of each reply, until there is none.
+func TestWhichCrashIsTheLast(t *testing.T) {
+	for _, c := range []struct{ options, whenSuspect, want, dead string }{
+		{"MAXTRIES 10 CONCURRENT SUSPECTS", "ALONE", "00012", "[bad]"},
+		{"MAXTRIES 10 SUSPECTS", "ALONE", "00012", "[bad]"},
+		{"MAXTRIES 1 CONCURRENT SUSPECTS", "ALONE", "0012", "[bad]"},
+		{"MAXTRIES 2 SUSPECTS", "ALONE", "002", "[bad]"},
+		{"MAXTRIES 2 CONCURRENT SUSPECTS", "", "00111111", "[]"},
+		{"MAXTRIES 2 CONCURRENT SUSPECTS", "ALONE CONCURRENT", "00111111", "[]"},
+		{"CONCURRENT SUSPECTS", "ALONE", "00011111", "[]"},
+		{"MAXTRIES 6 CONCURRENT", "ALONE", "000111", "[bad]"}, // as in 0.7.0
+	} {
+		r, got := newRig(t), ""
+		r.do("LPUSH q bad")
+		for len(got) < 8 {
+			item := r.do("RESERVE q w PX 100 %s", c.options).Elems
+			if len(item) == 0 {
+				break
+			}
+			got += fmt.Sprint(item[3].Int)
+			for option := range strings.FieldsSeq(c.whenSuspect) {
+				if item[3].Int == 1 {
+					r.do("EXTEND q %d %s 100", item[0].Int, option)
+				}
+			}
+			r.pass(100)
+			r.Log = r.Restored()
+		}
+		expect(t, fmt.Sprint(c), got, c.want)
+		expect(t, fmt.Sprint(c), r.column("item", "DEADSCAN q", ""), c.dead)
+	}
+}
+
+func TestAnyWorkerWithMaxTriesGivesUpACrashedItem(t *testing.T) {
+	for options, want := range map[string]string{
+		"MAXTRIES 9 SUSPECTS": "bad, dead [bad]", "MAXTRIES 9": "good, dead [bad]", "SUSPECTS": "bad good, dead []",
+	} {
+		r := newRig(t)
+		r.do("LPUSH q bad good")
+		ticket := r.do("RESERVE q crashed PX 100 MAXTRIES 1 SUSPECTS BACK").Elems[0].Int
+		r.pass(100)
+		var items []string
+		for _, item := range r.do("RESERVE q next PX 100 COUNT 9 %s", options).Elems {
+			items = append(items, item.Elems[1].Str)
+		}
+		dead := r.column("item", "DEADSCAN q", "")
+		expect(t, options, fmt.Sprint(strings.Join(items, " "), ", dead ", dead), want)
+		if len(dead) > 0 {
+			expect(t, "its worker", r.column("worker", "DEADSCAN q", ""), "[crashed]")
+			expect(t, "its ticket", r.column("ticket", "DEADSCAN q", ""), fmt.Sprint([]int64{ticket}))
+			expect(t, "failures", len(r.column("item", "FAILEDSCAN q", "")), "1")
+		}
+	}
+}
