@@ -151,3 +151,19 @@ func TestChangesAndAttachmentsFollowEveryCommand(t *testing.T) {
 		}
 	})
 }
+
+func TestKeyThatOneCommandFillsAndEmptiesIsReportedAsDeleted(t *testing.T) {
+	rebuilt, changes := mirror{}, 0
+	engine := commands.NewEngine(watchingTable(func(tx *store.Tx) {
+		for _, c := range tx.TakeChanges() {
+			rebuilt.apply(c)
+			changes++
+		}
+	}), store.New(enginetest.Slot))
+	for i, line := range []string{"watch-all", "HSETEX h PXAT 1 FIELDS 1 f v", "ZADD z XX 1 m"} {
+		engine.Apply(uint64(i), 9, [][]byte{commands.EncodeCommand(nil, 0, strings.Fields(line))})
+	}
+	if len(rebuilt) != 0 || changes != 3 {
+		t.Errorf("%d changes give %v", changes, rebuilt)
+	}
+}
