@@ -168,7 +168,7 @@ func reviewRegistration(tx *store.Tx, list, text string) {
 	switch {
 	case tx.Held(list): // its log must not change now
 		putRegistration(tx, list, r, registryTimeout)
-	case hasItems, r.paused:
+	case hasItems:
 		putRegistration(tx, list, r, registryTimeout)
 		trimFailures(tx, list)
 	case left > 0:
@@ -178,6 +178,10 @@ func reviewRegistration(tx *store.Tx, list, text string) {
 		log := failuresOf(tx, list)
 		log.Delete()
 		log.index()
+		if r.paused { // it stays without a deadline, until its next use
+			names, _ := tx.Reserved().MakeHash(registryKey)
+			names.Put(list, r.encode())
+		}
 	}
 }
 
