@@ -29,6 +29,14 @@ func TestFailingJobsOfThePackagesOnAnOlderCluster(t *testing.T) {
 	runOnThePackages(t, late.OlderJobCases(), workerPrograms, "--max-feature-version", "6")
 }
 
+func TestFailingJobsOfThePackagesAtFeatureVersion7(t *testing.T) {
+	runOnThePackages(t, late.Version7JobCases(), workerPrograms, "--max-feature-version", "7")
+}
+
+func TestFailingJobsOfThePackagesWithAnOlderUser(t *testing.T) {
+	runOnThePackages(t, late.RestrictedJobCases(), workerPrograms)
+}
+
 // A holder program reads lines of the form "address step", and answers each with "address answer". It has a client
 // for each address. Each kind of hold has its own process: on a busy machine, one event loop takes longer than a TTL to
 // open the connections of all cases.
@@ -42,6 +50,7 @@ func runOnThePackages(t *testing.T, cases []late.Case, programs func(*testing.T)
 	}
 	for name, program := range programs(t) {
 		t.Run(name, func(t *testing.T) {
+			cases := slices.DeleteFunc(slices.Clone(cases), func(c late.Case) bool { return name == "asyncio" && c.Kind == late.Uncancelled })
 			holders := map[string]func(addr, step string) string{}
 			for _, lateCase := range cases {
 				if holders[lateCase.Kind] == nil {

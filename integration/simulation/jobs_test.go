@@ -25,6 +25,18 @@ func TestFailingJobsOfTheGoClientOnAnOlderCluster(t *testing.T) {
 	simulate(t, 3, "--max-feature-version 6", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.OlderJobCases()) })
 }
 
+func TestFailingJobsOfTheGoClientAtFeatureVersion7(t *testing.T) {
+	simulate(t, 3, "--max-feature-version 7", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.Version7JobCases()) })
+}
+
+func TestFailingJobsOfTheGoClientWithAnOlderUser(t *testing.T) {
+	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.RestrictedJobCases()) })
+}
+
+func TestLongJobsOfTheGoClient(t *testing.T) {
+	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.LongJobCases()) })
+}
+
 func runJobCases(t *testing.T, c *sim.Cluster, cases []late.Case) {
 	var all sync.WaitGroup
 	defer all.Wait()

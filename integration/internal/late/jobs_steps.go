@@ -37,6 +37,21 @@ func (r *run) takeJobStep(args []string, want string) string {
 			return text
 		}
 		return ""
+	case "listed":
+		return r.isListed(args[1])
+	case "sent":
+		return strconv.Itoa(r.proxy.count(args[1:]))
+	case "quiet":
+		before := r.proxy.count(args[1:])
+		r.take("sleep", "")
+		if added := r.proxy.count(args[1:]) - before; added > 0 {
+			return fmt.Sprint(added, " requests")
+		}
+		return ""
+	case "wait":
+		ms, _ := strconv.Atoi(args[1])
+		time.Sleep(time.Duration(ms) * time.Millisecond)
+		return ""
 	case "promptly":
 		began := time.Now()
 		answer := r.holder(args[1])
@@ -46,6 +61,23 @@ func (r *run) takeJobStep(args []string, want string) string {
 		return answer
 	}
 	return r.holder(strings.Join(args, " "))
+}
+
+// isListed returns "yes" if QUEUESCAN has a queue, "no" if not, or its error.
+func (r *run) isListed(queue string) string {
+	for cursor := "0"; ; {
+		page := r.do("QUEUESCAN", cursor, "MATCH", queue)
+		if page.IsError() {
+			return page.Str
+		}
+		if len(page.Elems[1].Elems) > 0 {
+			return "yes"
+		}
+		cursor = page.Elems[0].Str
+		if cursor == "0" {
+			return "no"
+		}
+	}
 }
 
 // poll returns want once get has, or else its last answer.

@@ -32,6 +32,31 @@ type Proxy struct {
 	trap    atomic.Pointer[trap]
 	outage  atomic.Pointer[outage] // nil while there is none
 	clients sync.Map               // of net.Conn
+
+	mu       sync.Mutex // guards requests
+	requests [][]string
+}
+
+func (p *Proxy) record(args []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.requests = append(p.requests, args)
+}
+
+// count returns how many requests have had all of some words.
+func (p *Proxy) count(words []string) (n int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, args := range p.requests {
+		if hasAll(args, words) {
+			n++
+		}
+	}
+	return n
+}
+
+func hasAll(args, words []string) bool {
+	return !slices.ContainsFunc(words, func(word string) bool { return !slices.Contains(args, word) })
 }
 
 // outage is how the node fails.
@@ -110,6 +135,7 @@ func (p *Proxy) relay(client, node net.Conn, request resp.Reply, wire []byte, gr
 	for _, arg := range request.Elems {
 		args = append(args, strings.Clone(arg.Str))
 	}
+	p.record(args)
 	if o := p.outage.Load(); o.refuses(args) {
 		if o.closes {
 			if !greeted { // a full node never refuses a connection that it has accepted
@@ -121,8 +147,7 @@ func (p *Proxy) relay(client, node net.Conn, request resp.Reply, wire []byte, gr
 		wire = resp.AppendCommand(nil, "EVAL_RO", "return {err = ARGV[1]}", "0", o.reply)
 	}
 	t := p.trap.Load()
-	lacks := func(word string) bool { return !slices.Contains(args, word) }
-	if t == nil || slices.ContainsFunc(t.words, lacks) || t.action != commit && !p.trap.CompareAndSwap(t, nil) {
+	if t == nil || !hasAll(args, t.words) || t.action != commit && !p.trap.CompareAndSwap(t, nil) {
 		_, err := node.Write(wire)
 		return err == nil
 	}
