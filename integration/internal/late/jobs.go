@@ -209,7 +209,7 @@ var (
 		"promptly stop -> stopped; LLEN NAME -> 2; failures -> 0; mentions hang RESERVE NAME next PX 600000 MAXTRIES 1 COUNT 2"}
 	refusedPush         = row{"QUEUEPUSH is refused", "jobs", pushes + "sent QUEUEPUSH -> 1; stop -> stopped"}
 	refusedPostponement = row{"postponing is refused", "jobs", "push NAME later:100 1; work NAME 1 tries=3 delay=600000 -> started; " +
-		"settled NAME -> 0/0/0/1; until failures -> 3; sent DELAY UNTRIED -> 1; stop -> stopped"}
+		"settled NAME -> 0/0/0/1; until failures -> 3; sent POSTPONE -> 1; stop -> stopped"}
 )
 
 const (
