@@ -43,16 +43,21 @@ func (p *Proxy) record(args []string) {
 	p.requests = append(p.requests, args)
 }
 
-// count returns how many requests have had all of some words.
+// count returns how many requests have had all of some words. The attempts at one with ONCE count as one.
 func (p *Proxy) count(words []string) (n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	numbered := map[[2]string]bool{} // by session and seq
 	for _, args := range p.requests {
-		if hasAll(args, words) {
+		switch {
+		case !hasAll(args, words):
+		case args[0] == "ONCE":
+			numbered[[2]string(args[1:3])] = true
+		default:
 			n++
 		}
 	}
-	return n
+	return n + len(numbered)
 }
 
 func hasAll(args, words []string) bool {
