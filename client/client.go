@@ -119,7 +119,7 @@ func (p pool) isCrowded() bool {
 
 // millis is a duration as the server takes it: rounded up, at least 1.
 func millis(d time.Duration) int64 {
-	return max(1, int64((d+time.Millisecond-1)/time.Millisecond))
+	return int64((max(d, 1)-1)/time.Millisecond) + 1
 }
 
 // await runs request and returns early if ctx ends: go-redis does not interrupt a

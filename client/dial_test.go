@@ -64,7 +64,7 @@ func TestDialRepeatsAWriteOnce(t *testing.T) {
 	r.lose("incr", nil, func() error { last = db.WithTimeout(time.Minute).Incr(ctx, "n"); return last.Err() })
 	expect(9)
 
-	r.lose("LPUSH", nil, func() error { return client.NewQueue(db, "jobs", client.QueueConfig{}).Push(ctx, "a", "b") })
+	r.lose("QUEUEPUSH", nil, func() error { return client.NewQueue(db, "jobs", client.QueueConfig{}).Push(ctx, "a", "b") })
 	r.lose("brpop", nil, func() error { return db.BRPop(ctx, time.Minute, "jobs").Err() })
 	r.expect(int64(1), "LLEN", "jobs")
 	if err := db.Incr(ctx, "jobs").Err(); !redis.HasErrorPrefix(err, "WRONGTYPE") || errors.Is(err, client.ErrUnknownOutcome) {

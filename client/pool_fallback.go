@@ -83,7 +83,7 @@ func (f *poolFallback) refresh() {
 	}
 	pause := max(minRefresh, time.Duration(len(info))*refreshPerMember)
 	if isDenied(err) {
-		pause = optionsRetry
+		pause = refusalTime
 	}
 	f.idleWait = idle/idleRefreshRatio > pause
 	f.timer.Reset(max(pause, idle/idleRefreshRatio))

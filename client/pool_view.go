@@ -82,7 +82,7 @@ func (v *PoolView) follow(ctx context.Context, loaded chan<- error) {
 // readMarks returns the members that are marked down or have a drain, or the earlier ones after a temporary
 // error. It follows each update, so that a drained member never appears with its weight.
 func (v *PoolView) readMarks(ctx context.Context) (map[string]string, error) {
-	if time.Since(v.refused) < optionsRetry {
+	if time.Since(v.refused) < refusalTime {
 		return nil, nil
 	}
 	send := func(db Doer) *redis.Cmd { return doSingle(ctx, db, false, []any{"PICKINFO", v.pool.name, "MARKED"}) }

@@ -29,11 +29,15 @@ type QueueConfig struct {
 	// keep failing can then hold up all others.
 	RetryFirst bool
 	// Timeout is the time limit of a handler; 0 means none. At the limit its context ends, and the item
-	// fails with ErrTimeLimit. Work does not wait for a handler that ignores this: it goes on running
-	// beside the next items, and its result is ignored.
+	// fails with ErrTimeLimit. Work does not wait for a handler that ignores this: it is overdue, and goes on
+	// running beside the next items. Its item is not retried while it runs, for up to a Lease. If it then returns
+	// nil, and has never called its context's Done, Err or Deadline, the item is done.
 	Timeout time.Duration
-	// OnFailure, if set, is called when a handler has returned an error, panicked or timed out. The worker
-	// waits for it for up to a second.
+	// StopTimeout is how long Work waits for its handlers after its context has ended; 0 means no limit. Their
+	// contexts then end with ErrLost, their items are handed back without using a try, and their results are ignored.
+	StopTimeout time.Duration
+	// OnFailure, if set, is called when a handler has returned an error, panicked or timed out, and with
+	// ErrCrashed. The worker waits for it for up to a second.
 	OnFailure func(Item, error)
 	// ErrorLog gets those failures too, without the items' values. nil means the standard logger.
 	ErrorLog *log.Logger
@@ -43,10 +47,20 @@ func (cfg QueueConfig) check() error {
 	switch {
 	case cfg.Timeout < 0:
 		return fmt.Errorf("client: the queue's Timeout is negative: %v", cfg.Timeout)
+	case cfg.StopTimeout < 0:
+		return fmt.Errorf("client: the queue's StopTimeout is negative: %v", cfg.StopTimeout)
 	case cfg.MaxRetryDelay != 0 && cfg.MaxRetryDelay < cfg.RetryDelay:
 		return fmt.Errorf("client: the queue's MaxRetryDelay, %v, is below its RetryDelay, %v", cfg.MaxRetryDelay, cfg.RetryDelay)
 	}
 	return nil
+}
+
+// position returns the option of RESERVE and NACK that says where an item returns.
+func (cfg QueueConfig) position() []any {
+	if cfg.RetryFirst {
+		return nil
+	}
+	return []any{"BACK"}
 }
 
 // Queue is a work queue of strings with at-least-once delivery. An item is removed only after
@@ -78,24 +92,6 @@ func NewQueue(db Doer, list string, cfg QueueConfig) *Queue {
 	return &Queue{db, list, cfg}
 }
 
-// maxRoutedPush is in bytes. A larger push may outlast its attempt at a healthy leader, and be written twice.
-const maxRoutedPush = 1 << 20
-
-// Push adds items to the end of the queue. If it returns nil, a majority of the servers has
-// stored them. After ErrUnknownOutcome they were pushed once or not at all.
-func (q *Queue) Push(ctx context.Context, items ...string) error {
-	args, size := []any{"LPUSH", q.list}, 0
-	for _, item := range items {
-		args = append(args, item)
-		size += len(item)
-	}
-	send := sender(doOnce)
-	if size <= maxRoutedPush {
-		send = send.routed(routeTo(q.list))
-	}
-	return send(ctx, q.db, args...).Err()
-}
-
 // Item is an item that is reserved for this worker.
 type Item struct {
 	Value  string
@@ -105,15 +101,16 @@ type Item struct {
 
 // Work calls handle for each item, up to concurrency at a time. It occupies one connection
 // while the queue is empty. An item is removed if handle returns nil. After an error or a panic
-// it is delivered again later; see also Permanent and RetryAfter. A handler's context does not end
-// with ctx, but at the Timeout, or when its reservation is lost (ErrLost) and another worker may
-// have the item.
+// it is delivered again later; see also Permanent, RetryAfter and Postpone. A handler's context does
+// not end with ctx, but at the Timeout or StopTimeout, or when its reservation is lost (ErrLost) and
+// another worker may have the item.
 //
-// An item that may have killed earlier workers runs alone: the other handlers of db, in all its
-// queues, finish first and start again afterwards.
+// With MaxTries or a Timeout, an item that may have killed earlier workers runs alone: the other
+// handlers of db, in all its queues, finish first and start again afterwards.
 //
-// When ctx ends, Work stops reserving items, waits for the running handlers and returns nil. It
-// takes at most 7 s longer than they do, also without a quorum. An item that arrives after ctx has
+// When ctx ends, Work stops reserving items, waits for the running handlers up to the StopTimeout,
+// and returns nil. It takes at most 7 s longer than that, also without a quorum.
+// An item that arrives after ctx has
 // ended, or whose handler returns ctx's error, is handed back without using up a try (from feature
 // version 3). An error reply such as WRONGTYPE stops Work in the same way, and is returned. OOM,
 // DISKFULL and BUSY go to OnError, and Work tries again.
@@ -126,7 +123,7 @@ func (q *Queue) Work(ctx context.Context, concurrency int, handle func(ctx conte
 	if q.cfg.Timeout > 0 {
 		slots++ // an overdue handler runs beside the next
 	}
-	gate, leave := joinGate(q.db, slots)
-	defer leave()
+	gate, release := joinGate(q.db, slots)
+	defer release()
 	return newWorker(q, handle, gate, concurrency).run(ctx)
 }

@@ -12,6 +12,10 @@ import (
 // cause of that handler's context.
 var ErrTimeLimit = errors.New("the handler exceeded its time limit")
 
+// ErrCrashed is the failure of an item that was dead-lettered because its worker died. The next worker of the
+// queue reports it, from feature version 8.
+var ErrCrashed = errors.New("the job has crashed its worker")
+
 // Permanent wraps the error of a queue handler, so that its item is dead-lettered at once. It needs feature
 // version 7 and write access to the dead-letter list; otherwise the item is retried as usual. Permanent(nil) is nil.
 func Permanent(err error) error {
@@ -42,6 +46,22 @@ type retryAfterError struct {
 // Unwrap returns the handler's error.
 func (e retryAfterError) Unwrap() error { return e.error }
 
+// Postpone returns the error by which a queue handler puts its item off for delay, as after a rate limit. That is
+// no failure, and uses no try. Below feature version 8 it acts like RetryAfter. A negative delay is an ordinary failure.
+func Postpone(delay time.Duration) error {
+	if delay < 0 {
+		return fmt.Errorf("client: the delay of Postpone is negative: %v", delay)
+	}
+	return postponeError{delay}
+}
+
+type postponeError struct{ delay time.Duration }
+
+// Error is seen only if the postponement counts as a failure.
+func (e postponeError) Error() string {
+	return fmt.Sprint("the handler asked to postpone the job by ", e.delay)
+}
+
 // panicError is the failure of a handler that has panicked.
 type panicError struct {
 	value any
@@ -52,10 +72,7 @@ type panicError struct {
 func (e panicError) Error() string { return fmt.Sprint("panic: ", e.value) }
 
 // retryDelay returns how long an item waits after the failure of its nth try.
-func (cfg QueueConfig) retryDelay(tries int64, err error) time.Duration {
-	if asked, ok := errors.AsType[retryAfterError](err); ok {
-		return asked.delay
-	}
+func (cfg QueueConfig) retryDelay(tries int64) time.Duration {
 	if cfg.MaxRetryDelay == 0 {
 		return cfg.RetryDelay
 	}

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,11 +16,15 @@ import (
 const (
 	// confirmTimeout lets the confirmation of a short reservation outlast a slow command.
 	confirmTimeout = time.Minute
-	// optionsRetry is how long a worker does without the options that a cluster has refused. It may be upgraded meanwhile.
-	optionsRetry = time.Minute
 	// One RESERVE asks for items of about so many bytes, and for no more items than the server allows.
 	maxReplyBytes   = 1 << 20
 	maxReserveCount = 10_000
+)
+
+// The fourth element of an item in the reply to RESERVE, unless it is 0.
+const (
+	markSuspect int64 = 1
+	markCrashed int64 = 2
 )
 
 // worker is one call of Work. It waits for items while it has idle slots. A slot that has got one goes on
@@ -29,15 +34,20 @@ type worker struct {
 	handle   func(ctx context.Context, item Item) error
 	gate     *gate
 	exchange exchange
-	idle     chan struct{}             // has an element for each idle slot
-	most     atomic.Int64              // items in one RESERVE
-	refused  atomic.Pointer[time.Time] // when the cluster last refused the options of feature version 7
+	idle     chan struct{} // has an element for each idle slot
+	most     atomic.Int64  // items in one RESERVE
+
+	timeLimitError error
+	overdue        atomic.Int64    // handlers that run beyond their time limit
+	stopDeadline   <-chan struct{} // closed a StopTimeout after the stop; nil without one
+	stopLogged     sync.Once
 }
 
 // reservation is an item in the reply to RESERVE.
 type reservation struct {
 	Item
-	alone bool // it may have killed earlier workers
+	suspect bool // it may have killed earlier workers, and is to run alone
+	crashed bool // nothing is reserved: this reports a job that was dead-lettered after a crash
 	// sole is set if no other handler could run when it was reserved, and this is its last try. A crash would dead-letter it.
 	sole bool
 	sent time.Time // from which its lease is counted
@@ -46,6 +56,7 @@ type reservation struct {
 func newWorker(q *Queue, handle func(context.Context, Item) error, g *gate, concurrency int) *worker {
 	w := &worker{Queue: q, handle: handle, gate: g, idle: make(chan struct{}, concurrency)}
 	w.exchange.worker = w
+	w.timeLimitError = fmt.Errorf("%w of %v", ErrTimeLimit, q.cfg.Timeout)
 	w.most.Store(1)
 	w.release(concurrency)
 	return w
@@ -53,10 +64,15 @@ func newWorker(q *Queue, handle func(context.Context, Item) error, g *gate, conc
 
 // run returns when ctx has ended or a request has failed for good, and the jobs have ended.
 func (w *worker) run(ctx context.Context) error {
-	var slots sync.WaitGroup
-	defer slots.Wait()
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+	if w.cfg.StopTimeout > 0 {
+		deadline, cancel := withGrace(ctx, w.cfg.StopTimeout)
+		defer cancel()
+		w.stopDeadline = deadline.Done()
+	}
+	var slots sync.WaitGroup
+	defer slots.Wait()
 	backoff := retry.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
 	for failures := 0; ctx.Err() == nil; {
 		items, err := w.awaitItems(ctx)
@@ -81,7 +97,15 @@ func (w *worker) run(ctx context.Context) error {
 // serve occupies a slot with one job after another.
 func (w *worker) serve(ctx context.Context, r *reservation) {
 	defer w.release(1)
-	for r != nil && w.confirmIfLate(ctx, r) {
+	for r != nil {
+		if r.crashed {
+			w.reportCrash(r.Item)
+			return
+		}
+		held := w.confirmIfLate(ctx, r)
+		if !held {
+			return
+		}
 		r = w.start(*r).run(ctx)
 	}
 }
@@ -124,7 +148,11 @@ func (w *worker) awaitItems(ctx context.Context) (items []*reservation, err erro
 // handBackLate returns items that nobody waits for any more. If that fails, they expire.
 func (w *worker) handBackLate(items []*reservation) {
 	for _, r := range items {
-		doUrgent(context.Background(), w.db, "NACK", w.list, r.Ticket, "UNTRIED")
+		if r.crashed {
+			w.reportCrash(r.Item)
+		} else {
+			doUrgent(context.Background(), w.db, "NACK", w.list, r.Ticket, "UNTRIED")
+		}
 	}
 }
 
@@ -134,8 +162,7 @@ func (w *worker) reserve(ctx context.Context, count int, wait time.Duration) ([]
 	request := w.newRequest(count, wait)
 	items, err := w.read(request, doOnce(ctx, w.db, request.args...))
 	switch {
-	case request.hasOptions && redis.HasErrorPrefix(err, "syntax error"):
-		w.refused.Store(new(time.Now()))
+	case request.isTooNew(err):
 		return w.reserve(ctx, count, wait)
 	case count > 1 && isRefusal(err):
 		return w.reserve(ctx, 1, wait)
@@ -145,11 +172,15 @@ func (w *worker) reserve(ctx context.Context, count int, wait time.Duration) ([]
 
 // reserveRequest is a RESERVE that is about to be sent.
 type reserveRequest struct {
-	args       []any
-	count      int
-	shared     bool // other handlers can run beside its items
-	hasOptions bool // of feature version 7
-	sent       time.Time
+	args   []any
+	count  int
+	shared bool   // other handlers can run beside its items
+	newest string // the name of the feature that a syntax error refuses; may be empty
+	sent   time.Time
+}
+
+func (r reserveRequest) isTooNew(err error) bool {
+	return r.newest != "" && redis.HasErrorPrefix(err, "syntax error")
 }
 
 func (w *worker) newRequest(count int, wait time.Duration) reserveRequest {
@@ -164,14 +195,17 @@ func (w *worker) newRequest(count int, wait time.Duration) reserveRequest {
 		args = append(args, "MAXTRIES", w.cfg.MaxTries)
 	}
 	shared := w.gate.isShared()
-	options := w.newerOptions(shared)
-	return reserveRequest{args: append(args, options...), count: count, shared: shared, hasOptions: len(options) > 0, sent: time.Now()}
+	options, newest := w.newerOptions(shared)
+	return reserveRequest{args: append(args, options...), count: count, shared: shared, newest: newest, sent: time.Now()}
 }
 
 // read returns the items in a reply. Their size limits the next request.
 func (w *worker) read(request reserveRequest, cmd *redis.Cmd) (items []*reservation, err error) {
 	reply, err := cmd.Slice()
 	if err != nil {
+		if request.isTooNew(err) {
+			feature{w, request.newest}.noteRefusal()
+		}
 		if isRefusal(err) {
 			w.most.Store(1)
 		}
@@ -180,23 +214,29 @@ func (w *worker) read(request reserveRequest, cmd *redis.Cmd) (items []*reservat
 	if request.count == 1 {
 		reply = []any{reply}
 	}
+	hasLimit := w.cfg.MaxTries != 0 || w.cfg.Timeout != 0 // without one, running alone would decide nothing
 	largest := 1
 	for _, element := range reply {
 		fields, _ := element.([]any)
 		r := &reservation{sent: request.sent}
 		if len(fields) == 4 {
-			r.alone = fields[3] == int64(1)
+			r.suspect = fields[3] == markSuspect && hasLimit
+			r.crashed = fields[3] == markCrashed
 			fields = fields[:3]
 		}
 		if err := scan(fields, &r.Ticket, &r.Value, &r.Tries); err != nil {
 			return nil, err
 		}
-		r.sole = !request.shared && w.cfg.MaxTries != 0 && r.Tries >= int64(w.cfg.MaxTries)
+		r.sole = !request.shared && w.isLastTry(r.Item)
 		largest = max(largest, len(r.Value))
 		items = append(items, r)
 	}
 	w.most.Store(int64(min(max(maxReplyBytes/largest, 1), maxReserveCount)))
 	return items, nil
+}
+
+func (w *worker) isLastTry(item Item) bool {
+	return w.cfg.MaxTries != 0 && item.Tries >= int64(w.cfg.MaxTries)
 }
 
 // confirmIfLate extends a reservation whose reply took long, and reports whether it still holds.
@@ -214,22 +254,24 @@ func (w *worker) confirmIfLate(working context.Context, r *reservation) bool {
 	return err == nil
 }
 
-// newerOptions returns the options of RESERVE that need feature version 7.
-func (w *worker) newerOptions(shared bool) (options []any) {
-	if refused := w.refused.Load(); refused != nil && time.Since(*refused) < optionsRetry {
-		return nil
+// newerOptions returns the options of RESERVE that the cluster has not refused, and the name of the newest feature among them.
+func (w *worker) newerOptions(shared bool) (options []any, newest string) {
+	version7, version8 := feature{w, "CONCURRENT BACK"}, feature{w, "SUSPECTS"}
+	if version7.isRefused() {
+		return nil, ""
 	}
+	options = w.cfg.position()
 	if shared {
 		options = append(options, "CONCURRENT")
 	}
-	if !w.cfg.RetryFirst {
-		options = append(options, "BACK")
+	if version8.isRefused() {
+		return options, version7.name
 	}
-	return options
+	return append(options, "SUSPECTS"), version8.name
 }
 
 // confirm extends a reservation that may have expired, so COMMITTED would not do. It returns
-// redis.Nil if it has. option is PX or ALONE.
+// redis.Nil if it has. option is PX, ALONE or CONCURRENT.
 func (w *worker) confirm(ctx context.Context, ticket int64, option string) (sent time.Time, err error) {
 	ctx, cancel := context.WithTimeout(ctx, max(w.cfg.Lease, confirmTimeout))
 	defer cancel()

@@ -130,7 +130,7 @@ func (r *lossyRig) queue(ctx context.Context, name string) {
 		err := q.Work(ctx, 1, func(context.Context, client.Item) error { stop(); return result })
 		return errors.Join(append(reported.all(), err)...)
 	}
-	r.lose("LPUSH", client.ErrUnknownOutcome, func() error {
+	r.lose("QUEUEPUSH", client.ErrUnknownOutcome, func() error {
 		return client.NewQueue(r.db, name, client.QueueConfig{}).Push(ctx, "a", "b", "c", "d")
 	})
 	r.expect(int64(4), "LLEN", name)

@@ -75,7 +75,7 @@ func requireOneHopEach(t *testing.T, db *client.Client, key string) {
 
 	const jobs = 30
 	queue := client.NewQueue(db, key+"jobs", client.QueueConfig{})
-	check("LPUSH", func() error { return queue.Push(ctx, strings.Fields(strings.Repeat("job ", jobs))...) })
+	check("QUEUEPUSH", func() error { return queue.Push(ctx, strings.Fields(strings.Repeat("job ", jobs))...) })
 	working, stop := context.WithCancel(ctx)
 	defer stop()
 	handled := 0

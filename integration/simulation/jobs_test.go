@@ -94,7 +94,7 @@ func (w *goWorker) configure(args []string) {
 	w.cfg = client.QueueConfig{
 		Lease: milliseconds(options["ttl"]), Timeout: milliseconds(options["timeout"]), Worker: options["worker"],
 		RetryDelay: milliseconds(options["delay"]), MaxRetryDelay: milliseconds(options["max-delay"]), RetryFirst: options["first"] != "",
-		ErrorLog: log.New(w, "", 0),
+		StopTimeout: milliseconds(options["stop-timeout"]), ErrorLog: log.New(w, "", 0),
 		OnFailure: func(client.Item, error) {
 			w.mu.Lock()
 			w.failures++
@@ -140,13 +140,21 @@ func (w *goWorker) count(p *workerProcess, change int) {
 
 func (w *goWorker) handle(ctx context.Context, p *workerProcess, name string, item client.Item) error {
 	word, ms, _ := strings.Cut(item.Value, ":")
-	p.db.RPush(ctx, name+":log", fmt.Sprint(item.Value, "/", item.Tries))
-	if word == "after" {
-		return client.RetryAfter(milliseconds(ms), nil)
-	}
-	time.Sleep(milliseconds(ms)) // the job's work, in simulated time
+	p.db.RPush(context.Background(), name+":log", fmt.Sprint(item.Value, "/", item.Tries))
+	isUp := func() bool { return p.db.Exists(ctx, name+":up").Val() == 1 }
 	switch {
-	case word == "good", word == "needs" && p.db.Exists(ctx, name+":up").Val() == 1:
+	case word == "after":
+		return client.RetryAfter(milliseconds(ms), nil)
+	case word == "later" && !isUp():
+		return client.Postpone(milliseconds(ms))
+	}
+	select {
+	case <-time.After(milliseconds(ms)): // the job's work, in simulated time
+	case <-w.ended:
+		return nil
+	}
+	switch {
+	case word == "good", word == "slow", word == "later", word == "needs" && isUp():
 		return nil
 	case word == "quit":
 		<-ctx.Done()
@@ -155,6 +163,10 @@ func (w *goWorker) handle(ctx context.Context, p *workerProcess, name string, it
 		panic("boom")
 	case word == "final":
 		return client.Permanent(errors.New("boom"))
+	case word == "wrapped":
+		return fmt.Errorf("outer: %w", client.Permanent(errors.New("boom")))
+	case word == "grouped":
+		return errors.Join(errors.New("ordinary"), client.Permanent(errors.New("boom")))
 	case word == "crash":
 		p.db.Close()
 		p.stop()
@@ -180,6 +192,15 @@ func (w *goWorker) do(step string) string {
 	case "also":
 		go w.work(p, args[1])
 		return "started"
+	case "enqueue":
+		if err := client.NewQueue(p.db, args[1], w.cfg).Push(p.ctx, args[2]); err != nil {
+			return err.Error()
+		}
+		return "pushed"
+	case "logs":
+		return yesIf(strings.Contains(strings.ToLower(text), strings.Join(args[1:], " ")))
+	case "stack":
+		return yesIf(strings.Contains(text, "(*goWorker).handle"))
 	case "failures":
 		return strconv.Itoa(failures)
 	case "most":
@@ -199,10 +220,20 @@ func (w *goWorker) do(step string) string {
 	return "stopped"
 }
 
+func yesIf(condition bool) string {
+	if condition {
+		return "yes"
+	}
+	return "no"
+}
+
 func (w *goWorker) close() {
 	w.mu.Lock()
 	p := w.process
 	w.mu.Unlock()
+	if p == nil {
+		return
+	}
 	p.stop()
 	p.db.Close()
 	close(w.ended)

@@ -57,7 +57,7 @@ var routedOperations = []routedOperation{
 	{"LOCK", lockUnderLease},
 	{"PICK", pickAndFinish},
 	{"PICKDONE", pickAndFinish},
-	{"LPUSH", workTwoJobs(nil)},
+	{"QUEUEPUSH", workTwoJobs(nil)},
 	{"ACK", workTwoJobs(nil)},
 	{"NACK", workTwoJobs(client.RetryAfter(time.Hour, errors.New("later")))},
 	{"DEADLETTER", workTwoJobs(client.Permanent(errors.New("never")))},
@@ -173,7 +173,7 @@ func (incrementingHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redi
 
 func (h incrementingHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
-		if cmd.Name() == "lpush" {
+		if cmd.Name() == "queuepush" {
 			for range 3 { // enough to learn and check a route
 				time.Sleep(100 * time.Millisecond)
 				h.db.Incr(ctx, "pushes")
@@ -190,7 +190,7 @@ func TestAProgramsOwnCommandsStayAtItsNode(t *testing.T) {
 		ctx := t.Context()
 		db.AddHook(incrementingHook{db})
 		pushFor(t, db, "warm", 4*time.Second)
-		pushes := tap.count(leader, "LPUSH")
+		pushes := tap.count(leader, "QUEUEPUSH")
 		lock, errLock := client.Acquire(ctx, db, "guard", client.LockConfig{})
 		lease, errLease := client.Grant(ctx, db, client.LeaseConfig{})
 		if err := errors.Join(errLock, errLease); err != nil || pushes == 0 {
@@ -209,7 +209,7 @@ func TestAProgramsOwnCommandsStayAtItsNode(t *testing.T) {
 			t.Error(err)
 		}
 		want := map[string]int{
-			"LOCK": 1, "LPUSH": pushes,
+			"LOCK": 1, "QUEUEPUSH": pushes,
 			"INCR": 0, "SET": 0, "SADD": 0, "PICK": 0, "UNLOCK": 0, "EVAL": 0, "PUBLISH": 0, "RPUSH": 0, "FENCE": 0, "LEASE": 0,
 		}
 		for command, times := range want {
@@ -310,9 +310,9 @@ func TestACallThatCannotAffordTheTimeoutIsNotRouted(t *testing.T) {
 		pushFor(t, db, "warm", time.Second)
 		for limit, want := range map[time.Duration]int{routeTimeout / 2: 0, 999 * time.Millisecond: 0, 2 * time.Second: 1} {
 			ctx, cancel := context.WithTimeout(t.Context(), limit)
-			before := tap.count(leader, "LPUSH")
+			before := tap.count(leader, "QUEUEPUSH")
 			err := client.NewQueue(db, "jobs", client.QueueConfig{}).Push(ctx, "job")
-			if routed := tap.count(leader, "LPUSH") - before; err != nil || routed != want {
+			if routed := tap.count(leader, "QUEUEPUSH") - before; err != nil || routed != want {
 				t.Errorf("with %v left, %d pushes were routed (error: %v), want %d", limit, routed, err, want)
 			}
 			cancel()
@@ -374,7 +374,7 @@ func TestNothingIsRouted(t *testing.T) {
 				expect(t, follower, "ACL SETUSER app on >secret ~* +@all -routes", "OK")
 				db, tap := dialTapped(t, follower, nodes.DialContext, c.cfg)
 				pushFor(t, db, "jobs", 70*time.Second)
-				if routed, asked := tap.count(leader, "LPUSH"), tap.count(follower, "ROUTES"); routed > 0 || c.asks >= 0 && asked != c.asks {
+				if routed, asked := tap.count(leader, "QUEUEPUSH"), tap.count(follower, "ROUTES"); routed > 0 || c.asks >= 0 && asked != c.asks {
 					t.Errorf("%d pushes were routed, and the client asked %d times", routed, asked)
 				}
 			})
@@ -412,7 +412,7 @@ func TestUnusableRoutesCostNothing(t *testing.T) {
 				if longest := pushFor(t, db, "jobs", 40*time.Second); longest > settleTime {
 					t.Errorf("a push took %v", longest)
 				}
-				if sent := tap.count(leader, "LPUSH"); sent > 0 || attempts.Load() != 2 {
+				if sent := tap.count(leader, "QUEUEPUSH"); sent > 0 || attempts.Load() != 2 {
 					t.Errorf("%d pushes and %d connections went to the leader's address, want none and one every 30 s", sent, attempts.Load())
 				}
 			})
@@ -452,7 +452,7 @@ func TestRoutedWritesOutlastTheirLeader(t *testing.T) {
 				time.Sleep(2 * time.Second)
 				fail(c, sim.MachineOf(leader))
 				all.Wait()
-				if clients[first].count(leader, "LPUSH") == 0 || clients[first].count(second, "LPUSH")+clients[second].count(first, "LPUSH") == 0 {
+				if clients[first].count(leader, "QUEUEPUSH") == 0 || clients[first].count(second, "QUEUEPUSH")+clients[second].count(first, "QUEUEPUSH") == 0 {
 					t.Error("pushes did not go to the old leader and then to the new one")
 				}
 			})

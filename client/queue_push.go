@@ -1,0 +1,53 @@
+package client
+
+import (
+	"context"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// maxRoutedPush is in bytes. A larger push may outlast its attempt at a healthy leader, and be written twice.
+const maxRoutedPush = 1 << 20
+
+// Push adds items to the end of the queue. If it returns nil, a majority of the servers has
+// stored them. After ErrUnknownOutcome they were pushed once or not at all. From feature version 8,
+// and if the user may run QUEUEPUSH, the queue is then listed even if it never had a worker.
+func (q *Queue) Push(ctx context.Context, items ...string) error {
+	queuePush := feature{q, "QUEUEPUSH"}
+	if isComparable(q.db) {
+		queuePush.user = q.db // a program may make a Queue for each push
+	}
+	if !queuePush.isRefused() {
+		err := q.push(ctx, "QUEUEPUSH", items)
+		if !lacksQueuePush(err) {
+			return err
+		}
+		queuePush.noteRefusal()
+	}
+	return q.push(ctx, "LPUSH", items)
+}
+
+func (q *Queue) push(ctx context.Context, command string, items []string) error {
+	args, size := []any{command, q.list}, 0
+	for _, item := range items {
+		args = append(args, item)
+		size += len(item)
+	}
+	send := sender(doOnce)
+	if size <= maxRoutedPush {
+		send = send.routed(routeTo(q.list))
+	}
+	return send(ctx, q.db, args...).Err()
+}
+
+// lacksQueuePush reports whether err refuses the command itself, rather than its key or its items.
+func lacksQueuePush(err error) bool {
+	if !isRefusal(err) {
+		return false
+	}
+	if isDenied(err) {
+		return strings.Contains(err.Error(), "'queuepush'")
+	}
+	return redis.HasErrorPrefix(err, "unknown command") || strings.Contains(err.Error(), "requires cluster feature version")
+}
