@@ -72,6 +72,29 @@ export class RetryAfterError extends Error {
   }
 }
 
+/**
+ * A queue handler throws it to put its item off for delay milliseconds, as after a rate limit. That is no failure, and
+ * uses no try. Below feature version 8 it acts like RetryAfterError.
+ */
+export class PostponeError extends Error {
+  override name = "PostponeError";
+  readonly delay: number;
+
+  constructor(
+    delay: number,
+    message = `the handler asked to postpone the job by ${String(delay)} ms`,
+    options?: ErrorOptions,
+  ) {
+    super(message, options);
+    this.delay = millis("delay", delay, 0);
+  }
+}
+
+/** An item was dead-lettered because its worker died. The queue's next worker reports it, from feature version 8. */
+export class CrashError extends Error {
+  override name = "CrashError";
+}
+
 /** A queue handler has reached the timeout of its queue. */
 export class TimeLimitError extends Error {
   override name = "TimeLimitError";

@@ -27,7 +27,7 @@ export class IdleLoops {
   private async serve(): Promise<void> {
     this.serving = true;
     while (this.takers.length > 0) {
-      await this.sender.gate.open(this.stopping);
+      await this.sender.gate.awaitOpen(this.stopping);
       if (this.stopping.aborted) break;
       const idle = this.takers.length;
       const deliveries = await this.reserver.wait(Math.min(idle, this.concurrency - idle || 1, this.reserver.limit));

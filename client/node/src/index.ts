@@ -4,6 +4,7 @@ export { Client, connect } from "./client";
 export type { Election, ElectionOptions, Leader } from "./election";
 export {
   ClosedError,
+  CrashError,
   DeadlockError,
   FencedError,
   HeldError,
@@ -11,6 +12,7 @@ export {
   NoLeaseError,
   NoMemberError,
   PermanentError,
+  PostponeError,
   RetryAfterError,
   TimeLimitError,
   UnavailableError,

@@ -8,7 +8,7 @@ export interface Item {
   readonly ticket: number;
   /** Whether another worker may have the item. */
   readonly lost: boolean;
-  /** Aborts when the item is lost, at the timeout, or with the signal of work. */
+  /** Aborts when the item is lost, at the timeout or stopTimeout, or with the signal of work. */
   readonly signal: AbortSignal;
 }
 

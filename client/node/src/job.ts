@@ -1,68 +1,45 @@
 import { format } from "node:util";
-import { LostError, PermanentError, RetryAfterError, TimeLimitError } from "./errors";
-import { type Arg, codeOf, optional } from "./failover/protocol";
-import { messageOf, type Sender } from "./failover/sender";
-import type { Work } from "./held";
+import { messageOf } from "./causes";
+import { end, HAND_BACK_GRACE, SETTLE_GRACE, tryEnd } from "./ending";
+import { LostError, TimeLimitError } from "./errors";
+import { isUnknownOption, optional } from "./failover/protocol";
 import { type Item, JobItem } from "./item";
-import type { Renewal } from "./renewal";
-import type { Delivery } from "./reserver";
-import type { TimeSlices } from "./slices";
-import { after, controller, onAbort, settlesWithin } from "./time";
+import { retryAt, succeedLate } from "./overdue";
+import { reportFailure } from "./reports";
+import { endIsolation, isolate } from "./suspect";
+import { after, controller, now, onAbort } from "./time";
+import { verdictOf } from "./verdict";
+import type { JobConfig, Reservation, Workplace } from "./workplace";
 
-// How long a worker that is stopping waits for a reply.
-const SETTLE_GRACE = 5000;
-const HAND_BACK_GRACE = 2000;
-const HOOK_WAIT = 1000; // for onFailure, which may depend on what has just failed
-const MAX_GATE_TIME = 60_000; // a handler without a time limit may hang, which must not stop all others
-const OVERDUE_GATE_TIME = 10_000; // after its time limit, in which a handler may yet kill the process
+/** How long a handler without a time limit can hold up a suspect, or as a suspect all others. It may hang. */
+const UNLIMITED_WAIT = 60_000;
 const MAX_ERROR_LENGTH = 600; // a little more than the server keeps
 const JITTER = 0.25; // the most that is added to a growing delay
 
-export interface JobConfig {
-  key: string;
-  ttl: number;
-  retryDelay: number;
-  maxRetryDelay?: number;
-  retryFirst: boolean;
-  timeout?: number;
-  onFailure?: (item: Item, error: unknown) => unknown;
-}
-
-/** One call of Queue.work, as its jobs see it. */
-export interface Workplace {
-  readonly sender: Sender;
-  readonly config: JobConfig;
-  readonly handle: Work<Item, unknown>;
-  readonly slices: TimeSlices;
-  /** Sends ACK, NACK or DEADLETTER for a ticket, and returns whether that was still valid. */
-  readonly settle: (ticket: number, command: Arg[]) => Promise<boolean>;
-  /** Aborts when no more handlers may start. */
-  readonly stopping: AbortSignal;
-  /** Aborts when the running ones should end too. */
-  readonly cancelled: AbortSignal;
-}
-
-export interface Reservation extends Omit<Delivery, "sent"> {
-  renewal: Renewal;
-}
+/** What a handler has thrown, or undefined if it has returned. */
+type Thrown = { error: unknown } | undefined;
 
 /** Returns how long an item waits after the failure of its nth try. */
-function retryDelayOf({ retryDelay, maxRetryDelay }: JobConfig, tries: number, error: unknown): number {
-  if (error instanceof RetryAfterError) return error.delay;
+function retryDelayOf({ retryDelay, maxRetryDelay }: JobConfig, tries: number): number {
   if (maxRetryDelay === undefined) return retryDelay;
   const grown = Math.min(Math.max(retryDelay, 1) * 2 ** (tries - 1), maxRetryDelay / (1 + JITTER));
   return Math.max(retryDelay, Math.floor(grown * (1 + JITTER * Math.random())));
 }
 
+const positionOf = ({ retryFirst }: JobConfig) => (retryFirst ? [] : ["BACK"]);
+
 const describe = (error: unknown) =>
   error instanceof Error ? format("%s: %s", error.name, messageOf(error)) : messageOf(error);
 
-/** One delivery of an item. */
+/** One delivery of an item. A transition of docs/guides/QUEUES.md ends it: succeed, fail, postpone or hand back. */
 export class Job {
   /** Made on demand, because many handlers never ask for their signal. */
   private aborter?: AbortController;
   private readonly item: Item;
-  private overdue = false;
+  /** Why the job no longer waits for its handler: the time limit, or the deadline of a stop. */
+  private interruption?: TimeLimitError | LostError;
+  /** Whether the handler may know of that. If so, its return may mean that it gave up. */
+  private watched = false;
   /** After run, it resolves when the reservation has ended. */
   ended?: Promise<void>;
 
@@ -74,132 +51,174 @@ export class Job {
   }
 
   get lost(): boolean {
-    return this.reservation.renewal.lost || this.overdue;
+    const lost = this.reservation.renewal.lost || this.interruption !== undefined;
+    this.watched ||= lost;
+    return lost;
   }
 
   get signal(): AbortSignal {
+    this.watched = true;
     return this.scope().signal;
   }
 
   /** Runs the handler, and starts to end the reservation. Returns when its loop is free for another job. */
   async run(): Promise<void> {
-    const { sender, config, slices, stopping, cancelled } = this.place;
-    const { alone, sole, renewal } = this.reservation;
-    if (alone) {
-      const what = `ticket ${String(this.item.ticket)} in "${config.key}" runs alone`;
-      sender.report(what, new Error("it may have killed earlier workers"));
-    }
+    const { place } = this;
+    const { sender, config, slices, stopping } = place;
+    const { ticket, suspect, sole, renewal } = this.reservation;
+    const wasOpen = sender.gate.enter(this, suspect, config.timeout ?? UNLIMITED_WAIT);
     const exposed = sole && sender.gate.slots > 1; // another queue has started meanwhile
-    const leave = await sender.gate.enter(alone, stopping);
-    const gateTimer = config.timeout === undefined ? after(MAX_GATE_TIME, leave).unref() : undefined;
-    let outcome: () => Promise<void> = () => this.end(HAND_BACK_GRACE, ["NACK", "UNTRIED"], ["NACK"]);
-    let failed = false;
-    try {
-      const admitted = !alone || (await this.confirmAlone());
-      while (slices.isOver) await slices.next();
-      if (admitted && !exposed && !stopping.aborted && !renewal.lost) {
-        await this.call();
-        outcome = () => this.end(SETTLE_GRACE, ["ACK"]);
-      }
-    } catch (error) {
-      failed = !cancelled.aborted;
-      if (failed) outcome = () => this.fail(error);
+    let admitted = wasOpen && !exposed;
+    if (suspect && admitted) admitted = await isolate(place, this, ticket);
+    while (slices.isOver) await slices.next();
+
+    let transition: Promise<void>;
+    let free = !suspect;
+    if (!admitted || stopping.aborted || renewal.lost) {
+      transition = this.handBack().then(() => sender.gate.leave(this));
+    } else {
+      const isUnlimitedSuspect = suspect && config.timeout === undefined;
+      const timer = isUnlimitedSuspect
+        ? after(UNLIMITED_WAIT, () => void endIsolation(place, this, ticket))
+        : undefined;
+      timer?.unref();
+      const { returned, awaited } = this.call();
+      const thrown = await awaited;
+      clearTimeout(timer);
+      transition = this.conclude(thrown, returned);
+      // An older server refuses the first NACK, and with retryFirst the next item would then overtake this one.
+      if ((thrown || this.interruption) && (config.onFailure || config.retryFirst)) free = false;
     }
-    clearTimeout(gateTimer);
-    if (this.overdue && !alone) after(OVERDUE_GATE_TIME, leave).unref();
-    else leave();
-    this.ended = outcome().then(() => renewal.end(false));
-    // An older server refuses the first NACK, and the next item would then overtake this one.
-    if (failed && (config.onFailure || config.retryFirst)) await this.ended;
+    this.ended = transition.then(() => renewal.end(false));
+    if (!free) await this.ended;
+    // Not before the server knows the outcome, or another job's crash could count against this one.
+    if (suspect) sender.gate.open(this);
   }
 
   private scope(): AbortController {
     return (this.aborter ??= controller(this.reservation.renewal.signal, this.place.cancelled));
   }
 
-  /** Tells the server that a timeout is now this item's fault. Returns whether the handler may start. */
-  private async confirmAlone(): Promise<boolean> {
-    const { sender, config, stopping } = this.place;
-    try {
-      const extend = ["EXTEND", config.key, this.item.ticket, "ALONE", config.ttl];
-      return Boolean(await sender.callReserved(extend, config.ttl, stopping));
-    } catch (error) {
-      return codeOf(error) === "NOPERM";
-    }
-  }
-
-  /** Settles like the handler, or rejects at its time limit. */
-  private async call(): Promise<unknown> {
-    const { config, handle } = this.place;
+  /** Starts the handler. awaited resolves like returned, or at an interruption, of which the handler is told. */
+  private call(): { returned: Promise<Thrown>; awaited: Promise<Thrown> } {
+    const { config, stopDeadline } = this.place;
     const { timeout } = config;
-    if (timeout === undefined) return handle(this.item);
-    let timer: NodeJS.Timeout | undefined;
-    const limit = new Promise((_, reject) => {
-      timer = after(timeout, () => {
-        const error = new TimeLimitError(`the handler exceeded its time limit of ${String(timeout)} ms`);
-        this.overdue = true;
-        reject(error);
-        this.scope().abort(error);
-      });
-    });
-    try {
-      return await Promise.race([handle(this.item), limit]);
-    } finally {
-      clearTimeout(timer);
-    }
-  }
-
-  /** Reports the handler's error, and has the item retried or dead-lettered. */
-  private async fail(error: unknown): Promise<void> {
-    const { sender, config } = this.place;
-    const { ticket, tries } = this.item;
-    const what = `an item in "${config.key}" failed (ticket ${String(ticket)}, try ${String(tries)})`;
-    sender.report(`the handler of ${what}`, error);
-    const hook = Promise.resolve()
-      .then(() => config.onFailure?.(this.item, error))
-      .catch((cause: unknown) => sender.report(`onFailure for ${what}`, cause));
-
-    const reason = ["ERROR", describe(error).slice(0, MAX_ERROR_LENGTH)];
-    const plain = ["NACK", ...optional("DELAY", retryDelayOf(config, tries, error) || undefined)];
-    const nack = [...plain, ...reason, ...(config.retryFirst ? [] : ["BACK"])];
-    const final = error instanceof PermanentError ? [["DEADLETTER", ...reason]] : [];
-    await this.end(SETTLE_GRACE, ...final, nack, plain);
-    if (config.onFailure) await settlesWithin(HOOK_WAIT, hook);
-  }
-
-  /** Is settle, but gives up a grace period after the work has stopped. */
-  private end(grace: number, ...commands: Arg[][]): Promise<void> {
-    const { sender, stopping } = this.place;
-    return new Promise((resolve) => {
-      let timer: NodeJS.Timeout | undefined;
-      const startGrace = () => {
-        timer = after(grace, () => {
-          sender.report(`ending ${this.reservation.renewal.grant.what} failed`, new Error("the worker has stopped"));
-          resolve();
-        });
-      };
-      const detach = onAbort(stopping, startGrace);
-      void this.settle(commands).then(() => {
-        detach();
+    const began = now();
+    const returned = this.runHandler();
+    if (timeout === undefined && !stopDeadline) return { returned, awaited: returned };
+    const awaited = new Promise<Thrown>((resolve) => {
+      const finish = (thrown: Thrown) => {
         clearTimeout(timer);
-        resolve();
-      });
+        detach();
+        resolve(thrown);
+      };
+      const interrupt = (error: TimeLimitError | LostError) => {
+        this.interruption = error;
+        finish(undefined);
+        this.scope().abort(error);
+      };
+      const expire = () =>
+        interrupt(new TimeLimitError(`the handler exceeded its time limit of ${String(timeout)} ms`));
+      const timer = timeout === undefined ? undefined : after(Math.ceil(began + timeout - now()), expire);
+      const detach = onAbort(stopDeadline, () => interrupt(stopDeadline?.reason as LostError));
+      void returned.then(finish);
     });
+    return { returned, awaited };
   }
 
-  /** Ends the reservation with the first of some commands that the server accepts. */
-  private async settle([command, ...fallbacks]: Arg[][]): Promise<void> {
-    const { sender, config } = this.place;
-    const { what } = this.reservation.renewal.grant;
+  private async runHandler(): Promise<Thrown> {
+    const { sender, handle } = this.place;
     try {
-      if (!(await this.place.settle(this.item.ticket, command))) throw new LostError("it was lost");
+      await handle(this.item);
+      return undefined;
     } catch (error) {
-      if (fallbacks.length === 0 || codeOf(error) === "") {
-        sender.report(`ending ${what} failed`, error);
-        return;
-      }
-      if (command[0] === "DEADLETTER") sender.report(`an item in "${config.key}" is retried, not dead-lettered`, error);
-      await this.settle(fallbacks);
+      return { error };
+    } finally {
+      sender.gate.leave(this);
     }
+  }
+
+  /** Makes the transition that the end of the wait for the handler asks for. */
+  private conclude(thrown: Thrown, returned: Promise<Thrown>): Promise<void> {
+    if (this.interruption instanceof TimeLimitError) return this.failOverdue(this.interruption, returned);
+    if (this.interruption) return this.abandon(returned);
+    if (!thrown) return this.succeed();
+    if (this.place.cancelled.aborted) return this.handBack();
+    return this.postponeOrFail(thrown.error);
+  }
+
+  private succeed(): Promise<void> {
+    return end(this.place, this.reservation, SETTLE_GRACE, [["ACK"]]);
+  }
+
+  /** Returns the item without using a try, or with one below feature version 3. */
+  private handBack(): Promise<void> {
+    return end(this.place, this.reservation, HAND_BACK_GRACE, [["NACK", "UNTRIED"], ["NACK"]]);
+  }
+
+  private async postponeOrFail(error: unknown): Promise<void> {
+    const { permanent, postponed, delay = retryDelayOf(this.place.config, this.item.tries) } = verdictOf(error);
+    if (postponed) {
+      const accepted = await this.postpone(delay);
+      if (accepted) return;
+    }
+    await Promise.all([reportFailure(this.place, this.item, error), this.fail(error, delay, permanent)]);
+  }
+
+  /** Delays the item without using a try. Returns false if the server refuses that, as below feature version 8. */
+  private async postpone(delay: number): Promise<boolean> {
+    const { config, refusals } = this.place;
+    if (refusals.has("POSTPONE")) return false;
+    const command = ["NACK", "POSTPONE", Math.max(delay, 1), ...positionOf(config)];
+    const refusal = await tryEnd(this.place, this.reservation, SETTLE_GRACE, command);
+    if (isUnknownOption(refusal)) refusals.note("POSTPONE");
+    return !refusal;
+  }
+
+  /** Has the item retried after delay, or dead-lettered. */
+  private fail(error: unknown, delay: number, permanent = false): Promise<void> {
+    const reason = ["ERROR", describe(error).slice(0, MAX_ERROR_LENGTH)];
+    const plain = ["NACK", ...optional("DELAY", delay || undefined)];
+    const commands = [[...plain, ...reason, ...positionOf(this.place.config)], plain];
+    if (permanent) commands.unshift(["DEADLETTER", ...reason]);
+    return end(this.place, this.reservation, SETTLE_GRACE, commands);
+  }
+
+  /** Fails a try at its time limit. The handler may still be running, so the job waits for at least the ttl. */
+  private async failOverdue(error: TimeLimitError, returned: Promise<Thrown>): Promise<void> {
+    const { place, reservation } = this;
+    const delay = retryDelayOf(place.config, reservation.tries);
+    const due = now() + delay;
+    place.overdue++;
+    const reported = reportFailure(place, this.item, error, `overdue handlers: ${String(place.overdue)}`);
+    const failed = this.fail(error, Math.max(delay, place.config.ttl));
+    void this.afterReturn(returned).then(async (thrown) => {
+      const succeeded = !thrown && !this.watched;
+      place.overdue--;
+      await failed;
+      if (succeeded) await succeedLate(place, reservation);
+      else if (delay < place.config.ttl && !reservation.isLastTry) retryAt(place, reservation, due);
+    });
+    await Promise.all([reported, failed]);
+  }
+
+  /** Hands back a job whose handler still runs at the deadline of a stop. */
+  private abandon(returned: Promise<Thrown>): Promise<void> {
+    const { place } = this;
+    if (!place.stopReported) {
+      place.sender.report(`the running jobs of "${place.config.key}" are handed back`, this.interruption);
+      place.stopReported = true;
+    }
+    void this.afterReturn(returned);
+    return this.handBack();
+  }
+
+  /** Waits for a handler that has outlasted its job. Until then, later calls of work know that it runs beside theirs. */
+  private async afterReturn(returned: Promise<Thrown>): Promise<Thrown> {
+    const { gate } = this.place.sender;
+    gate.slots++;
+    const thrown = await returned;
+    gate.slots--;
+    return thrown;
   }
 }

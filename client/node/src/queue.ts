@@ -19,12 +19,19 @@ export interface QueueOptions {
   retryFirst?: boolean;
   /**
    * The time limit of a handler in milliseconds. At the limit its signal aborts, and the item fails with
-   * TimeLimitError. A handler that ignores this goes on running beside the next items, and its result is ignored.
+   * TimeLimitError. A handler that ignores this is overdue, and goes on running beside the next items. Its item is not
+   * retried while it runs, for up to the ttl. If it then returns, and has neither read item.signal nor seen item.lost
+   * to be true, the item is done.
    */
   timeout?: number;
+  /**
+   * How many milliseconds work waits for its handlers after a stop: no limit by default. Their signals then abort,
+   * their items are handed back without using a try, and their results are ignored.
+   */
+  stopTimeout?: number;
   /** The worker's name: the host, the process ID and a random part by default. */
   worker?: string;
-  /** Called when a handler has thrown or timed out. The client's onError gets the failure too. */
+  /** Called when a handler has thrown or timed out, and with a CrashError. The client's onError gets the failure too. */
   onFailure?: (item: Item, error: unknown) => unknown;
 }
 
@@ -62,9 +69,6 @@ function firstPush({ delay, at, every, cron }: ScheduleOptions): (string | numbe
   return ["AT", millis("at", Number(at), 0)];
 }
 
-/** In bytes. A larger push may outlast its attempt at a healthy leader, and be written twice. */
-const MAX_ROUTED_PUSH = 2 ** 20;
-
 function checkItem(item: unknown): void {
   if (typeof item !== "string" && !Buffer.isBuffer(item)) {
     throw new TypeError(`an item must be a string or Buffer, not of type ${typeof item}`);
@@ -83,7 +87,7 @@ export class Queue {
     options: QueueOptions,
   ) {
     const { ttl = 30_000, maxTries, retryDelay = 1000, maxRetryDelay, retryFirst = false, timeout } = options;
-    const { worker, onFailure } = options;
+    const { stopTimeout, worker, onFailure } = options;
     if (worker !== undefined && (typeof worker !== "string" || worker === "")) {
       throw new TypeError(`worker must be a string that is not empty, not ${inspect(worker)}`);
     }
@@ -97,19 +101,17 @@ export class Queue {
       maxRetryDelay: maxRetryDelay === undefined ? undefined : millis("maxRetryDelay", maxRetryDelay, retryDelay),
       retryFirst,
       timeout: timeout === undefined ? undefined : millis("timeout", timeout),
+      stopTimeout: stopTimeout === undefined ? undefined : millis("stopTimeout", stopTimeout, 0),
       worker,
       onFailure,
       stopped: this.#stopping.signal,
     };
   }
 
-  /** Adds items to the end of the queue. */
+  /** Adds items to the end of the queue. From feature version 8 it is then listed, even if it never had a worker. */
   async push(...items: (string | Buffer)[]): Promise<void> {
     items.forEach(checkItem);
-    const { key } = this.#config;
-    const size = items.reduce((sum, item) => sum + Buffer.byteLength(item), 0);
-    const routeBy = size <= MAX_ROUTED_PUSH ? key : undefined;
-    if (items.length > 0) await this.#sender.call(["LPUSH", key, ...items], { routeBy });
+    if (items.length > 0) await this.#sender.pusher.push(this.#config.key, items);
   }
 
   /**
@@ -131,8 +133,9 @@ export class Queue {
 
   /**
    * Calls handle for each item until stop. If it throws, the error is reported and the item returns later; see also
-   * PermanentError and RetryAfterError. An item that may have killed earlier workers runs alone: the client's other
-   * handlers, in all its queues, finish first and start again afterwards.
+   * PermanentError, RetryAfterError and PostponeError, which also count as a cause or in an AggregateError. With
+   * maxTries or a timeout, an item that may have killed earlier workers runs alone: the client's other handlers, in
+   * all its queues, finish first and start again afterwards.
    */
   async work(handle: Work<Item, unknown>, options: WorkOptions = {}): Promise<void> {
     checkCallback(handle);
@@ -144,7 +147,10 @@ export class Queue {
     await new Worker(this.#sender, this.#config, handle, concurrency, signal).run();
   }
 
-  /** Makes work return at most 7 s after its running handlers have. A stopped queue does not work again. */
+  /**
+   * Makes work return at most 7 s after its running handlers have, or after the stopTimeout. A stopped queue does not
+   * work again.
+   */
   stop(): void {
     this.#stopping.abort();
   }

@@ -1,5 +1,6 @@
+import { messageOf } from "./causes";
 import { LostError, UnavailableError } from "./errors";
-import { messageOf, type Sender } from "./failover/sender";
+import type { Sender } from "./failover/sender";
 import type { RenewOptions } from "./renewer";
 import { after, controller, now, onAbort, repeat } from "./time";
 

@@ -1,18 +1,23 @@
 import { type Arg, codeOf, isUnknownOption, optional } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import { processName } from "./names";
+import type { Refusals } from "./refusals";
 import { now } from "./time";
 
 const BLOCK = 1000; // also how long an idle worker takes to stop
-const OPTIONS_RETRY = 60_000; // how long it does without the options that a cluster has refused
 const REPLY_BYTES = 2 ** 20; // the server keeps each reply for ONCE
 const MAX_COUNT = 10_000; // the server's limit
+
+// The fourth element of an item in the reply, unless it is 0.
+const SUSPECT = 1;
+const CRASHED = 2;
 
 export interface ReserverConfig {
   key: string;
   ttl: number;
   retryFirst: boolean;
   maxTries?: number;
+  timeout?: number;
   worker?: string;
 }
 
@@ -21,8 +26,11 @@ export interface Delivery {
   ticket: number;
   value: Buffer;
   tries: number;
-  /** It may have killed earlier workers. */
-  alone: boolean;
+  /** It may have killed earlier workers, and is to run alone. */
+  suspect: boolean;
+  /** Nothing is reserved: this reports a job that was dead-lettered after a crash. */
+  crashed: boolean;
+  isLastTry: boolean;
   /** No other handler could run when it was reserved, and this is its last try. A crash would dead-letter it. */
   sole: boolean;
   /** When its RESERVE was sent. */
@@ -32,20 +40,19 @@ export interface Delivery {
 /** A free loop. It is called once, with an item or without. */
 export type Taker = (delivery?: Delivery) => void;
 
-type Reserved = [ticket: number, value: Buffer, tries: number, alone?: number];
+type Reserved = [ticket: number, value: Buffer, tries: number, mark?: number];
 
 /** Sends the RESERVE commands of one worker, in the newest form that the cluster accepts. */
 export class Reserver {
   /** The most items that one command should ask for, by the size of the last ones. */
   limit = 1;
   private readonly command: Arg[];
-  /** When the cluster last refused the options of feature version 7. */
-  private refusedAt = -Infinity;
 
   /** signal ends the wait for replies. recover is awaited after a failure. */
   constructor(
     private readonly sender: Sender,
     private readonly config: ReserverConfig,
+    private readonly refusals: Refusals,
     private readonly signal: AbortSignal,
     private readonly recover: (error: unknown) => Promise<void>,
   ) {
@@ -66,19 +73,19 @@ export class Reserver {
   private async reserve(command: Arg[], count: number, routeBy?: string): Promise<Delivery[]> {
     const sent = now();
     const shared = this.sender.gate.slots > 1;
-    const options = this.newerOptions(shared);
+    const { options, newest } = this.newerOptions(shared);
     const args = [...command, ...(count > 1 ? ["COUNT", count] : []), ...options];
     let reply: unknown;
     try {
       reply = await this.sender.call(args, { routeBy, unordered: true, signal: this.signal });
     } catch (error) {
+      if (newest && isUnknownOption(error)) {
+        this.refusals.note(newest);
+        return this.reserve(command, count, routeBy);
+      }
       if (count > 1 && codeOf(error)) {
         this.limit = 1;
         return this.reserve(command, 1, routeBy);
-      }
-      if (options.length > 0 && isUnknownOption(error)) {
-        this.refusedAt = now();
-        return this.reserve(command, count, routeBy);
       }
       await this.recover(error);
     }
@@ -86,15 +93,20 @@ export class Reserver {
     const items = (count > 1 ? reply : [reply]) as Reserved[];
     const largest = items.reduce((most, [, value]) => Math.max(most, value.length), 1);
     this.limit = Math.min(Math.floor(REPLY_BYTES / largest) || 1, MAX_COUNT);
-    const { maxTries = Infinity } = this.config;
-    return items.map(([ticket, value, tries, alone]) => {
-      return { ticket, value, tries, alone: alone === 1, sole: !shared && tries >= maxTries, sent };
+    const { maxTries, timeout } = this.config;
+    const hasLimit = (maxTries ?? timeout) !== undefined; // without one, running alone would decide nothing
+    return items.map(([ticket, value, tries, mark]) => {
+      const suspect = mark === SUSPECT && hasLimit;
+      const isLastTry = tries >= (maxTries ?? Infinity);
+      return { ticket, value, tries, suspect, crashed: mark === CRASHED, isLastTry, sole: !shared && isLastTry, sent };
     });
   }
 
-  /** Returns the options of RESERVE that need feature version 7. */
-  private newerOptions(shared: boolean): Arg[] {
-    if (now() - this.refusedAt < OPTIONS_RETRY) return [];
-    return [...(shared ? ["CONCURRENT"] : []), ...(this.config.retryFirst ? [] : ["BACK"])];
+  /** Returns the options of RESERVE that the cluster has not refused, and the newest feature among them. */
+  private newerOptions(shared: boolean): { options: Arg[]; newest?: string } {
+    if (this.refusals.has("CONCURRENT BACK")) return { options: [] };
+    const options = [...(shared ? ["CONCURRENT"] : []), ...(this.config.retryFirst ? [] : ["BACK"])];
+    if (this.refusals.has("SUSPECTS")) return { options, newest: "CONCURRENT BACK" };
+    return { options: [...options, "SUSPECTS"], newest: "SUSPECTS" };
   }
 }

@@ -1,20 +1,24 @@
-import { UnavailableError, UnknownOutcomeError } from "./errors";
+import { LostError, UnavailableError, UnknownOutcomeError } from "./errors";
 import { Exchange } from "./exchange";
 import { isPressure, pauseAfter } from "./failover/pressure";
 import type { Sender } from "./failover/sender";
 import type { Work } from "./held";
 import { IdleLoops } from "./idle";
 import type { Item } from "./item";
-import { Job, type JobConfig, type Reservation, type Workplace } from "./job";
+import { Job } from "./job";
+import { Refusals } from "./refusals";
 import { startRenewal } from "./renewal";
 import type { RenewOptions } from "./renewer";
+import { reportCrash } from "./reports";
 import { type Delivery, Reserver, type ReserverConfig } from "./reserver";
 import { TimeSlices } from "./slices";
-import { after, controller } from "./time";
+import { after, controller, onAbort } from "./time";
+import type { JobConfig, Reservation, Workplace } from "./workplace";
 
-const STOP_TIMEOUT = 3000; // then it no longer waits for the reply to a RESERVE
+const RESERVE_GRACE = 3000; // how long a worker that is stopping waits for the reply to a RESERVE
 
 export interface WorkerConfig extends JobConfig, ReserverConfig {
+  stopTimeout?: number;
   stopped: AbortSignal;
 }
 
@@ -22,7 +26,8 @@ export interface WorkerConfig extends JobConfig, ReserverConfig {
 export class Worker {
   private readonly cancelled: AbortController;
   private readonly stopping: AbortController;
-  private readonly overdue = controller();
+  private readonly reserveDeadline = controller();
+  private readonly stopDeadline = controller();
   private readonly place: Workplace;
   private failure?: Error;
   private readonly exchange: Exchange;
@@ -37,9 +42,14 @@ export class Worker {
   ) {
     this.cancelled = controller(signal);
     this.stopping = controller(this.cancelled.signal, config.stopped);
-    this.stopping.signal.addEventListener("abort", () => after(STOP_TIMEOUT, () => this.overdue.abort()).unref());
+    this.stopping.signal.addEventListener("abort", () =>
+      after(RESERVE_GRACE, () => this.reserveDeadline.abort()).unref(),
+    );
     const stopping = this.stopping.signal;
-    const reserver = new Reserver(sender, config, this.overdue.signal, (error) => this.recover(error));
+    const refusals = new Refusals();
+    const reserver = new Reserver(sender, config, refusals, this.reserveDeadline.signal, (error) =>
+      this.recover(error),
+    );
     this.exchange = new Exchange(sender, config.key, reserver, stopping);
     this.idle = new IdleLoops(sender, reserver, stopping, concurrency);
     const settle = this.exchange.settle.bind(this.exchange);
@@ -48,9 +58,13 @@ export class Worker {
       config,
       handle,
       slices: new TimeSlices(),
+      refusals,
       settle,
       stopping,
       cancelled: this.cancelled.signal,
+      stopDeadline: config.stopTimeout === undefined ? undefined : this.stopDeadline.signal,
+      overdue: 0,
+      stopReported: false,
     };
   }
 
@@ -59,10 +73,20 @@ export class Worker {
     // An overdue handler runs beside the next.
     const slots = this.config.timeout === undefined ? concurrency : concurrency + 1;
     this.sender.gate.slots += slots;
+    let timer: NodeJS.Timeout | undefined;
+    onAbort(this.stopping.signal, () => (timer = this.startStopTimer()));
     await Promise.all(Array.from({ length: concurrency }, () => this.loop()));
+    clearTimeout(timer);
     this.sender.gate.slots -= slots;
     this.cancelled.abort();
     if (this.failure) throw this.failure;
+  }
+
+  private startStopTimer(): NodeJS.Timeout | undefined {
+    const { stopTimeout } = this.config;
+    if (stopTimeout === undefined) return undefined;
+    const error = new LostError(`the worker has stopped, and its stopTimeout of ${String(stopTimeout)} ms has passed`);
+    return after(stopTimeout, () => this.stopDeadline.abort(error));
   }
 
   private async loop(): Promise<void> {
@@ -77,20 +101,24 @@ export class Worker {
     }
   }
 
-  /** Starts to renew what a loop is given. */
+  /** Starts to renew what a loop is given, unless that is only the report of a crash. */
   private async accept(delivery: Delivery | undefined): Promise<Reservation | undefined> {
     if (!delivery) return undefined;
-    const { ticket, value, tries, alone, sole, sent } = delivery;
+    if (delivery.crashed) {
+      await reportCrash(this.place, delivery);
+      return undefined;
+    }
+    const { ticket, value, tries, suspect, isLastTry, sole, sent } = delivery;
     const { sender } = this;
     const { key, ttl } = this.config;
     const what = `the reservation of an item in "${key}"`;
     const extend = ["EXTEND", key, ticket, "PX", ttl];
     const renew = (options: RenewOptions) => sender.renewer.renew({ 5: extend, 1: extend }, options);
-    const confirm = () => renew({ ttl, early: false, signal: this.overdue.signal });
+    const confirm = () => renew({ ttl, early: false, signal: this.reserveDeadline.signal });
     const renewal = await startRenewal({ sender, what, ttl, renew }, sent, confirm).catch((error) =>
       this.recover(error),
     );
-    return renewal ? { ticket, value, tries, alone, sole, renewal } : undefined;
+    return renewal ? { ticket, value, tries, suspect, isLastTry, sole, renewal } : undefined;
   }
 
   /** Waits out an error of reserving, or stops the worker if it would recur. */

@@ -10,6 +10,7 @@ import "./renewals.mjs";
 import "./retries.mjs";
 import "./routes.mjs";
 import "./sending.mjs";
+import "./transitions.mjs";
 import "./waiters.mjs";
 import "./workers.mjs";
 

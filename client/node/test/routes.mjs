@@ -335,12 +335,13 @@ testRoutes("pushes keep their order while routes appear, fail and change", async
       for (let i = 0; i < 5; i++) pushes.push(client.queue(key).push(String(pushes.length)));
       return done();
     });
-  const pushTo = (proxy, before = count(proxy, "LPUSH")) => pushUntil(() => count(proxy, "LPUSH") > before + 10);
+  const pushTo = (proxy, before = count(proxy, "QUEUEPUSH")) =>
+    pushUntil(() => count(proxy, "QUEUEPUSH") > before + 10);
   // Requests are always in flight, and would be overtaken.
-  for (const proxy of [home, leader]) proxy.intercept = (data) => (data.includes("LPUSH") ? sleep(25, data) : data);
+  for (const proxy of [home, leader]) proxy.intercept = (data) => (data.includes("QUEUEPUSH") ? sleep(25, data) : data);
   await pushTo(leader);
   for (const fault of ["loseRequest", "loseReply", "withholdReplies"]) {
-    leader[fault]("LPUSH");
+    leader[fault]("QUEUEPUSH");
     await pushUntil(() => !leader.armed);
     await pushTo(home);
   }

@@ -1,13 +1,18 @@
 // Takes the steps of integration/internal/late/jobs.go from standard input.
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, PermanentError, RetryAfterError } from '../../../client/node/dist/index.js'
+import { connect, PermanentError, PostponeError, RetryAfterError } from '../../../client/node/dist/index.js'
 
 const forever = () => new Promise(() => {})
 
+// The default log of all clients.
+const warnings = []
+process.removeAllListeners('warning').on('warning', ({ message, detail = '' }) => warnings.push(`${message}\n${detail}`))
+
+const yesIf = (condition) => (condition ? 'yes' : 'no')
+
 class Worker {
   failures = 0
-  log = []
 
   constructor(address, names, concurrency, options) {
     Object.assign(this, { address, names, concurrency })
@@ -17,6 +22,7 @@ class Worker {
       retryDelay: number('delay'),
       maxRetryDelay: number('max-delay'),
       timeout: number('timeout'),
+      stopTimeout: number('stop-timeout'),
       ttl: number('ttl'),
       retryFirst: 'first' in options,
       worker: options.worker,
@@ -25,7 +31,7 @@ class Worker {
   }
 
   async start() {
-    const db = await connect(this.address, { onError: ({ message }) => this.log.push(message) })
+    const db = await connect(this.address)
     const load = (this.load = { now: 0, most: 0 })
     this.queues = this.names.map((name) => db.queue(name, this.options))
     this.db = db
@@ -40,10 +46,16 @@ class Worker {
     const [word, ms] = item.value.split(':')
     await db.rpush(`${name}:log`, `${item.value}/${item.tries}`)
     if (word === 'after') throw new RetryAfterError(Number(ms))
+    if (word === 'later') {
+      if (await db.exists(`${name}:up`)) return
+      throw new PostponeError(Number(ms))
+    }
     await sleep(Number(ms))
-    if (word === 'good' || (word === 'needs' && await db.exists(`${name}:up`))) return
+    if (word === 'good' || word === 'slow' || (word === 'needs' && await db.exists(`${name}:up`))) return
     if (word === 'quit') return sleep(600_000, null, { signal: item.signal }).catch(() => {})
     if (word === 'final') throw new PermanentError('boom')
+    if (word === 'wrapped') throw new Error('outer', { cause: new PermanentError('boom') })
+    if (word === 'grouped') throw new AggregateError([new Error('ordinary'), new PermanentError('boom')])
     if (word === 'crash') {
       db.disconnect()
       await this.start()
@@ -52,7 +64,17 @@ class Worker {
     throw word === 'panic' ? 'boom' : new Error('failed', { cause: new AggregateError([new Error('boom', { cause: item })]) })
   }
 
-  async take(step, name) {
+  /** The entries of the log that name one of its queues. */
+  get log() {
+    const [queue] = this.names[0].split(':')
+    return warnings.filter((text) => text.includes(`"${queue}"`) || text.includes(`"${queue}:`)).join('\n')
+  }
+
+  async take(step, ...args) {
+    const [name, item] = args
+    if (step === 'enqueue') return this.db.queue(name).push(item).then(() => 'pushed', String)
+    if (step === 'logs') return yesIf(this.log.toLowerCase().includes(args.join(' ')))
+    if (step === 'stack') return yesIf(this.log.includes('at Worker.handle '))
     if (step === 'also') {
       void this.work(this.db.queue(name, this.options))
       return 'started'
@@ -60,8 +82,8 @@ class Worker {
     if (step === 'failures') return this.failures
     if (step === 'most') return this.load.most
     if (step === 'logged') {
-      const text = this.log.join()
-      return text.includes(this.names[0]) && /ticket \d+, try 2\): failed: boom/.test(text) && !text.includes('fail:0') ? 'yes' : 'no'
+      const text = this.log
+      return yesIf(/ticket \d+, try 2\): failed: boom/.test(text) && !text.includes('fail:0'))
     }
     for (const queue of this.queues) queue.stop()
     return (await this.working).every(({ status }) => status === 'fulfilled') ? 'stopped' : 'failed'
@@ -70,8 +92,9 @@ class Worker {
 
 const workers = new Map()
 
-async function take(address, step, names, concurrency, ...options) {
-  if (step !== 'work') return workers.get(address).take(step, names)
+async function take(address, step, ...args) {
+  if (step !== 'work') return workers.get(address).take(step, ...args)
+  const [names, concurrency, ...options] = args
   const worker = new Worker(address, names.split('+'), Number(concurrency), Object.fromEntries(options.map((o) => o.split('='))))
   workers.set(address, worker)
   await worker.start()

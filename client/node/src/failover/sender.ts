@@ -1,7 +1,9 @@
-import { format, inspect } from "node:util";
+import { inspect } from "node:util";
 import { Command } from "ioredis";
+import { escapeControls, messageOf, stacksOf } from "../causes";
 import { NoLeaseError } from "../errors";
 import { Gate } from "../gate";
+import { Pusher } from "../pusher";
 import { Renewer } from "../renewer";
 import { onAbort } from "../time";
 import { Waiters } from "../waiters";
@@ -14,25 +16,6 @@ import { Session } from "./session";
 
 const MAX_IDLE_SESSIONS = 64;
 const MIN_REPLY_TIMEOUT = 500; // one short TTL must not keep breaking the connection of all renewals
-
-/** Keeps an application's text on one line, and from controlling a terminal. */
-const escapeControls = (text: string) =>
-  text.replace(/\p{Cc}/gu, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`);
-
-/**
- * Includes the first causes, since errors such as "fetch failed" say little without them. A cause that is no Error is
- * left out, because it is often the application's data.
- */
-export function messageOf(error: unknown, causes = 2): string {
-  if (!(error instanceof Error)) return inspect(error);
-  const own = format("%s", error.message);
-  // A connection to a host with several addresses fails with an AggregateError without a message.
-  const cause: unknown =
-    error instanceof AggregateError ? error.errors[0] : Object.getOwnPropertyDescriptor(error, "cause")?.value;
-  if (!(cause instanceof Error) || causes === 0) return own;
-  const inner = messageOf(cause, causes - 1);
-  return own.includes(inner) ? own : [own, inner].filter(Boolean).join(": ");
-}
 
 export interface CallOptions extends RequestOptions {
   signal?: AbortSignal;
@@ -57,6 +40,7 @@ export class Sender {
   readonly unlocks = new Map<string, Promise<unknown>>();
   readonly waiters = new Waiters();
   readonly gate = new Gate();
+  readonly pusher: Pusher = new Pusher(this);
   readonly renewer: Renewer = new Renewer(this);
   readonly prefix: string;
 
@@ -145,13 +129,14 @@ export class Sender {
     await Promise.all(sessions.map((session) => session.drain()));
   }
 
-  /** Reports an error that has no caller. */
-  report(what: string, cause: unknown): void {
+  /** Reports an error that has no caller. With stack, the default log also says where it was thrown. */
+  report(what: string, cause: unknown, { stack = false } = {}): void {
     if (this.nodes.closed.aborted) return;
     const error = new Error(`${what}: ${messageOf(cause)}`, { cause });
     const { onError } = this.nodes.settings;
-    if (onError) process.nextTick(onError, error);
-    else process.emitWarning(escapeControls(error.message), "CoorddWarning");
+    if (onError) return process.nextTick(onError, error);
+    const detail = (stack && stacksOf(cause)) || undefined;
+    process.emitWarning(escapeControls(error.message), { type: "CoorddWarning", detail });
   }
 
   /** Returns the session for the unordered calls of a route. It ends with the route. */
