@@ -143,12 +143,12 @@ async def test_a_loop_is_not_free_before_its_failure_hook_returns(working, proxy
 @in_asyncio
 async def test_nothing_is_reserved_while_a_job_waits_to_run_alone(working, proxy, db, key):
     async with working(1, "ab") as jobs:
-        alone = asyncio.create_task(jobs.queue._sender.gate.enter(True, asyncio.Future()))
+        gate = jobs.queue._sender.gate
+        closed = gate.close()
         jobs.end(1)
-        leave = await alone
         await until(lambda: counts(db, key)[1] == 0)
         assert not proxy.count("RESERVE")
-        leave()
+        gate.open(closed)
         await jobs.wait_for(1)
 
 

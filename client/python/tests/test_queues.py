@@ -79,7 +79,7 @@ def test_a_failing_item_is_retried_and_dead_lettered(nodes, key, caplog):
 
 def test_lost_replies_cost_no_item_and_no_try(proxy, proxied, key, caplog):
     queue, seen = proxied.queue(key), []
-    for command in "LPUSH", "RESERVE", "ACK":
+    for command in "QUEUEPUSH", "RESERVE", "ACK":
         proxy.lose_reply(command)
     queue.push("a", "b")
     queue.work(lambda item: (seen.append((item.value, item.tries)), item.value == "b" and queue.stop()))

@@ -30,7 +30,7 @@ async def acquire(db, key, kind, ttl=TTL):
         return await db.lease(ttl=ttl)
     if kind == "item":
         await db.lpush(key, "a")
-        worker = Worker(db.queue(key, ttl=ttl), None, None, concurrency=1)
+        worker = Worker(db.queue(key, ttl=ttl), None, concurrency=1)
         return await worker._receive(worker._dispatcher.claim_idle())
     return await db.fenced_lock(key, ttl=ttl, shared=kind == "shared")
 

@@ -103,7 +103,7 @@ async def push_for(client, key, seconds):
 
 async def learn(client, leader, key):
     leader.requests.clear()
-    await push_until(client, key + "warm", lambda: leader.count("LPUSH"))
+    await push_until(client, key + "warm", lambda: leader.count("QUEUEPUSH"))
     leader.requests.clear()
 
 
@@ -205,7 +205,7 @@ ROUTED = {
     "pick": ("PICK", pick),
     "pick_least": ("PICK", pick_least),
     "end of pick_least": ("PICKDONE", return_ticket),
-    "push": ("LPUSH", push),
+    "push": ("QUEUEPUSH", push),
     "ack": ("ACK", work),
     "nack": ("NACK", functools.partial(work, error=ValueError, deliveries=("a1", "b1", "a2"))),
     "dead letter": ("DEADLETTER", functools.partial(work, error=coordd.PermanentError)),
@@ -427,7 +427,7 @@ async def test_a_late_copy_of_an_attempt_changes_nothing(connect, node, leader, 
         leader.deliver_delayed()
         assert not db.exists(key)
         await learn(client, leader, key)
-        await push(client, db, key, lambda: leader.delay("LPUSH"))
+        await push(client, db, key, lambda: leader.delay("QUEUEPUSH"))
         leader.deliver_delayed()
         assert db.llen(key) == 2
 
@@ -454,8 +454,8 @@ async def test_only_the_failed_part_of_a_request_is_repeated(connect, node, lead
 async def test_the_nodes_refusal_counts_unless_the_attempt_may_have_run(connect, node, leader, key, fault, error):
     async with connect(node.address) as client:
         await learn(client, leader, key)
-        FAULTS[fault](leader, "LPUSH", None)
-        node.answer("LPUSH", "-NOPERM no longer")
+        FAULTS[fault](leader, "QUEUEPUSH", None)
+        node.answer("QUEUEPUSH", "-NOPERM no longer")
         with pytest.raises(error):
             await done(client.queue(key).push("a"))
 
@@ -473,7 +473,7 @@ async def test_the_limit_of_an_attempt_includes_its_login(connect, node, leader,
         leader.intercept = slow_step
         node.requests.clear()
         await done(client.queue(key).push("a"))
-    assert node.count("LPUSH") == 1
+    assert node.count("QUEUEPUSH") == 1
 
 
 def test_a_callers_thread_does_not_look_up_a_leader(node, leader, process, key, monkeypatch):
@@ -674,4 +674,4 @@ async def test_outdated_routes_are_not_used(nodes, node, leader, key, why, monke
         else:
             client._sender.nodes.current = Config.parse(nodes[0], 1, {}).seeds[0]
         await client.queue(key).push("a")
-    assert not leader.count("LPUSH")
+    assert not leader.count("QUEUEPUSH")

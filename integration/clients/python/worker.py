@@ -12,12 +12,12 @@ import time
 import coordd
 import coordd.asyncio
 
-log = []
+log = []  # the messages, each with its traceback
 
 
 class Log(logging.Handler):
     def emit(self, record):
-        log.append(record.getMessage())
+        log.append(self.format(record))
 
 
 class Worker:
@@ -31,6 +31,7 @@ class Worker:
             "on_failure": self.hang if "hook" in options else lambda item, error: self.failures.append(item.ticket),
         }
         durations = {"delay": "retry_delay", "max-delay": "max_retry_delay", "timeout": "timeout", "ttl": "ttl"}
+        durations["stop-timeout"] = "stop_timeout"
         self.options |= {name: int(options[word]) / 1000 for word, name in durations.items() if word in options}
 
     async def start(self):
@@ -52,30 +53,58 @@ class Worker:
         finally:
             running.remove(item)
 
-    async def take(self, step, name=None):
+    def own_log(self):
+        """The process has the workers of all cases."""
+        own = re.compile(rf"'{re.escape(self.names[0].partition(':')[0])}[':]")
+        return " ".join(line for line in log if own.search(line))
+
+    async def take(self, step, *args):
         if step == "also":
-            in_background(self.work(self.db, name, self.db.queue(name, **self.options)))
+            in_background(self.work(self.db, args[0], self.db.queue(args[0], **self.options)))
             return "started"
+        if step == "enqueue":
+            await self.push(*args)
+            return "pushed"
+        if step == "logs":
+            return "yes" if " ".join(args).lower() in self.own_log().lower() else "no"
+        if step == "stack":
+            return "yes" if ", in conclude" in self.own_log() else "no"
         if step == "failures":
             return len(self.failures)
         if step == "most":
             return self.most
         if step == "logged":
-            text = " ".join(line for line in log if repr(self.names[0]) in line)
+            text = self.own_log()
             return "yes" if re.search(r"ticket \d+, try 2", text) and "fail:0" not in text else "no"
         for queue in self.queues:
             queue.stop()
         return "failed" if any(await self.working) else "stopped"
 
 
-def conclude(word, is_up):
+def conclude(word, seconds, is_up):
     if word == "final":
         raise coordd.PermanentError("boom")
-    if word not in ("good", "quit") and not is_up:
+    if word == "wrapped":
+        raise RuntimeError("outer") from coordd.PermanentError("boom")
+    if word == "grouped":
+        raise ExceptionGroup("outer", [ValueError("other"), coordd.PermanentError("boom")])
+    if word == "later" and not is_up:
+        raise coordd.PostponeError(seconds)
+    if word not in ("good", "slow", "quit") and not is_up:
         raise (AssertionError if word == "panic" else ValueError)("boom")
 
 
+async def sleep_through_cancellation(seconds):
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        with contextlib.suppress(asyncio.CancelledError):
+            await asyncio.sleep(end - time.monotonic())
+
+
 class AsyncWorker(Worker):
+    async def push(self, name, item):
+        await self.db.queue(name).push(item)
+
     async def hang(self, item, error):
         await asyncio.sleep(600)
 
@@ -88,7 +117,10 @@ class AsyncWorker(Worker):
                 await db.rpush(name + ":log", f"{item.value}/{item.tries}")
                 if word == "after":
                     raise coordd.RetryAfterError(seconds)
-                await asyncio.sleep(seconds)
+                if word == "slow":
+                    await sleep_through_cancellation(seconds)
+                elif word != "later":
+                    await asyncio.sleep(seconds)
                 if word == "quit":
                     with contextlib.suppress(asyncio.CancelledError):
                         await asyncio.sleep(600)
@@ -97,7 +129,7 @@ class AsyncWorker(Worker):
                 while word in ("crash", "hang"):
                     with contextlib.suppress(asyncio.CancelledError):
                         await asyncio.sleep(600)
-                conclude(word, word == "needs" and await db.exists(name + ":up"))
+                conclude(word, seconds, word in ("needs", "later") and await db.exists(name + ":up"))
 
         await queue.work(handle, self.concurrency)
 
@@ -107,6 +139,9 @@ class AsyncWorker(Worker):
 
 
 class SyncWorker(Worker):
+    async def push(self, name, item):
+        await on_thread(lambda: self.db.queue(name).push(item))
+
     def hang(self, item, error):
         time.sleep(600)
 
@@ -121,7 +156,8 @@ class SyncWorker(Worker):
                 db.rpush(name + ":log", f"{item.value}/{item.tries}")
                 if word == "after":
                     raise coordd.RetryAfterError(seconds)
-                time.sleep(seconds)
+                if word != "later":
+                    time.sleep(seconds)
                 if word == "quit":
                     item.wait_lost()
                 if word == "crash":
@@ -129,7 +165,7 @@ class SyncWorker(Worker):
                     asyncio.run_coroutine_threadsafe(self.start(), loop)
                 if word in ("crash", "hang"):
                     threading.Event().wait()
-                conclude(word, word == "needs" and db.exists(name + ":up"))
+                conclude(word, seconds, word in ("needs", "later") and db.exists(name + ":up"))
 
         await on_thread(lambda: queue.work(handle, self.concurrency))
 

@@ -15,6 +15,7 @@ from ._wrappers import Election, Item, Lease, Lock, Member, Pool, PoolView, Queu
 from .asyncio import Event, Leader, Update
 from .errors import (
     ClosedError,
+    CrashError,
     DeadlockError,
     FencedError,
     HeldError,
@@ -22,6 +23,7 @@ from .errors import (
     NoLeaseError,
     NoMemberError,
     PermanentError,
+    PostponeError,
     RetryAfterError,
     StoppedError,
     TimeLimitError,
@@ -33,6 +35,7 @@ __all__ = [
     "Client",
     "ClosedError",
     "ConnectionPool",
+    "CrashError",
     "DeadlockError",
     "Election",
     "Event",
@@ -51,6 +54,7 @@ __all__ = [
     "Pipeline",
     "Pool",
     "PoolView",
+    "PostponeError",
     "Queue",
     "RetryAfterError",
     "StoppedError",

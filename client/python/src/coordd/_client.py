@@ -143,6 +143,7 @@ class Client(redis.Redis):
         timeout: Duration | None = None,
         worker: str | None = None,
         on_failure: Callable[[Item, BaseException], object] | None = None,
+        stop_timeout: Duration | None = None,
     ) -> Queue:
         """Returns a queue. A dead worker's item returns after ttl, and is dead-lettered after max_tries deliveries.
 
@@ -150,12 +151,15 @@ class Client(redis.Redis):
         to the back of the queue; with retry_first, a few items that keep failing can hold up all others.
 
         At the timeout an item fails with TimeLimitError, and counts as lost. A thread cannot be cancelled, so its
-        handler goes on running beside the next items, and its result is ignored.
+        handler goes on running beside the next items, and the item waits for it for at least ttl. If the handler
+        returns in that time, and has not seen that its item is lost, the item is done.
+
+        Items whose handlers still run stop_timeout after a stop count as lost, and go back without using a try.
 
         worker defaults to the host, the process ID and a random part. on_failure gets each item that has failed.
         """
         settings = name, ttl, max_tries, retry_delay, max_retry_delay, retry_first, timeout, worker
-        return Queue(self._background, lambda sender: _queue.Queue(sender, *settings), on_failure)
+        return Queue(self._background, lambda sender: _queue.Queue(sender, *settings, None, stop_timeout), on_failure)
 
     def watch_key(self, key: str, *, cursor: str | None = None) -> Watch[Update]:
         """Yields the state of a key, then each change once and in order, and an empty update every few seconds.

@@ -15,7 +15,7 @@ class _Logger(logging.LoggerAdapter[logging.Logger]):
         if not (deferred := getattr(asyncio._get_running_loop(), "deferred_logs", None)):
             self.logger.log(level, msg, *args, stacklevel=2, **kwargs)
             return
-        error = sys.exception() if kwargs.get("exc_info") else None
+        error = sys.exception() if kwargs.get("exc_info") is True else kwargs.get("exc_info")
         with contextlib.suppress(asyncio.QueueFull):
             deferred.put_nowait(functools.partial(self.logger.log, level, msg, *args, exc_info=error))
 

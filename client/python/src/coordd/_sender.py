@@ -21,6 +21,7 @@ from ._leader import MIN_TIME_LEFT
 from ._nodes import Nodes, is_temporary
 from ._protocol import Args, code_of
 from ._redials import NotDialedError
+from ._refusals import Refusals
 from ._renewer import Renewer
 from ._request import Request, keep_order
 from ._routes import Routes
@@ -41,6 +42,7 @@ class Sender:
         self.routes = Routes(self.nodes)
         self.waiters = Waiters()
         self.gate = Gate()
+        self.refusals = Refusals()
         self.fallbacks = Fallbacks(self.nodes, self.call)
         self._encoder = self.nodes.connections.encoder
         self._calls = asyncio.Semaphore(_MAX_CALLS)

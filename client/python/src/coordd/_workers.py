@@ -8,7 +8,8 @@ from dataclasses import dataclass, field
 
 from ._log import log
 from ._thread import LoopThread
-from .asyncio._job import HOOK_WAIT, Item, require_run
+from .asyncio._item import Item
+from .asyncio._job import HOOK_WAIT, Handlers, require_run
 from .asyncio._queue import Queue
 from .errors import ClosedError
 
@@ -18,7 +19,7 @@ class _Call:
     """A handler or hook for a thread to run."""
 
     function: Callable[[], object]
-    done: "asyncio.Future[None]" = field(default_factory=lambda: asyncio.get_running_loop().create_future())
+    done: "asyncio.Future[object]" = field(default_factory=lambda: asyncio.get_running_loop().create_future())
 
 
 class Workers:
@@ -28,20 +29,22 @@ class Workers:
         self,
         thread: LoopThread,
         queue: Queue,
-        handle: Callable[[Item], object],
+        handle: Callable[[Item], bool],
         on_failure: Callable[[Item, BaseException], object] | None,
         count: int,
     ) -> None:
+        """handle returns whether the handler has ended unaware of any loss of its item."""
         self._thread, self._queue, self._count = thread, queue, count
         self._handle, self._on_failure = handle, on_failure
         self._calls: asyncio.Queue[_Call | None] = asyncio.Queue()
         self._wanted: asyncio.Queue[bool] = asyncio.Queue()  # true for each thread to replace, and false at the end
+        self._late_ends: dict[asyncio.Future[object], asyncio.Future[object]] = {}  # by done of an abandoned handler
         self._working: asyncio.Task[None] | None = None
         self._exit: BaseException | None = None
 
     def run(self) -> None:
         threads = []
-        may_abandon = self._queue._settings.timeout is not None or self._on_failure is not None
+        may_abandon = self._queue._settings.may_abandon_handlers or self._on_failure is not None
         try:
             for _ in range(self._count):
                 threads.append(self._start_thread(may_abandon))
@@ -73,7 +76,8 @@ class Workers:
         """Returns true when a thread is wanted, and otherwise ends like the work."""
         if not self._working:
             on_failure = self._dispatch_hook if self._on_failure else None
-            self._working = asyncio.create_task(self._queue._work(self._dispatch_handler, on_failure, self._count))
+            handlers = Handlers(self._dispatch_handler, self._abandon_handler, on_failure)
+            self._working = asyncio.create_task(self._queue._work(handlers, self._count))
             self._working.add_done_callback(self._end)
         if not self._working.done() and await self._wanted.get():
             return True
@@ -85,8 +89,13 @@ class Workers:
         for _ in range(self._count):
             self._calls.put_nowait(None)
 
-    def _dispatch_handler(self, item: Item) -> "asyncio.Future[None]":
+    def _dispatch_handler(self, item: Item) -> "asyncio.Future[object]":
         return self._dispatch(lambda: self._handle(item))
+
+    def _abandon_handler(self, done: "asyncio.Future[object]") -> "asyncio.Future[object]":
+        done.cancel()
+        self._late_ends[done] = asyncio.get_running_loop().create_future()
+        return self._late_ends[done]
 
     async def _dispatch_hook(self, item: Item, error: BaseException) -> None:
         done = self._dispatch(lambda: self._call_hook(item, error))
@@ -102,10 +111,10 @@ class Workers:
         except Exception:
             log.exception("on_failure of %r failed", self._queue._name)
 
-    def _dispatch(self, function: Callable[[], object]) -> "asyncio.Future[None]":
+    def _dispatch(self, function: Callable[[], object]) -> "asyncio.Future[object]":
         call = _Call(function)
 
-        def replace_if_abandoned(done: "asyncio.Future[None]") -> None:
+        def replace_if_abandoned(done: "asyncio.Future[object]") -> None:
             if done.cancelled():
                 self._wanted.put_nowait(True)
 
@@ -113,25 +122,29 @@ class Workers:
         self._calls.put_nowait(call)
         return call.done
 
-    async def _next(self, call: _Call, failure: Exception | None) -> _Call | None:
-        if call.done.cancelled():  # it has outlasted its time limit, and another thread has taken this one's place
+    async def _next(self, call: _Call, result: object) -> _Call | None:
+        """Takes what a call has returned or raised. Returns the thread's next call."""
+        done = self._late_ends.pop(call.done, call.done)
+        if not done.cancelled():
+            if isinstance(result, Exception):
+                done.set_exception(result)
+            else:
+                done.set_result(result)
+        if call.done.cancelled():  # it was abandoned, and another thread has taken this one's place
             return None
-        if failure is None:
-            call.done.set_result(None)
-        else:
-            call.done.set_exception(failure)
         return await self._calls.get()
 
     def _serve(self) -> None:
         with contextlib.suppress(ClosedError):
             call = self._thread.run(self._calls.get())
             while call:
-                failure = None if call.done.cancelled() else self._run(call.function)
-                call = self._thread.run(self._next(call, failure))
+                result = None if call.done.cancelled() else self._run(call.function)
+                call = self._thread.run(self._next(call, result))
 
-    def _run(self, function: Callable[[], object]) -> Exception | None:
+    def _run(self, function: Callable[[], object]) -> object:
+        """Returns the function's result or its exception."""
         try:
-            require_run(function())
+            return function()
         except BaseException as error:
             if isinstance(error, Exception) and not isinstance(error, StopIteration):
                 return error
@@ -141,4 +154,3 @@ class Workers:
             failure = RuntimeError(f"the handler raised {error!r}")  # the error itself would disturb the event loop
             failure.__cause__ = error
             return failure
-        return None

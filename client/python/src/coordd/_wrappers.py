@@ -205,6 +205,26 @@ class Election(_Named[aio.Election]):
 class Item(_Held[aio.Item]):
     """An item that stays reserved while its handler runs. If it is lost, another worker may have it."""
 
+    _has_reported_loss = False  # its handler may then return without having done the work
+
+    @property
+    def lost(self) -> bool:
+        """Whether it was lost, or its handler has reached the timeout or the stop_timeout."""
+        lost = super().lost
+        if lost:
+            self._has_reported_loss = True
+        return lost
+
+    def wait_lost(self, timeout: Duration | None = None) -> bool:
+        """Waits until it is lost or released, or for timeout seconds. Returns lost."""
+        super().wait_lost(timeout)
+        return self.lost
+
+    def on_lost(self, callback: Callable[[], object]) -> None:
+        """Calls callback once, on a thread of its own, if this is lost before its release."""
+        super().on_lost(callback)
+        self._has_reported_loss = True  # any loss will be reported
+
     @property
     def value(self) -> Any:
         """A str with decode_responses, and otherwise bytes."""
@@ -236,7 +256,7 @@ class Queue(_Named[aio.Queue]):
         self._on_failure = on_failure
 
     def push(self, *items: str | bytes) -> None:
-        """Adds items to the end of the queue."""
+        """Adds items to the end of the queue. From feature version 8, that also makes the name a listed queue."""
         thread, queue = self._bind()
         thread.inline(queue.push(*items))
 
@@ -273,24 +293,33 @@ class Queue(_Named[aio.Queue]):
         return thread.inline(queue.unschedule(id))
 
     def stop(self) -> None:
-        """Makes work return at most 7 s after its running handlers have. Any thread or signal handler may call it."""
+        """Makes work return at most 7 s after its running handlers have, or after stop_timeout.
+
+        Any thread or signal handler may call it.
+        """
         self._bind()[1].stop()
 
     def work(self, handle: Callable[[Item], object], concurrency: int = 1) -> None:
         """Calls handle for each item, on up to concurrency threads, until stop.
 
-        If handle raises, the error is logged and the item returns later; see also PermanentError and RetryAfterError.
-        KeyboardInterrupt and SystemExit stop the queue, and are raised once the running handlers have returned.
+        If handle raises, the error is logged and the item returns later; see also PermanentError, RetryAfterError and
+        PostponeError. KeyboardInterrupt and SystemExit stop the queue, and are raised when the work has ended.
 
-        An item that may have killed earlier workers runs alone: the client's other handlers, in all its queues, finish
-        first and start again afterwards.
+        With max_tries or a timeout, an item that may have crashed earlier workers runs alone: the client's other
+        handlers, in all its queues, finish first and start again afterwards.
         """
         thread, queue = self._bind()
         _require_synchronous(handle)
         require_threads()
         background, hook = self._background, self._on_failure
         on_failure = (lambda item, error: hook(Item(background, item), error)) if hook else None
-        Workers(thread, queue, lambda item: handle(Item(background, item)), on_failure, concurrency).run()
+
+        def call(inner: aio.Item) -> bool:
+            item = Item(background, inner)
+            require_run(handle(item))
+            return not item._has_reported_loss
+
+        Workers(thread, queue, call, on_failure, concurrency).run()
 
 
 class Member(_Owned[aio.Member]):

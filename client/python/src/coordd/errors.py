@@ -7,6 +7,15 @@ import redis
 _CENTURY = 100 * 366 * 24 * 3600
 
 
+def _check_delay(delay: float) -> None:
+    try:
+        if 0 <= delay <= _CENTURY:
+            return
+    except TypeError:
+        raise TypeError(f"delay must be a number of seconds or a timedelta, not {delay!r}") from None
+    raise ValueError(f"delay must be a number of seconds, from 0 to 100 years, not {delay!r}")
+
+
 class UnavailableError(redis.ConnectionError):
     """No node served the command in time. It did not run, or is safe to repeat."""
 
@@ -59,12 +68,30 @@ class RetryAfterError(Exception):
 
     def __init__(self, delay: float | timedelta, message: str = "") -> None:
         self.delay = delay.total_seconds() if isinstance(delay, timedelta) else delay
-        if not 0 <= self.delay <= _CENTURY:
-            raise ValueError(f"delay must be a number of seconds, from 0 to 100 years, not {delay!r}")
+        _check_delay(self.delay)
         super().__init__(self.delay, message)
 
     def __str__(self) -> str:
         return str(self.args[1] or f"the handler asked for a retry after {self.delay:g} s")
+
+
+class PostponeError(Exception):
+    """A queue handler raises it to put its item off for delay seconds, without using a try.
+
+    Below feature version 8 it is a failure with that delay, and uses a try.
+    """
+
+    def __init__(self, delay: float | timedelta) -> None:
+        self.delay = delay.total_seconds() if isinstance(delay, timedelta) else delay
+        _check_delay(self.delay)
+        super().__init__(self.delay)
+
+    def __str__(self) -> str:
+        return f"the handler postponed its job by {self.delay:g} s"
+
+
+class CrashError(Exception):
+    """What on_failure gets for an item that was dead-lettered because it crashed its worker."""
 
 
 class TimeLimitError(TimeoutError):

@@ -3,7 +3,7 @@
 from ._client import Client, Pipeline, connect
 from ._connection_pool import ConnectionPool
 from ._election import Election, Leader
-from ._job import Item
+from ._item import Item
 from ._lease import Lease
 from ._lock import Lock
 from ._member import Member

@@ -14,7 +14,7 @@ from .._sender import Sender
 from ._connection_pool import ConnectionPool
 from ._election import Election
 from ._held import DEFAULT_TTL, Opening
-from ._job import Item
+from ._item import Item
 from ._lease import Lease
 from ._lock import Lock
 from ._pool import Pool
@@ -127,9 +127,10 @@ class Client(redis.asyncio.Redis):
         timeout: Duration | None = None,
         worker: str | None = None,
         on_failure: Callable[[Item, BaseException], object] | None = None,
+        stop_timeout: Duration | None = None,
     ) -> Queue:
         settings = name, ttl, max_tries, retry_delay, max_retry_delay, retry_first, timeout, worker
-        return Queue(self._sender, *settings, on_failure)
+        return Queue(self._sender, *settings, on_failure, stop_timeout)
 
     def watch_key(self, key: str, *, cursor: str | None = None) -> AsyncGenerator[Update, None]:
         return watch(self._sender, "KEY", key, cursor, self._sender.decode)

@@ -4,17 +4,18 @@ import asyncio
 import contextlib
 import functools
 from collections.abc import Callable
+from typing import Any
 
 import redis
 
 from .._pressure import is_pressure, wait_out
 from ..errors import UnavailableError, UnknownOutcomeError
-from ._job import HAND_BACK, Item, Outcome
+from ._item import Item
 from ._reserver import Reserve, Reserver
-from ._settling import Settle, Settlement
+from ._settling import HAND_BACK, Form, Settle, Settlement, Transition
 from ._source import Source
 
-BLOCK_MS = 1000  # also how long an idle worker takes to stop
+_BLOCK_MS = 1000  # also how long an idle worker takes to stop
 _MAX_IN_FLIGHT = 4
 
 Claim = asyncio.Future[Item | None]
@@ -53,9 +54,9 @@ class Dispatcher:
         self._idle: list[Claim] = []
         self._waiting: asyncio.Task[None] | None = None  # serves the idle loops
 
-    def settle(self, item: Item, outcome: Outcome) -> "asyncio.Future[None]":
+    def settle(self, item: Item, transition: Transition) -> "asyncio.Future[Form]":
         """Ends a reservation. The result is done when that has succeeded or failed, and must not be cancelled."""
-        settlement = Settlement(item, outcome, self._loop.create_future())
+        settlement = Settlement(item, transition, self._loop.create_future())
         if not self._settlements:
             self._loop.call_soon(self._flush)
         self._settlements.append(settlement)
@@ -76,7 +77,7 @@ class Dispatcher:
         """Hands back the item of a claim, now or when it arrives."""
         claim.cancel()
         if not claim.cancelled() and (item := claim.result()):
-            self.settle(item, HAND_BACK)
+            self._hand_back(item)
 
     def stop_waiting(self) -> None:
         if self._waiting:
@@ -85,8 +86,12 @@ class Dispatcher:
     async def drain(self) -> None:
         """Waits for the requests, and for the return of the items that they bring."""
         while self._settlements or self._in_flight:
-            pending: list[asyncio.Future[None]] = [*self._in_flight, *(each.done for each in self._settlements)]
+            pending: list[asyncio.Future[Any]] = [*self._in_flight, *(each.done for each in self._settlements)]
             await asyncio.wait(pending)
+
+    def _hand_back(self, item: Item) -> None:
+        if not item._is_report:
+            self.settle(item, HAND_BACK)
 
     def _flush(self) -> None:
         if not self._settlements or len(self._in_flight) >= _MAX_IN_FLIGHT:
@@ -123,7 +128,7 @@ class Dispatcher:
         for claim, item in zip(claims, items, strict=False):
             claim.set_result(item)
         for item in items[len(claims) :]:
-            self.settle(item, HAND_BACK)
+            self._hand_back(item)
         return claims[len(items) :]
 
     def _add_idle(self, claims: list[Claim]) -> None:
@@ -139,7 +144,7 @@ class Dispatcher:
                 return
             # Asking for no more items than are running leaves a share of a burst to other workers.
             running = max(self._concurrency - len(self._idle), 1)
-            reserve = self._reserver.command(min(len(self._idle), running), "BLOCK", BLOCK_MS)
+            reserve = self._reserver.command(min(len(self._idle), running), "BLOCK", _BLOCK_MS)
             await self._sender.send([reserve.request])
             try:
                 self._idle = self._deliver(self._reserver.items(reserve), self._idle)

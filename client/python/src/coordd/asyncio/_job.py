@@ -1,35 +1,31 @@
-"""One delivery of a queue item: its handler's time limit, and how its reservation ends."""
+"""One delivery of a job: it runs the handler, and chooses the transition that ends the reservation.
+
+succeed    the handler has returned
+fail       it has raised an exception, or reached the time limit
+postpone   it has raised PostponeError
+hand back  the worker is stopping, or cannot start the job
+"""
 
 import asyncio
 import inspect
-import math
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
-
-import redis
 
 from .._log import log
 from .._protocol import GRACE, seconds
-from .._renewer import Forms
-from .._request import Request
 from .._sender import Sender
-from ..errors import PermanentError, TimeLimitError
-from ._held import Held
-from ._slices import PostponedError
-from ._source import Settings, Source
+from ..errors import CrashError, TimeLimitError
+from ._item import Item
+from ._overdue import conclude_overdue
+from ._settling import HAND_BACK, SUCCEED, Form, Transition, fail, postpone
+from ._slices import SliceEndedError
+from ._source import Settings
+from ._suspect import Isolation
+from ._verdict import Verdict
 
 _SETTLE_GRACE = 5.0  # how long a worker that is stopping waits for the reply to an ACK or NACK
 HOOK_WAIT = 1.0  # how long a worker waits for on_failure, which may depend on what has just failed
-_MAX_GATE_TIME = 60.0  # a handler without a time limit may hang, which must not stop all others
-_OVERDUE_GATE_TIME = 10.0  # after its time limit, in which a handler may yet kill the process
-_MAX_ERROR_LENGTH = 600  # a little more than the server keeps
-
-Outcome = list[tuple[Any, ...]]
-"""The commands that can end a reservation, best first. Each is a name, and the options after the ticket."""
-
-ACK: Outcome = [("ACK",)]
-HAND_BACK: Outcome = [("NACK", "UNTRIED"), ("NACK",)]
 
 
 class NotRunError(TypeError):
@@ -44,44 +40,15 @@ def require_run(result: object) -> None:
         raise NotRunError(f"the function returned {result!r} instead of running; async def needs coordd.asyncio")
 
 
-class Item(Held):
-    """An item that stays reserved while its handler runs. If it is lost, another worker may have it."""
+@dataclass(frozen=True)
+class Handlers:
+    """The application's functions, run as tasks or on threads."""
 
-    def __init__(
-        self, queue: Source, ticket: int, value: bytes, tries: int, alone: int = 0, *, requested_at: float = 0
-    ) -> None:
-        sender, settings = queue._sender, queue._settings
-        super().__init__(sender, f"the reservation of an item in {settings.name!r}", settings.ttl)
-        self._list, self._value = settings.name, value
-        self._requested_at = requested_at
-        self._alone = bool(alone)  # it may have killed earlier workers
-        # No other handler could run when it was reserved, and this is its last try. A crash would dead-letter it.
-        self._sole = False
-        self.tries = tries
-        """The number of deliveries, including this one."""
-        self.ticket = ticket
-        """Identifies this delivery in logs and in coordd queue."""
-
-    @property
-    def value(self) -> Any:
-        """A str with decode_responses, and otherwise bytes."""
-        return self._sender.decode(self._value)
-
-    def _renewal(self) -> Forms:
-        command = "EXTEND", self._list, self.ticket, "PX", self._ttl_ms
-        return {5: command, 1: command}
-
-    async def _confirm(self) -> bool:
-        """Starts renewing it. Returns False if it has expired."""
-        return await self._accept(self._requested_at, lambda: self._renew(early=False))
-
-    async def _confirm_alone(self) -> bool:
-        """Tells the server that a timeout is now this item's fault. Returns whether the handler may start."""
-        request = Request(("EXTEND", self._list, self.ticket, "ALONE", self._ttl_ms), idempotent=True)
-        try:
-            return bool(await self._sender.result(request))
-        except redis.RedisError as error:
-            return isinstance(error, redis.ResponseError)
+    start: Callable[[Item], "asyncio.Future[Any]"]
+    """Starts the handler. Cancelling the result cancels the handler, if that is possible."""
+    abandon: Callable[["asyncio.Future[Any]"], "asyncio.Future[Any]"]
+    """Cancels a result of start. Returns the handler's real end, which is true if it has succeeded unaware of that."""
+    on_failure: Callable[[Item, BaseException], Awaitable[object]] | None
 
 
 @dataclass(frozen=True)
@@ -90,13 +57,16 @@ class Workplace:
 
     sender: Sender
     settings: Settings
-    start: Callable[[Item], "asyncio.Future[Any]"]
-    """Starts the handler. Cancelling the result cancels the handler, if that is possible."""
-    on_failure: Callable[[Item, BaseException], Awaitable[object]] | None
-    settle: Callable[[Item, Outcome], "asyncio.Future[None]"]
+    handlers: Handlers
+    settle: Callable[[Item, Transition], "asyncio.Future[Form]"]
     is_stopped: Callable[[], bool]
     stopping: "asyncio.Future[None]"
     """Is done soon after is_stopped turns true."""
+    stop_deadline: "asyncio.Future[None]"
+    overdue: set["asyncio.Future[Any]"] = field(default_factory=set)
+    """The ends of the handlers that are past their time limit."""
+    interrupted: list[int] = field(default_factory=list)
+    """The tickets of the jobs that were running at the stop deadline."""
 
 
 def _is_cancelling() -> bool:
@@ -104,123 +74,160 @@ def _is_cancelling() -> bool:
     return task is not None and task.cancelling() > 0
 
 
-def _describe(error: BaseException) -> str:
-    try:
-        message = str(error) or str(error.__cause__ or "")
-    except Exception:
-        message = "(its __str__ failed)"
-    return f"{type(error).__name__}: {message}".removesuffix(": ")[:_MAX_ERROR_LENGTH]
-
-
 class Job:
     """One delivery of an item."""
 
     def __init__(self, place: Workplace, item: Item) -> None:
         self._place, self._item = place, item
-        self._overdue = False
+        self._isolation: Isolation | None = None
+        self._abandoned: asyncio.Future[Any] | None = None  # the end of a handler that it no longer waits for
 
     async def run(self, claim_next: Callable[[], None]) -> None:
         """Runs the handler and ends the reservation. It calls claim_next if its loop has nothing else to wait for."""
-        outcome = HAND_BACK
-        failure = None
+        failure: BaseException | None
+        if self._item._is_report:
+            failure = CrashError("the job has crashed its worker, and is given up")
+        else:
+            try:
+                failure = await self._run_and_settle(claim_next)
+            finally:
+                if self._isolation:  # only now, since the server blames a suspect for as long as it is reserved
+                    self._isolation.end()
+        if failure is not None and self._place.handlers.on_failure:
+            await asyncio.wait([self._place.sender.nodes.spawn(self._call_hook(failure))], timeout=HOOK_WAIT)
+
+    async def _run_and_settle(self, claim_next: Callable[[], None]) -> BaseException | None:
+        """Returns the error of a try that has failed."""
+        has_succeeded = False
+        raised = None
         try:
-            if await self._call_in_turn():
-                outcome = ACK
+            has_succeeded = await self._admit() and await self._call()
         except NotRunError:
             raise
         except (Exception, asyncio.CancelledError, BaseExceptionGroup) as error:
             if _is_cancelling():
                 raise asyncio.CancelledError from None
-            failure = error
-            outcome = self._fail(error)
+            raised = error
         finally:
-            calls_hook = failure is not None and self._place.on_failure is not None
-            settling = self._place.settle(self._item, outcome)
-            if outcome is not HAND_BACK and not calls_hook:
-                claim_next()
-            await self._wait_settled(settling, outcome)
-        if failure is not None and calls_hook:
-            await asyncio.wait([self._place.sender.nodes.spawn(self._call_hook(failure))], timeout=HOOK_WAIT)
+            if not has_succeeded and raised is None:
+                await self._hand_back()
+        if raised is not None:
+            return await self._settle_error(raised, claim_next)
+        if has_succeeded:
+            succeeding = self._place.settle(self._item, SUCCEED)
+            claim_next()
+            await self._wait_settled(succeeding)
+        return None
 
-    async def _call_in_turn(self) -> bool:
-        """Returns whether the handler has run."""
-        place, item = self._place, self._item
-        if item._alone:
-            log.warning("ticket %d in %r may have killed earlier workers, so it runs alone", item.ticket, item._list)
-        if item._sole and place.sender.gate.slots > 1:  # another queue has started meanwhile
+    async def _admit(self) -> bool:
+        """Returns whether the handler may start."""
+        place, item, gate = self._place, self._item, self._place.sender.gate
+        if not gate.is_open:
             return False
-        leave = await place.sender.gate.enter(item._alone, place.stopping)
-        timer = None if place.settings.timeout else asyncio.get_running_loop().call_later(_MAX_GATE_TIME, leave)
+        if item._sole and gate.is_shared:  # another queue has started meanwhile
+            return False
+        if not item._is_suspect or not place.settings.isolates_suspects:
+            return True
+        self._isolation = Isolation(item)
+        return await self._isolation.begin(place.settings.timeout is not None, place.stopping)
+
+    async def _call(self) -> bool:
+        """Returns whether the handler has succeeded in time. Raises its error, or TimeLimitError."""
+        place, gate = self._place, self._place.sender.gate
+        gate.enter(self, has_time_limit=place.settings.timeout is not None)
         try:
-            admitted = not item._alone or await self._confirm_alone()
-            while admitted and not place.is_stopped() and not item.lost:
+            while not place.is_stopped() and not self._item.lost:
                 try:
-                    await self._call()
-                    return True
-                except PostponedError as postponed:
-                    await postponed.next_slice.wait()
+                    return await self._wait_for(place.handlers.start(self._item))
+                except SliceEndedError as ended:
+                    await ended.next_slice.wait()
             return False
         finally:
-            if timer:
-                timer.cancel()
-            if self._overdue and not item._alone:
-                asyncio.get_running_loop().call_later(_OVERDUE_GATE_TIME, leave)
-            else:
-                leave()
+            if self._abandoned is None:
+                gate.leave(self)
 
-    async def _confirm_alone(self) -> bool:
-        confirming: asyncio.Future[Any] = self._place.sender.nodes.spawn(self._item._confirm_alone())
-        await asyncio.wait([confirming, self._place.stopping], return_when=asyncio.FIRST_COMPLETED)
-        return confirming.done() and not confirming.cancelled() and bool(confirming.result())
-
-    async def _call(self) -> None:
-        """Ends like the handler, or raises TimeLimitError at its time limit."""
-        handling, timeout = self._place.start(self._item), self._place.settings.timeout
-        if timeout is None:
+    async def _wait_for(self, handling: "asyncio.Future[Any]") -> bool:
+        """Is _call for a handler that has started."""
+        place, settings = self._place, self._place.settings
+        if not settings.may_abandon_handlers:
             await handling
-            return
+            return True
+        timeout = None if settings.timeout is None else seconds(settings.timeout)
         try:
-            await asyncio.wait([handling], timeout=seconds(timeout))
+            await asyncio.wait([handling, place.stop_deadline], timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
         except asyncio.CancelledError:
             handling.cancel()
-            await asyncio.wait([handling], timeout=seconds(timeout))
+            limits = [seconds(limit) for limit in (settings.timeout, settings.stop_timeout) if limit is not None]
+            await asyncio.wait([handling], timeout=min(limits))
             raise
         if handling.done():
             handling.result()
-            return
-        handling.cancel()
-        handling.add_done_callback(lambda late: late.cancelled() or late.exception())
-        self._item._lost = self._overdue = True
-        raise TimeLimitError(f"the handler exceeded its time limit of {seconds(timeout):g} s")
+            return True
+        abandoned = self._abandon(handling)
+        if place.stop_deadline.done():
+            place.interrupted.append(self._item.ticket)
+            return False
+        place.overdue.add(abandoned)
+        abandoned.add_done_callback(place.overdue.discard)
+        raise TimeLimitError(f"the handler exceeded its time limit of {timeout:g} s")
 
-    def _fail(self, error: BaseException) -> Outcome:
-        """Logs the handler's error, and returns the commands that have the item retried or dead-lettered."""
-        item, settings, reason = self._item, self._place.settings, _describe(error)
-        message = "the handler of an item in %r failed (ticket %d, try %d): %r"
-        log.exception(message, settings.name, item.ticket, item.tries, reason)
-        option = "ERROR", reason.encode(errors="backslashreplace")
-        plain = "NACK", "DELAY", max(1, math.ceil(settings.delay_after(item.tries, error) * 1000))
-        nack = (*plain, *option) if settings.retry_first else (*plain, *option, "BACK")
-        if isinstance(error, PermanentError):
-            return [("DEADLETTER", *option), nack, plain]
-        return [nack, plain]
+    def _abandon(self, handling: "asyncio.Future[Any]") -> "asyncio.Future[Any]":
+        """Tells the handler to end, and stops waiting for it. Returns its end."""
+        gate = self._place.sender.gate
+        self._item._lost = True
+        self._abandoned = abandoned = self._place.handlers.abandon(handling)
+        abandoned.add_done_callback(lambda end: end.cancelled() or end.exception())
+        abandoned.add_done_callback(lambda _: gate.leave(self))
+        gate.abandon(self)
+        return abandoned
 
-    async def _wait_settled(self, settling: "asyncio.Future[None]", outcome: Outcome) -> None:
+    async def _settle_error(self, error: BaseException, claim_next: Callable[[], None]) -> BaseException | None:
+        """Fails or postpones the job. Returns error if it has failed."""
+        place, item, settings = self._place, self._item, self._place.settings
+        verdict = Verdict.of(error)
+        retry_delay = settings.delay_after(item.tries) if verdict.delay is None else verdict.delay
+        delay = max(retry_delay, item._ttl) if self._abandoned else retry_delay  # not to run beside this try
+        transition = fail(verdict, delay, settings.retry_first)
+        if verdict.is_postponement:
+            transition = [postpone(delay, settings.retry_first), *transition]
+        else:
+            self._log_failure(error, verdict)
+        settling = place.settle(item, transition)
+        if self._abandoned:
+            place.sender.nodes.spawn(conclude_overdue(item, self._abandoned, settling, retry_delay))
+        if not place.handlers.on_failure:
+            claim_next()
+        await self._wait_settled(settling)
+        if verdict.is_postponement:
+            was_refused = settling.done() and settling.result() is not transition[0]
+            if not was_refused:
+                return None
+            self._log_failure(error, verdict)
+        return error
+
+    def _log_failure(self, error: BaseException, verdict: Verdict) -> None:
+        item = self._item
+        note = f"; overdue handlers: {len(self._place.overdue)}" if self._abandoned else ""
+        message = "the handler of an item in %r failed (ticket %d, try %d): %r%s"
+        log.error(message, item._list, item.ticket, item.tries, verdict.reason, note, exc_info=error)
+
+    async def _hand_back(self) -> None:
+        """Does not wait long, since the TTL returns the job too."""
+        handing_back = self._place.settle(self._item, HAND_BACK)
+        if not _is_cancelling():  # a cancelled worker waits for all of its items together
+            await asyncio.wait([handing_back], timeout=GRACE)
+
+    async def _wait_settled(self, settling: "asyncio.Future[Any]") -> None:
         """Gives up a grace period after the work has stopped."""
-        place, item = self._place, self._item
-        if outcome is HAND_BACK:  # its TTL returns it too
-            if not _is_cancelling():  # a cancelled worker waits for all of its items together
-                await asyncio.wait([settling], timeout=GRACE)
-            return
-        await asyncio.wait([settling, place.stopping], return_when=asyncio.FIRST_COMPLETED)
+        await asyncio.wait([settling, self._place.stopping], return_when=asyncio.FIRST_COMPLETED)
         if not settling.done():
             await asyncio.wait([settling], timeout=_SETTLE_GRACE)
         if not settling.done():
-            log.warning("the worker stopped before the end of %s was confirmed", item._what)
+            log.warning("the worker stopped before the end of %s was confirmed", self._item._what)
 
     async def _call_hook(self, error: BaseException) -> None:
         try:
-            if self._place.on_failure:
-                await self._place.on_failure(self._item, error)
+            if on_failure := self._place.handlers.on_failure:
+                await on_failure(self._item, error)
         except Exception:
             log.exception("on_failure of %r failed", self._place.settings.name)

@@ -7,10 +7,14 @@ from collections.abc import Awaitable, Callable, Sized
 from datetime import datetime
 from typing import Any
 
+import redis
+
 from .._protocol import Duration, millis, text
+from .._refusals import lacks_command
 from .._request import Request
 from .._sender import Sender
-from ._job import Item, require_run
+from ._item import Item
+from ._job import Handlers, require_run
 from ._slices import TimeSlices
 from ._source import Settings, Source
 from ._worker import Worker
@@ -35,18 +39,29 @@ class Queue(Source):
         timeout: Duration | None = None,
         worker: str | None = None,
         on_failure: OnFailure | None = None,
+        stop_timeout: Duration | None = None,
     ) -> None:
         if on_failure is not None and not callable(on_failure):
             raise TypeError(f"on_failure must be a function, not {on_failure!r}")
-        settings = Settings(name, ttl, max_tries, retry_delay, max_retry_delay, retry_first, timeout, worker)
+        settings = Settings(
+            name, ttl, max_tries, retry_delay, max_retry_delay, retry_first, timeout, worker, stop_timeout
+        )
         super().__init__(sender, settings)
         self._name = name
         self._on_failure = on_failure
 
     async def push(self, *items: str | bytes) -> None:
-        """Adds items to the end of the queue."""
+        """Adds items to the end of the queue. From feature version 8, that also makes the name a listed queue."""
         size = sum(len(item) for item in items if isinstance(item, Sized))
         route_key = self._name if size <= _MAX_ROUTED_PUSH else None
+        if self._sender.refusals.allows("QUEUEPUSH"):
+            try:
+                await self._sender.result(Request(("QUEUEPUSH", self._name, *items), route_key=route_key))
+                return
+            except redis.ResponseError as error:
+                if not lacks_command(error):
+                    raise
+            self._sender.refusals.add("QUEUEPUSH")
         await self._sender.result(Request(("LPUSH", self._name, *items), route_key=route_key))
 
     async def schedule(
@@ -94,18 +109,23 @@ class Queue(Source):
         return bool(await self._sender.call("UNSCHEDULE", self._name, id))
 
     def stop(self) -> None:
-        """Makes work return at most 7 s after its running handlers have. A stopped queue does not work again."""
+        """Makes work return at most 7 s after its running handlers have, or after stop_timeout.
+
+        A stopped queue does not work again.
+        """
         self._stopped = True
+        for stop_worker in self._on_stop.copy():
+            self._sender.nodes.soon(stop_worker)
 
     async def work(self, handle: Callable[[Item], Awaitable[object]], concurrency: int = 1) -> None:
         """Calls handle for each item, up to concurrency at a time, until stop.
 
-        If handle raises, the error is logged and the item returns later; see also PermanentError and RetryAfterError.
-        It is cancelled at the timeout, or if its item is lost. Cancelling work cancels the handlers, and returns their
-        items without using up a try.
+        If handle raises, the error is logged and the item returns later; see also PermanentError, RetryAfterError and
+        PostponeError. It is cancelled at the timeout, at the stop_timeout, or if its item is lost. Cancelling work
+        cancels the handlers, and hands back their items without using a try.
 
-        An item that may have killed earlier workers runs alone: the client's other handlers, in all its queues, finish
-        first and start again afterwards.
+        With max_tries or a timeout, an item that may have crashed earlier workers runs alone: the client's other
+        handlers, in all its queues, finish first and start again afterwards.
         """
         slices = TimeSlices()
 
@@ -121,14 +141,16 @@ class Queue(Source):
             if self._on_failure and inspect.isawaitable(result := self._on_failure(item, error)):
                 await result
 
-        hook = on_failure if self._on_failure else None
-        # In a task of its own, a handler cannot cancel its worker.
-        await self._work(lambda item: asyncio.create_task(call(item)), hook, concurrency)
+        def start(item: Item) -> "asyncio.Future[None]":
+            """In a task of its own, a handler cannot cancel its worker."""
+            return asyncio.create_task(call(item))
 
-    async def _work(
-        self,
-        start: Callable[[Item], "asyncio.Future[Any]"],
-        on_failure: Callable[[Item, BaseException], Awaitable[object]] | None,
-        concurrency: int,
-    ) -> None:
-        await Worker(self, start, on_failure, concurrency).run()
+        def abandon(task: "asyncio.Future[None]") -> "asyncio.Future[None]":
+            """Its result is never true, since a handler that was cancelled may have given up."""
+            task.cancel()
+            return task
+
+        await self._work(Handlers(start, abandon, on_failure if self._on_failure else None), concurrency)
+
+    async def _work(self, handlers: Handlers, concurrency: int) -> None:
+        await Worker(self, handlers, concurrency).run()

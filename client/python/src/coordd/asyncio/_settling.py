@@ -2,12 +2,45 @@
 
 import asyncio
 import dataclasses
+import math
+from typing import Any
 
 import redis
 
 from .._log import log
+from .._refusals import lacks_command, lacks_option
 from .._request import Request
-from ._job import ACK, Item, Outcome
+from ._item import Item
+from ._verdict import Verdict
+
+Form = tuple[Any, ...]
+"""A command's name, and the options after the ticket. Only its keywords are of the type str."""
+
+Transition = list[Form]
+"""The commands that can end a reservation, best first. The later ones are for a server that refuses the earlier."""
+
+SUCCEED: Transition = [("ACK",)]
+HAND_BACK: Transition = [("NACK", "UNTRIED"), ("NACK",)]
+
+
+def fail(verdict: Verdict, delay: float, retry_first: bool) -> Transition:
+    error = "ERROR", verdict.reason.encode(errors="backslashreplace")
+    plain = "NACK", "DELAY", _millis(delay)
+    nack = (*plain, *error) if retry_first else (*plain, *error, "BACK")
+    return [("DEADLETTER", *error), nack, plain] if verdict.is_permanent else [nack, plain]
+
+
+def postpone(delay: float, retry_first: bool) -> Form:
+    nack = "NACK", "POSTPONE", _millis(delay)
+    return nack if retry_first else (*nack, "BACK")
+
+
+def _millis(delay: float) -> int:
+    return max(1, math.ceil(delay * 1000))
+
+
+def _feature(form: Form) -> str:
+    return " ".join(word for word in form if isinstance(word, str))
 
 
 @dataclasses.dataclass(slots=True)
@@ -15,12 +48,17 @@ class Settlement:
     """The end of one reservation."""
 
     item: Item
-    outcome: Outcome
-    done: "asyncio.Future[None]"
+    transition: Transition  # without the forms that were refused
+    done: "asyncio.Future[Form]"  # with the form that was sent last
+
+    def skip_refused(self) -> None:
+        """Leaves out the forms that the cluster has refused lately."""
+        while len(self.transition) > 1 and not self.item._sender.refusals.allows(_feature(self.transition[0])):
+            self.transition = self.transition[1:]
 
     def finish(self) -> None:
         self.item._end(lost=False)
-        self.done.set_result(None)
+        self.done.set_result(self.transition[0])
 
 
 class Settle:
@@ -28,24 +66,27 @@ class Settle:
 
     def __init__(self, settlements: list[Settlement]) -> None:
         self._settlements = settlements
-        name, *options = settlements[0].outcome[0]
+        settlements[0].skip_refused()
+        name, *options = settlements[0].transition[0]
         tickets = [settlement.item.ticket for settlement in settlements]
         key = settlements[0].item._list
         self.request = Request((name, key, *tickets, *options), idempotent=True, route_key=key, ordered=False)
 
     @classmethod
     def commands(cls, settlements: list[Settlement]) -> list["Settle"]:
-        acks = [settlement for settlement in settlements if settlement.outcome is ACK]
-        others = [cls([settlement]) for settlement in settlements if settlement.outcome is not ACK]
+        acks = [settlement for settlement in settlements if settlement.transition is SUCCEED]
+        others = [cls([settlement]) for settlement in settlements if settlement.transition is not SUCCEED]
         return [cls(acks), *others] if acks else others
 
     def conclude(self) -> Settlement | None:
         """Finishes the settlements, or returns one that the server has refused and that has an older form."""
-        first = self._settlements[0]
-        if isinstance(self.request.reply, redis.ResponseError) and len(first.outcome) > 1:
+        first, reply = self._settlements[0], self.request.reply
+        if isinstance(reply, redis.ResponseError) and len(first.transition) > 1:
             if self.request.args[0] == "DEADLETTER":
-                log.warning("an item in %r is retried, not dead-lettered: %s", first.item._list, self.request.reply)
-            first.outcome = first.outcome[1:]
+                log.warning("an item in %r is retried, not dead-lettered: %s", first.item._list, reply)
+            if lacks_command(reply) or lacks_option(reply):
+                first.item._sender.refusals.add(_feature(first.transition[0]))
+            first.transition = first.transition[1:]
             return first
         if self.request.done:  # otherwise the client was closed
             self._report()

@@ -7,7 +7,7 @@ _SLICE = 0.01  # for which handlers may start one after another
 _PAUSE = 0.001  # sending an ACK takes several iterations of the event loop
 
 
-class PostponedError(Exception):
+class SliceEndedError(Exception):
     """A handler was not called. It can be started again once next_slice is set."""
 
     def __init__(self, next_slice: asyncio.Event) -> None:
@@ -20,12 +20,12 @@ class TimeSlices:
         self._next_slice = asyncio.Event()
 
     def take(self) -> None:
-        """Raises PostponedError unless a handler may start now."""
+        """Raises SliceEndedError unless a handler may start now."""
         if self._began is None:
             self._began = time.monotonic()
             asyncio.get_running_loop().call_soon(self._end)
         elif time.monotonic() - self._began > _SLICE:
-            raise PostponedError(self._next_slice)
+            raise SliceEndedError(self._next_slice)
 
     def _end(self) -> None:
         if self._began is not None and time.monotonic() - self._began > _SLICE:

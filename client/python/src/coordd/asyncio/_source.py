@@ -2,11 +2,11 @@
 
 import math
 import random
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from .._protocol import Duration, millis, seconds
 from .._sender import Sender
-from ..errors import RetryAfterError
 
 _JITTER = 0.25  # the most that is added to a growing delay
 
@@ -23,6 +23,7 @@ class Settings:
     retry_first: bool
     timeout: Duration | None
     worker: str | None
+    stop_timeout: Duration | None
 
     def __post_init__(self) -> None:
         millis("ttl", self.ttl)
@@ -31,13 +32,22 @@ class Settings:
             raise ValueError(f"max_retry_delay must be at least retry_delay, not {self.max_retry_delay!r}")
         if self.timeout is not None:
             millis("timeout", self.timeout)
+        if self.stop_timeout is not None:
+            millis("stop_timeout", self.stop_timeout)
         if self.worker is not None and not (isinstance(self.worker, str) and self.worker):
             raise ValueError(f"worker must be a string that is not empty, not {self.worker!r}")
 
-    def delay_after(self, tries: int, error: BaseException) -> float:
+    @property
+    def isolates_suspects(self) -> bool:
+        """Without either limit, running alone could neither dead-letter a job nor be sure to end."""
+        return self.max_tries is not None or self.timeout is not None
+
+    @property
+    def may_abandon_handlers(self) -> bool:
+        return self.timeout is not None or self.stop_timeout is not None
+
+    def delay_after(self, tries: int) -> float:
         """Returns how many seconds an item waits after the failure of its nth try."""
-        if isinstance(error, RetryAfterError):
-            return error.delay
         first = seconds(self.retry_delay)
         if self.max_retry_delay is None:
             return first
@@ -55,3 +65,4 @@ class Source:
         self._sender = sender
         self._settings = settings
         self._stopped = False  # any thread or signal handler may set it
+        self._on_stop: set[Callable[[], None]] = set()  # of its workers, to be called on the event loop

@@ -2,27 +2,21 @@
 
 import asyncio
 import contextlib
-from collections.abc import Awaitable, Callable
-from typing import Any
 
 import redis
 
-from .._protocol import GRACE
-from ._dispatcher import BLOCK_MS, Claim, Dispatcher, wait_out_or_raise
-from ._job import Item, Job, NotRunError, Workplace
+from .._log import log
+from .._protocol import GRACE, seconds
+from ._dispatcher import Claim, Dispatcher, wait_out_or_raise
+from ._item import Item
+from ._job import Handlers, Job, NotRunError, Workplace
 from ._source import Source
 
 
 class Worker:
     """One call of work. Each of its loops claims an item from the Dispatcher, and gives it to a Job."""
 
-    def __init__(
-        self,
-        queue: Source,
-        start: Callable[[Item], "asyncio.Future[Any]"],
-        on_failure: Callable[[Item, BaseException], Awaitable[object]] | None,
-        concurrency: int,
-    ) -> None:
+    def __init__(self, queue: Source, handlers: Handlers, concurrency: int) -> None:
         if concurrency < 1:
             raise ValueError(f"concurrency must be at least 1, not {concurrency!r}")
         self._concurrency = concurrency
@@ -30,16 +24,18 @@ class Worker:
         self._queue, self._sender, self._settings = queue, sender, settings
         self._errors: list[BaseException] = []
         stopping = asyncio.get_running_loop().create_future()
-        self._dispatcher = Dispatcher(queue, concurrency, self._is_stopped, stopping, self._errors.append)
+        stop_deadline = asyncio.get_running_loop().create_future()
+        self._dispatcher = Dispatcher(queue, concurrency, self._is_stopped, stopping, self._fail)
         self._place = Workplace(
-            sender, settings, start, on_failure, self._dispatcher.settle, self._is_stopped, stopping
+            sender, settings, handlers, self._dispatcher.settle, self._is_stopped, stopping, stop_deadline
         )
         self._receiving: set[asyncio.Timeout] = set()
         self._receive_until: float | None = None  # in the event loop's time; set at the stop
 
     async def run(self) -> None:
         concurrency = self._concurrency
-        watchdog = asyncio.create_task(self._watch_for_stop())
+        self._sender.nodes.bind()  # so that stop finds the event loop
+        self._queue._on_stop.add(self._stop)
         slots = concurrency + 1 if self._settings.timeout else concurrency  # an overdue handler runs beside the next
         self._sender.gate.slots += slots
         try:
@@ -55,19 +51,29 @@ class Worker:
         finally:
             self._dispatcher.stop_waiting()
             self._sender.gate.slots -= slots
-            watchdog.cancel()
+            self._queue._on_stop.discard(self._stop)
+        if tickets := self._place.interrupted:
+            message = "the worker of %r reached its stop timeout, and handed back its running jobs (tickets %s)"
+            log.warning(message, self._settings.name, ", ".join(map(str, tickets)))
         if self._errors:
             raise self._errors[0]
 
     def _is_stopped(self) -> bool:
         return self._queue._stopped or bool(self._errors)
 
-    async def _watch_for_stop(self) -> None:
-        """Polls, because a signal handler or another thread may call stop."""
-        while not self._is_stopped():
-            await asyncio.sleep(BLOCK_MS / 1000)
+    def _fail(self, error: BaseException) -> None:
+        self._errors.append(error)
+        self._stop()
+
+    def _stop(self) -> None:
+        """Starts the time limits of a stop. The first call counts."""
+        if self._place.stopping.done():
+            return
         self._place.stopping.set_result(None)
-        self._receive_until = asyncio.get_running_loop().time() + GRACE
+        loop = asyncio.get_running_loop()
+        if self._settings.stop_timeout is not None:
+            loop.call_later(seconds(self._settings.stop_timeout), self._place.stop_deadline.set_result, None)
+        self._receive_until = loop.time() + GRACE
         for scope in self._receiving:
             scope.reschedule(self._receive_until)
 
@@ -83,7 +89,7 @@ class Worker:
                     if item := await self._receive(ahead.pop() if ahead else self._dispatcher.claim_idle()):
                         await Job(self._place, item).run(claim_next)
                 except (redis.RedisError, NotRunError) as error:
-                    self._errors.append(error)
+                    self._fail(error)
         finally:
             if ahead:
                 self._dispatcher.withdraw(ahead.pop())
