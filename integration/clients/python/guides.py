@@ -1,12 +1,14 @@
 """The snippets of the manual that use the package coordd."""
 
 import asyncio
+import concurrent.futures
 import os
 import signal
 import threading
 import time
 
-from rig import ADDRS, eventually, main, require
+import redis
+from rig import ADDRS, eventually, main, raises, require
 
 import coordd
 
@@ -142,7 +144,7 @@ def working():
         except BadAddressError as error:
             raise coordd.PermanentError(error) from error
 
-    queue = db.queue("mail", max_tries=10, max_retry_delay=300, timeout=20)
+    queue = db.queue("mail", max_tries=30, max_retry_delay=3600, timeout=20, stop_timeout=25)
     signal.signal(signal.SIGTERM, lambda *_: queue.stop())
     queue.work(handle, concurrency=4)  # until SIGTERM or Ctrl-C
     # end
@@ -156,5 +158,43 @@ def working():
     require(db.execute_command("QUEUEINFO", "mail")[-2:] == ["scheduled", 1], "the digest is scheduled")
 
 
+def working_on_several_queues():
+    def run(stop_signal):
+        together = threading.Barrier(2, action=lambda: os.kill(os.getpid(), stop_signal))
+
+        def send_receipt(item):
+            together.wait(15)
+
+        build_report = send_receipt
+
+        # doc: queues-py
+        options = {"max_tries": 30, "max_retry_delay": 3600, "stop_timeout": 25}
+        receipts = db.queue("receipts", timeout=20, **options)
+        reports = db.queue("reports", timeout=600, **options)
+
+        def stop(*_):
+            receipts.stop()
+            reports.stop()
+
+        signal.signal(signal.SIGTERM, stop)
+        signal.signal(signal.SIGINT, stop)
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            workers = [threads.submit(receipts.work, send_receipt, 4), threads.submit(reports.work, build_report, 2)]
+            concurrent.futures.wait(workers, return_when="FIRST_COMPLETED")
+            stop()  # if one worker has failed, the process ends too
+        for worker in workers:
+            worker.result()  # raises that error
+        # end
+
+    for stop_signal in signal.SIGTERM, signal.SIGINT:
+        db.lpush("receipts", "ann")
+        db.lpush("reports", "weekly")
+        run(stop_signal)
+        for name in "receipts", "reports":
+            require(db.execute_command("QUEUEINFO", name)[1:8:2] == [0, 0, 0, 0], f"{name} is empty")
+    db.set("reports", "no list")
+    raises(redis.ResponseError, "a worker that fails", run, signal.SIGTERM)
+
+
 db = coordd.connect(NODES, decode_responses=True)
-main(connecting, connecting_in_asyncio, locking, electing, balancing, watching, working)
+main(connecting, connecting_in_asyncio, locking, electing, balancing, watching, working, working_on_several_queues)
