@@ -47,11 +47,12 @@ func (db *database) dial(ctx context.Context) (*remote.Conn, error) {
 }
 
 // explainOldCluster adds the cause to the refusal of a command or option that the cluster does not have yet.
-func explainOldCluster(err error) error {
+// version is the feature version that has it.
+func explainOldCluster(err error, version int) error {
 	reply, ok := errors.AsType[*remote.ReplyError](err)
 	lacksOption := ok && (strings.HasPrefix(reply.Reply, "ERR syntax error") || strings.HasPrefix(reply.Reply, "ERR wrong number of arguments"))
 	if lacksOption || errors.Is(err, remote.ErrUnknownCommand) {
-		return fmt.Errorf("this needs feature version 7, and coordd status shows the cluster's: %w", err)
+		return fmt.Errorf("this needs feature version %d, and coordd status shows the cluster's: %w", version, err)
 	}
 	return err
 }

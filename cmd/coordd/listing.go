@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"coordd/cmd/coordd/internal/remote"
+	"coordd/store"
 )
 
 const defaultListingLimit = 100
@@ -18,6 +19,7 @@ type listing struct {
 	matches          string                    // what --match applies to
 	compare          func(a, b remote.Row) int // nil keeps the server's order
 	columns          []remote.Column
+	hasPayloads      bool // in the field "item"
 	// lines, if set, turns a row into several of the table.
 	lines func(remote.Row) []remote.Row
 }
@@ -70,13 +72,16 @@ func (l listing) attach(cmd *cobra.Command, db *database) {
 		defer conn.Close()
 		rows, more, err := l.fetch(conn, args, *match, *limit)
 		if err != nil {
-			return explainOldCluster(err)
+			return explainOldCluster(err, store.FeatureV7)
 		}
 		if more {
 			defer cmd.PrintErrf("There are more than %d rows; --limit 0 shows all.\n", *limit)
 		}
 		if db.JSON {
 			return remote.WriteRows(cmd.OutOrStdout(), rows)
+		}
+		if l.hasPayloads {
+			shortenPayloads(rows, cmd.OutOrStdout())
 		}
 		return remote.WriteTable(cmd.OutOrStdout(), l.columns, l.tableLines(rows))
 	}

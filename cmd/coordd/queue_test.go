@@ -64,13 +64,16 @@ func (r cliRig) expect(line, answer, pattern string) {
 
 func TestQueueListings(t *testing.T) {
 	r := newCLIRig(t, "queue", map[string]string{"groups": "3"})
+	for range 3 {
+		r.do("ACK", "mail", r.reserve("done"))
+	}
 	r.reserve("running")
 	r.do("NACK", "mail", r.reserve("later"), "DELAY", 600_000, "ERROR", "timed out")
 	r.do("DEADLETTER", "mail", r.reserve("bad\xff"), "ERROR", "\x1b[2Jtwo\nlines")
 	r.do("SCHEDULE", "reports", "daily", "DELAY", 0, "EVERY", 600_000, "ID", "r")
 	const time = `20\d\d-\S+`
 	for line, pattern := range map[string]string{
-		"list":                        `^QUEUE .* LAST ASKED\nreports +1 +0 +0 +1 +0 +-\nmail +0 +1 +1 +0 +1 +\d+s\n$`,
+		"list":                        `^QUEUE .* DEAD-LETTERED\nreports +1 +0 +0 +1 +0 +- +no +0 +0 +0\nmail +0 +1 +1 +0 +1 +\d+s +no +3 +2 +1\n$`,
 		"list --match m* --json":      `(?s)^\[\s*\{[^{]*"dead_list": "\{mail\}:dead",[^{]*\]\n$`,
 		"jobs mail":                   `\n\d+ +reserved +host:1 +\d+s +\S+ +1 +running\n\d+ +delayed .* later\n$`,
 		"failures mail":               `(?s)bad.*` + time + ` +host:1 +1 +later +timed out\n$`,
@@ -84,7 +87,7 @@ func TestQueueListings(t *testing.T) {
 		"retry mail":                  `^exit 2: .*exactly one of`,
 		"retry mail 1 --dead":         `^exit 2: .*exactly one of`,
 		"retry mail later":            `^exit 2: .*--item takes a payload`,
-		"retry mail 99999":            `^exit 1: mail has no dead or delayed job with the ticket 99999`,
+		"retry mail 99999":            `^exit 1: mail has no job with the ticket 99999$`,
 		"discard mail --item x --yes": `^exit 1: mail has no dead letter "x"`,
 	} {
 		r.expect(line, "", pattern)
@@ -116,6 +119,106 @@ func TestQueueRetryAndDiscard(t *testing.T) {
 		t.Errorf("got %v, %v", result, err)
 	}
 	r.expect("list", "", fmt.Sprint("mail +", many+1, " +0 +0 +0 +0 "))
+}
+
+func TestQueueListsReadyJobs(t *testing.T) {
+	r := newCLIRig(t, "queue", nil)
+	for i := range 200 {
+		r.do("LPUSH", "mail", fmt.Sprint("job/", i+1))
+	}
+	r.expect("ready mail --limit 2", "", `^POSITION +ITEM\n1 +job/1\n2 +job/2\n$`)
+	r.expect("ready mail --match *00", "", `^POSITION +ITEM\n100 +job/100\n200 +job/200\n$`)
+	r.expect("ready mail --match */101 --json", "", `^\[\s*\{\s*"item": "job/101",\s*"position": 101\s*\}\s*\]`)
+	r.expect("ready other --json", "", `^\[\]\n$`)
+}
+
+func TestQueueTablesTellJobsApart(t *testing.T) {
+	r := newCLIRig(t, "queue", nil)
+	padding := strings.Repeat("x", 2*payloadBytesInPipe)
+	for _, order := range []string{"4711", "4712"} {
+		job := `{"before": "` + padding + `", "order": ` + order + `, "after": "` + padding + `"}`
+		r.reserve(job)
+		r.do("DEADLETTER", "mail", r.reserve(job))
+		r.do("LPUSH", "other", job)
+		r.do("SCHEDULE", "mail", job, "DELAY", 600_000)
+	}
+	for _, line := range []string{"jobs mail", "dead mail", "ready other", "schedules mail"} {
+		r.expect(line, "", `x\.\.\.x+", "order": 4711, "after": "x+\.\.\.`)
+		r.expect(line, "", `"order": 4712`)
+	}
+	r.expect("failures mail", "", ` \{"before": "x{244}\.\.\. `)
+}
+
+func TestQueueDiscardsAllThatItLists(t *testing.T) {
+	for _, hasOtherType := range []bool{false, true} {
+		r := newCLIRig(t, "queue", nil)
+		reserved, delayed, dead := r.reserve("a"), r.reserve("b"), r.reserve("c")
+		r.do("NACK", "mail", delayed, "DELAY", 600_000)
+		r.do("NACK", "mail", r.reserve("d"), "DELAY", 600_000)
+		r.do("DEADLETTER", "mail", dead)
+		r.do("LPUSH", "{mail}:dead", "e", "f", "\x00\xff")
+		r.do("SCHEDULE", "mail", "g", "DELAY", 600_000, "ID", reserved)
+		if hasOtherType {
+			r.do("SET", "mail", "text")
+		}
+		for _, selection := range []any{reserved, delayed, dead, "--item e", "--item-base64 AP8=", "--dead", "--delayed"} {
+			r.expect(fmt.Sprint("discard mail --yes ", selection), "", `^discarded 1 `)
+		}
+		r.expect(fmt.Sprint("discard mail --yes ", reserved), "", `^exit 1: mail has no .*--schedule takes the ID`)
+		r.expect(fmt.Sprint("discard mail --yes --schedule ", reserved), "", `^discarded 1 schedule`)
+		r.expect("list", "", `mail +0 +0 +0 +0 +0 +\S+ +no +0 `)
+	}
+}
+
+func TestQueueDiscardsOneReadyJob(t *testing.T) {
+	r := newCLIRig(t, "queue", nil)
+	r.do("LPUSH", "mail", "a", "b", "a")
+	r.expect("discard mail --ready --yes", "", `^exit 2: --ready needs`)
+	r.expect("discard mail --ready --item-base64 ? --yes", "", `^exit 2: --item-base64: illegal`)
+	r.expect("discard mail --item a --yes", "", `^exit 1: mail has no dead letter "a"`)
+	r.expect("discard mail --ready --item a", "n\n", `^exit 1: not confirmed`)
+	r.expect("discard mail --ready --item a", "y\n", `^discarded 1 ready job "a"`)
+	r.expect("ready mail", "", `\n1 +b\n2 +a\n$`)
+}
+
+func TestQueueRetryTakesBackAReservedJob(t *testing.T) {
+	r := newCLIRig(t, "queue", nil)
+	r.expect(fmt.Sprint("retry mail ", r.reserve("a")), "", `^retried 1 `)
+	if tries := r.do("RESERVE", "mail", "host:2", "PX", 600_000).([]any)[2]; tries != int64(1) {
+		t.Errorf("the next delivery is try %v", tries)
+	}
+}
+
+func TestQueuePauseAndResume(t *testing.T) {
+	r := newCLIRig(t, "queue", map[string]string{"groups": "3"})
+	r.reserve("a")
+	r.do("LPUSH", "plain", "a")
+	for _, step := range [][2]string{
+		{"pause mial", `^exit 1: database 2 has no queue mial`},
+		{"pause m*", `^exit 1: database 2 has no queue m\*`},
+		{"resume mial", `^exit 1: database 2 has no queue mial`},
+		{"pause", `^exit 2: pause needs a QUEUE`},
+		{"resume mail", `^mail was not paused\n$`},
+		{"pause mail", `^paused mail\n$`},
+		{"pause mail", `^mail was already paused\n$`},
+		{"list", `^QUEUE.*\nmail .* yes .*\n$`},
+		{"resume mail", `^resumed mail\n$`},
+		{"list", `\nmail .* no `},
+		{"pause plain --json", `"changed": true,\s*"paused": true`},
+	} {
+		r.expect(step[0], "", step[1])
+	}
+}
+
+func TestQueueAtFeatureVersion7(t *testing.T) {
+	r := newCLIRig(t, "queue", map[string]string{"max-feature-version": "7"})
+	reserved, dead := r.reserve("a"), r.reserve("b")
+	r.do("DEADLETTER", "mail", dead)
+	r.expect("list", "", `\nmail .* no +- +- +-\n$`)
+	r.expect("pause mail", "", `^exit 1: .* feature version 8`)
+	r.expect(fmt.Sprint("discard mail --yes ", dead), "", `^discarded 1 `)
+	r.expect(fmt.Sprint("discard mail --yes ", reserved), "", `^exit 1: .* needs feature version 8, or the command ACK`)
+	r.expect(fmt.Sprint("retry mail ", reserved), "", `^retried 1 `)
 }
 
 func TestQueueNamesTheFeatureVersion(t *testing.T) {

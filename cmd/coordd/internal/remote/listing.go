@@ -27,6 +27,22 @@ func (r Row) Text(name string) string { return resputil.Field(r.Reply, name).Str
 // Number returns a field, or 0.
 func (r Row) Number(name string) int64 { return resputil.Field(r.Reply, name).Int }
 
+// Has reports whether the row has a field.
+func (r Row) Has(name string) bool { return r.indexOf(name) >= 0 }
+
+// SetText replaces the text of a field that the row has.
+func (r Row) SetText(name, text string) { r.Elems[r.indexOf(name)].Str = text }
+
+// indexOf returns the index of a field's value, or -1.
+func (r Row) indexOf(name string) int {
+	for i := 0; i+1 < len(r.Elems); i += 2 {
+		if r.Elems[i].Str == name {
+			return i + 1
+		}
+	}
+	return -1
+}
+
 // List returns the elements of a field.
 func (r Row) List(name string) []resp.Reply { return resputil.Field(r.Reply, name).Elems }
 
@@ -125,21 +141,6 @@ func listOf(elements []resp.Reply) []any {
 
 // TextCell shows a field in full.
 func TextCell(name string) func(Row) string { return func(r Row) string { return r.Text(name) } }
-
-// ShortCell shows the beginning of a field that may be long.
-func ShortCell(name string) func(Row) string {
-	const maxRunes = 40
-	return func(r Row) string {
-		text, runes := r.Text(name), 0
-		for at := range text {
-			if runes == maxRunes {
-				return text[:at] + "..."
-			}
-			runes++
-		}
-		return text
-	}
-}
 
 // IntCell shows an integer.
 func IntCell(name string) func(Row) string {
