@@ -78,6 +78,7 @@ func seedDashboard(t *testing.T, c *cluster.Client, lease string) {
 		PEXPIREMEMBER payments 10.0.3.2:80 1
 		POOLDRAIN payments 10.0.3.3:80 REASON kernel-upgrade
 		RESERVE images resizer-1 PX 3600000
+		QUEUEPAUSE images
 		LPUSH mail welcome:ann receipt:bob reset:cy
 		RESERVE mail mailer-1 PX 3600000 COUNT 2
 		SCHEDULE mail <i>digest DELAY 3600000 EVERY 86400000 ID daily

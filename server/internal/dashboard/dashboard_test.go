@@ -175,6 +175,40 @@ func TestPoolsAndQueues(t *testing.T) {
 	}
 }
 
+func TestReservedJobsComeBeforeDelayedOnes(t *testing.T) {
+	for _, version := range []string{"6", "7", "8"} {
+		t.Run(version, func(t *testing.T) {
+			r := start(t, "1", servertest.WithSetting("max-feature-version", version))
+			const delay = `for _ = 1, 600 do -- a smaller hash is scanned in one call
+				redis.call('LPUSH', 'q', 'delayed')
+				redis.call('NACK', 'q', redis.call('RESERVE', 'q', 'w', 'PX', 3600000)[1], 'DELAY', 3600000)
+			end return 1`
+			if err := r.db.Eval(t.Context(), delay, []string{"q"}).Err(); err != nil {
+				t.Fatal(err)
+			}
+			r.run("LPUSH q"+strings.Repeat(" running", 30), "RESERVE q w PX 3600000 COUNT 30")
+			want := slices.Concat(slices.Repeat([]string{"running"}, 30), slices.Repeat([]string{"delayed"}, 600))
+			for _, limit := range []int{7, 30, 50, 1000} {
+				if got := r.list("/api/reserved?"+id("q"), limit); !slices.Equal(got, want) {
+					t.Errorf("limit %d: got %d jobs, and the first delayed one is at %d", limit, len(got), slices.Index(got, "delayed"))
+				}
+			}
+		})
+	}
+}
+
+func TestLongJobsShowWhereTheyDiffer(t *testing.T) {
+	r := start(t, "1")
+	padding := strings.Repeat("x", 1000)
+	for _, order := range []string{"4711", "4712"} {
+		job := padding + "order:" + order + padding
+		r.run("LPUSH q "+job, "RESERVE q w PX 3600000", "SCHEDULE q "+job+" DELAY 3600000", "LPUSH {q}:dead "+job)
+	}
+	for _, list := range []string{"reserved", "scheduled", "dead-letters"} {
+		r.expect("/api/"+list+"?"+id("q"), 200, "order:4711", "order:4712", "x… (2010 bytes)")
+	}
+}
+
 func grant(r *rig, db *redis.Client, options ...any) string {
 	r.Helper()
 	id, err := db.Do(r.Context(), append([]any{"LEASE", "GRANT", 3600000}, options...)...).Text()

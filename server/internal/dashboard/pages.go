@@ -41,14 +41,22 @@ func (r request) scan(command []string, options ...string) (any, error) {
 	return page{toList(found), cursor}, err
 }
 
-// collect repeats a cursor command until it has about a page of results. COUNT grows while
-// matches are rare, and a call that then finds far too many is repeated with a smaller one.
-func (r request) collect(call func(cursor, match, count string) (resp.Reply, error)) (found []resp.Reply, cursor string, err error) {
+// scanCall makes one call of a cursor command.
+type scanCall func(cursor, match, count string) (resp.Reply, error)
+
+// collect is collectFrom for the page that the request asks for.
+func (r request) collect(call scanCall) (found []resp.Reply, cursor string, err error) {
 	size, err := r.pageSize()
 	if err != nil {
 		return nil, "", err
 	}
-	cursor, match, count := cmp.Or(r.FormValue("cursor"), "0"), cmp.Or(r.FormValue("match"), "*"), size
+	return r.collectFrom(cmp.Or(r.FormValue("cursor"), "0"), size, call)
+}
+
+// collectFrom repeats a cursor command until it has about size results. COUNT grows while
+// matches are rare, and a call that then finds far too many is repeated with a smaller one.
+func (r request) collectFrom(cursor string, size int, call scanCall) (found []resp.Reply, next string, err error) {
+	match, count := cmp.Or(r.FormValue("match"), "*"), size
 	for range maxScanCalls {
 		reply, err := call(cursor, match, strconv.Itoa(count))
 		if err != nil {

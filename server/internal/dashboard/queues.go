@@ -10,14 +10,6 @@ import (
 
 func queues(r request) (any, error) { return r.scan([]string{"QUEUESCAN"}, "FULL") }
 
-func reservedItems(r request) (any, error) {
-	queue, err := r.key()
-	if err != nil {
-		return nil, err
-	}
-	return r.scan([]string{"RESERVEDSCAN", queue}, "FULL")
-}
-
 // failures pages through a queue's recent failures, newest first.
 func failures(r request) (any, error) {
 	result, lacking, err := r.failurePage("FAILEDSCAN")
@@ -54,11 +46,9 @@ func (r request) failurePage(command string) (result page, lacking bool, err err
 	if err != nil {
 		return result, strings.Contains(reply.Str, "requires cluster feature version") || strings.HasPrefix(reply.Str, "NOPERM User"), err
 	}
-	result.Items, result.Cursor = []any{}, reply.Elems[0].Str
-	for _, failure := range reply.Elems[1].Elems {
-		fields := toObject(failure)
-		fields["error"] = escape(resputil.Field(failure, "error").Str) // the server has cut it
-		result.Items = append(result.Items, fields)
+	result.Items, result.Cursor = toJobs(reply.Elems[1].Elems), reply.Elems[0].Str
+	for i, failure := range reply.Elems[1].Elems {
+		result.Items[i].(map[string]any)["error"] = escape(resputil.Field(failure, "error").Str) // the server has cut it
 	}
 	return result, false, nil
 }

@@ -33,7 +33,7 @@ func scheduledItems(r request) (any, error) {
 	due := func(item resp.Reply) int64 {
 		return cmp.Or(resputil.Field(item, "due").Int, now+resputil.Field(item, "ttl").Int)
 	}
-	result, items := partialPage{page: page{[]any{}, reply.Elems[0].Str}}, reply.Elems[1].Elems
+	result, items := partialPage{page: page{Cursor: reply.Elems[0].Str}}, reply.Elems[1].Elems
 	slices.SortStableFunc(items, func(a, b resp.Reply) int { return cmp.Compare(due(a), due(b)) })
 	if unsorted {
 		if result.Cursor != "0" {
@@ -41,10 +41,9 @@ func scheduledItems(r request) (any, error) {
 		}
 		result.Cursor, items = offsetCursor(to, len(items)), items[min(from, len(items)):min(to, len(items))]
 	}
-	for _, item := range items {
-		fields := toObject(item)
-		fields["due"] = due(item)
-		result.Items = append(result.Items, fields)
+	result.Items = toJobs(items)
+	for i, item := range items {
+		result.Items[i].(map[string]any)["due"] = due(item)
 	}
 	return result, nil
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"coordd/internal/excerpt"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -74,6 +76,26 @@ func toObject(m resp.Reply) map[string]any {
 		}
 	}
 	return object
+}
+
+// toJobs is toList for maps with an item. Of long items it also shows the places where they differ.
+func toJobs(jobs []resp.Reply) []any {
+	items := make([]string, len(jobs))
+	for i, job := range jobs {
+		items[i] = resputil.Field(job, "item").Str
+	}
+	list := make([]any, len(jobs))
+	for i, text := range excerpt.Distinct(items, maxShownBytes, "…") {
+		size := max(int64(len(items[i])), resputil.Field(jobs[i], "item-bytes").Int)
+		shown := escape(text)
+		if size > maxShownBytes {
+			shown += fmt.Sprintf(" (%d bytes)", size)
+		}
+		object := toObject(jobs[i])
+		object["item"] = shown
+		list[i] = object
+	}
+	return list
 }
 
 // key returns the key that the id parameter names.

@@ -123,6 +123,8 @@ async function poolsAndQueues() {
   await see("[aria-label='Recent failures']", "mailer-2");
   await see("[aria-label='Scheduled']", "runs skipped");
   await see("[aria-label='Queues']", "asked");
+  await see("[aria-label='Queues'] tr", /mail.*1 failed1 dead-lettered/);
+  await see("[aria-label='Queues'] tr", /imagespaused/);
   await screenshot("queues");
 }
 

@@ -10,7 +10,9 @@ type Holder = { owner: string; token: Int64; ttl: Int64; permits?: Int64; age?: 
 type HeldLock = Named & { mode: string; holding: number; holders: Holder[]; waiting: number; waiters: string[]; finished: boolean };
 /** states is absent if the members were not read. */
 type Pool = Named & { members: number; outstanding: number; states?: Partial<Record<PoolMember["state"], number>>; dns?: { name: string; queries: number } };
-type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number; scheduled?: number; idle?: number };
+type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number; scheduled?: number; idle?: number; paused?: 0 | 1 } & QueueTotals;
+/** Absent below feature version 8. */
+type QueueTotals = { finished?: Int64; failed?: Int64; "dead-lettered"?: Int64 };
 type Scheduled = { id: string; item: string; every: number; ttl: Int64; due: number; late?: number; cron?: string; tz?: string; "skip-if-pending"?: 1 } & Runs;
 type Runs = { "last-push"?: number; skipped?: number };
 type Reservation = { ticket: Int64; state: string; worker: string; item: string; tries: number; ttl: Int64; age?: number };

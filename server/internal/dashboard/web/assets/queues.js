@@ -6,11 +6,23 @@ import { PagedList } from "./list.js";
 /** As for the metric queues_without_workers. */
 const WORKER_TIMEOUT = 5 * 60e3;
 
+/** @type {(keyof QueueTotals)[]} */
+const TOTALS = ["finished", "failed", "dead-lettered"];
+
 /** @param {Queue} queue */
-function lastAsked({ idle = -1, ready, reserved }) {
-  if (idle < 0) return ready > 0 ? [el("div", {}, badge("no worker known", "warn"))] : [];
-  const asked = el("div", {}, small(`asked ${age(idle)} ago`));
-  return ready > 0 && reserved === 0 && idle > WORKER_TIMEOUT ? [el("div", {}, badge("no workers", "bad")), asked] : [asked];
+function warning({ idle = -1, ready, reserved, paused }) {
+  if (paused) return badge("paused", "warn");
+  if (ready === 0) return undefined;
+  if (idle < 0) return badge("no worker known", "warn");
+  return reserved === 0 && idle > WORKER_TIMEOUT ? badge("no workers", "bad") : undefined;
+}
+
+/** @param {Queue} queue */
+function notes(queue) {
+  const { idle = -1 } = queue;
+  const totals = TOTALS.map((name) => (queue[name] ? small(`${count(Number(queue[name]))} ${name}`) : undefined));
+  const asked = idle < 0 ? undefined : small(`asked ${age(idle)} ago`);
+  return [warning(queue), asked, ...totals].flatMap((note) => (note ? el("div", {}, note) : []));
 }
 
 /** @type {Column<Queue>[]} */
@@ -83,6 +95,6 @@ const details = ({ name: subtitle }, query) => [
 
 /** @param {Query} query */
 export function queues(query) {
-  const empty = query.match ? "No queues match this filter." : "No queues in this database. A list appears here once RESERVE or SCHEDULE uses it.";
-  return withDetails({ title: "Queues", path: "queues", query, columns, empty }, details, lastAsked);
+  const empty = query.match ? "No queues match this filter." : "No queues in this database. A list appears here once QUEUEPUSH, RESERVE or SCHEDULE uses it.";
+  return withDetails({ title: "Queues", path: "queues", query, columns, empty }, details, notes);
 }
