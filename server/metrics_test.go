@@ -94,6 +94,18 @@ func TestMetricsNameTheSelectedQueues(t *testing.T) {
 	expect(`named_queue_items`+labels+`,state="ready"} 2`, `named_queue_without_workers`+labels+`} 1`, `queues_without_workers\S+ [12]`,
 		`named_queue_idle_seconds`+labels+`} 1\d\d\d\S*`, `named_queue_last_dead_letter_timestamp_seconds`+labels+`} [1-9]\S+`)
 
+	must(t, runLine(db, "QUEUEPAUSE mail").Err())
+	expect(`named_queue_paused`+labels+`} 1`, `named_queue_without_workers`+labels+`} 0`)
+	must(t, runLine(db, "QUEUERESUME mail").Err())
+	const settle = `local function reserve() return redis.call('RESERVE', 'mail', 'w', 'PX', 60000)[1] end
+		redis.call('LPUSH', 'mail', 'd', 'e', 'f')
+		redis.call('NACK', 'mail', reserve())
+		for _ = 1, 3 do redis.call('ACK', 'mail', reserve()) end
+		return 1`
+	must(t, db.Eval(t.Context(), settle, []string{"mail"}).Err())
+	expect(`named_queue_paused`+labels+`} 0`, `named_queue_finished_total`+labels+`} 3`, `named_queue_failed_total`+labels+`} 2`,
+		`named_queue_dead_lettered_total`+labels+`} 1`)
+
 	for i := range 502 {
 		runLine(db, fmt.Sprint("RESERVE mail", i, " w PX 1"))
 	}

@@ -118,7 +118,7 @@ func (k *Keyspace) Collect(s *Scrape) {
 		gauge("locks", "Locks that are held.", t.Locks)
 		gauge("lock_holders", "Holders, summed over all locks.", t.LockHolders)
 		gauge("lock_waiters", "Waiting owners, summed over all locks.", t.LockWaiters)
-		gauge("queues", "Lists that RESERVE or SCHEDULE uses.", t.Queue.Queues)
+		gauge("queues", "Lists that are used as queues.", t.Queue.Queues)
 		gauge("queues_without_workers", "Queues that have a backlog, and whose workers have stopped asking.", t.Queue.WithoutWorkers)
 		for state, n := range itemsByState(t.Queue) {
 			gauge("queue_items", "Items in all queues.", n, "state", state)
