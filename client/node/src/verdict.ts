@@ -11,17 +11,19 @@ export interface Verdict {
 
 const longest = (errors: { delay: number }[]) => errors.reduce((most, { delay }) => Math.max(most, delay), 0);
 
-/** The cause of a postponement only explains it. */
-const partsOf = (error: unknown) => (error instanceof PostponeError ? [] : innerErrors(error));
+const isDecision = (error: unknown) => [PermanentError, RetryAfterError, PostponeError].some((type) => error instanceof type);
+
+/** The cause of a handler's decision only explains it. */
+const partsOf = (error: unknown) => (isDecision(error) ? [] : innerErrors(error));
 
 /** Prefers PermanentError, and then the longest RetryAfterError. */
 export function verdictOf(error: unknown): Verdict {
-  const all = contentsOf(error);
+  const all = contentsOf(error, partsOf);
   const permanent = all.some((each) => each instanceof PermanentError);
   const retries = all.filter((each) => each instanceof RetryAfterError);
   if (retries.length > 0) return { permanent, delay: longest(retries) };
   if (permanent) return { permanent };
-  const leaves = contentsOf(error, partsOf).filter((each) => partsOf(each).length === 0);
+  const leaves = all.filter((each) => partsOf(each).length === 0);
   if (leaves.length === 0 || !leaves.every((each) => each instanceof PostponeError)) return {};
   return { postponed: true, delay: longest(leaves) };
 }

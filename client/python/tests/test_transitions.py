@@ -47,6 +47,7 @@ def cycle(error):
         (group(PostponeError(1), group(caused(ValueError(), PermanentError()))), "permanent", None),
         (group(RetryAfterError(5), PermanentError()), "permanent", 5),
         (group(RetryAfterError(5), RetryAfterError(9), PostponeError(20), ValueError()), "fail", 9),
+        (caused(RetryAfterError(5), PermanentError()), "fail", 5),
         (caused(PostponeError(0), ValueError()), "postpone", 0),
         (group(PostponeError(1), caused(ValueError(), PostponeError(2))), "postpone", 2),
         (group(PostponeError(1), ValueError()), "fail", None),

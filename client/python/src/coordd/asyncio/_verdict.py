@@ -18,8 +18,8 @@ class Verdict:
 
     @classmethod
     def of(cls, error: BaseException) -> Self:
-        errors = _walk(error, _contents)
-        reason = "; ".join(dict.fromkeys(map(_describe, errors)))[:_MAX_REASON_LENGTH]
+        reason = "; ".join(dict.fromkeys(map(_describe, _walk(error, _contents))))[:_MAX_REASON_LENGTH]
+        errors = _walk(error, _deciding_contents)
         delay = max((each.delay for each in errors if isinstance(each, RetryAfterError)), default=None)
         is_permanent = any(isinstance(each, PermanentError) for each in errors)
         if is_permanent or delay is not None:
@@ -32,13 +32,16 @@ def _postponement(error: BaseException) -> float | None:
     """Returns the longest delay if error contains nothing but postponements, whatever caused those."""
 
     def contents(each: BaseException) -> Sequence[BaseException]:
-        if isinstance(each, BaseExceptionGroup):
-            return each.exceptions
-        return [] if isinstance(each, PostponeError) else _contents(each)
+        return each.exceptions if isinstance(each, BaseExceptionGroup) else _deciding_contents(each)
 
     innermost = [each for each in _walk(error, contents) if not contents(each)]
     delays = [each.delay for each in innermost if isinstance(each, PostponeError)]
     return max(delays) if delays and len(delays) == len(innermost) else None
+
+
+def _deciding_contents(error: BaseException) -> Sequence[BaseException]:
+    """The cause of a handler's decision only explains it."""
+    return [] if isinstance(error, PermanentError | RetryAfterError | PostponeError) else _contents(error)
 
 
 def _contents(error: BaseException) -> Sequence[BaseException]:
