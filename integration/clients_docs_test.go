@@ -16,6 +16,8 @@ var update = flag.Bool("update", false, "rewrite the snippets of the pages in do
 // fenced block.
 var snippet = regexp.MustCompile("(?m)^<!-- (\\S+) (\\S+) -->\n```(\\w*)\n((?s:.*?))```$")
 
+var diagram = regexp.MustCompile("(?m)^```text\n(?s:.*?)^```$")
+
 // The pages of docs/ show parts of programs that the tests run, and nothing else.
 func TestPagesShowWhatIsTested(t *testing.T) {
 	root := moduleRoot(t)
@@ -25,7 +27,8 @@ func TestPagesShowWhatIsTested(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if fences, found := strings.Count(docTranscript.ReplaceAllString(string(text), ""), "\n```"), len(snippet.FindAll(text, -1)); fences != 2*found || found == 0 {
+		programs := diagram.ReplaceAllString(docTranscript.ReplaceAllString(string(text), ""), "")
+		if fences, found := strings.Count(programs, "\n```"), len(snippet.FindAll(text, -1)); fences != 2*found || found == 0 {
 			t.Errorf("%s: %d fences, but %d snippets that say where they come from", name, fences, found)
 		}
 		fresh := snippet.ReplaceAllFunc(text, func(old []byte) []byte {
