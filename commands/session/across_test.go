@@ -31,6 +31,8 @@ type crossingRig struct {
 	replaying *commands.Engine // see replayingGroup
 	replayed  atomic.Bool
 
+	unreachable commands.GroupSet // their views time out
+
 	mu     sync.Mutex // guards all below
 	before func(group int, proposal string)
 	rounds int // proposals and confirmations
@@ -135,6 +137,10 @@ func (g observedGroup) Read(ctx context.Context) (int64, error) {
 
 func (g observedGroup) View(ctx context.Context, cmds [][]byte) ([]resp.Reply, error) {
 	g.observe("")
+	if g.rig.unreachable.Has(g.index) {
+		<-ctx.Done()
+		return nil, errUnavailable
+	}
 	return g.Group.View(ctx, cmds)
 }
 

@@ -44,7 +44,7 @@ func (x *executor) isUnchanged(s *segment, position int) bool {
 	return e != nil && e.UnchangedSince(s.mark, c.spec, c.args)
 }
 
-// dropUnorderedReads takes back the outcomes that do not hold.
+// dropUnorderedReads takes back the outcomes that do not hold. A failure stays, since it has taken a timeout.
 func (q *queue) dropUnorderedReads() {
 	x, p := q.x, &q.plan
 	last := uint64(math.MaxUint64) // the number of the last op whose outcome holds
@@ -60,9 +60,9 @@ func (q *queue) dropUnorderedReads() {
 	}
 	for i := 0; i < len(p.segments) && last != math.MaxUint64; i++ {
 		for _, o := range p.segments[i].ops[:p.segments[i].planned] {
-			if o.number > last {
+			if o.number > last && o.err == nil {
 				x.replies.Release(o.held)
-				o.answered, o.err, o.stop = false, nil, nil
+				o.answered, o.stop = false, nil
 				o.result = result{}
 			} else if o.stop != nil {
 				o.stop.confirmation = confirmation{} // it follows what was read elsewhere

@@ -60,6 +60,21 @@ func TestLargeRemoteRepliesAreNotReadAgainAndAgain(t *testing.T) {
 	})
 }
 
+func TestReadsOfChangingKeysWaitOnceForALostGroup(t *testing.T) {
+	inRemoteRig(t, "", func(t *testing.T, r *crossingRig) {
+		r.unreachable = 1 << 2
+		r.before = func(int, string) { r.cluster.Do(0, "SET", keyIn(r.rig, 0, 0), "1") }
+		began := time.Now()
+		got := r.serve(r.names.Replace(strings.Repeat("GET A\nGET B\n", 5) + "GET C\nGET C"))
+		if took := time.Since(began); took >= 2*r.node.RequestTimeout {
+			t.Errorf("it took %v", took)
+		}
+		if !strings.HasPrefix(got, strings.Repeat("$1|1|$-1|", 5)) || strings.Count(got, "|-") != 2 {
+			t.Error(got)
+		}
+	})
+}
+
 // Another client changes B and then A while the pipeline reads A and then B. The reply for B must not be the older one.
 func TestRemoteReadsKeepTheirOrder(t *testing.T) {
 	for _, c := range []struct{ setUp, change, read string }{
