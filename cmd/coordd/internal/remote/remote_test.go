@@ -106,6 +106,15 @@ func TestDialNamesTheCause(t *testing.T) {
 }
 
 // It does not dial, because the default port may belong to another program.
+func TestUnknownCommandOnASentinelPortNamesThePort(t *testing.T) {
+	for mode, want := range map[string]string{"sentinel": "Sentinel port", "standalone": "too old"} {
+		c := &Conn{Info: map[string]string{"redis_mode": mode, "coordd_version": "1"}}
+		if err := c.Check(resp.Error("ERR unknown command 'cluster'")); !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", mode, err)
+		}
+	}
+}
+
 func TestOnlyARefusedDefaultAddressSuggestsLocal(t *testing.T) {
 	for _, c := range []struct {
 		args string
