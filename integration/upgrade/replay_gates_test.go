@@ -25,6 +25,8 @@ func gateLogs() []replayLog {
 		// The options and totals of queues that feature version 8 adds.
 		{Entries: entriesOf(`LPUSH q a b c; RESERVE q w PX 900 SUSPECTS; RESERVE q w PX 900 COUNT 3; NACK q 1 POSTPONE 5; EXTEND q 1 CONCURRENT 900;
 			RESERVEDSCAN q 0 STATE reserved; QUEUEDISCARD q RESERVED 1; ACK q 2; NACK q 3 ERROR e; QUEUESCAN 0 FULL`)},
+		// The usage in a syntax error has the options of the feature version.
+		{Entries: entriesOf("SCHEDULESCAN q 0 x; SCHEDULESCAN q 0 FULL x")},
 		// From feature version 8, a key that one command fills and empties is reported as deleted.
 		{Entries: entriesOf("coordd.changes-watch kak1; HSETEX k1 PXAT 1 FIELDS 1 f v; coordd.changes-read kak1 %cursor 9 1")},
 		// A view finds a command whatever its feature version.

@@ -1,15 +1,15 @@
 package queue
 
 import (
-	"strconv"
-
-	"coordd/commands/internal/core"
+	"coordd/commands/internal/coordination/records"
+	"coordd/commands/internal/handler"
+	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // A worker that sends SUSPECTS wants to hear of an item whose crash was its last. That worker is dead by then, so the
-// item returns to the front once more. The next RESERVE dead-letters it, and reports that to its worker.
+// queue's registration keeps the ticket of the dead letter, and the next such RESERVE reports it.
 
 // The fourth element of an item in the reply to RESERVE.
 const (
@@ -18,26 +18,58 @@ const (
 	givenUp
 )
 
+// maxUnreportedBytes bounds the tickets in a registration. Crashes beyond it are not reported.
+const maxUnreportedBytes = 1024
+
 // hasCrashedForGood reports whether the timeout of an item is its last. i is as it was reserved.
 func (i item) hasCrashedForGood() bool {
 	return i.reports && i.maxTries != 0 && !i.batched && (i.alone || i.isExhausted())
 }
 
-// returnForReport is requeue for an item that has crashed for good. Its key must not have another type.
-func returnForReport(tx *store.Tx, list, ticket string, i item) {
-	l, _ := tx.MakeList(list)
-	i.timeouts, i.back = provenTimeouts, false
-	pushReturned(tx, list, l, ticket, i)
-	core.Notify(tx, core.ListEvents, "lapse", list)
+// giveUp is requeue for an item that has crashed for good.
+func giveUp(tx *store.Tx, list, ticket string, i item, last failure) {
+	i.maxTries = min(i.maxTries, i.tries) // so that it is exhausted
+	i.reports, i.alone = false, false
+	requeue(tx, list, ticket, i, "", last)
+	if r, _ := registrationOf(tx, list); len(r.unreported) < maxUnreportedBytes {
+		r.unreported += string(varint.AppendUints(nil, last.ticket))
+		putRegistration(tx, list, r.usedNow(tx), registryTimeout)
+	}
 }
 
-// giveUp dead-letters an item that returnForReport has returned, and returns the report. member is that of returnedItems.
-func giveUp(tx *store.Tx, list, member string, i item) resp.Reply {
-	ticket := ticketIn(member)
-	last := loggedFailure(tx, list, ticket, i)
-	last.reason = reasonTimeout
-	i.maxTries = min(i.maxTries, i.tries) // so that it is exhausted
-	requeue(tx, list, ticket, i, "", last)
-	id, _ := strconv.ParseInt(ticket, 10, 64)
-	return resp.Array(resp.Int(id), resp.Bulk(i.value), resp.Int(int64(i.tries)), resp.Int(givenUp))
+// takeReport returns the oldest unreported crash whose item is still a dead letter.
+func takeReport(tx *store.Tx, list string) (report resp.Reply, ok bool) {
+	name, dead, refusal := deadLettersOf(tx, list)
+	if refusal.IsError() {
+		return report, false
+	}
+	r, _ := registrationOf(tx, list)
+	for r.unreported != "" && !ok {
+		var ticket uint64
+		ticket, r.unreported = handler.MustCutUvarint(r.unreported)
+		report, ok = reportOf(tx, records.OfElements(tx, name), dead, ticket)
+	}
+	putRegistration(tx, list, r, registryTimeout)
+	return report, ok
+}
+
+func reportOf(tx *store.Tx, log records.Log, dead *store.List, ticket uint64) (report resp.Reply, ok bool) {
+	for at := range log.Len() {
+		f := parseFailure(log.At(at))
+		if f.ticket != ticket {
+			continue
+		}
+		dead.Range(0, min(at+1, dead.Len()), func(value string) bool { // no more items are newer than records are
+			if uint64(len(value)) != f.size {
+				return true
+			}
+			tx.Account().Spend(len(value) / hashedPerStep)
+			if ok = hashItem(value) == f.digest; ok {
+				report = resp.Array(resp.Int(int64(ticket)), resp.Bulk(value), resp.Int(int64(f.tries)), resp.Int(givenUp))
+			}
+			return !ok
+		})
+		break
+	}
+	return report, ok
 }

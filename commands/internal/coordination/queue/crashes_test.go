@@ -14,7 +14,7 @@ func TestWhichCrashIsTheLast(t *testing.T) {
 		{"MAXTRIES 1 CONCURRENT SUSPECTS", "ALONE", "0012", "[bad]"},
 		{"MAXTRIES 2 SUSPECTS", "ALONE", "002", "[bad]"},
 		{"MAXTRIES 2 CONCURRENT SUSPECTS", "", "00111111", "[]"},
-		{"MAXTRIES 2 CONCURRENT SUSPECTS", "ALONE CONCURRENT", "00111111", "[]"},
+		{"MAXTRIES 6 CONCURRENT SUSPECTS", "ALONE CONCURRENT", "0001112", "[bad]"},
 		{"CONCURRENT SUSPECTS", "ALONE", "00011111", "[]"},
 		{"MAXTRIES 6 CONCURRENT", "ALONE", "000111", "[bad]"}, // as in 0.7.0
 	} {
@@ -39,9 +39,9 @@ func TestWhichCrashIsTheLast(t *testing.T) {
 	}
 }
 
-func TestAnyWorkerWithMaxTriesGivesUpACrashedItem(t *testing.T) {
+func TestOnlyAWorkerThatAsksHearsOfACrash(t *testing.T) {
 	for options, want := range map[string]string{
-		"MAXTRIES 9 SUSPECTS": "bad, dead [bad]", "MAXTRIES 9": "good, dead [bad]", "SUSPECTS": "bad good, dead []",
+		"MAXTRIES 9 SUSPECTS": "bad, dead [bad]", "MAXTRIES 9": "good, dead [bad]", "SUSPECTS": "good, dead [bad]",
 	} {
 		r := newRig(t)
 		r.do("LPUSH q bad good")
@@ -53,10 +53,34 @@ func TestAnyWorkerWithMaxTriesGivesUpACrashedItem(t *testing.T) {
 		}
 		dead := r.column("item", "DEADSCAN q", "")
 		expect(t, options, fmt.Sprint(strings.Join(items, " "), ", dead ", dead), want)
-		if len(dead) > 0 {
-			expect(t, "its worker", r.column("worker", "DEADSCAN q", ""), "[crashed]")
-			expect(t, "its ticket", r.column("ticket", "DEADSCAN q", ""), fmt.Sprint([]int64{ticket}))
-			expect(t, "failures", len(r.column("item", "FAILEDSCAN q", "")), "1")
+		expect(t, "its worker", r.column("worker", "DEADSCAN q", ""), "[crashed]")
+		expect(t, "its ticket", r.column("ticket", "DEADSCAN q", ""), fmt.Sprint([]int64{ticket}))
+		expect(t, "failures", len(r.column("item", "FAILEDSCAN q", "")), "1")
+	}
+}
+
+func TestCrashIsReportedOnceWhileItsItemIsADeadLetter(t *testing.T) {
+	const reserve = "RESERVE q w PX 100 MAXTRIES 1 SUSPECTS"
+	for between, want := range map[string]string{
+		"LLEN q":                     "a/2 b/2 a/0",
+		"QUEUEDISCARD q DEAD ITEM a": "b/2 a/0",
+		"QUEUERETRY q DEAD COUNT 2":  "a/0 b/0 a/0",
+		"SET {q}:dead text":          "a/0",
+	} {
+		r := newRig(t)
+		r.do("LPUSH q a b")
+		r.do(reserve)
+		r.pass(50)
+		r.do(reserve)
+		r.pass(50)
+		r.pass(50)
+		expect(t, "at once", r.column("item", "DEADSCAN q", ""), "[b a]")
+		r.do("%s", between)
+		r.do("LPUSH q a")
+		var got []string
+		for item := r.do(reserve).Elems; len(item) > 0; item = r.do(reserve).Elems {
+			got = append(got, fmt.Sprint(item[1].Str, "/", item[3].Int))
 		}
+		expect(t, between, strings.Join(got, " "), want)
 	}
 }

@@ -110,9 +110,6 @@ func loggedFailure(tx *store.Tx, list, ticket string, i item) failure {
 	for at := range log.Len() {
 		if logged := parseFailure(log.At(at)); logged.ticket == f.ticket {
 			f.time, f.reason = logged.time, logged.reason
-			if i.timeouts == provenTimeouts { // it has been in the list, which keeps no worker
-				f.worker = logged.worker
-			}
 			break
 		}
 	}

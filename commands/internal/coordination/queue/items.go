@@ -25,7 +25,7 @@ type history struct {
 	// suspect is set from feature version 3 on, and only with MAXTRIES: an item that has timed out may have
 	// killed its worker, so it is not delivered in a batch.
 	suspect  bool
-	timeouts uint64 // in a row, up to isolatingTimeouts, or provenTimeouts; from feature version 7
+	timeouts uint64 // in a row, up to isolatingTimeouts; from feature version 7
 }
 
 // Any crash of a worker causes a timeout, and deploys may cause two in a row. An item that runs alone holds up
@@ -33,7 +33,6 @@ type history struct {
 const (
 	repeatedTimeouts  = 2
 	isolatingTimeouts = 3
-	provenTimeouts    = 4 // see returnForReport
 )
 
 // item is a stored reservation.
@@ -164,8 +163,8 @@ func OnExpiry(hidden *store.Tx, key, field, text string) {
 // timeOut ends a reservation that has expired.
 func timeOut(tx *store.Tx, list, ticket string, i item) {
 	f := newFailure(tx, ticket, i, reasonTimeout)
-	if _, err := tx.List(list); err == nil && i.hasCrashedForGood() {
-		returnForReport(tx, list, ticket, i)
+	if i.hasCrashedForGood() {
+		giveUp(tx, list, ticket, i, f)
 	} else {
 		requeue(tx, list, ticket, i.afterTimeout(tx), "lapse", f)
 	}

@@ -32,24 +32,23 @@ type registration struct {
 	// From feature version 8.
 	paused bool
 	outcomes
+	unreported string // tickets as varints; see giveUp
 }
 
 // outcomes count the ends of a queue's deliveries.
 type outcomes struct{ finished, failed, deadLettered uint64 }
-
-// pausedMark ends the registration of a paused queue.
-const pausedMark = 'p'
 
 func (r registration) encode() string {
 	if r == (registration{}) {
 		return ""
 	}
 	b := varint.AppendUints(make([]byte, 0, 64), uint64(r.first), uint64(r.used), uint64(r.asked)) // on the stack
-	if r.paused || r.outcomes != (outcomes{}) {
-		b = varint.AppendUints(b, r.finished, r.failed, r.deadLettered)
-	}
+	var paused uint64
 	if r.paused {
-		b = append(b, pausedMark)
+		paused = 1
+	}
+	if r.paused || r.outcomes != (outcomes{}) || r.unreported != "" {
+		b = append(varint.AppendUints(b, r.finished, r.failed, r.deadLettered, paused), r.unreported...)
 	}
 	return string(b)
 }
@@ -62,7 +61,8 @@ func parseRegistration(text string) registration {
 	r := registration{first: int64(in.Uint()), used: int64(in.Uint()), asked: int64(in.Uint())}
 	if in.More() {
 		r.outcomes = outcomes{in.Uint(), in.Uint(), in.Uint()}
-		r.paused = in.More()
+		r.paused = in.Uint() == 1
+		r.unreported = string(in.Rest)
 	}
 	return r
 }
@@ -109,11 +109,11 @@ func register(tx *store.Tx, list string) {
 	}
 }
 
-// registerWorker is register for a worker that asks for an item. It reports whether the queue is paused.
-func registerWorker(tx *store.Tx, list string) (paused bool) {
+// registerWorker is register for a worker that asks for an item.
+func registerWorker(tx *store.Tx, list string) registration {
 	if tx.FeatureVersion() < store.FeatureV7 {
 		register(tx, list)
-		return false
+		return registration{}
 	}
 	r, _ := registrationOf(tx, list)
 	if !isRecent(tx, r.asked) {
@@ -121,7 +121,7 @@ func registerWorker(tx *store.Tx, list string) (paused bool) {
 		putRegistration(tx, list, r.usedNow(tx), registryTimeout)
 		trimFailures(tx, list)
 	}
-	return r.paused
+	return r
 }
 
 // addOutcomes adds to the totals of a queue.

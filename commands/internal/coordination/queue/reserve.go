@@ -114,7 +114,7 @@ func reserve(tx *store.Tx, args []string) resp.Reply {
 	if refusal := core.ShortageOf(tx).RefuseNewState(); refusal.IsError() {
 		return refusal
 	}
-	paused := registerWorker(tx, r.list)
+	queue := registerWorker(tx, r.list)
 	// Requeue expired items before taking any.
 	if _, err := tx.Reserved().Hash(itemsPrefix + r.list); err != nil {
 		return errs.FromStore(err)
@@ -123,22 +123,33 @@ func reserve(tx *store.Tx, args []string) resp.Reply {
 	switch {
 	case err != nil:
 		return errs.FromStore(err)
-	case l == nil, paused:
+	case queue.paused:
+		return resp.NullArray
+	case queue.unreported != "" && r.suspects && r.maxTries != 0:
+		if report, ok := takeReport(tx, r.list); ok {
+			return r.reply([]resp.Reply{report})
+		}
+	}
+	if l == nil {
 		return resp.NullArray
 	}
 	l, _ = tx.MakeList(r.list)
 	items := handler.NewValues(tx, 1)
-	reported := takeItems(tx, r, l, items.Add)
+	takeItems(tx, r, l, func(i item) { items.Add(reserveItem(tx, r, i)) })
 	taken := items.Reply().Elems
 	if len(taken) > 1 && isolates(tx, r.maxTries) {
 		markBatched(tx, r, strconv.FormatInt(taken[0].Elems[0].Int, 10))
 	}
-	if len(taken) > 0 && !reported {
+	if len(taken) > 0 {
 		core.Notify(tx, core.ListEvents, "reserve", r.list)
 	}
 	if l.Len() == 0 {
 		core.Notify(tx, core.GenericEvents, "del", r.list)
 	}
+	return r.reply(taken)
+}
+
+func (r reservation) reply(taken []resp.Reply) resp.Reply {
 	switch {
 	case len(taken) == 0:
 		return resp.NullArray
@@ -148,26 +159,17 @@ func reserve(tx *store.Tx, args []string) resp.Reply {
 	return taken[0]
 }
 
-// takeItems reserves up to count items, and dead-letters those that have no try left. A report of giveUp is the only element of its reply.
-func takeItems(tx *store.Tx, r reservation, l *store.List, deliver func(resp.Reply)) (reported bool) {
+// takeItems pops up to count items for delivery, and dead-letters those that have no try left.
+func takeItems(tx *store.Tx, r reservation, l *store.List, deliver func(item)) {
 	bytes := 0
 	for taken := int64(0); taken < r.count && l.Len() > 0; {
 		first := peek(tx, r.list, l)
 		tooLarge := r.concurrent && bytes+len(first.value) > maxConcurrentBytes
-		crashed := first.timeouts == provenTimeouts && r.maxTries != 0
-		if taken > 0 && (first.suspect || tooLarge || crashed) {
-			return false
+		if taken > 0 && (first.suspect || tooLarge) {
+			return
 		}
 		first.pop(tx, r.list, l)
 		i := item{history: first.history, maxTries: r.maxTries, worker: r.worker, value: first.value}
-		if crashed {
-			report := giveUp(tx, r.list, first.member, i)
-			if !r.suspects {
-				continue
-			}
-			deliver(report)
-			return true
-		}
 		if i.isExhausted() {
 			ticket := strconv.FormatUint(tx.NextToken(), 10)
 			requeue(tx, r.list, ticket, i, "", newFailure(tx, ticket, i, reasonNoTries))
@@ -179,14 +181,13 @@ func takeItems(tx *store.Tx, r reservation, l *store.List, deliver func(resp.Rep
 		if tx.FeatureVersion() >= store.FeatureV7 {
 			i.since = tx.Now()
 		}
-		deliver(reserveItem(tx, r, i))
+		deliver(i)
 		if i.suspect {
-			return false
+			return
 		}
 		taken++
 		bytes += len(i.value)
 	}
-	return false
 }
 
 // reserveItem hides an item under a new, increasing ticket.

@@ -192,7 +192,7 @@ func extend(tx *store.Tx, args []string) resp.Reply {
 		return resp.Int(0)
 	}
 	if alone || concurrent {
-		i.batched, i.alone = concurrent && isolates(tx, i.maxTries), alone && i.reports
+		i.batched, i.alone = false, alone && i.reports
 		items.Put(args[2], i.encode())
 	}
 	items.SetMemberExpiry(args[2], tx.ExpiryIn(store.LeaseClock, px))

@@ -47,9 +47,8 @@ var Specs = handler.WithUsage([]core.Spec{
 	},
 	{
 		Name: "queuediscard", Arity: -4, Flags: core.Write, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyDelete, Categories: []string{"list"}, Since: "coordd", Data: queueDiscard,
-		Syntax:       "list <RESERVED ticket [ticket ...] | " + selections + ">",
-		OptionsSince: map[string]int{"RESERVED": store.FeatureV8},
-		Summary:      "Deletes reserved items, delayed items or dead letters of a queue.",
+		Syntax:  "list <RESERVED ticket [ticket ...] | " + selections + ">",
+		Summary: "Deletes reserved items, delayed items or dead letters of a queue.",
 	},
 	{
 		Name: "queueinfo", Arity: 2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: queueInfo,
