@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"coordd/cmd/coordd/internal/remote"
-	"coordd/store"
 )
 
 const defaultListingLimit = 100
@@ -72,7 +71,7 @@ func (l listing) attach(cmd *cobra.Command, db *database) {
 		defer conn.Close()
 		rows, more, err := l.fetch(conn, args, *match, *limit)
 		if err != nil {
-			return explainOldCluster(err, store.FeatureV7)
+			return explainOldCluster(err, 7)
 		}
 		if more {
 			defer cmd.PrintErrf("There are more than %d rows; --limit 0 shows all.\n", *limit)

@@ -6,7 +6,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"coordd/cmd/coordd/internal/remote"
-	"coordd/store"
 )
 
 const poolHelp = `Show the pools and why members are out of rotation, and drain members for
@@ -53,7 +52,7 @@ func poolAction(db *database, use, short, long string, act func(send poolSender,
 		defer session.Close()
 		result, err := act(func(args ...any) (any, error) {
 			reply, err := session.Do(cmd.Context(), args...).Result()
-			return reply, explainOldCluster(session.Explain(err), store.FeatureV7)
+			return reply, explainOldCluster(session.Explain(err), 7)
 		}, args)
 		switch {
 		case err != nil:

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"coordd/cmd/coordd/internal/remote"
-	"coordd/store"
 )
 
 const retryHelp = `A dead letter goes to the back of the queue and starts again with its first try.
@@ -63,9 +62,9 @@ func (a queueAction) command(db *database) *cobra.Command {
 			return err
 		}
 		if s.isAll() {
-			return explainOldCluster(a.takeAll(cmd, db, s), store.FeatureV7)
+			return explainOldCluster(a.takeAll(cmd, db, s), 7)
 		}
-		return explainOldCluster(a.takeOne(cmd, db, s), store.FeatureV7)
+		return explainOldCluster(a.takeOne(cmd, db, s), 7)
 	}
 	return cmd
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"coordd/cmd/coordd/internal/remote"
-	"coordd/store"
 )
 
 const pauseHelp = `A paused queue accepts jobs, but gives none to its workers, and raises no alert
@@ -40,7 +39,7 @@ func (a pauseAction) command(db *database) *cobra.Command {
 		Use: a.name + " QUEUE", Short: a.short, Long: a.short + ".\n\n" + pauseHelp,
 		Args: checkOperands, ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return explainOldCluster(a.run(cmd, db, args[0]), store.FeatureV8)
+			return explainOldCluster(a.run(cmd, db, args[0]), 8)
 		},
 	}
 }
