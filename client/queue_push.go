@@ -19,11 +19,12 @@ func (q *Queue) Push(ctx context.Context, items ...string) error {
 		queuePush.user = q.db // a program may make a Queue for each push
 	}
 	if !queuePush.isRefused() {
-		err := q.push(ctx, "QUEUEPUSH", items)
-		if !lacksQueuePush(err) {
+		switch err := q.push(ctx, "QUEUEPUSH", items); {
+		case lacksQueuePush(err):
+			queuePush.noteRefusal()
+		case !isDenied(err): // an ACL selector may allow only LPUSH on this key
 			return err
 		}
-		queuePush.noteRefusal()
 	}
 	return q.push(ctx, "LPUSH", items)
 }

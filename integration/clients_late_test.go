@@ -37,6 +37,10 @@ func TestFailingJobsOfThePackagesWithAnOlderUser(t *testing.T) {
 	runOnThePackages(t, late.RestrictedJobCases(), workerPrograms)
 }
 
+func TestFailingJobsOfThePackagesWithASelector(t *testing.T) {
+	runOnThePackages(t, late.SelectorJobCases(), workerPrograms)
+}
+
 // A holder program reads lines of the form "address step", and answers each with "address answer". It has a client
 // for each address. Each kind of hold has its own process: on a busy machine, one event loop takes longer than a TTL to
 // open the connections of all cases.

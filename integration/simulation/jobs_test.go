@@ -33,6 +33,10 @@ func TestFailingJobsOfTheGoClientWithAnOlderUser(t *testing.T) {
 	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.RestrictedJobCases()) })
 }
 
+func TestFailingJobsOfTheGoClientWithASelector(t *testing.T) {
+	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.SelectorJobCases()) })
+}
+
 func TestLongJobsOfTheGoClient(t *testing.T) {
 	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.LongJobCases()) })
 }

@@ -30,8 +30,8 @@ export class Pusher {
         await reply;
         return;
       } catch (error) {
-        if (!codeOf(error) || !NO_QUEUEPUSH.test((error as Error).message)) throw error;
-        this.refusals.note("QUEUEPUSH");
+        if (codeOf(error) && NO_QUEUEPUSH.test((error as Error).message)) this.refusals.note("QUEUEPUSH");
+        else if (codeOf(error) !== "NOPERM") throw error; // an ACL selector may allow only LPUSH on this key
       } finally {
         if (this.unanswered === reply) this.unanswered = undefined;
       }

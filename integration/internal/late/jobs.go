@@ -136,8 +136,11 @@ var suspectRows = []row{
 		"await NAME:other:log; also NAME -> started; " + ranAlone},
 	{"a suspect does not wait for an overdue handler", "jobs", suspects("good:0", 1) + "push NAME:other hang:0 1; " +
 		"work NAME:other 1 delay=600000 timeout=1500 -> started; await NAME:other:log; also NAME -> started; settled NAME -> 0/0/0/0; sent ALONE -> 0"},
-	{"a suspect beside an overdue handler is not blamed", "jobs", "push NAME good:1500 1; " + twoCrashes + "RPUSH NAME crash:3700 -> 2; " +
-		"work NAME 1 tries=3 delay=600000 timeout=3000 ttl=3000 -> started; settled NAME -> 0/0/1/0; stop -> stopped"},
+	{"a suspect beside an overdue handler is not blamed", "jobs", suspects("good:1500", 1) + "RPUSH NAME crash:3700 -> 2; " +
+		"work NAME 1 tries=9 delay=600000 timeout=3000 ttl=3000 -> started; settled NAME -> 0/0/1/0; stop -> stopped"},
+	{"a last try beside an overdue handler counts in full", "jobs", suspects("good:0", 1) + "push NAME:other hang:0 1; " +
+		"work NAME:other 1 tries=4 delay=600000 timeout=1500 -> started; await NAME:other:log; also NAME -> started; " +
+		"settled NAME -> 0/0/0/0; sent ALONE -> 1"},
 	{"a suspect that hangs starves no others", "jobs", suspects("hang:0", 1) + "push NAME good:0 3; " +
 		"work NAME 1 delay=600000 timeout=1500 -> started; settled NAME -> 0/0/1/0; promptly stop -> stopped"},
 	{"a job that cannot start is handed back", "jobs", suspects("hang:0", 1) + "work NAME:other 1 tries=9 -> started; also NAME -> started; " +
@@ -200,6 +203,11 @@ var olderJobTable = []row{
 	refusedPush, refusedPostponement, stopDeadline,
 }
 
+// selectorJobTable is for a user who may run QUEUEPUSH, but only on other keys.
+var selectorJobTable = []row{
+	{"a selector allows only LPUSH", "jobs", "mentions OK ACL SETUSER default -queuepush (~unrelated +queuepush); " + pushes + "stop -> stopped"},
+}
+
 // These rows are in several tables.
 var (
 	lateSuccess = row{"a late success", Uncancelled, "push NAME slow:2500 1; work NAME 2 tries=3 delay=1 timeout=1000 ttl=600000 -> started; " +
@@ -214,8 +222,6 @@ var (
 
 const (
 	crashing        = "push NAME good:1500 1; push NAME crash:500 1; push NAME good:1500 2; "
-	twoCrashes      = crash + crash
-	crash           = "mentions good RESERVE NAME gone PX 1 MAXTRIES 3 CONCURRENT; settled NAME -> 1/0/0/0; "
 	onlyCrashIsDead = "settled NAME -> 0/0/0/1; count {NAME}:dead crash:500 -> 1; mentions expired DEADSCAN NAME 0; stop -> stopped"
 	ranAlone        = "settled NAME -> 0/0/0/0; most -> 1; stop -> stopped"
 	postponedFirst  = "push NAME later:1 1; push NAME good:300 500; "
@@ -245,3 +251,6 @@ func RestrictedJobCases() []Case { return expand(restrictedJobTable) }
 
 // OlderJobCases returns those for a cluster below feature version 7.
 func OlderJobCases() []Case { return expand(olderJobTable) }
+
+// SelectorJobCases returns those for an ACL user with selectors. They change the default user.
+func SelectorJobCases() []Case { return expand(selectorJobTable) }

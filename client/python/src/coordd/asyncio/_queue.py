@@ -9,7 +9,7 @@ from typing import Any
 
 import redis
 
-from .._protocol import Duration, millis, text
+from .._protocol import Duration, message_of, millis, text
 from .._refusals import lacks_command
 from .._request import Request
 from .._sender import Sender
@@ -59,9 +59,10 @@ class Queue(Source):
                 await self._sender.result(Request(("QUEUEPUSH", self._name, *items), route_key=route_key))
                 return
             except redis.ResponseError as error:
-                if not lacks_command(error):
+                if lacks_command(error):
+                    self._sender.refusals.add("QUEUEPUSH")
+                elif not message_of(error).startswith("NOPERM"):  # an ACL selector may allow only LPUSH on this key
                     raise
-            self._sender.refusals.add("QUEUEPUSH")
         await self._sender.result(Request(("LPUSH", self._name, *items), route_key=route_key))
 
     async def schedule(
