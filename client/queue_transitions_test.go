@@ -176,11 +176,11 @@ func TestANegativeStopTimeoutIsRefused(t *testing.T) {
 	}
 }
 
-func TestPushFallsBackOnlyIfItsCommandIsRefused(t *testing.T) {
+func TestPushFallsBackOnlyIfQueuePushIsUnknownOrDenied(t *testing.T) {
 	for reply, fallsBack := range map[error]bool{
 		errorReply("ERR unknown command 'QUEUEPUSH', with args beginning with: 'q'"):  true,
 		errorReply("NOPERM User u has no permissions to run the 'queuepush' command"): true,
-		errorReply("NOPERM No permissions to access a key"):                           false,
+		errorReply("NOPERM No permissions to access a key"):                           true, // a selector may allow LPUSH
 		errorReply("WRONGTYPE Operation against a key holding the wrong kind"):        false,
 		io.EOF: false,
 	} {

@@ -18,7 +18,7 @@ func TestEveryErrorPrefixHasARow(t *testing.T) {
 		listed[strings.Fields(e.reply)[0]] = true
 	}
 	// These are not errors, or never leave the server.
-	ignored := strings.Fields("ACL BACKLOG DNS FUNCTION GRANT HTTP JSON LIST PLAN TLS WRONGGROUP")
+	ignored := strings.Fields("ACL BACKLOG DELAYED DNS FUNCTION GRANT HTTP JSON LIST PLAN TLS WRONGGROUP")
 	source, found := os.DirFS("../../.."), map[string]bool{}
 	for _, dir := range []string{"commands", "resp", "server", "internal/resputil", "internal/machine/state"} {
 		err := fs.WalkDir(source, dir, func(path string, _ fs.DirEntry, err error) error {

@@ -246,7 +246,7 @@ func (p *player) remember(args []string, reply resp.Reply) {
 	case "SCRIPT LOAD", "FUNCTION DUMP":
 		p.returned[args[0]] = reply.Str
 	default:
-		if token := tokenPattern.Find(reply.Append(nil, resp.RESP2)); token != nil {
+		if token := tokenPattern.Find(reply.Append(nil, resp.RESP2)); token != nil && !isCrashReport(args, reply) {
 			if last := p.returned[args[0]+args[1]]; string(token) <= last && (args[0] == "PICK" || args[0] == "RESERVE") {
 				p.Errorf("%q returns ticket %s after %s", args, token, last)
 			}
@@ -289,4 +289,10 @@ func history(steps []sequenceStep) string {
 		fmt.Fprintf(&b, "\nstep %d: %v", i, steps[i])
 	}
 	return b.String()
+}
+
+// isCrashReport reports whether RESERVE has returned a dead letter, under the ticket that it had.
+func isCrashReport(args []string, reply resp.Reply) bool {
+	const givenUp = 2
+	return args[0] == "RESERVE" && len(reply.Elems) == 4 && reply.Elems[3].Int == givenUp
 }
