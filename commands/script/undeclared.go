@@ -6,6 +6,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/ring"
+	"coordd/store"
 )
 
 // undeclared is what a run has done that resharding could make fail.
@@ -18,7 +19,11 @@ type undeclared struct {
 // noteUndeclared records a call for reportUndeclared.
 func (r *run) noteUndeclared(spec *commands.Spec, args []string) {
 	u := &r.undeclared
-	u.wholeKeyspace = u.wholeKeyspace || spec.Flags&commands.AllShards != 0 && !spec.Is(trait.ListsKeys)
+	if spec.Is(trait.ListsKeys) {
+		u.wholeKeyspace = u.wholeKeyspace || r.tx.FeatureVersion() < store.FeatureV8
+	} else {
+		u.wholeKeyspace = u.wholeKeyspace || spec.Flags&commands.AllShards != 0
+	}
 	if r.Undeclared == nil || u.found {
 		return
 	}

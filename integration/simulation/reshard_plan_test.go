@@ -17,6 +17,8 @@ import (
 const (
 	undeclaredRow = "script with undeclared keys"
 	keyspaceRow   = "script with a keyspace-wide command"
+	// listingRow stands for keyspaceRow below feature version 8. From then on such a script counts as one with undeclared keys.
+	listingRow = "script that lists keys"
 )
 
 // planCases are calls, with the row of the plan that counts them on a plain connection and on one that
@@ -30,9 +32,9 @@ var planCases = []struct{ calls, plain, strict string }{
 	{"MULTI; INCR $a; INCR $b; EXEC", "", "exec"},
 	{"MULTI; DBSIZE; MSET $a 1 $b 1; EXEC", "", "exec"},
 	{"MULTI; DBSIZE; SUNION $a:s $a:t; EXEC", "", "exec"},
-	{"MULTI; DBSIZE; SUNION $a:s $b:s; EXEC", "exec", "exec"},
-	{"MULTI; DBSIZE; EVAL return(1) 0; EXEC", "exec", "exec"},
-	{"MULTI; SCAN 0; EXEC", "exec", "exec"},
+	{"MULTI; DBSIZE; SUNION $a:s $b:s; EXEC", "", "exec"},
+	{"MULTI; DBSIZE; EVAL return(1) 0; EXEC", "", "exec"},
+	{"MULTI; SCAN 0; EXEC", "", "exec"},
 	{"MULTI; LOCKSCAN 0; EXEC", "exec", "exec"},
 	{"MULTI; LEASE RENEW $lease; INCR $far; EXEC", "", "exec"},
 	{"MULTI; LEASE RENEW $lease; EVAL return(1) 1 $far; EXEC", "exec", "exec"},
@@ -42,24 +44,30 @@ var planCases = []struct{ calls, plain, strict string }{
 	{"EVAL $call 1 $a:l SORT $a:l BY $a:*", "", ""},
 	{"EVAL $call 1 $a:l SORT $a:l BY w*", "", undeclaredRow},
 	{"EVAL $call 1 $far LEASE DO $lease SET $far 1", "", undeclaredRow},
-	{"EVAL_RO $call 0 KEYS *", keyspaceRow, keyspaceRow},
-	{"EVAL redis.call('GET',ARGV[1])return(redis.call('DBSIZE')) 1 $a $b", keyspaceRow, keyspaceRow},
+	{"EVAL_RO $call 0 KEYS *", listingRow, listingRow},
+	{"EVAL $call 1 $a DBSIZE", listingRow, listingRow},
+	{"EVAL redis.call('GET',ARGV[1])return(redis.call('FLUSHDB')) 1 $a $b", keyspaceRow, keyspaceRow},
 }
 
 // The plan counts a call if and only if it fails after the reshard.
 func TestReshardPlanCountsWhatFails(t *testing.T) {
-	for name, flags := range map[string]string{"Plain": "", "Redirect": "--redirect yes", "Version2": "--max-feature-version 2"} {
+	for name, setup := range map[string]struct {
+		flags   string
+		version int // 0 for the latest
+		strict  bool
+	}{
+		"Plain": {}, "Redirect": {"--redirect yes", 0, true},
+		"Version2": {"--max-feature-version 2", 2, true}, "Version7": {"--max-feature-version 7", 7, false},
+	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, 1, flags, func(t *testing.T, c *sim.Cluster) {
-				if name == "Version2" {
-					c.RequireFeatureVersion(t, 2)
+			simulate(t, 1, setup.flags, func(t *testing.T, c *sim.Cluster) {
+				if setup.version != 0 {
+					c.RequireFeatureVersion(t, setup.version)
 				}
 				n, rows := c.Nodes[0], make([]string, len(planCases))
 				fails, want := planPlayer(t, n), map[string]uint64{}
 				for i, pc := range planCases {
-					if rows[i] = pc.strict; flags == "" {
-						rows[i] = pc.plain
-					}
+					rows[i] = planRow(pc.plain, pc.strict, setup.strict, setup.version)
 					if fails(pc.calls) {
 						t.Fatalf("%s fails on one group", pc.calls)
 					}
@@ -79,6 +87,20 @@ func TestReshardPlanCountsWhatFails(t *testing.T) {
 			})
 		})
 	}
+}
+
+func planRow(plainRow, strictRow string, strict bool, heldVersion int) string {
+	switch {
+	case plainRow == listingRow && heldVersion != 0:
+		return keyspaceRow
+	case plainRow == listingRow && strict:
+		return undeclaredRow
+	case plainRow == listingRow:
+		return ""
+	case strict:
+		return strictRow
+	}
+	return plainRow
 }
 
 // planPlayer returns a function that runs the calls of a case, and reports whether one got an error.
