@@ -34,15 +34,23 @@ type PoolSummary = pick.Summary
 // totalsPage is the number of keys that Totals visits while apply waits.
 const totalsPage = 256
 
-// Totals scans the local state. It releases the engine lock after each page, so like SCAN it
-// sees no single moment. It calls proceed between pages and gives up if that returns false.
+// Totals is TotalsWithPrefix without a prefix.
 func (e *Engine) Totals(proceed func() bool) (t Totals, complete bool) {
+	return e.TotalsWithPrefix("", proceed)
+}
+
+// TotalsWithPrefix scans the local state. prefix is as in Pools. It releases the engine lock after each page, so like SCAN it
+// sees no single moment. It calls proceed between pages and gives up if that returns false.
+func (e *Engine) TotalsWithPrefix(prefix string, proceed func() bool) (t Totals, complete bool) {
 	walk := func(db int, page pageFunc) bool { return e.walk(db, page, proceed) }
 	addKeys := func(tx *store.Tx, cursor uint64, count int) uint64 { return tx.AddTotals(&t.Totals, cursor, count) }
+	addPools := func(tx *store.Tx, cursor uint64, count int) uint64 {
+		return t.Pool.AddSelected(tx, pick.Selection{Pattern: "*", Prefix: prefix}, cursor, count)
+	}
 	for db := range store.Databases {
 		keys, expiring := e.Keys(db)
 		t.Keys, t.ExpiringKeys = t.Keys+keys, t.ExpiringKeys+expiring
-		if !walk(db, addKeys) || !walk(db, t.Pool.AddPage) || !walk(db, t.Queue.AddRegistered) || !walk(db, t.Queue.AddUnregistered) {
+		if !walk(db, addKeys) || !walk(db, addPools) || !walk(db, t.Queue.AddRegistered) || !walk(db, t.Queue.AddUnregistered) {
 			return t, false
 		}
 	}

@@ -167,11 +167,17 @@ func (n *notes) check() (err error) {
 		err = invariant(rebuilt.Out == s.Out, "wrong count of a member's tickets")
 		return err == nil
 	})
+	dict.Each(&n.causes, func(m string, cause MarkCause) bool {
+		want.setCause(m, cause)
+		s, _ := dict.Get(&n.standings, m)
+		err = cmp.Or(err, invariant(s.Mark != 0, "cause without a mark"))
+		return err == nil
+	})
 	for c := range allClocks {
 		err = cmp.Or(err, invariant(n.indexed[c] == want.firstOn(c).ms, "not indexed by its first deadline"))
 	}
 	return cmp.Or(err, invariant(n.marked == want.marked, "wrong count of marks"),
-		invariant(n.ticketNameBytes == want.ticketNameBytes, "wrong size of tickets"),
+		invariant(n.ticketNameBytes == want.ticketNameBytes, "wrong size of tickets"), invariant(n.reasonBytes == want.reasonBytes, "wrong size of reasons"),
 		invariant(equalSeqs(&n.lapses, &want.lapses), "wrong index of deadlines"), invariant(equalSeqs(&n.holders, &want.holders), "wrong index of tickets"))
 }
 

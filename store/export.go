@@ -44,6 +44,8 @@ const (
 	opMessage      // producer, name, number, deadline, entry ID
 	opDropMessage  // producer, name
 	opSince        // lock holder, time; from feature version 7
+	opDeclared     // whether the pool is; from feature version 8
+	opCause        // member, time, reason; likewise
 )
 
 // A chunk ends after the operation that reaches one of these limits.

@@ -65,6 +65,7 @@ func (o *object) elementBytes() (bytes int) {
 func (o *object) indexBytes() (bytes int) {
 	if n := o.notes; n != nil {
 		bytes += notesBytes + dict.KeyBytes(&n.deadlines) + dict.KeyBytes(&n.standings) + n.ticketNameBytes
+		bytes += dict.KeyBytes(&n.causes)
 	}
 	if o.valueIndex() != nil {
 		bytes += o.self.Len() * indexedBytes

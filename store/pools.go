@@ -1,6 +1,10 @@
 package store
 
-import "coordd/store/internal/trie"
+import (
+	"strings"
+
+	"coordd/store/internal/trie"
+)
 
 // From feature version 7, a pool has two hashes in the Reserved database, which outlive its key: its drains and
 // the records of its absent members. Package pick writes them. The store tells it of expiries, and drops
@@ -9,12 +13,65 @@ import "coordd/store/internal/trie"
 // These keys of a Reserved database limit the records of all its pools. They do not move.
 const (
 	AbsenceIndex       = "p"
-	UnsureAbsenceIndex = AbsenceIndex + "?" // for sets with no sign of being a pool but their members' TTLs
+	UnsureAbsenceIndex = AbsenceIndex + "?" // for sets that are not known to be pools
 )
 
+// AbsenceOutsidePool ends the record of a member that has expired from a set that was not known to be a pool.
+const AbsenceOutsidePool = "t"
+
+// IsPool reports whether a name is a pool: its key is declared as one or has PICK state, it has drains, or its records
+// are those of a pool. Leases and member TTLs alone do not make one.
+func (tx *Tx) IsPool(name string) bool {
+	if tx.HasPickState(name) {
+		return true
+	}
+	return tx.FeatureVersion() >= FeatureV7 && (tx.Reserved().find(DrainsPrefix+name) != nil || tx.remembersPool(name))
+}
+
+// remembersPool reports whether a name was a pool when its newest record was written.
+func (tx *Tx) remembersPool(name string) bool {
+	absences, _ := tx.Reserved().Hash(AbsencesPrefix + name)
+	if absences == nil {
+		return false
+	}
+	newest, ok := absences.Get(absences.lastToExpire(LogClock))
+	return ok && !strings.HasSuffix(newest, AbsenceOutsidePool)
+}
+
+// DeclarePool declares the set or sorted set at a key as a pool, if there is one. Below feature version 8 it does nothing.
+func (tx *Tx) DeclarePool(key string) {
+	if tx.FeatureVersion() < FeatureV8 {
+		return
+	}
+	switch tx.Type(key) {
+	case SetType:
+		s, _ := tx.MakeSet(key)
+		s.Declare()
+	case ZSetType:
+		z, _ := tx.MakeZSet(key)
+		z.Declare()
+	}
+}
+
+// ForgetAbsences deletes the records of a name, and reports whether it had any. Below feature version 8 it does nothing.
+func (tx *Tx) ForgetAbsences(name string) bool {
+	return tx.FeatureVersion() >= FeatureV8 && tx.hasAbsences(name, SetType) && tx.Reserved().Delete(AbsencesPrefix+name)
+}
+
+// IsDrained reports whether a member has a drain. It costs a request nothing.
+func (tx *Tx) IsDrained(pool, m string) bool {
+	if trie.Len(&tx.Reserved().db.keys) == 0 {
+		return false
+	}
+	defer tx.Account().SetCounting(tx.Account().SetCounting(false))
+	drains, _ := tx.Reserved().Hash(DrainsPrefix + pool)
+	_, drained := drains.Get(m)
+	return drained
+}
+
 // OnMemberExpiry sets what is done when members of a set or sorted set have expired, from feature version 7.
-// inUse says that it had PICK state or members under leases. f may change only the Reserved database. For the rest
-// it is as OnReturn.
+// inUse says that it had PICK state or, below feature version 8, members under leases. f may change only the
+// Reserved database. For the rest it is as OnReturn.
 func (s *Store) OnMemberExpiry(f func(tx *Tx, pool string, members []string, inUse bool)) {
 	s.onMemberExpiry = f
 }

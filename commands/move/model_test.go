@@ -27,7 +27,7 @@ var writes = strings.Split(`+SET k# #|+SET k# # PX %|+DEL k#|+HSET h# f? #|+PEXP
 +SADD {m}s m#|+SADD {m}s #|+SREM {m}s m#|+PEXPIREMEMBER {m}s m# %|+PICK {m}s|COPY {m}s {m}copy REPLACE
 +HSET {m}h f#? #|+HDEL {m}h f#?|+HPEXPIRE {m}h % FIELDS 1 f#?|COPY {m}h {m}copy REPLACE|MOVE {m}copy 1
 +ZADD {m}z ? m#|+ZREM {m}z m#|+PICK {m}z|+PICK {m}z LEAST PX %|+PICKDONE {m}z @|+PICKMARK {m}z m# DOWN PX %|PICKMARK {m}z m# DOWN
-POOLDRAIN {m}z m# REASON r#|+POOLUNDRAIN {m}z m#|POOLFAIL {m}z m# f#|POOLFORGET {m}z m#
+POOLDRAIN {m}z m# REASON r#|+POOLUNDRAIN {m}z m#|POOLFAIL {m}z m# f#|POOLFORGET {m}z m#|POOLDECLARE {m}z|PICKMARK {m}z m# DOWN REASON r#|POOLRETIRE {m}z
 +XADD {m}x * f #|+XDEL {m}x ^|XTRIM {m}x MAXLEN #|+XGROUP CREATE {m}x g? 0|XGROUP DESTROY {m}x g?|+XACK {m}x g? ^
 XREADGROUP GROUP g? c? COUNT # STREAMS {m}x >|XAUTOCLAIM {m}x g? c? 0 0 COUNT 9|XGROUP DELCONSUMER {m}x g? c?
 LOCK {m}lock? o? %|LOCK {m}lock? o? % SHARED|+UNLOCK {m}lock? o?|+FENCE {m}lock? @ INCR {m}n

@@ -235,4 +235,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A pool of {{ $labels.job }} has no member that is up."
-          description: coordd pool list shows it, and coordd pool show says why.
+          description: coordd pool list shows it, and coordd pool show says why. If the service is gone for good, use coordd pool retire.

@@ -29,6 +29,12 @@ func gateLogs() []replayLog {
 		{Entries: entriesOf("SCHEDULESCAN q 0 x; SCHEDULESCAN q 0 FULL x")},
 		// From feature version 8, a key that one command fills and empties is reported as deleted.
 		{Entries: entriesOf("coordd.changes-watch kak1; HSETEX k1 PXAT 1 FIELDS 1 f v; coordd.changes-read kak1 %cursor 9 1")},
+		// From feature version 8, a pool is declared, marks have causes, and DEL ends the records.
+		{Entries: entriesOf(`SADD p a b; PICKMARK p a DOWN; PICKMARK p a DOWN REASON x; PICKINFO p FULL; PICKMARK p a UP; PICK p EXCLUDE 2 a b;
+			PEXPIREMEMBER p a 5 LEASE 0; +9 POOLSCAN 0 FULL; POOLDRAIN p a; POOLSCAN 0 FULL; POOLUNDRAIN p a; DEL p; PICKINFO p FULL`)},
+		{Entries: entriesOf("POOLFAIL p a x; SADD p b; POOLSCAN 0; PEXPIREMEMBER p b 5; +9 POOLSCAN 0 FULL; SADD c a; PEXPIREMEMBER c a 5; POOLSCAN 0 FULL")},
+		// From feature version 8, a drained member is reported with weight 0.
+		{Entries: entriesOf("coordd.changes-watch kak1; SADD k1 a; POOLDRAIN k1 a; coordd.changes-read kak1 %cursor 9 1")},
 		// A view finds a command whatever its feature version.
 		{Entries: entriesOf("SADD p a; @view PICKINFO p FULL")},
 		// A script across groups has run at a higher version, and changed the parts of a key that are new in it.

@@ -19,6 +19,9 @@ type Collection interface {
 	PoolState
 	ExpiringMembers
 	SetMark(m string, mark int64)
+	MarkCause(m string) store.MarkCause
+	SetMarkCause(m string, cause store.MarkCause)
+	Declare()
 	Marked() bool
 	EachMarked(f func(m string))
 	HasMemberState() bool

@@ -36,7 +36,7 @@ var boundedWrites = map[string]string{
 	"they add nothing": `ack blmpop blpop brpop bzmpop bzpopmax bzpopmin del delex delifeq extend flushall flushdb function|delete
 		function|flush getdel hdel hgetdel hpersist lease|renew lease|revoke lmpop lpop lrem ltrim move persist pfcount pickdone rpop
 		script|flush spop srem swapdb unlink unlock unschedule xack xackdel xdel xdelex xgroup|delconsumer xgroup|destroy xgroup|setid
-		poolforget poolundrain queuediscard queueresume queueretry xtrim zmpop zpopmax zpopmin zrem zremrangebylex zremrangebyrank zremrangebyscore publish spublish`,
+		poolforget poolretire poolundrain queuediscard queueresume queueretry xtrim zmpop zpopmax zpopmin zrem zremrangebylex zremrangebyrank zremrangebyscore publish spublish`,
 	"one record for each key, pool member or item": "expire expireat pexpire pexpireat getex xcfgset pickmark nack deadletter",
 	"the coordination reserve":                     "lease|grant lock pick pooldrain queuepause reserve script|load",
 	"the limits on records":                        "poolfail",

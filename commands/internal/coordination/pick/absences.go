@@ -22,8 +22,8 @@ const (
 // The kinds of absence, which are the Data of its record.
 const (
 	failedCheck    = "f"
-	expiredInPool  = "l" // of a set that has leased members, PICK state or drains
-	expiredWithTTL = "t" // of any other set, which may be a cache
+	expiredInPool  = "l"
+	expiredOutside = store.AbsenceOutsidePool // of a set that may still be a pool by its prefix, which apply does not know
 )
 
 type absenceIndex struct {
@@ -31,7 +31,7 @@ type absenceIndex struct {
 	divisor int // of the limit on records
 }
 
-// There are two, so that caches cannot displace the records of pools.
+// There are two, so that other sets cannot displace the records of pools.
 var (
 	poolIndex   = absenceIndex{store.AbsenceIndex, 1}
 	unsureIndex = absenceIndex{store.UnsureAbsenceIndex, 20}
@@ -45,8 +45,8 @@ func absencesOf(tx *store.Tx, pool string) *store.Hash {
 
 // OnExpiry records members that have expired.
 func OnExpiry(tx *store.Tx, pool string, members []string, inUse bool) {
-	absence := records.Record{Time: tx.Now(), Reason: reasonExpired, Data: expiredWithTTL}
-	if inUse || drainsOf(tx, pool) != nil {
+	absence := records.Record{Time: tx.Now(), Reason: reasonExpired, Data: expiredOutside}
+	if inUse || drainsOf(tx, pool) != nil || tx.FeatureVersion() >= store.FeatureV8 && tx.IsPool(pool) {
 		absence.Data = expiredInPool
 	}
 	for _, member := range members {
@@ -70,6 +70,7 @@ func poolFail(tx *store.Tx, args []string) resp.Reply {
 	if _, present := weightIn(of, member); present || !recordAbsence(tx, pool, member, absence) {
 		return resp.Int(0)
 	}
+	tx.DeclarePool(pool)
 	return resp.Int(1)
 }
 
@@ -85,7 +86,7 @@ func poolForget(tx *store.Tx, args []string) resp.Reply {
 func recordAbsence(tx *store.Tx, pool, member string, absence records.Record) bool {
 	name := string(varint.AppendBytes(nil, pool)) + member
 	index, other := poolIndex, unsureIndex
-	if absence.Data == expiredWithTTL {
+	if absence.Data == expiredOutside {
 		index, other = other, index
 	}
 	if !makeRoomInPool(tx, pool, member) || !index.makeRoom(tx, name) {

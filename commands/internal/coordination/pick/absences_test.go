@@ -84,7 +84,7 @@ func TestARecordEndsHoweverItsMemberReturns(t *testing.T) {
 	} {
 		t.Run(back, func(t *testing.T) {
 			c := newClocked(t)
-			c.do("SADD s a; ZADD z 1 a; POOLFAIL p a sick; POOLFAIL p b sick; %s; DEL p", back)
+			c.do("SADD s a; ZADD z 1 a; POOLFAIL p a sick; POOLFAIL p b sick; %s; PEXPIRE p 0", back)
 			c.expectStates("p", "b=failed")
 		})
 	}
@@ -184,7 +184,7 @@ func TestCachesNeitherDisplaceNorPassForPools(t *testing.T) {
 	c.expectStates("checked", "a=failed")
 	var totals pick.Totals
 	c.Engine.Inspect(c.now, func(tx *store.Tx) { totals.AddPage(tx, 0, 10_000) })
-	if totals.Unavailable != 3 || totals.Pools != 4+affordable/20 {
+	if totals.Unavailable != 3 || totals.Pools != 3 {
 		t.Errorf("%d of %d pools are unavailable", totals.Unavailable, totals.Pools)
 	}
 }

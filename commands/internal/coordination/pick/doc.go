@@ -5,5 +5,5 @@
 // counter, so a recreated pool never accepts old ones. RANDOM and HASH are routed as reads.
 //
 // Drains (drains.go) and the records of failed members (absences.go) belong to a pool's name, so they outlive
-// its members and its key. status.go derives the state that every listing shows.
+// its members and its key. status.go derives what every listing shows, and definition.go says which names are pools.
 package pick

@@ -11,8 +11,8 @@ import (
 	"coordd/store"
 )
 
-// A drain is an operator's order, so only POOLUNDRAIN and a flush end it. It is looked up whenever a pool is
-// read, so it applies however its member has arrived.
+// A drain is an operator's order, so only POOLUNDRAIN, POOLRETIRE and a flush end it. It is looked up whenever a
+// pool is read, so it applies however its member has arrived.
 const (
 	maxDrains    = 10_000 // of one pool
 	maxNameBytes = 1024   // of a pool or member in a drain or record
@@ -108,6 +108,7 @@ func poolUndrain(tx *store.Tx, args []string) resp.Reply {
 	if !removeHidden(tx, store.DrainsPrefix, pool, member) {
 		return resp.Int(0)
 	}
+	tx.DeclarePool(pool) // until now the drain said so
 	tx.RepeatMember(pool, member)
 	core.Notify(tx, core.GenericEvents, "poolundrain", pool)
 	return resp.Int(1)

@@ -13,5 +13,6 @@ var (
 	errPickSize    = resp.Error("ERR COUNT is too large for a pool of this size")
 	errDrains      = resp.Error("ERR the pool has 10000 drains already: end some with POOLUNDRAIN")
 	errLongName    = resp.Error("ERR the names of the pool and of the member must not be longer than 1024 bytes")
+	errHasMembers  = resp.Error("ERR the pool still has members: stop them, or delete its key first")
 	errPickWeights = resp.Error("ERR the weight of a member must not be infinite")
 )

@@ -66,5 +66,26 @@ func memberInfo(tx *store.Tx, s status, m member, full bool) resp.Reply {
 	if full {
 		more = []resp.Reply{resp.Bulk("reason"), resp.Bulk(record.Reason), resp.Bulk("since"), resp.Int(record.Time)}
 	}
+	if full && tx.FeatureVersion() >= store.FeatureV8 {
+		more = append(more, healthAndDrain(s, m)...)
+	}
 	return resp.Map(slices.Concat(fields[:], more)...)
+}
+
+// healthAndDrain returns the fields of the two facts that a member's state sums up.
+func healthAndDrain(s status, m member) []resp.Reply {
+	health, cause := s.healthOf(m)
+	drain, isDrained := recordIn(s.drains, m.name)
+	drained := resp.Int(0)
+	if isDrained {
+		drained = resp.Int(1)
+	}
+	return []resp.Reply{
+		resp.Bulk("health"), resp.Bulk(health.String()),
+		resp.Bulk("health-reason"), resp.Bulk(cause.Reason),
+		resp.Bulk("health-since"), resp.Int(cause.Time),
+		resp.Bulk("drain"), drained,
+		resp.Bulk("drain-reason"), resp.Bulk(drain.Reason),
+		resp.Bulk("drain-since"), resp.Int(drain.Time),
+	}
 }

@@ -1,6 +1,10 @@
 package pick
 
 import (
+	"cmp"
+	"slices"
+
+	"coordd/commands/internal/coordination/records"
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
@@ -52,7 +56,8 @@ func releaseTicket(of handler.Collection, id uint64) bool {
 // pickMark marks a member DOWN, optionally with a timeout, or UP. Like EXPIRE and
 // PERSIST it replies whether it had an effect.
 func pickMark(tx *store.Tx, args []string) resp.Reply {
-	mark, refusal := parseMark(tx, args[3:])
+	options, reason := cutReason(tx, args[3:])
+	mark, refusal := parseMark(tx, options)
 	if refusal.IsError() {
 		return refusal
 	}
@@ -65,8 +70,36 @@ func pickMark(tx *store.Tx, args []string) resp.Reply {
 		return resp.Int(0)
 	}
 	of.SetMark(m, mark)
+	if mark != 0 && tx.FeatureVersion() >= store.FeatureV8 {
+		explainMark(tx, of, m, reason)
+	}
 	core.Notify(tx, core.GenericEvents, "pickmark", args[1])
 	return resp.Int(1)
+}
+
+// cutReason removes "REASON text" from the options after DOWN. reason is nil without it.
+func cutReason(tx *store.Tx, options []string) (rest []string, reason *string) {
+	if tx.FeatureVersion() < store.FeatureV8 || !handler.IsKeyword(options[0], "DOWN") {
+		return options, nil
+	}
+	for at := 1; at+1 < len(options); at += 2 {
+		if handler.IsKeyword(options[at], "REASON") {
+			return slices.Concat(options[:at], options[at+2:]), &options[at+1]
+		}
+	}
+	return options, nil
+}
+
+// explainMark records the cause of a mark. One that is repeated keeps its time, and its reason unless one is given.
+// A full node still marks, but takes no reason.
+func explainMark(tx *store.Tx, of handler.Collection, m string, reason *string) {
+	cause := of.MarkCause(m)
+	cause.Since = cmp.Or(cause.Since, tx.Now())
+	if reason != nil && !core.OutOfHeadroom(tx) {
+		cause.Reason = records.Cut(*reason, records.MaxReason)
+	}
+	of.SetMarkCause(m, cause)
+	of.Declare()
 }
 
 // parseMark reads "DOWN [PX ms] | UP".

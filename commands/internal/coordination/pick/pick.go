@@ -29,13 +29,19 @@ var Specs = handler.WithUsage([]core.Spec{
 	},
 	{
 		Name: "pickmark", Arity: -4, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: pickMark,
-		Syntax:  "pool member <DOWN [PX ms] | UP>",
-		Summary: "Marks a pool member DOWN, optionally with a timeout, or UP again.",
+		Syntax:       "pool member <DOWN [PX ms] [REASON text] | UP>",
+		OptionsSince: map[string]int{"REASON": store.FeatureV8},
+		Summary:      "Marks a pool member DOWN, optionally with a timeout, or UP again.",
 	},
 	{
 		Name: "poolconvert", Arity: 2, Flags: core.Write | core.DenyOOM, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolConvert,
 		Syntax:  "pool",
 		Summary: "Turns a set into a sorted set with weights of 1. Its members keep their expiry, leases and marks.",
+	},
+	{
+		Name: "pooldeclare", Arity: 2, Flags: core.Write | core.DenyOOM, SinceFeature: store.FeatureV8, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolDeclare,
+		Syntax:  "pool",
+		Summary: "Makes a set or sorted set count as a pool in listings, metrics and alerts.",
 	},
 	{
 		Name: "pooldrain", Arity: -3, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolDrain,
@@ -51,6 +57,11 @@ var Specs = handler.WithUsage([]core.Spec{
 		Name: "poolforget", Arity: 3, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolForget,
 		Syntax:  "pool member",
 		Summary: "Deletes the record of a member that has failed or expired.",
+	},
+	{
+		Name: "poolretire", Arity: 2, Flags: core.Write, SinceFeature: store.FeatureV8, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolRetire,
+		Syntax:  "pool",
+		Summary: "Deletes the drains and records of a pool that has no members, so that it is no longer listed.",
 	},
 	{
 		Name: "poolscan", Arity: -2, Flags: listing.Flags, SinceFeature: store.FeatureV2, Traits: trait.Listing, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolScan,
@@ -116,6 +127,9 @@ func pickFrom(tx *store.Tx, key string, drains *store.Hash, o pickOptions) resp.
 	}
 	core.Searched(tx, n*len(p.names), stepsPerMember)
 	picked := p.pick(tx, o, n, out)
+	if p.state != nil && !o.reads() && tx.FeatureVersion() >= store.FeatureV8 {
+		p.state.Declare()
+	}
 	if n > 0 && !o.reads() {
 		core.Notify(tx, core.GenericEvents, "pick", key)
 	}

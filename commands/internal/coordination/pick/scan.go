@@ -27,11 +27,9 @@ func poolScan(tx *store.Tx, args []string) resp.Reply {
 	return keys.Run(tx, args)
 }
 
-// describePool omits collections that show no sign of being used as a pool, unless they are included.
+// describePool omits names that are not pools.
 func describePool(tx *store.Tx, name string, included, full bool) []resp.Reply {
-	exists := tx.Type(name) != store.NoneType && (included || isUsed(tx, name))
-	remembered := full && isRemembered(tx, name)
-	if !exists && !remembered {
+	if !isListed(tx, name, included, full) {
 		return nil
 	}
 	s, _ := statusOf(tx, name) // candidates have no other type
@@ -40,23 +38,26 @@ func describePool(tx *store.Tx, name string, included, full bool) []resp.Reply {
 		size, tickets = s.members.Len(), s.members.Tickets()
 	}
 	fields := []resp.Reply{resp.Bulk("members"), resp.Int(int64(size)), resp.Bulk("outstanding"), resp.Int(int64(tickets))}
-	if full {
-		for state, n := range s.counts(tx, name).Members {
-			fields = append(fields, resp.Bulk(state), resp.Int(int64(n)))
+	if !full {
+		return fields
+	}
+	counts := s.counts(tx, name)
+	for state, n := range counts.Members {
+		fields = append(fields, resp.Bulk(state), resp.Int(int64(n)))
+	}
+	if tx.FeatureVersion() >= store.FeatureV8 {
+		for health, n := range counts.Unhealthy {
+			fields = append(fields, resp.Bulk("health-"+health), resp.Int(int64(n)))
 		}
 	}
 	return fields
 }
 
-// isUsed reports whether a set or sorted set shows a sign of being a pool.
-func isUsed(tx *store.Tx, name string) bool { return isLeased(tx, name) || tx.HasMemberState(name) }
-
-func isLeased(tx *store.Tx, name string) bool {
-	return tx.FeatureVersion() >= store.FeatureV4 && tx.Attachments().AnyIn(name)
-}
-
-func isRemembered(tx *store.Tx, name string) bool {
-	return drainsOf(tx, name) != nil || absencesOf(tx, name) != nil
+func isListed(tx *store.Tx, name string, included, full bool) bool {
+	if full {
+		return isPool(tx, name, included)
+	}
+	return tx.Type(name) != store.NoneType && (included || looksUsed(tx, name))
 }
 
 // candidates are the sets and sorted sets of a database, and the pools of which only drains or records are left.

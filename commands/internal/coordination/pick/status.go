@@ -7,7 +7,8 @@ import (
 	"coordd/store"
 )
 
-// state is that of a member. Only one that is up can be picked.
+// state is that of a member. Only one that is up can be picked. A member's health is its state without regard to
+// its drain and weight, so it is never stateDrained.
 type state int
 
 const (
@@ -17,9 +18,13 @@ const (
 	stateFailed
 	stateExpired
 	numStates
+	// healthAbsent is for a drained member that is not in the pool and has no record.
+	healthAbsent = numStates
 )
 
-func (s state) String() string { return [...]string{"up", "down", "drained", "failed", "expired"}[s] }
+func (s state) String() string {
+	return [...]string{"up", "down", "drained", "failed", "expired", "absent"}[s]
+}
 
 // status is all that is known of a pool. Any part may be nil.
 type status struct {
@@ -60,17 +65,30 @@ func (s status) stateOf(m member) (state, records.Record) {
 	if drain, ok := recordIn(s.drains, m.name); ok {
 		return stateDrained, drain
 	}
-	if !m.present {
-		absence, _ := recordIn(s.absences, m.name)
-		if absence.Data == failedCheck {
-			return stateFailed, absence
-		}
+	health, record := s.healthOf(m)
+	if health == stateUp {
+		return stateByWeight(m.weight), record
+	}
+	return health, record
+}
+
+// healthOf is like stateOf.
+func (s status) healthOf(m member) (state, records.Record) {
+	if m.present && s.members.Standing(m.name).Mark != 0 {
+		cause := s.members.MarkCause(m.name)
+		return stateDown, records.Record{Time: cause.Since, Reason: cause.Reason}
+	}
+	if m.present {
+		return stateUp, records.Record{}
+	}
+	switch absence, recorded := recordIn(s.absences, m.name); {
+	case !recorded:
+		return healthAbsent, absence
+	case absence.Data == failedCheck:
+		return stateFailed, absence
+	default:
 		return stateExpired, absence
 	}
-	if s.members.Standing(m.name).Mark != 0 {
-		return stateDown, records.Record{}
-	}
-	return stateByWeight(m.weight), records.Record{}
 }
 
 func stateByWeight(weight float64) state {
@@ -128,20 +146,20 @@ func (s status) counts(tx *store.Tx, pool string) (t Totals) {
 		t.members[stateUp] = s.members.Len() - t.members[stateDrained]
 		t.Tickets = s.members.Tickets()
 	}
-	isService := s.members != nil && (isLeased(tx, pool) || tx.HasPickState(pool))
 	count := func(name string) {
 		m := s.find(name)
-		state, record := s.stateOf(m)
+		state, _ := s.stateOf(m)
 		if m.present {
 			t.members[stateByWeight(m.weight)]--
 		}
 		t.members[state]++
-		isService = isService || record.Data != expiredWithTTL
+		health := state
+		if state == stateDrained && tx.FeatureVersion() >= store.FeatureV8 { // older versions charge no steps for it
+			health, _ = s.healthOf(m)
+		}
+		t.health[health]++
 	}
 	s.eachMarked(count)
 	s.eachFailed(count)
-	if t.members[stateUp] == 0 && isService {
-		t.Unavailable = 1
-	}
 	return t
 }

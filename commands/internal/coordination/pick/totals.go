@@ -10,10 +10,9 @@ import (
 // Totals are sums over pools.
 type Totals struct {
 	Pools, Tickets int
-	// Unavailable counts the pools in which no member is up. It leaves out sets whose only sign of being a pool
-	// is their members' TTLs, which may be caches.
-	Unavailable int
-	members     [numStates]int
+	Unavailable    int // pools in which no member is up
+	members        [numStates]int
+	health         [healthAbsent + 1]int // complete only for the values that Unhealthy yields
 }
 
 // Members yields each state of PICKINFO FULL with the number of members in it.
@@ -25,17 +24,34 @@ func (t Totals) Members(yield func(state string, n int) bool) {
 	}
 }
 
+// Unhealthy yields down, failed and expired with the number of members that have that health, drained or not.
+func (t Totals) Unhealthy(yield func(health string, n int) bool) {
+	for _, s := range [...]state{stateDown, stateFailed, stateExpired} {
+		if !yield(s.String(), t.health[s]) {
+			return
+		}
+	}
+}
+
 // Up returns the number of members that can be picked.
 func (t Totals) Up() int { return t.members[stateUp] }
 
-// AddPage adds the pools on a page of a database.
+// AddPage is AddSelected for all pools, without a prefix.
 func (t *Totals) AddPage(tx *store.Tx, cursor uint64, count int) (next uint64) {
-	return Summarize(tx, Selection{Pattern: "*"}, cursor, count, func(s Summary) {
+	return t.AddSelected(tx, Selection{Pattern: "*"}, cursor, count)
+}
+
+// AddSelected adds the selected pools on a page of a database.
+func (t *Totals) AddSelected(tx *store.Tx, selected Selection, cursor uint64, count int) (next uint64) {
+	return Summarize(tx, selected, cursor, count, func(s Summary) {
 		t.Pools += s.Pools
 		t.Tickets += s.Tickets
 		t.Unavailable += s.Unavailable
 		for state, n := range s.members {
 			t.members[state] += n
+		}
+		for health, n := range s.health {
+			t.health[health] += n
 		}
 	})
 }
@@ -57,12 +73,14 @@ type Selection struct {
 func Summarize(tx *store.Tx, selected Selection, cursor uint64, count int, visit func(Summary)) (next uint64) {
 	return candidates{tx}.scan(cursor, count, func(name string) {
 		included := selected.Prefix != "" && tx.DB() == 0 && strings.HasPrefix(name, selected.Prefix)
-		if !included && !isUsed(tx, name) && !isRemembered(tx, name) {
+		if matcher := glob.NewMatcher(tx, selected.Pattern); !matcher.Fits(name) || !isPool(tx, name, included) {
 			return
 		}
-		if matcher := glob.NewMatcher(tx, selected.Pattern); matcher.Fits(name) {
-			s, _ := statusOf(tx, name)
-			visit(Summary{s.counts(tx, name), tx.DB(), name})
+		s, _ := statusOf(tx, name)
+		counts := s.counts(tx, name)
+		if isUnavailable(tx, name, included, counts.Up()) {
+			counts.Unavailable = 1
 		}
+		visit(Summary{counts, tx.DB(), name})
 	})
 }

@@ -176,6 +176,7 @@ func del(tx *store.Tx, args []string) resp.Reply {
 		if handler.DeleteKey(tx, key) {
 			n++
 		}
+		tx.ForgetAbsences(key) // so the name is no longer a pool, unless it has drains
 	}
 	return resp.Int(n)
 }

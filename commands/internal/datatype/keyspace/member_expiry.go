@@ -107,6 +107,7 @@ func earlyWithLease(args []string) int {
 }
 
 // pexpireMember with LEASE changes only a member of that lease, so a late heartbeat spares a successor.
+// That form is the heartbeat of a registration, and declares the pool.
 func pexpireMember(tx *store.Tx, args []string) resp.Reply {
 	if len(args) > 4 {
 		if id, ok := handler.ParseInt(args[5]); !ok || id < 0 {
@@ -121,7 +122,11 @@ func pexpireMember(tx *store.Tx, args []string) resp.Reply {
 			return handler.ErrorOrZero(refusal)
 		}
 	}
-	return setMemberDeadline(tx, args, tx.Now(), 1)
+	reply := setMemberDeadline(tx, args, tx.Now(), 1)
+	if len(args) > 4 && reply.Int == 1 {
+		tx.DeclarePool(args[1])
+	}
+	return reply
 }
 
 func expireMemberAt(tx *store.Tx, args []string) resp.Reply {

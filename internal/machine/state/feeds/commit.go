@@ -56,7 +56,7 @@ func commit(tx *store.Tx) {
 			tooLarge := before > limits.MaxBytes || total/4 > limits.MaxBytes
 			b.incomplete = b.incomplete || c.Kind == store.Dropped || tooLarge
 			if !b.incomplete {
-				b.record = appendEvent(b.record, revision, c)
+				b.record = appendEvent(b.record, tx, revision, c)
 				b.count++
 				total += int64(len(b.record)) - before
 			}

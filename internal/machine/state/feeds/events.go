@@ -17,12 +17,20 @@ const (
 
 var kindNames = [...]string{store.Written: "set", store.Removed: "del", store.Expired: "expire", store.Modified: "changed"}
 
-func appendEvent(b []byte, revision uint64, c *store.Change) []byte {
+// showsDrained reports whether a change writes a pool's member that has a drain, which is reported with weight 0.
+func showsDrained(tx *store.Tx, c *store.Change) bool {
+	inPool := c.Type == store.SetType || c.Type == store.ZSetType
+	return inPool && c.Kind == store.Written && tx.FeatureVersion() >= store.FeatureV8 && tx.On(c.DB).IsDrained(c.Key, c.Member)
+}
+
+func appendEvent(b []byte, tx *store.Tx, revision uint64, c *store.Change) []byte {
 	member, value := resp.Null, resp.Null
 	if c.HasMember {
 		member = resp.Bulk(c.Member)
 	}
 	switch {
+	case showsDrained(tx, c):
+		value = resp.Bulk("0")
 	case c.Kind != store.Written || c.Type == store.SetType:
 	case c.Type == store.ZSetType:
 		value = resp.Bulk(resp.FormatDouble(c.Score))

@@ -225,7 +225,7 @@ func (r *pageReader) describe(at uint64, keys []string) bool {
 	for !r.full() {
 		count, resume := min(step, r.query.Count-r.Found.Count), uint64(0)
 		for _, key := range keys {
-			next := r.tx.Describe(key, r.member, count, func(c store.Change) { r.Found.add(string(appendEvent(nil, r.Revision, &c)), 1, nil) })
+			next := r.tx.Describe(key, r.member, count, func(c store.Change) { r.Found.add(string(appendEvent(nil, r.tx, r.Revision, &c)), 1, nil) })
 			if next != 0 && (resume == 0 || next < resume) {
 				resume = next
 			}
