@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// isolate waits for the client's other handlers. If none is left, or this is the last try, it tells the server that
-// a crash is now this job's fault. It reports whether the handler may start.
+// isolate waits for the client's other handlers. If none is left, it tells the server that a crash is now this job's
+// fault. It reports whether the handler may start.
 func (j *job) isolate(working context.Context) bool {
 	j.logf("ticket %d may have killed earlier workers, so it runs alone", j.Ticket)
 	alone := j.gate.awaitOthers(working, j)
 	if working.Err() != nil {
 		return false
 	}
-	if !alone && !j.isLastTry(j.Item) { // or a job that always crashes beside overdue handlers would never end
+	if !alone {
 		j.logf("ticket %d starts beside handlers that have not returned, so it is not blamed for a crash", j.Ticket)
 		return true
 	}

@@ -69,7 +69,7 @@ export class Job {
     const wasOpen = sender.gate.enter(this, suspect, config.timeout ?? UNLIMITED_WAIT);
     const exposed = sole && sender.gate.slots > 1; // another queue has started meanwhile
     let admitted = wasOpen && !exposed;
-    if (suspect && admitted) admitted = await isolate(place, this, this.reservation);
+    if (suspect && admitted) admitted = await isolate(place, this, ticket);
     while (slices.isOver) await slices.next();
 
     let transition: Promise<void>;

@@ -3,19 +3,18 @@
 import { codeOf } from "./failover/protocol";
 import { reportEvent } from "./reports";
 import { ignore } from "./time";
-import type { Reservation, Workplace } from "./workplace";
+import type { Workplace } from "./workplace";
 
 /**
  * Waits for the client's other handlers. If none is left, it tells the server that a crash is now this job's fault.
- * So does a last try, or a job that always crashes beside overdue handlers would never end.
  * Returns whether the handler may start.
  */
-export async function isolate(place: Workplace, job: object, { ticket, isLastTry }: Reservation): Promise<boolean> {
+export async function isolate(place: Workplace, job: object, ticket: number): Promise<boolean> {
   const { sender, config, stopping } = place;
   reportEvent(place, ticket, "runs alone", "it may have killed earlier workers");
   const alone = await sender.gate.awaitOthers(job, stopping);
   if (stopping.aborted) return false;
-  if (!alone && !isLastTry) {
+  if (!alone) {
     reportEvent(place, ticket, "is not blamed for a crash", "it starts beside handlers that have not returned");
     return true;
   }

@@ -11,7 +11,8 @@ export interface Verdict {
 
 const longest = (errors: { delay: number }[]) => errors.reduce((most, { delay }) => Math.max(most, delay), 0);
 
-const isDecision = (error: unknown) => [PermanentError, RetryAfterError, PostponeError].some((type) => error instanceof type);
+const isDecision = (error: unknown) =>
+  [PermanentError, RetryAfterError, PostponeError].some((type) => error instanceof type);
 
 /** The cause of a handler's decision only explains it. */
 const partsOf = (error: unknown) => (isDecision(error) ? [] : innerErrors(error));

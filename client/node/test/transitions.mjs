@@ -22,7 +22,10 @@ const verdicts = {
     /NACK .* POSTPONE 3000 BACK/,
   ],
   "a postponement with a cause": [new PostponeError(0, "429", { cause: new Error("limit") }), /POSTPONE 1 BACK/],
-  "a decision with a cause": [new RetryAfterError(2000, "later", { cause: new PermanentError("boom") }), /NACK .* DELAY 2000 /],
+  "a decision with a cause": [
+    new RetryAfterError(2000, "later", { cause: new PermanentError("boom") }),
+    /NACK .* DELAY 2000 /,
+  ],
   "not only postponements": [group(new PostponeError(9), "text"), /NACK .* DELAY 1000 /],
   "an empty group": [group(), /NACK .* DELAY 1000 /],
   "a cycle": [cycle(), /NACK .* DELAY 1000 /],

@@ -138,9 +138,9 @@ var suspectRows = []row{
 		"work NAME:other 1 delay=600000 timeout=1500 -> started; await NAME:other:log; also NAME -> started; settled NAME -> 0/0/0/0; sent ALONE -> 0"},
 	{"a suspect beside an overdue handler is not blamed", "jobs", suspects("good:1500", 1) + "RPUSH NAME crash:3700 -> 2; " +
 		"work NAME 1 tries=9 delay=600000 timeout=3000 ttl=3000 -> started; settled NAME -> 0/0/1/0; stop -> stopped"},
-	{"a last try beside an overdue handler counts in full", "jobs", suspects("good:0", 1) + "push NAME:other hang:0 1; " +
+	{"a last try beside an overdue handler is not blamed", "jobs", suspects("good:0", 1) + "push NAME:other hang:0 1; " +
 		"work NAME:other 1 tries=4 delay=600000 timeout=1500 -> started; await NAME:other:log; also NAME -> started; " +
-		"settled NAME -> 0/0/0/0; sent ALONE -> 1"},
+		"settled NAME -> 0/0/0/0; sent ALONE -> 0"},
 	{"a suspect that hangs starves no others", "jobs", suspects("hang:0", 1) + "push NAME good:0 3; " +
 		"work NAME 1 delay=600000 timeout=1500 -> started; settled NAME -> 0/0/1/0; promptly stop -> stopped"},
 	{"a job that cannot start is handed back", "jobs", suspects("hang:0", 1) + "work NAME:other 1 tries=9 -> started; also NAME -> started; " +
@@ -167,6 +167,8 @@ var stopRows = []row{
 
 // longJobTable takes minutes.
 var longJobTable = []row{
+	{"a crash starves no others without any option", "jobs", crashing + "work NAME 4 ttl=3000 -> started; wait 120000; " +
+		"settled NAME -> 0/0/1/0; mentions crash RESERVEDSCAN NAME 0 FULL; stop -> stopped"},
 	{"a suspect without a time limit is alone for a minute", "jobs", suspects("crash:70000", 1) + "work NAME 2 tries=9 ttl=3000 -> started; " +
 		"await NAME:log; push NAME good:0 1; wait 55000; count NAME:log good:0/1 -> 0; wait 10000; count NAME:log good:0/1 -> 1; " +
 		"until-count NAME:log crash:70000/5 -> 1"},

@@ -37,6 +37,25 @@ func giveUp(tx *store.Tx, list, ticket string, i item, last failure) {
 	}
 }
 
+// The longest wait of backOff is 2 s after isolatingTimeouts, and doubles up to maxBackoffTimeouts.
+const (
+	firstBackoff       = 2000 // ms
+	maxBackoffTimeouts = 12
+)
+
+// backOff delays a suspect that has crashed again without being given up. Items that share a crash would otherwise
+// return together, and share the next one too. So each waits for a time of its own. i is as it was reserved.
+func backOff(tx *store.Tx, list, ticket string, i item) {
+	timeouts := min(i.timeouts+1, maxBackoffTimeouts)
+	i = i.afterTimeout(tx)
+	i.timeouts, i.since = timeouts, tx.Now()
+	i.delayed, i.alone = true, false
+	longest := uint64(firstBackoff) << (timeouts - isolatingTimeouts)
+	items, _ := tx.Reserved().MakeHash(itemsPrefix + list)
+	putItem(tx, items, ticket, i)
+	items.SetMemberExpiry(ticket, tx.ExpiryIn(store.LogClock, int64(1+hashItem(ticket)%longest)))
+}
+
 // takeReport returns the oldest unreported crash whose item is still a dead letter.
 func takeReport(tx *store.Tx, list string) (report resp.Reply, ok bool) {
 	name, dead, refusal := deadLettersOf(tx, list)

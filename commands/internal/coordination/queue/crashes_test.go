@@ -33,6 +33,7 @@ func TestWhichCrashIsTheLast(t *testing.T) {
 			}
 			r.pass(100)
 			r.Log = r.Restored()
+			r.pass(20 * minute) // for a suspect's delay
 		}
 		expect(t, fmt.Sprint(c), got, c.want)
 		expect(t, fmt.Sprint(c), r.column("item", "DEADSCAN q", ""), c.dead)
@@ -82,5 +83,47 @@ func TestCrashIsReportedOnceWhileItsItemIsADeadLetter(t *testing.T) {
 			got = append(got, fmt.Sprint(item[1].Str, "/", item[3].Int))
 		}
 		expect(t, between, strings.Join(got, " "), want)
+	}
+}
+
+func TestSuspectsThatShareACrashReturnApart(t *testing.T) {
+	for options, wantLongest := range map[string][]int64{
+		"CONCURRENT SUSPECTS":            {0, 0, 0, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 1024},
+		"CONCURRENT SUSPECTS MAXTRIES 1": {0, 0, 2, 4, 8},
+		"CONCURRENT":                     {0, 0, 0, 0, 0},
+	} {
+		const items = 20
+		r := newRig(t)
+		for i := range items {
+			r.do("LPUSH q %d", i)
+		}
+		for crash, longest := range wantLongest {
+			for range items {
+				r.do("RESERVE q w PX 100 %s", options)
+			}
+			r.pass(100)
+			r.pass(longest * 1000 / 2)
+			if early := r.do("LLEN q").Int; longest > 0 && (early == 0 || early == items) {
+				t.Errorf("%s, crash %d: %d items are back after half the time", options, crash+1, early)
+			}
+			r.pass(longest * 1000 / 2)
+			expect(t, fmt.Sprint(options, ", crash ", crash+1), r.do("LLEN q").Int, fmt.Sprint(items))
+		}
+	}
+}
+
+// The registration and the reservation are due in the same entry, and either may be looked up first.
+func TestACrashCountsAlsoWhenItsRegistrationIsDue(t *testing.T) {
+	for _, first := range []string{"DEL nothing", "LLEN q", "QUEUEINFO q", "QUEUEPUSH other a", "QUEUESCAN 0 FULL"} {
+		for _, px := range []int{1, 30 * minute} {
+			r := newRig(t)
+			r.do("LPUSH q bad")
+			r.do("RESERVE q w PX %d MAXTRIES 1 SUSPECTS", px)
+			r.now += day
+			r.do("%s", first)
+			r.pass(1)
+			expect(t, first, r.column("failed", "QUEUESCAN", "MATCH q FULL"), "[1]")
+			expect(t, first, len(r.do("RESERVE q w PX 1 MAXTRIES 1 SUSPECTS").Elems), "4")
+		}
 	}
 }

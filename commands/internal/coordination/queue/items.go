@@ -25,7 +25,7 @@ type history struct {
 	// suspect is set from feature version 3 on, and only with MAXTRIES: an item that has timed out may have
 	// killed its worker, so it is not delivered in a batch.
 	suspect  bool
-	timeouts uint64 // in a row, up to isolatingTimeouts; from feature version 7
+	timeouts uint64 // in a row, up to isolatingTimeouts, or maxBackoffTimeouts with SUSPECTS; from feature version 7
 }
 
 // Any crash of a worker causes a timeout, and deploys may cause two in a row. An item that runs alone holds up
@@ -163,9 +163,12 @@ func OnExpiry(hidden *store.Tx, key, field, text string) {
 // timeOut ends a reservation that has expired.
 func timeOut(tx *store.Tx, list, ticket string, i item) {
 	f := newFailure(tx, ticket, i, reasonTimeout)
-	if i.hasCrashedForGood() {
+	switch {
+	case i.hasCrashedForGood():
 		giveUp(tx, list, ticket, i, f)
-	} else {
+	case i.reports && i.mustRunAlone():
+		backOff(tx, list, ticket, i)
+	default:
 		requeue(tx, list, ticket, i.afterTimeout(tx), "lapse", f)
 	}
 	logFailure(tx, list, f) // last, because it may review the registration, which must see the item

@@ -38,6 +38,12 @@ type registration struct {
 // outcomes count the ends of a queue's deliveries.
 type outcomes struct{ finished, failed, deadLettered uint64 }
 
+func (o *outcomes) add(more outcomes) {
+	o.finished += more.finished
+	o.failed += more.failed
+	o.deadLettered += more.deadLettered
+}
+
 func (r registration) encode() string {
 	if r == (registration{}) {
 		return ""
@@ -130,9 +136,7 @@ func addOutcomes(tx *store.Tx, list string, more outcomes) {
 		return
 	}
 	r, registered := registrationOf(tx, list)
-	r.finished += more.finished
-	r.failed += more.failed
-	r.deadLettered += more.deadLettered
+	r.add(more)
 	if !registered {
 		putRegistration(tx, list, r.usedNow(tx), registryTimeout)
 		return
@@ -161,6 +165,9 @@ func reviewRegistration(tx *store.Tx, list, text string) {
 		return
 	}
 	r := parseRegistration(text)
+	meanwhile, _ := registrationOf(tx, list) // the lookups above may have ended reservations
+	r.add(meanwhile.outcomes)
+	r.unreported += meanwhile.unreported
 	if hasItems || r.used == 0 {
 		r = r.usedNow(tx)
 	}

@@ -126,12 +126,6 @@ func historyIn(member string) (h history) {
 	return h
 }
 
-func ticketIn(member string) string {
-	_, rest := handler.MustCutUvarint(member[digestEnd+numberSize:])
-	_, ticket := handler.MustCutUvarint(rest)
-	return ticket
-}
-
 func frontMember(position int64) string { return frontTag + encodeNumber(uint64(position)) }
 
 // frontIn takes a set that is not empty.

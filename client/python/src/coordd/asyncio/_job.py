@@ -129,7 +129,7 @@ class Job:
         if not item._is_suspect or not place.settings.isolates_suspects:
             return True
         self._isolation = Isolation(item)
-        return await self._isolation.begin(place.settings, place.stopping)
+        return await self._isolation.begin(place.settings.timeout is not None, place.stopping)
 
     async def _call(self) -> bool:
         """Returns whether the handler has succeeded in time. Raises its error, or TimeLimitError."""

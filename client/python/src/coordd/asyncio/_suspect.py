@@ -1,7 +1,6 @@
 """Runs a suspect alone, so that the server can blame it if the process crashes."""
 
 import asyncio
-import math
 from typing import Any
 
 import redis
@@ -11,7 +10,6 @@ from .._log import log
 from .._request import Request
 from ..errors import UnavailableError
 from ._item import Item
-from ._source import Settings
 
 
 class Isolation:
@@ -22,25 +20,21 @@ class Isolation:
         self._closed = self._gate.close()
         self._limit: asyncio.Task[None] | None = None
 
-    async def begin(self, settings: Settings, stopping: "asyncio.Future[None]") -> bool:
-        """Waits for the client's other handlers. Returns whether the suspect's may start.
-
-        A last try is blamed in any case, or a job that always crashes beside overdue handlers would never end.
-        """
+    async def begin(self, has_time_limit: bool, stopping: "asyncio.Future[None]") -> bool:
+        """Waits for the client's other handlers. Returns whether the suspect's may start."""
         suspect = f"ticket {self._item.ticket} in {self._item._list!r}"
         log.warning("%s may have crashed earlier workers, so it runs alone", suspect)
         await self._gate.wait_for_handlers(stopping)
         if stopping.done():
             return False
-        others = len(self._gate.running)
-        if others and self._item.tries < float(settings.max_tries or math.inf):
+        if others := len(self._gate.running):
             log.warning("%s is not blamed for a crash, because other handlers still run: %d", suspect, others)
         else:
             confirming: asyncio.Future[Any] = self._sender.nodes.spawn(self._confirm_alone())
             await asyncio.wait([confirming, stopping], return_when=asyncio.FIRST_COMPLETED)
             if not confirming.done() or confirming.cancelled() or not confirming.result():
                 return False
-        if settings.timeout is None:
+        if not has_time_limit:
             self._limit = self._sender.nodes.spawn(self._admit_others_later())
         return True
 
