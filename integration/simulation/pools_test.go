@@ -51,12 +51,15 @@ func TestDrainsRecordsAndAgesMoveWithTheirSlots(t *testing.T) {
 		conn := connect(t, c.Nodes[0])
 		for _, key := range keysOfGroups(3) {
 			conn.send("POOLDRAIN "+key+" a REASON why", "POOLFAIL "+key+" b sick", "LOCK "+key+"lock me 600000").receive(":1", ":1", ":...")
+			conn.send("SADD "+key+"marked a b", "PICKMARK "+key+"marked a DOWN REASON slow").receive(":2", ":1")
 		}
 		time.Sleep(10 * time.Second) // the holders age
 		reshardTo(t, c, 3)
 		for _, key := range keysOfGroups(3) {
 			conn.expect("SADD "+key+" a", ":1")
 			conn.expect("PICKINFO "+key+" FULL", "[a [weight 1 state drained ... reason why ...] b [weight 0 state failed ... reason sick ...]]")
+			conn.expect("PICKINFO "+key+"marked MARKED", "[a [weight 1 state down ... reason slow ...]]")
+			conn.send("SREM "+key+"marked a", "POOLDECLARE "+key+"marked").receive(":1", ":0")
 		}
 		for cursor := ""; cursor != "0"; {
 			page := conn.expect("LOCKSCAN 0"+cursor+" FULL", "...")
