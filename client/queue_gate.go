@@ -22,12 +22,12 @@ type gate struct {
 	left  chan struct{} // gets a signal when a job leaves a closed gate
 
 	mu      sync.Mutex         // guards all below
-	inside  map[*job]time.Time // until when a suspect waits for each
+	inside  map[any]time.Time // until when a suspect waits for each job or report
 	suspect *job               // it has closed the gate; nil while that is open
 	opened  chan struct{}      // closed when the suspect opens it
 }
 
-func newGate() *gate { return &gate{left: make(chan struct{}, 1), inside: map[*job]time.Time{}} }
+func newGate() *gate { return &gate{left: make(chan struct{}, 1), inside: map[any]time.Time{}} }
 
 // joinGate returns the gate of db, for some handlers that can run until release.
 func joinGate(db Doer, slots int) (g *gate, release func()) {
@@ -84,8 +84,17 @@ func (g *gate) enter(j *job) (wasOpen bool) {
 	return true
 }
 
+// shelter runs a report that returns within hookWait. A suspect, which might kill it, waits for it.
+func (g *gate) shelter(report func()) {
+	g.mu.Lock()
+	g.inside[&report] = time.Now().Add(2 * hookWait)
+	g.mu.Unlock()
+	defer g.leave(&report)
+	report()
+}
+
 // leave is called when a job's handler has returned, however late, or will not start.
-func (g *gate) leave(j *job) {
+func (g *gate) leave(j any) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	delete(g.inside, j)

@@ -99,7 +99,7 @@ func (w *worker) serve(ctx context.Context, r *reservation) {
 	defer w.release(1)
 	for r != nil {
 		if r.crashed {
-			w.reportCrash(r.Item)
+			w.gate.shelter(func() { w.reportCrash(r.Item) })
 			return
 		}
 		held := w.confirmIfLate(ctx, r)

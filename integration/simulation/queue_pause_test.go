@@ -1,7 +1,9 @@
 package simulation
 
 import (
+	"fmt"
 	"testing"
+	"time"
 
 	"coordd/integration/internal/sim"
 )
@@ -18,6 +20,29 @@ func TestResumeWakesTheBlockedWorkers(t *testing.T) {
 			expect(t, c.Nodes[1], resume, ":1")
 			before.receive("[:... a :1]")
 			after.receive("[:... b :1]")
+		}
+	})
+}
+
+func TestEveryWaitOnAPausedQueueEndsInTime(t *testing.T) {
+	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
+		for i, wait := range []struct{ command, reply string }{
+			{"RESERVE %s w PX 60000 BLOCK 1000", "nil[]"}, {"RESERVE %s w PX 60000 COUNT 5 BLOCK 1000 SUSPECTS", "nil[]"}, {"BRPOP %s 1", "[... a]"},
+		} {
+			q := fmt.Sprint("q", i)
+			expect(t, c.Nodes[1], "QUEUEPAUSE "+q, ":1")
+			ahead := block(t, c.Nodes[0], "RESERVE "+q+" w PX 60000 BLOCK 0")
+			expect(t, c.Nodes[1], "QUEUEPUSH "+q+" a b", ":2")
+			for _, n := range c.Nodes[1:] {
+				began := time.Now()
+				expect(t, n, fmt.Sprintf(wait.command, q), wait.reply)
+				if took := time.Since(began); took > 1200*time.Millisecond {
+					t.Errorf("%s took %v", wait.command, took)
+				}
+				expect(t, n, "RPUSH "+q+" a", ":...")
+			}
+			expect(t, c.Nodes[1], "QUEUERESUME "+q, ":1")
+			ahead.receive("[:... a :1]")
 		}
 	})
 }

@@ -241,7 +241,19 @@ func sameReply(got, want resp.Reply) bool {
 	if want.Kind == resp.IntKind && want.Int > earliestDeadline {
 		return got.Kind == resp.IntKind && max(got.Int-want.Int, want.Int-got.Int) < 1000
 	}
-	return reflect.DeepEqual(got, want)
+	return reflect.DeepEqual(withoutNewFields(got, want), want)
+}
+
+// withoutNewFields cuts the fields that a later release has appended to the members of PICKINFO FULL.
+func withoutNewFields(got, want resp.Reply) resp.Reply {
+	if len(got.Elems) > len(want.Elems) && got.Elems[len(want.Elems)].Str == "health" {
+		got.Elems = got.Elems[:len(want.Elems)]
+	}
+	got.Elems = slices.Clone(got.Elems)
+	for i := range min(len(got.Elems), len(want.Elems)) {
+		got.Elems[i] = withoutNewFields(got.Elems[i], want.Elems[i])
+	}
+	return got
 }
 
 // verify checks that n has the dataset unchanged.

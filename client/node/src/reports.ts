@@ -21,11 +21,16 @@ export async function reportFailure(place: Workplace, item: Item, error: unknown
   await settlesWithin(HOOK_WAIT, hook);
 }
 
-/** Tells of a job that the server has dead-lettered after a crash. */
-export function reportCrash(place: Workplace, { value, tries, ticket }: Delivery): Promise<void> {
+/** Tells of a job that the server has dead-lettered after a crash. The next suspect waits for the hook. */
+export async function reportCrash(place: Workplace, { value, tries, ticket }: Delivery): Promise<void> {
   const error = new CrashError("the job has crashed its worker");
   const item = new JobItem(value, tries, ticket, { lost: true, signal: AbortSignal.abort(error) });
-  return reportFailure(place, item, error, "given up");
+  place.sender.gate.enter(item, false, 2 * HOOK_WAIT);
+  try {
+    await reportFailure(place, item, error, "given up");
+  } finally {
+    place.sender.gate.leave(item);
+  }
 }
 
 /** Reports a transition of a job that is no failure. */

@@ -167,6 +167,9 @@ var stopRows = []row{
 
 // longJobTable takes minutes.
 var longJobTable = []row{
+	{"a suspect waits for the report of a crash", "jobs", suspects("good:0", 1) + "RPUSH NAME crash:0 -> 2; " +
+		"mentions crash RESERVE NAME gone PX 1 MAXTRIES 1 SUSPECTS; settled NAME -> 1/0/0/1; work NAME 4 tries=9 hook=hang -> started; " +
+		"wait 500; failures -> 1; LLEN NAME:log -> 0; settled NAME -> 0/0/0/1; sent ALONE -> 1; stop -> stopped"},
 	{"a crash starves no others without any option", "jobs", crashing + "work NAME 4 ttl=3000 -> started; wait 120000; " +
 		"settled NAME -> 0/0/1/0; mentions crash RESERVEDSCAN NAME 0 FULL; stop -> stopped"},
 	{"a suspect without a time limit is alone for a minute", "jobs", suspects("crash:70000", 1) + "work NAME 2 tries=9 ttl=3000 -> started; " +

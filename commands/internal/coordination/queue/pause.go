@@ -7,6 +7,15 @@ import (
 	"coordd/store"
 )
 
+// IsPaused reports whether a list gives nothing to RESERVE.
+func IsPaused(tx *store.Tx, list string) bool {
+	if tx.FeatureVersion() < store.FeatureV8 {
+		return false
+	}
+	r, _ := registrationOf(tx, list)
+	return r.paused
+}
+
 // queuePause replies 1 unless the queue is paused already. The name need not be a queue yet.
 func queuePause(tx *store.Tx, args []string) resp.Reply {
 	list := args[1]

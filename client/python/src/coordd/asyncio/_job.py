@@ -84,16 +84,28 @@ class Job:
 
     async def run(self, claim_next: Callable[[], None]) -> None:
         """Runs the handler and ends the reservation. It calls claim_next if its loop has nothing else to wait for."""
-        failure: BaseException | None
         if self._item._is_report:
-            failure = CrashError("the job has crashed its worker, and is given up")
-        else:
-            try:
-                failure = await self._run_and_settle(claim_next)
-            finally:
-                if self._isolation:  # only now, since the server blames a suspect for as long as it is reserved
-                    self._isolation.end()
-        if failure is not None and self._place.handlers.on_failure:
+            await self._report_crash()
+            return
+        try:
+            failure = await self._run_and_settle(claim_next)
+        finally:
+            if self._isolation:  # only now, since the server blames a suspect for as long as it is reserved
+                self._isolation.end()
+        if failure is not None:
+            await self._wait_for_hook(failure)
+
+    async def _report_crash(self) -> None:
+        """The next suspect waits for the hook, which it might kill."""
+        gate = self._place.sender.gate
+        gate.enter(self, has_time_limit=True)
+        try:
+            await self._wait_for_hook(CrashError("the job has crashed its worker, and is given up"))
+        finally:
+            gate.leave(self)
+
+    async def _wait_for_hook(self, failure: BaseException) -> None:
+        if self._place.handlers.on_failure:
             await asyncio.wait([self._place.sender.nodes.spawn(self._call_hook(failure))], timeout=HOOK_WAIT)
 
     async def _run_and_settle(self, claim_next: Callable[[], None]) -> BaseException | None:
