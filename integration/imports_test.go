@@ -106,7 +106,7 @@ func ownImport(from, to string, test bool) string {
 	if a == "raftfsm" && (to == "internal/testhook" || to == "internal/portkind" || to == "internal/testing/simnet" && (test || strings.HasSuffix(from, "test"))) {
 		return ""
 	}
-	forCommands := []string{"internal/resputil", "internal/syntax", "internal/defaultuser", "internal/rdb"}
+	forCommands := []string{"internal/resputil", "internal/syntax", "internal/defaultuser", "internal/rdb", "internal/rendezvous"}
 	if slices.Contains(forCommands, to) && within(a, "commands") {
 		return ""
 	}
@@ -181,7 +181,7 @@ func outsideImport(from, library string, test bool) string {
 
 // sharedWithClient lists the internal packages that client may import. They may import only
 // each other and the standard library.
-var sharedWithClient = []string{module + "/internal/retry", module + "/internal/slots", module + "/internal/wait"}
+var sharedWithClient = []string{module + "/internal/rendezvous", module + "/internal/retry", module + "/internal/slots", module + "/internal/wait"}
 
 // judgeImport returns why an import breaks the import rules, or "" if it is allowed.
 func judgeImport(from, imported string, test bool) string {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"coordd/commands/internal/handler"
+	"coordd/internal/rendezvous"
 	"coordd/store"
 )
 
@@ -29,7 +30,7 @@ func poolOf(of handler.Collection, drains *store.Hash) *pool {
 		case p.eligible(m, weight):
 			p.names = append(p.names, m)
 			p.weights = append(p.weights, weight)
-			p.hashes = append(p.hashes, hashName(m))
+			p.hashes = append(p.hashes, rendezvous.Hash(m))
 		}
 	})
 	p.scale()
@@ -104,7 +105,7 @@ func (p *pool) refresh(m string) {
 		l.out, l.passes, l.strides = move(l.out, from, to), move(l.passes, from, to), move(l.strides, from, to)
 	}
 	if to >= 0 {
-		p.names[to], p.weights[to], p.hashes[to] = m, weight, hashName(m)
+		p.names[to], p.weights[to], p.hashes[to] = m, weight, rendezvous.Hash(m)
 		p.shares[to] = shareOf(weight, p.shift)
 		p.total += p.shares[to]
 		p.readLoad(to)
@@ -150,7 +151,7 @@ func (p *pool) find(of handler.Collection, m string) int {
 
 // scanFor is find for a member whose cached weight is unknown.
 func (p *pool) scanFor(m string) int {
-	i := slices.Index(p.hashes, hashName(m))
+	i := slices.Index(p.hashes, rendezvous.Hash(m))
 	if i >= 0 && p.names[i] != m { // a hash collision
 		return slices.Index(p.names, m)
 	}

@@ -3,6 +3,7 @@ package pick
 import (
 	"math/bits"
 
+	"coordd/internal/rendezvous"
 	"coordd/store"
 )
 
@@ -114,7 +115,7 @@ func (p *pool) rewind(clock int64) {
 // including the new one. The limits exceed the outstanding tickets in total, so some
 // member always qualifies.
 func (p *pool) bounded(subject string, percent int64) chooser {
-	seed := subjectSeed(subject)
+	seed := rendezvous.Seed(subject)
 	return func(out []bool) int {
 		l, tickets, total := p.current(), int64(1), p.totalWithout(out)
 		for i, n := range l.out {

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/commands/internal/handler"
+	"coordd/internal/rendezvous"
 	"coordd/store"
 )
 
@@ -47,7 +48,7 @@ func TestRoundRobinStandingsStayBounded(t *testing.T) {
 		for i := range rapid.IntRange(2, 20).Draw(t, "members") {
 			p.names = append(p.names, fmt.Sprint(i))
 			p.weights = append(p.weights, rapid.Float64Range(0.001, 1000).Draw(t, "weight"))
-			p.hashes = append(p.hashes, hashName(fmt.Sprint(i)))
+			p.hashes = append(p.hashes, rendezvous.Hash(fmt.Sprint(i)))
 		}
 		p.scale()
 		r := p.rotation()
