@@ -42,6 +42,9 @@ var (
 	ErrNoLeader = errors.New("client: the election has no leader")
 	// ErrNoMember means that a pool is empty or has no member in rotation.
 	ErrNoMember = errors.New("client: no member to pick")
+	// ErrFallbackEnded is no failure. It tells the function that has heard of the start of a pool's
+	// fallback that the cluster answers again; see Pool.WithFallback.
+	ErrFallbackEnded = errors.New("client: the fallback has ended")
 	// ErrUnknownOutcome means that a command ran once or not at all: its reply was
 	// lost, or the server answered UNKNOWN. The error also wraps that cause. A Client
 	// avoids it by asking again, with the exceptions that its documentation lists.

@@ -32,10 +32,11 @@ func NewPool(db Doer, name string) *Pool { return &Pool{db: db, name: name} }
 
 // WithFallback returns a Pool whose picks outlive the cluster. When one is not answered within a second, it and
 // the later ones choose at once among the members last seen, by weight and without the drained ones, until the
-// cluster answers again. Loads are not counted meanwhile, and PickFor may give a subject another member.
+// cluster answers again. Loads are not counted meanwhile, and PickFor keeps each subject at its member.
 //
 // From the first pick on, the members are read twice a second with PICKINFO, and less often if the pool is
-// large or unused. onOutage is called when the fallback begins; nil means the standard logger.
+// large or unused. onOutage is called when the fallback begins, and with ErrFallbackEnded when it ends; nil
+// means the standard logger.
 func (p *Pool) WithFallback(onOutage func(error)) *Pool {
 	if onOutage == nil {
 		onOutage = func(err error) { log.Print(err) }

@@ -14,6 +14,8 @@ import (
 const (
 	// fallbackAfter is how long a pick waits for the cluster. It outlasts most failovers.
 	fallbackAfter = time.Second
+	// probePause follows a pick that has not ended an outage.
+	probePause = 250 * time.Millisecond
 
 	minRefresh       = 500 * time.Millisecond
 	refreshPerMember = time.Millisecond
@@ -40,7 +42,6 @@ type poolFallback struct {
 	forget   func()      // leaves fallbacks
 	lastPick time.Time
 	outage   error // why picks are local, or nil
-	probing  bool
 }
 
 // fallbackOf returns the fallback of a pool that is being picked from, and keeps its members current.
@@ -112,6 +113,7 @@ func (f *poolFallback) pick(ctx context.Context, p *Pool, r pickRequest, plain f
 		}
 		if f.setOutage(err) {
 			(*p.onOutage)(fmt.Errorf("coordd: pool %q is balanced over the members last seen until the cluster answers: %w", p.name, err))
+			go f.probe(p, pickRequest{subject: r.subject, least: r.least})
 		}
 		return f.choose(p, r, err)
 	}, (*Load).discard)
@@ -128,14 +130,9 @@ func (f *poolFallback) setOutage(err error) bool {
 	return isNew
 }
 
-// choose picks locally, and has the same request find out when the outage is over. A read would not show that.
 func (f *poolFallback) choose(p *Pool, r pickRequest, outage error) (*Load, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.probing {
-		f.probing = true
-		go f.probe(pickRequest{subject: r.subject, least: r.least}) // ends within poolTimeout
-	}
 	member, ok := f.members.choose(r)
 	if !ok {
 		return nil, errors.Join(ErrNoMember, outage)
@@ -143,17 +140,27 @@ func (f *poolFallback) choose(p *Pool, r pickRequest, outage error) (*Load, erro
 	return &Load{Member: member, pool: p}, nil
 }
 
-func (f *poolFallback) probe(r pickRequest) {
-	load, err := f.pool.askRepeatedly(context.Background(), r)
-	f.mu.Lock()
-	f.probing = false
-	if !isUnavailable(err) {
-		f.outage = nil
+// probe repeats the pick that has begun an outage, and ends the outage when that is answered. A read would not
+// show that writes work again. It also returns when the client is closed or the pool is forgotten.
+func (f *poolFallback) probe(p *Pool, r pickRequest) {
+	load, err := p.askRepeatedly(context.Background(), r)
+	for isUnavailable(err) && !f.isForgotten() {
+		time.Sleep(probePause)
+		load, err = p.askRepeatedly(context.Background(), r)
 	}
-	f.mu.Unlock()
+	f.setOutage(nil)
+	if !isUnavailable(err) && !errors.Is(err, redis.ErrClosed) {
+		(*p.onOutage)(fmt.Errorf("%w: the cluster answers picks from pool %q again", ErrFallbackEnded, p.name))
+	}
 	if err == nil {
 		load.discard()
 	}
+}
+
+func (f *poolFallback) isForgotten() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.timer == nil
 }
 
 // markDown keeps a member from being chosen for d, and reports whether there is an outage.

@@ -1,14 +1,13 @@
 package client
 
 import (
-	"crypto/sha256"
-	"encoding/binary"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 	"time"
+
+	"coordd/internal/rendezvous"
 )
 
 // localMembers is a pool as it was last seen, without the members that are out of rotation until further notice.
@@ -18,6 +17,7 @@ type localMembers struct {
 
 type localMember struct {
 	name      string
+	hash      uint64 // of the name
 	weight    float64
 	downUntil time.Time
 	credit    float64 // of the smooth weighted round robin
@@ -36,7 +36,7 @@ func (l *localMembers) replace(info map[string]any) {
 		upIn, _ := member["up-in"].(int64)
 		if member["state"] != stateDrained && upIn >= 0 && weight > 0 {
 			downUntil := time.Now().Add(time.Duration(upIn) * time.Millisecond)
-			l.all = append(l.all, &localMember{name, weight, downUntil, credits[name]})
+			l.all = append(l.all, &localMember{name, rendezvous.Hash(name), weight, downUntil, credits[name]})
 		}
 	}
 }
@@ -61,7 +61,7 @@ func (l *localMembers) choose(r pickRequest) (name string, ok bool) {
 	case len(allowed) == 0:
 		return "", false
 	case r.subject != nil:
-		return rendezvous(allowed, *r.subject).name, true
+		return memberFor(allowed, *r.subject), true
 	}
 	return nextInRotation(allowed).name, true
 }
@@ -79,15 +79,13 @@ func nextInRotation(members []*localMember) *localMember {
 	return best
 }
 
-// rendezvous is weighted rendezvous hashing, with the same results as in the Python and Node packages.
-func rendezvous(members []*localMember, subject string) (best *localMember) {
-	highest := -1.0
-	for _, m := range members {
-		digest := sha256.Sum256([]byte(subject + "\x00" + m.name))
-		uniform := (float64(binary.BigEndian.Uint32(digest[:])) + 0.5) / (1 << 32)
-		if score := m.weight / -math.Log(uniform); score > highest {
-			best, highest = m, score
-		}
+// memberFor returns what PICK HASH does.
+func memberFor(members []*localMember, subject string) string {
+	n := len(members)
+	names, hashes, weights := make([]string, n), make([]uint64, n), make([]float64, n)
+	for i, m := range members {
+		names[i], hashes[i], weights[i] = m.name, m.hash, m.weight
 	}
-	return best
+	skipNone := func(int) bool { return false }
+	return names[rendezvous.Choose(rendezvous.Seed(subject), names, hashes, weights, skipNone)]
 }

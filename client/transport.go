@@ -39,8 +39,8 @@ type TransportConfig struct {
 	// DownFor is how long a failing member is out of rotation. 0 means 5 s.
 	DownFor time.Duration
 	// OnError, if set, is called when a member cannot be marked down or a ticket cannot be
-	// returned, and when an outage begins, which otherwise goes to the standard logger. It
-	// may be called from several goroutines at once.
+	// returned, and when an outage begins or ends (ErrFallbackEnded), which otherwise goes to the
+	// standard logger. It may be called from several goroutines at once.
 	OnError func(error)
 }
 

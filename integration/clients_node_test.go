@@ -123,6 +123,7 @@ func TestNodePackage(t *testing.T) {
 	}
 	env = append(env, "TEST_SCRATCH_NODES="+scratch()+","+scratch(), "TEST_TRANSCRIPTS="+filepath.Join(moduleRoot(t), "commands", "testdata"))
 	env = append(env, "TEST_ROUTED_NODES="+strings.Join(addrs(routed), ","))
+	env = append(env, "TEST_STICKY_PICKS="+filepath.Join(moduleRoot(t), "client", "testdata", "sticky_picks.json"))
 	var app string
 	if cluster.IsReleaseRun() {
 		app = installNodePackage(t)

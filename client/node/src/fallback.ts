@@ -1,14 +1,15 @@
 // Picks that continue while the cluster does not answer.
 
-import { createHash } from "node:crypto";
 import { NoMemberError, UnavailableError, UnknownOutcomeError } from "./errors";
 import { isPressure } from "./failover/pressure";
-import { codeOf, fields } from "./failover/protocol";
+import { type Arg, codeOf, fields } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
-import { after, now, settlesWithin } from "./time";
+import { type Candidate, choose, hashName } from "./rendezvous";
+import { after, ignore, now, settlesWithin, sleep } from "./time";
 import { parseWeight } from "./view";
 
 const FALLBACK_AFTER = 1000; // it outlasts most failovers
+const PROBE_PAUSE = 250; // after a pick that has not ended an outage
 const MIN_REFRESH = 500;
 const REFRESH_PER_MEMBER = 1;
 const IDLE_REFRESH_RATIO = 10; // an unused pool is read ten times less often than it has been unused
@@ -29,9 +30,8 @@ export interface PickRequest {
   discard(late: Picked): unknown;
 }
 
-interface Member {
-  name: string;
-  weight: number;
+interface Member extends Candidate {
+  id: string;
   downUntil: number;
   /** Of the smooth weighted round robin. */
   credit: number;
@@ -40,15 +40,25 @@ interface Member {
 const isUnavailable = (error: unknown) =>
   error instanceof UnavailableError || error instanceof UnknownOutcomeError || isPressure(error);
 
-/** Weighted rendezvous hashing, with the same results as in the Go and Python packages. */
-function score({ name, weight }: Member, subject: string): number {
-  const digest = createHash("sha256").update(`${subject}\0${name}`).digest();
-  return weight / -Math.log((digest.readUInt32BE() + 0.5) / 2 ** 32);
+/** Sends a pick that no caller waits for. */
+async function isAnswered(request: PickRequest): Promise<boolean> {
+  try {
+    request.discard(await request.ask());
+    return true;
+  } catch (error) {
+    return !isUnavailable(error);
+  }
 }
 
-function highest(members: Member[], valueOf: (member: Member) => number): Member {
-  const valued = members.map((member) => ({ member, value: valueOf(member) }));
-  return valued.reduce((best, next) => (next.value > best.value ? next : best)).member;
+/** Returns an argument as it is sent. */
+const bytesOf = (arg: Arg) => (Buffer.isBuffer(arg) ? arg : Buffer.from(String(arg)));
+
+/** Tells apart even names that are not UTF-8. */
+const idOf = (name: Arg) => bytesOf(name).toString("latin1");
+
+function newMember(id: string): Omit<Member, "weight" | "downUntil"> {
+  const rawName = Buffer.from(id, "latin1");
+  return { id, rawName, nameHash: hashName(rawName), credit: 0 };
 }
 
 const fallbacks = new WeakMap<Sender, Map<string, Fallback>>();
@@ -61,7 +71,7 @@ export class Fallback {
   /** The timer of the next refresh, if that was put off because the pool is unused. */
   private idleTimer?: NodeJS.Timeout;
   private outage = false;
-  private probes = 0;
+  private forgotten = false;
 
   private constructor(
     private readonly sender: Sender,
@@ -81,56 +91,56 @@ export class Fallback {
     this.lastPick = now();
     if (this.idleTimer) void this.refresh();
     if (this.members.length === 0 || this.sender.nodes.closed.aborted) return request.ask();
-    if (this.outage) {
-      if (this.probes === 0) void this.finish(request.ask(), request); // a read would not show that the outage is over
-      return this.choose(request);
-    }
+    if (this.outage) return this.choose(request);
     const asking = request.ask();
     try {
       if (await settlesWithin(FALLBACK_AFTER + this.sender.nodes.routes.maxDelay, asking)) return await asking;
-      void this.finish(asking, request);
-      this.beginOutage(new UnavailableError("no node answered within a second"));
+      asking.then((late) => request.discard(late), ignore);
+      this.beginOutage(new UnavailableError("no node answered within a second"), request);
     } catch (error) {
       if (!isUnavailable(error)) throw error;
-      this.beginOutage(error);
+      this.beginOutage(error, request);
     }
     return this.choose(request);
   }
 
-  private beginOutage(cause: unknown): void {
+  private beginOutage(cause: unknown, request: PickRequest): void {
     if (this.outage) return;
     this.outage = true;
     this.sender.report(
       `the pool "${this.key}" is balanced over the members last seen until the cluster answers`,
       cause,
     );
+    void this.probe(request);
   }
 
-  /** Awaits a pick that no caller waits for. Its answer ends the outage. */
-  private async finish(asking: Promise<Picked>, request: PickRequest): Promise<void> {
-    this.probes++;
-    const late = await asking.catch((error: unknown) => {
-      this.outage &&= isUnavailable(error);
-    });
-    this.probes--;
-    if (!late) return;
+  /** Repeats the pick that has begun the outage until it is answered. A read would not show that writes work. */
+  private async probe(request: PickRequest): Promise<void> {
+    while (!(await isAnswered(request))) {
+      if (this.forgotten || !(await sleep(PROBE_PAUSE, this.sender.nodes.closed))) return;
+    }
     this.outage = false;
-    request.discard(late);
+    this.sender.report(
+      "the fallback has ended",
+      new Error(`the cluster answers picks from the pool "${this.key}" again`),
+    );
   }
 
   /** Takes a member that is down for a while only if there is no other. */
   private choose({ subject, exclude }: PickRequest): Picked {
-    const allowed = this.members.filter(({ name }) => !exclude.includes(name));
-    const up = allowed.filter(({ downUntil }) => downUntil <= now());
+    const excluded = new Set(exclude.map(idOf));
+    const allowed = this.members.filter(({ id }) => !excluded.has(id));
+    const time = now();
+    const up = allowed.filter(({ downUntil }) => downUntil <= time);
     const members = up.length > 0 ? up : allowed;
     if (members.length === 0) {
       throw new NoMemberError(`the cluster does not answer, and the pool "${this.key}" had no member to pick`);
     }
-    if (subject !== undefined) return { member: highest(members, (member) => score(member, subject)).name };
+    if (subject !== undefined) return { member: String(choose(members, bytesOf(subject)).rawName) };
     for (const member of members) member.credit += member.weight;
-    const best = highest(members, ({ credit }) => credit);
+    const best = members.reduce((richest, next) => (next.credit > richest.credit ? next : richest));
     for (const { weight } of members) best.credit -= weight;
-    return { member: best.name };
+    return { member: String(best.rawName) };
   }
 
   private async refresh(): Promise<void> {
@@ -140,6 +150,7 @@ export class Fallback {
     const idle = now() - this.lastPick;
     if (this.sender.nodes.closed.aborted || idle > FORGET_AFTER) {
       fallbacks.get(this.sender)?.delete(this.key);
+      this.forgotten = true;
       return;
     }
     const timer = after(Math.max(pause, idle / IDLE_REFRESH_RATIO), () => void this.refresh()).unref();
@@ -150,18 +161,19 @@ export class Fallback {
   private async read(): Promise<number> {
     let info: Map<string, unknown>;
     try {
-      info = fields(await this.sender.call(["PICKINFO", this.key]));
+      const reply = await this.sender.call<unknown[]>(["PICKINFO", this.key]);
+      info = fields(reply.map((part) => (Buffer.isBuffer(part) ? idOf(part) : part)));
     } catch (error) {
       if (!isUnavailable(error)) this.members = [];
       return codeOf(error) === "NOPERM" ? REFUSAL_PAUSE : MIN_REFRESH;
     }
-    const credits = new Map(this.members.map(({ name, credit }) => [name, credit]));
-    this.members = [...info.keys()].sort().flatMap((name) => {
-      const about = fields(info.get(name));
+    const known = new Map(this.members.map((member) => [member.id, member]));
+    this.members = [...info.keys()].sort().flatMap((id) => {
+      const about = fields(info.get(id));
       const weight = parseWeight(String(about.get("weight")));
       const upIn = Number(about.get("up-in"));
       const usable = String(about.get("state")) !== "drained" && upIn >= 0 && weight > 0;
-      return usable ? [{ name, weight, downUntil: now() + upIn, credit: credits.get(name) ?? 0 }] : [];
+      return usable ? [{ ...(known.get(id) ?? newMember(id)), weight, downUntil: now() + upIn }] : [];
     });
     return Math.max(MIN_REFRESH, info.size * REFRESH_PER_MEMBER);
   }

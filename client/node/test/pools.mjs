@@ -1,5 +1,7 @@
+import { isUtf8 } from "node:buffer";
+import { readFileSync } from "node:fs";
 import { ClosedError, NoMemberError } from "coordd";
-import { assert, count, eventually, sleep, test } from "./support.mjs";
+import { assert, count, env, eventually, sleep, test } from "./support.mjs";
 
 test("picking", async ({ db, key }) => {
   const pool = db.pool(key);
@@ -105,16 +107,37 @@ test("picks outlive the cluster", async ({ db, key, proxied, reported }) => {
   picks.push(...(await Promise.race([later, sleep(0, [])])));
   assert.deepEqual(picks.sort(), [...Array(6).fill("large"), "small", "small"]);
   assert.equal(await client.pool(key).pickLeast((member) => member, { fallback: true, exclude: ["large"] }), "small");
-  assert.deepEqual(await Promise.all([..."abcdef"].map((subject) => pick({ subject }))), [
-    "small",
-    "large",
-    "large",
-    "large",
-    "large",
-    "small",
-  ]);
+  const reports = (text) => reported.filter(({ message }) => message.includes(text)).length;
+  await sleep(1000);
+  assert.equal(reports("fallback has ended"), 0);
   proxy.down = false;
-  const before = count(proxy, "PICK");
-  await eventually(async () => (await pick()) && count(proxy, "PICK") > before + 5);
-  assert.equal(reported.filter(({ message }) => message.includes("members last seen")).length, 1);
+  await eventually(() => reports("fallback has ended")); // without another pick
+  await db.zadd(key, 1, "new");
+  assert.equal(await pick({ exclude: ["large", "small"] }), "new");
+  assert.deepEqual([reports("members last seen"), reports("fallback has ended")], [1, 1]);
 });
+
+/** Decodes a member or subject of the vectors, to a string if there is one for its bytes. */
+function decode(text) {
+  const bytes = Buffer.from(unescape(text), "latin1");
+  return isUtf8(bytes) ? String(bytes) : bytes;
+}
+
+// client/pool_fallback_test.go describes the file, and checks it against the server.
+for (const { name, members, weights, picks } of JSON.parse(readFileSync(env.TEST_STICKY_PICKS))) {
+  test(`the fallback chooses like the server: ${name}`, async ({ db, key, proxied }) => {
+    const [client, proxy] = await proxied();
+    await db.zadd(key, ...members.flatMap((member, i) => [weights[i], decode(member)]));
+    const pool = client.pool(key);
+    await pool.pick({ fallback: true });
+    await eventually(() => count(proxy, "PICKINFO") >= 2);
+    proxy.cut({ down: true });
+    for (const [subject, indexes] of Object.entries(picks)) {
+      const exclude = [];
+      for (const wanted of indexes.map((i) => decode(members[i]))) {
+        assert.equal(await pool.pick({ subject: decode(subject), exclude, fallback: true }), String(wanted), subject);
+        exclude.push(wanted);
+      }
+    }
+  });
+}

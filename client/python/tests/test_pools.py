@@ -1,15 +1,18 @@
 """Registration and picks."""
 
-import asyncio
+import json
+from pathlib import Path
+from urllib.parse import unquote_to_bytes
 
 import pytest
 import redis
 from support import bulk, done, eventually, in_asyncio, info, until
 
 import coordd
-from coordd._protocol import fields
+from coordd._protocol import fields, text
 
-BY_SUBJECT = ["small", "large", "large", "large", "large", "small"]  # the other packages choose the same
+# client/pool_fallback_test.go describes the file, and checks it against the server.
+STICKY_POOLS = json.loads((Path(__file__).parents[2] / "testdata" / "sticky_picks.json").read_text())
 
 
 def test_picks(nodes, options, key):
@@ -129,12 +132,40 @@ async def test_picks_outlive_the_cluster(connect, proxy, db, key, caplog):
         proxy.silent = True
         assert sorted([await pick() for _ in range(8)]) == ["large"] * 6 + ["small"] * 2
         assert await pick(exclude=["large"]) == "small"
-        assert [await pick(subject=subject) for subject in "abcdef"] == BY_SUBJECT
         assert sum(bulk("PICK") in data for data in proxy.requests) < 8  # the later ones have not waited
         await until(lambda: "members last seen" in caplog.text)
+        assert "fallback has ended" not in caplog.text
 
         proxy.recover()
-        while fields(info(db, "PICKINFO", key)["small"])["picks"] < 5:
-            await pick()
-            await asyncio.sleep(0.01)  # for the client's background work
-        assert caplog.text.count("members last seen") == 1
+        await until(lambda: "fallback has ended" in caplog.text)  # without another pick
+        db.zadd(key, {"new": 1})
+        assert await pick(exclude=["large", "small"]) == "new"
+        assert caplog.text.count("members last seen") == caplog.text.count("fallback has ended") == 1
+
+
+def test_the_fallback_chooses_like_the_server(proxy, proxied, db, key):
+    for vectors in STICKY_POOLS:
+        members = map(unquote_to_bytes, vectors["members"])
+        db.zadd(key + vectors["name"], dict(zip(members, vectors["weights"], strict=True)))
+        proxied.pool(key + vectors["name"]).pick(fallback=True)
+    for name in [bulk(key + vectors["name"]) for vectors in STICKY_POOLS]:
+        eventually(lambda name=name: sum(data.count(bulk("PICKINFO") + name) for data in proxy.requests) >= 2)
+    proxy.silent = True
+    for vectors in STICKY_POOLS:
+        pool = proxied.pool(key + vectors["name"])
+        for subject, indexes in vectors["picks"].items():
+            wanted = [unquote_to_bytes(vectors["members"][index]) for index in indexes]
+            picked = [
+                pool.pick(subject=as_given(unquote_to_bytes(subject)), exclude=map(as_given, wanted[:n]), fallback=True)
+                for n in range(len(wanted))
+            ]
+            assert picked == list(map(text, wanted)), (vectors["name"], subject)
+    proxy.recover()
+
+
+def as_given(name):
+    """Returns a str if there is one for these bytes."""
+    try:
+        return name.decode()
+    except UnicodeDecodeError:
+        return name

@@ -3,19 +3,18 @@
 import asyncio
 import contextlib
 import dataclasses
-import hashlib
-import math
 import time
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, TypeVar
 
 import redis
 
+from . import _rendezvous
 from ._log import log
 from ._nodes import Nodes
 from ._pressure import is_pressure
 from ._protocol import code_of, fields, text
-from .errors import NoMemberError, UnavailableError, UnknownOutcomeError
+from .errors import ClosedError, NoMemberError, UnavailableError, UnknownOutcomeError
 
 T = TypeVar("T")
 
@@ -23,6 +22,7 @@ Call = Callable[[str, str], Awaitable[object]]
 """Runs a command on a key, and returns its undecoded reply."""
 
 _FALLBACK_AFTER = 1.0  # it outlasts most failovers
+_PROBE_PAUSE = 0.25  # after a pick that has not ended an outage
 _MIN_REFRESH = 0.5
 _REFRESH_PER_MEMBER = 0.001
 _IDLE_REFRESH_RATIO = 10  # an unused pool is read ten times less often than it has been unused
@@ -36,15 +36,17 @@ def _is_unavailable(error: BaseException) -> bool:
 
 @dataclasses.dataclass
 class _Member:
-    name: str
+    raw_name: bytes
+    name_hash: int
     weight: float
     down_until: float
     credit: float  # of the smooth weighted round robin
 
-    def score(self, subject: str) -> float:
-        """Weighted rendezvous hashing, with the same results as in the Go and Node packages."""
-        digest = hashlib.sha256(f"{subject}\0{self.name}".encode(errors="replace")).digest()
-        return self.weight / -math.log((int.from_bytes(digest[:4]) + 0.5) / 2**32)
+
+async def _abandon(asking: "asyncio.Task[T]", discard: Callable[[T], Awaitable[object]]) -> None:
+    """Awaits a pick that no caller waits for."""
+    with contextlib.suppress(redis.RedisError):
+        await discard(await asking)
 
 
 class Fallback:
@@ -58,8 +60,7 @@ class Fallback:
         self._last_pick = time.monotonic()
         self._picked = asyncio.Event()
         self._outage = False
-        self._probe: asyncio.Task[None] | None = None
-        nodes.spawn(self._refresh())
+        self._refreshing = nodes.spawn(self._refresh())
 
     async def _refresh(self) -> None:
         while (idle := time.monotonic() - self._last_pick) < _FORGET_AFTER:
@@ -80,13 +81,17 @@ class Fallback:
             if not _is_unavailable(error):
                 self._members = []
             return _REFUSAL_PAUSE if code_of(error) == "NOPERM" else _MIN_REFRESH
-        earned = {member.name: member.credit for member in self._members}
+        known = {member.raw_name: member for member in self._members}
         members = []
         for name in sorted(info):
             about = fields(info[name])
             weight, up_in = float(about["weight"]), about["up-in"]
             if text(about["state"]) != "drained" and up_in >= 0 and weight > 0:
-                members.append(_Member(name, weight, time.monotonic() + up_in / 1000, earned.get(name, 0.0)))
+                raw_name = name.encode(errors="surrogateescape")
+                earlier = known.get(raw_name)
+                name_hash = earlier.name_hash if earlier else _rendezvous.hash_name(raw_name)
+                credit = earlier.credit if earlier else 0.0
+                members.append(_Member(raw_name, name_hash, weight, time.monotonic() + up_in / 1000, credit))
         self._members = members
         return max(_MIN_REFRESH, len(info) * _REFRESH_PER_MEMBER)
 
@@ -103,12 +108,10 @@ class Fallback:
         if not self._members:
             return await ask()
         if self._outage:
-            if not self._probe or self._probe.done():  # a read would not show that the outage is over
-                self._probe = self._nodes.spawn(self._finish(self._nodes.spawn(ask()), discard))
             return self._choose(subject, exclude)
         # The request outlives a caller with a shorter deadline, or the outage would never be noticed.
         asking = self._nodes.spawn(ask())
-        waiting = self._nodes.spawn(self._is_answered(asking))
+        waiting = self._nodes.spawn(self._is_answered(asking, lambda: self._probe(ask, discard)))
         answered = False
         try:
             await asyncio.wait([waiting])
@@ -116,10 +119,10 @@ class Fallback:
             answered = waiting.result()
         finally:
             if not answered:
-                self._probe = self._nodes.spawn(self._finish(asking, discard))
+                self._nodes.spawn(_abandon(asking, discard))
         return asking.result() if answered else self._choose(subject, exclude)
 
-    async def _is_answered(self, asking: "asyncio.Task[Any]") -> bool:
+    async def _is_answered(self, asking: "asyncio.Task[Any]", probe: Callable[[], Coroutine[Any, Any, None]]) -> bool:
         """Waits for the cluster, and begins the outage if it does not answer in time."""
         await asyncio.wait([asking], timeout=_FALLBACK_AFTER)
         error = asking.exception() if asking.done() else UnavailableError("no node answered within a second")
@@ -129,32 +132,42 @@ class Fallback:
             self._outage = True
             message = "the pool %r is balanced over the members last seen until the cluster answers: %s"
             log.warning(message, self._name, error)
+            self._nodes.spawn(probe())
         return False
 
-    async def _finish(self, asking: "asyncio.Task[T]", discard: Callable[[T], Awaitable[object]]) -> None:
-        """Awaits a pick that no caller waits for. Its answer ends the outage."""
-        try:
-            result = await asking
-        except redis.RedisError as error:
-            self._outage &= _is_unavailable(error)
-            return
-        self._outage = False
-        await discard(result)
+    async def _probe(
+        self, ask: Callable[[], Coroutine[Any, Any, T]], discard: Callable[[T], Awaitable[object]]
+    ) -> None:
+        """Repeats the pick that has begun the outage until it is answered. A read would not show that writes work."""
+        while not self._refreshing.done():  # or the pool is forgotten
+            asking = self._nodes.spawn(ask())
+            await asyncio.wait([asking])
+            error = asking.exception()
+            if isinstance(error, ClosedError):
+                return
+            if not error or not _is_unavailable(error):
+                self._outage = False
+                log.warning("the fallback has ended: the cluster answers picks from the pool %r again", self._name)
+                await _abandon(asking, discard)
+                return
+            await asyncio.sleep(_PROBE_PAUSE)
 
     def _choose(self, subject: str | None, exclude: list[str]) -> str:
         """Takes a member that is down for a while only if there is no other."""
         now = time.monotonic()
-        allowed = [member for member in self._members if member.name not in exclude]
+        encode = self._nodes.connections.encoder.encode
+        excluded = {bytes(encode(name)) for name in exclude}
+        allowed = [member for member in self._members if member.raw_name not in excluded]
         members = [member for member in allowed if member.down_until <= now] or allowed
         if not members:
             raise NoMemberError(f"the cluster does not answer, and the pool {self._name!r} had no member to pick")
         if subject is not None:
-            return max(members, key=lambda member: member.score(subject)).name
+            return text(_rendezvous.choose(members, bytes(encode(subject))).raw_name)
         for member in members:
             member.credit += member.weight
         best = max(members, key=lambda member: member.credit)
         best.credit -= sum(member.weight for member in members)
-        return best.name
+        return text(best.raw_name)
 
 
 class Fallbacks:
