@@ -54,14 +54,16 @@ type Member struct {
 	anyLease    fallback    // the cluster lacks the option LEASE of PEXPIREMEMBER
 
 	// restoring guards the next two among heartbeats. Register uses them before, and Leave after.
-	restoring  sync.Mutex
-	standing   standing // to restore with the next add
-	wasMissing bool     // and that has not been reported
+	restoring sync.Mutex
+	standing  standing // to restore with the next add
+	loss      string   // why it was missing, until that has been reported
 
-	mu      sync.Mutex // guards what follows
-	lease   string     // "" if the server has no leases, or the user may not grant one
-	err     error      // of the last heartbeat
-	onError func(error)
+	mu        sync.Mutex // guards what follows
+	lease     string     // "" if the server has no leases, or the user may not grant one
+	err       error      // of the last heartbeat
+	onError   func(error)
+	confirmed time.Time // when the newest heartbeat that succeeded was sent
+	failure   error     // of the last heartbeat since then
 }
 
 // standing is what has been done to a member since it was registered.
@@ -116,6 +118,7 @@ func (m *Member) start(ctx context.Context) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
+	m.confirmed = granted
 	beating := context.Background()
 	if m.cfg.Lease != nil {
 		beating = m.cfg.Lease.renewal.ctx
@@ -225,7 +228,8 @@ func (s standing) markMillis() int64 {
 }
 
 // OnError sets a function that is called when a heartbeat fails, and with ErrLost when one has
-// had to add the member again. If that takes long, it also gets ErrLost beforehand. It must not block.
+// had to add the member again. If that takes long, it also gets ErrLost beforehand. The text of such an
+// error gives the cause. The function must not block.
 // Without one, losses and the first of a series of failures go to the standard logger.
 func (m *Member) OnError(f func(error)) {
 	m.mu.Lock()

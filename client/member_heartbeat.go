@@ -21,9 +21,9 @@ var errRestoring = errors.New("client: the member is being added")
 
 // heartbeat is the result of one.
 type heartbeat struct {
-	sent  time.Time
-	added bool
-	err   error
+	sent time.Time
+	loss string // why it has had to add the member again, or ""
+	err  error
 }
 
 // run sends heartbeats until ctx ends, and sooner after a failure. None waits for the one before it.
@@ -50,16 +50,17 @@ func (m *Member) run(ctx context.Context, granted time.Time) {
 			pace.sent()
 			beats.Go(func() {
 				h := heartbeat{sent: time.Now()}
-				h.added, h.err = m.beat(ctx, tell)
+				h.loss, h.err = m.beat(ctx, tell)
+				m.note(h)
 				tell(h)
 			})
 		case h := <-results:
-			outdated := h.sent.Before(reported) && !h.added
+			outdated := h.sent.Before(reported) && h.loss == ""
 			if outdated || errors.Is(h.err, errRestoring) || ctx.Err() != nil {
 				continue
 			}
 			reported = h.sent
-			m.report(h.added, h.err)
+			m.report(h)
 			if h.err != nil {
 				pace.failed()
 			}
@@ -67,25 +68,52 @@ func (m *Member) run(ctx context.Context, granted time.Time) {
 	}
 }
 
-func (m *Member) report(added bool, err error) {
+func (m *Member) report(h heartbeat) {
 	m.mu.Lock()
 	onError, previous := m.onError, m.err
-	m.err = err
+	m.err = h.err
 	m.mu.Unlock()
-	if added {
-		err = fmt.Errorf("%w: %q was missing from pool %q and has been added again", ErrLost, m.name, m.pool.name)
+	err := h.err
+	if h.loss != "" {
+		err = fmt.Errorf("%w: %q was missing from pool %q and has been added again: %s", ErrLost, m.name, m.pool.name, h.loss)
 	}
 	switch {
 	case err == nil:
 	case onError != nil:
 		onError(err)
-	case added && previous != nil:
-		log.Printf("coordd: %v; the last heartbeat before that: %v", err, previous)
-	case added:
-		log.Printf("coordd: %v; another client removed it, or it expired while this process was paused", err)
+	case h.loss != "":
+		log.Printf("coordd: %v", err)
 	case previous == nil:
 		log.Printf("coordd: the heartbeat of %q in pool %q failed: %v", m.name, m.pool.name, err)
 	}
+}
+
+// note keeps what causeOfLoss needs of a heartbeat.
+func (m *Member) note(h heartbeat) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch {
+	case errors.Is(h.err, errRestoring) || h.sent.Before(m.confirmed):
+	case h.err != nil:
+		m.failure = h.err
+	default:
+		m.confirmed, m.failure = h.sent, nil
+	}
+}
+
+// causeOfLoss explains why the member is missing. Within a TTL of a confirmed heartbeat, it cannot have expired.
+func (m *Member) causeOfLoss(leased bool) string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch overdue := time.Since(m.confirmed) >= m.cfg.TTL; {
+	case overdue && m.failure != nil:
+		return fmt.Sprintf("no heartbeat was confirmed within its TTL of %v; the last failed with: %v", m.cfg.TTL, m.failure)
+	case overdue:
+		return fmt.Sprintf("no heartbeat was confirmed within its TTL of %v: no node answered, or this process was paused", m.cfg.TTL)
+	case !leased:
+		return "another client revoked its lease"
+	}
+	return "another client removed or replaced it"
 }
 
 // replyTimeout ends when the member could expire, or sooner if its TTL is long.
@@ -93,7 +121,7 @@ func (m *Member) replyTimeout() time.Duration { return min(m.cfg.TTL-m.cfg.TTL/3
 
 // beat is one heartbeat. It leaves a member that is in the pool as it is, with its weight and lease.
 // Slow commands can delay adding one again, so it may tell of the loss before it returns.
-func (m *Member) beat(ctx context.Context, tell func(heartbeat)) (added bool, err error) {
+func (m *Member) beat(ctx context.Context, tell func(heartbeat)) (loss string, err error) {
 	sent, lease, joined := time.Now(), m.leaseID(), m.joined.Load()
 	var (
 		renewal  sync.WaitGroup
@@ -107,29 +135,29 @@ func (m *Member) beat(ctx context.Context, tell func(heartbeat)) (added bool, er
 	}
 	renewal.Wait()
 	if err := cmp.Or(leaseErr, err); err != nil {
-		return false, err
+		return "", err
 	}
 	if !joined || !m.restoring.TryLock() {
-		return false, errRestoring
+		return "", errRestoring
 	}
 	defer m.restoring.Unlock()
+	cause := m.causeOfLoss(leased)
 	if wasExtended := m.extended.Swap(extended); wasExtended && !extended {
-		loss := fmt.Errorf("%w: %q was removed from pool %q, or replaced", ErrLost, m.name, m.pool.name)
-		defer time.AfterFunc(m.cfg.TTL/6, func() { tell(heartbeat{sent: sent, err: loss}) }).Stop()
+		lost := fmt.Errorf("%w: the registration of %q in pool %q has ended: %s", ErrLost, m.name, m.pool.name, cause)
+		defer time.AfterFunc(m.cfg.TTL/6, func() { tell(heartbeat{sent: sent, err: lost}) }).Stop()
 	}
 	if !leased && lease == m.leaseID() {
 		if _, err := m.grant(ctx); err != nil {
-			return false, err
+			return "", err
 		}
 	}
 	if !extended {
-		if err := m.addIfAbsent(ctx); err != nil {
-			return false, err
+		if err := m.addIfAbsent(ctx, cause); err != nil {
+			return "", err
 		}
 	}
-	added = m.wasMissing
-	m.wasMissing = false
-	return added, nil
+	loss, m.loss = m.loss, ""
+	return loss, nil
 }
 
 // renewLease renews the member's lease if it is its own.
@@ -182,8 +210,8 @@ func (m *Member) extension(options ...any) []any {
 	return append([]any{"PEXPIREMEMBER", m.pool.name, m.name, millis(m.cfg.TTL)}, options...)
 }
 
-// addIfAbsent needs m.restoring.
-func (m *Member) addIfAbsent(ctx context.Context) error {
+// addIfAbsent needs m.restoring. cause explains an absence.
+func (m *Member) addIfAbsent(ctx context.Context, cause string) error {
 	send := sender(doRenewal).within(m.replyTimeout())
 	present, err := m.present(ctx, send)
 	if isDenied(err) {
@@ -195,7 +223,7 @@ func (m *Member) addIfAbsent(ctx context.Context) error {
 	if present || err != nil {
 		return err
 	}
-	m.wasMissing = true
+	m.loss = cmp.Or(m.loss, cause)
 	return m.add(ctx)
 }
 

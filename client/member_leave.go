@@ -18,7 +18,7 @@ var errTooManyLeases = errors.New("client: too many leases to search")
 
 // Leave removes the member from the pool, unless another instance has registered under the same
 // name since; telling that needs leases (feature version 2). If Leave fails, the member expires
-// after its TTL. Call it only once.
+// after its TTL. Call it only once. It leaves no record, so use Fail if the service has failed.
 func (m *Member) Leave(ctx context.Context) error {
 	m.stop()
 	select {
@@ -54,6 +54,24 @@ func (m *Member) Leave(ctx context.Context) error {
 		return err
 	}
 	if err := m.remove(ctx); !isDenied(err) || !m.ownsLease() { // for such a user, revoking has to do
+		return err
+	}
+	return nil
+}
+
+// Fail is Leave for a service that has failed. The pool then lists the member as failed, with the reason,
+// unless another instance has registered under the same name. The record needs feature version 7
+// and permission for POOLFAIL; without them Fail only leaves.
+//
+// It also works if ctx has ended, as that of a failed service often has. It gives up after 2 s, and
+// the member then expires.
+func (m *Member) Fail(ctx context.Context, reason string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopGrace)
+	defer cancel()
+	if err := m.Leave(ctx); err != nil {
+		return err
+	}
+	if err := doIdempotent(ctx, m.pool.db, "POOLFAIL", m.pool.name, m.name, reason).Err(); !isRefusal(err) {
 		return err
 	}
 	return nil

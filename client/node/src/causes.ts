@@ -41,6 +41,14 @@ export function messageOf(error: unknown): string {
   return text;
 }
 
+const MAX_REASON_LENGTH = 600; // a little more than the server keeps
+
+/** Returns the text that the server records for an error. */
+export function reasonOf(error: unknown): string {
+  const text = error instanceof Error ? format("%s: %s", error.name, messageOf(error)) : messageOf(error);
+  return text.slice(0, MAX_REASON_LENGTH);
+}
+
 /** Returns the stacks of an error and of its inner errors. Every line is indented, so none passes for a log entry. */
 export function stacksOf(error: unknown): string {
   const lines = shownErrors(error).flatMap(({ name, message, stack }) => {

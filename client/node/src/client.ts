@@ -1,7 +1,7 @@
 import { Election, type ElectionOptions } from "./election";
 import { FailoverRedis } from "./failover/redis";
 import { holding, type Work } from "./held";
-import { grantLease, type Lease, type LeaseOptions } from "./lease";
+import { failingMembers, grantLease, type Lease, type LeaseOptions } from "./lease";
 import { Claim, type Lock, type LockOptions } from "./lock";
 import type { Addresses, ClientOptions } from "./options";
 import { Pool } from "./pool";
@@ -34,10 +34,10 @@ export class Client extends FailoverRedis {
     return new Claim(this.sender(), name, options).acquire();
   }
 
-  /** Like withLock, for a new lease. */
-  withLease<T>(...args: [work: Work<Lease, T>] | [options: LeaseOptions, work: Work<Lease, T>]): Promise<T> {
+  /** Like withLock, for a new lease. If work throws, the members under the lease are listed as failed. */
+  async withLease<T>(...args: [work: Work<Lease, T>] | [options: LeaseOptions, work: Work<Lease, T>]): Promise<T> {
     const [options, work] = args.length === 1 ? [{}, args[0]] : args;
-    return holding(() => this.lease(options), work);
+    return holding(() => this.lease(options), failingMembers(work));
   }
 
   /** Grants a lease. Keep a reference to it until you release it. */

@@ -3,7 +3,7 @@ import { LostError } from "./errors";
 import { GONE, type Renewal } from "./renewal";
 import { ignore, settlesWithin } from "./time";
 
-const GRACE = 2000; // how long an exception waits for a release
+export const GRACE = 2000; // how long an exception waits for a release
 
 // A Renewal must not refer to its Held, or that would never be collected.
 const unreferenced = new FinalizationRegistry<Renewal>((renewal) => {
@@ -60,6 +60,8 @@ export abstract class Held {
 
 export type Work<A, T> = (argument: A) => T | PromiseLike<T>;
 
+export const isAbort = (error: unknown): boolean => error instanceof Error && error.name === "AbortError";
+
 /** Refuses a callback that would seem to succeed without running. */
 export function checkCallback(callback: unknown): void {
   if (typeof callback !== "function" || types.isGeneratorFunction(callback)) {
@@ -78,7 +80,7 @@ export async function holding<H extends Held, T>(acquire: () => Promise<H>, work
     await held.release();
     return result;
   } catch (error) {
-    const interrupted = held.lost && error instanceof Error && error.name === "AbortError";
+    const interrupted = held.lost && isAbort(error);
     await settlesWithin(GRACE, held.release());
     throw interrupted ? held.signal.reason : error;
   } finally {

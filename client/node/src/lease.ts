@@ -1,7 +1,7 @@
 import { NoLeaseError } from "./errors";
 import type { Arg } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
-import { Held } from "./held";
+import { checkCallback, Held, isAbort, type Work } from "./held";
 import { processName } from "./names";
 import { DEFAULT_TTL, GONE, type Renewal, startRenewal } from "./renewal";
 import type { RenewOptions } from "./renewer";
@@ -19,6 +19,32 @@ const renewals = new WeakMap<Lease, Renewal>();
 /** Ends a lease if the error of a command under it shows that it is lost. */
 export function checkLease(lease: Lease | undefined, error: unknown): void {
   if (lease && error instanceof NoLeaseError) renewals.get(lease)?.lose(GONE);
+}
+
+interface Registration {
+  fail(reason: unknown): Promise<void>;
+}
+
+const registrations = new WeakMap<Lease, Set<Registration>>();
+
+/** Returns the members that are registered under a lease. They add and remove themselves. */
+export function membersOf(lease: Lease): Set<Registration> {
+  const members = registrations.get(lease) ?? new Set();
+  registrations.set(lease, members);
+  return members;
+}
+
+/** Wraps work so that its error, unless it is an abort, becomes the failure of the members under its lease. */
+export function failingMembers<T>(work: Work<Lease, T>): Work<Lease, T> {
+  checkCallback(work);
+  return async (lease) => {
+    try {
+      return await work(lease);
+    } catch (error) {
+      if (!isAbort(error)) await Promise.all([...membersOf(lease)].map((member) => member.fail(error)));
+      throw error;
+    }
+  };
 }
 
 /** A lease that renews itself. Everything attached to it is removed when it is released or lost. */

@@ -1,12 +1,14 @@
 // Registration in a pool. It uses the same commands as the Go client and "coordd register".
 
 import { hostname } from "node:os";
-import { LostError, NoLeaseError, ReplyError } from "./errors";
+import { messageOf, reasonOf } from "./causes";
+import { LostError, NoLeaseError, ReplyError, UnavailableError } from "./errors";
 import { type Arg, codeOf, fields, tolerate } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
-import { checkLease, type Lease, renewLease, ttlOf } from "./lease";
+import { GRACE } from "./held";
+import { checkLease, type Lease, membersOf, renewLease, ttlOf } from "./lease";
 import { isCommitted } from "./renewer";
-import { after, controller, ignore, now, repeat } from "./time";
+import { after, controller, ignore, now, repeat, settlesWithin } from "./time";
 import { parseWeight } from "./view";
 
 const MAX_HEARTBEAT_INTERVAL = 5000;
@@ -43,8 +45,14 @@ export class Member {
   #error?: Error;
   /** By the last heartbeat. */
   #extended = false;
+  /** When the newest heartbeat that succeeded began. */
+  #confirmed = 0;
+  /** Of the last heartbeat since then. */
+  #failure?: Error;
+  /** Since the last call of rejoin. */
+  #failed = false;
   /** Joining, repairs and leaving run one at a time. */
-  #last: Promise<void> = Promise.resolve();
+  #last: Promise<unknown> = Promise.resolve();
 
   constructor(
     sender: Sender,
@@ -67,30 +75,38 @@ export class Member {
   }
 
   /** Removes the member, unless a successor has registered the same name. If that fails, it expires. */
-  leave(): Promise<void> {
-    return this.#inTurn(async () => {
-      if (!this.#joined) return;
-      this.#heartbeat?.abort(new LostError(`"${this.name}" has left the pool "${this.#pool}"`));
-      const all = await this.#sender.call(["PICKINFO", this.#pool]).catch(tolerate("NOPERM"));
-      const info = fields(fields(all).get(this.name));
-      if (info.size > 0) {
-        this.#weight = parseWeight(String(info.get("weight")));
-        this.#downFor = Number(info.get("up-in"));
-      }
-      await this.#revoke();
-      if ((await this.#present()) !== false) await this.#removeUnlessReplaced().catch(tolerate("NOPERM"));
+  async leave(): Promise<void> {
+    if (!this.#failed) await this.#inTurn(() => this.#leave()); // after fail, an outage must not delay the exit again
+  }
+
+  /**
+   * Leaves, and has the pool list the member as failed. The reason is an error or a text.
+   * It never throws, and waits at most 2 s for an outage. The member then expires.
+   */
+  async fail(reason: unknown): Promise<void> {
+    this.#failed = true;
+    const report = (error: unknown) =>
+      this.#sender.report(`reporting the failure of "${this.name}" in "${this.#pool}" failed`, error);
+    const failing = this.#inTurn(async () => {
+      await this.#leave();
+      await this.#recordFailure(typeof reason === "string" ? reason : reasonOf(reason));
     });
+    if (await settlesWithin(GRACE, failing)) await failing.catch(report);
+    else report(new UnavailableError("no node answered"));
   }
 
   /** Undoes leave. The member gets back the weight and mark that it had, so a PICKMARK survives. */
   rejoin(): Promise<void> {
+    this.#failed = false;
     return this.#inTurn(async () => {
       if (this.#joined) return;
       const began = now();
       if (this.#callersLease) this.#callersLease.signal.throwIfAborted();
       else await this.#grant();
       await this.#firstAdd(began);
-      this.#error = undefined;
+      this.#error = this.#failure = undefined;
+      this.#confirmed = began;
+      if (this.#callersLease) membersOf(this.#callersLease).add(this);
       this.#heartbeat = controller(this.#sender.nodes.closed, this.#callersLease?.signal);
       const { signal } = this.#heartbeat;
       void repeat(began, Math.min(this.#ttl / 3, MAX_HEARTBEAT_INTERVAL), signal, () => this.#beat(signal));
@@ -105,8 +121,31 @@ export class Member {
     return !this.#callersLease?.lost && this.#heartbeat?.signal.aborted === false;
   }
 
-  #inTurn(step: () => Promise<void>): Promise<void> {
+  #inTurn<T>(step: () => Promise<T>): Promise<T> {
     return (this.#last = this.#last.then(step, step));
+  }
+
+  async #leave(): Promise<void> {
+    if (this.#callersLease) membersOf(this.#callersLease).delete(this);
+    if (!this.#joined) return;
+    this.#heartbeat?.abort(new LostError(`"${this.name}" has left the pool "${this.#pool}"`));
+    const all = await this.#sender.call(["PICKINFO", this.#pool]).catch(tolerate("NOPERM"));
+    const info = fields(fields(all).get(this.name));
+    if (info.size > 0) {
+      this.#weight = parseWeight(String(info.get("weight")));
+      this.#downFor = Number(info.get("up-in"));
+    }
+    await this.#revoke();
+    if ((await this.#present()) !== false) await this.#removeUnlessReplaced().catch(tolerate("NOPERM"));
+  }
+
+  /** The server records nothing while a successor is in the pool. */
+  async #recordFailure(reason: string): Promise<void> {
+    try {
+      await this.#callReserved("POOLFAIL", this.#pool, this.name, reason);
+    } catch (error) {
+      if (!codeOf(error)) throw error; // an older cluster, or an ACL, refuses it
+    }
   }
 
   #callReserved(...args: Arg[]): Promise<unknown> {
@@ -203,38 +242,53 @@ export class Member {
 
   /** Returns whether it succeeded. */
   async #beat(signal: AbortSignal): Promise<boolean> {
+    const began = now();
     const leaseId = this.#leaseId;
     let news: NodeJS.Timeout | undefined;
     try {
       const [hasLease, extended] = await Promise.all([this.#renewLease(signal), this.#extend(signal)]);
+      const cause = this.#causeOfLoss(hasLease);
       if (this.#extended && !extended) {
         // Slow commands can delay the repair, but must not delay the news.
-        news = after(this.#ttl / 6, () => this.#fail(new LostError("the member was removed or replaced")));
+        news = after(this.#ttl / 6, () => this.#report(new LostError(`the registration has ended: ${cause}`)));
       }
       this.#extended = extended;
-      if (!hasLease || !extended) await this.#inTurn(() => this.#repair(hasLease ? undefined : leaseId));
-      this.#error = undefined;
-      return true;
+      const intact = hasLease && extended;
+      const added = !intact && (await this.#inTurn(() => this.#repair(hasLease ? undefined : leaseId)));
+      this.#confirmed = Math.max(this.#confirmed, began);
+      this.#error = this.#failure = undefined;
+      if (added) this.#report(new LostError(`the member was removed, and has been added again: ${cause}`));
+      return !added;
     } catch (error) {
-      if (error !== signal.reason) this.#fail(error as Error);
+      this.#failure = error as Error;
+      if (error !== signal.reason) this.#report(this.#failure);
       return false;
     } finally {
       clearTimeout(news);
     }
   }
 
-  #fail(error: Error): void {
+  /** Explains why the member is missing. Within a TTL of a confirmed heartbeat, it cannot have expired. */
+  #causeOfLoss(hasLease: boolean): string {
+    if (now() - this.#confirmed < this.#ttl) {
+      return hasLease ? "another client removed or replaced it" : "another client revoked its lease";
+    }
+    const why = this.#failure ? messageOf(this.#failure) : "no node answered, or this process was paused or busy";
+    return `no heartbeat was confirmed within its TTL of ${String(this.#ttl)} ms: ${why}`;
+  }
+
+  #report(error: Error): void {
     this.#error = error;
     this.#sender.report(`the heartbeat of "${this.name}" in "${this.#pool}" failed`, error);
   }
 
-  /** Leaves a member that is in the pool as it is, with its weight and lease. */
-  async #repair(lostLeaseId?: string): Promise<void> {
-    if (!this.#joined) return;
+  /** Returns whether it has added the member. One that is in the pool stays as it is, with its weight and lease. */
+  async #repair(lostLeaseId?: string): Promise<boolean> {
+    if (!this.#joined) return false;
     if (lostLeaseId === this.#leaseId) await this.#grant();
-    if (!(await this.#removed())) return;
-    await this.#add();
-    throw new LostError("the member was removed, and has been added again; it had expired, or was deleted");
+    const removed = await this.#removed();
+    if (removed) await this.#add();
+    return removed;
   }
 
   async #removeUnlessReplaced(): Promise<void> {

@@ -334,6 +334,14 @@ class Member(_Owned[aio.Member]):
         """Removes the member, unless a successor has registered the same name. If that fails, it expires."""
         self._thread.clean_up(self._inner.leave())
 
+    def fail(self, reason: str) -> None:
+        """Leaves, and has the pool list the member as failed. A with block that ends by an error does so by itself.
+
+        It raises no RedisError, and waits at most 2 s for an outage. The member then expires.
+        """
+        with contextlib.suppress(ClosedError):
+            self._thread.clean_up(self._inner.fail(reason))
+
     def rejoin(self) -> None:
         """Undoes leave. The member gets back the weight and mark that it had, so an operator's drain survives."""
         self._thread.run(self._inner.rejoin())

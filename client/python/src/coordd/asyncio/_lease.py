@@ -1,6 +1,8 @@
 """Leases."""
 
+import asyncio
 import time
+from collections.abc import Awaitable, Callable
 from typing import Any, Self
 
 from .._names import process_name
@@ -9,6 +11,7 @@ from .._renewer import Forms
 from .._request import Request
 from .._sender import Sender
 from ..errors import NoLeaseError
+from ._failure import failure_of
 from ._held import GONE, Releasable
 
 
@@ -24,6 +27,7 @@ class Lease(Releasable):
 
     def __init__(self, sender: Sender, ttl: Duration) -> None:
         super().__init__(sender, "the lease", ttl)
+        self._on_failure: set[Callable[[str], Awaitable[None]]] = set()  # the fail of each member under it
 
     async def _grant(self, name: str | None) -> Self:
         name = name or process_name()
@@ -61,3 +65,10 @@ class Lease(Releasable):
     async def do(self, *command: Any) -> Any:
         """Runs SET, SADD, ZADD, HSET or the like, and attaches its result to the lease."""
         return self._sender.decode(await self._attach(Request(split_name(command))))
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        try:
+            if self._on_failure and (reason := failure_of(error)):
+                await asyncio.gather(*[fail(reason) for fail in self._on_failure])
+        finally:
+            await super().__aexit__(kind, error, traceback)

@@ -10,11 +10,12 @@ from typing import Any, Self
 import redis
 
 from .._log import log
-from .._protocol import Duration, code_of, fields, millis, seconds, text
+from .._protocol import GRACE, Duration, code_of, fields, millis, seconds, text
 from .._renewer import COMMITTED
 from .._request import Request
 from .._sender import Sender
 from ..errors import ClosedError, LostError, NoLeaseError
+from ._failure import failure_of
 from ._heartbeat import Heartbeat
 from ._held import DEFAULT_TTL, GONE, clean_up
 from ._lease import Lease, lease_renewal
@@ -45,6 +46,8 @@ class Member:
         self._heartbeat: asyncio.Task[None] | None = None
         self._repairing = asyncio.Lock()  # heartbeats overlap, but only one may grant or add
         self._extended = False  # by the last heartbeat
+        self._confirmed = 0.0  # when the newest heartbeat that succeeded began
+        self._failure = ""  # of the last heartbeat since then
         self.error: redis.RedisError | None = None
         """Why the member may be out of the pool."""
 
@@ -65,6 +68,9 @@ class Member:
         finally:
             renewing.cancel()
         self._heartbeat, self.error = self._sender.nodes.spawn(self._keep(began)), None
+        self._confirmed, self._failure = began, ""
+        if self._callers_lease:
+            self._callers_lease._on_failure.add(self.fail)
         return self
 
     async def _grant(self) -> None:
@@ -140,29 +146,42 @@ class Member:
 
     async def _beat(self) -> None:
         """Leaves a member that is in the pool as it is, with its weight and lease."""
-        lease_id = self._lease_id
+        began, lease_id = time.monotonic(), self._lease_id
         has_lease, extended = await asyncio.gather(self._renew_lease(lease_id), self._extend())
         was_extended, self._extended = self._extended, extended
-        if has_lease and extended:
-            return
+        cause, added = self._cause_of_loss(has_lease), False
         with contextlib.ExitStack() as cleanup:
             if was_extended and not extended:  # slow commands can delay the repair, but must not delay the news
-                loss = LostError("the member was removed or replaced")
+                loss = LostError(f"the registration has ended: {cause}")
                 cleanup.callback(asyncio.get_running_loop().call_later(self._ttl / 6, self._report, loss).cancel)
-            await self._repair(None if has_lease else lease_id)
+            if not has_lease or not extended:
+                added = await self._repair(None if has_lease else lease_id)
+        self._confirmed = max(self._confirmed, began)
+        if added:
+            raise LostError(f"the member was removed, and has been added again: {cause}")
 
-    async def _repair(self, lost_lease_id: str | None) -> None:
+    def _cause_of_loss(self, has_lease: bool) -> str:
+        """Explains why the member is missing. Within a TTL of a confirmed heartbeat, it cannot have expired."""
+        if time.monotonic() - self._confirmed >= self._ttl:
+            failure = self._failure or "no node answered, or this process was paused"
+            return f"no heartbeat was confirmed within its TTL of {self._ttl:g} s: {failure}"
+        return "another client removed or replaced it" if has_lease else "another client revoked its lease"
+
+    async def _repair(self, lost_lease_id: str | None) -> bool:
+        """Returns whether it has added the member."""
         async with self._repairing:
             if lost_lease_id == self._lease_id:
                 await self._grant()
-            if await self._removed():
+            if removed := await self._removed():
                 await self._add()
-                raise LostError("the member was removed, and has been added again; it had expired, or was deleted")
+            return removed
 
     def _report(self, error: redis.RedisError | None) -> None:
         if not self._heartbeat:  # it has left, or not joined yet
             return
         self.error = error
+        if not isinstance(error, LostError):
+            self._failure = str(error or "")
         if error:
             log.warning("the heartbeat of %r in %r failed: %s", self._name, self._pool, error)
 
@@ -174,14 +193,47 @@ class Member:
     async def leave(self) -> None:
         """Removes the member, unless a successor has registered the same name. If that fails, it expires."""
         if self._heartbeat:
-            self._sender.nodes.bind()
-            self._heartbeat.cancel()
-            self._heartbeat, self.error = None, LostError(f"{self._name!r} has left the pool {self._pool!r}")
-            leaving = self._sender.nodes.spawn(self._remove())
-            await asyncio.wait([leaving])  # it continues if the caller is cancelled
-            if leaving.cancelled():
-                raise ClosedError("the client was closed during the call")
-            leaving.result()
+            await self._end(None)
+
+    async def fail(self, reason: str) -> None:
+        """Leaves, and has the pool list the member as failed. A with block that ends by an error does so by itself.
+
+        It raises no RedisError, and waits at most 2 s for an outage. The member then expires.
+        """
+        try:
+            async with asyncio.timeout(GRACE):
+                await self._end(reason)
+        except (redis.RedisError, TimeoutError) as error:
+            cause = str(error) or "no node answered"
+            log.warning("reporting the failure of %r in %r failed: %s", self._name, self._pool, cause)
+
+    async def _end(self, reason: str | None) -> None:
+        self._sender.nodes.bind()
+        heartbeat = self._heartbeat
+        self._heartbeat, self.error = None, LostError(f"{self._name!r} has left the pool {self._pool!r}")
+        if self._callers_lease:
+            self._callers_lease._on_failure.discard(self.fail)
+        if heartbeat:
+            heartbeat.cancel()
+
+        async def end() -> None:
+            if heartbeat:
+                await self._remove()
+            if reason is not None:
+                await self._record_failure(reason)
+
+        ending = self._sender.nodes.spawn(end())
+        ending.add_done_callback(lambda task: task.cancelled() or task.exception())
+        await asyncio.wait([ending])  # it continues if the caller is cancelled
+        if ending.cancelled():
+            raise ClosedError("the client was closed during the call")
+        ending.result()
+
+    async def _record_failure(self, reason: str) -> None:
+        """The server records nothing while a successor is in the pool."""
+        encoded = str(reason).encode(errors="backslashreplace")
+        with contextlib.suppress(redis.ResponseError):  # an older cluster, or an ACL, refuses it
+            await self._sender.call_reserved("POOLFAIL", self._pool, self._name, encoded)
 
     async def rejoin(self) -> None:
         """Undoes leave. The member gets back the weight and mark that it had, so a PICKMARK survives."""
@@ -252,4 +304,7 @@ class Member:
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        await clean_up(self.leave, error)
+        if self._heartbeat and (reason := failure_of(error)):
+            await self.fail(reason)
+        else:
+            await clean_up(self.leave, error)
