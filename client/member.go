@@ -71,20 +71,19 @@ type standing struct {
 	weight    string // "" if unchanged
 	down      bool
 	downUntil time.Time // zero if the mark does not expire
+	reason    string    // of the mark; "" if it has none, as below feature version 8
 }
 
 // addScript adds a member with its TTL and mark in one step.
-// KEYS: the pool. ARGV: member, ms, weight or "", ms of the mark or -1 or 0.
+// KEYS: the pool. ARGV: member, ms, weight or "", and the options of PICKMARK if it has a mark.
 const addScript = `
 if ARGV[3] == '' then
 	redis.call('SADD', KEYS[1], ARGV[1])
 else
 	redis.call('ZADD', KEYS[1], ARGV[3], ARGV[1])
 end
-if ARGV[4] == '-1' then
-	redis.call('PICKMARK', KEYS[1], ARGV[1], 'DOWN')
-elseif ARGV[4] ~= '0' then
-	redis.call('PICKMARK', KEYS[1], ARGV[1], 'DOWN', 'PX', ARGV[4])
+if ARGV[4] then
+	redis.call('PICKMARK', KEYS[1], ARGV[1], unpack(ARGV, 4))
 end
 return redis.call('PEXPIREMEMBER', KEYS[1], ARGV[1], ARGV[2])`
 
@@ -194,10 +193,11 @@ func (m *Member) add(ctx context.Context) error {
 }
 
 func (m *Member) addWith(ctx context.Context, weight string) error {
-	db, mark := m.pool.db, m.standing.markMillis()
+	db, mark := m.pool.db, m.standing.markOptions()
 	lease := m.leaseID()
-	if lease == "" || mark != 0 {
-		err := doIdempotent(ctx, db, "EVAL", addScript, 1, m.pool.name, m.name, millis(m.cfg.TTL), weight, mark).Err()
+	if lease == "" || mark != nil {
+		script := []any{"EVAL", addScript, 1, m.pool.name, m.name, millis(m.cfg.TTL), weight}
+		err := doIdempotent(ctx, db, append(script, mark...)...).Err()
 		if lease == "" || err != nil && !isDenied(err) {
 			return err
 		}
@@ -220,11 +220,19 @@ func (m *Member) addWith(ctx context.Context, weight string) error {
 	return err
 }
 
-func (s standing) markMillis() int64 {
-	if s.down && s.downUntil.IsZero() {
-		return -1
+// markOptions returns those of the PICKMARK that restores the mark, or nil if there is none.
+func (s standing) markOptions() []any {
+	options := []any{"DOWN"}
+	switch left := time.Until(s.downUntil).Milliseconds(); {
+	case left > 0:
+		options = append(options, "PX", left)
+	case !s.down || !s.downUntil.IsZero():
+		return nil
 	}
-	return max(0, time.Until(s.downUntil).Milliseconds())
+	if s.reason != "" {
+		options = append(options, "REASON", s.reason)
+	}
+	return options
 }
 
 // OnError sets a function that is called when a heartbeat fails, and with ErrLost when one has

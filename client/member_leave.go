@@ -91,6 +91,10 @@ func (m *Member) rememberStanding(ctx context.Context) {
 	if m.standing.down = upIn != 0; upIn > 0 {
 		m.standing.downUntil = time.Now().Add(time.Duration(upIn) * time.Millisecond)
 	}
+	if m.standing.down {
+		marked := doIdempotent(ctx, m.pool.db, "PICKINFO", m.pool.name, "MARKED").Val()
+		m.standing.reason, _ = fields(fields(marked)[m.name])["health-reason"].(string)
+	}
 }
 
 // revoke ends the member's own lease, which removes the member if it is still attached.

@@ -24,6 +24,7 @@ type Pool struct {
 // The states of a member that the client tells apart.
 const (
 	stateUp      = "up"
+	stateDown    = "down"
 	stateDrained = "drained"
 )
 
@@ -144,13 +145,13 @@ func (p *Pool) info(ctx context.Context) (map[string]any, error) {
 //
 // If the member has received the request, the request may be what is faulty, and half of the
 // members stay. Otherwise one does, in case the fault is in this client's network.
-func (p *Pool) markDown(ctx context.Context, member string, d time.Duration, received bool) error {
+func (p *Pool) markDown(ctx context.Context, member string, d time.Duration, received bool, reason string) error {
 	enough := func(up, all int) bool { return up > 0 && (!received || 2*up >= all) }
 	info, err := p.info(ctx)
 	if up, all := countRotation(info); err != nil || fields(info[member])["state"] != stateUp || !enough(up-1, all) {
 		return err
 	}
-	if err := doIdempotent(ctx, p.db, "PICKMARK", p.name, member, "DOWN", "PX", millis(d)).Err(); err != nil {
+	if err := p.sendMark(ctx, member, d, reason); err != nil {
 		return err
 	}
 	// Other clients may have marked the rest meanwhile.
@@ -159,6 +160,20 @@ func (p *Pool) markDown(ctx context.Context, member string, d time.Duration, rec
 		return err
 	}
 	return doIdempotent(ctx, p.db, "PICKMARK", p.name, member, "UP").Err()
+}
+
+// sendMark leaves out the reason below feature version 8.
+func (p *Pool) sendMark(ctx context.Context, member string, d time.Duration, reason string) error {
+	mark := []any{"PICKMARK", p.name, member, "DOWN", "PX", millis(d)}
+	reasons := feature{p, "PICKMARK REASON"}
+	if !reasons.isRefused() {
+		err := doIdempotent(ctx, p.db, append(mark, "REASON", reason)...).Err()
+		if !isUnknownOption(err) {
+			return err
+		}
+		reasons.noteRefusal()
+	}
+	return doIdempotent(ctx, p.db, mark...).Err()
 }
 
 // countRotation returns how many members are up, and how many will be once their marks expire.

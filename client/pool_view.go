@@ -15,7 +15,7 @@ import (
 
 // PoolView is a local copy of a pool's members that follows the server. It always
 // shows a state that the pool has had: during an outage or a reload it keeps the
-// last one. It includes members that are marked down; States tells them apart.
+// last one. It includes members that are marked down; Health tells them apart.
 type PoolView struct {
 	pool *Pool
 	stop context.CancelFunc
@@ -25,10 +25,16 @@ type PoolView struct {
 
 	mu      sync.Mutex // guards the fields below
 	members map[string]float64
-	marked  map[string]string // the states that CHANGES does not report, by member
-	changed chan struct{}     // closed and replaced when members or marked changes
-	typeErr error             // set while the key is not a pool
-	err     error             // of the last request
+	marked  map[string]marking // by member
+	changed chan struct{}      // closed and replaced when members or marked changes
+	typeErr error              // set while the key is not a pool
+	err     error              // of the last request
+}
+
+// marking is what CHANGES does not report of a member.
+type marking struct {
+	state string
+	down  bool // a drain hides that in state
 }
 
 // View loads the pool and keeps the copy current until Close. It retries until the
@@ -81,7 +87,7 @@ func (v *PoolView) follow(ctx context.Context, loaded chan<- error) {
 
 // readMarks returns the members that are marked down or have a drain, or the earlier ones after a temporary
 // error. It follows each update, so that a drained member never appears with its weight.
-func (v *PoolView) readMarks(ctx context.Context) (map[string]string, error) {
+func (v *PoolView) readMarks(ctx context.Context) (map[string]marking, error) {
 	if time.Since(v.refused) < refusalTime {
 		return nil, nil
 	}
@@ -93,9 +99,12 @@ func (v *PoolView) readMarks(ctx context.Context) (map[string]string, error) {
 	if isDenied(err) {
 		v.refused = time.Now()
 	}
-	marked := map[string]string{}
+	marked := map[string]marking{}
 	for member, info := range fields(reply) {
-		marked[member], _ = fields(info)["state"].(string)
+		info := fields(info)
+		state, _ := info["state"].(string)
+		upIn, _ := info["up-in"].(int64)
+		marked[member] = marking{state: state, down: upIn != 0}
 	}
 	return marked, nil
 }
@@ -106,7 +115,7 @@ func (v *PoolView) setErr(err error) {
 	v.err = err
 }
 
-func (v *PoolView) apply(update Update, marked map[string]string, marksErr error) {
+func (v *PoolView) apply(update Update, marked map[string]marking, marksErr error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.err = marksErr
@@ -124,10 +133,8 @@ func (v *PoolView) apply(update Update, marked map[string]string, marksErr error
 		case removed:
 			clear(v.members)
 			v.typeErr = nil
-		case e.Type == "set":
-			v.members[e.Member] = 1
-		case e.Type == "zset":
-			v.members[e.Member], _ = strconv.ParseFloat(e.Value, 64) // the server sends only valid scores
+		case e.Type == "set" || e.Type == "zset": // in a set, only a drained member has a value
+			v.members[e.Member], _ = strconv.ParseFloat(cmp.Or(e.Value, "1"), 64) // the server sends only valid scores
 		default:
 			v.typeErr = fmt.Errorf("client: pool %q is a %s, not a set or sorted set", v.pool.name, e.Type)
 		}
@@ -144,8 +151,8 @@ func (v *PoolView) Members() map[string]float64 {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	members := maps.Clone(v.members)
-	for member, state := range v.marked {
-		if _, present := members[member]; present && state == stateDrained {
+	for member, mark := range v.marked {
+		if _, present := members[member]; present && mark.state == stateDrained {
 			members[member] = 0
 		}
 	}
@@ -154,6 +161,7 @@ func (v *PoolView) Members() map[string]float64 {
 
 // States returns the state of each member as PICKINFO reports it: "up", "down" or "drained". A mark
 // of PICKMARK shows within 3 s. Marks and drains need feature version 7, and permission for PICKINFO.
+// From version 8, drains show without that permission.
 func (v *PoolView) States() map[string]string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -163,9 +171,24 @@ func (v *PoolView) States() map[string]string {
 		if weight > 0 {
 			state = stateUp
 		}
-		states[member] = cmp.Or(v.marked[member], state)
+		states[member] = cmp.Or(v.marked[member].state, state)
 	}
 	return states
+}
+
+// Health returns "down" for each member that is marked down, and "up" for the others. Unlike in
+// States, a drain does not hide a mark. Without permission for PICKINFO, all members are up.
+func (v *PoolView) Health() map[string]string {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	health := make(map[string]string, len(v.members))
+	for member := range v.members {
+		health[member] = stateUp
+		if v.marked[member].down {
+			health[member] = stateDown
+		}
+	}
+	return health
 }
 
 // Changed returns a channel that is closed at the next change or reload. Call it

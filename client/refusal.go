@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"sync"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 )
 
 // refusalTime is how long a refused request is not sent again. The cluster or the ACL user may be upgraded meanwhile.
@@ -28,6 +30,11 @@ func (f feature) noteRefusal() {
 	if !known {
 		time.AfterFunc(refusalTime, func() { refusals.Delete(f) })
 	}
+}
+
+// isUnknownOption reports whether err is how an older cluster refuses a newer option.
+func isUnknownOption(err error) bool {
+	return redis.HasErrorPrefix(err, "syntax error") || redis.HasErrorPrefix(err, "wrong number of arguments")
 }
 
 // isComparable reports whether a client can be the key of a map. A wrapper that is passed by value may not be.

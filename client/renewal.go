@@ -55,7 +55,7 @@ type fallback struct{ needed atomic.Bool }
 func (f *fallback) run(newer, older func() (bool, error)) (bool, error) {
 	if !f.needed.Load() {
 		ok, err := newer()
-		if !redis.HasErrorPrefix(err, "syntax error") && !redis.HasErrorPrefix(err, "wrong number of arguments") {
+		if !isUnknownOption(err) {
 			return ok, err
 		}
 		f.needed.Store(true)

@@ -48,8 +48,9 @@ type TransportConfig struct {
 // Members are host:port addresses. The Host header is not changed, except by an HTTP proxy.
 //
 // A member that cannot be reached, or fails before it has sent response headers, is
-// marked down for all clients of the pool. A response is never a failure, whatever
-// its status, and neither is the caller's cancellation, deadline or invalid request.
+// marked down for all clients of the pool, with the kind of failure as the reason.
+// A response is never a failure, whatever its status, and neither is the caller's
+// cancellation, deadline or invalid request.
 // The last member is never marked, and failures after a connection was made mark at
 // most half of the members, because the request itself may be the cause.
 //
@@ -118,7 +119,7 @@ func (t *Transport) balance(req *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 		if attempt.memberFailed(err) {
-			t.markDown(req.Context(), load.Member, attempt.connected.Load())
+			t.markDown(req.Context(), load.Member, attempt.connected.Load(), err)
 		}
 		tried = append(tried, load.Member)
 		failures = errors.Join(failures, fmt.Errorf("member %q: %w", load.Member, err))
@@ -160,7 +161,7 @@ func (t *Transport) release(load *Load) {
 }
 
 // markDown returns when the member is marked, ctx ends or the cluster is slow. Marking continues then.
-func (t *Transport) markDown(ctx context.Context, member string, received bool) {
+func (t *Transport) markDown(ctx context.Context, member string, received bool, failure error) {
 	if outage := fallbackOf(t.pool).markDown(member, t.cfg.DownFor); outage {
 		return
 	}
@@ -168,7 +169,7 @@ func (t *Transport) markDown(ctx context.Context, member string, received bool) 
 	go func() {
 		defer close(marked)
 		t.maintain("marking down", member, func(ctx context.Context) error {
-			return t.pool.markDown(ctx, member, t.cfg.DownFor, received)
+			return t.pool.markDown(ctx, member, t.cfg.DownFor, received, markReason(failure, received))
 		})
 	}()
 	select {

@@ -78,7 +78,7 @@ func (b balancer) send(req *http.Request) (string, error) {
 }
 
 func (b balancer) info(member, field string) any {
-	info := must[any](b.t)(b.db.Do(b.t.Context(), "PICKINFO", b.pool).Result())
+	info := must[any](b.t)(b.db.Do(b.t.Context(), "PICKINFO", b.pool, "FULL").Result())
 	return info.(map[any]any)[member].(map[any]any)[field]
 }
 
@@ -101,7 +101,9 @@ func (b balancer) awaitTickets(member string, want int64) {
 
 func TestTransport(t *testing.T) {
 	t.Parallel()
-	db := connect(t, start(t, 1).Nodes[0])
+	c := start(t, 1)
+	c.WaitUpgraded(t)
+	db := connect(t, c.Nodes[0])
 	for name, test := range map[string]func(*testing.T, *redis.Client){
 		"retries": testRetries, "caller faults": testCallerFaults, "tickets": testTickets, "upgrade": testUpgrade,
 		"responses": testResponses, "attempts": testAttempts, "reused connection": testReusedConnection, "operator mark": testOperatorMark,
@@ -138,6 +140,10 @@ func testRetries(t *testing.T, db *redis.Client) {
 			}
 			if upIn := b.info(c.bad, "up-in").(int64); upIn <= 0 {
 				t.Errorf("the failing member has up-in %d", upIn)
+			}
+			reasons := map[string]string{refusing: "connecting failed: connection refused", aborting: "a request failed"}
+			if reason := fmt.Sprint(b.info(c.bad, "health-reason")); !strings.HasPrefix(reason, reasons[c.bad]) {
+				t.Errorf("the reason of its mark is %q", reason)
 			}
 			b.awaitTickets(c.bad, 0)
 		})

@@ -24,6 +24,6 @@ export type { Member, MemberOptions } from "./member";
 export type { Addresses, ClientOptions } from "./options";
 export type { PickLeastOptions, PickOptions, Pool } from "./pool";
 export type { Queue, QueueOptions, ScheduleOptions, WorkOptions } from "./queue";
-export type { Members, MemberState, PoolView } from "./view";
+export type { MemberHealth, Members, MemberState, PoolView } from "./view";
 export type { Update, WatchEvent, WatchOptions } from "./watch";
 export type { Item } from "./item";

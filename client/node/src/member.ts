@@ -41,6 +41,8 @@ export class Member {
   #weight?: number;
   /** The rest of the mark that it had when it left; -1 if that was permanent. */
   #downFor = 0;
+  /** Empty if the mark had none, as below feature version 8. */
+  #markReason = "";
   #heartbeat?: AbortController;
   #error?: Error;
   /** By the last heartbeat. */
@@ -135,6 +137,12 @@ export class Member {
       this.#weight = parseWeight(String(info.get("weight")));
       this.#downFor = Number(info.get("up-in"));
     }
+    if (this.#downFor) {
+      const marked = await this.#sender.call(["PICKINFO", this.#pool, "MARKED"]).catch(tolerate("ERR")); // below version 7
+      this.#markReason = String(
+        (fields(fields(marked).get(this.name)).get("health-reason") as Buffer | undefined) ?? "",
+      );
+    }
     await this.#revoke();
     if ((await this.#present()) !== false) await this.#removeUnlessReplaced().catch(tolerate("NOPERM"));
   }
@@ -207,6 +215,7 @@ export class Member {
     if (!this.#downFor) return this.#sender.call(add, { wrap: true, idempotent: true });
     // In one step, so that no client picks it between the two.
     const mark = ["PICKMARK", this.#pool, this.name, "DOWN", ...(this.#downFor > 0 ? ["PX", this.#downFor] : [])];
+    if (this.#markReason) mark.push("REASON", this.#markReason);
     for (const reply of await this.#sender.call<unknown[]>(["EXEC"], { queued: [add, mark] })) {
       if (reply instanceof Error) throw reply;
     }

@@ -14,6 +14,21 @@ export type Members = ReadonlyMap<string, number>;
 export type MemberState = "up" | "down" | "drained";
 type States = ReadonlyMap<string, MemberState>;
 
+/** Whether a member is marked down. */
+export type MemberHealth = "up" | "down";
+
+/** What CHANGES does not report of a member. A drain hides its health in its state. */
+interface Marking {
+  state: MemberState;
+  health: MemberHealth;
+}
+type Markings = ReadonlyMap<string, Marking>;
+
+function markingOf(about: unknown): Marking {
+  const info = fields(about);
+  return { state: String(info.get("state")) as MemberState, health: info.get("up-in") === 0 ? "up" : "down" };
+}
+
 const REFUSAL_PAUSE = 60_000; // after NOPERM, which fills the ACL log
 
 /** A local copy of a pool. It always shows a state that the pool has had, including members marked down. */
@@ -25,8 +40,8 @@ export class PoolView {
   /** As stored. */
   #weights: Members = new Map();
   #states: States = new Map();
-  /** The states that CHANGES does not report. */
-  #marked: States = new Map();
+  #health: ReadonlyMap<string, MemberHealth> = new Map();
+  #marked: Markings = new Map();
   /** When the cluster last refused to list those. */
   #refusedAt = -Infinity;
   #error?: Error;
@@ -57,6 +72,11 @@ export class PoolView {
   /** A snapshot of each member's state. A mark of PICKMARK shows within about 5 s. */
   get states(): ReadonlyMap<string, MemberState> {
     return this.#states;
+  }
+
+  /** A snapshot of each member's health. Unlike in states, a drain does not hide a mark. */
+  get health(): ReadonlyMap<string, MemberHealth> {
+    return this.#health;
   }
 
   /** Why members is out of date: no node can serve, the key is not a pool, or the view has stopped. */
@@ -101,11 +121,11 @@ export class PoolView {
   }
 
   /** Follows each update, so that a drained member never appears with its weight. */
-  async #readMarks(signal: AbortSignal): Promise<States> {
+  async #readMarks(signal: AbortSignal): Promise<Markings> {
     if (now() < this.#refusedAt + REFUSAL_PAUSE) return new Map();
     try {
       const info = fields(await this.#sender.call(["PICKINFO", this.#sender.key(this.name), "MARKED"], { signal }));
-      return new Map([...info].map(([member, about]) => [member, String(fields(about).get("state")) as MemberState]));
+      return new Map([...info].map(([member, about]) => [member, markingOf(about)]));
     } catch (error) {
       if (!codeOf(error) || isPressure(error)) return this.#marked;
       if (codeOf(error) === "NOPERM") this.#refusedAt = now();
@@ -113,7 +133,7 @@ export class PoolView {
     }
   }
 
-  #apply({ reset, events }: Update, marked: States): void {
+  #apply({ reset, events }: Update, marked: Markings): void {
     this.#error = undefined;
     if (!reset && events.length === 0 && isDeepStrictEqual(marked, this.#marked)) return;
     const members = new Map(reset ? [] : this.#weights);
@@ -131,8 +151,11 @@ export class PoolView {
     }
     this.#weights = members;
     this.#marked = marked;
-    this.#members = new Map([...members].map(([m, weight]) => [m, marked.get(m) === "drained" ? 0 : weight]));
-    this.#states = new Map([...members].map(([m, weight]) => [m, marked.get(m) ?? (weight > 0 ? "up" : "drained")]));
+    this.#members = new Map([...members].map(([m, weight]) => [m, marked.get(m)?.state === "drained" ? 0 : weight]));
+    this.#states = new Map(
+      [...members].map(([m, weight]) => [m, marked.get(m)?.state ?? (weight > 0 ? "up" : "drained")]),
+    );
+    this.#health = new Map([...members.keys()].map((m) => [m, marked.get(m)?.health ?? "up"]));
     this.#changes.emit("change");
   }
 }

@@ -25,11 +25,12 @@ test("leave spares a successor, and rejoin restores weight and mark", async ({ d
   const member = await pool.register("a", { weight: 3 });
   await old.leave();
   assert.equal(await db.zscore(key, "a"), "3");
-  await db.pipeline().zadd(key, 5, "a").call("PICKMARK", key, "a", "DOWN").exec();
+  await db.pipeline().zadd(key, 5, "a").call("PICKMARK", key, "a", "DOWN", "REASON", "slow").exec();
   await member.leave();
   assert.equal(await db.exists(key), 0);
   await member.rejoin();
   assert.equal(await db.zscore(key, "a"), "5");
+  assert.match(String(await db.call("PICKINFO", key, "FULL")), /health-reason,slow/);
   await assert.rejects(pool.pick(), NoMemberError);
 });
 
@@ -88,9 +89,22 @@ test("a view shows drains and marks", async ({ db, key }) => {
   await db.zadd(key, 2, "a", 1, "b", 1, "c", 0, "d");
   assert.deepEqual(Object.fromEntries(await view.waitFor((members) => members.size)), { a: 0, b: 1, c: 1, d: 0 });
   await db.call("PICKMARK", key, "b", "DOWN");
+  await db.call("PICKMARK", key, "d", "DOWN");
   await db.call("POOLUNDRAIN", key, "a");
   await view.waitFor((members) => members.get("a") === 2);
   assert.deepEqual(Object.fromEntries(view.states), { a: "up", b: "down", c: "up", d: "drained" });
+  assert.deepEqual(Object.fromEntries(view.health), { a: "up", b: "down", c: "up", d: "down" });
+  view.close();
+});
+
+test("a view shows a drain without PICKINFO", async ({ db, key, proxied }) => {
+  const [client, proxy] = await proxied();
+  await db.pipeline().sadd(key, "a", "b").call("POOLDRAIN", key, "a").exec();
+  proxy.refuse("PICKINFO", "NOPERM denied");
+  const view = await client.pool(key).view();
+  assert.deepEqual(Object.fromEntries(view.members), { a: 0, b: 1 });
+  await db.call("POOLUNDRAIN", key, "a");
+  await view.waitFor((members) => members.get("a") === 1);
   view.close();
 });
 

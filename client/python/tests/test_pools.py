@@ -52,11 +52,12 @@ def test_leaving_spares_a_successor(nodes, options, key, leased):
 def test_a_drained_member_leaves_and_rejoins_drained(nodes, options, key):
     with coordd.connect(nodes, **options) as db, db.pool(key).register("a", weight=2) as member:
         db.zadd(key, {"a": 0})  # also detaches it from its lease
-        db.execute_command("PICKMARK", key, "a", "DOWN")
+        db.execute_command("PICKMARK", key, "a", "DOWN", "REASON", "slow")
         member.leave()
         assert not db.exists(key)
         member.rejoin()
-        state = fields(info(db, "PICKINFO", key)["a"])
+        state = fields(info(db, "PICKINFO", key, "FULL")["a"])
+        assert text(state["health-reason"]) == "slow"
         assert (float(state["weight"]), state["up-in"], member.error) == (0, -1, None)
 
 
@@ -112,9 +113,21 @@ def test_a_view_shows_drains_and_marks(db, key):
         view.wait_for(bool)
         assert view.members == {"a": 0, "b": 1, "c": 1, "d": 0}
         db.execute_command("PICKMARK", key, "b", "DOWN")
+        db.execute_command("PICKMARK", key, "d", "DOWN")
         db.execute_command("POOLUNDRAIN", key, "a")
         view.wait_for(lambda members: members["a"] == 2)
         assert view.states == {"a": "up", "b": "down", "c": "up", "d": "drained"}
+        assert view.health == {"a": "up", "b": "down", "c": "up", "d": "down"}
+
+
+def test_a_view_shows_a_drain_without_pickinfo(proxy, proxied, db, key):
+    db.sadd(key, "a", "b")
+    db.execute_command("POOLDRAIN", key, "a")
+    proxy.answer("PICKINFO", "-NOPERM denied")
+    with proxied.pool(key).view() as view:
+        assert view.members == {"a": 0, "b": 1}
+        db.execute_command("POOLUNDRAIN", key, "a")
+        view.wait_for(lambda members: members["a"] == 1)
 
 
 @in_asyncio

@@ -372,6 +372,12 @@ class PoolView(_Owned[aio.PoolView]):
         return self._inner.states
 
     @property
+    def health(self) -> dict[str, str]:
+        """Each member's health, "up" or "down". Unlike in states, a drain does not hide a mark."""
+        self._thread.check_owner()
+        return self._inner.health
+
+    @property
     def error(self) -> redis.RedisError | None:
         """Why members is out of date: no node can serve, the key is not a pool, or the view has stopped."""
         return self._inner.error

@@ -43,6 +43,7 @@ class Member:
         # A lease of its own is renewed by the heartbeat. Unlike a Lease, it continues after a long outage.
         self._lease_id = lease.id if lease else ""
         self._down_ms = 0  # of the mark that it had when it left; -1 if that was permanent
+        self._mark_reason = b""  # empty if it had none, as below feature version 8
         self._heartbeat: asyncio.Task[None] | None = None
         self._repairing = asyncio.Lock()  # heartbeats overlap, but only one may grant or add
         self._extended = False  # by the last heartbeat
@@ -106,6 +107,8 @@ class Member:
             return
         # In one step, so that no client picks it between the two.
         mark = ("PICKMARK", self._pool, self._name, "DOWN", *(("PX", self._down_ms) if self._down_ms > 0 else ()))
+        if self._mark_reason:
+            mark = (*mark, "REASON", self._mark_reason)
         for reply in await self._sender.result(Request(("EXEC",), [add, mark])):
             if isinstance(reply, Exception):
                 raise reply
@@ -246,10 +249,19 @@ class Member:
         with contextlib.suppress(redis.exceptions.NoPermissionError):
             if info := fields(await self._sender.call("PICKINFO", self._pool)).get(self._name):
                 self._weight, self._down_ms = float(fields(info)["weight"]), fields(info)["up-in"]
+        if self._down_ms:
+            self._mark_reason = await self._read_mark_reason()
         await self._revoke()
         with contextlib.suppress(redis.exceptions.NoPermissionError):  # then it expires
             if await self._present() is not False:
                 await self._remove_unless_replaced()
+
+    async def _read_mark_reason(self) -> bytes:
+        try:
+            marked = fields(await self._sender.call("PICKINFO", self._pool, "MARKED"))
+        except redis.ResponseError:  # below feature version 7
+            return b""
+        return bytes(fields(marked.get(self._name, [])).get("health-reason", b""))
 
     async def _revoke(self) -> None:
         if not self._callers_lease:

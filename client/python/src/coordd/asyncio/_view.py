@@ -5,7 +5,7 @@ import contextlib
 import math
 import time
 from collections.abc import Callable
-from typing import Self
+from typing import NamedTuple, Self
 
 import redis
 
@@ -18,6 +18,13 @@ from ._watch import Update, watch
 _REFUSAL_PAUSE = 60.0  # after NOPERM, which fills the ACL log
 
 
+class _Marking(NamedTuple):
+    """What CHANGES does not report of a member."""
+
+    state: str
+    is_down: bool  # a drain hides that in state
+
+
 class PoolView:
     """A local copy of a pool. It always shows a state that the pool has had, including members marked down."""
 
@@ -26,7 +33,8 @@ class PoolView:
         self._members: dict[str, float] = {}  # replaced, never changed, so that any thread can read it
         self._weights: dict[str, float] = {}  # as stored
         self._states: dict[str, str] = {}  # replaced like _members
-        self._marked: dict[str, str] = {}  # the states that CHANGES does not report
+        self._health: dict[str, str] = {}  # replaced like _members
+        self._marked: dict[str, _Marking] = {}
         self._refused_at = -math.inf  # when the cluster last refused to list those
         self._error: redis.RedisError | None = None
         self._wrong_type: redis.RedisError | None = None
@@ -41,6 +49,11 @@ class PoolView:
     def states(self) -> dict[str, str]:
         """Each member's state as in PICKINFO: "up", "down" or "drained". A mark of PICKMARK shows within about 5 s."""
         return dict(self._states)
+
+    @property
+    def health(self) -> dict[str, str]:
+        """Each member's health, "up" or "down". Unlike in states, a drain does not hide a mark."""
+        return dict(self._health)
 
     @property
     def error(self) -> redis.RedisError | None:
@@ -66,7 +79,7 @@ class PoolView:
         except redis.RedisError as error:
             self._error = error
 
-    async def _read_marks(self) -> dict[str, str]:
+    async def _read_marks(self) -> dict[str, _Marking]:
         """Follows each update, so that a drained member never appears with its weight."""
         if time.monotonic() < self._refused_at + _REFUSAL_PAUSE:
             return {}
@@ -78,7 +91,8 @@ class PoolView:
             if code_of(error) == "NOPERM":
                 self._refused_at = time.monotonic()
             return {}
-        return {member: text(fields(about)["state"]) for member, about in fields(info).items()}
+        members = {member: fields(about) for member, about in fields(info).items()}
+        return {member: _Marking(text(about["state"]), about["up-in"] != 0) for member, about in members.items()}
 
     def _fail(self, error: redis.RedisError) -> None:
         self._error = error
@@ -88,7 +102,7 @@ class PoolView:
         self._changed.set()
         self._changed = asyncio.Event()
 
-    def _apply(self, update: Update, marked: dict[str, str]) -> None:
+    def _apply(self, update: Update, marked: dict[str, _Marking]) -> None:
         self._error = None
         if not update.reset and not update.events and marked == self._marked:
             return
@@ -104,8 +118,10 @@ class PoolView:
             else:
                 members.pop(text(event.member), None)
         self._weights, self._marked, self._wrong_type = members, marked, wrong_type
-        self._members = {m: 0.0 if marked.get(m) == "drained" else weight for m, weight in members.items()}
-        self._states = {m: marked.get(m, "up" if weight > 0 else "drained") for m, weight in members.items()}
+        states = {m: marking.state for m, marking in marked.items()}
+        self._health = {m: "down" if m in marked and marked[m].is_down else "up" for m in members}
+        self._members = {m: 0.0 if states.get(m) == "drained" else weight for m, weight in members.items()}
+        self._states = {m: states.get(m, "up" if weight > 0 else "drained") for m, weight in members.items()}
         self._notify()
 
     async def wait_for(self, ready: Callable[[dict[str, float]], object], timeout: Duration | None = None) -> bool:
