@@ -29,7 +29,7 @@ var said = map[string]string{
 		`a late write of first: FENCED token \d+ is older than \d+, the newest seen for 'example:\{election\}'\nwhat counts is the plan of second`,
 	"cache":               `100 reads, loads: \d+\nafter it has expired: \d+ EUR`,
 	"counter":             `different numbers: 1000`,
-	"discovery":           `both are up: map\[app-1:2 app-2:2\]\napp-2 has crashed: map\[app-1:4\]\napp-2 has left the pool`,
+	"discovery":           `both are up: map\[app-1:2 app-2:2\]\napp-2 is broken: map\[app-1:4\]\napp-2 has left the pool`,
 	"taskqueue":           `done: 20 left: 0`,
 	"least-pick":          `under way: map\[large:9 small:3\]\nafter two are done: map\[small:2\]\nafter a while: small has 1 under way`,
 	"registration":        `registered: \[app-1 app-2 app-3\]\napp-3 is silent: \[app-1 app-2\]`,
@@ -49,6 +49,7 @@ func TestExamplesKeepTheirPromise(t *testing.T) {
 		}
 	})
 	startCluster(t, filepath.Join(bin, "coordd"), port)
+	t.Run("SIGTERM", func(t *testing.T) { testSIGTERM(t, bin, fmt.Sprintf("127.0.0.1:%d", port)) })
 	eachExample(t, "on three nodes", func(t *testing.T, name string) {
 		want := regexp.MustCompile(`^(?:` + said[name] + `)\n$`)
 		for node := range 3 {

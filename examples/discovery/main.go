@@ -1,6 +1,5 @@
-// Command discovery registers two HTTP servers under leases, follows their pool and
-// balances requests over it. A server that crashes is skipped at once, and one whose
-// lease ends leaves the pool.
+// Command discovery registers two HTTP servers, follows their pool and balances requests
+// over it. A server that breaks is skipped at once, and one that stops leaves the pool.
 package main
 
 import (
@@ -10,39 +9,89 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
-	"net/http/httptest"
 	"os"
+	"os/signal"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"coordd/client"
 )
 
+const name = "example:web"
+
 func main() {
+	as := flag.String("as", "", "be a server of this name, until SIGTERM")
 	flag.Parse()
 	addr := cmp.Or(flag.Arg(0), os.Getenv("COORDD_ADDR"), "127.0.0.1:6379")
-	if err := run(context.Background(), addr); err != nil {
+	if err := start(context.Background(), addr, *as); err != nil {
 		fmt.Fprintln(os.Stderr, "discovery:", err)
 		os.Exit(1)
 	}
 }
 
-// doc: register-go
-// register keeps addr in the pool until ctx ends or the lease is lost.
-func register(ctx context.Context, db client.Doer, pool *client.Pool, addr string) error {
-	lease, err := client.Grant(ctx, db, client.LeaseConfig{TTL: 10 * time.Second, Name: addr})
+func start(ctx context.Context, addr, as string) error {
+	db, err := client.Dial(ctx, strings.Split(addr, ","), client.DialConfig{})
 	if err != nil {
 		return err
 	}
-	defer lease.Revoke()
-	if _, err := pool.Register(ctx, addr, client.MemberConfig{Weight: 1, Lease: lease}); err != nil {
+	defer db.Close()
+	pool := client.NewPool(db, name)
+	if as != "" {
+		return (&app{name: as}).run(ctx, pool)
+	}
+	if err := db.Del(ctx, name).Err(); err != nil {
 		return err
 	}
-	alive := lease.Context(ctx)
-	<-alive.Done()
-	return context.Cause(alive) // after client.ErrLost, call register again
+	return run(ctx, pool)
+}
+
+// app answers with its name, or hangs up once it is broken.
+type app struct {
+	name   string
+	broken atomic.Bool
+}
+
+func (a *app) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
+	if a.broken.Load() {
+		panic(http.ErrAbortHandler)
+	}
+	fmt.Fprint(w, a.name)
+}
+
+func (a *app) run(ctx context.Context, pool *client.Pool) error {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+	return serve(ctx, pool, &http.Server{Handler: a, ReadHeaderTimeout: time.Minute}, listener)
+}
+
+// doc: register-go
+// serve keeps a server in the pool until it fails, ctx ends or a signal asks it to stop.
+func serve(ctx context.Context, pool *client.Pool, server *http.Server, listener net.Listener) error {
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
+	defer stop()
+	member, err := pool.Register(ctx, listener.Addr().String(), client.MemberConfig{Weight: 1, TTL: 10 * time.Second})
+	if err != nil {
+		return err
+	}
+	failed := make(chan error, 1)
+	go func() { failed <- server.Serve(listener) }()
+	select {
+	case err := <-failed:
+		return errors.Join(err, member.Fail(ctx, err.Error()))
+	case <-ctx.Done():
+		stopping, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		defer cancel()
+		left := member.Leave(stopping) // first, so that no new requests arrive
+		return errors.Join(left, server.Shutdown(stopping))
+	}
 }
 
 // end
@@ -101,45 +150,34 @@ func expectAnswers(pool *client.Pool, when, want string) error {
 	return nil
 }
 
-func run(ctx context.Context, addr string) error {
-	db, err := client.Dial(ctx, strings.Split(addr, ","), client.DialConfig{})
-	if err != nil {
-		return err
-	}
-	defer db.Close()
-	const name = "example:web"
-	if err := db.Del(ctx, name).Err(); err != nil {
-		return err
-	}
-	pool := client.NewPool(db, name)
-	var registered sync.WaitGroup
-	defer registered.Wait()
+func run(ctx context.Context, pool *client.Pool) error {
+	var running sync.WaitGroup
+	defer running.Wait()
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	start := func(ctx context.Context, name string) *httptest.Server {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, name) }))
-		registered.Go(func() {
-			if err := register(ctx, db, pool, server.Listener.Addr().String()); !errors.Is(err, context.Canceled) {
+	launch := func(ctx context.Context, a *app) {
+		running.Go(func() {
+			if err := a.run(ctx, pool); err != nil {
 				fail(err)
 			}
 		})
-		return server
 	}
-	secondCtx, deregister := context.WithCancel(ctx)
-	defer deregister()
-	first, second := start(ctx, "app-1"), start(secondCtx, "app-2")
-	defer first.Close()
+	second := &app{name: "app-2"}
+	secondCtx, stopSecond := context.WithCancel(ctx)
+	defer stopSecond()
+	launch(ctx, &app{name: "app-1"})
+	launch(secondCtx, second)
 	if err := awaitSize(ctx, pool, 2); err != nil {
 		return err
 	}
 	if err := expectAnswers(pool, "both are up:", "map[app-1:2 app-2:2]"); err != nil {
 		return err
 	}
-	second.Close()
-	if err := expectAnswers(pool, "app-2 has crashed:", "map[app-1:4]"); err != nil {
+	second.broken.Store(true)
+	if err := expectAnswers(pool, "app-2 is broken:", "map[app-1:4]"); err != nil {
 		return err
 	}
-	deregister()
+	stopSecond()
 	if err := awaitSize(ctx, pool, 1); err != nil {
 		return err
 	}

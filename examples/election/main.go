@@ -16,7 +16,9 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"os/signal"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -32,7 +34,7 @@ const (
 )
 
 func main() {
-	as := flag.String("as", "", "be this candidate, until killed")
+	as := flag.String("as", "", "be this candidate, until SIGTERM")
 	flag.Parse()
 	addr := cmp.Or(flag.Arg(0), os.Getenv("COORDD_ADDR"), "127.0.0.1:6379")
 	if err := start(context.Background(), addr, *as); err != nil {
@@ -56,14 +58,16 @@ func start(ctx context.Context, addr, as string) error {
 // candidate campaigns, and writes a plan whenever it leads. It tells its parent,
 // and ends when that does: then nothing is at the other end of its input.
 func candidate(ctx context.Context, db *client.Client, id string) error {
-	ctx, stop := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		io.Copy(io.Discard, os.Stdin)
-		stop()
+		cancel()
 	}()
 	// doc: election-go
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
+	defer stop()
 	e := client.NewElection(db, name, client.ElectionConfig{ID: id, TTL: 2 * time.Second})
-	return e.Run(ctx, func(ctx context.Context, term *client.Lock) error {
+	err := e.Run(ctx, func(ctx context.Context, term *client.Lock) error {
 		for ctx.Err() == nil { // ends when another may lead
 			if err := term.Fence(ctx, "SET", key, "the plan of "+id).Err(); err != nil {
 				return err
@@ -73,6 +77,10 @@ func candidate(ctx context.Context, db *client.Client, id string) error {
 		}
 		return nil
 	})
+	if ctx.Err() != nil {
+		return nil // it was asked to stop, and has resigned
+	}
+	return err
 	// end
 }
 

@@ -6,6 +6,11 @@ import { assert, eventually, main, nodes } from './rig.mjs'
 const temporary = (error) =>
   error.name === 'MaxRetriesPerRequestError' || /^(CLUSTERDOWN|UNKNOWN|UNBLOCKED)/.test(error.message)
 
+// Below feature version 8, the server has no POOLDECLARE and needs none.
+function ignoreRefusal (error) {
+  if (!/^(ERR|NOPERM)/.test(error.message)) throw error
+}
+
 // Keeps address in the pool until the AbortSignal fires.
 async function register (redis, pool, address, signal, ttlMs = 10000) {
   let lease = null
@@ -15,6 +20,7 @@ async function register (redis, pool, address, signal, ttlMs = 10000) {
       if (lease === null) {
         const granted = await redis.call('LEASE', 'GRANT', ttlMs, 'NAME', address)
         await redis.call('LEASE', 'DO', granted, 'SADD', pool, address)
+        await redis.call('POOLDECLARE', pool).catch(ignoreRefusal)
         lease = granted
       }
       await redis.call('LEASE', 'RENEW', lease)
@@ -28,7 +34,10 @@ async function register (redis, pool, address, signal, ttlMs = 10000) {
   if (lease !== null) await redis.call('LEASE', 'REVOKE', lease)
 }
 
-// Yields the members of the pool, at the start and after each change.
+// In a plain set, a member's weight is null unless it is drained.
+const isDrained = (weight) => weight !== null && Number(weight.replace('inf', 'Infinity')) <= 0
+
+// Yields the members that may get traffic, at the start and after each change.
 // It blocks its connection, so pass redis.duplicate().
 async function * follow (redis, pool) {
   let [cursor, members, synced] = ['0', new Set(), false]
@@ -42,9 +51,9 @@ async function * follow (redis, pool) {
       await sleep(200)
       continue
     }
-    for (const [, kind, , member] of events) {
+    for (const [, kind, , member, weight] of events) {
       if (kind === 'synced') synced = true
-      else if (kind === 'set') members.add(member)
+      else if (kind === 'set' && !isDrained(weight)) members.add(member)
       else if (member === null) members.clear() // del or expire of the whole key
       else members.delete(member)
     }
@@ -70,8 +79,13 @@ async function discovery () {
   server.faults.push('CLUSTERDOWN no leader')
   const registered = register(server, pool, 'a:80', stop.signal, 3000)
   assert.deepEqual(await next(), ['a:80'])
+  await eventually('a declared pool', async () => String(await redis.call('POOLSCAN', 0, 'MATCH', pool, 'COUNT', 100000, 'FULL')).includes(pool))
   const address = await redis.call('PICK', pool) // null if no member is in rotation
   assert.equal(address, 'a:80')
+  await redis.call('POOLDRAIN', pool, 'a:80')
+  assert.deepEqual(await next(), [])
+  await redis.call('POOLUNDRAIN', pool, 'a:80')
+  assert.deepEqual(await next(), ['a:80'])
 
   const [, [lease]] = await redis.call('LEASE', 'LIST', 0, 'COUNT', 1000)
   await redis.call('LEASE', 'REVOKE', lease.id ?? lease[1])

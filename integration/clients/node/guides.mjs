@@ -1,4 +1,5 @@
 // The snippets of the manual that use the package coordd.
+import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, PermanentError } from '../../../client/node/dist/index.js'
 import { addrs, assert, eventually, main } from './rig.mjs'
@@ -28,28 +29,54 @@ async function locking () {
   assert.deepEqual(await db.lrange('export:rows', 0, -1), ['a', 'b'])
 }
 
-async function electing () {
-  const shutdown = new AbortController()
-  eventually('a plan', () => db.exists('leader:plan')).then(() => shutdown.abort())
+async function campaign () {
   // doc: election-js
-  await db.election('leader', { candidate: 'node-1', ttl: 10_000 }).run(async (term) => {
-    while (!shutdown.signal.aborted) {
-      await term.fence('SET', 'leader:plan', 'the plan of node-1')
-      await sleep(100, null, { signal: term.signal })
-    }
-  }, { signal: shutdown.signal })
+  const shutdown = new AbortController()
+  process.once('SIGTERM', () => shutdown.abort())
+  try {
+    await db.election('leader', { candidate: 'node-1', ttl: 10_000 }).run(async (term) => {
+      while (!shutdown.signal.aborted) {
+        await term.fence('SET', 'leader:plan', 'the plan of node-1')
+        await sleep(100, null, { signal: term.signal })
+      }
+    }, { signal: shutdown.signal })
+  } catch (error) {
+    if (error !== shutdown.signal.reason) throw error
+  }
   // end
+}
+
+async function electing () {
+  eventually('a plan', () => db.exists('leader:plan')).then(() => process.kill(process.pid))
+  await campaign()
   assert.equal(await db.election('leader').leader(), null)
+  await db.withLock('leader', () => Promise.all([campaign(), process.kill(process.pid)])) // as a waiting candidate
+}
+
+async function register (serve) {
+  // doc: register-js
+  const shutdown = new AbortController()
+  process.once('SIGTERM', () => shutdown.abort())
+  const member = await db.pool('web').register('10.0.0.1:80', { weight: 1, ttl: 10_000 })
+  try {
+    await serve(shutdown.signal) // returns when the signal aborts
+  } catch (error) {
+    await member.fail(error)
+    throw error
+  }
+  await member.leave()
+  // end
 }
 
 async function registering () {
-  const serve = () => Promise.all([picking(), viewing()])
-  // doc: register-js
-  const member = await db.pool('web').register('10.0.0.1:80', { weight: 1, ttl: 10_000 })
-  await serve()
-  await member.leave()
-  // end
-  assert.equal(await db.exists('web'), 0)
+  await register(async (signal) => {
+    await Promise.all([picking(), viewing()])
+    process.kill(process.pid)
+    await once(signal, 'abort')
+  })
+  assert.deepEqual(await db.call('PICKINFO', 'web', 'FULL'), [])
+  await assert.rejects(register(() => Promise.reject(new RangeError('broken'))), RangeError)
+  assert.match(String(await db.call('PICKINFO', 'web', 'FULL')), /state,failed,.*RangeError: broken/)
 }
 
 async function picking () {

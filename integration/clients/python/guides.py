@@ -2,8 +2,10 @@
 
 import asyncio
 import concurrent.futures
+import contextlib
 import os
 import signal
+import sys
 import threading
 import time
 
@@ -13,6 +15,21 @@ from rig import ADDRS, eventually, main, raises, require
 import coordd
 
 NODES = ",".join(f"{host}:{port}" for host, port in ADDRS)
+
+
+def terminate():
+    os.kill(os.getpid(), signal.SIGTERM)
+
+
+def until_sigterm(program):
+    """Runs a part that gets SIGTERM, which must end it with status 0."""
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    try:
+        program()
+    except SystemExit as end:
+        require(end.code == 0, f"exit status {end.code}")
+    else:
+        require(False, "it has returned")
 
 
 def connecting():
@@ -47,7 +64,7 @@ def locking():
 
 
 def electing():
-    stop, reelected = threading.Event(), threading.Event()
+    reelected = threading.Event()
 
     def interfere():
         try:  # it leads again after it has lost its first term
@@ -58,19 +75,24 @@ def electing():
             if [next(leaders).candidate, next(leaders).candidate] == ["other", "node-1"]:
                 reelected.set()
         finally:
-            stop.set()
+            terminate()
 
     threading.Thread(target=interfere, daemon=True).start()
 
-    # doc: election-py
-    def lead(term):
-        while not term.lost and not stop.is_set():
-            term.fence("SET", "leader:plan", "the plan of node-1")
-            time.sleep(0.1)
+    def campaign():
+        # doc: election-py
+        def lead(term):
+            while not term.lost:
+                term.fence("SET", "leader:plan", "the plan of node-1")
+                time.sleep(0.1)
 
-    db.election("leader", candidate="node-1", ttl=10).run(lead)
-    # end
+        signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))  # run then resigns, or stops waiting
+        db.election("leader", candidate="node-1", ttl=10).run(lead)
+        # end
+
+    until_sigterm(campaign)
     require(reelected.is_set(), "a second term")
+    require(db.election("leader").leader() is None, "it has resigned")
 
 
 def balancing():
@@ -90,12 +112,38 @@ def balancing():
             view.wait_for(lambda members: len(members) >= 1)
             print(view.members)  # {"10.0.0.1:80": 1.0}, kept current in the background
         # end
+        terminate()
+        time.sleep(15)
 
-    # doc: register-py
-    with db.pool("web").register("10.0.0.1:80", weight=1, ttl=10):
-        serve()
+    def register():
+        # doc: register-py
+        signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))  # by default, SIGTERM would not end the block
+        with db.pool("web").register("10.0.0.1:80", weight=1, ttl=10):
+            serve()
+        # end
+
+    until_sigterm(register)
+    require(not db.execute_command("PICKINFO", "web", "FULL"), "the member has left without a record")
+
+
+def registering_in_asyncio():
+    async def serve():
+        terminate()
+        await asyncio.sleep(15)
+        require(False, "it was not cancelled")
+
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+
+    # doc: register-asyncio-py
+    async def service():
+        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, asyncio.current_task().cancel)
+        async with coordd.asyncio.connect(NODES) as db, db.pool("web").register("10.0.0.1:80", weight=1, ttl=10):
+            await serve()
+
+    with contextlib.suppress(asyncio.CancelledError):
+        asyncio.run(service())
     # end
-    require(not db.exists("web"), "the member has left")
+    require(not db.execute_command("PICKINFO", "web", "FULL"), "the member has left without a record")
 
 
 def watching():
@@ -197,4 +245,14 @@ def working_on_several_queues():
 
 
 db = coordd.connect(NODES, decode_responses=True)
-main(connecting, connecting_in_asyncio, locking, electing, balancing, watching, working, working_on_several_queues)
+main(
+    connecting,
+    connecting_in_asyncio,
+    locking,
+    electing,
+    balancing,
+    registering_in_asyncio,
+    watching,
+    working,
+    working_on_several_queues,
+)
