@@ -89,11 +89,13 @@ test("a view shows drains and marks", async ({ db, key }) => {
   await db.zadd(key, 2, "a", 1, "b", 1, "c", 0, "d");
   assert.deepEqual(Object.fromEntries(await view.waitFor((members) => members.size)), { a: 0, b: 1, c: 1, d: 0 });
   await db.call("PICKMARK", key, "b", "DOWN");
-  await db.call("PICKMARK", key, "d", "DOWN");
   await db.call("POOLUNDRAIN", key, "a");
   await view.waitFor((members) => members.get("a") === 2);
   assert.deepEqual(Object.fromEntries(view.states), { a: "up", b: "down", c: "up", d: "drained" });
-  assert.deepEqual(Object.fromEntries(view.health), { a: "up", b: "down", c: "up", d: "down" });
+  await db.call("POOLDRAIN", key, "b");
+  await view.waitFor((members) => members.get("b") === 0);
+  assert.equal(view.states.get("b"), "drained");
+  assert.deepEqual(Object.fromEntries(view.health), { a: "up", b: "down", c: "up", d: "up" });
   view.close();
 });
 

@@ -113,11 +113,12 @@ def test_a_view_shows_drains_and_marks(db, key):
         view.wait_for(bool)
         assert view.members == {"a": 0, "b": 1, "c": 1, "d": 0}
         db.execute_command("PICKMARK", key, "b", "DOWN")
-        db.execute_command("PICKMARK", key, "d", "DOWN")
         db.execute_command("POOLUNDRAIN", key, "a")
         view.wait_for(lambda members: members["a"] == 2)
         assert view.states == {"a": "up", "b": "down", "c": "up", "d": "drained"}
-        assert view.health == {"a": "up", "b": "down", "c": "up", "d": "down"}
+        db.execute_command("POOLDRAIN", key, "b")
+        view.wait_for(lambda members: members["b"] == 0)
+        assert (view.states["b"], view.health) == ("drained", {"a": "up", "b": "down", "c": "up", "d": "up"})
 
 
 def test_a_view_shows_a_drain_without_pickinfo(proxy, proxied, db, key):

@@ -21,17 +21,6 @@ def terminate():
     os.kill(os.getpid(), signal.SIGTERM)
 
 
-def until_sigterm(program):
-    """Runs a part that gets SIGTERM, which must end it with status 0."""
-    signal.signal(signal.SIGTERM, signal.SIG_DFL)
-    try:
-        program()
-    except SystemExit as end:
-        require(end.code == 0, f"exit status {end.code}")
-    else:
-        require(False, "it has returned")
-
-
 def connecting():
     # doc: connect-py
     db = coordd.connect(NODES, decode_responses=True)  # NODES is "a:6379,b:6379,c:6379"
@@ -81,18 +70,35 @@ def electing():
 
     def campaign():
         # doc: election-py
+        election = db.election("leader", candidate="node-1", ttl=10)
+        stopping = threading.Event()
+
         def lead(term):
-            while not term.lost:
+            while not term.lost and not stopping.is_set():
                 term.fence("SET", "leader:plan", "the plan of node-1")
                 time.sleep(0.1)
 
-        signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))  # run then resigns, or stops waiting
-        db.election("leader", candidate="node-1", ttl=10).run(lead)
+        def stop(*_):
+            stopping.set()  # a leader resigns
+            election.stop()  # a candidate stops waiting
+
+        signal.signal(signal.SIGTERM, stop)
+        with contextlib.suppress(coordd.StoppedError):
+            election.run(lead)
         # end
 
-    until_sigterm(campaign)
+    campaign()
     require(reelected.is_set(), "a second term")
     require(db.election("leader").leader() is None, "it has resigned")
+
+    def terminate_the_waiter():
+        eventually("a waiter", lambda: any("node-1" in str(part) for part in db.execute_command("LOCKINFO", "leader")))
+        terminate()
+
+    with db.fenced_lock("leader"):
+        threading.Thread(target=terminate_the_waiter, daemon=True).start()
+        campaign()
+    require(db.election("leader").leader() is None, "it has stopped waiting")
 
 
 def balancing():
@@ -122,7 +128,8 @@ def balancing():
             serve()
         # end
 
-    until_sigterm(register)
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    raises(SystemExit, "SIGTERM", register)
     require(not db.execute_command("PICKINFO", "web", "FULL"), "the member has left without a record")
 
 
