@@ -21,10 +21,10 @@ type gate struct {
 	slots atomic.Int64  // the sum over all calls of Work; above 1 if handlers can overlap
 	left  chan struct{} // gets a signal when a job leaves a closed gate
 
-	mu      sync.Mutex         // guards all below
+	mu      sync.Mutex        // guards all below
 	inside  map[any]time.Time // until when a suspect waits for each job or report
-	suspect *job               // it has closed the gate; nil while that is open
-	opened  chan struct{}      // closed when the suspect opens it
+	suspect *job              // it has closed the gate; nil while that is open
+	opened  chan struct{}     // closed when the suspect opens it
 }
 
 func newGate() *gate { return &gate{left: make(chan struct{}, 1), inside: map[any]time.Time{}} }

@@ -128,6 +128,7 @@ func TestRegistrationEnds(t *testing.T) {
 		{"leave", "", 0, ""},
 		{"block", python + " node", 0, ""},
 		{"exit-0", python, 0, ""},
+		{"exit-143", python, 143, ""},
 		{"interrupt", python, 0, ""},
 		{"cancel", python, 0, ""},
 		{"leave-and-error", python, 1, ""},

@@ -1,5 +1,4 @@
-import { format } from "node:util";
-import { messageOf } from "./causes";
+import { reasonOf } from "./causes";
 import { end, HAND_BACK_GRACE, SETTLE_GRACE, tryEnd } from "./ending";
 import { LostError, TimeLimitError } from "./errors";
 import { isUnknownOption, optional } from "./failover/protocol";
@@ -13,7 +12,6 @@ import type { JobConfig, Reservation, Workplace } from "./workplace";
 
 /** How long a handler without a time limit can hold up a suspect, or as a suspect all others. It may hang. */
 const UNLIMITED_WAIT = 60_000;
-const MAX_ERROR_LENGTH = 600; // a little more than the server keeps
 const JITTER = 0.25; // the most that is added to a growing delay
 
 /** What a handler has thrown, or undefined if it has returned. */
@@ -27,9 +25,6 @@ function retryDelayOf({ retryDelay, maxRetryDelay }: JobConfig, tries: number): 
 }
 
 const positionOf = ({ retryFirst }: JobConfig) => (retryFirst ? [] : ["BACK"]);
-
-const describe = (error: unknown) =>
-  error instanceof Error ? format("%s: %s", error.name, messageOf(error)) : messageOf(error);
 
 /** One delivery of an item. A transition of docs/guides/QUEUES.md ends it: succeed, fail, postpone or hand back. */
 export class Job {
@@ -177,7 +172,7 @@ export class Job {
 
   /** Has the item retried after delay, or dead-lettered. */
   private fail(error: unknown, delay: number, permanent = false): Promise<void> {
-    const reason = ["ERROR", describe(error).slice(0, MAX_ERROR_LENGTH)];
+    const reason = ["ERROR", reasonOf(error)];
     const plain = ["NACK", ...optional("DELAY", delay || undefined)];
     const commands = [[...plain, ...reason, ...positionOf(this.place.config)], plain];
     if (permanent) commands.unshift(["DEADLETTER", ...reason]);

@@ -22,6 +22,7 @@ RAISED = {
     "unencodable": RuntimeError("\udcff"),
     "group": BaseExceptionGroup("tasks", [KeyboardInterrupt(), RuntimeError(REASON)]),
     "exit-0": SystemExit(0),
+    "exit-143": SystemExit(143),
     "exit-3": SystemExit(3),
     "interrupt": KeyboardInterrupt(),
     "cancel": asyncio.CancelledError(),
