@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"slices"
 	"strings"
 
@@ -10,6 +11,10 @@ import (
 )
 
 const defaultListingLimit = 100
+
+const staleListingHelp = `If no leader answers within about two seconds, a listing shows the node's own copy.
+Each row is then marked as possibly out of date, in JSON by "stale": true, and the
+exit status is 3.`
 
 // listing is a subcommand that prints rows.
 type listing struct {
@@ -22,6 +27,15 @@ type listing struct {
 	// lines, if set, turns a row into several of the table.
 	lines func(remote.Row) []remote.Row
 }
+
+// listed is the result of a listing.
+type listed struct {
+	rows   []remote.Row
+	more   bool   // the limit has left rows out
+	copyOf string // the node whose copy this is, or "" if the rows are current
+}
+
+func (l listed) isStale() bool { return l.copyOf != "" }
 
 // rowSource visits the rows that match a pattern, until visit returns false.
 type rowSource func(conn *remote.Conn, operands []string, match string, visit func(remote.Row) bool) error
@@ -64,26 +78,49 @@ func (l listing) attach(cmd *cobra.Command, db *database) {
 		if err := checkOperands(cmd, args); err != nil {
 			return err
 		}
-		conn, err := db.dial(cmd.Context())
-		if err != nil {
-			return err
-		}
-		defer conn.Close()
-		rows, more, err := l.fetch(conn, args, *match, *limit)
+		result, err := db.readListing(cmd.Context(), func(conn *remote.Conn) (listed, error) {
+			return l.fetch(conn, args, *match, *limit)
+		})
 		if err != nil {
 			return explainOldCluster(err, 7)
 		}
-		if more {
-			defer cmd.PrintErrf("There are more than %d rows; --limit 0 shows all.\n", *limit)
-		}
+		write := l.writeTable
 		if db.JSON {
-			return remote.WriteRows(cmd.OutOrStdout(), rows)
+			write = writeJSONRows
 		}
-		if l.hasPayloads {
-			shortenPayloads(rows, cmd.OutOrStdout())
+		if err := write(cmd.OutOrStdout(), result); err != nil {
+			return err
 		}
-		return remote.WriteTable(cmd.OutOrStdout(), l.columns, l.tableLines(rows))
+		if result.more {
+			cmd.PrintErrf("There are more than %d rows; --limit 0 shows all.\n", *limit)
+		}
+		if result.isStale() {
+			cmd.PrintErrf("warning: no leader answered, so this is the copy of %s, which may be out of date\n", result.copyOf)
+			return reportedError{exitStatus(exitStale)}
+		}
+		return nil
 	}
+}
+
+func writeJSONRows(out io.Writer, result listed) error {
+	objects := remote.Objects(result.rows)
+	if result.isStale() {
+		for _, object := range objects {
+			object["stale"] = true
+		}
+	}
+	return remote.WriteJSON(out, objects)
+}
+
+func (l listing) writeTable(out io.Writer, result listed) error {
+	if l.hasPayloads {
+		shortenPayloads(result.rows, out)
+	}
+	columns := l.columns
+	if result.isStale() {
+		columns = append(slices.Clone(columns), column("WARNING", func(remote.Row) string { return "possibly out of date" }))
+	}
+	return remote.WriteTable(out, columns, l.tableLines(result.rows))
 }
 
 func (l listing) tableLines(rows []remote.Row) (lines []remote.Row) {
@@ -96,10 +133,11 @@ func (l listing) tableLines(rows []remote.Row) (lines []remote.Row) {
 	return lines
 }
 
-// fetch returns the first rows up to a limit, unless that is 0, and whether there are more.
-func (l listing) fetch(conn *remote.Conn, args []string, match string, limit uint) (rows []remote.Row, more bool, err error) {
+// fetch returns the first rows up to a limit, unless that is 0.
+func (l listing) fetch(conn *remote.Conn, args []string, match string, limit uint) (listed, error) {
+	var rows []remote.Row
 	isOver := func() bool { return limit > 0 && uint(len(rows)) > limit }
-	err = l.source(conn, args, match, func(row remote.Row) bool {
+	err := l.source(conn, args, match, func(row remote.Row) bool {
 		rows = append(rows, row)
 		return l.compare != nil || !isOver()
 	})
@@ -108,7 +146,7 @@ func (l listing) fetch(conn *remote.Conn, args []string, match string, limit uin
 		rows = slices.CompactFunc(rows, func(a, b remote.Row) bool { return l.compare(a, b) == 0 }) // a scan may repeat rows
 	}
 	if isOver() {
-		return rows[:limit], true, err
+		return listed{rows: rows[:limit], more: true}, err
 	}
-	return rows, false, err
+	return listed{rows: rows}, err
 }

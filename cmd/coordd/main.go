@@ -18,6 +18,7 @@ import (
 const (
 	exitFailure = 1
 	exitUsage   = 2 // invalid command line, environment variable or config file
+	exitStale   = 3 // a listing shows a node's own copy
 )
 
 func main() {

@@ -12,7 +12,9 @@ const poolHelp = `Show the pools and why members are out of rotation, and drain 
 maintenance. With --json a listing is an array of the server's replies.
 
 The exit status is 0 on success, also for an empty listing, 1 if there was no drain
-to end or no pool to convert or on any other failure, and 2 for a usage error.`
+to end or no pool to convert or on any other failure, and 2 for a usage error.
+
+` + staleListingHelp
 
 const poolExample = `  coordd pool list
   coordd pool show web

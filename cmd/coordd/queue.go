@@ -10,7 +10,9 @@ where it begins to differ from the others. With --json a listing is an array of
 the server's replies, and payloads are not shortened.
 
 The exit status is 0 on success, also for an empty listing, 1 if the job or queue
-to change was not found or on any other failure, and 2 for a usage error.`
+to change was not found or on any other failure, and 2 for a usage error.
+
+` + staleListingHelp
 
 const queueExample = `  coordd queue list
   coordd queue failures mail --match '*ann*'

@@ -19,11 +19,15 @@ type Conn struct {
 	Addr string            // HOST:PORT
 	Info map[string]string // the server section of INFO; nil if the server refused it
 
+	// WhileWaiting, if set, runs in a goroutine for each request. Its context ends with the reply.
+	WhileWaiting func(context.Context)
+
 	endpoint     endpoint
 	ctx          context.Context
 	stopWatching func() bool
 	db           string           // the last SELECT through Call or Pipeline
 	others       map[string]*Conn // targets of MOVED, by address
+	readOnly     bool             // AllowStaleReads has succeeded
 }
 
 func (c *Conn) closeWith(ctx context.Context) {
@@ -73,6 +77,11 @@ func (c *Conn) Pipeline(commands [][]string) ([]resp.Reply, error) {
 }
 
 func (c *Conn) exchange(commands [][]string) ([]resp.Reply, error) {
+	if c.WhileWaiting != nil {
+		waiting, answered := context.WithCancel(c.ctx)
+		defer answered()
+		go c.WhileWaiting(waiting)
+	}
 	replies, err := c.Client.Pipeline(commands)
 	if err != nil {
 		return nil, c.Explain(err)

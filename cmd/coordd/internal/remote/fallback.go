@@ -19,17 +19,27 @@ func (c *Conn) ClusterDialer() func(context.Context) (*Conn, error) {
 	}
 }
 
-// ClusterNodes sends CLUSTER NODES. A node with cluster-enabled no answers it only after the
-// connection has identified itself.
-func (c *Conn) ClusterNodes() (resp.Reply, error) {
-	reply, err := c.Call("CLUSTER", "NODES")
+// ClusterNodes sends CLUSTER NODES.
+func (c *Conn) ClusterNodes() (resp.Reply, error) { return c.callAsTool("CLUSTER", "NODES") }
+
+// AllowStaleReads makes the node answer reads from its own copy if no leader confirms them at once.
+func (c *Conn) AllowStaleReads() error {
+	_, err := c.callAsTool("READONLY")
+	c.readOnly = err == nil
+	return err
+}
+
+// callAsTool sends a command of Redis Cluster. A node with cluster-enabled no answers it only
+// after the connection has identified itself.
+func (c *Conn) callAsTool(args ...string) (resp.Reply, error) {
+	reply, err := c.Call(args...)
 	if reply.Str != commands.ClusterDisabled {
 		return reply, err
 	}
 	if reply, err = c.Call("HELLO", "2", "SETNAME", commands.ToolClientName); err != nil { // no ACL rule denies HELLO
 		return reply, err
 	}
-	return c.Call("CLUSTER", "NODES")
+	return c.Call(args...)
 }
 
 // otherNodes returns the rest of c's cluster, or nothing if CLUSTER NODES fails.

@@ -15,8 +15,12 @@ import (
 	"coordd/resp"
 )
 
-// scanCount is the COUNT of each call of a cursor command.
-const scanCount = "500"
+// The COUNT of each call of a cursor command. Without a quorum each call first waits for a leader, so a
+// scan of the keyspace makes as few as it can. The rows of a single key may hold large payloads.
+const (
+	scanCount      = "500"
+	staleScanCount = "10000"
+)
 
 // Row is a map in the reply of a cursor command.
 type Row struct{ resp.Reply }
@@ -48,8 +52,12 @@ func (r Row) List(name string) []resp.Reply { return resputil.Field(r.Reply, nam
 
 // Scan iterates a cursor command until visit returns false. command precedes the cursor, and options follow it.
 func (c *Conn) Scan(command, options []string, visit func(Row) bool) error {
+	count := scanCount
+	if hasKey := len(command) > 1; c.readOnly && !hasKey {
+		count = staleScanCount
+	}
 	for cursor := "0"; ; {
-		reply, err := c.Call(slices.Concat(command, []string{cursor, "COUNT", scanCount}, options)...)
+		reply, err := c.Call(slices.Concat(command, []string{cursor, "COUNT", count}, options)...)
 		if err != nil {
 			return err
 		}
@@ -101,13 +109,13 @@ func WriteTable(out io.Writer, columns []Column, rows []Row) error {
 	return table.Flush()
 }
 
-// WriteRows prints rows as a JSON array, with "_" for "-" in their names. Text that is not UTF-8 goes to NAME_base64.
-func WriteRows(out io.Writer, rows []Row) error {
+// Objects converts rows for WriteJSON, with "_" for "-" in their names. Text that is not UTF-8 goes to NAME_base64.
+func Objects(rows []Row) []map[string]any {
 	objects := make([]map[string]any, len(rows))
 	for i, row := range rows {
 		objects[i] = objectOf(row.Reply)
 	}
-	return WriteJSON(out, objects)
+	return objects
 }
 
 func objectOf(row resp.Reply) map[string]any {

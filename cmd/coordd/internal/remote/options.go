@@ -127,6 +127,22 @@ func (o *Options) Addrs() (addrs []string, err error) {
 	return addrs, err
 }
 
+// PerServer returns a copy of o for each of its addresses, by HOST:PORT.
+func (o *Options) PerServer() (map[string]Options, error) {
+	addrs, err := o.Addrs()
+	if err != nil {
+		return nil, err
+	}
+	list, _ := o.addrList() // Addrs has checked it
+	servers := map[string]Options{}
+	for i, text := range strings.Split(list, ",") {
+		one := *o
+		one.Addr, one.host, one.port = text, "", ""
+		servers[addrs[i]] = one
+	}
+	return servers, nil
+}
+
 // endpoint is one server, with everything needed to log in.
 type endpoint struct {
 	addr, user, password string
