@@ -16,13 +16,14 @@ const locksHelp = `Each holder is a line, up to 16 of one lock. AGE is the time 
 LEFT the time until it expires unless it is renewed. WAITING counts the waiting
 owners, and names the first; --json has the first 16.
 
-To free a stuck lock, send UNLOCK name owner TOKEN token with any Redis client.
-
 The exit status is 0 on success, also for an empty listing, 1 on a failure, and 2
-for a usage error.`
+for a usage error.
+
+` + staleListingHelp
 
 const locksExample = `  coordd locks
-  coordd locks --match 'report:*' --json`
+  coordd locks --match 'report:*' --json
+  coordd locks free report 1042`
 
 // shownWaiters is how many of a lock's waiters the table names.
 const shownWaiters = 3
@@ -42,7 +43,9 @@ func locksCommand() *cobra.Command {
 	}
 	cmd := l.newCommand()
 	cmd.Example = locksExample
-	l.attach(cmd, newDatabase(cmd))
+	db := newDatabase(cmd)
+	l.attach(cmd, db)
+	cmd.AddCommand(freeLockCommand(db))
 	return cmd
 }
 
