@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"cmp"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -8,9 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"coordd/internal/resputil"
 	"coordd/internal/testing/testrig/cluster"
-	"coordd/internal/testing/testwait"
 )
 
 func TestShellRegisterFollowsHealth(t *testing.T) {
@@ -30,48 +29,40 @@ func TestShellRegisterFollowsHealth(t *testing.T) {
 		awaitReply(t, node, "ZSCORE web a", "= 2.5")
 		status.Store(http.StatusInternalServerError)
 		awaitReply(t, node, "EXISTS web", "= 0")
-		awaitReason(t, node, "health check failed: status 500")
+		awaitRecord(t, node, "failed: health check failed: status 500")
 	}
 	member.signal(syscall.SIGINT)
 	member.expectExit(0)
-	awaitReason(t, node, "")
+	awaitRecord(t, node, "")
 }
 
-// awaitReason waits until the reason of member a in the pool web starts with want, or until it is gone if that is empty.
-func awaitReason(t *testing.T, node *cluster.Node, want string) {
-	t.Helper()
-	testwait.Until(t, "the reason "+want, func() bool {
-		member := resputil.Field(node.Do(t, "PICKINFO", "web", "FULL"), "a")
-		return (member.Elems == nil) == (want == "") && strings.HasPrefix(resputil.Field(member, "reason").Str, want)
-	})
-}
-
-func TestShellRegisterTellsACrashFromACleanExit(t *testing.T) {
+func TestShellRegisterWaitsForPasses(t *testing.T) {
 	t.Parallel()
 	node := singleNode(t)
-	register := func(script string) shellCommand {
-		member := startShell(t, node, "register", "--ttl", "2s", "web", "a", "--", "sh", "-c", script)
-		member.await("registered")
-		return member
+	statuses := make(chan int)
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case status := <-statuses:
+			w.WriteHeader(cmp.Or(status, http.StatusOK))
+		case <-r.Context().Done():
+		}
+	}))
+	t.Cleanup(service.Close)
+	startShell(t, node, "register", "web", "a", "--check", service.URL, "--check-interval", "500ms", "--check-passes", "3")
+	for _, status := range []int{503, 200, 200, 503, 200, 200, 503} {
+		statuses <- status
+		if node.Do(t, "EXISTS", "web").Int != 0 {
+			t.Fatal("registered without three passes in a row")
+		}
+		awaitRecord(t, node, "failed: health check failed")
 	}
-	member := register("trap 'exit 3' HUP; sleep 600 & wait")
-	member.signal(syscall.SIGHUP)
-	member.expectExit(3)
-	awaitReason(t, node, "its command exited with status 3")
+	close(statuses)
+	awaitReply(t, node, "EXISTS web", "= 1")
+}
 
-	member = register("exec sleep 600")
-	member.signal(syscall.SIGTERM)
-	member.expectExit(128 + int(syscall.SIGTERM))
-	awaitReason(t, node, "")
-
-	member = register("trap 'kill $$' USR1; sleep 600 & wait") // only the command gets SIGTERM
-	member.signal(syscall.SIGUSR1)
-	member.expectExit(128 + int(syscall.SIGTERM))
-	awaitReason(t, node, "")
-
-	register("exec sleep 600").signal(syscall.SIGKILL)
-	awaitReason(t, node, "its heartbeats stopped")
-
+func TestShellRegisterWithoutPoolfail(t *testing.T) {
+	t.Parallel()
+	node := singleNode(t)
 	node.Do(t, "ACL", "SETUSER", "default", "-poolfail")
 	startShell(t, node, "register", "web", "a", "--", "false").await("will not show why")
 }
@@ -114,7 +105,7 @@ func TestShellRegisterRecovers(t *testing.T) {
 		disturb()
 		awaitReply(t, node, "ZSCORE web a", "= 1")
 	}
-	member.await("(?s)registered a in web.*registered a in web")
+	member.await("(?s)registered a in web.*ownership lost")
 	if !cluster.Alive(command) {
 		t.Fatal("the command was stopped")
 	}

@@ -66,16 +66,9 @@ func parseWrapperArgs(cmd *cobra.Command, args []string, cfg *leased.Config, wan
 	return checkDatabase(cmd, cfg.DB)
 }
 
-// runWrapper turns the result of run into this process's exit. A missing program is reported
-// first, rather than after a long wait for a lock.
-func runWrapper(cfg *leased.Config, run func() (status int, err error)) (err error) {
-	if len(cfg.Command) > 0 {
-		err = job.Find(cfg.Command[0])
-	}
-	var status int
-	if err == nil {
-		status, err = run()
-	}
+// runWrapper turns the result of run into this process's exit.
+func runWrapper(cfg *leased.Config, run func() (status int, err error)) error {
+	status, err := run()
 	if failure, ok := errors.AsType[job.StartError](err); ok {
 		cfg.Log.Print(failure)
 		return exitStatus(failure.Status())

@@ -78,7 +78,8 @@ type Job struct {
 	pid    int
 	guard  *guard
 	exited chan struct{}
-	status int // set before exited is closed
+	status int            // set before exited is closed
+	signal syscall.Signal // likewise; 0 unless one has ended the command
 
 	terminal terminal
 }
@@ -135,7 +136,8 @@ func (j *Job) wait() int {
 		case status.Exited():
 			return status.ExitStatus()
 		case status.Signaled():
-			return SignalStatus(status.Signal())
+			j.signal = status.Signal()
+			return SignalStatus(j.signal)
 		case status.StopSignal() == syscall.SIGTSTP:
 			_ = syscall.Kill(-j.pid, syscall.SIGCONT)
 		case status.StopSignal() == syscall.SIGTTIN, status.StopSignal() == syscall.SIGTTOU:
@@ -151,6 +153,14 @@ func (j *Job) Exited() <-chan struct{} { return j.exited }
 
 // Status is the command's exit status. It is valid once Exited is closed.
 func (j *Job) Status() int { return j.status }
+
+// Ending says how the command has ended, as in "exited with status 3". It is valid once Exited is closed.
+func (j *Job) Ending() string {
+	if j.signal != 0 {
+		return fmt.Sprintf("was ended by signal %d (%v)", int(j.signal), j.signal)
+	}
+	return fmt.Sprintf("exited with status %d", j.status)
+}
 
 // Forward passes on a signal. Those that a terminal sends go to the whole process group.
 func (j *Job) Forward(sig os.Signal) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/client"
+	"coordd/cmd/coordd/internal/job"
 	"coordd/cmd/coordd/internal/remote"
 )
 
@@ -35,6 +36,14 @@ func (c *Config) renewInterval() time.Duration { return c.TTL / renewalsPerTTL }
 // replyTimeout leaves time to ask again before the lease expires.
 func (c *Config) replyTimeout() time.Duration {
 	return min(cmp.Or(c.Cluster.Timeout, c.TTL), c.renewInterval())
+}
+
+// findCommand returns a job.StartError if there is a command that is missing or not executable.
+func (c *Config) findCommand() error {
+	if len(c.Command) == 0 {
+		return nil
+	}
+	return job.Find(c.Command[0])
 }
 
 func (c *Config) connect(ctx context.Context) (*remote.Session, error) {

@@ -70,6 +70,9 @@ func (h *hold) token() string { return strconv.FormatInt(h.lock.Token(), 10) }
 
 // Run returns the exit status for this process.
 func (l *Lock) Run() (int, error) {
+	if err := l.findCommand(); err != nil { // now, rather than after a long wait for the lock
+		return 0, err
+	}
 	signals := job.Signals()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

@@ -1,6 +1,7 @@
 package leased
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +30,7 @@ type Registration struct {
 	session *remote.Session
 	report  *failureReport
 	member  *client.Member // the latest registration; nil before the first
-	failing bool           // the last result of the check
+	failing bool           // a failed check was reported, and the member has not been added since
 }
 
 // Run returns the exit status for this process.
@@ -46,7 +47,7 @@ func (r *Registration) Run() (int, error) {
 		return 0, nil
 	}
 	if err != nil {
-		return 0, err
+		return 0, cmp.Or(r.findCommand(), err)
 	}
 	r.report = &failureReport{session: r.session, log: r.Log, pool: r.Pool, member: r.Member, timeout: r.replyTimeout()}
 	if len(r.Command) > 0 {
@@ -54,17 +55,13 @@ func (r *Registration) Run() (int, error) {
 	}
 	defer cancelOnSignal(signals, cancel)()
 	err = r.followHealth(ctx)
-	r.reportExit(0)
+	r.reportCleanStop()
 	return 0, err
 }
 
-// reportExit follows followHealth. The status is 0 for a service that was asked to stop, which is no failure.
-func (r *Registration) reportExit(status int) {
-	switch {
-	case status != 0:
-		r.report.once(fmt.Sprintf("its command exited with status %d", status))
-	case r.failing:
-		r.failing = false
+// reportCleanStop follows followHealth. A service that has stopped on purpose is no longer a failure.
+func (r *Registration) reportCleanStop() {
+	if r.failing {
 		r.report.withdraw()
 	}
 }
@@ -78,6 +75,7 @@ func isStopSignal(status int) bool {
 func (r *Registration) runCommand(signals <-chan os.Signal) (int, error) {
 	j, err := job.Start(r.Command, nil, os.Stdin)
 	if err != nil {
+		r.report.once("its command could not start: " + err.Error())
 		return 0, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -105,10 +103,10 @@ func (r *Registration) runCommand(signals <-chan os.Signal) (int, error) {
 			return 0, errors.Join(err, j.Stop(registerGrace))
 		case <-j.Exited():
 			deregister()
-			if stopping || isStopSignal(j.Status()) { // systemd signals the command too, and it may be faster
-				r.reportExit(0)
+			if stopping || j.Status() == 0 || isStopSignal(j.Status()) { // systemd signals the command too, and it may be faster
+				r.reportCleanStop()
 			} else {
-				r.reportExit(j.Status())
+				r.report.once("its command " + j.Ending())
 			}
 			return j.Status(), j.Stop(registerGrace)
 		}
@@ -132,8 +130,7 @@ func (r *Registration) followHealth(ctx context.Context) error {
 		if !changed {
 			return
 		}
-		r.failing = problem != nil
-		if r.failing {
+		if problem != nil {
 			r.Log.Printf("health check failed: %v; waiting for it to pass", problem)
 		}
 		endPeriod()
@@ -142,6 +139,7 @@ func (r *Registration) followHealth(ctx context.Context) error {
 		endPeriod = end
 		keeper.Go(func() {
 			if problem != nil {
+				r.failing = true
 				r.report.keep(period, r.TTL, reason.Load)
 				return
 			}
@@ -161,7 +159,8 @@ func (r *Registration) keepRegistered(ctx context.Context) error {
 	for {
 		switch err := r.session.Retry(ctx, func() error { return r.register(ctx) }); {
 		case err == nil:
-			r.logRegistered()
+			r.failing = false
+			r.Log.Printf("registered %s in %s", remote.Printable(r.Member), remote.Printable(r.Pool))
 			<-ctx.Done()
 			r.release("member "+remote.Printable(r.Member), r.member.Leave)
 			return nil
@@ -197,14 +196,10 @@ func (r *Registration) register(ctx context.Context) (err error) {
 	return err
 }
 
-func (r *Registration) logRegistered() {
-	r.Log.Printf("registered %s in %s", remote.Printable(r.Member), remote.Printable(r.Pool))
-}
-
 // logHeartbeat leaves outages to the session, which reports each once.
 func (r *Registration) logHeartbeat(err error) {
 	if errors.Is(err, client.ErrLost) {
-		r.logRegistered()
+		r.Log.Print(remote.Printable(err.Error()))
 	} else if !remote.Temporary(err) {
 		r.Log.Printf("%v; retrying", r.session.Explain(err))
 	}
