@@ -59,6 +59,7 @@ func New(cfg Config) http.Handler {
 		"cluster":      clusterReport,
 		"locate":       locateKeys,
 		"stats":        cfg.stats,
+		"attention":    cfg.attention,
 		"locks":        locks,
 		"pools":        cfg.pools,
 		"queues":       queues,
@@ -104,18 +105,28 @@ func (cfg Config) run(e endpoint, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := cfg.Sessions.Open(r.Context(), r.RemoteAddr, db)
+	req, err := cfg.open(r, db)
 	if err != nil {
 		return nil, err
 	}
-	defer s.Close()
+	defer req.session.Close()
+	return e(req)
+}
+
+// open logs in as the user of r. The caller closes the session.
+func (cfg Config) open(r *http.Request, db int) (request, error) {
+	s, err := cfg.Sessions.Open(r.Context(), r.RemoteAddr, db)
+	if err != nil {
+		return request{}, err
+	}
 	req := request{r, s, db}
 	if user, password, ok := r.BasicAuth(); ok {
 		if _, err := req.do("AUTH", cmp.Or(user, commands.DefaultUser), password); err != nil {
-			return nil, err
+			s.Close()
+			return request{}, err
 		}
 	}
-	return e(req)
+	return req, nil
 }
 
 // do runs a command and turns an error reply into an error.

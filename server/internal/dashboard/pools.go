@@ -19,11 +19,9 @@ const (
 // pools pages through the pools, with the number of members in each state. An older cluster needs PICKINFO
 // for that, so it is left out if that is refused, or the page has too many members.
 func (cfg Config) pools(r request) (any, error) {
-	var include []string
+	include := cfg.dnsPools(r.db)
 	if r.FormValue("all") != "" {
 		include = []string{"INCLUDE", ""}
-	} else if r.db == 0 {
-		include = []string{"INCLUDE", cfg.PoolPrefix}
 	}
 	found, cursor, err := r.collect(func(cursor, match, count string) (resp.Reply, error) {
 		scan := []string{"POOLSCAN", cursor, "MATCH", match, "COUNT", count}
@@ -55,6 +53,14 @@ func (cfg Config) pools(r request) (any, error) {
 		p.Items = append(p.Items, item)
 	}
 	return p, nil
+}
+
+// dnsPools returns the option with which POOLSCAN includes the pools that DNS serves.
+func (cfg Config) dnsPools(db int) []string {
+	if db != 0 {
+		return nil
+	}
+	return []string{"INCLUDE", cfg.PoolPrefix}
 }
 
 // listedStates takes a pool of POOLSCAN FULL.

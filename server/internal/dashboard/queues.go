@@ -8,7 +8,33 @@ import (
 	"coordd/resp"
 )
 
-func queues(r request) (any, error) { return r.scan([]string{"QUEUESCAN"}, "FULL") }
+// workerTimeout is in ms, as for the metric queues_without_workers.
+const workerTimeout = 5 * 60_000
+
+func queues(r request) (any, error) {
+	found, cursor, err := r.collect(func(cursor, match, count string) (resp.Reply, error) {
+		return r.doWithOption([]string{"QUEUESCAN", cursor, "MATCH", match, "COUNT", count}, "FULL")
+	})
+	p := page{[]any{}, cursor}
+	for _, queue := range found {
+		p.Items = append(p.Items, toQueue(queue))
+	}
+	return p, err
+}
+
+func toQueue(queue resp.Reply) map[string]any {
+	item := toObject(queue)
+	item["without-workers"] = lacksWorkers(queue)
+	return item
+}
+
+// lacksWorkers follows the metric, except that a queue from which no worker has ever asked counts
+// at once: QUEUESCAN does not tell its age.
+func lacksWorkers(queue resp.Reply) bool {
+	number := func(name string) int64 { return resputil.Field(queue, name).Int }
+	awaitsWorker := number("ready") > 0 && number("reserved") == 0 && number("paused") == 0
+	return awaitsWorker && (number("idle") < 0 || number("idle") > workerTimeout)
+}
 
 // failures pages through a queue's recent failures, newest first.
 func failures(r request) (any, error) {

@@ -10,7 +10,7 @@ type Holder = { owner: string; token: Int64; ttl: Int64; permits?: Int64; age?: 
 type HeldLock = Named & { mode: string; holding: number; holders: Holder[]; waiting: number; waiters: string[]; finished: boolean };
 /** states is absent if the members were not read. */
 type Pool = Named & { members: number; outstanding: number; states?: Partial<Record<PoolMember["state"], number>>; dns?: { name: string; queries: number } };
-type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number; scheduled?: number; idle?: number; paused?: 0 | 1 } & QueueTotals;
+type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number; scheduled?: number; idle?: number; paused?: 0 | 1; "without-workers": boolean } & QueueTotals;
 /** Absent below feature version 8. */
 type QueueTotals = { finished?: Int64; failed?: Int64; "dead-lettered"?: Int64 };
 type Scheduled = { id: string; item: string; every: number; ttl: Int64; due: number; late?: number; cron?: string; tz?: string; "skip-if-pending"?: 1 } & Runs;
@@ -21,6 +21,11 @@ type FailedItem = { item: string; time?: number; error?: string; worker?: string
 type Lease = { id: string; name: string; user: string; "granted-ttl": Int64; ttl: Int64 };
 /** name is absent for a key. */
 type Attachment = { kind: string; db: number; key: string; name?: string };
+
+/** filter finds the pool or queue in its list. */
+type Finding<T> = T & { db: number; filter: string };
+type Findings<T> = { items: Finding<T>[]; total: number };
+type Attention = { pools: Findings<Pool>; backlogs: Findings<Queue>; dead: Findings<Queue>; notices: string[] | null };
 
 interface PoolMember {
   name: string;

@@ -40,7 +40,7 @@ export function withDetails(options, detailsOf, noteOf = () => []) {
     columns: [{ title: "Name", cell: (item) => [nameCell(item), ...noteOf(item)] }, ...options.columns],
     onItems(page) {
       items = page.filter((item) => item.id !== undefined);
-      if (!items.some((item) => item.id === selected)) select(items[0]);
+      if (!items.some((item) => item.id === selected)) select(items.find((item) => item.id === options.query.id) ?? items[0]);
     },
   });
   list.element.onclick = ({ target }) => {

@@ -54,6 +54,9 @@ export const code = (text) => (text === "" ? small("(empty string)") : el("code"
 /** @param {string} text */
 export const small = (text) => el("small", {}, text);
 
+/** @param {string} text of any length, such as a user's, so it may wrap anywhere */
+export const remark = (text) => el("div", {}, el("small", { class: "text" }, text));
+
 /** @param {string} text */
 export const placeholder = (text) => el("p", { class: "empty" }, text);
 

@@ -1,5 +1,7 @@
 // Navigation. The URL fragment holds the section, database and filter: #locks?db=1&q=order.
+// Its id parameter selects a pool or queue.
 
+import { watchAttention } from "./attention.js";
 import { watchCluster } from "./cluster.js";
 import { byId } from "./dom.js";
 import { leases } from "./leases.js";
@@ -18,6 +20,7 @@ const db = /** @type {HTMLSelectElement} */ (byId("db"));
 const all = /** @type {HTMLInputElement} */ (byId("all"));
 /** @type {View | undefined} */
 let view;
+let stopAttention = () => {};
 let typingTimer = 0;
 
 /** @param {string} hash */
@@ -40,11 +43,13 @@ function route() {
   all.checked = params.has("all");
   byId("all-sets").hidden = section !== "#pools";
   view?.stop();
-  view = sections.get(section)?.({ db: db.value, match: patternOf(filter.value), ...allSets() });
+  view = sections.get(section)?.({ db: db.value, match: patternOf(filter.value), id: params.get("id") ?? "", ...allSets() });
+  stopAttention();
+  if (!view) stopAttention = watchAttention();
   byId("lists").replaceChildren(view?.element ?? "");
   byId("browser").hidden = !view;
   byId("overview").hidden = Boolean(view);
-  for (const link of document.links) {
+  for (const link of /** @type {NodeListOf<HTMLAnchorElement>} */ (document.querySelectorAll("nav a"))) {
     const target = sectionOf(link.hash);
     link.ariaCurrent = target === (view ? section : "#overview") ? "page" : null;
     link.hash = db.value === "0" ? target : `${target}?db=${db.value}`;

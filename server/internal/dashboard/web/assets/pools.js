@@ -1,5 +1,5 @@
 import { messageView, withDetails } from "./details.js";
-import { badge, code, el, small } from "./dom.js";
+import { badge, code, el, remark, small } from "./dom.js";
 import { count, dateTime, percent, timeLeft } from "./format.js";
 import { PagedList } from "./list.js";
 
@@ -17,8 +17,8 @@ function shareBar({ actual, target }) {
 
 const tones = { up: "good", down: "bad", drained: "warn", failed: "bad", expired: "bad" };
 
-/** @param {Pool} pool */
-function health({ states }) {
+/** @param {Pick<Pool, "states">} pool */
+export function health({ states }) {
   if (!states) return "–";
   const badges = states.up ? [] : [badge("none up", "bad")];
   for (const state of /** @type {PoolMember["state"][]} */ (Object.keys(tones))) {
@@ -34,7 +34,7 @@ const isAbsent = ({ ttl }) => ttl === -2;
 function nameCell(member) {
   const { name, ttl, reason, since } = member;
   const note = isAbsent(member) ? "not in the pool" : ttl === -1 ? "" : timeLeft(ttl);
-  const why = [reason, since ? `since ${dateTime(since)}` : ""].filter(Boolean).map((text) => el("div", {}, small(text)));
+  const why = [reason, since ? `since ${dateTime(since)}` : ""].filter(Boolean).map(remark);
   return [code(name), " ", small(note), ...why];
 }
 

@@ -1,20 +1,16 @@
 import { withDetails } from "./details.js";
-import { badge, code, el, small } from "./dom.js";
+import { badge, code, el, remark, small } from "./dom.js";
 import { age, count, dateTime, duration, plural, timeLeft } from "./format.js";
 import { PagedList } from "./list.js";
-
-/** As for the metric queues_without_workers. */
-const WORKER_TIMEOUT = 5 * 60e3;
 
 /** @type {(keyof QueueTotals)[]} */
 const TOTALS = ["finished", "failed", "dead-lettered"];
 
 /** @param {Queue} queue */
-function warning({ idle = -1, ready, reserved, paused }) {
+export function warning({ idle = -1, paused, "without-workers": withoutWorkers }) {
   if (paused) return badge("paused", "warn");
-  if (ready === 0) return undefined;
-  if (idle < 0) return badge("no worker known", "warn");
-  return reserved === 0 && idle > WORKER_TIMEOUT ? badge("no workers", "bad") : undefined;
+  if (!withoutWorkers) return undefined;
+  return idle < 0 ? badge("no worker known", "warn") : badge("no workers", "bad");
 }
 
 /** @param {Queue} queue */
@@ -74,7 +70,7 @@ const scheduledColumns = [
 /** @param {FailedItem} failure */
 function lastError({ time, error, worker = "" }) {
   if (!time) return small("not recorded");
-  return [el("div", {}, error ? code(error) : small("no error was given")), small(`${dateTime(time)} on ${worker}`)];
+  return [el("div", {}, error ? code(error) : small("no error was given")), remark(`${dateTime(time)} on ${worker}`)];
 }
 
 /** @type {Column<FailedItem>[]} */

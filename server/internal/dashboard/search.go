@@ -1,0 +1,128 @@
+package dashboard
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"coordd/commands"
+	"coordd/internal/resputil"
+	"coordd/resp"
+	"coordd/server/internal/httpd"
+)
+
+// The overview is polled, so it searches each database only so far. Each group takes at least one call.
+const (
+	searchCalls   = 128
+	searchCount   = "2000"
+	searchTimeout = 3 * time.Second
+)
+
+var (
+	errSearchTooLarge = errors.New("there are too many keys")
+	errSearchTooSlow  = fmt.Errorf("it takes over %v, or needs a group that is unavailable", searchTimeout)
+	errSearchTooOld   = errors.New("it needs feature version 7")
+)
+
+// search looks for some rows of a cursor command with the option FULL.
+type search struct {
+	what, command string
+	options       func(db int) []string
+	wanted        func(row resp.Reply) bool
+}
+
+type searchResult struct {
+	found   []finding // by database and name
+	notices []string  // about what was not searched
+}
+
+type finding struct {
+	db  int
+	row resp.Reply
+}
+
+func (f finding) name() string { return resputil.Field(f.row, "name").Str }
+
+// searchAll searches the databases side by side, because without a quorum each call first waits for a leader.
+func (cfg Config) searchAll(r *http.Request, s search) searchResult {
+	if user := httpd.Client(r).Judge(); user != nil { // asking first keeps each poll out of ACL LOG
+		if _, ok := user.Judge(cfg.Table.Lookup(strings.ToLower(s.command)), []string{s.command, "0"}); !ok {
+			return searchResult{notices: []string{fmt.Sprintf("The search of %s needs permission for %s.", s.what, s.command)}}
+		}
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), searchTimeout)
+	defer cancel()
+	var (
+		found     [commands.Databases][]finding
+		failures  [commands.Databases]error
+		databases sync.WaitGroup
+	)
+	for db := range commands.Databases {
+		databases.Go(func() {
+			found[db], failures[db] = cfg.searchDatabase(r.WithContext(ctx), db, s)
+			if failures[db] != nil && ctx.Err() != nil {
+				failures[db] = errSearchTooSlow
+			}
+		})
+	}
+	databases.Wait()
+	all := slices.Concat(found[:]...)
+	order := func(a, b finding) int { return cmp.Or(cmp.Compare(a.db, b.db), cmp.Compare(a.name(), b.name())) }
+	slices.SortFunc(all, order)
+	all = slices.CompactFunc(all, func(a, b finding) bool { return order(a, b) == 0 }) // a scan may repeat rows
+	return searchResult{all, s.explain(failures[:])}
+}
+
+// searchDatabase also returns what it has found before an error.
+func (cfg Config) searchDatabase(httpRequest *http.Request, db int, s search) (found []finding, err error) {
+	r, err := cfg.open(httpRequest, db)
+	if err != nil {
+		return nil, err
+	}
+	defer r.session.Close()
+	cursor := "0"
+	for range searchCalls {
+		reply, err := r.do(slices.Concat([]string{s.command, cursor, "COUNT", searchCount, "FULL"}, s.options(db))...)
+		if lacksOption(reply) {
+			return found, errSearchTooOld
+		}
+		if err != nil {
+			return found, err
+		}
+		for _, row := range reply.Elems[1].Elems {
+			if s.wanted(row) {
+				found = append(found, finding{db, row})
+			}
+		}
+		if cursor = reply.Elems[0].Str; cursor == "0" {
+			return found, nil
+		}
+	}
+	return found, errSearchTooLarge
+}
+
+// explain returns a notice for each cause among the failures of the databases.
+func (s search) explain(failures []error) (notices []string) {
+	databases := map[string][]string{} // by cause
+	for db, err := range failures {
+		if err != nil {
+			databases[err.Error()] = append(databases[err.Error()], strconv.Itoa(db))
+		}
+	}
+	for cause, numbers := range databases {
+		where := "database " + strings.Join(numbers, ", ")
+		if len(numbers) == len(failures) {
+			where = "all databases"
+		}
+		notices = append(notices, fmt.Sprintf("The search of %s is incomplete in %s: %s.", s.what, where, cause))
+	}
+	slices.Sort(notices)
+	return notices
+}
