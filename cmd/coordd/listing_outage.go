@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,8 @@ const (
 	copyDelay = 750 * time.Millisecond
 	// copyLead is the least time by which a copy must be ahead, since a node that has paused answers both at once.
 	copyLead = 250 * time.Millisecond
+	// copyLoginTimeout keeps a frozen node in --addr from holding up the news that no other has a copy.
+	copyLoginTimeout = 2 * time.Second
 )
 
 var errNoCopy = errors.New("has no copy")
@@ -113,7 +116,7 @@ func (db *database) readSubstitute(ctx context.Context, overdue string, fetch fe
 				attempt = listingAttempt{err: errors.Join(failures...)}
 			}
 			best = attempt
-			if best.isStale() || errors.Is(best.err, errNoCopy) || len(failures) == len(servers) {
+			if best.isStale() || len(failures) == len(servers) {
 				decided = time.After(max(copyLead, time.Until(earliest)))
 			}
 		case <-decided:
@@ -140,9 +143,11 @@ func (db *database) offerCurrent(ctx context.Context, fetch fetchFunc, current c
 func (db *database) readCopy(ctx context.Context, fetch fetchFunc) listingAttempt {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
+	login := time.AfterFunc(copyLoginTimeout, func() { giveUp(fmt.Errorf("a node in --addr did not answer within %v", copyLoginTimeout)) })
 	conn, err := db.dial(ctx)
+	login.Stop()
 	if err != nil {
-		return listingAttempt{err: err}
+		return listingAttempt{err: cmp.Or(context.Cause(ctx), err)}
 	}
 	defer conn.Close()
 	if err := conn.AllowStaleReads(); err != nil {
@@ -158,11 +163,11 @@ func (db *database) readCopy(ctx context.Context, fetch fetchFunc) listingAttemp
 		}
 	}
 	rows, err := fetch(conn)
-	if cause := context.Cause(ctx); err != nil && cause != nil {
-		err = cause
+	if err != nil {
+		return listingAttempt{err: cmp.Or(context.Cause(ctx), err)}
 	}
 	rows.copyOf = conn.Addr
-	return listingAttempt{rows, err}
+	return listingAttempt{listed: rows}
 }
 
 // lostGroups returns the data groups without a quorum of which the node has no replica, if the user may ask.
