@@ -46,6 +46,22 @@ func (db *database) dial(ctx context.Context) (*remote.Conn, error) {
 	return conn, nil
 }
 
+// outcome is what a change has done. It is printed as its text, or with --json as its counts.
+type outcome struct {
+	text   string
+	counts counts
+}
+
+type counts map[string]any
+
+func (db *database) report(cmd *cobra.Command, done outcome) error {
+	if db.JSON {
+		return remote.WriteJSON(cmd.OutOrStdout(), done.counts)
+	}
+	_, err := fmt.Fprintln(cmd.OutOrStdout(), done.text)
+	return err
+}
+
 // explainOldCluster adds the cause to the refusal of a command or option that the cluster does not have yet.
 // version is the feature version that has it.
 func explainOldCluster(err error, version int) error {

@@ -47,6 +47,11 @@ func cursorCommand(name string, options ...string) rowSource {
 	}
 }
 
+// literalPattern returns the pattern that matches only name.
+func literalPattern(name string) string {
+	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(name)
+}
+
 func column(title string, cell func(remote.Row) string) remote.Column {
 	return remote.Column{Title: title, Cell: cell}
 }

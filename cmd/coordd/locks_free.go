@@ -102,9 +102,6 @@ func freeLock(cmd *cobra.Command, db *database, lock string, holder remote.Row) 
 		return session.Explain(err)
 	case freed == 0:
 		return fmt.Errorf("%s no longer holds %s with the token %d, so nothing was freed", remote.Printable(owner), remote.Printable(lock), token)
-	case db.JSON:
-		return remote.WriteJSON(cmd.OutOrStdout(), map[string]int64{"freed": freed})
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "freed %s from %s\n", remote.Printable(lock), remote.Printable(owner))
-	return err
+	return db.report(cmd, outcome{"freed " + remote.Printable(lock) + " from " + remote.Printable(owner), counts{"freed": freed}})
 }

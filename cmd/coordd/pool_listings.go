@@ -15,24 +15,40 @@ import (
 // absentTTL is the TTL of a member that is not in its pool.
 const absentTTL = -2
 
-const poolListHelp = `FAILED and EXPIRED members have left their pool, and stay listed for a day or until
-they are back. A set shows as a pool once it has leases, heartbeats, drains or
-counted picks, or if its name starts with the node's dns-prefix.`
+const poolListHelp = `A set or sorted set is a pool once it has had a counted pick, a mark, a drain, a
+reported failure, a registration or POOLDECLARE, or if its name starts with the node's
+dns-prefix. It stays listed until it has no members, records or drains; see also
+"coordd pool retire". Below feature version 8, any set with member TTLs is listed too.
+
+UP counts the members that can be picked. From feature version 8, a drained member
+also counts as DOWN, FAILED or EXPIRED if it is. Failed and expired members have left
+their pool, and stay listed for a day or until they are back.`
 
 const poolShowHelp = `A member is up, down (marked by PICKMARK), drained (by "coordd pool drain" or a
-weight of 0), failed or expired. One that is not in the pool has no WEIGHT. OPEN
-counts the tickets of PICK LEAST and BOUND; other picks have none.`
+weight of 0), failed or expired. SINCE and REASON explain that STATE.
+
+HEALTH disregards a drain, and has its own time and reason if it differs from the
+state. It is "absent" if nothing but a drain is known. Below feature version 8, the
+health of a drained member is not known.
+
+A member that is not in the pool has no WEIGHT. OPEN counts the tickets of PICK LEAST
+and BOUND; other picks have none.`
+
+// scanPools visits the pools that match a pattern, or with all every set and sorted set.
+func (db *database) scanPools(conn *remote.Conn, match string, all bool, visit func(remote.Row) bool) error {
+	options := []string{"MATCH", match, "FULL"}
+	if all {
+		options = append(options, "INCLUDE", "")
+	} else if prefix, err := conn.Call("CONFIG", "GET", "dns-prefix"); err == nil && db.number == 0 { // CONFIG may be forbidden
+		options = append(options, "INCLUDE", resputil.Field(prefix, "dns-prefix").Str)
+	}
+	return conn.Scan([]string{"POOLSCAN"}, options, visit)
+}
 
 func poolListCommand(db *database) *cobra.Command {
 	var all bool
 	source := func(conn *remote.Conn, _ []string, match string, visit func(remote.Row) bool) error {
-		options := []string{"MATCH", match, "FULL"}
-		if all {
-			options = append(options, "INCLUDE", "")
-		} else if prefix, err := conn.Call("CONFIG", "GET", "dns-prefix"); err == nil && db.number == 0 { // CONFIG may be forbidden
-			options = append(options, "INCLUDE", resputil.Field(prefix, "dns-prefix").Str)
-		}
-		return conn.Scan([]string{"POOLSCAN"}, options, visit)
+		return db.scanPools(conn, match, all, visit)
 	}
 	cmd := listing{
 		use: "list", short: "List the pools, first those in which no member is up", long: poolListHelp, source: source, matches: "name",
@@ -40,12 +56,37 @@ func poolListCommand(db *database) *cobra.Command {
 			return cmp.Or(cmp.Compare(min(a.Number("up"), 1), min(b.Number("up"), 1)), cmp.Compare(a.Text("name"), b.Text("name")))
 		},
 		columns: []remote.Column{
-			column("POOL", remote.TextCell("name")), column("UP", remote.IntCell("up")), column("DOWN", remote.IntCell("down")),
-			column("DRAINED", remote.IntCell("drained")), column("FAILED", remote.IntCell("failed")), column("EXPIRED", remote.IntCell("expired")),
+			column("POOL", remote.TextCell("name")), column("UP", remote.IntCell("up")), column("DOWN", healthCountCell("down")),
+			column("DRAINED", remote.IntCell("drained")), column("FAILED", healthCountCell("failed")), column("EXPIRED", healthCountCell("expired")),
 		},
 	}.command(db)
 	cmd.Flags().BoolVar(&all, "all", false, "list every set and sorted set")
 	return cmd
+}
+
+// healthCountCell leaves drained members out below feature version 8.
+func healthCountCell(health string) func(remote.Row) string {
+	return func(r remote.Row) string {
+		if r.Has("health-" + health) {
+			return remote.IntCell("health-" + health)(r)
+		}
+		return remote.IntCell(health)(r)
+	}
+}
+
+// healthCell adds the time and reason if SINCE and REASON show those of a drain.
+func healthCell(r remote.Row) string {
+	if state := r.Text("state"); state != "drained" {
+		return state
+	}
+	text := r.Text("health")
+	if since := remote.TimeCell("health-since")(r); since != "" {
+		text += " since " + since
+	}
+	if reason := r.Text("health-reason"); reason != "" {
+		text += ": " + remote.Printable(reason)
+	}
+	return text
 }
 
 func memberListing() listing {
@@ -73,7 +114,7 @@ func memberListing() listing {
 			column("MEMBER", remote.TextCell("member")), column("STATE", remote.TextCell("state")),
 			column("WEIGHT", ifPresent(remote.TextCell("weight"))), column("PICKS", ifPresent(remote.IntCell("picks"))),
 			column("OPEN", ifPresent(remote.IntCell("outstanding"))), column("EXPIRES IN", remote.DurationCell("ttl")),
-			column("SINCE", remote.TimeCell("since")), column("REASON", remote.TextCell("reason")),
+			column("SINCE", remote.TimeCell("since")), column("REASON", remote.TextCell("reason")), column("HEALTH", healthCell),
 		},
 	}
 }

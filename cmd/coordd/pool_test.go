@@ -23,7 +23,7 @@ func TestPoolSubcommands(t *testing.T) {
 		{"drain web absent", `^drained absent in web; it is not in the pool now`},
 		{"list", `^POOL +UP +DOWN +DRAINED +FAILED +EXPIRED\nzone +0 +0 +0 +1 +0\nweb +1 +0 +2 +0 +0\n$`},
 		{"list --all --match p* --json", `"name": "plain"`},
-		{"show web", `\nabsent +drained +- +- +- +- +` + time + ` +-\nb +drained +1 +0 +0 +- +` + time + ` +upgrade\na +up +1 +0 +0 +\d+m\d+s +- +-\n$`},
+		{"show web", `\nabsent +drained +- +- +- +- +` + time + ` +- +absent\nb +drained +1 +0 +0 +- +` + time + ` +upgrade +up\na +up +1 +0 +0 +\d+m\d+s +- +- +up\n$`},
 		{"show web --match b --json", `(?s)^\[\s*\{[^{]*"member": "b"[^{]*"reason": "upgrade"[^{]*\]\n$`},
 		{"show zone", `failed .*` + regexp.QuoteMeta(`"\x1b[2Jstatus 503"`)},
 		{"show missing --json", `^\[\]\n$`},
@@ -40,6 +40,68 @@ func TestPoolSubcommands(t *testing.T) {
 	} {
 		r.expect(step[0], "", step[1])
 	}
+}
+
+func TestPoolListingsShowHealthBesideADrain(t *testing.T) {
+	const since = ` since 20\d\d-\S+`
+	for version, c := range map[string]struct{ counts, down, failed string }{
+		"7": {`0 +0 +2 +0 +0`, `-`, `-`},
+		"8": {`0 +1 +2 +1 +0`, `down` + since, `failed` + since + `: status 503`},
+	} {
+		r := newCLIRig(t, "pool", map[string]string{"max-feature-version": version})
+		r.do("SADD", "web", "a")
+		r.do("PICKMARK", "web", "a", "DOWN")
+		r.do("POOLFAIL", "web", "b", "status 503")
+		r.expect("show web", "", `\na +down .* down\nb +failed .* status 503 +failed\n$`)
+		r.do("POOLDRAIN", "web", "a", "REASON", "deploy")
+		r.do("POOLDRAIN", "web", "b", "REASON", "deploy")
+		r.expect("list", "", `\nweb +`+c.counts+`\n$`)
+		r.expect("show web", "", `\na +drained .* deploy +`+c.down+`\nb +drained .* deploy +`+c.failed+`\n$`)
+	}
+}
+
+func TestPoolForgetAndRetire(t *testing.T) {
+	r := newCLIRig(t, "pool", map[string]string{"groups": "3"})
+	for _, pool := range []string{"web", "w[e]b", "plain"} {
+		r.do("ZADD", pool, 1, "live")
+	}
+	for _, pool := range []string{"web", "w[e]b", "empty"} {
+		r.do("POOLFAIL", pool, "failed", "refused")
+		r.do("POOLFAIL", pool, "both", "refused")
+		r.do("POOLDRAIN", pool, "both")
+		r.do("POOLDRAIN", pool, "drained")
+		r.do("POOLDRAIN", pool, "live")
+	}
+	r.do("SET", "text", "a")
+	for _, step := range [][3]string{
+		{"forget web failed", "", `^forgot failed in web: ended its record\n$`},
+		{"forget web drained", "", `^forgot drained in web: ended its drain\n$`},
+		{"forget web both", "", `^forgot both in web: ended its record and its drain\n$`},
+		{"forget empty both --json", "", `(?s)"forgotten": 1.*"undrained": 1`},
+		{"forget web both", "", `^exit 1: both in web is not listed`},
+		{"forget missing a", "", `^exit 1: a in missing is not listed`},
+		{"forget web live", "", `^exit 1: live is still in web`},
+		{"forget text a", "", `^exit 1: .*WRONGTYPE`},
+		{"forget web", "", `^exit 2: forget needs a POOL and a MEMBER`},
+		{"show web", "", `^MEMBER.*\nlive +drained.*\n$`},
+		{"retire empty", "", `^retired empty\n$`},
+		{"retire empty", "", `^exit 1: database 2 has no pool empty`},
+		{"retire plain --yes", "", `^exit 1: database 2 has no pool plain`},
+		{"retire text --yes", "", `^exit 1: database 2 has no pool text`},
+		{"retire web", "", `^exit 1: not confirmed`},
+		{"retire web", "y\n", `^retired web, and deleted its members\n$`},
+		{"retire w[e]b --yes --json", "", `(?s)"deleted": 1.*"retired": 1`},
+		{"retire", "", `^exit 2: retire needs a POOL`},
+		{"list --all", "", `^POOL.*\nplain .*\n$`},
+	} {
+		r.expect(step[0], step[1], step[2])
+	}
+
+	r = newCLIRig(t, "pool", map[string]string{"max-feature-version": "7"})
+	r.do("SADD", "web", "a")
+	r.do("POOLDRAIN", "web", "a")
+	r.expect("retire web --yes", "", `^exit 1: .*feature version 8`)
+	r.expect("show web", "", `\na +drained +1 `)
 }
 
 func TestLocksListing(t *testing.T) {
@@ -60,7 +122,7 @@ func TestLocksListing(t *testing.T) {
 
 func TestPoolAndLocksNameTheFeatureVersion(t *testing.T) {
 	r := newCLIRig(t, "", map[string]string{"max-feature-version": "6"})
-	for _, line := range []string{"pool list", "pool show web", "pool drain web a", "pool undrain web a", "pool convert web", "locks"} {
+	for _, line := range []string{"pool list", "pool show web", "pool drain web a", "pool undrain web a", "pool convert web", "pool forget web a", "locks"} {
 		r.expect(line, "", `^exit 1: .* feature version 7`)
 	}
 }

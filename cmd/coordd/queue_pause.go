@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -75,13 +74,12 @@ func requireQueue(ctx context.Context, db *database, queue string) error {
 		return err
 	}
 	defer conn.Close()
-	literal := strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(queue)
-	listed := false
-	err = conn.Scan([]string{"QUEUESCAN"}, []string{"MATCH", literal}, func(remote.Row) bool {
-		listed = true
+	isListed := false
+	err = conn.Scan([]string{"QUEUESCAN"}, []string{"MATCH", literalPattern(queue)}, func(remote.Row) bool {
+		isListed = true
 		return false
 	})
-	if err != nil || listed {
+	if err != nil || isListed {
 		return err
 	}
 	ready, err := conn.Call("LLEN", queue)
