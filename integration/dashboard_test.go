@@ -32,10 +32,9 @@ func TestDashboardInBrowser(t *testing.T) {
 	c.WaitUpgraded(t)
 	startShell(t, watched, "lock", "--min-hold", "1h", "--wait", "1m", "nightly", "--", "true").expectExit(0)
 
-	admin, waiter := watched.Dial(t), watched.Dial(t)
-	if _, err := waiter.Do("PING"); err != nil { // logged in before a password is set
-		t.Fatal(err)
-	}
+	admin, waiter, seeder := watched.Dial(t), watched.Dial(t), watched.Dial(t)
+	runAll(t, waiter, []string{"PING"}) // logged in before a password is set
+	runAll(t, seeder, []string{"PING"})
 	seedDashboard(t, admin, watched.Do(t, "LEASE", "GRANT", "7200000", "NAME", "web-4").Str)
 	if err := waiter.Send("LOCK", "invoices", "billing-2", "3600000", "WAIT", "0"); err != nil {
 		t.Fatal(err)
@@ -52,7 +51,11 @@ func TestDashboardInBrowser(t *testing.T) {
 
 	args := []string{"browser-test.js", chromium, "http://" + addr + "/", "viewer-password", os.Getenv("COORDD_SCREENSHOTS")}
 	alive := c.Nodes
-	cluster.Converse(t, cluster.Spec{Name: "browser", Path: node, Args: args, Dir: dashboardWeb}, scriptWithin, func(string) string {
+	cluster.Converse(t, cluster.Spec{Name: "browser", Path: node, Args: args, Dir: dashboardWeb}, scriptWithin, func(request string) string {
+		if request == "seed" {
+			seedLongTexts(t, seeder)
+			return ""
+		}
 		victim := alive[0]
 		alive = alive[1:]
 		victim.Kill(t)
@@ -77,6 +80,10 @@ func seedDashboard(t *testing.T, c *cluster.Client, lease string) {
 		ZADD payments 1 10.0.3.2:80 1 10.0.3.3:80
 		PEXPIREMEMBER payments 10.0.3.2:80 1
 		POOLDRAIN payments 10.0.3.3:80 REASON kernel-upgrade
+		PICKMARK payments 10.0.3.3:80 DOWN REASON timeouts
+		QUEUEPUSH thumbnails photo-17
+		RESERVE bulk-mail mailer-3 PX 3600000
+		LPUSH images photo-16
 		RESERVE images resizer-1 PX 3600000
 		QUEUEPAUSE images
 		LPUSH mail welcome:ann receipt:bob reset:cy
@@ -87,6 +94,7 @@ func seedDashboard(t *testing.T, c *cluster.Client, lease string) {
 		LEASE GRANT 3600000 NAME <b>worker-9
 		LEASE DO ` + lease + ` SET status:web-4 up
 		LEASE DO ` + lease + ` ZADD frontends 1 10.0.0.4:80
+		POOLDECLARE frontends
 		LEASE DO ` + lease + ` LOCK cache-warmer web-4 0
 		ACL SETUSER viewer on >viewer-password %R~* +@read +info +cluster|status
 		ACL SETUSER default >admin-password
@@ -99,6 +107,35 @@ func seedDashboard(t *testing.T, c *cluster.Client, lease string) {
 	for i := range 300 {
 		cmds = append(cmds, []string{"LOCK", fmt.Sprint("order:", i), "shop", "3600000"})
 	}
+	runAll(t, c, cmds...)
+}
+
+// seedLongTexts fills database 2 with names, payloads and reasons that have no place to wrap.
+func seedLongTexts(t *testing.T, c *cluster.Client) {
+	t.Helper()
+	long := strings.Repeat("W", 250)
+	runAll(t, c, []string{"ACL", "SETUSER", long, "on", ">pw", "~*", "+@all"}, []string{"AUTH", long, "pw"}, []string{"SELECT", "2"})
+	lease, err := c.Do("LEASE", "GRANT", "3600000", "NAME", long)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const fail = `return redis.call('NACK', KEYS[1], redis.call('RESERVE', KEYS[1], ARGV[1], 'PX', 1000, 'MAXTRIES', 1)[1], 'ERROR', ARGV[1])`
+	cmds := [][]string{{"RPUSH", "q" + long, long, long}, {"EVAL", fail, "1", "q" + long, long}}
+	for line := range strings.Lines(`ZADD p? 1234.5678 ?
+		PICK p? LEAST
+		PICKMARK p? ? DOWN REASON ?
+		POOLDRAIN p? ? REASON ?
+		POOLFAIL p? absent ?
+		RESERVE q? ? PX 3600000
+		SCHEDULE q? ? CRON @daily TZ America/Argentina/Buenos_Aires SKIPIFPENDING ID ?
+		LEASE DO ` + lease.Str + ` LOCK l? ? 0`) {
+		cmds = append(cmds, strings.Fields(strings.ReplaceAll(line, "?", long)))
+	}
+	runAll(t, c, cmds...)
+}
+
+func runAll(t *testing.T, c *cluster.Client, cmds ...[]string) {
+	t.Helper()
 	for _, args := range cmds {
 		if err := c.Send(args...); err != nil {
 			t.Fatal(err)

@@ -165,7 +165,7 @@ func TestPoolsAndQueues(t *testing.T) {
 	r.run("SADD plain a", "ZADD web 3 a 1 b 4 c", "PICKMARK web c DOWN", "PICK web")
 	r.expectAll("/api/pools?", 50, "web")
 	r.expect("/api/pools", 200, `"states":{"down":1,"drained":0,"up":2}`)
-	r.expect("/api/members?limit=1&"+id("web"), 200, `"actual":1,"name":"a"`, `"target":0.75`)
+	r.expect("/api/members?limit=1&"+id("web"), 200, `"actual":1,`, `"name":"a"`, `"target":0.75`)
 	r.run("ZADD web inf a")
 	r.expectAll("/api/members?"+id("web"), 1, "a", "b", "c")
 
@@ -344,10 +344,10 @@ func TestEveryKindOfPoolIsListed(t *testing.T) {
 	leased := "LEASE DO " + grant(r, r.db)
 	r.run(leased+" SADD set a:80", leased+" ZADD zset 2 a:80", leased+" HSET hash a 1", "SADD beat a:80", "EXPIREMEMBER beat a:80 3600",
 		"SADD svc:Web 10.0.0.1:80", "ZADD svc:api 1 10.0.0.1:80", "SET svc:text a", "SADD random a:80", "PICK random RANDOM",
-		"SELECT 1", "SADD svc:web a:80", "SELECT 0")
+		"POOLDECLARE set", "POOLDECLARE zset", "POOLDECLARE beat", leased+" SADD online ann", "SELECT 1", "SADD svc:web a:80", "SELECT 0")
 	pools := []string{"set", "zset", "beat", "svc:Web", "svc:api"}
 	r.expectAll("/api/pools?", 50, pools...)
-	r.expectAll("/api/pools?all=1", 50, append(pools, "random")...)
+	r.expectAll("/api/pools?all=1", 50, append(pools, "random", "online")...)
 	r.expectAll("/api/pools?db=1", 50)
 
 	for name, kind := range map[string]uint16{"WEB.coordd.": dns.TypeA, "_web._tcp.coordd.": dns.TypeSRV, "none.coordd.": dns.TypeA} {
@@ -357,7 +357,7 @@ func TestEveryKindOfPoolIsListed(t *testing.T) {
 	}
 	r.expect("/api/pools", 200, `{"name":"web.coordd","queries":2}`, `{"name":"api.coordd","queries":0}`)
 	r.expect("/api/stats", 200, `"NOERROR":2`, `"NXDOMAIN":1`)
-	r.expect("/api/members?"+id("svc:Web"), 200, `[{"name":`) // no "actual"
+	r.expect("/api/members?"+id("svc:Web"), 200, `[{"drain":`) // no "actual"
 
 	r.run("ACL SETUSER app on >pw +@read ~svc:api")
 	r.user = "app:pw@"

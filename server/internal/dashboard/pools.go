@@ -63,11 +63,12 @@ func (cfg Config) dnsPools(db int) []string {
 	return []string{"INCLUDE", cfg.PoolPrefix}
 }
 
-// listedStates takes a pool of POOLSCAN FULL.
+// listedStates takes a pool of POOLSCAN FULL. From feature version 8, a drained member also counts by its health.
 func listedStates(pool resp.Reply) map[string]int64 {
 	states := map[string]int64{}
 	for state, always := range map[string]bool{"up": true, "down": true, "drained": true, "failed": false, "expired": false} {
-		if n := resputil.Field(pool, state).Int; always || n > 0 {
+		n := max(resputil.Field(pool, state).Int, resputil.Field(pool, "health-"+state).Int)
+		if always || n > 0 {
 			states[state] = n
 		}
 	}
@@ -109,7 +110,9 @@ func poolMembers(r request) (any, error) {
 	for _, m := range members[min(from, len(members)):min(to, len(members))] {
 		item := toObject(m[1])
 		item["name"] = display(m[0].Str)
-		item["reason"] = escape(resputil.Field(m[1], "reason").Str) // the server has cut it
+		for _, reason := range []string{"reason", "health-reason"} {
+			item[reason] = escape(resputil.Field(m[1], reason).Str) // the server has cut it
+		}
 		item["target"] = fraction(eligibleWeight(m[1]), weights)
 		if picks > 0 {
 			item["actual"] = fraction(float64(resputil.Field(m[1], "picks").Int), picks)

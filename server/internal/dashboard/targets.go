@@ -26,12 +26,13 @@ const (
 )
 
 // target is a member of a pool.
-type target struct{ pool, member, weight, state string }
+type target struct{ pool, member, weight, state, health string }
 
 // targetGroup is an element of Prometheus's HTTP service discovery format.
 type targetGroup struct {
 	Targets [1]string `json:"targets"`
 	Labels  struct {
+		Health  string `json:"__meta_coordd_health"`
 		Member  string `json:"__meta_coordd_member"`
 		Pool    string `json:"__meta_coordd_pool"`
 		Service string `json:"__meta_coordd_service"`
@@ -70,6 +71,7 @@ func (cfg Config) serveTargets(turn chan struct{}, w http.ResponseWriter, r *htt
 		g := targetGroup{Targets: [1]string{address.String()}}
 		l := &g.Labels
 		l.Member, l.Pool, l.Service, l.State, l.Weight = t.member, t.pool, strings.TrimPrefix(t.pool, cfg.PoolPrefix), t.state, t.weight
+		l.Health = t.health
 		text, _ := json.Marshal(&g) // it has only strings
 		_, _ = out.Write(text)
 	}
@@ -110,10 +112,18 @@ func appendTargets(targets []target, pool string, info resp.Reply) []target {
 	for member := range slices.Chunk(info.Elems, 2) {
 		if _, ok := hostport.Parse(member[0].Str); ok {
 			weight, state := resputil.Field(member[1], "weight").Digits(), resputil.Field(member[1], "state").Str
-			targets = append(targets, target{pool, strings.Clone(member[0].Str), strings.Clone(weight), strings.Clone(state)})
+			targets = append(targets, target{pool, strings.Clone(member[0].Str), strings.Clone(weight), strings.Clone(state), healthByMark(member[1])})
 		}
 	}
 	return targets
+}
+
+// healthByMark tells a mark on any feature version, also under a drain.
+func healthByMark(member resp.Reply) string {
+	if resputil.Field(member, "up-in").Int != 0 {
+		return "down"
+	}
+	return "up"
 }
 
 // selectPools returns the keys that the parameters pool and match select, in order.

@@ -33,8 +33,10 @@ func TestPrometheusTargets(t *testing.T) {
 	r.expectTargets("pool=none")
 	r.expectTargets("db=1")
 	r.expect("/api/targets", 200, `"__meta_coordd_state":"drained"`, `"__meta_coordd_state":"down"`,
-		`{"targets":["a:1"],"labels":{"__meta_coordd_member":"a:1","__meta_coordd_pool":"svc:web","__meta_coordd_service":"web",`+
+		`{"targets":["a:1"],"labels":{"__meta_coordd_health":"up","__meta_coordd_member":"a:1","__meta_coordd_pool":"svc:web","__meta_coordd_service":"web",`+
 			`"__meta_coordd_state":"up","__meta_coordd_weight":"2.5"}}`)
+	r.run("POOLDRAIN svc:db c:1", "PICKMARK svc:db c:1 DOWN PX 600000")
+	r.expect("/api/targets?pool=svc:db", 200, `"__meta_coordd_health":"down"`, `"__meta_coordd_state":"drained"`)
 	for query, text := range map[string]string{"pool=svc:web&pool=svc:text": "svc:text", "pools=a": "unknown parameter", "pool=%zz": "escape", "db=x": "db must"} {
 		r.expect("/api/targets?"+query, 400, text)
 	}

@@ -29,7 +29,7 @@ async function ask(request) {
 const see = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
 
 /** @param {string} name */
-const open = (name) => page.getByRole("link", { name }).press("Enter");
+const open = (name) => page.getByRole("navigation").getByRole("link", { name }).press("Enter");
 
 /** @param {string} name */
 async function screenshot(name) {
@@ -46,8 +46,52 @@ async function overview() {
   await see("#tiles", /DNS queries\/s\d/);
   await see("#throughput .u-series", /Commands[1-9]/);
   await see("#latency .u-series", /p99\d/);
+  await see("#attention h2", "3 problems");
   if (screenshots) await page.waitForTimeout(30_000); // fills the charts
   await screenshot("overview");
+}
+
+/** @param {string} view */
+async function fitsTheScreen(view) {
+  const clipped = await page.locator("html, .scroll").evaluateAll((all) => all.filter((e) => e.scrollWidth > e.clientWidth).length);
+  assert.equal(clipped, 0, `${view} scrolls sideways`);
+}
+
+async function attention() {
+  await see("#attention tr", /paymentsPool serves nobodynone up/);
+  await see("#attention tr", /thumbnailsBacklog without workers.*1 ready job/);
+  await see("#attention tr", /mailDead letters2 dead/);
+  assert.equal(await page.locator("#attention tr", { hasText: /images|backends/ }).count(), 0);
+  await page.locator("#attention").getByRole("link", { name: "payments" }).press("Enter");
+  await see("[aria-label='Members'] tr", "10.0.3.1:80");
+  await open("Overview");
+  await page.locator("#attention").getByRole("link", { name: "mail" }).press("Enter");
+  await see("[aria-label='Dead letters']", "bad-address"); // although bulk-mail is listed first
+  await open("Overview");
+}
+
+/** Database 2 has a long text in every field. */
+async function longTexts() {
+  await ask("seed");
+  await open("Overview");
+  const link = page.locator("#attention tr", { hasText: "serves nobody" }).getByRole("link", { name: "WWWW" });
+  await link.waitFor();
+  await screenshot("long-overview");
+  await fitsTheScreen("Overview");
+  await link.press("Enter");
+  const lastToLoad = { Pools: ["Members"], Locks: ["Locks"], Queues: ["In flight", "Scheduled", "Recent failures", "Dead letters"] };
+  for (const [view, lists] of Object.entries(lastToLoad)) {
+    if (view !== "Pools") await open(view);
+    for (const list of lists) await see(`[aria-label='${list}'] td`, "WWWW");
+    await screenshot(`long-${view.toLowerCase()}`);
+    await fitsTheScreen(view);
+  }
+  await page.getByLabel("Database").selectOption("0");
+  await open("Leases");
+  await page.getByRole("button", { name: "WWWW" }).press("Enter");
+  await see("[aria-label='Attachments'] td", "WWWW");
+  await screenshot("long-leases");
+  await fitsTheScreen("Leases");
 }
 
 async function locate() {
@@ -101,11 +145,11 @@ async function poolsAndQueues() {
   await see("#lists tr", /10\.0\.0\.1:80.*75\.0%75\.0%/);
   await screenshot("pools");
   await see("#lists tr", /frontends1 up/);
-  await see("#lists tr", /paymentsnone up1 drained1 failed1 expired/);
+  await see("#lists tr", /paymentsnone up1 down1 drained1 failed1 expired/);
   await page.getByRole("button", { name: "payments" }).press("Enter");
-  await see("[aria-label='Members'] tr", /10\.0\.3\.1:80 not in the pool<b>status 503since \d.*failed/);
-  await see("[aria-label='Members'] tr", /10\.0\.3\.2:80 not in the poolits heartbeats stoppedsince \d.*expired/);
-  await see("[aria-label='Members'] tr", /10\.0\.3\.3:80 kernel-upgradesince \d.*drained/);
+  await see("[aria-label='Members'] tr", /10\.0\.3\.1:80 not in the poolfailed: <b>status 503since \d.*failed/);
+  await see("[aria-label='Members'] tr", /10\.0\.3\.2:80 not in the poolexpired: its heartbeats stoppedsince \d.*expired/);
+  await see("[aria-label='Members'] tr", /10\.0\.3\.3:80 drained: kernel-upgradesince \d.*down: timeoutssince \d.*draineddown/);
   await screenshot("sick-pool");
   await page.getByRole("button", { name: "svc:api" }).press("Enter");
   await see("[aria-label='Members']", /api\.coordd in DNS.*100\.0%–not counted/);
@@ -114,7 +158,7 @@ async function poolsAndQueues() {
   await page.locator("#theme").click();
   await page.locator("html[data-theme=dark]").waitFor();
   await open("Queues");
-  await page.getByRole("button", { name: "mail" }).press("Enter");
+  await page.getByRole("button", { name: "mail", exact: true }).press("Enter");
   await see("[aria-label='In flight'] tr", /welcome:ann.*mailer-1/);
   await see("[aria-label='Scheduled'] tr", /<i>digest.*daily.*every 1d 0h/);
   await see("[aria-label='Scheduled'] tr", /report.*\d\d:\d\d:00.*left30 7 1 1 \*Europe\/Berlinskipped if pending/);
@@ -146,8 +190,7 @@ async function narrowScreen() {
   for (const [view, text] of Object.entries({ Locks: "billing-1", Pools: "10.0.0.1:80", Queues: "mail", Leases: "worker-9", Overview: "this node" })) {
     await open(view);
     await see("tr:visible", text);
-    const clipped = await page.locator("html, .scroll").evaluateAll((all) => all.filter((e) => e.scrollWidth > e.clientWidth).length);
-    assert.equal(clipped, 0, `${view} scrolls sideways`);
+    await fitsTheScreen(view);
     await screenshot(`narrow-${view.toLowerCase()}`);
   }
   await page.setViewportSize(desktop);
@@ -169,6 +212,12 @@ async function failures() {
   await open("Locks");
   await see("#lists tr", "billing-1");
   await screenshot("no-quorum");
+  await open("Overview");
+  await page.reload();
+  await see("#attention tr", /paymentsPool serves nobody/);
+  await screenshot("no-quorum-overview");
+  await open("Locks");
+  await see("#lists tr", "billing-1");
 
   await ask("kill");
   await see("#banner", "Disconnected");
@@ -177,7 +226,7 @@ async function failures() {
 }
 
 try {
-  for (const step of [overview, locate, locks, leases, poolsAndQueues, narrowScreen, failures]) {
+  for (const step of [overview, attention, locate, locks, leases, poolsAndQueues, longTexts, narrowScreen, failures]) {
     console.log(`${step.name}, after ${Math.round(process.uptime())} s`);
     await step();
   }

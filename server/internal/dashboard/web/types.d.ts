@@ -33,6 +33,10 @@ interface PoolMember {
   reason: string;
   /** When it was drained or failed; absent or 0 if that is not known. */
   since?: number;
+  /** Its state without regard to a drain; absent below feature version 8. */
+  health?: "up" | "down" | "failed" | "expired" | "absent";
+  "health-reason": string;
+  "health-since"?: number;
   weight: string;
   outstanding: number;
   picks: number;

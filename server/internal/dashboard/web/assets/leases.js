@@ -5,7 +5,7 @@ import { PagedList } from "./list.js";
 
 /** @type {Column<Lease>[]} */
 const columns = [
-  { title: "User", cell: (lease) => lease.user },
+  { title: "User", cell: (lease) => code(lease.user) },
   { title: "TTL", number: true, cell: (lease) => duration(Number(lease["granted-ttl"])) },
   { title: "Time left", number: true, cell: (lease) => duration(Number(lease.ttl)) },
 ];

@@ -15,7 +15,7 @@ function shareBar({ actual, target }) {
   return bar;
 }
 
-const tones = { up: "good", down: "bad", drained: "warn", failed: "bad", expired: "bad" };
+const tones = { up: "good", down: "bad", drained: "warn", failed: "bad", expired: "bad", absent: "" };
 
 /** @param {Pick<Pool, "states">} pool */
 export function health({ states }) {
@@ -30,13 +30,30 @@ export function health({ states }) {
 /** @param {PoolMember} member */
 const isAbsent = ({ ttl }) => ttl === -2;
 
+/**
+ * Returns a member's state, and its health if a drain hides that.
+ * @param {PoolMember} member
+ */
+function factsOf({ state, reason, since, health, "health-reason": healthReason, "health-since": healthSince }) {
+  const hidden = health && health !== state ? [{ name: health, reason: healthReason, since: healthSince }] : [];
+  return [{ name: state, reason, since }, ...hidden];
+}
+
+/** @param {{ name: string, reason: string, since?: number }} fact */
+function cause({ name, reason, since }) {
+  if (!since) return [];
+  return [remark(reason ? `${name}: ${reason}` : name), remark(`since ${dateTime(since)}`)];
+}
+
 /** @param {PoolMember} member */
 function nameCell(member) {
-  const { name, ttl, reason, since } = member;
+  const { name, ttl } = member;
   const note = isAbsent(member) ? "not in the pool" : ttl === -1 ? "" : timeLeft(ttl);
-  const why = [reason, since ? `since ${dateTime(since)}` : ""].filter(Boolean).map(remark);
-  return [code(name), " ", small(note), ...why];
+  return [code(name), " ", small(note), ...factsOf(member).flatMap(cause)];
 }
+
+/** @param {PoolMember} member */
+const stateCell = (member) => el("div", { class: "badges" }, ...factsOf(member).map(({ name }) => badge(name, tones[name])));
 
 /** @type {(cell: (member: PoolMember) => Content) => (member: PoolMember) => Content} */
 const ifPresent = (cell) => (member) => (isAbsent(member) ? "" : cell(member));
@@ -52,7 +69,7 @@ const columns = [
 /** @type {Column<PoolMember>[]} */
 const memberColumns = [
   { title: "Member", cell: nameCell },
-  { title: "State", cell: (m) => badge(m.state, tones[m.state]) },
+  { title: "State", cell: stateCell },
   { title: "Weight", number: true, cell: ifPresent((m) => m.weight) },
   { title: "Tickets", number: true, cell: ifPresent((m) => count(m.outstanding)) },
   { title: "Picks", number: true, cell: ifPresent((m) => count(m.picks)) },
@@ -70,7 +87,7 @@ function details({ name, members, dns }, query) {
 
 /** @param {Query} query */
 export function pools(query) {
-  const hint = query.all ? "" : " Choose All sets to include those without leases, heartbeats or counted picks.";
+  const hint = query.all ? "" : " Choose All sets to include those without registrations, marks, drains or counted picks.";
   const empty = (query.match ? "No pools match this filter." : "No pools in this database.") + hint;
   return withDetails({ title: "Pools", path: "pools", query, columns, empty }, details);
 }

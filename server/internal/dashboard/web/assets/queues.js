@@ -49,13 +49,13 @@ const dueTime = ({ due, late, ttl }) => [
 /** @param {Scheduled} item */
 function repeats({ cron, tz, every, "skip-if-pending": skips }) {
   const period = every > 0 ? `every ${duration(every)}` : "no";
-  const notes = [tz, skips && "skipped if pending"].flatMap((note) => (note ? el("div", {}, small(note)) : []));
+  const notes = [tz, skips && "skipped if pending"].flatMap((note) => (note ? remark(note) : []));
   return [cron ? code(cron) : period, ...notes];
 }
 
 /** @param {Scheduled} item */
 const pastRuns = ({ "last-push": time, skipped }) => [
-  ...(time ? [el("div", {}, small(`pushed ${dateTime(time)}`))] : []),
+  ...(time ? [remark(`pushed ${dateTime(time)}`)] : []),
   ...(skipped ? [el("div", {}, badge(`${plural(skipped, "run")} skipped`, "warn"))] : []),
 ];
 
