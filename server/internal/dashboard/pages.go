@@ -33,14 +33,6 @@ func (r request) pageSize() (int, error) {
 	return intParam(r.Request, "limit", defaultPageSize, 1, maxPageSize)
 }
 
-// scan returns a page of a cursor command that has MATCH and COUNT, and options if the cluster has them.
-func (r request) scan(command []string, options ...string) (any, error) {
-	found, cursor, err := r.collect(func(cursor, match, count string) (resp.Reply, error) {
-		return r.doWithOption(slices.Concat(command, []string{cursor, "MATCH", match, "COUNT", count}), options...)
-	})
-	return page{toList(found), cursor}, err
-}
-
 // scanCall makes one call of a cursor command.
 type scanCall func(cursor, match, count string) (resp.Reply, error)
 

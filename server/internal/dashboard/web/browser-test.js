@@ -76,8 +76,14 @@ async function longTexts() {
   await open("Overview");
   const link = page.locator("#attention tr", { hasText: "serves nobody" }).getByRole("link", { name: "WWWW" });
   await link.waitFor();
+  await page.route("**/api/cluster", async (route) => {
+    const report = await (await route.fetch()).text();
+    await route.fulfill({ body: report.replaceAll("127.0.0.1", "coordd-0.coordd-peers.infrastructure.svc.eu-west-1.cluster.local") });
+  });
+  await see("#nodes", "cluster.local");
   await screenshot("long-overview");
   await fitsTheScreen("Overview");
+  await page.unrouteAll({ behavior: "wait" });
   await link.press("Enter");
   const lastToLoad = { Pools: ["Members"], Locks: ["Locks"], Queues: ["In flight", "Scheduled", "Recent failures", "Dead letters"] };
   for (const [view, lists] of Object.entries(lastToLoad)) {
