@@ -63,12 +63,11 @@ func (cfg Config) dnsPools(db int) []string {
 	return []string{"INCLUDE", cfg.PoolPrefix}
 }
 
-// listedStates takes a pool of POOLSCAN FULL. From feature version 8, a drained member also counts by its health.
+// listedStates takes a pool of POOLSCAN FULL.
 func listedStates(pool resp.Reply) map[string]int64 {
 	states := map[string]int64{}
 	for state, always := range map[string]bool{"up": true, "down": true, "drained": true, "failed": false, "expired": false} {
-		n := max(resputil.Field(pool, state).Int, resputil.Field(pool, "health-"+state).Int)
-		if always || n > 0 {
+		if n := resputil.Field(pool, state).Int; always || n > 0 {
 			states[state] = n
 		}
 	}

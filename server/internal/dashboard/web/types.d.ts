@@ -9,7 +9,9 @@ type Named = { name: string; id?: string };
 type Holder = { owner: string; token: Int64; ttl: Int64; permits?: Int64; age?: number };
 type HeldLock = Named & { mode: string; holding: number; holders: Holder[]; waiting: number; waiters: string[]; finished: boolean };
 /** states is absent if the members were not read. */
-type Pool = Named & { members: number; outstanding: number; states?: Partial<Record<PoolMember["state"], number>>; dns?: { name: string; queries: number } };
+type Pool = Named & { members: number; outstanding: number; states?: Partial<Record<PoolMember["state"], number>>; dns?: { name: string; queries: number } } & PoolHealth;
+/** Counts that include drained members; absent below feature version 8. */
+type PoolHealth = Partial<Record<`health-${PoolMember["state"]}`, number>>;
 type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number; scheduled?: number; idle?: number; paused?: 0 | 1; "without-workers": boolean } & QueueTotals;
 /** Absent below feature version 8. */
 type QueueTotals = { finished?: Int64; failed?: Int64; "dead-lettered"?: Int64 };

@@ -17,12 +17,14 @@ function shareBar({ actual, target }) {
 
 const tones = { up: "good", down: "bad", drained: "warn", failed: "bad", expired: "bad", absent: "" };
 
-/** @param {Pick<Pool, "states">} pool */
-export function health({ states }) {
+/** @param {Pool} pool */
+export function health(pool) {
+  const { states } = pool;
   if (!states) return "–";
   const badges = states.up ? [] : [badge("none up", "bad")];
   for (const state of /** @type {PoolMember["state"][]} */ (Object.keys(tones))) {
-    if (states[state]) badges.push(badge(`${count(states[state])} ${state}`, tones[state]));
+    const members = pool[`health-${state}`] ?? states[state];
+    if (members) badges.push(badge(`${count(members)} ${state}`, tones[state]));
   }
   return el("div", { class: "badges" }, ...badges);
 }
