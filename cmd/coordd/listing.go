@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"coordd/cmd/coordd/internal/remote"
+	"coordd/commands"
 )
 
 const defaultListingLimit = 100
@@ -46,6 +47,9 @@ func cursorCommand(name string, options ...string) rowSource {
 		return conn.Scan(append([]string{name}, operands...), append([]string{"MATCH", match}, options...), visit)
 	}
 }
+
+// matchesRow lets "*" match an empty text too, as a cursor command's MATCH does.
+func matchesRow(pattern, text string) bool { return pattern == "*" || commands.Match(pattern, text) }
 
 // literalPattern returns the pattern that matches only name.
 func literalPattern(name string) string {

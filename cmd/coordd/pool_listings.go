@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"coordd/cmd/coordd/internal/remote"
-	"coordd/commands"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
@@ -39,8 +38,11 @@ func (db *database) scanPools(conn *remote.Conn, match string, all bool, visit f
 	options := []string{"MATCH", match, "FULL"}
 	if all {
 		options = append(options, "INCLUDE", "")
-	} else if prefix, err := conn.Call("CONFIG", "GET", "dns-prefix"); err == nil && db.number == 0 { // CONFIG may be forbidden
-		options = append(options, "INCLUDE", resputil.Field(prefix, "dns-prefix").Str)
+	} else if db.number == 0 {
+		settings, _ := conn.Call("CONFIG", "GET", "dns-prefix") // CONFIG may be forbidden
+		if prefix := resputil.Field(settings, "dns-prefix").Str; prefix != "" {
+			options = append(options, "INCLUDE", prefix)
+		}
 	}
 	return conn.Scan([]string{"POOLSCAN"}, options, visit)
 }
@@ -123,7 +125,7 @@ func poolMembers(conn *remote.Conn, operands []string, match string, visit func(
 	info, err := conn.Call("PICKINFO", operands[0], "FULL")
 	for member := range slices.Chunk(info.Elems, 2) {
 		row := resp.Map(slices.Concat([]resp.Reply{resp.Bulk("member"), member[0]}, member[1].Elems)...)
-		if commands.Match(match, member[0].Str) && !visit(remote.Row{Reply: row}) {
+		if matchesRow(match, member[0].Str) && !visit(remote.Row{Reply: row}) {
 			break
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"coordd/cmd/coordd/internal/remote"
-	"coordd/commands"
 	"coordd/resp"
 )
 
@@ -85,7 +84,7 @@ func readyJobs(conn *remote.Conn, operands []string, match string, visit func(re
 		}
 		for _, item := range slices.Backward(page.Elems) {
 			position++
-			if !commands.Match(match, item.Str) {
+			if !matchesRow(match, item.Str) {
 				continue
 			}
 			row := resp.Map(resp.Bulk("position"), resp.Int(position), resp.Bulk("item"), item)

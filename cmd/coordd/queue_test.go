@@ -130,6 +130,8 @@ func TestQueueListsReadyJobs(t *testing.T) {
 	r.expect("ready mail --match *00", "", `^POSITION +ITEM\n100 +job/100\n200 +job/200\n$`)
 	r.expect("ready mail --match */101 --json", "", `^\[\s*\{\s*"item": "job/101",\s*"position": 101\s*\}\s*\]`)
 	r.expect("ready other --json", "", `^\[\]\n$`)
+	r.do("LPUSH", "blank", "")
+	r.expect("ready blank --json", "", `"item": ""`)
 }
 
 func TestQueueTablesTellJobsApart(t *testing.T) {

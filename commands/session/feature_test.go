@@ -2,6 +2,7 @@ package session
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"coordd/commands"
@@ -27,4 +28,14 @@ func TestNewCommandIsGatedByFeatureVersion(t *testing.T) {
 
 	r.logs[0].Replicas[0].SetFeatureVersion(store.FeatureV2)
 	r.expect(t, "NOVEL", "+OK|")
+}
+
+func TestListingsDoNotNeedTheRegistry(t *testing.T) {
+	r := newRig(t, 2)
+	r.host.VersionError = errUnavailable
+	for _, listing := range []string{"LOCKSCAN 0", "POOLSCAN 0 FULL", "QUEUESCAN 0"} {
+		if got := r.serve(listing); strings.Contains(got, "CLUSTERDOWN") || strings.Contains(got, "ERR") {
+			t.Errorf("%s: %s", listing, got)
+		}
+	}
 }

@@ -57,7 +57,7 @@ func (cfg Config) pools(r request) (any, error) {
 
 // dnsPools returns the option with which POOLSCAN includes the pools that DNS serves.
 func (cfg Config) dnsPools(db int) []string {
-	if db != 0 {
+	if db != 0 || cfg.PoolPrefix == "" {
 		return nil
 	}
 	return []string{"INCLUDE", cfg.PoolPrefix}
