@@ -25,6 +25,8 @@ kind is one of:
   synced   the current state is complete
   reset    changes were missed: discard your state, the current one follows
 
+In a pool, a drained member has the value 0, and should get no traffic.
+
 A key, member or value that is not valid UTF-8 is printed as key_base64,
 member_base64 or value_base64. The last line of each batch has a cursor, which
 --from accepts to continue after that line.
