@@ -58,7 +58,7 @@ func NewEngine(t *Table, s *store.Store) *Engine {
 	s.OnReturn(queue.OnExpiry)
 	s.OnScheduled(queue.PushScheduled)
 	s.OnLoss(queue.OnListLost)
-	s.OnMemberExpiry(pick.OnExpiry)
+	s.OnExpiredMembers(pick.OnExpiry)
 	queue.MoveWithLists(s)
 	e := &Engine{table: t, store: s, journal: rollback.New(s), views: newViewLimits(), frozen: new(atomic.Int64), onCommand: func(uint64, int) {}}
 	e.applier.Engine, e.journal.EndCommand = e, e.applier.endCommand

@@ -141,3 +141,31 @@ func expectPools(t *testing.T, srv *server.Server, want string, unavailable int)
 		return hasThePools && slices.Min(counts) == unavailable && slices.Max(counts) == unavailable // each has one unhealthy member
 	})
 }
+
+func TestOtherSetsDoNotDisplaceTheRecordsOfPools(t *testing.T) {
+	db := dial(t, start(t, server.Config{Ephemeral: true}))
+	// expire runs a Lua statement for each of 900 members m of a key k, and lets them expire. id is a lease.
+	expire := func(key, statement string) {
+		lease := runLine(db, "LEASE GRANT 500000").Val()
+		script := "local k, id = KEYS[1], ARGV[1] for m = 1, 900 do " + statement + " end return 1"
+		must(t, db.Eval(t.Context(), script, []string{key}, lease).Err())
+		must(t, runLine(db, "DEBUG FAST-FORWARD 600000").Err())
+		testwait.Until(t, "the expiry", func() bool { return db.SCard(t.Context(), key).Val() == 0 })
+	}
+	records := func(key string) int { return len(runLine(db, "PICKINFO "+key+" FULL").Val().(map[any]any)) }
+	const leased = "redis.call('LEASE', 'DO', id, 'SADD', k, m)"
+	expire("picked", leased+" redis.call('POOLDECLARE', k)")
+	expire("svc:web", leased)
+	for i := range 3 {
+		expire(fmt.Sprint("cache", i), "redis.call('SADD', k, m) redis.call('PEXPIREMEMBER', k, m, 500000)")
+	}
+	if got := fmt.Sprint(records("picked"), records("svc:web"), records("cache0")); got != "900 900 0" {
+		t.Errorf("caches must displace only each other, but the records are %s", got)
+	}
+	for i := range 24 {
+		expire(fmt.Sprint("online", i), leased)
+	}
+	if got := fmt.Sprint(records("picked"), records("online0")); got != "900 0" {
+		t.Errorf("sets with leased members must displace only each other, but the records are %s", got)
+	}
+}

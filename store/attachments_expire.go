@@ -30,7 +30,7 @@ func (as Attachments) Expire(ids []string, fail func(waiters []string)) int {
 	return len(all) + len(waiters)
 }
 
-// Revoke is Expire for leases that their holders have ended. OnMemberExpiry does not hear of their members.
+// Revoke is Expire for leases that their holders have ended. OnExpiredMembers does not hear of their members.
 func (as Attachments) Revoke(ids []string, fail func(waiters []string)) int {
 	as.tx.turn.revoking = true
 	defer func() { as.tx.turn.revoking = false }()

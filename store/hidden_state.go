@@ -35,7 +35,7 @@ var hiddenKinds = []hiddenKind{
 	{prefix: RecordsPrefix, owner: ownedByKey, traits: countsAsData, since: FeatureV7},
 	{prefix: DrainsPrefix, owner: ownedByKey, since: FeatureV7},
 	{prefix: AbsencesPrefix, owner: ownedByKey, traits: countsAsData, since: FeatureV7},
-	{prefix: AbsenceIndex, owner: ownedByGroup, traits: countsAsData}, // and UnsureAbsenceIndex
+	{prefix: AbsenceIndex, owner: ownedByGroup, traits: countsAsData}, // and the indexes that begin with it
 	{prefix: hiddenkey.FailureIndex, owner: ownedByGroup, traits: countsAsData},
 }
 

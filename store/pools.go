@@ -14,6 +14,7 @@ import (
 const (
 	AbsenceIndex       = "p"
 	UnsureAbsenceIndex = AbsenceIndex + "?" // for sets that are not known to be pools
+	LeasedAbsenceIndex = AbsenceIndex + "@" // for those of them with leased members, from feature version 8
 )
 
 // AbsenceOutsidePool ends the record of a member that has expired from a set that was not known to be a pool.
@@ -21,10 +22,10 @@ const AbsenceOutsidePool = "t"
 
 // IsPool reports whether a name is a pool: its key is declared as one or has PICK state, it has drains, or its records
 // are those of a pool. Leases and member TTLs alone do not make one.
-func (tx *Tx) IsPool(name string) bool {
-	if tx.HasPickState(name) {
-		return true
-	}
+func (tx *Tx) IsPool(name string) bool { return tx.HasPickState(name) || tx.NamesPool(name) }
+
+// NamesPool is IsPool without the key, whose lookup would remove all members that are due.
+func (tx *Tx) NamesPool(name string) bool {
 	return tx.FeatureVersion() >= FeatureV7 && (tx.Reserved().find(DrainsPrefix+name) != nil || tx.remembersPool(name))
 }
 
@@ -69,19 +70,24 @@ func (tx *Tx) IsDrained(pool, m string) bool {
 	return drained
 }
 
-// OnMemberExpiry sets what is done when members of a set or sorted set have expired, from feature version 7.
-// inUse says that it had PICK state or, below feature version 8, members under leases. f may change only the
-// Reserved database. For the rest it is as OnReturn.
-func (s *Store) OnMemberExpiry(f func(tx *Tx, pool string, members []string, inUse bool)) {
-	s.onMemberExpiry = f
+// ExpiredMembers are members of a set or sorted set that have just expired.
+type ExpiredMembers struct {
+	Key     string
+	Members []string
+	Picked  bool // the collection had PICK state, or was declared as a pool
+	Leased  bool // it had members under leases
 }
+
+// OnExpiredMembers sets what is done about them, from feature version 7. f may change only the Reserved database.
+// For the rest it is as OnReturn.
+func (s *Store) OnExpiredMembers(f func(*Tx, ExpiredMembers)) { s.onExpiredMembers = f }
 
 func (tx *Tx) keepsAbsences(kind Type) bool {
 	return isPool(kind) && tx.db.number < Databases && tx.FeatureVersion() >= FeatureV7
 }
 
 func (tx *Tx) reportsExpiries(kind Type) bool {
-	return tx.keepsAbsences(kind) && !tx.turn.revoking && tx.s.onMemberExpiry != nil
+	return tx.keepsAbsences(kind) && !tx.turn.revoking && tx.s.onExpiredMembers != nil
 }
 
 func (tx *Tx) hasAbsences(key string, kind Type) bool {

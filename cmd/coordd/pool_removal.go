@@ -95,11 +95,10 @@ func retirePool(cmd *cobra.Command, db *database, pool string, yes bool) (outcom
 			return outcome{}, err
 		}
 	}
-	transaction := session.TxPipeline()
-	transaction.Del(ctx, pool)
-	transaction.Do(ctx, "POOLRETIRE", pool)
-	if _, err := transaction.Exec(ctx); err != nil {
-		return outcome{}, session.Explain(err)
+	for _, command := range []string{"DEL", "POOLRETIRE"} {
+		if err := session.Do(ctx, command, pool).Err(); err != nil {
+			return outcome{}, session.Explain(err)
+		}
 	}
 	return outcome{"retired " + name + ", and deleted its members", counts{"retired": 1, "deleted": members}}, nil
 }

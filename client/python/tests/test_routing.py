@@ -456,7 +456,8 @@ async def test_the_nodes_refusal_counts_unless_the_attempt_may_have_run(connect,
         await learn(client, leader, key)
         FAULTS[fault](leader, "QUEUEPUSH", None)
         node.answer("QUEUEPUSH", "-NOPERM no longer")
-        node.answer("LPUSH", "-NOPERM no longer")
+        if error is redis.exceptions.NoPermissionError:  # then the push tries LPUSH
+            node.answer("LPUSH", "-NOPERM no longer")
         with pytest.raises(error):
             await done(client.queue(key).push("a"))
 

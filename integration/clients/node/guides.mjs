@@ -1,5 +1,4 @@
 // The snippets of the manual that use the package coordd.
-import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, PermanentError } from '../../../client/node/dist/index.js'
 import { addrs, assert, eventually, main } from './rig.mjs'
@@ -59,10 +58,12 @@ async function register (serve) {
   process.once('SIGTERM', () => shutdown.abort())
   const member = await db.pool('web').register('10.0.0.1:80', { weight: 1, ttl: 10_000 })
   try {
-    await serve(shutdown.signal) // returns when the signal aborts
+    await serve(shutdown.signal) // returns or throws when the signal aborts
   } catch (error) {
-    await member.fail(error)
-    throw error
+    if (!shutdown.signal.aborted) {
+      await member.fail(error)
+      throw error
+    }
   }
   await member.leave()
   // end
@@ -72,7 +73,7 @@ async function registering () {
   await register(async (signal) => {
     await Promise.all([picking(), viewing()])
     process.kill(process.pid)
-    await once(signal, 'abort')
+    await sleep(600_000, null, { signal }) // throws, as Node's own functions do
   })
   assert.deepEqual(await db.call('PICKINFO', 'web', 'FULL'), [])
   await assert.rejects(register(() => Promise.reject(new RangeError('broken'))), RangeError)

@@ -66,7 +66,7 @@ func TestAttentionIsBounded(t *testing.T) {
 		t.Errorf("got %s", body)
 	}
 	r.run("SELECT 3")
-	for batch := range 30 {
+	for batch := range 105 {
 		r.run("MSET " + strings.Join(numbered(fmt.Sprint(batch, ":%d v"), 10_000), " "))
 	}
 	r.expect("/api/attention", 200, "The search of pools is incomplete in database 3")

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"coordd/commands"
@@ -20,7 +19,7 @@ import (
 
 // The overview is polled, so it searches each database only so far. Each group takes at least one call.
 const (
-	searchCalls   = 128
+	searchCalls   = 500
 	searchCount   = "2000"
 	searchTimeout = 3 * time.Second
 )
@@ -59,53 +58,77 @@ func (cfg Config) searchAll(r *http.Request, s search) searchResult {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), searchTimeout)
 	defer cancel()
-	var (
-		found     [commands.Databases][]finding
-		failures  [commands.Databases]error
-		databases sync.WaitGroup
-	)
-	for db := range commands.Databases {
-		databases.Go(func() {
-			found[db], failures[db] = cfg.searchDatabase(r.WithContext(ctx), db, s)
-			if failures[db] != nil && ctx.Err() != nil {
-				failures[db] = errSearchTooSlow
-			}
-		})
+	steps := make(chan searchStep)
+	report := func(step searchStep) {
+		select {
+		case steps <- step:
+		case <-ctx.Done():
+		}
 	}
-	databases.Wait()
-	all := slices.Concat(found[:]...)
+	for db := range commands.Databases {
+		go func() { // a read of a lost group can outlast ctx, up to the request timeout
+			err := cfg.searchDatabase(r.WithContext(ctx), db, s, func(row resp.Reply) { report(searchStep{finding: finding{db, row}}) })
+			report(searchStep{finding: finding{db: db}, ended: true, err: err})
+		}()
+	}
+	all, failures := collectSteps(ctx, steps)
 	order := func(a, b finding) int { return cmp.Or(cmp.Compare(a.db, b.db), cmp.Compare(a.name(), b.name())) }
 	slices.SortFunc(all, order)
 	all = slices.CompactFunc(all, func(a, b finding) bool { return order(a, b) == 0 }) // a scan may repeat rows
-	return searchResult{all, s.explain(failures[:])}
+	return searchResult{all, s.explain(failures)}
 }
 
-// searchDatabase also returns what it has found before an error.
-func (cfg Config) searchDatabase(httpRequest *http.Request, db int, s search) (found []finding, err error) {
+// searchStep is a finding, or the end of a database's search.
+type searchStep struct {
+	finding
+	ended bool
+	err   error
+}
+
+// collectSteps returns when all databases have ended, or ctx has. It has the failure of each database, or nil.
+func collectSteps(ctx context.Context, steps <-chan searchStep) (found []finding, failures []error) {
+	failures = slices.Repeat([]error{errSearchTooSlow}, commands.Databases)
+	for running := commands.Databases; running > 0; {
+		select {
+		case <-ctx.Done():
+			return found, failures
+		case step := <-steps:
+			if !step.ended {
+				found = append(found, step.finding)
+			} else if ctx.Err() == nil {
+				failures[step.db] = step.err
+				running--
+			}
+		}
+	}
+	return found, failures
+}
+
+func (cfg Config) searchDatabase(httpRequest *http.Request, db int, s search, visit func(row resp.Reply)) error {
 	r, err := cfg.open(httpRequest, db)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer r.session.Close()
 	cursor := "0"
 	for range searchCalls {
 		reply, err := r.do(slices.Concat([]string{s.command, cursor, "COUNT", searchCount, "FULL"}, s.options(db))...)
 		if lacksOption(reply) {
-			return found, errSearchTooOld
+			return errSearchTooOld
 		}
 		if err != nil {
-			return found, err
+			return err
 		}
 		for _, row := range reply.Elems[1].Elems {
 			if s.wanted(row) {
-				found = append(found, finding{db, row})
+				visit(row)
 			}
 		}
 		if cursor = reply.Elems[0].Str; cursor == "0" {
-			return found, nil
+			return nil
 		}
 	}
-	return found, errSearchTooLarge
+	return errSearchTooLarge
 }
 
 // explain returns a notice for each cause among the failures of the databases.

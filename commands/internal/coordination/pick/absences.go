@@ -14,7 +14,7 @@ import (
 const (
 	absenceRetention = 24 * 3600_000 // ms
 	maxAbsences      = 1000          // of one pool
-	maxAllAbsences   = 20_000        // in the index of pools
+	maxAllAbsences   = 20_000        // in one index
 	// minAbsenceAge is the ms for which a record of a full pool is not replaced. So a mass expiry costs little.
 	minAbsenceAge = 60_000
 )
@@ -31,9 +31,11 @@ type absenceIndex struct {
 	divisor int // of the limit on records
 }
 
-// There are two, so that other sets cannot displace the records of pools.
+// Other sets must not displace the records of pools. Nor must caches displace those of sets with leased members,
+// which may be pools by their prefix.
 var (
 	poolIndex   = absenceIndex{store.AbsenceIndex, 1}
+	leasedIndex = absenceIndex{store.LeasedAbsenceIndex, 1}
 	unsureIndex = absenceIndex{store.UnsureAbsenceIndex, 20}
 )
 
@@ -44,16 +46,26 @@ func absencesOf(tx *store.Tx, pool string) *store.Hash {
 }
 
 // OnExpiry records members that have expired.
-func OnExpiry(tx *store.Tx, pool string, members []string, inUse bool) {
-	absence := records.Record{Time: tx.Now(), Reason: reasonExpired, Data: expiredOutside}
-	if inUse || drainsOf(tx, pool) != nil || tx.FeatureVersion() >= store.FeatureV8 && tx.IsPool(pool) {
-		absence.Data = expiredInPool
+func OnExpiry(tx *store.Tx, expired store.ExpiredMembers) {
+	absence, index := records.Record{Time: tx.Now(), Reason: reasonExpired, Data: expiredOutside}, unsureIndex
+	switch {
+	case wasPool(tx, expired):
+		absence.Data, index = expiredInPool, poolIndex
+	case expired.Leased:
+		index = leasedIndex
 	}
-	for _, member := range members {
-		if max(len(pool), len(member)) <= maxNameBytes && !recordAbsence(tx, pool, member, absence) {
+	for _, member := range expired.Members {
+		if max(len(expired.Key), len(member)) <= maxNameBytes && !index.record(tx, expired.Key, member, absence) {
 			return
 		}
 	}
+}
+
+func wasPool(tx *store.Tx, expired store.ExpiredMembers) bool {
+	if tx.FeatureVersion() < store.FeatureV8 {
+		return expired.Picked || expired.Leased || drainsOf(tx, expired.Key) != nil
+	}
+	return expired.Picked || tx.NamesPool(expired.Key)
 }
 
 // poolFail replies 0 if the member is in the pool, or if there is no room. A repeated report keeps the time of the first.
@@ -67,7 +79,7 @@ func poolFail(tx *store.Tx, args []string) resp.Reply {
 	if earlier, _ := recordIn(absencesOf(tx, pool), member); earlier.Data == failedCheck {
 		absence.Time = earlier.Time
 	}
-	if _, present := weightIn(of, member); present || !recordAbsence(tx, pool, member, absence) {
+	if _, present := weightIn(of, member); present || !poolIndex.record(tx, pool, member, absence) {
 		return resp.Int(0)
 	}
 	tx.DeclarePool(pool)
@@ -82,24 +94,24 @@ func poolForget(tx *store.Tx, args []string) resp.Reply {
 	return resp.Int(1)
 }
 
-// recordAbsence reports whether there was room.
-func recordAbsence(tx *store.Tx, pool, member string, absence records.Record) bool {
+// record reports whether there was room.
+func (x absenceIndex) record(tx *store.Tx, pool, member string, absence records.Record) bool {
 	name := string(varint.AppendBytes(nil, pool)) + member
-	index, other := poolIndex, unsureIndex
-	if absence.Data == expiredOutside {
-		index, other = other, index
-	}
-	if !makeRoomInPool(tx, pool, member) || !index.makeRoom(tx, name) {
+	if !makeRoomInPool(tx, pool, member) || !x.makeRoom(tx, name) {
 		return false
 	}
-	removeHidden(tx, other.key, "", name)
+	for _, other := range [...]absenceIndex{poolIndex, leasedIndex, unsureIndex} {
+		if other != x {
+			removeHidden(tx, other.key, "", name)
+		}
+	}
 	put := func(key, field, value string) {
 		h, _ := tx.Reserved().MakeHash(key)
 		h.Put(field, value)
 		h.SetMemberExpiry(field, tx.ExpiryIn(store.LogClock, absenceRetention))
 	}
 	put(store.AbsencesPrefix+pool, member, absence.Encode())
-	put(index.key, name, "")
+	put(x.key, name, "")
 	return true
 }
 
