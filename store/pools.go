@@ -1,10 +1,6 @@
 package store
 
-import (
-	"strings"
-
-	"coordd/store/internal/trie"
-)
+import "coordd/store/internal/trie"
 
 // From feature version 7, a pool has two hashes in the Reserved database, which outlive its key: its drains and
 // the records of its absent members. Package pick writes them. The store tells it of expiries, and drops
@@ -17,26 +13,44 @@ const (
 	LeasedAbsenceIndex = AbsenceIndex + "@" // for those of them with leased members, from feature version 8
 )
 
-// AbsenceOutsidePool ends the record of a member that has expired from a set that was not known to be a pool.
-const AbsenceOutsidePool = "t"
+// The record of an absent member ends with its kind.
+const (
+	AbsenceFailed      = "f"
+	AbsenceFromPool    = "p" // it has expired from a pool; from feature version 8
+	AbsenceGuessed     = "l" // below that, from a set with leased members, PICK state or drains
+	AbsenceOutsidePool = "t" // from a set that was not known to be a pool
+)
 
-// IsPool reports whether a name is a pool: its key is declared as one or has PICK state, it has drains, or its records
-// are those of a pool. Leases and member TTLs alone do not make one.
-func (tx *Tx) IsPool(name string) bool { return tx.HasPickState(name) || tx.NamesPool(name) }
-
-// NamesPool is IsPool without the key, whose lookup would remove all members that are due.
-func (tx *Tx) NamesPool(name string) bool {
-	return tx.FeatureVersion() >= FeatureV7 && (tx.Reserved().find(DrainsPrefix+name) != nil || tx.remembersPool(name))
-}
-
-// remembersPool reports whether a name was a pool when its newest record was written.
-func (tx *Tx) remembersPool(name string) bool {
-	absences, _ := tx.Reserved().Hash(AbsencesPrefix + name)
-	if absences == nil {
+// IsPool reports whether a name is a pool: its key is declared as one or has PICK state, it has drains, or its newest
+// record is that of a pool. Leases and member TTLs alone do not make one.
+//
+// AbsenceGuessed counts, so that an upgrade ends no alert. But nothing derives from it, so it ends with that record.
+func (tx *Tx) IsPool(name string) bool {
+	if tx.HasPickState(name) {
+		return true
+	}
+	if tx.FeatureVersion() < FeatureV7 {
 		return false
 	}
-	newest, ok := absences.Get(absences.lastToExpire(LogClock))
-	return ok && !strings.HasSuffix(newest, AbsenceOutsidePool)
+	kind := tx.newestAbsence(name)
+	return kind != "" && kind != AbsenceOutsidePool || tx.Reserved().find(DrainsPrefix+name) != nil
+}
+
+// RemembersPool reports whether a name was known to be a pool when its newest record was written. Unlike IsPool it does
+// not look the key up, which would remove all members that are due.
+func (tx *Tx) RemembersPool(name string) bool {
+	kind := tx.newestAbsence(name)
+	return kind == AbsenceFailed || kind == AbsenceFromPool
+}
+
+// newestAbsence returns the kind of a name's newest record, or "".
+func (tx *Tx) newestAbsence(name string) string {
+	absences, _ := tx.Reserved().Hash(AbsencesPrefix + name)
+	if absences == nil {
+		return ""
+	}
+	record, _ := absences.Get(absences.lastToExpire(LogClock))
+	return record[max(0, len(record)-1):]
 }
 
 // DeclarePool declares the set or sorted set at a key as a pool, if there is one. Below feature version 8 it does nothing.

@@ -10,20 +10,13 @@ import (
 
 // A member that has failed or expired has a record until it is back, or for a day. An absenceIndex names the
 // latest records of a group's database, and only serves to drop the oldest. It may name some that have ended, and
-// lacks those that have arrived with a slot.
+// lacks those that have arrived with a slot. A record's Data is its kind, such as store.AbsenceFailed.
 const (
 	absenceRetention = 24 * 3600_000 // ms
 	maxAbsences      = 1000          // of one pool
 	maxAllAbsences   = 20_000        // in one index
 	// minAbsenceAge is the ms for which a record of a full pool is not replaced. So a mass expiry costs little.
 	minAbsenceAge = 60_000
-)
-
-// The kinds of absence, which are the Data of its record.
-const (
-	failedCheck    = "f"
-	expiredInPool  = "l"
-	expiredOutside = store.AbsenceOutsidePool // of a set that may still be a pool by its prefix, which apply does not know
 )
 
 type absenceIndex struct {
@@ -47,13 +40,8 @@ func absencesOf(tx *store.Tx, pool string) *store.Hash {
 
 // OnExpiry records members that have expired.
 func OnExpiry(tx *store.Tx, expired store.ExpiredMembers) {
-	absence, index := records.Record{Time: tx.Now(), Reason: reasonExpired, Data: expiredOutside}, unsureIndex
-	switch {
-	case wasPool(tx, expired):
-		absence.Data, index = expiredInPool, poolIndex
-	case expired.Leased:
-		index = leasedIndex
-	}
+	kind, index := classify(tx, expired)
+	absence := records.Record{Time: tx.Now(), Reason: reasonExpired, Data: kind}
 	for _, member := range expired.Members {
 		if max(len(expired.Key), len(member)) <= maxNameBytes && !index.record(tx, expired.Key, member, absence) {
 			return
@@ -61,11 +49,18 @@ func OnExpiry(tx *store.Tx, expired store.ExpiredMembers) {
 	}
 }
 
-func wasPool(tx *store.Tx, expired store.ExpiredMembers) bool {
-	if tx.FeatureVersion() < store.FeatureV8 {
-		return expired.Picked || expired.Leased || drainsOf(tx, expired.Key) != nil
+// classify does not know the DNS prefix, so a set outside a pool may still be listed as one.
+func classify(tx *store.Tx, expired store.ExpiredMembers) (kind string, index absenceIndex) {
+	isV8, isKnown := tx.FeatureVersion() >= store.FeatureV8, expired.Picked || drainsOf(tx, expired.Key) != nil
+	switch {
+	case !isV8 && (isKnown || expired.Leased):
+		return store.AbsenceGuessed, poolIndex
+	case isV8 && (isKnown || tx.RemembersPool(expired.Key)):
+		return store.AbsenceFromPool, poolIndex
+	case expired.Leased:
+		return store.AbsenceOutsidePool, leasedIndex
 	}
-	return expired.Picked || tx.NamesPool(expired.Key)
+	return store.AbsenceOutsidePool, unsureIndex
 }
 
 // poolFail replies 0 if the member is in the pool, or if there is no room. A repeated report keeps the time of the first.
@@ -75,8 +70,8 @@ func poolFail(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	absence := records.Record{Time: tx.Now(), Reason: args[3], Data: failedCheck}
-	if earlier, _ := recordIn(absencesOf(tx, pool), member); earlier.Data == failedCheck {
+	absence := records.Record{Time: tx.Now(), Reason: args[3], Data: store.AbsenceFailed}
+	if earlier, _ := recordIn(absencesOf(tx, pool), member); earlier.Data == store.AbsenceFailed {
 		absence.Time = earlier.Time
 	}
 	if _, present := weightIn(of, member); present || !poolIndex.record(tx, pool, member, absence) {

@@ -84,7 +84,7 @@ func (s status) healthOf(m member) (state, records.Record) {
 	switch absence, recorded := recordIn(s.absences, m.name); {
 	case !recorded:
 		return healthAbsent, absence
-	case absence.Data == failedCheck:
+	case absence.Data == store.AbsenceFailed:
 		return stateFailed, absence
 	default:
 		return stateExpired, absence
