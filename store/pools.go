@@ -29,9 +29,6 @@ func (tx *Tx) IsPool(name string) bool {
 	if tx.HasPickState(name) {
 		return true
 	}
-	if tx.FeatureVersion() < FeatureV7 {
-		return false
-	}
 	kind := tx.newestAbsence(name)
 	return kind != "" && kind != AbsenceOutsidePool || tx.Reserved().find(DrainsPrefix+name) != nil
 }
@@ -78,9 +75,7 @@ func (tx *Tx) IsDrained(pool, m string) bool {
 	if trie.Len(&tx.Reserved().db.keys) == 0 {
 		return false
 	}
-	defer tx.Account().SetCounting(tx.Account().SetCounting(false))
-	drains, _ := tx.Reserved().Hash(DrainsPrefix + pool)
-	_, drained := drains.Get(m)
+	_, drained := tx.Reserved().PeekField(DrainsPrefix+pool, m)
 	return drained
 }
 

@@ -17,7 +17,7 @@ import (
 // checkKeys ends the script unless it may run a command here and now.
 func (r *run) checkKeys(m *lua.Machine, spec *commands.Spec, args []string) {
 	switch why := r.foreign(spec, args); {
-	case why == textAllGroups && r.tx.FeatureVersion() < store.FeatureV8:
+	case why == textAllGroups && !r.listsAcrossGroups():
 		m.Abort(why)
 	case why == textAllGroups:
 		r.refuse(m, commands.Spans("ERR "+needsAllGroups(spec)+"; nothing was changed"))
@@ -33,6 +33,9 @@ func (r *run) checkKeys(m *lua.Machine, spec *commands.Spec, args []string) {
 		r.refuse(m, refusal)
 	}
 }
+
+// listsAcrossGroups reports whether KEYS, SCAN and DBSIZE work with several groups.
+func (r *run) listsAcrossGroups() bool { return r.tx.FeatureVersion() >= store.FeatureV8 }
 
 func cannotRunOnCopies(spec *commands.Spec) bool {
 	return spec.Flags&commands.AllShards != 0 && !spec.Is(trait.ListsKeys) || spec.Name == "pubsub|numpat"

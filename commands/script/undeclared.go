@@ -6,7 +6,6 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/ring"
-	"coordd/store"
 )
 
 // undeclared is what a run has done that resharding could make fail.
@@ -20,7 +19,7 @@ type undeclared struct {
 func (r *run) noteUndeclared(spec *commands.Spec, args []string) {
 	u := &r.undeclared
 	if spec.Is(trait.ListsKeys) {
-		u.wholeKeyspace = u.wholeKeyspace || r.tx.FeatureVersion() < store.FeatureV8
+		u.wholeKeyspace = u.wholeKeyspace || !r.listsAcrossGroups()
 	} else {
 		u.wholeKeyspace = u.wholeKeyspace || spec.Flags&commands.AllShards != 0
 	}

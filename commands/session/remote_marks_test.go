@@ -43,6 +43,16 @@ func TestRemoteReadsTakeOneRoundOnABusyNode(t *testing.T) {
 	})
 }
 
+func TestOlderNodesAreNotAskedForMarks(t *testing.T) {
+	inRemoteRig(t, "", func(t *testing.T, r *crossingRig) {
+		r.host.Version = store.FeatureV7
+		r.check(t, strings.Repeat("GET A\nGET B\nGET C\n", 20), strings.Repeat("$-1|", 60))
+		if _, recent := r.exec.backend.remoteMarks.recent(0); recent {
+			t.Error("it has a mark of another node's replica")
+		}
+	})
+}
+
 func TestLargeRemoteRepliesAreNotReadAgainAndAgain(t *testing.T) {
 	inRemoteRig(t, "", func(t *testing.T, r *crossingRig) {
 		const repeats = 10

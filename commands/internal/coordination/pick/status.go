@@ -153,10 +153,8 @@ func (s status) counts(tx *store.Tx, pool string) (t Totals) {
 			t.members[stateByWeight(m.weight)]--
 		}
 		t.members[state]++
-		health := state
-		if state == stateDrained && tx.FeatureVersion() >= store.FeatureV8 { // older versions charge no steps for it
-			health, _ = s.healthOf(m)
-		}
+		defer tx.Account().SetCounting(tx.Account().SetCounting(false)) // below feature version 8 it costs no steps
+		health, _ := s.healthOf(m)
 		t.health[health]++
 	}
 	s.eachMarked(count)

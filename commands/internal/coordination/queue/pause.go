@@ -7,13 +7,10 @@ import (
 	"coordd/store"
 )
 
-// IsPaused reports whether a list gives nothing to RESERVE.
+// IsPaused reports whether a list gives nothing to RESERVE. It changes nothing, so it suits every feature version.
 func IsPaused(tx *store.Tx, list string) bool {
-	if tx.FeatureVersion() < store.FeatureV8 {
-		return false
-	}
-	r, _ := registrationOf(tx, list)
-	return r.paused
+	text, _ := tx.Reserved().PeekField(registryKey, list)
+	return parseRegistration(text).paused
 }
 
 // queuePause replies 1 unless the queue is paused already. The name need not be a queue yet.
