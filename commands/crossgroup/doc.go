@@ -36,7 +36,14 @@
 //
 // From feature version 4, scripts and pipelines that wait on a node become the members of one transaction
 // (combiner.go), so a longer queue makes it larger. It may run only the first commands of a pipeline, and
-// the session sends the rest again.
+// the session sends the rest again. Scripts share a transaction if they wait for the same keys or channels, or
+// follow each other in a pipeline. Those that name their keys in KEYS join it sooner, and one that wakes a
+// blocked client ends it.
+//
+// A read between two writes of a pipeline, such as HGETALL or MGET, can join their transaction. The session
+// allows that if such reads together name at most 8 keys, whose values take at most 8 KB, and the transaction
+// saves at least 8 commits. LCS and random samples with repetition never join. Reads that do not join hold no
+// keys: they run in all groups at once, and are repeated from the first key that has changed meanwhile.
 //
 // Reads first try without the log (read.go). They take the versions of their keys, confirm every group's
 // replica, and read. If no key has changed or is held by then, all values were current at one moment.
