@@ -19,7 +19,10 @@ FILE may be - for standard input.
 
 The whole file is checked first. Nothing is written if it is damaged, holds a value
 or function library that coordd cannot store or a key that already exists, or if a
-permission is missing.`
+permission is missing.
+
+Data from a Redis after 8.10 or a Valkey after 9.1 is imported with a warning, unless it
+has a type or opcode that is new or may have changed. The error then names it.`
 
 // importFlags are the options of coordd import.
 type importFlags struct {

@@ -64,14 +64,19 @@ func decode(payload string, limit int, v1 bool, allocate func(int)) (v Value, er
 	if !ok || v1 && version > fieldExpiryVersion {
 		return Value{}, ErrFooter
 	}
-	r := &reader{rest: body, allocate: allocate, room: limit, spare: limit/sparePart + sparePerByte*len(body)}
-	r.valkey, r.v1 = version == valkeyVersion, v1
-	r.v15 = version == templateVersion
+	r := payloadReader(body, version, limit)
+	r.allocate, r.v1 = allocate, v1
 	v.read(r, r.byte())
 	if r.fault {
 		return Value{}, ErrFormat
 	}
 	return v, nil
+}
+
+func payloadReader(body string, version uint16, limit int) *reader {
+	r := &reader{rest: body, room: limit, spare: limit/sparePart + sparePerByte*len(body)}
+	r.setVersion(int(version))
+	return r
 }
 
 func (v *Value) read(r *reader, form byte) {

@@ -14,5 +14,6 @@
 // refused.
 //
 // Reading order: value.go, footer.go, reader.go (the primitives), decode.go, packed.go
-// (the small forms), hash.go, hash_template.go, stream.go, append.go, then file_*.go.
+// (the small forms), hash.go, hash_template.go, stream.go, append.go, then file_*.go
+// and newer.go (what an import reads of later versions).
 package rdb

@@ -65,7 +65,7 @@ type FileReader struct {
 	templates templates
 }
 
-// NewFileReader reads the header of a file.
+// NewFileReader reads the header of a file. It accepts newer versions: see newer.go and Warning.
 func NewFileReader(in io.Reader) (*FileReader, error) {
 	f := &FileReader{r: reader{src: &source{in: in}}}
 	magic := f.r.cut(magicBytes)
@@ -75,18 +75,21 @@ func NewFileReader(in io.Reader) (*FileReader, error) {
 	if strings.HasPrefix(magic, "COORDDBK") {
 		return nil, errors.New("this is a coordd backup, not an RDB file: use coordd restore")
 	}
-	digits, redis := strings.CutPrefix(magic, "REDIS")
-	if !redis {
-		digits, f.r.valkey = strings.CutPrefix(magic, "VALKEY")
+	if strings.HasPrefix(magic, "VCS") {
+		return nil, errors.New(`this file is compressed as a whole: have Valkey save it again with "rdbcompression yes"`)
+	}
+	digits, valkey := strings.CutPrefix(magic, "VALKEY")
+	if !valkey {
+		digits = strings.TrimPrefix(magic, "REDIS")
 	}
 	f.version, _ = strconv.Atoi(digits)
 	if digits == magic || f.version < 1 {
 		return nil, errors.New("not an RDB file: it does not start with REDIS or VALKEY and a version")
 	}
-	if magic != valkeyMagic && (!redis || f.version > newestVersion) {
-		return nil, fmt.Errorf("RDB version %d is not supported; the newest are %d (Redis 8.10) and %d (Valkey 9)", f.version, newestVersion, valkeyVersion)
+	f.r.setVersion(f.version)
+	if valkey != f.r.valkey {
+		return nil, fmt.Errorf("RDB version %d is not supported with the header %s: Redis has the versions below %d, and Valkey the others", f.version, magic, valkeyVersion)
 	}
-	f.r.v15 = f.version == templateVersion
 	return f, nil
 }
 
@@ -105,6 +108,9 @@ func (f *FileReader) Next() (*Record, error) {
 		return nil, fmt.Errorf("the RDB file is truncated: it ends in the record at byte %d", start)
 	case cause != nil:
 		return nil, cause
+	case f.r.newer:
+		return nil, fmt.Errorf("%s, and the record at byte %d (key %.100q) is corrupt or has a new layout: save the file again, or use a newer coordd",
+			describeNewer(f.version), start, rec.Key)
 	}
 	return nil, fmt.Errorf("the RDB file is corrupt: malformed record at byte %d (key %.100q)", start, rec.Key)
 }
@@ -167,26 +173,16 @@ func (f *FileReader) read(rec *Record) error {
 	return nil
 }
 
-// hasForm reports whether the file's server can write a type.
-func (f *FileReader) hasForm(form byte) bool {
-	switch {
-	case form > zsetForm && form < zipmapForm:
-		return form == moduleForm
-	case f.r.valkey:
-		return form <= valkeyHashForm
-	case f.r.v15:
-		return form <= gcraForm
-	}
-	return form <= arrayForm
-}
-
 func (f *FileReader) unknownType(form byte) error {
+	if f.r.newer {
+		return f.unsettled(form)
+	}
 	return fmt.Errorf("the RDB file is corrupt or from an unsupported server: unknown type %d at byte %d", form, f.r.offset()-1)
 }
 
 func (f *FileReader) readKey(rec *Record, form byte) (empty bool, err error) {
 	r := &f.r
-	if !f.hasForm(form) {
+	if !r.hasForm(form) {
 		return false, f.unknownType(form)
 	}
 	rec.DB, rec.Key = f.db, r.string()

@@ -55,6 +55,12 @@ func footerVersion(payload string) uint16 {
 
 // cutFooter is the type and the value of a payload whose footer is right.
 func cutFooter(payload string) (body string, version uint16, ok bool) {
+	body, version, intact := splitFooter(payload)
+	return body, version, intact && !isNewer(int(version))
+}
+
+// splitFooter is cutFooter for any version.
+func splitFooter(payload string) (body string, version uint16, intact bool) {
 	if len(payload) < footerBytes {
 		return "", 0, false
 	}
@@ -62,6 +68,5 @@ func cutFooter(payload string) (body string, version uint16, ok bool) {
 	sum := len(payload) - 8
 	version = footerVersion(payload)
 	want := binary.LittleEndian.Uint64([]byte(payload[sum:]))
-	known := version <= newestVersion || version == valkeyVersion
-	return payload[:split], version, known && checksum([]byte(payload[:sum])) == want
+	return payload[:split], version, checksum([]byte(payload[:sum])) == want
 }

@@ -17,7 +17,8 @@ type reader struct {
 	fault  bool
 	valkey bool // types are numbered as in Valkey 9
 	v1     bool // see DecodeV1
-	v15    bool // RDB version 15, which adds the types from templatePackForm on
+	v15    bool // Redis's RDB version 15 or later, with the types from templatePackForm on
+	newer  bool // see isNewer
 
 	allocate func(bytes int) // may be nil
 }

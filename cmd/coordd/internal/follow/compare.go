@@ -26,6 +26,8 @@ func difference(source, target dump, now, tolerance int64) string {
 		return "missing at the source"
 	case source.kind != target.kind:
 		return fmt.Sprintf("type is %s at the source and %s in coordd", source.kind, target.kind)
+	case errSource != nil && rdb.PayloadWarning(source.payload) != "":
+		return errSource.Error()
 	case errSource != nil || errTarget != nil || !equalValues(a, b, now):
 		return "values differ"
 	case max(source.deadline-target.deadline, target.deadline-source.deadline) > tolerance:

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 
@@ -31,7 +30,7 @@ type dump struct {
 
 func (d dump) exists() bool { return d.kind != "none" }
 
-func (d dump) decode() (rdb.Value, error) { return rdb.Decode(d.payload, math.MaxInt32) }
+func (d dump) decode() (rdb.Value, error) { return rdb.DecodeForImport(d.payload) }
 
 func keysOf(dumps []dump) []key {
 	keys := make([]key, len(dumps))

@@ -161,6 +161,9 @@ func (l *link) download(d *decoder, id string, offset int64) (*history, error) {
 	l.monitor.update(func(s *Status) { s.SnapshotBytes = 0 })
 	if err := d.snapshot(io.MultiWriter(f, downloadMeter{l.monitor})); err != nil {
 		f.Close()
+		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+			err = fmt.Errorf("%w in the snapshot; see the source's log (Valkey stops at a key whose type Valkey 9.0 lacks)", err)
+		}
 		return nil, err
 	}
 	h := &history{snapshot: f, start: offset, stream: newSpool(segmentBytes)}

@@ -104,14 +104,23 @@ func (f *follower) importable(d dump) (*rdb.Value, error) {
 	if !d.exists() {
 		return nil, nil
 	}
-	if v, err := d.decode(); err == nil && d.inRange() {
+	v, err := d.decode()
+	warning := rdb.PayloadWarning(d.payload)
+	if err == nil && d.inRange() {
+		if warning != "" { // the snapshot may have had none: Valkey sends it in the version that we ask for
+			f.noticeOnce("newer payload", warning)
+		}
 		return &v, nil
 	}
+	kind, fix := "type "+d.kind, "--skip-unsupported leaves such keys out"
+	if err != nil && warning != "" {
+		kind, fix = kind+"; "+err.Error(), fix+", and a newer coordd may read them"
+	}
 	if !f.cfg.Options.SkipUnsupported {
-		return nil, fmt.Errorf("the source wrote %v (type %s), which coordd cannot hold; --skip-unsupported leaves such keys out", d.key, d.kind)
+		return nil, fmt.Errorf("the source wrote %v (%s), which coordd cannot hold; %s", d.key, kind, fix)
 	}
 	f.skipped[d.key] = true
-	f.noticeOnce("skip "+d.kind, fmt.Sprintf("skipping %v (type %s) and others like it", d.key, d.kind))
+	f.noticeOnce("skip "+kind, fmt.Sprintf("skipping %v (%s) and others like it", d.key, kind))
 	return nil, nil
 }
 

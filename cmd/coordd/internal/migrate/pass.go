@@ -83,6 +83,9 @@ func (p *filePass) run(ctx context.Context, dial Dialer, in io.Reader, actions p
 	if err != nil {
 		return err
 	}
+	if warning := file.Warning(); warning != "" {
+		p.note(&p.report.Warnings, warning, "")
+	}
 	p.report.Aux = map[string]string{}
 	defer p.conn.close()
 	if err := p.connect(ctx, dial); err != nil {
