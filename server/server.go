@@ -1,10 +1,28 @@
 // Package server embeds a coordd node in a Go program. It is meant for users, as are packages
 // servertest and client.
 //
-// An embedded node is the same server as the coordd command and can form a cluster with
-// standalone nodes. A process can run several. The package never exits, handles signals,
-// reads the environment or tunes the Go runtime. See docs/guides/EMBEDDING.md for a guide, and
-// package servertest for tests.
+// An embedded node is the same server as the coordd command, with the same data format and
+// peer protocol, so it can form a cluster with standalone nodes. A process can run several.
+// See docs/guides/EMBEDDING.md for a guide, and package servertest for tests.
+//
+// # Sharing the process
+//
+// The package never exits, re-executes the program, handles signals, reads COORDD_* environment
+// variables, writes to standard output or tunes the Go runtime. Importing it starts no goroutine,
+// keeps the settings of the standard logger, and registers nothing with http.DefaultServeMux,
+// expvar, flag or Prometheus. It does not link go-redis.
+//
+// # Ports
+//
+// Port 0 in an address field of [Config] picks a free port, which [Server.Addr], [Server.HTTPAddr]
+// and [Server.DNSAddr] report. In Config.Settings and in config files, port 0 keeps its
+// command-line meaning: it disables the plain port.
+//
+// The settings tls-auth-clients and tls-protocols are refused together with Config.TLSConfig,
+// whose fields replace them.
+//
+// If only some nodes of a cluster have a client port, Sentinel and Cluster clients see only
+// those. When the leader has none, one of them is named as the master in its place.
 package server
 
 import (
