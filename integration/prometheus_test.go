@@ -113,13 +113,13 @@ func TestPrometheusQueriesHaveData(t *testing.T) {
 	}
 	await(shippedQueries(t)...)
 
-	docs := monitoringFile(t, "docs/operations/MONITORING.md")
+	docs := monitoringFile(t, "docs/reference/METRICS.md")
 	for _, target := range targets {
 		page := awaitHTTPPage(t, nil, "http://"+target+"/metrics", 200, "coordd_serving 1")
 		promtool(t, page, "check", "metrics")
 		for _, m := range regexp.MustCompile(`# TYPE coordd_(\w+)`).FindAllStringSubmatch(page, -1) {
 			if !strings.Contains(docs, "`"+m[1]+"`") {
-				t.Errorf("docs/operations/MONITORING.md does not list %s", m[1])
+				t.Errorf("docs/reference/METRICS.md does not list %s", m[1])
 			}
 		}
 	}

@@ -1,5 +1,6 @@
 // Package metrics exports a node's state to Prometheus. Nearly all values are read at scrape
-// time from counters that the node keeps anyway. No label value comes from a client.
+// time from counters that the node keeps anyway. The only label values that come from clients are
+// the names of the queues and pools that metrics-queues and metrics-pools select (named.go).
 //
 // It uses Prometheus's encoder but not its client library, whose import would publish
 // /debug/vars on the default mux of a program that embeds a node.

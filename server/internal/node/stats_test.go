@@ -19,5 +19,5 @@ func TestCountersPage(t *testing.T) {
 		}
 		fmt.Fprintf(&table, "| `%s` | `%s`%s | %s |\n", s.Info, s.Metric, labels, s.Help)
 	}
-	doctest.Block(t, "../../../docs/operations/MONITORING.md", strings.ReplaceAll(table.String(), "`` ", ""), *updateDocs)
+	doctest.Block(t, "../../../docs/reference/METRICS.md", strings.ReplaceAll(table.String(), "`` ", ""), *updateDocs)
 }
