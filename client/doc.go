@@ -29,6 +29,10 @@
 // each. Further ones poll, and also take turns in that queue, 16 at a time, so none starves. Each
 // call of Queue.Work, watch and PoolView occupies one connection of the pool.
 //
+// A busy queue worker acknowledges a job and reserves the next in one round trip to the queue's
+// leader, and jobs that end together share that request. It never reserves more jobs than it has
+// free handlers, and idle workers take turns at a burst of jobs.
+//
 // # Other go-redis clients
 //
 // Any go-redis client can be used instead of a Client, with its default retry options.
