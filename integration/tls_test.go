@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -386,22 +387,51 @@ func TestABadRenewalIsReportedAndOutlastsAFailover(t *testing.T) {
 	c := startTLS(t, 3, "--tls-cluster", "yes")
 	leader := c.Leader(t)
 	follower := c.Others(leader)[0]
-	awaitStatus := func(part string) {
-		t.Helper()
-		client := follower.Dial(t)
-		cluster.Poll(t, time.Minute, part, func() error {
-			if reply, err := client.Do("CLUSTER", "STATUS"); err != nil || !strings.Contains(reply.Str, part) {
-				return fmt.Errorf("got %s (error: %v)", reply.Str, err)
-			}
-			return nil
-		})
-	}
 	c.ca.Renew(t, c.own, time.Now().Add(-time.Minute))
-	awaitStatus("has a problem with its certificate: the changed TLS files are not in use: tls-cert-file expired at")
+	awaitStatusPart(t, follower, "has a problem with its certificate: the changed TLS files are not in use: tls-cert-file expired at")
 	leader.Kill(t)
 	requireReply(t, follower.Dial(t), "OK", "SET", "k", "v")
 
 	c.ca.Renew(t, c.own, nextHour())
 	leader.Start(t)
-	awaitStatus(`"healthy"`)
+	awaitStatusPart(t, follower, `"healthy"`)
+}
+
+// The node trusts the new CA itself, so only the others can tell it that they do not.
+func TestACertificateThatOnlyThePeersRefuse(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	c := startTLS(t, 3, "--tls-cluster", "yes")
+	next := cluster.NewCA(t)
+	var both []byte
+	for _, ca := range []*cluster.CA{c.ca, next} {
+		content, err := os.ReadFile(ca.File)
+		if err != nil {
+			t.Fatal(err)
+		}
+		both = append(both, content...)
+	}
+	bundle := filepath.Join(t.TempDir(), "bundle.pem")
+	if err := os.WriteFile(bundle, both, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	early, renewed := c.Nodes[0], next.Issue(t, nextHour())
+	requireReply(t, early.Dial(t), "OK", "CONFIG", "SET", "tls-ca-cert-file", bundle, "tls-cert-file", renewed.File, "tls-key-file", renewed.KeyFile)
+	awaitStatusPart(t, early, "has a problem with its certificate: tls-cert-file is refused by the peers at")
+
+	for _, n := range c.Others(early) {
+		requireReply(t, n.Dial(t), "OK", "CONFIG", "SET", "tls-ca-cert-file", bundle)
+	}
+	awaitStatusPart(t, early, `"healthy"`)
+}
+
+func awaitStatusPart(t *testing.T, n *cluster.Node, part string) {
+	t.Helper()
+	client := n.Dial(t)
+	cluster.Poll(t, time.Minute, part, func() error {
+		if reply, err := client.Do("CLUSTER", "STATUS"); err != nil || !strings.Contains(reply.Str, part) {
+			return fmt.Errorf("got %s (error: %v)", reply.Str, err)
+		}
+		return nil
+	})
 }

@@ -1,7 +1,6 @@
 package textfile
 
 import (
-	"crypto/tls"
 	"errors"
 	"slices"
 	"strings"
@@ -25,17 +24,4 @@ func ReadPassword(path string) (string, error) {
 		return "", ErrNotOneLine
 	}
 	return lines[0], nil
-}
-
-// ReadKeyPair reads a certificate and its private key from PEM files.
-func ReadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := Read(certFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	key, err := Read(keyFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	return tls.X509KeyPair(cert, key)
 }

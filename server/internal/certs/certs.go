@@ -1,32 +1,43 @@
 // Package certs loads TLS certificates and sets up mutual TLS between nodes.
 //
 // Each reload creates a new TLS configuration, so a resumed session cannot outlive its CA.
+//
+// A certificate's health rests on two facts: the dates and links of its chain (chain.go), and the
+// result of real handshakes with the other nodes (probe.go). The node's own CAs do not tell what
+// the others trust.
 package certs
 
 import (
+	"context"
 	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
-
-	"coordd/commands/config"
-	"coordd/internal/textfile"
 )
 
 // Files holds the certificates that the tls-* settings name. It is safe for concurrent
 // use.
 type Files struct {
-	setting  func(name string) string // returns the current value
-	forPeers bool                     // the files also authenticate peers
-	log      *slog.Logger
+	cfg      Config
 	current  atomic.Pointer[credentials] // nil until Load
 	rejected atomic.Pointer[rejection]   // nil unless the latest files are unusable
-	warned   *credentials                // whose fault has been logged; used only by ReloadIfChanged
+	verdict  atomic.Pointer[peerVerdict] // nil until the peers have been asked
+
+	// Only Refresh uses these.
+	monitor peerMonitor
+	warned  *credentials // whose present fault has been logged
+}
+
+// Config is what Files needs from its node.
+type Config struct {
+	// Setting returns the current value of a tls-* setting.
+	Setting func(name string) string
+	// Peers returns the peer addresses of the other nodes. It is nil unless the files authenticate peers.
+	Peers func() []string
+	// Running is cancelled when the node stops, and ends the handshakes with peers.
+	Running context.Context
+	Log     *slog.Logger
 }
 
 // rejection is why some files are not in use.
@@ -35,67 +46,101 @@ type rejection struct {
 	err   error
 }
 
-// credentials is an immutable set of loaded certificates.
-type credentials struct {
-	own     tls.Certificate
-	cas     *x509.CertPool // nil: no CA is configured
-	clients *tls.Config
-	stamp   string // see stampFiles
+// peerVerdict is what handshakes with the other nodes have shown.
+type peerVerdict struct {
+	of      *credentials
+	problem error // nil if there is none
 }
 
 // NewFiles returns Files that have not been loaded yet.
-func NewFiles(setting func(name string) string, forPeers bool, log *slog.Logger) *Files {
-	return &Files{setting: setting, forPeers: forPeers, log: log}
+func NewFiles(cfg Config) *Files { return &Files{cfg: cfg} }
+
+// Refresh reloads the files if any has changed, asks the peers whether they accept the certificate
+// in use, and logs a new fault. It must not be called concurrently with itself.
+func (c *Files) Refresh() {
+	c.reloadIfChanged()
+	current := c.current.Load()
+	if current.forPeers {
+		c.verdict.Store(&peerVerdict{of: current, problem: c.monitor.check(c.cfg.Running, current, c.cfg.Peers())})
+	}
+	if _, err := c.checkInUse(current); err == nil {
+		c.warned = nil
+	} else if current != c.warned {
+		c.cfg.Log.Error("new TLS connections will fail while the certificate is invalid", "error", err)
+		c.warned = current
+	}
 }
 
-// ReloadIfChanged reloads the files if any has changed. Unusable files are logged once, and tried each
-// time, since their permissions or the time may be all that is wrong. It must not be called concurrently
-// with itself.
-func (c *Files) ReloadIfChanged() {
-	if stamp := stampFiles(c.setting); stamp == c.current.Load().stamp {
+// reloadIfChanged logs unusable files once, and tries them each time, since their permissions, the
+// time or a peer may be all that is wrong.
+func (c *Files) reloadIfChanged() {
+	stamp := stampFiles(c.cfg.Setting)
+	if stamp == c.current.Load().stamp {
 		c.rejected.Store(nil)
-	} else {
-		earlier := c.rejected.Load()
-		if err := c.Load(); err == nil {
-			c.log.Info("TLS files changed: certificates reloaded")
-		} else if earlier == nil || earlier.stamp != stamp {
-			c.log.Warn("the changed TLS files cannot be used, keeping the current certificates", "error", err)
-		}
+		return
 	}
-	if current := c.current.Load(); current != c.warned {
-		if _, err := current.verify(c.forPeers); err != nil {
-			c.log.Error("new TLS connections will fail while the certificate is invalid", "error", err)
-			c.warned = current
-		}
+	earlier := c.rejected.Load()
+	if err := c.Load(); err == nil {
+		c.cfg.Log.Info("TLS files changed: certificates reloaded")
+	} else if earlier == nil || earlier.stamp != stamp {
+		c.cfg.Log.Warn("the changed TLS files cannot be used, keeping the current certificates", "error", err)
 	}
 }
 
 // Load reads all files and uses them from now on.
 func (c *Files) Load() error {
-	stamp := stampFiles(c.setting)
-	loaded, err := c.loadSuccessor(c.setting)
+	stamp := stampFiles(c.cfg.Setting)
+	loaded, err := c.loadSuccessor(c.cfg.Setting)
 	if err != nil {
 		c.rejected.Store(&rejection{stamp, err})
 		return err
 	}
-	c.current.Store(loaded)
+	c.use(loaded)
 	c.rejected.Store(nil)
 	return nil
 }
 
-// loadSuccessor refuses a certificate that others would refuse, unless there is no better one to keep.
+func (c *Files) use(loaded *credentials) {
+	c.current.Store(loaded)
+	for _, reason := range loaded.skipped {
+		c.cfg.Log.Warn("an entry of the TLS files is not used", "error", reason)
+	}
+}
+
+// loadSuccessor refuses faulty files, unless there are no better ones to keep.
 func (c *Files) loadSuccessor(setting func(name string) string) (*credentials, error) {
-	loaded, err := loadCredentials(c.forPeers, setting)
+	loaded, err := loadCredentials(c.cfg.Peers != nil, setting)
 	current := c.current.Load()
 	if err != nil || current == nil {
 		return loaded, err
 	}
-	if _, err := loaded.verify(c.forPeers); err != nil {
-		if _, currentErr := current.verify(c.forPeers); currentErr == nil {
+	if _, err := current.check(); err != nil {
+		return loaded, nil
+	}
+	if _, err := loaded.check(); err != nil {
+		return nil, err
+	}
+	if loaded.forPeers {
+		if err := c.checkWithPeers(loaded, current); err != nil {
 			return nil, err
 		}
 	}
 	return loaded, nil
+}
+
+// checkWithPeers keeps a node from being cut off by a certificate and CAs that no longer fit together.
+// Only the peers can show that such files work. Files that fit are not put to them: when all nodes
+// change their CA at once, each would wait for the others.
+func (c *Files) checkWithPeers(loaded, current *credentials) error {
+	mismatch := loaded.verifyAsPeer()
+	if mismatch == nil || current.verifyAsPeer() != nil {
+		return nil
+	}
+	result := probePeers(c.cfg.Running, loaded, c.cfg.Peers())
+	if result.problem() == nil && len(result.peersWith(accepted)) > 0 {
+		return nil
+	}
+	return fmt.Errorf("the other nodes have not accepted tls-cert-file, which must include its intermediates and lead to a trusted CA: %w", mismatch)
 }
 
 // ClientConfig is the configuration for the next client's connection.
@@ -114,117 +159,11 @@ func (c *Files) Prepare(values map[string]string) (done func(), refusal string) 
 		if value, changes := values[name]; changes {
 			return value
 		}
-		return c.setting(name)
+		return c.cfg.Setting(name)
 	})
 	if err != nil {
-		c.log.Warn("CONFIG SET names TLS files that cannot be used", "error", err)
+		c.cfg.Log.Warn("CONFIG SET names TLS files that cannot be used", "error", err)
 		return nil, "Unable to update TLS configuration. Check server logs."
 	}
-	return func() { c.current.Store(loaded) }, ""
-}
-
-// loadCredentials takes the stamp before reading, so that a concurrent change triggers
-// another reload.
-func loadCredentials(forPeers bool, setting func(name string) string) (*credentials, error) {
-	c := &credentials{stamp: stampFiles(setting)}
-	var err error
-	if c.own, err = textfile.ReadKeyPair(setting("tls-cert-file"), setting("tls-key-file")); err != nil {
-		return nil, fmt.Errorf("tls-cert-file and tls-key-file: %w", err)
-	}
-	if c.own.Leaf, err = x509.ParseCertificate(c.own.Certificate[0]); err != nil { // a program's GODEBUG may leave it unset
-		return nil, fmt.Errorf("tls-cert-file: %w", err)
-	}
-	if c.cas, err = loadCAs(setting("tls-ca-cert-file"), setting("tls-ca-cert-dir")); err != nil {
-		return nil, err
-	}
-	// A new tls.Config has new session ticket keys, so clients are verified again after a
-	// reload.
-	c.clients = &tls.Config{Certificates: []tls.Certificate{c.own}, ClientCAs: c.cas}
-	c.clients.MinVersion, c.clients.MaxVersion = config.TLSVersions(setting("tls-protocols"))
-	switch setting("tls-auth-clients") {
-	case "yes":
-		c.clients.ClientAuth = tls.RequireAndVerifyClientCert
-	case "optional":
-		c.clients.ClientAuth = tls.VerifyClientCertIfGiven
-	}
-	if c.cas == nil && (c.clients.ClientAuth != tls.NoClientCert || forPeers) {
-		return nil, errors.New("verifying certificates requires tls-ca-cert-file or tls-ca-cert-dir")
-	}
-	return c, nil
-}
-
-// loadCAs reads a CA file and directory. It returns nil if both names are empty.
-func loadCAs(file, dir string) (*x509.CertPool, error) {
-	if file == "" && dir == "" {
-		return nil, nil
-	}
-	pool := x509.NewCertPool()
-	if file != "" {
-		text, err := textfile.Read(file)
-		if err != nil {
-			return nil, fmt.Errorf("tls-ca-cert-file: %w", err)
-		}
-		if !pool.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("tls-ca-cert-file: %s holds no certificate", file)
-		}
-	}
-	if dir != "" {
-		found := false
-		paths, err := filesIn(dir)
-		if err != nil {
-			return nil, fmt.Errorf("tls-ca-cert-dir: %w", err)
-		}
-		for _, path := range paths {
-			text, err := textfile.Read(path)
-			if err != nil {
-				return nil, fmt.Errorf("tls-ca-cert-dir: %w", err)
-			}
-			found = pool.AppendCertsFromPEM(text) || found
-		}
-		if !found {
-			return nil, fmt.Errorf("tls-ca-cert-dir: no file in %s contains a certificate", dir)
-		}
-	}
-	return pool, nil
-}
-
-func filesIn(dir string) (paths []string, err error) {
-	entries, err := os.ReadDir(dir)
-	for _, e := range entries {
-		if !e.IsDir() {
-			paths = append(paths, filepath.Join(dir, e.Name()))
-		}
-	}
-	return paths, err
-}
-
-// tlsSettings are those that credentials come from.
-var tlsSettings = []string{"tls-cert-file", "tls-key-file", "tls-ca-cert-file", "tls-ca-cert-dir", "tls-auth-clients", "tls-protocols"}
-
-// stampFiles returns a string that changes whenever a TLS setting or file does.
-func stampFiles(setting func(name string) string) string {
-	var stamp strings.Builder
-	note := func(path string) {
-		info, err := os.Stat(path)
-		if err != nil {
-			fmt.Fprintln(&stamp, path, err)
-			return
-		}
-		fmt.Fprintln(&stamp, path, info.Size(), info.ModTime().UnixNano())
-	}
-	for _, name := range tlsSettings {
-		value := setting(name)
-		fmt.Fprintln(&stamp, name, value)
-		switch {
-		case value == "":
-		case name == "tls-ca-cert-dir":
-			paths, _ := filesIn(value) // an error shows when it is loaded
-			for _, path := range paths {
-				note(path)
-			}
-		case strings.HasSuffix(name, "-file"):
-			note(value)
-		}
-	}
-	return stamp.String()
+	return func() { c.use(loaded) }, ""
 }

@@ -57,7 +57,11 @@ func withNode(t *testing.T, forPeers bool, test func(*node)) {
 	synctest.Test(t, func(t *testing.T) {
 		own := filepath.Join(dir, "node.pem")
 		n := &node{t: t, settings: map[string]string{"tls-cert-file": own, "tls-key-file": own, "tls-ca-cert-file": filepath.Join(dir, "ca.pem")}}
-		n.Files = NewFiles(func(name string) string { return n.settings[name] }, forPeers, slog.New(slog.NewTextHandler(&n.logged, nil)))
+		cfg := Config{Setting: func(name string) string { return n.settings[name] }, Running: t.Context(), Log: slog.New(slog.NewTextHandler(&n.logged, nil))}
+		if forPeers {
+			cfg.Peers = func() []string { return nil }
+		}
+		n.Files = NewFiles(cfg)
 		n.root = issue("root", nil, -day, 900*day)
 		n.intermediate = issue("intermediate", n.root, -day, 20*day)
 		n.write("tls-ca-cert-file", n.root)
@@ -69,26 +73,30 @@ func withNode(t *testing.T, forPeers bool, test func(*node)) {
 
 // write stores certificates with the key of the first.
 func (n *node) write(setting string, certs ...*issued) {
+	time.Sleep(time.Second)
+	must(0, os.WriteFile(n.settings[setting], encode(certs...), 0o600))
+	must(0, os.Chtimes(n.settings[setting], time.Now(), time.Now()))
+}
+
+func encode(certs ...*issued) []byte {
 	text := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(certs[0].key))})
 	for _, c := range certs {
 		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.cert.Raw})...)
 	}
-	time.Sleep(time.Second)
-	must(0, os.WriteFile(n.settings[setting], text, 0o600))
-	must(0, os.Chtimes(n.settings[setting], time.Now(), time.Now()))
+	return text
 }
 
 // expect checks the files twice. A problem must be logged once.
 func (n *node) expect(inUse, problem string) {
 	n.t.Helper()
 	n.logged.Reset()
-	n.ReloadIfChanged()
-	n.ReloadIfChanged()
+	n.Refresh()
+	n.Refresh()
 	name, err := n.current.Load().own.Leaf.Subject.CommonName, n.Health().Problem
 	if name != inUse || (err == nil) != (problem == "") || err != nil && !strings.Contains(err.Error(), problem) {
 		n.t.Errorf("%s is in use (problem: %v), want %s and %q", name, err, inUse, problem)
 	}
-	if problem != "" && strings.Count(n.logged.String(), problem) != 1 {
+	if problem != "" && strings.Count(strings.ReplaceAll(n.logged.String(), `\"`, `"`), problem) != 1 {
 		n.t.Errorf("want %q once in the log:\n%s", problem, &n.logged)
 	}
 }
@@ -100,7 +108,7 @@ func TestABadRenewalIsRejectedUntilItIsCorrected(t *testing.T) {
 		"its intermediates": func(n *node) []*issued { return []*issued{issue("bad", n.intermediate, 0, day)} },
 		"unknown authority": func(*node) []*issued { return []*issued{issue("bad", nil, 0, day)} },
 		"key usage":         func(n *node) []*issued { return []*issued{issue("bad", n.root, 0, day, x509.ExtKeyUsageClientAuth)} },
-		"has expired": func(n *node) []*issued {
+		`"CN=old intermediate" in the chain of tls-cert-file expired`: func(n *node) []*issued {
 			old := issue("old intermediate", n.root, -day, -time.Hour)
 			return []*issued{issue("bad", old, 0, day), old}
 		},
@@ -164,8 +172,19 @@ func TestClientsMayTrustAnotherCA(t *testing.T) {
 func TestAnExtraCertificateThatCannotBeParsed(t *testing.T) {
 	for forPeers, want := range map[bool][2]string{false: {"renewed", ""}, true: {"first", "malformed"}} {
 		withNode(t, forPeers, func(n *node) {
-			n.write("tls-cert-file", issue("renewed", n.root, 0, day), &issued{cert: &x509.Certificate{Raw: []byte("unknown")}})
+			emptySequence := []byte{0x30, 0}
+			n.write("tls-cert-file", issue("renewed", n.root, 0, day), &issued{cert: &x509.Certificate{Raw: emptySequence}})
 			n.expect(want[0], want[1])
 		})
 	}
+}
+
+func TestAnUnusedEntryIsLoggedOnce(t *testing.T) {
+	withNode(t, false, func(n *node) {
+		n.write("tls-ca-cert-file", n.root, &issued{cert: &x509.Certificate{Raw: []byte{0x30, 0}}})
+		n.expect("first", "")
+		if log := n.logged.String(); strings.Count(log, "is not used") != 1 || !strings.Contains(log, "ca.pem, line") {
+			n.t.Errorf("the log must name the entry once:\n%s", log)
+		}
+	})
 }

@@ -3,8 +3,6 @@ package certs
 import (
 	"crypto/x509"
 	"fmt"
-	"slices"
-	"time"
 )
 
 // Health describes the certificate in use.
@@ -15,42 +13,24 @@ type Health struct {
 	Problem error
 }
 
-// Health verifies the certificate in use.
+// Health checks the certificate in use, and adds what the peers last said of it.
 func (c *Files) Health() (h Health) {
 	current := c.current.Load()
 	if current == nil {
 		return h
 	}
-	h.Expiring, h.Problem = current.verify(c.forPeers)
+	h.Expiring, h.Problem = c.checkInUse(current)
 	if rejected := c.rejected.Load(); h.Problem == nil && rejected != nil {
 		h.Problem = fmt.Errorf("the changed TLS files are not in use: %w", rejected.err)
 	}
 	return h
 }
 
-// verify checks the certificate as peers will. Which CAs the clients trust is unknown, so for them it checks only the dates.
-func (c *credentials) verify(forPeers bool) (expiring *x509.Certificate, err error) {
-	leaf := c.own.Leaf
-	switch now := time.Now(); {
-	case now.After(leaf.NotAfter):
-		return leaf, fmt.Errorf("tls-cert-file expired at %s", leaf.NotAfter.Format(time.RFC3339))
-	case now.Before(leaf.NotBefore):
-		return leaf, fmt.Errorf("tls-cert-file is not valid before %s", leaf.NotBefore.Format(time.RFC3339))
-	case !forPeers:
-		return leaf, nil
+// checkInUse is credentials.check, with the peers' verdict if they have given one on current.
+func (c *Files) checkInUse(current *credentials) (expiring *x509.Certificate, err error) {
+	expiring, err = current.check()
+	if verdict := c.verdict.Load(); err == nil && verdict != nil && verdict.of == current {
+		err = verdict.problem
 	}
-	presented, err := x509.ParseCertificates(slices.Concat(c.own.Certificate...))
-	if err != nil {
-		return leaf, fmt.Errorf("other nodes would refuse tls-cert-file: %w", err)
-	}
-	chains, err := verifyPeer(presented, c.cas)
-	if err != nil {
-		return leaf, fmt.Errorf("other nodes would refuse tls-cert-file, which must include its intermediates and lead to a trusted CA: %w", err)
-	}
-	byExpiry := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
-	var firstOfEach []*x509.Certificate
-	for _, chain := range chains {
-		firstOfEach = append(firstOfEach, slices.MinFunc(chain, byExpiry))
-	}
-	return slices.MaxFunc(firstOfEach, byExpiry), nil
+	return expiring, err
 }

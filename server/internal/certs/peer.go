@@ -13,7 +13,7 @@ func (c *Files) PeerAuth() *peer.Proof {
 	return &peer.Proof{
 		Certificate: func() (*tls.Certificate, error) { return &c.current.Load().own, nil },
 		Verify: func(chain []*x509.Certificate) error {
-			_, err := verifyPeer(chain, c.current.Load().cas)
+			_, err := verifyPeer(chain, c.current.Load().caPool)
 			return err
 		},
 	}

@@ -37,7 +37,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 		}
 	}()
 	if n.settings.UsesTLSFiles() {
-		n.every(certCheckInterval, n.certs.ReloadIfChanged)
+		n.every(certCheckInterval, n.certs.Refresh)
 	}
 	hooks, _ := testhook.From(ctx)
 	s := &startup{Node: n, hooks: hooks}

@@ -14,7 +14,11 @@ const certCheckInterval = 2 * time.Second
 // setUpTLS loads the certificates and chooses how peers authenticate.
 func (n *Node) setUpTLS() (err error) {
 	s := n.settings
-	n.certs = certs.NewFiles(n.live.Get, s.TLSCluster == "yes" && n.opts.PeerTLS == nil, n.log)
+	cfg := certs.Config{Setting: n.live.Get, Running: n.running, Log: n.log}
+	if s.TLSCluster == "yes" && n.opts.PeerTLS == nil {
+		cfg.Peers = n.otherPeerAddrs
+	}
+	n.certs = certs.NewFiles(cfg)
 	if s.UsesTLSFiles() {
 		if err = n.certs.Load(); err != nil {
 			return err
@@ -33,6 +37,19 @@ func (n *Node) setUpTLS() (err error) {
 		}
 	}
 	return nil
+}
+
+// otherPeerAddrs returns the peer addresses of the other members, or none until the node has started.
+func (n *Node) otherPeerAddrs() (addrs []string) {
+	if !n.wired.Load() {
+		return nil
+	}
+	for _, m := range n.raft.Members() {
+		if m.ID != n.raft.ID() {
+			addrs = append(addrs, m.PeerAddr)
+		}
+	}
+	return addrs
 }
 
 // ReloadCertificates rereads the certificate files and logs the outcome after trigger.

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"bytes"
 	"crypto/x509"
 	"encoding/pem"
 	"net/http/httptest"
@@ -8,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"coordd/internal/pemfile"
 )
 
 func TestCredentialFilesInEveryEncoding(t *testing.T) {
@@ -40,12 +43,27 @@ func TestCredentialFilesInEveryEncoding(t *testing.T) {
 		if password, err := o.password(); password != "two words " {
 			t.Errorf("%s: the password is %q: %v", name, password, err)
 		}
-		if _, err := o.tlsConfig(); err != nil {
+		if _, err := o.tlsConfig(new(pemfile.Reader)); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 		o.PasswordFile = write("one\ntwo\n")
 		if _, err := o.password(); err == nil || !strings.Contains(err.Error(), "single line") {
 			t.Errorf("%s: two passwords give the error %v", name, err)
 		}
+	}
+}
+
+func TestAFailedHandshakeNamesSkippedCAs(t *testing.T) {
+	https := httptest.NewTLSServer(nil)
+	defer https.Close()
+	other := bytes.ReplaceAll(https.Certificate().Raw, []byte("Acme Co"), []byte("Another"))
+	path := filepath.Join(t.TempDir(), "ca.pem")
+	bundle := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: other}), https.Certificate().Raw...)
+	if err := os.WriteFile(path, bundle, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	o := Options{Addr: https.Listener.Addr().String(), CACert: path}
+	if _, err := o.Dial(t.Context()); err == nil || !strings.Contains(err.Error(), "not used: "+path+" has a binary (DER) certificate") {
+		t.Errorf("got the error %v", err)
 	}
 }

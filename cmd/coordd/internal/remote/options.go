@@ -5,7 +5,6 @@ package remote
 import (
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"coordd/internal/pemfile"
 	"coordd/internal/textfile"
 )
 
@@ -147,6 +147,7 @@ func (o *Options) PerServer() (map[string]Options, error) {
 type endpoint struct {
 	addr, user, password string
 	tls                  *tls.Config // nil for plain TCP
+	tlsSkipped           error       // what the TLS files have that is not used
 	timeout              time.Duration
 }
 
@@ -158,7 +159,8 @@ func (o *Options) endpoints() ([]endpoint, error) {
 	if err != nil {
 		return nil, err
 	}
-	config, err := o.tlsConfig()
+	var reader pemfile.Reader
+	config, err := o.tlsConfig(&reader)
 	if err != nil {
 		return nil, err
 	}
@@ -185,6 +187,7 @@ func (o *Options) endpoints() ([]endpoint, error) {
 		}
 		if u.Scheme == "rediss" || o.TLS || o.Insecure || o.CACert+o.Cert+o.SNI != "" {
 			e.tls = config
+			e.tlsSkipped = errors.Join(reader.Skipped...)
 		}
 		list = append(list, e)
 	}
@@ -233,25 +236,22 @@ func (o *Options) password() (string, error) {
 	return password, nil
 }
 
-func (o *Options) tlsConfig() (*tls.Config, error) {
+func (o *Options) tlsConfig(reader *pemfile.Reader) (*tls.Config, error) {
 	config := &tls.Config{ServerName: o.SNI, InsecureSkipVerify: o.Insecure} // #nosec G402 -- only with --insecure
 	if o.CACert != "" {
-		pem, err := textfile.Read(o.CACert)
+		cas, err := reader.CAFile(o.CACert)
 		if err != nil {
 			return nil, fmt.Errorf("CA certificate: %w", err)
 		}
-		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("CA certificate: %s holds no PEM certificate", o.CACert)
-		}
+		config.RootCAs = pemfile.Pool(cas)
 	}
 	if (o.Cert == "") != (o.Key == "") {
 		return nil, fmt.Errorf("%w: a client certificate and its key must be given together", ErrInvalid)
 	}
 	if o.Cert != "" {
-		pair, err := textfile.ReadKeyPair(o.Cert, o.Key)
+		pair, err := reader.KeyPair(o.Cert, o.Key)
 		if err != nil {
-			return nil, fmt.Errorf("client certificate %s: %w", o.Cert, err)
+			return nil, fmt.Errorf("client certificate: %w", err)
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}

@@ -1,0 +1,86 @@
+package certs
+
+import (
+	"crypto/rand"
+	"crypto/x509"
+	"testing"
+	"time"
+)
+
+// reissue returns a version of c with the same name and key.
+func reissue(c, issuer *issued, from, to time.Duration) *issued {
+	template := *c.cert
+	template.NotBefore, template.NotAfter = time.Now().Add(from), time.Now().Add(to)
+	der := must(x509.CreateCertificate(rand.Reader, &template, issuer.cert, &c.key.PublicKey, issuer.key))
+	return &issued{cert: must(x509.ParseCertificate(der)), key: c.key}
+}
+
+// Without tls-cluster, and with a CA of the clients that has nothing to do with the chain.
+func TestDatesAndLinksOfPresentedChains(t *testing.T) {
+	type chainCase struct {
+		after             []*issued // the leaf
+		problem, expiring string
+	}
+	withNode(t, false, func(n *node) {
+		root := issue("public root", nil, -day, 400*day)
+		upper := issue("upper", root, -day, 30*day)
+		lower := issue("lower", upper, -day, 60*day)
+		leaf := issue("leaf", lower, -day, 90*day)
+		otherRoot := issue("other root", nil, -2*day, -day)
+		other := issue("other", root, -day, day)
+		expiredLower := reissue(lower, upper, -day, -time.Hour)
+		for name, c := range map[string]chainCase{
+			"leaf alone":                     {nil, "", "leaf"},
+			"in order":                       {[]*issued{lower, upper}, "", "upper"},
+			"with its root":                  {[]*issued{lower, upper, root}, "", "upper"},
+			"out of order":                   {[]*issued{root, upper, lower}, "", "upper"},
+			"cert.pem and fullchain.pem":     {[]*issued{leaf, lower, upper}, "", "upper"},
+			"ends early":                     {[]*issued{lower}, "", "lower"},
+			"unrelated expired root":         {[]*issued{lower, upper, otherRoot}, "", "upper"},
+			"complete, with another":         {[]*issued{lower, other, upper, root}, "", "upper"},
+			"old and renewed intermediate":   {[]*issued{expiredLower, lower, upper}, "", "upper"},
+			"root, and an expired cross one": {[]*issued{lower, upper, reissue(root, otherRoot, -day, -time.Hour), root}, "", "upper"},
+			"root, and a path that expired":  {[]*issued{lower, upper, root, reissue(root, otherRoot, -day, 500*day), otherRoot}, "", "upper"},
+			"first intermediate expired":     {[]*issued{expiredLower, upper}, `"CN=lower" in the chain of tls-cert-file expired`, ""},
+			"second intermediate too early":  {[]*issued{lower, reissue(upper, root, day, 2*day)}, "is not valid before", ""},
+			"root expired":                   {[]*issued{lower, upper, reissue(root, root, -day, -time.Hour)}, `"CN=public root" in the chain`, ""},
+			"wrong first intermediate":       {[]*issued{other}, `signed by "CN=lower", not by the "CN=other"`, ""},
+			"wrong second intermediate":      {[]*issued{lower, other}, `signed by "CN=upper", not by the "CN=other"`, ""},
+			"same name, another key":         {[]*issued{issue("lower", upper, -day, day), upper}, "wrong intermediates", ""},
+			"root without the intermediates": {[]*issued{root}, "wrong intermediates", ""},
+		} {
+			n.t.Log(name)
+			n.write("tls-cert-file", issue("first", nil, -day, day))
+			n.expect("first", "")
+			n.write("tls-cert-file", append([]*issued{leaf}, c.after...)...)
+			if c.problem != "" {
+				n.expect("first", c.problem)
+				continue
+			}
+			n.expect("leaf", "")
+			if got := n.Health().Expiring.Subject.CommonName; got != c.expiring {
+				n.t.Errorf("%s: %s expires first, want %s", name, got, c.expiring)
+			}
+		}
+	})
+}
+
+func TestAnIntermediateExpiresWhileInUse(t *testing.T) {
+	for _, forPeers := range []bool{false, true} {
+		withNode(t, forPeers, func(n *node) {
+			n.write("tls-cert-file", issue("long", n.intermediate, -day, 90*day), n.intermediate)
+			n.expect("long", "")
+			time.Sleep(21 * day)
+			n.expect("long", `"CN=intermediate" in the chain of tls-cert-file expired`)
+			n.write("tls-cert-file", issue("renewed", n.root, 0, day))
+			n.expect("renewed", "")
+		})
+	}
+}
+
+func TestAChainThatReachesAConfiguredCAIsComplete(t *testing.T) {
+	withNode(t, false, func(n *node) {
+		n.write("tls-cert-file", issue("direct", n.root, 0, day), n.intermediate)
+		n.expect("direct", "")
+	})
+}

@@ -1,0 +1,160 @@
+package certs
+
+import (
+	"crypto/x509"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"coordd/raftfsm/peer"
+)
+
+// member is a node's certificate files and its peer port.
+type member struct {
+	*Files
+	dir      string
+	listener *peer.Listener
+	writes   time.Duration
+}
+
+// startMembers starts one member for each certificate. trusted returns the CAs of each.
+func startMembers(t *testing.T, certs []*issued, trusted func(i int) []*issued) []*member {
+	members := make([]*member, len(certs))
+	quiet := slog.New(slog.DiscardHandler)
+	for i, cert := range certs {
+		m := &member{dir: t.TempDir()}
+		members[i] = m
+		own := filepath.Join(m.dir, "own")
+		settings := map[string]string{"tls-cert-file": own, "tls-key-file": own, "tls-ca-cert-file": filepath.Join(m.dir, "cas")}
+		otherAddrs := func() (addrs []string) {
+			for _, other := range members {
+				if other != m {
+					addrs = append(addrs, other.listener.Addr().String())
+				}
+			}
+			return addrs
+		}
+		m.Files = NewFiles(Config{Setting: func(name string) string { return settings[name] }, Peers: otherAddrs, Running: t.Context(), Log: quiet})
+		m.write("own", cert)
+		m.write("cas", trusted(i)...)
+		must(0, m.Load())
+		m.listener = must(peer.Listen("127.0.0.1:0", peer.NewLink(m.PeerAuth(), quiet), func(net.Conn, peer.Preamble) error { return nil }))
+		m.listener.Serve()
+		t.Cleanup(func() { m.listener.Close() })
+	}
+	return members
+}
+
+func (m *member) write(file string, certs ...*issued) {
+	path := filepath.Join(m.dir, file)
+	must(0, os.WriteFile(path, encode(certs...), 0o600))
+	m.writes++
+	must(0, os.Chtimes(path, time.Time{}, time.Now().Add(m.writes*time.Second)))
+}
+
+func (m *member) expect(t *testing.T, inUse, problem string) {
+	t.Helper()
+	m.Refresh()
+	name, err := m.current.Load().own.Leaf.Subject.CommonName, m.Health().Problem
+	if name != inUse || (err == nil) != (problem == "") || err != nil && !strings.Contains(err.Error(), problem) {
+		t.Errorf("%s is in use (problem: %v), want %s and %q", name, err, inUse, problem)
+	}
+}
+
+// ageAcceptances makes the peers' earlier answers too old to count.
+func (m *member) ageAcceptances() {
+	for addr, at := range m.monitor.acceptedAt {
+		m.monitor.acceptedAt[addr] = at.Add(-acceptanceLifetime)
+	}
+}
+
+func valid(name string, issuer *issued, uses ...x509.ExtKeyUsage) *issued {
+	return issue(name, issuer, -day, day, uses...)
+}
+
+func startWithOneCA(t *testing.T) (ca *issued, a, b, c *member) {
+	ca = valid("ca", nil)
+	members := startMembers(t, []*issued{valid("a", ca), valid("b", ca), valid("c", ca)}, func(int) []*issued { return []*issued{ca} })
+	return ca, members[0], members[1], members[2]
+}
+
+func TestEachNodeTrustsOnlyTheOthers(t *testing.T) {
+	certs := []*issued{valid("a", nil), valid("b", nil), valid("c", nil)}
+	members := startMembers(t, certs, func(i int) []*issued { return []*issued{certs[(i+1)%3], certs[(i+2)%3]} })
+	a, b, c := members[0], members[1], members[2]
+	a.expect(t, "a", "")
+
+	renewed := valid("a2", nil)
+	a.write("own", renewed)
+	b.write("cas", renewed, certs[2])
+	b.expect(t, "b", "")
+	a.expect(t, "a2", "refused by the peers at "+c.listener.Addr().String()+":")
+	c.write("cas", renewed, certs[1])
+	c.expect(t, "c", "")
+	a.expect(t, "a2", "")
+}
+
+func TestPeersRefuseWhatTheNodeItselfTrusts(t *testing.T) {
+	ca, a, b, c := startWithOneCA(t)
+	a.expect(t, "a", "")
+	next := valid("next", nil)
+	a.write("cas", ca, next)
+	a.write("own", valid("a2", next))
+	a.expect(t, "a2", "refused by the peers")
+	b.expect(t, "b", "") // another node's certificate is not its problem
+
+	b.listener.Stop() // a peer that is down says nothing
+	c.write("cas", ca, next)
+	c.expect(t, "c", "")
+	a.expect(t, "a2", "")
+
+	c.write("cas", ca) // a peer changes its mind
+	must(0, c.Load())
+	a.ageAcceptances()
+	a.expect(t, "a2", "refused by the peers")
+}
+
+func TestAllNodesChangeTheirCAAtOnce(t *testing.T) {
+	_, a, b, c := startWithOneCA(t)
+	next := valid("next", nil)
+	for _, m := range []*member{a, b, c} {
+		m.write("cas", next)
+		m.write("own", valid("new", next))
+	}
+	a.expect(t, "new", "refuses the certificates of all peers")
+	b.expect(t, "new", "")
+	c.expect(t, "new", "")
+	a.expect(t, "new", "")
+}
+
+func TestFilesThatDoNotFitTogetherAreUsedOncePeersAcceptThem(t *testing.T) {
+	ca, a, b, c := startWithOneCA(t)
+	own := valid("a2", nil)
+	a.write("own", own)
+	for _, m := range []*member{b, c} {
+		a.expect(t, "a", "the other nodes have not accepted")
+		m.write("cas", ca, own)
+		must(0, m.Load())
+	}
+	a.expect(t, "a2", "")
+}
+
+func TestAWrongCAFileIsNotUsed(t *testing.T) {
+	ca, a, _, _ := startWithOneCA(t)
+	a.write("cas", valid("wrong", nil))
+	a.expect(t, "a", "the changed TLS files are not in use")
+	a.write("cas", ca)
+	a.expect(t, "a", "")
+}
+
+func TestANodeStartsWithAClientCertificate(t *testing.T) {
+	ca := valid("ca", nil)
+	members := startMembers(t, []*issued{valid("a", ca, x509.ExtKeyUsageClientAuth), valid("b", ca)}, func(int) []*issued { return []*issued{ca} })
+	members[0].expect(t, "a", "must be a server certificate")
+	members[0].write("own", valid("a2", ca))
+	members[0].expect(t, "a2", "")
+}
