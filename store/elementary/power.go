@@ -75,7 +75,7 @@ func Exp(x float64) float64 {
 // Log is the natural logarithm.
 func Log(x float64) float64 {
 	if !(x > 0) || math.IsInf(x, 1) {
-		return math.Log(x)
+		return specialLog(x)
 	}
 	return logOf(x).hi
 }
@@ -83,9 +83,21 @@ func Log(x float64) float64 {
 // Log10 is the logarithm to the base of ten.
 func Log10(x float64) float64 {
 	if !(x > 0) || math.IsInf(x, 1) {
-		return math.Log10(x)
+		return specialLog(x)
 	}
 	return logOf(x).by(ln10).hi
+}
+
+// specialLog is the logarithm, to any base, of what is not a finite positive number. A NaN
+// with a sign counts as negative, as it does for math.Log on amd64 but not elsewhere.
+func specialLog(x float64) float64 {
+	switch {
+	case x == 0:
+		return math.Inf(-1)
+	case math.Signbit(x):
+		return math.NaN()
+	}
+	return x
 }
 
 // Pow is x to the power of y.

@@ -12,7 +12,7 @@ var mathLibrary = Library(map[string]func(c *Call){
 	"abs": unaryMath(math.Abs), "acos": costly(unaryMath(elementary.Acos)), "asin": costly(unaryMath(elementary.Asin)), "atan": costly(unaryMath(elementary.Atan)),
 	"ceil": unaryMath(math.Ceil), "cos": costly(trigonometry(elementary.Cos)), "cosh": costly(unaryMath(elementary.Cosh)), "exp": costly(unaryMath(elementary.Exp)),
 	"floor": unaryMath(math.Floor), "log": costly(unaryMath(elementary.Log)), "log10": costly(unaryMath(elementary.Log10)), "sin": costly(trigonometry(elementary.Sin)),
-	"sinh": costly(unaryMath(elementary.Sinh)), "sqrt": unaryMath(math.Sqrt), "tan": costly(trigonometry(elementary.Tan)), "tanh": costly(unaryMath(elementary.Tanh)),
+	"sinh": costly(unaryMath(elementary.Sinh)), "sqrt": unaryMath(squareRoot), "tan": costly(trigonometry(elementary.Tan)), "tanh": costly(unaryMath(elementary.Tanh)),
 	"deg":   unaryMath(func(x float64) float64 { return x / (math.Pi / 180) }),
 	"rad":   unaryMath(func(x float64) float64 { return x * (math.Pi / 180) }),
 	"atan2": costly(binaryMath(elementary.Atan2)), "fmod": mathFmod, "mod": mathFmod, "pow": costly(binaryMath(elementary.Pow)),

@@ -166,3 +166,25 @@ func toInt(f float64) int {
 func modulo(a, b float64) float64 {
 	return a - float64(math.Floor(a/b)*b)
 }
+
+// nanFrom returns the NaN that an operation on x and y gives on amd64: the first operand that is one,
+// or else the negative NaN without a payload. Other processors choose differently, and a script can
+// tell: the bit library shows the payload, and that of math.log's result depends on the sign.
+func nanFrom(x, y float64) float64 {
+	const quiet = 1 << 51
+	switch {
+	case math.IsNaN(x):
+		return math.Float64frombits(math.Float64bits(x) | quiet)
+	case math.IsNaN(y):
+		return math.Float64frombits(math.Float64bits(y) | quiet)
+	}
+	return math.Float64frombits(0xfff8 << 48)
+}
+
+// squareRoot is math.Sqrt with the same NaN on every processor.
+func squareRoot(x float64) float64 {
+	if x >= 0 {
+		return math.Sqrt(x)
+	}
+	return nanFrom(x, x)
+}

@@ -196,19 +196,25 @@ func (c *Call) arithmetic(op token, a, b Value, left, right *expr, line int) Val
 var arithmeticEvents = map[token]string{'+': "__add", '-': "__sub", '*': "__mul", '/': "__div", '%': "__mod", '^': "__pow"}
 
 func compute(op token, x, y float64) float64 {
+	var result float64
 	switch op {
 	case '+':
-		return x + y
+		result = x + y
 	case '-':
-		return x - y
+		result = x - y
 	case '*':
-		return x * y
+		result = x * y
 	case '/':
-		return x / y
+		result = x / y
 	case '%':
-		return modulo(x, y)
+		result = modulo(x, y)
+	default:
+		return elementary.Pow(x, y)
 	}
-	return elementary.Pow(x, y)
+	if math.IsNaN(result) {
+		return nanFrom(x, y)
+	}
+	return result
 }
 
 // negate is unary minus.
