@@ -66,11 +66,11 @@ test-all: GO_TEST += $(call once,skip)
 
 BENCHMARKS = $(addprefix bench-,scale slow failover idle latency scaleout isolation backup reshard watch once renewal \
 	crossgroup schedule throttle reads dns miniredis fewclients roundtrips size workers libraries)
-INSTALLERS = redis redis-conda etcd deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx
-RELEASE_TESTS = $(addprefix release-,deploy upgrade processes liveness planted)
+INSTALLERS = redis redis-conda etcd deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx qemu
+RELEASE_TESTS = $(addprefix release-,deploy upgrade arm64 processes liveness planted)
 
 .PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-newest-go-redis test-release can-mount race race-all fuzz fuzz-short vuln differ simulate torture soak
-.PHONY: bench bench-quick bench-costs bench-python bench-micro pgo test-deps dist $(BENCHMARKS) $(INSTALLERS) $(RELEASE_TESTS)
+.PHONY: bench bench-quick bench-costs bench-python bench-micro pgo test-deps dist $(BENCHMARKS) $(INSTALLERS) $(RELEASE_TESTS) arm64-transcripts
 
 ### help        list the targets
 help:
@@ -199,7 +199,9 @@ test-release:
 	@COORDD_RELEASE= internal/tools/release.sh test-deps container-tools kubernetes platforms $(RELEASE_TESTS) race-all fuzz-short
 
 release-deploy: TESTS = -p 1 -timeout 30m -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd)$$' ./integration/deploy
-release-upgrade: TESTS = ./integration/upgrade ./integration/expiry
+release-upgrade: TESTS = -skip '^TestARM64$$' ./integration/upgrade ./integration/expiry
+release-arm64: TESTS = -run '^TestARM64$$' ./integration/upgrade
+release-arm64: arm64-transcripts
 release-processes: TESTS = -run '^Test(PowerLossWhileAFolderIsMade|ClusterSecretIsReplaced|NodePackage|ForbiddenFusion)$$' ./integration
 release-liveness: TESTS = -run '^TestLiveness$$' ./raftfsm
 release-liveness: export COORDD_LIVENESS_SEEDS = 200
@@ -208,6 +210,10 @@ $(RELEASE_TESTS): TEST_TIMEOUT = 2h
 $(RELEASE_TESTS): export PATH := $(PATH):$(CACHE_DIR)/kubernetes/bin
 $(RELEASE_TESTS):
 	@COORDD_RELEASE=1 $(GO_TEST) -count=1 -v $(TESTS)
+
+arm64-transcripts: TRANSCRIPT_PACKAGES = $$(grep -rl --include='*_test.go' '^func TestTranscriptsInProcess' ./commands | xargs dirname)
+arm64-transcripts: qemu
+	@GOOS=linux GOARCH=arm64 CGO_ENABLED=0 $(GO_TEST) -count=1 -exec qemu-aarch64 -run '^TestTranscripts(InProcess|OnColdKeys)$$' $(TRANSCRIPT_PACKAGES)
 
 ### fuzz        run every fuzz target (FUZZ_TIME=10s each)
 fuzz:

@@ -31,4 +31,11 @@
 //     examples. A type may move if it leaves an alias. Since the latest release, no such package is new; existing
 //     ones may gain names.
 //   - TestPythonAPI: griffe finds no incompatible change in the Python package.
+//
+// TestARM64 uses the same rigs for two architectures of the working tree, with arm64 under qemu-user:
+//
+//   - Replay: the logs of TestReplay, and calculations with edge cases of floats, give the same results on both.
+//   - FollowerAndLeader: one arm64 node of three follows and leads under the checked workload.
+//   - NumbersAndSnapshots: in both roles, all nodes have equal values after those calculations, and each
+//     architecture installs a snapshot sent by the other.
 package upgrade

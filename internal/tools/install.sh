@@ -102,6 +102,9 @@ container-tools)
 	has_programs podman runc /usr/lib/podman/aardvark-dns systemd-nspawn containerd /usr/lib/cni/bridge ||
 		from_apt "" podman runc netavark aardvark-dns iptables systemd-container procps containerd containernetworking-plugins
 	;;
+qemu) # Tests run qemu-aarch64 by name, so nothing is registered with binfmt_misc.
+	has_programs qemu-aarch64 || from_apt "" qemu-user
+	;;
 python-redis) # Debian has the oldest supported redis-py.
 	/usr/bin/python3 -c 'import redis, pytest, eventlet' 2>/dev/null || from_apt "" python3-redis python3-pytest python3-eventlet
 	;;
