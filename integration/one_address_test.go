@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -18,15 +19,25 @@ var oneAddressFlags = []string{"--report-role", "master", "--cluster-enabled", "
 
 // startLoadBalancer runs the manual's HAProxy configuration, and returns its address.
 func startLoadBalancer(t *testing.T, c *cluster.Cluster) string {
+	var backends []string
+	for _, n := range c.Nodes {
+		backends = append(backends, n.Addr)
+	}
+	addr, _ := startHAProxy(t, c, backends)
+	return addr
+}
+
+// startHAProxy is startLoadBalancer with a client address for each node, and pairs of old and new text for the configuration.
+func startHAProxy(t *testing.T, c *cluster.Cluster, backends []string, oldNew ...string) (string, *cluster.Process) {
 	dir, addr := t.TempDir(), fmt.Sprint("127.0.0.1:", cluster.FreePorts(t, 1))
-	replace := []string{"bind :6379", "bind " + addr}
+	replace := append([]string{"bind :6379", "bind " + addr}, oldNew...)
 	for i, n := range c.Nodes {
 		_, httpPort, _ := net.SplitHostPort(n.Do(t, "CONFIG", "GET", "http-addr").Elems[1].Str)
-		replace = append(replace, fmt.Sprintf("10.0.0.%d:6379 port 9379", i+1), n.Addr+" port "+httpPort)
+		replace = append(replace, fmt.Sprintf("10.0.0.%d:6379 port 9379", i+1), backends[i]+" port "+httpPort)
 	}
 	writeExample(t, dir, "deploy/haproxy.cfg", replace...)
 	haproxy := cluster.Spec{Name: "haproxy", Path: cluster.Require(t, "haproxy", "haproxy"), Dir: dir, Args: []string{"-db", "-f", "haproxy.cfg"}}
-	cluster.Spawn(t, haproxy, filepath.Join(dir, "log"))
+	process := cluster.Spawn(t, haproxy, filepath.Join(dir, "log"))
 	cluster.Poll(t, cluster.ReadyWithin, "HAProxy", func() error {
 		conn, err := net.Dial("tcp", addr)
 		if err != nil {
@@ -34,7 +45,7 @@ func startLoadBalancer(t *testing.T, c *cluster.Cluster) string {
 		}
 		return conn.Close()
 	})
-	return addr
+	return addr, process
 }
 
 // reachedNode returns the node that a new connection from a loopback address gets.
@@ -93,6 +104,50 @@ func TestOneAddressKeepsAHostAtOneNode(t *testing.T) {
 	c.Nodes[0].Start(t)
 	c.Nodes[0].WaitReady(t)
 	requireSameNodes()
+}
+
+// haproxyTLSOptions returns what the recipe says to add to default-server for nodes with http-tls.
+func haproxyTLSOptions(t *testing.T) string {
+	t.Helper()
+	advice := regexp.MustCompile(`(?m)^# .* add to default-server: (.+)$`).FindStringSubmatch(monitoringFile(t, "deploy/haproxy.cfg"))
+	if advice == nil {
+		t.Fatal("deploy/haproxy.cfg does not say what to add for http-tls")
+	}
+	return advice[1]
+}
+
+func TestOneAddressTLSOptionsAreInTheManual(t *testing.T) {
+	manual := strings.Join(strings.Fields(monitoringFile(t, "docs/start/CLIENTS.md")), " ")
+	if want := "`" + haproxyTLSOptions(t) + "`"; !strings.Contains(manual, want) {
+		t.Errorf("docs/start/CLIENTS.md lacks %s, which deploy/haproxy.cfg has", want)
+	}
+}
+
+// The nodes require client certificates, as they do by default. HAProxy has none.
+func TestOneAddressWithTLS(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	c := newTLS(t, 3, slices.Concat(oneAddressFlags, []string{"--http-tls", "yes"})...)
+	c.StartAll(t)
+	// HAProxy uses a server before its first check, so a served client does not show that checks pass.
+	startAndAwaitChecks := func(caFile, result string) string {
+		options := regexp.MustCompile(`ca-file \S+`).ReplaceAllLiteralString(haproxyTLSOptions(t), "ca-file "+caFile)
+		front, haproxy := startHAProxy(t, c.Cluster, c.secure, "    default-server ", "    option log-health-checks\n    default-server "+options+" ")
+		for _, server := range []string{"a", "b", "c"} {
+			haproxy.AwaitOutput(t, "Health check for server coordd/"+server+" "+result)
+		}
+		return front
+	}
+	startAndAwaitChecks(cluster.NewCA(t).File, "failed, reason: Layer6 invalid response")
+
+	front := startAndAwaitChecks(c.ca.File, "succeeded, reason: Layer7 check passed, code: 200")
+	client, err := cluster.DialTLS(front, c.ca.Client(t, c.own))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	requireReply(t, client, "OK", "SET", "key", "value")
+	requireReply(t, client, "value", "GET", "key")
 }
 
 // The programs that expect one Redis lose the leader, which has all their connections.
