@@ -19,7 +19,6 @@ func compatibilityText(t *commands.Table) string {
 		count[s]++
 	}
 	var w strings.Builder
-	w.WriteString("<!-- Written by `make docs`; a test fails when it is stale. Do not edit. -->\n\n# Compatibility with Redis 7.4\n\n")
 	fmt.Fprintf(&w, "Of the %d commands and subcommands in Redis 7.4, coordd supports %d; %d of these differ "+
 		"as noted below. %d are refused, with an error that says why and what to use instead.",
 		len(all), count[offered]+count[differs], count[differs], count[refused])
@@ -61,7 +60,7 @@ var statusWords = map[support]string{offered: "yes", differs: "differs", refused
 // writeOwn writes the section on commands that Redis 7.4 does not have.
 func (b *book) writeOwn(w *strings.Builder) {
 	w.WriteString("\n## Commands not in Redis 7.4\n\n" +
-		"[COMMANDS.md](COMMANDS.md) documents coordd's own commands, and [NEWER-COMMANDS.md](NEWER-COMMANDS.md) those from " +
+		"[COMMANDS.md](COMMANDS.md) documents coordd's own commands, and [the next section](#commands-from-redis-8-and-valkey-9) those from " +
 		"Redis 8 and Valkey 9. The SENTINEL commands serve Sentinel clients.\n\n| command | arguments | summary |\n|---|---|---|\n")
 	own := b.own()
 	for _, group := range slices.Sorted(maps.Keys(own)) {

@@ -24,7 +24,7 @@ func fullTable(t *testing.T) *commands.Table {
 
 // The page says what is so.
 func TestCompatibilityPage(t *testing.T) {
-	doctest.Page(t, compatibilityPage, compatibilityText(fullTable(t)), *updateDocs)
+	doctest.Block(t, compatibilityPage, compatibilityText(fullTable(t)), *updateDocs)
 }
 
 // Every command of Redis 7.4 is offered, or refused with a reason.
