@@ -40,19 +40,16 @@ func expected(got, want string) error {
 }
 
 func showGoRedis(ctx context.Context, nodes []string) error {
-	// doc: go-redis
 	client := redis.NewClient(&redis.Options{Addr: nodes[0], ReadTimeout: 15 * time.Second})
 	defer client.Close()
 	if err := client.Set(ctx, "go:greeting", "hello", time.Minute).Err(); err != nil {
 		return err
 	}
 	greeting, err := client.Get(ctx, "go:greeting").Result()
-	// end
 	return errors.Join(err, expected(greeting, "hello"))
 }
 
 func showGoRedisSentinel(ctx context.Context, nodes []string) error {
-	// doc: go-redis-sentinel
 	master := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: nodes})
 	defer master.Close()
 	replica := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: nodes, ReplicaOnly: true})
@@ -61,7 +58,6 @@ func showGoRedisSentinel(ctx context.Context, nodes []string) error {
 		return err
 	}
 	value, err := replica.Get(ctx, "go:sentinel").Result() // always "written"
-	// end
 	return errors.Join(err, expected(value, "written"))
 }
 

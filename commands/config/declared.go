@@ -39,7 +39,7 @@ var declared = [...][]Setting{
 				"docs/operations/ISOLATION.md says what the default admits. Scripts have script-max-steps instead."},
 		{"script-max-steps", strconv.Itoa(script.DefaultMaxSteps), number(1000, maxLong/2), Logged,
 			"Most work that one script or function may do before it fails and is undone. It counts steps, not time; " +
-				"docs/operations/ISOLATION.md says how long the default takes."},
+				"docs/reference/RESOURCE-LIMITS.md says how long the default takes."},
 		{"script-max-memory", strconv.Itoa(script.DefaultMaxMemory), memory(1<<16, maxLong), Logged,
 			"Most memory that one script or function may use, including the data it adds, before it fails and is undone. The default is " +
 				"lowered to request-max-memory."},

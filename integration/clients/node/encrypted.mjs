@@ -9,11 +9,9 @@ const ca = fs.readFileSync(TLS_CA)
 const tls = { ca, cert: fs.readFileSync(TLS_CERT), key: fs.readFileSync(TLS_KEY) }
 
 async function plain () {
-  // doc: ioredis-tls
   const redis = new Redis({ ...nodes[0], tls })
   await redis.set('io:tls', 'hello')
   console.log(await redis.get('io:tls'))
-  // end
   assert.equal(await redis.get('io:tls'), 'hello')
   redis.disconnect()
   for (const few of [{ ca }, { cert: tls.cert, key: tls.key }]) {

@@ -2,11 +2,9 @@ import Redis from 'ioredis'
 import { addrs, assert, eventually, killLeader, main, masterName, nodes } from './rig.mjs'
 
 async function plain () {
-  // doc: ioredis
   const redis = new Redis({ host: nodes[0].host, port: nodes[0].port })
   await redis.set('io:greeting', 'hello', 'EX', 60)
   console.log(await redis.get('io:greeting'))
-  // end
   const other = new Redis(nodes[1])
   assert.equal(await other.get('io:greeting'), 'hello')
 
@@ -59,13 +57,11 @@ async function pubsub () {
 }
 
 async function sentinel () {
-  // doc: ioredis-sentinel
   const sentinels = addrs.map((addr) => ({ host: addr.split(':')[0], port: Number(addr.split(':')[1]) }))
   const master = new Redis({ sentinels, name: masterName })
   const replica = new Redis({ sentinels, name: masterName, role: 'slave' })
   await master.set('io:sentinel', 'written')
   console.log(await replica.get('io:sentinel')) // always "written"
-  // end
   for (let i = 0; i < 100; i++) {
     await master.set('io:sentinel', i)
     assert.equal(await replica.get('io:sentinel'), String(i))
@@ -77,11 +73,9 @@ async function sentinel () {
 }
 
 async function cluster () {
-  // doc: ioredis-cluster
   const redis = new Redis.Cluster(nodes)
   await redis.set('io:cluster', 'hello')
   console.log(await redis.get('io:cluster'))
-  // end
   await Promise.all(Array.from({ length: 300 }, (_, i) => redis.set(`io:c:${i}`, i)))
   const got = await Promise.all(Array.from({ length: 300 }, (_, i) => redis.get(`io:c:${i}`)))
   got.forEach((value, i) => assert.equal(value, String(i)))

@@ -5,11 +5,9 @@ const url = (i) => `redis://${addrs[i]}`
 const quiet = (client) => client.on('error', () => {}) // a lost connection is made again
 
 async function plain () {
-  // doc: node-redis
   const client = await createClient({ url: `redis://${addrs[0]}` }).connect()
   await client.set('nr:greeting', 'hello', { expiration: { type: 'EX', value: 60 } })
   console.log(await client.get('nr:greeting'))
-  // end
   const other = await createClient({ url: url(1) }).connect()
   assert.equal(await other.get('nr:greeting'), 'hello')
   assert.deepEqual(await client.multi().incr('nr:n').incr('nr:n').get('nr:n').exec(), [1, 2, '2'])
@@ -64,11 +62,9 @@ async function clientSideCaching () {
 }
 
 async function sentinel () {
-  // doc: node-redis-sentinel
   const client = await createSentinel({ name: masterName, sentinelRootNodes: nodes, replicaPoolSize: 1 }).connect()
   await client.set('nr:sentinel', 'written')
   console.log(await client.get('nr:sentinel')) // from a replica: always "written"
-  // end
   for (let i = 0; i < 100; i++) {
     await client.set('nr:sentinel', String(i))
     assert.equal(await client.get('nr:sentinel'), String(i))
@@ -77,11 +73,9 @@ async function sentinel () {
 }
 
 async function cluster () {
-  // doc: node-redis-cluster
   const client = await createCluster({ rootNodes: addrs.map((addr) => ({ url: `redis://${addr}` })) }).connect()
   await client.set('nr:cluster', 'hello')
   console.log(await client.get('nr:cluster'))
-  // end
   await Promise.all(Array.from({ length: 300 }, (_, i) => client.set(`nr:c:${i}`, String(i))))
   const got = await Promise.all(Array.from({ length: 300 }, (_, i) => client.get(`nr:c:${i}`)))
   got.forEach((value, i) => assert.equal(value, String(i)))

@@ -14,12 +14,10 @@ SSL = {"ssl": True, "ssl_ca_certs": CA, "ssl_certfile": CERT, "ssl_keyfile": KEY
 
 
 def plain():
-    # doc: redis-py-tls
     host, port = ADDRS[0]
     r = redis.Redis(host, port, ssl=True, ssl_ca_certs=CA, ssl_certfile=CERT, ssl_keyfile=KEY)
     r.set("py:tls", "hello")
     print(r.get("py:tls"))
-    # end
     require(r.get("py:tls") == b"hello", "the value")
     anonymous = redis.Redis(host, port, ssl=True, ssl_ca_certs=CA)
     raises(redis.ConnectionError, "a client without a certificate", anonymous.ping)

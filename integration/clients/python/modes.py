@@ -20,12 +20,10 @@ def seen_at_once(mode, writer, reader):
 
 
 def plain():
-    # doc: redis-py
     host, port = ADDRS[0]
     r = redis.Redis(host, port, decode_responses=True)
     r.set("py:greeting", "hello", ex=60)
     print(r.get("py:greeting"))
-    # end
     clients = [redis.Redis(host, port, socket_timeout=TIMEOUT, decode_responses=True) for host, port in ADDRS]
     seen_at_once("plain", clients[0], clients[1])
     require(clients[0].memory_stats()["keys.count"] > 0, "MEMORY STATS")
@@ -36,12 +34,10 @@ def plain():
 
 
 def sentinel():
-    # doc: redis-py-sentinel
     s = Sentinel(ADDRS, socket_timeout=TIMEOUT, decode_responses=True)
     master, slave = s.master_for(NAME), s.slave_for(NAME)
     master.set("py:sentinel", "written")
     print(slave.get("py:sentinel"))  # always "written"
-    # end
     host, port = s.discover_master(NAME)
     require((host, int(port)) in ADDRS, f"the master {host}:{port} is none of the nodes")
     slaves = s.discover_slaves(NAME)
@@ -58,12 +54,10 @@ def sentinel():
 
 
 def cluster():
-    # doc: redis-py-cluster
     nodes = [ClusterNode(host, port) for host, port in ADDRS]
     rc = RedisCluster(startup_nodes=nodes, socket_timeout=TIMEOUT, decode_responses=True)
     rc.set("py:cluster", "hello")
     print(rc.get("py:cluster"))
-    # end
     seen_at_once("cluster", rc, rc)
     require(rc.cluster_info()["cluster_state"] == "ok", "CLUSTER INFO")
     require(len(rc.cluster_nodes()) == len(ADDRS), "CLUSTER NODES")

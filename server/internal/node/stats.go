@@ -7,7 +7,7 @@ import (
 )
 
 // stats declares the node's counters, in the order of INFO. A row yields the INFO field, its
-// reset by CONFIG RESETSTAT, the Prometheus metric and the line in docs/operations/MONITORING.md.
+// reset by CONFIG RESETSTAT, the Prometheus metric and the line in docs/reference/METRICS.md.
 func (n *Node) stats() []status.Stat { return append(n.redisStats(), n.ownStats()...) }
 
 func (n *Node) redisStats() []status.Stat {

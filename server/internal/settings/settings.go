@@ -202,7 +202,8 @@ func (s *Settings) clientRows() []setting {
 				"bounded clock drift. stale reads local state, however old."},
 		{"redirect", "", "yes|no", "no", oneOf(&s.Redirect, "yes", "no"),
 			"Reply with MOVED when another node leads a key's group, as Redis Cluster does. This saves cluster clients a hop and " +
-				"breaks other clients. With several groups, all client ports then act as cluster-port. With no, every node accepts every command."},
+				"breaks other clients. With several groups, all client ports then act as cluster-port. With no, every node accepts every command " +
+				"on its ordinary port; the cluster port still replies MOVED after a leader change or a slot move."},
 	}, s.runtimeRows(config.Sessions), s.runtimeRows(config.Buffers))
 }
 
