@@ -425,6 +425,28 @@ func TestACertificateThatOnlyThePeersRefuse(t *testing.T) {
 	awaitStatusPart(t, early, `"healthy"`)
 }
 
+// A refused node replays no log, so it has an empty registry.
+func TestANodeRestartsWithARefusedCertificate(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	c := startTLS(t, 3, "--tls-cluster", "yes")
+	n := c.Nodes[0]
+	n.Kill(t)
+	own := c.ca.Issue(t, nextHour(), x509.ExtKeyUsageClientAuth)
+	n.Args = append(n.Args, "--tls-cert-file", own.File, "--tls-key-file", own.KeyFile)
+	n.Start(t)
+	cluster.Poll(t, time.Minute, "the node to log the refusal", func() error {
+		if !strings.Contains(n.Log(), "tls-cert-file is refused") {
+			return errors.New("it has not")
+		}
+		return nil
+	})
+	awaitStatusPart(t, n, "tls-cert-file is refused by the peers at")
+
+	c.ca.Renew(t, own, nextHour())
+	awaitStatusPart(t, n, `"healthy"`)
+}
+
 func awaitStatusPart(t *testing.T, n *cluster.Node, part string) {
 	t.Helper()
 	client := n.Dial(t)

@@ -22,15 +22,14 @@ type block struct {
 	headless bool   // it has only an END marker, as when the BEGIN line is commented out
 }
 
-var (
-	marker  = regexp.MustCompile(`-----(BEGIN|END) ([A-Z0-9 #]+)-----`)
-	comment = regexp.MustCompile(`(?m)^[ \t]*#.*$`)
-)
+var marker = regexp.MustCompile(`-----(BEGIN|END) ([A-Z0-9 #]+)-----`)
 
-// splitBlocks finds the blocks in a file's content. A marker need not start its line, because cat
-// joins a file that lacks a final newline to the next.
+// splitBlocks finds the blocks in a file's content. With an error it returns those before the damage.
+//
+// Outside a block, a marker that follows other text on its line is a comment. It may directly follow
+// an END marker, because cat joins a file that lacks a final newline to the next.
 func splitBlocks(path string, content []byte) ([]block, error) {
-	text := comment.ReplaceAllString(asciiText(content), "")
+	text := asciiText(content)
 	var blocks []block
 	var open *block
 	line, previousEnd := 1, 0
@@ -40,13 +39,15 @@ func splitBlocks(path string, content []byte) ([]block, error) {
 		previousEnd = match[1]
 		position := fmt.Sprintf("%s, line %d", path, line)
 		isBegin, label := text[match[2]:match[3]] == "BEGIN", text[match[4]:match[5]]
+		followsText := strings.TrimSpace(between[strings.LastIndex(between, "\n")+1:]) != ""
 		switch {
+		case open == nil && followsText:
 		case open == nil && isBegin:
 			open = &block{label: label, position: position}
 		case open == nil:
 			blocks = append(blocks, block{label: label, position: position, headless: true})
 		case isBegin || label != open.label:
-			return nil, open.unterminated()
+			return blocks, open.unterminated()
 		default:
 			open.body = between
 			blocks = append(blocks, *open)
@@ -54,7 +55,7 @@ func splitBlocks(path string, content []byte) ([]block, error) {
 		}
 	}
 	if open != nil {
-		return nil, open.unterminated()
+		return blocks, open.unterminated()
 	}
 	return blocks, nil
 }

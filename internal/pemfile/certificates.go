@@ -24,10 +24,12 @@ type certificate struct {
 	hasTrustSettings bool
 }
 
-// certificatesIn returns at least one certificate. Keys may share the file.
+// certificatesIn fails only for a damaged file. If it finds no certificate, skipped says why. Keys
+// may share the file.
 func certificatesIn(path string, content []byte) (certs []certificate, skipped []error, err error) {
 	if isBinary(content) {
-		return nil, nil, fmt.Errorf("%s is binary, not PEM; convert DER with openssl x509 -inform der, or PKCS #12 with openssl pkcs12 -noenc", path)
+		reason := fmt.Errorf("%s is binary, not PEM; convert DER with openssl x509 -inform der, or PKCS #12 with openssl pkcs12 -noenc", path)
+		return nil, []error{reason}, nil
 	}
 	blocks, err := splitBlocks(path, content)
 	if err != nil {
@@ -52,13 +54,10 @@ func certificatesIn(path string, content []byte) (certs []certificate, skipped [
 			skipped = append(skipped, b.errorf("%s is not a certificate", b.label))
 		}
 	}
-	switch {
-	case len(certs) > 0:
-		return certs, skipped, nil
-	case len(skipped) > 0:
-		return nil, nil, skipped[0]
+	if len(certs) == 0 && len(skipped) == 0 {
+		skipped = append(skipped, fmt.Errorf("%s contains no PEM certificate", path))
 	}
-	return nil, nil, fmt.Errorf("%s contains no PEM certificate", path)
+	return certs, skipped, nil
 }
 
 // isBinary reports whether content is one ASN.1 SEQUENCE, as DER and PKCS #12 files are.
@@ -85,19 +84,27 @@ func decodeCertificate(b block) (certificate, error) {
 // CAFile returns the CAs of a bundle, which must have at least one that can be used. Others are
 // skipped, since an operating system's bundle may have some that Go cannot parse.
 func (r *Reader) CAFile(path string) ([]*x509.Certificate, error) {
-	content, err := os.ReadFile(path)
+	cas, skipped, err := readCAs(path)
 	if err != nil {
 		return nil, err
 	}
-	return r.parseCAs(path, content)
+	if len(cas) == 0 {
+		return nil, skipped[0]
+	}
+	r.Skipped = append(r.Skipped, skipped...)
+	return cas, nil
 }
 
-func (r *Reader) parseCAs(path string, content []byte) ([]*x509.Certificate, error) {
+// readCAs fails only for an unreadable or damaged file. If it finds no CA, skipped says why.
+func readCAs(path string) (cas []*x509.Certificate, skipped []error, err error) {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return nil, nil, err
+	}
 	certs, skipped, err := certificatesIn(path, content)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	var cas []*x509.Certificate
 	for _, cert := range certs {
 		ca, err := x509.ParseCertificate(cert.der)
 		switch {
@@ -109,11 +116,7 @@ func (r *Reader) parseCAs(path string, content []byte) ([]*x509.Certificate, err
 			cas = append(cas, ca)
 		}
 	}
-	if len(cas) == 0 {
-		return nil, skipped[0]
-	}
-	r.Skipped = append(r.Skipped, skipped...)
-	return cas, nil
+	return cas, skipped, nil
 }
 
 // CADir returns the CAs in the files of a directory, which must have at least one. A directory may
@@ -139,15 +142,12 @@ func (r *Reader) CADir(dir string) ([]*x509.Certificate, error) {
 		if !info.Mode().IsRegular() {
 			continue
 		}
-		content, err := os.ReadFile(path)
+		inFile, skippedInFile, err := readCAs(path)
 		if err != nil {
 			return nil, err
 		}
-		inFile, err := r.parseCAs(path, content)
-		if err != nil {
-			skipped = append(skipped, err)
-		}
 		cas = append(cas, inFile...)
+		skipped = append(skipped, skippedInFile...)
 	}
 	switch {
 	case len(cas) > 0:

@@ -24,6 +24,9 @@ func (r *Reader) KeyPair(certPath, keyPath string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
+	if len(certs) == 0 {
+		return tls.Certificate{}, skipped[0]
+	}
 	leaf, err := x509.ParseCertificate(certs[0].der)
 	if err != nil {
 		return tls.Certificate{}, certs[0].errorf("the certificate cannot be parsed: %w", err)
@@ -58,14 +61,14 @@ func readKey(path string) (crypto.Signer, error) {
 	if err != nil {
 		return nil, err
 	}
-	blocks, err := splitBlocks(path, content)
-	if err != nil {
-		return nil, err
-	}
+	blocks, damage := splitBlocks(path, content)
 	for _, b := range blocks {
 		if strings.HasSuffix(b.label, "PRIVATE KEY") && !b.headless {
 			return decodeKey(b)
 		}
+	}
+	if damage != nil {
+		return nil, damage
 	}
 	if isBinary(content) {
 		return nil, fmt.Errorf("%s is binary (DER or PKCS #12), not PEM; convert it with openssl pkey", path)

@@ -114,6 +114,8 @@ func TestCABundles(t *testing.T) {
 	emptySequence := []byte{0x30, 0}
 	for name, c := range map[string]struct{ content, cas, skipped, err string }{
 		"commented out":       {content: a.cert + "# " + strings.Join(lines, "# "), cas: "a"},
+		"other comments":      {content: a.cert + ";" + strings.Join(lines, ";") + "\n// " + strings.Join(lines, "// "), cas: "a"},
+		"a quoted marker":     {content: "Paste from -----BEGIN CERTIFICATE----- on.\n" + a.cert, cas: "a"},
 		"with keys":           {content: encode("EC PARAMETERS", emptySequence) + a.key + a.cert, cas: "a"},
 		"other labels":        {content: encode("TRUSTED CERTIFICATE", a.der) + encode("X509 CERTIFICATE", b.der), cas: "a b"},
 		"trust settings":      {content: a.cert + encode("TRUSTED CERTIFICATE", slices.Concat(b.der, emptySequence)), cas: "a", skipped: "trust settings"},
@@ -153,20 +155,22 @@ func TestKeyPairs(t *testing.T) {
 	sec1 := encode("EC PRIVATE KEY", must(x509.MarshalECPrivateKey(ecKey)))
 	const key, cert = "key.pem", "cert.pem"
 	for name, c := range map[string]struct{ cert, key, file, err string }{
-		"PKCS8":             {cert: withRSA.cert, key: withRSA.key},
-		"PKCS1":             {cert: withRSA.cert, key: encode("RSA PRIVATE KEY", x509.MarshalPKCS1PrivateKey(rsaKey))},
-		"openssl ecparam":   {cert: withEC.cert, key: encode("EC PARAMETERS", []byte{6, 0}) + sec1},
-		"Ed25519":           {cert: withEd.cert, key: withEd.key},
-		"encrypted":         {withEC.cert, encode("ENCRYPTED PRIVATE KEY", []byte{0}), key, "is encrypted"},
-		"encrypted, legacy": {withEC.cert, strings.Replace(sec1, "\n", "\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\n", 1), key, "is encrypted"},
-		"OpenSSH":           {withEC.cert, encode("OPENSSH PRIVATE KEY", []byte{0}), key, "unsupported kind"},
-		"P-224":             {weak.cert, weak.key, key, "unsupported kind"},
-		"DER":               {withRSA.cert, string(x509.MarshalPKCS1PrivateKey(rsaKey)), key, "binary"},
-		"no key":            {withEC.cert, withEC.cert, key, "no PEM private key"},
-		"swapped":           {withEC.key, withEC.cert, cert, "no PEM certificate"},
-		"another's key":     {withEC.cert, other.key, key, "does not match"},
-		"reversed chain":    {other.cert + withEC.cert, withEC.key, cert, "must come first"},
-		"truncated chain":   {withEC.cert + other.cert[:100], withEC.key, cert, "no END line"},
+		"PKCS8":                {cert: withRSA.cert, key: withRSA.key},
+		"PKCS1":                {cert: withRSA.cert, key: encode("RSA PRIVATE KEY", x509.MarshalPKCS1PrivateKey(rsaKey))},
+		"openssl ecparam":      {cert: withEC.cert, key: encode("EC PARAMETERS", []byte{6, 0}) + sec1},
+		"Ed25519":              {cert: withEd.cert, key: withEd.key},
+		"damage after the key": {cert: withEd.cert, key: withEd.key + withEd.cert[:100]},
+		"truncated key":        {withEC.cert, sec1[:100], key, "no END line"},
+		"encrypted":            {withEC.cert, encode("ENCRYPTED PRIVATE KEY", []byte{0}), key, "is encrypted"},
+		"encrypted, legacy":    {withEC.cert, strings.Replace(sec1, "\n", "\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\n", 1), key, "is encrypted"},
+		"OpenSSH":              {withEC.cert, encode("OPENSSH PRIVATE KEY", []byte{0}), key, "unsupported kind"},
+		"P-224":                {weak.cert, weak.key, key, "unsupported kind"},
+		"DER":                  {withRSA.cert, string(x509.MarshalPKCS1PrivateKey(rsaKey)), key, "binary"},
+		"no key":               {withEC.cert, withEC.cert, key, "no PEM private key"},
+		"swapped":              {withEC.key, withEC.cert, cert, "no PEM certificate"},
+		"another's key":        {withEC.cert, other.key, key, "does not match"},
+		"reversed chain":       {other.cert + withEC.cert, withEC.key, cert, "must come first"},
+		"truncated chain":      {withEC.cert + other.cert[:100], withEC.key, cert, "no END line"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -188,7 +192,7 @@ func TestADirectoryAsTheKubeletMountsIt(t *testing.T) {
 	must(0, os.Mkdir(version, 0o700))
 	write(version, "ca.crt", newIdentity("ca").cert)
 	write(version, "unlisted.crt", newIdentity("unlisted").cert)
-	write(dir, "cut.crt", newIdentity("cut").cert[:100])
+	write(dir, "README", "The CAs.")
 	must(0, os.Symlink("..2027_01_04", filepath.Join(dir, "..data")))
 	must(0, os.Symlink("..data/ca.crt", filepath.Join(dir, "ca.crt")))
 	must(0, os.Symlink("..data/gone.crt", filepath.Join(dir, "gone.crt")))
@@ -196,6 +200,10 @@ func TestADirectoryAsTheKubeletMountsIt(t *testing.T) {
 	if cas, err := r.CADir(dir); names(cas) != "ca" || err != nil || len(r.Skipped) != 2 {
 		t.Fatalf("got the CAs %q, error %v, skipped %v", names(cas), err, r.Skipped)
 	}
-	expectMessage(t, "what is skipped", r.Skipped[0], "cut.crt", "no END line")
+	expectMessage(t, "what is skipped", r.Skipped[0], "README", "no PEM certificate")
 	expectMessage(t, "what is skipped", r.Skipped[1], "gone.crt", "does not exist")
+
+	path := write(dir, "cut.crt", newIdentity("whole").cert+newIdentity("cut").cert[:100])
+	_, err = r.CADir(dir)
+	expectMessage(t, "the error", err, path, "no END line")
 }

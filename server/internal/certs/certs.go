@@ -22,7 +22,7 @@ type Files struct {
 	cfg      Config
 	current  atomic.Pointer[credentials] // nil until Load
 	rejected atomic.Pointer[rejection]   // nil unless the latest files are unusable
-	verdict  atomic.Pointer[peerVerdict] // nil until the peers have been asked
+	verdict  atomic.Pointer[error]       // the problem that the latest handshakes with peers showed; nil until the first
 
 	// Only Refresh uses these.
 	monitor peerMonitor
@@ -46,12 +46,6 @@ type rejection struct {
 	err   error
 }
 
-// peerVerdict is what handshakes with the other nodes have shown.
-type peerVerdict struct {
-	of      *credentials
-	problem error // nil if there is none
-}
-
 // NewFiles returns Files that have not been loaded yet.
 func NewFiles(cfg Config) *Files { return &Files{cfg: cfg} }
 
@@ -61,12 +55,13 @@ func (c *Files) Refresh() {
 	c.reloadIfChanged()
 	current := c.current.Load()
 	if current.forPeers {
-		c.verdict.Store(&peerVerdict{of: current, problem: c.monitor.check(c.cfg.Running, current, c.cfg.Peers())})
+		problem := c.monitor.check(c.cfg.Running, current, c.cfg.Peers())
+		c.verdict.Store(&problem)
 	}
 	if _, err := c.checkInUse(current); err == nil {
 		c.warned = nil
 	} else if current != c.warned {
-		c.cfg.Log.Error("new TLS connections will fail while the certificate is invalid", "error", err)
+		c.cfg.Log.Error("new TLS connections may fail because of a certificate problem", "error", err)
 		c.warned = current
 	}
 }
@@ -114,13 +109,13 @@ func (c *Files) loadSuccessor(setting func(name string) string) (*credentials, e
 	if err != nil || current == nil {
 		return loaded, err
 	}
-	if _, err := current.check(); err != nil {
-		return loaded, nil
+	_, fault := loaded.check()
+	_, currentFault := current.check()
+	losesValidLeaf := current.isLeafValid() && !loaded.isLeafValid()
+	if fault != nil && (currentFault == nil || losesValidLeaf) {
+		return nil, fault
 	}
-	if _, err := loaded.check(); err != nil {
-		return nil, err
-	}
-	if loaded.forPeers {
+	if loaded.forPeers && currentFault == nil {
 		if err := c.checkWithPeers(loaded, current); err != nil {
 			return nil, err
 		}
@@ -136,11 +131,10 @@ func (c *Files) checkWithPeers(loaded, current *credentials) error {
 	if mismatch == nil || current.verifyAsPeer() != nil {
 		return nil
 	}
-	result := probePeers(c.cfg.Running, loaded, c.cfg.Peers())
-	if result.problem() == nil && len(result.peersWith(accepted)) > 0 {
+	if probePeers(c.cfg.Running, loaded, c.cfg.Peers()).allSucceeded() {
 		return nil
 	}
-	return fmt.Errorf("the other nodes have not accepted tls-cert-file, which must include its intermediates and lead to a trusted CA: %w", mismatch)
+	return fmt.Errorf("tls-cert-file must include its intermediates and lead to a trusted CA, or else work with every other node: %w", mismatch)
 }
 
 // ClientConfig is the configuration for the next client's connection.

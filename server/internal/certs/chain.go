@@ -13,10 +13,14 @@ import (
 type chain []*x509.Certificate
 
 // buildChain follows the links from leaf, in whatever order the issuers are. Of several versions
-// of an issuer it takes the best, as a client would.
-func buildChain(leaf *x509.Certificate, issuers []*x509.Certificate, now time.Time) chain {
+// of an issuer it takes the best, as a client would. It takes none from cas once it has reached one of them.
+func buildChain(leaf *x509.Certificate, presented, cas []*x509.Certificate, now time.Time) chain {
 	c := chain{leaf}
 	for !isRoot(c.top()) {
+		issuers := presented
+		if !slices.ContainsFunc(cas, c.has) {
+			issuers = slices.Concat(presented, cas)
+		}
 		var best *x509.Certificate
 		for _, issuer := range issuers {
 			if hasSigned(issuer, c.top()) && !c.has(issuer) && (best == nil || isBetter(issuer, best, now)) {
@@ -56,9 +60,9 @@ func (c chain) checkDates(now time.Time) error {
 	return nil
 }
 
-// checkLinks reports a chain that ends before the certificates presented with it do. A chain that
-// merely ends is fine, since clients may trust its last issuer. So is an unrelated root after the
-// intermediates, which clients ignore.
+// checkLinks reports a chain that ends although the certificates presented with it were meant to
+// continue it: none of them has signed the leaf, or one has the name of the next issuer but not its key.
+// Any other chain may work, since clients may trust its last issuer, and ignore spare certificates.
 func (c chain) checkLinks(presented, cas []*x509.Certificate) error {
 	top := c.top()
 	isAnchor := func(ca *x509.Certificate) bool { return c.has(ca) || hasSigned(ca, top) }
@@ -66,10 +70,12 @@ func (c chain) checkLinks(presented, cas []*x509.Certificate) error {
 		return nil
 	}
 	for _, cert := range presented {
-		isUnused := !slices.ContainsFunc(c, func(used *x509.Certificate) bool { return isSameHolder(used, cert) })
-		if isUnused && (len(c) == 1 || !isRoot(cert)) {
-			return fmt.Errorf("tls-cert-file has the wrong intermediates: %q was signed by %q, not by the %q in the file",
-				top.Subject, top.Issuer, cert.Subject)
+		switch {
+		case c.has(cert):
+		case isNamedIssuer(cert, top):
+			return fmt.Errorf("tls-cert-file has the wrong intermediates: its %q has another key than the one that signed %q, or is not a CA", cert.Subject, top.Subject)
+		case len(c) == 1:
+			return fmt.Errorf("tls-cert-file has the wrong intermediates: %q was signed by %q, not by the %q in the file", top.Subject, top.Issuer, cert.Subject)
 		}
 	}
 	return nil
@@ -80,9 +86,13 @@ func isRoot(cert *x509.Certificate) bool {
 	return isSelfIssued && isValidSignature(cert.CheckSignature(cert.SignatureAlgorithm, cert.RawTBSCertificate, cert.Signature))
 }
 
-// hasSigned compares the names as text, because clients accept another encoding of the same name.
 func hasSigned(issuer, cert *x509.Certificate) bool {
-	return issuer.Subject.String() == cert.Issuer.String() && isValidSignature(cert.CheckSignatureFrom(issuer))
+	return isNamedIssuer(issuer, cert) && isValidSignature(cert.CheckSignatureFrom(issuer))
+}
+
+// isNamedIssuer compares the names as text, because clients accept another encoding of the same name.
+func isNamedIssuer(issuer, cert *x509.Certificate) bool {
+	return issuer.Subject.String() == cert.Issuer.String()
 }
 
 // isValidSignature also accepts the algorithms that Go does not verify, since clients may.
@@ -91,17 +101,15 @@ func isValidSignature(verification error) bool {
 	return verification == nil || isInsecure || errors.Is(verification, x509.ErrUnsupportedAlgorithm)
 }
 
-// isSameHolder reports whether a and b are versions of one certificate.
-func isSameHolder(a, b *x509.Certificate) bool {
-	return bytes.Equal(a.RawSubject, b.RawSubject) && bytes.Equal(a.RawSubjectPublicKeyInfo, b.RawSubjectPublicKeyInfo)
+func isValidAt(cert *x509.Certificate, now time.Time) bool {
+	return !now.Before(cert.NotBefore) && !now.After(cert.NotAfter)
 }
 
 // isBetter prefers a valid issuer, then a root, which ends the chain, and then the one that lasts longer.
 func isBetter(a, b *x509.Certificate, now time.Time) bool {
-	isValid := func(cert *x509.Certificate) bool { return !now.Before(cert.NotBefore) && !now.After(cert.NotAfter) }
 	switch {
-	case isValid(a) != isValid(b):
-		return isValid(a)
+	case isValidAt(a, now) != isValidAt(b, now):
+		return isValidAt(a, now)
 	case isRoot(a) != isRoot(b):
 		return isRoot(a)
 	}

@@ -45,7 +45,9 @@ func TestDatesAndLinksOfPresentedChains(t *testing.T) {
 			"second intermediate too early":  {[]*issued{lower, reissue(upper, root, day, 2*day)}, "is not valid before", ""},
 			"root expired":                   {[]*issued{lower, upper, reissue(root, root, -day, -time.Hour)}, `"CN=public root" in the chain`, ""},
 			"wrong first intermediate":       {[]*issued{other}, `signed by "CN=lower", not by the "CN=other"`, ""},
-			"wrong second intermediate":      {[]*issued{lower, other}, `signed by "CN=upper", not by the "CN=other"`, ""},
+			"a spare intermediate":           {[]*issued{lower, other}, "", "lower"},
+			"a link that Go cannot parse":    {[]*issued{{cert: &x509.Certificate{Raw: []byte{0x30, 0}}}, root}, "", "leaf"},
+			"second has another key":         {[]*issued{lower, issue("upper", root, -day, day)}, `its "CN=upper" has another key`, ""},
 			"same name, another key":         {[]*issued{issue("lower", upper, -day, day), upper}, "wrong intermediates", ""},
 			"root without the intermediates": {[]*issued{root}, "wrong intermediates", ""},
 		} {
@@ -82,5 +84,25 @@ func TestAChainThatReachesAConfiguredCAIsComplete(t *testing.T) {
 	withNode(t, false, func(n *node) {
 		n.write("tls-cert-file", issue("direct", n.root, 0, day), n.intermediate)
 		n.expect("direct", "")
+	})
+}
+
+func TestAnExpiredRootBehindATrustedIntermediate(t *testing.T) {
+	withNode(t, true, func(n *node) {
+		n.write("tls-ca-cert-file", n.intermediate, reissue(n.root, n.root, -day, -time.Hour))
+		n.write("tls-cert-file", issue("alone", n.intermediate, 0, day))
+		n.expect("alone", "")
+	})
+}
+
+func TestAFaultyChainIsNotReplacedByAnExpiredCertificate(t *testing.T) {
+	withNode(t, false, func(n *node) {
+		n.write("tls-cert-file", issue("long", n.intermediate, -day, 90*day), n.intermediate)
+		n.expect("long", "")
+		time.Sleep(21 * day)
+		n.write("tls-cert-file", issue("expired", n.root, -day, -time.Hour))
+		n.expect("long", `"CN=intermediate" in the chain`)
+		n.write("tls-cert-file", issue("renewed", n.intermediate, -day, 90*day), n.intermediate)
+		n.expect("renewed", `"CN=intermediate" in the chain`)
 	})
 }

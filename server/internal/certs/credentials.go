@@ -76,17 +76,23 @@ func loadCredentials(forPeers bool, setting func(name string) string) (*credenti
 // check returns the certificate that expires first, and any fault that the files alone show.
 // Which CAs clients and other nodes trust is not among them.
 func (c *credentials) check() (expiring *x509.Certificate, err error) {
-	issuers := c.presented
+	var cas []*x509.Certificate
 	if c.forPeers {
-		issuers = slices.Concat(issuers, c.cas) // the node cannot do without its CA either
+		cas = c.cas // the node cannot do without its CA either
 	}
 	now := time.Now()
-	chain := buildChain(c.own.Leaf, issuers, now)
+	chain := buildChain(c.own.Leaf, c.presented, cas, now)
 	if err := chain.checkDates(now); err != nil {
 		return chain.expiring(), err
 	}
+	if len(c.presented) < len(c.own.Certificate) {
+		return chain.expiring(), nil // one that Go cannot parse may be the next link
+	}
 	return chain.expiring(), chain.checkLinks(c.presented, c.cas)
 }
+
+// isLeafValid reports whether the node's own certificate is within its dates.
+func (c *credentials) isLeafValid() bool { return isValidAt(c.own.Leaf, time.Now()) }
 
 // verifyAsPeer returns why a node with these same files would refuse the certificate.
 func (c *credentials) verifyAsPeer() error {

@@ -26,11 +26,11 @@ func (c *Files) Health() (h Health) {
 	return h
 }
 
-// checkInUse is credentials.check, with the peers' verdict if they have given one on current.
+// checkInUse is credentials.check, with the peers' latest verdict.
 func (c *Files) checkInUse(current *credentials) (expiring *x509.Certificate, err error) {
 	expiring, err = current.check()
-	if verdict := c.verdict.Load(); err == nil && verdict != nil && verdict.of == current {
-		err = verdict.problem
+	if verdict := c.verdict.Load(); err == nil && verdict != nil {
+		err = *verdict
 	}
 	return expiring, err
 }

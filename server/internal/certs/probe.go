@@ -22,37 +22,44 @@ const (
 	acceptanceLifetime = 10 * time.Second
 )
 
-// outcome is the result of a TLS handshake with another node.
-type outcome int
+// outcome is the result of a TLS handshake with another node. It is zero if the peer did not answer.
+type outcome struct {
+	answered bool
+	accepted bool // the peer accepted this node's certificate
+	trusted  bool // this node's CAs accept the peer's
+}
 
-const (
-	noAnswer  outcome = iota
-	accepted          // each side accepted the other's certificate
-	refused           // the peer refused this node's certificate
-	untrusted         // this node refused the peer's
-)
+var success = outcome{answered: true, accepted: true, trusted: true}
 
 // outcomes has an outcome for each peer address.
 type outcomes map[string]outcome
 
-func (o outcomes) peersWith(want outcome) (addrs []string) {
-	for _, addr := range slices.Sorted(maps.Keys(o)) {
-		if o[addr] == want {
+func (all outcomes) peersWhere(matches func(outcome) bool) (addrs []string) {
+	for _, addr := range slices.Sorted(maps.Keys(all)) {
+		if matches(all[addr]) {
 			addrs = append(addrs, addr)
 		}
 	}
 	return addrs
 }
 
-// problem returns what the outcomes say against this node's files. An untrusted peer is that
-// peer's problem, unless no peer is trusted.
-func (o outcomes) problem() error {
-	if addrs := o.peersWith(refused); len(addrs) > 0 {
-		return fmt.Errorf("tls-cert-file is refused by the peers at %s: it must be a server certificate, "+
-			"include its intermediates, and lead to a CA that they trust", strings.Join(addrs, ", "))
+// allSucceeded is false if there are no peers.
+func (all outcomes) allSucceeded() bool {
+	return len(all) > 0 && len(all.peersWhere(func(o outcome) bool { return o != success })) == 0
+}
+
+// problem returns what the outcomes say against this node's files. An untrusted peer reports that
+// itself, so it counts here only if no peer is trusted.
+func (all outcomes) problem() error {
+	refusing := all.peersWhere(func(o outcome) bool { return o.answered && !o.accepted })
+	if len(refusing) > 0 {
+		return fmt.Errorf("tls-cert-file is refused by the peers at %s: check that it is a server certificate "+
+			"with its intermediates, and that their CA files have its CA", strings.Join(refusing, ", "))
 	}
-	if addrs := o.peersWith(untrusted); len(addrs) > 0 && len(o.peersWith(accepted)) == 0 {
-		return fmt.Errorf("this node refuses the certificates of all peers that answer (%s): check them, and its own CAs", strings.Join(addrs, ", "))
+	answering := all.peersWhere(func(o outcome) bool { return o.answered })
+	trusted := all.peersWhere(func(o outcome) bool { return o.trusted })
+	if len(answering) > 0 && len(trusted) == 0 {
+		return fmt.Errorf("this node refuses the certificates of all peers that answer (%s): check them, and its own CAs", strings.Join(answering, ", "))
 	}
 	return nil
 }
@@ -75,28 +82,26 @@ func probePeers(ctx context.Context, c *credentials, addrs []string) outcomes {
 	return result
 }
 
+// probePeer completes the handshake also with a peer that it does not trust, to learn that peer's
+// answer. It sends nothing but the certificate and an empty preamble.
 func probePeer(ctx context.Context, c *credentials, addr string) outcome {
-	ifUnauthenticated := noAnswer // until the peer has presented a certificate
+	var o outcome
 	link := peer.NewLink(&peer.Proof{
 		Certificate: func() (*tls.Certificate, error) { return &c.own, nil },
 		Verify: func(chain []*x509.Certificate) error {
-			if _, err := verifyPeer(chain, c.caPool); err != nil {
-				ifUnauthenticated = untrusted
-				return err
-			}
-			ifUnauthenticated = refused
+			_, err := verifyPeer(chain, c.caPool)
+			o = outcome{answered: true, trusted: err == nil}
 			return nil
 		},
 	}, slog.New(slog.DiscardHandler))
 	defer link.Close() // and with it the connection
 	defer context.AfterFunc(ctx, link.Close)()
-	switch _, err := link.Dial(addr, peer.Preamble{Kind: peer.Calls}, probeTimeout); {
-	case err == nil:
-		return accepted
-	case errors.Is(err, peer.ErrUnproven):
-		return ifUnauthenticated
+	_, err := link.Dial(addr, peer.Preamble{Kind: peer.Calls}, probeTimeout)
+	if err != nil && !errors.Is(err, peer.ErrUnproven) {
+		return outcome{}
 	}
-	return noAnswer
+	o.accepted = err == nil
+	return o
 }
 
 // peerMonitor follows whether the other nodes accept the certificate in use. It is not safe for
@@ -116,11 +121,11 @@ func (m *peerMonitor) check(ctx context.Context, c *credentials, addrs []string)
 		_, isRecent := m.acceptedAt[addr]
 		return isRecent
 	}))
-	for _, addr := range result.peersWith(accepted) {
+	for _, addr := range result.peersWhere(func(o outcome) bool { return o == success }) {
 		m.acceptedAt[addr] = time.Now()
 	}
 	for addr := range m.acceptedAt {
-		result[addr] = accepted
+		result[addr] = success
 	}
 	return result.problem()
 }

@@ -125,10 +125,11 @@ func TestAllNodesChangeTheirCAAtOnce(t *testing.T) {
 		m.write("cas", next)
 		m.write("own", valid("new", next))
 	}
-	a.expect(t, "new", "refuses the certificates of all peers")
-	b.expect(t, "new", "")
-	c.expect(t, "new", "")
-	a.expect(t, "new", "")
+	a.expect(t, "new", "refused by the peers")
+	b.expect(t, "new", "refused by the peers at "+c.listener.Addr().String()+":")
+	for _, m := range []*member{c, b, a} {
+		m.expect(t, "new", "")
+	}
 }
 
 func TestFilesThatDoNotFitTogetherAreUsedOncePeersAcceptThem(t *testing.T) {
@@ -136,7 +137,7 @@ func TestFilesThatDoNotFitTogetherAreUsedOncePeersAcceptThem(t *testing.T) {
 	own := valid("a2", nil)
 	a.write("own", own)
 	for _, m := range []*member{b, c} {
-		a.expect(t, "a", "the other nodes have not accepted")
+		a.expect(t, "a", "or else work with every other node")
 		m.write("cas", ca, own)
 		must(0, m.Load())
 	}
@@ -154,7 +155,30 @@ func TestAWrongCAFileIsNotUsed(t *testing.T) {
 func TestANodeStartsWithAClientCertificate(t *testing.T) {
 	ca := valid("ca", nil)
 	members := startMembers(t, []*issued{valid("a", ca, x509.ExtKeyUsageClientAuth), valid("b", ca)}, func(int) []*issued { return []*issued{ca} })
-	members[0].expect(t, "a", "must be a server certificate")
+	members[0].expect(t, "a", "is a server certificate")
 	members[0].write("own", valid("a2", ca))
 	members[0].expect(t, "a2", "")
+}
+
+func TestTheOldCAIsKeptWhileAPeerNeedsIt(t *testing.T) {
+	old, next := valid("old", nil), valid("next", nil)
+	members := startMembers(t, []*issued{valid("a", old), valid("b", next), valid("c", old)}, func(int) []*issued { return []*issued{old, next} })
+	a, c := members[0], members[2]
+	a.write("cas", next)
+	a.expect(t, "a", "the changed TLS files are not in use")
+	c.listener.Stop()
+	a.expect(t, "a", "the changed TLS files are not in use")
+}
+
+func TestANodeStartsWithTheWrongCA(t *testing.T) {
+	ca := valid("ca", nil)
+	trusted := [][]*issued{{valid("wrong", nil)}, {ca}}
+	members := startMembers(t, []*issued{valid("a", ca), valid("b", ca)}, func(i int) []*issued { return trusted[i] })
+	members[0].expect(t, "a", "refuses the certificates of all peers")
+	must(0, members[0].Load()) // as SIGHUP does
+	if members[0].Health().Problem == nil {
+		t.Error("a reload of the same files hides the problem")
+	}
+	members[0].write("cas", ca)
+	members[0].expect(t, "a", "")
 }

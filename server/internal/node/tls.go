@@ -2,10 +2,13 @@ package node
 
 import (
 	"crypto/tls"
+	"maps"
+	"slices"
 	"time"
 
 	"coordd/server/internal/certs"
 	"coordd/server/internal/settings"
+	"coordd/server/internal/shards"
 )
 
 // certCheckInterval is how often the certificate files are checked for changes.
@@ -39,17 +42,23 @@ func (n *Node) setUpTLS() (err error) {
 	return nil
 }
 
-// otherPeerAddrs returns the peer addresses of the other members, or none until the node has started.
-func (n *Node) otherPeerAddrs() (addrs []string) {
-	if !n.wired.Load() {
-		return nil
-	}
-	for _, m := range n.raft.Members() {
-		if m.ID != n.raft.ID() {
-			addrs = append(addrs, m.PeerAddr)
+// otherPeerAddrs returns the peer addresses of the other nodes. A node that they refuse may have an
+// empty registry, so it also uses its Raft configuration, and the join setting if it has none.
+func (n *Node) otherPeerAddrs() []string {
+	byID := map[string]string{}
+	if n.wired.Load() {
+		for _, server := range n.raft.Servers(shards.Registry) {
+			byID[server.ID] = server.PeerAddr
+		}
+		for _, member := range n.raft.Members() {
+			byID[member.ID] = member.PeerAddr
 		}
 	}
-	return addrs
+	if len(byID) == 0 {
+		return slices.DeleteFunc(slices.Clone(n.settings.Join), func(addr string) bool { return addr == n.settings.PeerAdvertise })
+	}
+	delete(byID, n.raft.ID())
+	return slices.Collect(maps.Values(byID))
 }
 
 // ReloadCertificates rereads the certificate files and logs the outcome after trigger.
