@@ -44,8 +44,8 @@ func formatPreview(p reshardplan.Preview) string {
 }
 
 func formatCrossSlot(counts []reshardplan.CrossSlot) string {
-	const limits = "Not counted: a call fails if it copies more than 16 MB between groups, or does not\n" +
-		"find its undeclared keys in time. Keys with a common {hash tag} have no such limits.\n"
+	const limits = "This check cannot foresee two failures: a call that copies over 16 MB between groups,\n" +
+		"and a script that does not find its undeclared keys in time. A common {hash tag} avoids both.\n"
 	if len(counts) == 0 {
 		return "No call since the nodes started is known to fail after the reshard.\n" + limits
 	}
