@@ -115,7 +115,7 @@ func (c *Files) loadSuccessor(setting func(name string) string) (*credentials, e
 	if fault != nil && (currentFault == nil || losesValidLeaf) {
 		return nil, fault
 	}
-	if loaded.forPeers && currentFault == nil {
+	if loaded.forPeers {
 		if err := c.checkWithPeers(loaded, current); err != nil {
 			return nil, err
 		}

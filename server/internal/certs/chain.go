@@ -12,27 +12,39 @@ import (
 // chain is the node's certificate, followed by each issuer that the node has.
 type chain []*x509.Certificate
 
-// buildChain follows the links from leaf, in whatever order the issuers are. Of several versions
-// of an issuer it takes the best, as a client would. It takes none from cas once it has reached one of them.
-func buildChain(leaf *x509.Certificate, presented, cas []*x509.Certificate, now time.Time) chain {
-	c := chain{leaf}
-	for !isRoot(c.top()) {
-		issuers := presented
-		if !slices.ContainsFunc(cas, c.has) {
-			issuers = slices.Concat(presented, cas)
-		}
-		var best *x509.Certificate
-		for _, issuer := range issuers {
-			if hasSigned(issuer, c.top()) && !c.has(issuer) && (best == nil || isBetter(issuer, best, now)) {
-				best = issuer
-			}
-		}
-		if best == nil {
-			break
-		}
-		c = append(c, best)
+// extended follows the links from the top of c, in whatever order the issuers are. Of several paths
+// it takes the best, as a client would. It takes no issuer from cas once it has reached one of them.
+func (c chain) extended(presented, cas []*x509.Certificate, now time.Time) chain {
+	if isRoot(c.top()) {
+		return c
 	}
-	return c
+	issuers := presented
+	if !slices.ContainsFunc(cas, c.has) {
+		issuers = slices.Concat(presented, cas)
+	}
+	best := c
+	for _, issuer := range issuers {
+		if c.has(issuer) || !hasSigned(issuer, c.top()) {
+			continue
+		}
+		path := append(slices.Clip(c), issuer).extended(presented, cas, now)
+		if len(best) == len(c) || path.isBetter(best, now) {
+			best = path
+		}
+	}
+	return best
+}
+
+// isBetter prefers a chain with valid dates, then one that ends in a root, and then the one that lasts longer.
+func (c chain) isBetter(other chain, now time.Time) bool {
+	isValid := c.checkDates(now) == nil
+	switch {
+	case isValid != (other.checkDates(now) == nil):
+		return isValid
+	case isRoot(c.top()) != isRoot(other.top()):
+		return isRoot(c.top())
+	}
+	return c.expiring().NotAfter.After(other.expiring().NotAfter)
 }
 
 func (c chain) top() *x509.Certificate { return c[len(c)-1] }
@@ -61,12 +73,12 @@ func (c chain) checkDates(now time.Time) error {
 }
 
 // checkLinks reports a chain that ends although the certificates presented with it were meant to
-// continue it: none of them has signed the leaf, or one has the name of the next issuer but not its key.
+// continue it: one has the name of the next issuer but not its key, or neither they nor cas have signed the leaf.
 // Any other chain may work, since clients may trust its last issuer, and ignore spare certificates.
 func (c chain) checkLinks(presented, cas []*x509.Certificate) error {
 	top := c.top()
-	isAnchor := func(ca *x509.Certificate) bool { return c.has(ca) || hasSigned(ca, top) }
-	if isRoot(top) || slices.ContainsFunc(cas, isAnchor) {
+	signers := slices.DeleteFunc(slices.Clone(cas), func(ca *x509.Certificate) bool { return !hasSigned(ca, top) })
+	if isRoot(top) || slices.ContainsFunc(signers, isRoot) {
 		return nil
 	}
 	for _, cert := range presented {
@@ -74,16 +86,26 @@ func (c chain) checkLinks(presented, cas []*x509.Certificate) error {
 		case c.has(cert):
 		case isNamedIssuer(cert, top):
 			return fmt.Errorf("tls-cert-file has the wrong intermediates: its %q has another key than the one that signed %q, or is not a CA", cert.Subject, top.Subject)
-		case len(c) == 1:
+		case len(c) == 1 && len(signers) == 0 && !slices.ContainsFunc(cas, top.Equal):
 			return fmt.Errorf("tls-cert-file has the wrong intermediates: %q was signed by %q, not by the %q in the file", top.Subject, top.Issuer, cert.Subject)
 		}
 	}
 	return nil
 }
 
+// validRoots verifies no signatures, since an operating system's bundle has over a hundred roots.
+func validRoots(cas []*x509.Certificate, now time.Time) []*x509.Certificate {
+	return slices.DeleteFunc(slices.Clone(cas), func(ca *x509.Certificate) bool { return !isSelfIssued(ca) || !isValidAt(ca, now) })
+}
+
 func isRoot(cert *x509.Certificate) bool {
-	isSelfIssued := bytes.Equal(cert.RawSubject, cert.RawIssuer)
-	return isSelfIssued && isValidSignature(cert.CheckSignature(cert.SignatureAlgorithm, cert.RawTBSCertificate, cert.Signature))
+	return isSelfIssued(cert) && isValidSignature(cert.CheckSignature(cert.SignatureAlgorithm, cert.RawTBSCertificate, cert.Signature))
+}
+
+func isSelfIssued(cert *x509.Certificate) bool { return bytes.Equal(cert.RawSubject, cert.RawIssuer) }
+
+func isValidAt(cert *x509.Certificate, now time.Time) bool {
+	return !now.Before(cert.NotBefore) && !now.After(cert.NotAfter)
 }
 
 func hasSigned(issuer, cert *x509.Certificate) bool {
@@ -99,19 +121,4 @@ func isNamedIssuer(issuer, cert *x509.Certificate) bool {
 func isValidSignature(verification error) bool {
 	_, isInsecure := errors.AsType[x509.InsecureAlgorithmError](verification)
 	return verification == nil || isInsecure || errors.Is(verification, x509.ErrUnsupportedAlgorithm)
-}
-
-func isValidAt(cert *x509.Certificate, now time.Time) bool {
-	return !now.Before(cert.NotBefore) && !now.After(cert.NotAfter)
-}
-
-// isBetter prefers a valid issuer, then a root, which ends the chain, and then the one that lasts longer.
-func isBetter(a, b *x509.Certificate, now time.Time) bool {
-	switch {
-	case isValidAt(a, now) != isValidAt(b, now):
-		return isValidAt(a, now)
-	case isRoot(a) != isRoot(b):
-		return isRoot(a)
-	}
-	return a.NotAfter.After(b.NotAfter)
 }

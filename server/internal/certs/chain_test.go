@@ -92,6 +92,8 @@ func TestAnExpiredRootBehindATrustedIntermediate(t *testing.T) {
 		n.write("tls-ca-cert-file", n.intermediate, reissue(n.root, n.root, -day, -time.Hour))
 		n.write("tls-cert-file", issue("alone", n.intermediate, 0, day))
 		n.expect("alone", "")
+		n.write("tls-cert-file", issue("chained", n.intermediate, 0, day), n.intermediate)
+		n.expect("chained", "")
 	})
 }
 
@@ -104,5 +106,63 @@ func TestAFaultyChainIsNotReplacedByAnExpiredCertificate(t *testing.T) {
 		n.expect("long", `"CN=intermediate" in the chain`)
 		n.write("tls-cert-file", issue("renewed", n.intermediate, -day, 90*day), n.intermediate)
 		n.expect("renewed", `"CN=intermediate" in the chain`)
+	})
+}
+
+// Clients that trust only the root need the intermediate that the node presents.
+func TestTheNodesOwnCAsDoNotHideAFaultyIntermediate(t *testing.T) {
+	for _, forPeers := range []bool{false, true} {
+		withNode(t, forPeers, func(n *node) {
+			n.write("tls-ca-cert-file", n.root, n.intermediate)
+			n.expect("first", "")
+			for problem, intermediate := range map[string]*issued{
+				"expired at":      reissue(n.intermediate, n.root, -day, -time.Hour),
+				"has another key": issue("intermediate", n.root, -day, day),
+			} {
+				n.write("tls-cert-file", issue("renewed", n.intermediate, 0, day), intermediate)
+				n.expect("first", problem)
+			}
+			n.write("tls-cert-file", issue("stale root", n.root, 0, day), issue("root", nil, -day, day))
+			n.expect("stale root", "")
+		})
+	}
+}
+
+func TestOneOfTwoPathsExpires(t *testing.T) {
+	for _, forPeers := range []bool{false, true} {
+		withNode(t, forPeers, func(n *node) {
+			oldRoot := issue("old root", nil, -day, day)
+			crossSigned := reissue(n.intermediate, oldRoot, -day, 90*day)
+			n.write("tls-ca-cert-file", oldRoot, n.root)
+			n.write("tls-cert-file", issue("both", n.intermediate, 0, 10*day), crossSigned, oldRoot, n.intermediate, n.root)
+			n.expect("both", "")
+			if got := n.Health().Expiring.Subject.CommonName; got != "both" {
+				n.t.Errorf("%s expires first", got)
+			}
+			time.Sleep(2 * day)
+			n.expect("both", "")
+		})
+	}
+}
+
+func TestAFaultThatPeersIgnoreLetsNoForeignCertificateIn(t *testing.T) {
+	withNode(t, true, func(n *node) {
+		n.write("tls-ca-cert-file", n.intermediate)
+		crossSigned := reissue(n.root, issue("old root", nil, -day, day), -day, day)
+		n.write("tls-cert-file", issue("working", n.intermediate, 0, 10*day), n.intermediate, crossSigned)
+		n.expect("working", "")
+		time.Sleep(2 * day)
+		n.write("tls-cert-file", issue("foreign", nil, 0, day))
+		n.expect("working", `"CN=root" in the chain of tls-cert-file expired`)
+		n.write("tls-cert-file", issue("renewed", n.intermediate, 0, 10*day), n.intermediate)
+		n.expect("renewed", "")
+	})
+}
+
+func TestPeersNeedNoCrossCertificateOfTheirRoot(t *testing.T) {
+	withNode(t, true, func(n *node) {
+		expired := reissue(n.root, issue("old root", nil, -day, day), -day, -time.Hour)
+		n.write("tls-cert-file", issue("renewed", n.intermediate, 0, day), n.intermediate, expired)
+		n.expect("renewed", "")
 	})
 }

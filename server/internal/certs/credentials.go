@@ -80,15 +80,17 @@ func (c *credentials) check() (expiring *x509.Certificate, err error) {
 	if c.forPeers {
 		cas = c.cas // the node cannot do without its CA either
 	}
-	now := time.Now()
-	chain := buildChain(c.own.Leaf, c.presented, cas, now)
-	if err := chain.checkDates(now); err != nil {
-		return chain.expiring(), err
+	now, leaf := time.Now(), chain{c.own.Leaf}
+	// A client may know only the root, so an intermediate in cas cannot stand in for a presented one.
+	shown := leaf.extended(c.presented, validRoots(cas, now), now)
+	needed := slices.Concat(shown, leaf.extended(c.presented, cas, now)[1:])
+	if err := needed.checkDates(now); err != nil {
+		return needed.expiring(), err
 	}
 	if len(c.presented) < len(c.own.Certificate) {
-		return chain.expiring(), nil // one that Go cannot parse may be the next link
+		return needed.expiring(), nil // one that Go cannot parse may be the next link
 	}
-	return chain.expiring(), chain.checkLinks(c.presented, c.cas)
+	return needed.expiring(), shown.checkLinks(c.presented, c.cas)
 }
 
 // isLeafValid reports whether the node's own certificate is within its dates.

@@ -48,18 +48,20 @@ func (all outcomes) allSucceeded() bool {
 	return len(all) > 0 && len(all.peersWhere(func(o outcome) bool { return o != success })) == 0
 }
 
-// problem returns what the outcomes say against this node's files. An untrusted peer reports that
-// itself, so it counts here only if no peer is trusted.
+// problem returns what the outcomes say against this node's files. A node that is not trusted
+// reports that itself, and may belong to another cluster. So such nodes count only if they are at
+// least as many as the trusted ones, including this one.
 func (all outcomes) problem() error {
-	refusing := all.peersWhere(func(o outcome) bool { return o.answered && !o.accepted })
-	if len(refusing) > 0 {
+	trusted := all.peersWhere(func(o outcome) bool { return o.trusted })
+	untrusted := all.peersWhere(func(o outcome) bool { return o.answered && !o.trusted })
+	isOutnumbered := len(untrusted) >= len(trusted)+1
+	refusing := all.peersWhere(func(o outcome) bool { return o.answered && !o.accepted && (o.trusted || isOutnumbered) })
+	switch {
+	case len(refusing) > 0:
 		return fmt.Errorf("tls-cert-file is refused by the peers at %s: check that it is a server certificate "+
 			"with its intermediates, and that their CA files have its CA", strings.Join(refusing, ", "))
-	}
-	answering := all.peersWhere(func(o outcome) bool { return o.answered })
-	trusted := all.peersWhere(func(o outcome) bool { return o.trusted })
-	if len(answering) > 0 && len(trusted) == 0 {
-		return fmt.Errorf("this node refuses the certificates of all peers that answer (%s): check them, and its own CAs", strings.Join(answering, ", "))
+	case isOutnumbered:
+		return fmt.Errorf("this node refuses the certificates of the peers at %s: check them, and its own CAs", strings.Join(untrusted, ", "))
 	}
 	return nil
 }

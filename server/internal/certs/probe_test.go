@@ -126,7 +126,10 @@ func TestAllNodesChangeTheirCAAtOnce(t *testing.T) {
 		m.write("own", valid("new", next))
 	}
 	a.expect(t, "new", "refused by the peers")
-	b.expect(t, "new", "refused by the peers at "+c.listener.Addr().String()+":")
+	b.expect(t, "new", "")
+	if c.monitor.check(t.Context(), c.current.Load(), c.cfg.Peers()) == nil {
+		t.Error("the node that is left behind reports nothing")
+	}
 	for _, m := range []*member{c, b, a} {
 		m.expect(t, "new", "")
 	}
@@ -174,11 +177,28 @@ func TestANodeStartsWithTheWrongCA(t *testing.T) {
 	ca := valid("ca", nil)
 	trusted := [][]*issued{{valid("wrong", nil)}, {ca}}
 	members := startMembers(t, []*issued{valid("a", ca), valid("b", ca)}, func(i int) []*issued { return trusted[i] })
-	members[0].expect(t, "a", "refuses the certificates of all peers")
+	members[0].expect(t, "a", "refuses the certificates of the peers")
 	must(0, members[0].Load()) // as SIGHUP does
 	if members[0].Health().Problem == nil {
 		t.Error("a reload of the same files hides the problem")
 	}
 	members[0].write("cas", ca)
 	members[0].expect(t, "a", "")
+}
+
+// Each digit is the CA of a node. The smaller side may be another cluster's node at a dead member's address.
+func TestTheSmallerSideOfASplitReportsIt(t *testing.T) {
+	cas := map[byte]*issued{'0': valid("ca 0", nil), '1': valid("ca 1", nil)}
+	for sides, want := range map[string]string{"01": "!!", "001": "..!", "0011": "!!!!", "00011": "...!!"} {
+		var certs []*issued
+		for i := range sides {
+			certs = append(certs, valid("node", cas[sides[i]]))
+		}
+		for i, m := range startMembers(t, certs, func(i int) []*issued { return []*issued{cas[sides[i]]} }) {
+			m.Refresh()
+			if problem := m.Health().Problem; (problem != nil) != (want[i] == '!') {
+				t.Errorf("%s: node %d reports %v", sides, i, problem)
+			}
+		}
+	}
 }
