@@ -127,3 +127,20 @@ func TestACrashCountsAlsoWhenItsRegistrationIsDue(t *testing.T) {
 		}
 	}
 }
+
+// A handler that fails or postpones has run without a crash. An item that is handed back may not have run.
+func TestWhatEndsASeriesOfCrashes(t *testing.T) {
+	const reserve = "RESERVE q w PX 100 MAXTRIES 100 CONCURRENT SUSPECTS"
+	for option, want := range map[string]string{"DELAY 1": "5 0", "POSTPONE 1": "4 0", "UNTRIED": "4 1"} {
+		r := newRig(t)
+		r.do("LPUSH q job")
+		for range 3 {
+			r.do(reserve)
+			r.pass(100)
+		}
+		r.do("NACK q %d %s", r.do(reserve).Elems[0].Int, option)
+		r.pass(1)
+		item := r.do(reserve).Elems
+		expect(t, option+": try and suspicion", fmt.Sprint(item[2].Int, item[3].Int), want)
+	}
+}

@@ -120,9 +120,12 @@ func nack(tx *store.Tx, args []string) resp.Reply {
 	}
 	f := newFailure(tx, ticket, i, o.reason)
 	i.batched, i.alone, i.back = false, false, o.back
-	if o.untried {
+	switch {
+	case o.untried && o.delay != 0: // postponed, so it has run without a crash
+		i.history = history{tries: i.tries - 1}
+	case o.untried:
 		i.tries--
-	} else {
+	default:
 		i.history = history{tries: i.tries}
 		logFailure(tx, list, f)
 	}
