@@ -22,7 +22,10 @@ type block struct {
 	headless bool   // it has only an END marker, as when the BEGIN line is commented out
 }
 
-var marker = regexp.MustCompile(`-----(BEGIN|END) ([A-Z0-9 #]+)-----`)
+var (
+	marker     = regexp.MustCompile(`-----(BEGIN|END) ([A-Z0-9 #]+)-----`)
+	headerLine = regexp.MustCompile(`(?m)^[\w -]+: .*$`)
+)
 
 // splitBlocks finds the blocks in a file's content. With an error it returns those before the damage.
 //
@@ -87,7 +90,8 @@ func (b *block) unterminated() error {
 }
 
 func (b *block) decode() ([]byte, error) {
-	der, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(b.body), ""))
+	encoded := strings.Fields(headerLine.ReplaceAllString(b.body, ""))
+	der, err := base64.StdEncoding.DecodeString(strings.Join(encoded, ""))
 	if err != nil {
 		return nil, b.errorf("the %s is damaged: %w", b.label, err)
 	}

@@ -1,6 +1,7 @@
 package pemfile
 
 import (
+	"bytes"
 	"crypto/x509"
 	"encoding/asn1"
 	"errors"
@@ -121,8 +122,9 @@ func readCAs(path string) (cas []*x509.Certificate, skipped []error, err error) 
 
 // CADir returns the CAs in the files of a directory, which must have at least one. A directory may
 // hold other things too, so files without a usable CA and links without a target are skipped.
-// Subdirectories are not read.
-func (r *Reader) CADir(dir string) ([]*x509.Certificate, error) {
+// Subdirectories are not read. The directory may also have ownFile, the caller's own chain, of which
+// only a self-signed certificate counts as a CA.
+func (r *Reader) CADir(dir, ownFile string) ([]*x509.Certificate, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
@@ -146,18 +148,33 @@ func (r *Reader) CADir(dir string) ([]*x509.Certificate, error) {
 		if err != nil {
 			return nil, err
 		}
-		cas = append(cas, inFile...)
 		skipped = append(skipped, skippedInFile...)
+		isOwn := isSameFile(info, ownFile)
+		for _, ca := range inFile {
+			if isOwn && !IsSelfIssued(ca) {
+				skipped = append(skipped, fmt.Errorf("%s is the node's own chain, so its %q is presented, but not trusted as a CA", path, ca.Subject))
+			} else {
+				cas = append(cas, ca)
+			}
+		}
 	}
 	switch {
 	case len(cas) > 0:
 		r.Skipped = append(r.Skipped, skipped...)
 		return cas, nil
 	case len(skipped) > 0:
-		return nil, fmt.Errorf("no file in %s contains a certificate: %w", dir, skipped[0])
+		return nil, fmt.Errorf("no file in %s contains a CA certificate: %w", dir, skipped[0])
 	}
 	return nil, fmt.Errorf("no file in %s contains a certificate", dir)
 }
+
+func isSameFile(info fs.FileInfo, path string) bool {
+	other, err := os.Stat(path)
+	return err == nil && os.SameFile(info, other)
+}
+
+// IsSelfIssued reports whether a certificate names itself as its issuer, as a root does.
+func IsSelfIssued(cert *x509.Certificate) bool { return bytes.Equal(cert.RawSubject, cert.RawIssuer) }
 
 // Pool returns a pool of the given CAs.
 func Pool(cas []*x509.Certificate) *x509.CertPool {

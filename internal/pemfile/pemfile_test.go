@@ -81,6 +81,7 @@ var savedForms = map[string]func(string) string{
 	"blank lines":      strings.NewReplacer("\n", "\n\n").Replace,
 	"one line":         strings.NewReplacer("\n", " ").Replace,
 	"with attributes":  func(s string) string { return "Bag Attributes\n    friendlyName: Zoë\nsubject=CN = x\n" + s },
+	"with a header":    func(s string) string { return strings.Replace(s, "\n", "\nComment: from the vault\n\n", 1) },
 	"with a comment":   func(s string) string { return "# Főtanúsítvány\n" + s },
 }
 
@@ -185,7 +186,7 @@ func TestKeyPairs(t *testing.T) {
 
 func TestADirectoryAsTheKubeletMountsIt(t *testing.T) {
 	dir := t.TempDir()
-	_, err := new(Reader).CADir(dir)
+	_, err := new(Reader).CADir(dir, "")
 	expectMessage(t, "the error", err, dir, "no file in")
 
 	version := filepath.Join(dir, "..2027_01_04")
@@ -197,13 +198,13 @@ func TestADirectoryAsTheKubeletMountsIt(t *testing.T) {
 	must(0, os.Symlink("..data/ca.crt", filepath.Join(dir, "ca.crt")))
 	must(0, os.Symlink("..data/gone.crt", filepath.Join(dir, "gone.crt")))
 	var r Reader
-	if cas, err := r.CADir(dir); names(cas) != "ca" || err != nil || len(r.Skipped) != 2 {
+	if cas, err := r.CADir(dir, ""); names(cas) != "ca" || err != nil || len(r.Skipped) != 2 {
 		t.Fatalf("got the CAs %q, error %v, skipped %v", names(cas), err, r.Skipped)
 	}
 	expectMessage(t, "what is skipped", r.Skipped[0], "README", "no PEM certificate")
 	expectMessage(t, "what is skipped", r.Skipped[1], "gone.crt", "does not exist")
 
 	path := write(dir, "cut.crt", newIdentity("whole").cert+newIdentity("cut").cert[:100])
-	_, err = r.CADir(dir)
+	_, err = r.CADir(dir, "")
 	expectMessage(t, "the error", err, path, "no END line")
 }

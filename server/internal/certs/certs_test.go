@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -186,5 +187,20 @@ func TestAnUnusedEntryIsLoggedOnce(t *testing.T) {
 		if log := n.logged.String(); strings.Count(log, "is not used") != 1 || !strings.Contains(log, "ca.pem, line") {
 			n.t.Errorf("the log must name the entry once:\n%s", log)
 		}
+	})
+}
+
+// A Secret of cert-manager has the node's chain beside its CA.
+func TestTheOwnChainInTheCADirectoryIsNoCA(t *testing.T) {
+	withNode(t, true, func(n *node) {
+		n.settings["tls-ca-cert-dir"] = filepath.Dir(n.settings["tls-cert-file"])
+		n.expect("first", "")
+		if cas := n.current.Load().cas; slices.ContainsFunc(cas, n.intermediate.cert.Equal) || !strings.Contains(n.logged.String(), "not trusted as a CA") {
+			n.t.Errorf("the intermediate is trusted, or left out silently:\n%s", &n.logged)
+		}
+		n.write("tls-cert-file", issue("foreign", issue("other root", nil, -day, day), 0, day))
+		n.expect("first", "unknown authority")
+		n.write("tls-cert-file", issue("self-signed", nil, 0, day))
+		n.expect("self-signed", "")
 	})
 }

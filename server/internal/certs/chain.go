@@ -1,12 +1,13 @@
 package certs
 
 import (
-	"bytes"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
+
+	"coordd/internal/pemfile"
 )
 
 // chain is the node's certificate, followed by each issuer that the node has.
@@ -95,14 +96,12 @@ func (c chain) checkLinks(presented, cas []*x509.Certificate) error {
 
 // validRoots verifies no signatures, since an operating system's bundle has over a hundred roots.
 func validRoots(cas []*x509.Certificate, now time.Time) []*x509.Certificate {
-	return slices.DeleteFunc(slices.Clone(cas), func(ca *x509.Certificate) bool { return !isSelfIssued(ca) || !isValidAt(ca, now) })
+	return slices.DeleteFunc(slices.Clone(cas), func(ca *x509.Certificate) bool { return !pemfile.IsSelfIssued(ca) || !isValidAt(ca, now) })
 }
 
 func isRoot(cert *x509.Certificate) bool {
-	return isSelfIssued(cert) && isValidSignature(cert.CheckSignature(cert.SignatureAlgorithm, cert.RawTBSCertificate, cert.Signature))
+	return pemfile.IsSelfIssued(cert) && isValidSignature(cert.CheckSignature(cert.SignatureAlgorithm, cert.RawTBSCertificate, cert.Signature))
 }
-
-func isSelfIssued(cert *x509.Certificate) bool { return bytes.Equal(cert.RawSubject, cert.RawIssuer) }
 
 func isValidAt(cert *x509.Certificate, now time.Time) bool {
 	return !now.Before(cert.NotBefore) && !now.After(cert.NotAfter)

@@ -47,7 +47,7 @@ func loadCredentials(forPeers bool, setting func(name string) string) (*credenti
 		}
 	}
 	if dir := setting("tls-ca-cert-dir"); dir != "" {
-		inDir, err := reader.CADir(dir)
+		inDir, err := reader.CADir(dir, setting("tls-cert-file"))
 		if err != nil {
 			return nil, fmt.Errorf("tls-ca-cert-dir: %w", err)
 		}
