@@ -23,7 +23,13 @@ const maxUnreportedBytes = 1024
 
 // hasCrashedForGood reports whether the timeout of an item is its last. i is as it was reserved.
 func (i item) hasCrashedForGood() bool {
-	return i.reports && i.maxTries != 0 && !i.batched && (i.alone || i.isExhausted())
+	switch {
+	case !i.reports || i.maxTries == 0:
+		return false
+	case i.batched: // another item may be the cause, until backOff can separate them no further
+		return i.isExhausted() && i.timeouts == maxBackoffTimeouts
+	}
+	return i.alone || i.isExhausted()
 }
 
 // giveUp is requeue for an item that has crashed for good.

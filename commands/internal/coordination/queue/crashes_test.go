@@ -144,3 +144,18 @@ func TestWhatEndsASeriesOfCrashes(t *testing.T) {
 		expect(t, option+": try and suspicion", fmt.Sprint(item[2].Int, item[3].Int), want)
 	}
 }
+
+// Its workers may always have another handler that hangs.
+func TestASuspectThatNeverRunsAloneIsGivenUpAfterTheLongestDelay(t *testing.T) {
+	const never = 40
+	for options, want := range map[string]int{"MAXTRIES 3 SUSPECTS": 13, "MAXTRIES 20 SUSPECTS": 20, "SUSPECTS": never, "MAXTRIES 3": never} {
+		r, crashes := newRig(t), 0
+		r.do("LPUSH q bad")
+		for ; crashes < never && r.do("LLEN {q}:dead").Int == 0; crashes++ {
+			r.do("RESERVE q w PX 100 CONCURRENT %s", options)
+			r.pass(100)
+			r.pass(20 * minute)
+		}
+		expect(t, options, crashes, fmt.Sprint(want))
+	}
+}
