@@ -65,6 +65,7 @@ func (h *history) settle() {
 func (h *history) noteLayout(r health.Report) {
 	withSlots := slices.DeleteFunc(slices.Clone(r.Groups), func(g health.Group) bool { return g.SlotCount() == 0 })
 	h.load.Layout.SetSeveralGroups(len(withSlots) > 1)
+	h.load.Layout.SetResharding(false)
 	h.load.Layout.SetFeatureVersion(r.FeatureVersion)
 }
 
@@ -187,9 +188,16 @@ func (e *episode) checkFreshRead(m *member, written func()) {
 			return
 		}
 		written()
-		if reply, err := m.node.Try("GET", key); err == nil && reply.Kind == resp.NullKind {
-			e.fail("stale read: %v misses a write that %v has acknowledged", m, others[0])
+		if reply, err := m.node.Try("GET", key); err != nil || reply.Kind != resp.NullKind {
+			return
 		}
+		if e.has("cache") || e.has("memory") { // they evict any key
+			if reply, err := others[0].node.Try("GET", key); err != nil || reply.Str != "1" {
+				e.sim.Logf("%s may have been evicted: %v does not show it either", key, others[0])
+				return
+			}
+		}
+		e.fail("stale read: %v misses a write that %v has acknowledged", m, others[0])
 	})
 }
 
@@ -234,6 +242,7 @@ func (h *history) checkRate(before int64, groups int) {
 	if !reached && h.dataGroups() != groups {
 		h.sim.Logf("reshard: back to %d groups, after the rates %v", groups, rates)
 		h.load.Layout.SetSeveralGroups(true)
+		h.load.Layout.SetResharding(true)
 		h.insist(nil, "CLUSTER", "RESHARD", "START", strconv.Itoa(groups))
 		h.settle()
 		rates, reached = h.awaitHalfOf(before)

@@ -299,6 +299,7 @@ func (e *episode) reshard() func() {
 		if groups != "1" {
 			e.load.Layout.SetSeveralGroups(true)
 		}
+		e.load.Layout.SetResharding(true)
 		_, _ = e.anyMember().node.Reshard("START", groups) // faults may fail it
 		if e.IntN(4) == 0 {
 			time.Sleep(e.between(0, 2*time.Second))

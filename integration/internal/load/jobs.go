@@ -53,20 +53,21 @@ func queueJobs(c keyOwner) {
 	if replies != nil {
 		c.crew.answered.Add(1)
 	}
-	if failed, ran, split := findSplit(request, replies, c.Layout.severalGroups.since(sent)); split {
+	failed, ran, split := findSplit(request, replies, c.Layout.severalGroups.since(sent), c.Layout.resharding.since(sent))
+	if split {
 		c.Fault("split pipeline: at node %d, %q ran although %q before it got %s", c.node+1, request[ran], request[failed], replies[failed].Str)
 	}
 }
 
 // findSplit returns a command that has failed, and a later one that has run although it must not.
-func findSplit(request [][]string, replies []resp.Reply, severalGroups bool) (failed, ran int, split bool) {
+func findSplit(request [][]string, replies []resp.Reply, severalGroups, resharding bool) (failed, ran int, split bool) {
 	for failed, failure := range replies {
 		if !failure.IsError() {
 			continue
 		}
 		sparesOthers := severalGroups && slices.Contains([]string{"LRANGE", "CHANGES"}, request[failed][0])
 		for ran := failed + 1; ran < len(replies); ran++ {
-			spared := sparesOthers && jobSlot(request[ran]) != jobSlot(request[failed])
+			spared := sparesOthers && (resharding || jobSlot(request[ran]) != jobSlot(request[failed]))
 			if !replies[ran].IsError() && !spared {
 				return failed, ran, true
 			}
@@ -75,8 +76,8 @@ func findSplit(request [][]string, replies []resp.Reply, severalGroups bool) (fa
 	return 0, 0, false
 }
 
-// jobSlot returns the slot of a read or plain write from jobRequest. Slots may move, so only
-// the same slot is surely in the same group.
+// jobSlot returns the slot of a read or plain write from jobRequest. Only the same slot is surely in the
+// same group, and only if it cannot have moved between the two commands.
 func jobSlot(args []string) uint16 {
 	if args[0] == "CHANGES" {
 		return ring.SlotOf(args[2])
