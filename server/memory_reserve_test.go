@@ -43,11 +43,12 @@ func TestCoordinationReserve(t *testing.T) {
 				if accepted := sendUntilOOM(t, db, func(i int) []any { return command(i, lease) }); accepted < 50 {
 					t.Errorf("only %d were accepted", accepted)
 				}
+				// UNLOCK comes last, because what it frees may end the shortage.
 				play(t, fmt.Sprintf(`
 					LEASE RENEW %v -> 600000
 					LOCK held me 600000 -> %v
-					UNLOCK held me -> 1
-					LOCK held other 600000 -> OOM`, lease, token), db)
+					LOCK new other 600000 -> OOM
+					UNLOCK held me -> 1`, lease, token), db)
 				must(t, db.ConfigSet(ctx, "maxmemory", "0").Err())
 				testwait.Until(t, "new locks", func() bool { return runLine(db, "LOCK held other 600000").Err() == nil })
 			})
