@@ -40,3 +40,17 @@ func newBehindProxies(t *testing.T, args ...string) (c *cluster.Cluster, isolate
 		proxies.Cut(func(from, to int) bool { return from == at || to == at }, false)
 	}
 }
+
+func TestListingsPreferANodeThatIsNotCutOff(t *testing.T) {
+	t.Parallel()
+	c, isolate := newBehindProxies(t, "--request-timeout", requestTimeout)
+	c.StartAll(t)
+	c.WaitUpgraded(t)
+	leader := c.Leader(t)
+	cutOff := c.Others(leader)[0]
+	seedListings(t, cutOff)
+	isolate(cutOff)
+	leader.Do(t, "LOCK", "newer", "host-2", "3600000")
+	expectListing(t, shellSpec(t, cutOff, "locks"), statusStale, "host-1")
+	expectListing(t, shellSpec(t, cutOff, "locks", "--addr", cutOff.Addr+","+leader.Addr), 0, "host-2")
+}

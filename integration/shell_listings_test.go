@@ -102,20 +102,6 @@ func TestListingsWithoutAQuorum(t *testing.T) {
 	}
 }
 
-func TestListingsPreferANodeThatIsNotCutOff(t *testing.T) {
-	t.Parallel()
-	c, isolate := newBehindProxies(t, "--request-timeout", requestTimeout)
-	c.StartAll(t)
-	c.WaitUpgraded(t)
-	leader := c.Leader(t)
-	cutOff := c.Others(leader)[0]
-	seedListings(t, cutOff)
-	isolate(cutOff)
-	leader.Do(t, "LOCK", "newer", "host-2", "3600000")
-	expectListing(t, shellSpec(t, cutOff, "locks"), statusStale, "host-1")
-	expectListing(t, shellSpec(t, cutOff, "locks", "--addr", cutOff.Addr+","+leader.Addr), 0, "host-2")
-}
-
 // With one replica of each group, the loss of a node takes groups of which the others have no copy.
 func TestListingsWithoutACopy(t *testing.T) {
 	t.Parallel()
