@@ -145,17 +145,20 @@ func (w *goWorker) count(p *workerProcess, change int) {
 func (w *goWorker) handle(ctx context.Context, p *workerProcess, name string, item client.Item) error {
 	word, ms, _ := strings.Cut(item.Value, ":")
 	p.db.RPush(context.Background(), name+":log", fmt.Sprint(item.Value, "/", item.Tries))
-	isUp := func() bool { return p.db.Exists(ctx, name+":up").Val() == 1 }
+	isUp := func() bool { return p.db.Exists(context.Background(), name+":up").Val() == 1 }
 	switch {
 	case word == "after":
 		return client.RetryAfter(milliseconds(ms), nil)
 	case word == "later" && !isUp():
 		return client.Postpone(milliseconds(ms))
 	}
-	select {
-	case <-time.After(milliseconds(ms)): // the job's work, in simulated time
-	case <-w.ended:
+	if !w.pause(milliseconds(ms)) {
 		return nil
+	}
+	for word == "slow" && !isUp() {
+		if !w.pause(100 * time.Millisecond) {
+			return nil
+		}
 	}
 	switch {
 	case word == "good", word == "slow", word == "later", word == "needs" && isUp():
@@ -180,6 +183,16 @@ func (w *goWorker) handle(ctx context.Context, p *workerProcess, name string, it
 		<-w.ended
 	}
 	return errors.New("boom")
+}
+
+// pause is a job's work, in simulated time. It returns false if the case has ended meanwhile.
+func (w *goWorker) pause(length time.Duration) bool {
+	select {
+	case <-time.After(length):
+		return true
+	case <-w.ended:
+		return false
+	}
 }
 
 func (w *goWorker) do(step string) string {

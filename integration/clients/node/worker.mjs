@@ -51,6 +51,7 @@ class Worker {
       throw new PostponeError(Number(ms))
     }
     await sleep(Number(ms))
+    while (word === 'slow' && !await db.exists(`${name}:up`)) await sleep(100)
     if (word === 'good' || word === 'slow' || (word === 'needs' && await db.exists(`${name}:up`))) return
     if (word === 'quit') return sleep(600_000, null, { signal: item.signal }).catch(() => {})
     if (word === 'final') throw new PermanentError('boom')

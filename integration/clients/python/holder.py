@@ -2,11 +2,11 @@
 
 import asyncio
 import logging
-import sys
 import threading
 import time
 
 import redis
+from steps import read_steps
 
 import coordd
 import coordd.asyncio
@@ -149,8 +149,7 @@ async def answer(address, *step):
 
 async def main():
     async with asyncio.TaskGroup() as steps:
-        while line := await asyncio.to_thread(sys.stdin.readline):
-            address, *step = line.split()
+        async for address, *step in read_steps():
             if step == ["cancel"]:
                 tasks[address].cancel()
             elif step == ["close"]:

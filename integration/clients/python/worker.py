@@ -9,8 +9,12 @@ import sys
 import threading
 import time
 
+from steps import read_steps
+
 import coordd
 import coordd.asyncio
+
+POLL_INTERVAL = 0.1
 
 log = []  # the messages, each with its traceback
 
@@ -94,11 +98,12 @@ def conclude(word, seconds, is_up):
         raise (AssertionError if word == "panic" else ValueError)("boom")
 
 
-async def sleep_through_cancellation(seconds):
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
+async def ignoring_cancellation(work):
+    task = asyncio.ensure_future(work)
+    while not task.done():
         with contextlib.suppress(asyncio.CancelledError):
-            await asyncio.sleep(end - time.monotonic())
+            await asyncio.wait([task])
+    return task.result()
 
 
 class AsyncWorker(Worker):
@@ -112,24 +117,27 @@ class AsyncWorker(Worker):
         return await coordd.asyncio.connect(self.address, decode_responses=True)
 
     async def work(self, db, name, queue):
+        async def run(item, word, seconds):
+            await db.rpush(name + ":log", f"{item.value}/{item.tries}")
+            if word == "after":
+                raise coordd.RetryAfterError(seconds)
+            if word != "later":
+                await asyncio.sleep(seconds)
+            while word == "slow" and not await db.exists(name + ":up"):
+                await asyncio.sleep(POLL_INTERVAL)
+            if word == "quit":
+                with contextlib.suppress(asyncio.CancelledError):
+                    await asyncio.sleep(600)
+            if word == "crash":
+                in_background(self.restart(db))
+            if word in ("crash", "hang"):
+                await ignoring_cancellation(asyncio.Event().wait())
+            conclude(word, seconds, word in ("needs", "later") and await db.exists(name + ":up"))
+
         async def handle(item):
             with self.handling(item) as (word, seconds):
-                await db.rpush(name + ":log", f"{item.value}/{item.tries}")
-                if word == "after":
-                    raise coordd.RetryAfterError(seconds)
-                if word == "slow":
-                    await sleep_through_cancellation(seconds)
-                elif word != "later":
-                    await asyncio.sleep(seconds)
-                if word == "quit":
-                    with contextlib.suppress(asyncio.CancelledError):
-                        await asyncio.sleep(600)
-                if word == "crash":
-                    in_background(self.restart(db))
-                while word in ("crash", "hang"):
-                    with contextlib.suppress(asyncio.CancelledError):
-                        await asyncio.sleep(600)
-                conclude(word, seconds, word in ("needs", "later") and await db.exists(name + ":up"))
+                running = run(item, word, seconds)
+                await (ignoring_cancellation(running) if word in ("slow", "hang") else running)
 
         await queue.work(handle, self.concurrency)
 
@@ -158,6 +166,8 @@ class SyncWorker(Worker):
                     raise coordd.RetryAfterError(seconds)
                 if word != "later":
                     time.sleep(seconds)
+                while word == "slow" and not db.exists(name + ":up"):
+                    time.sleep(POLL_INTERVAL)
                 if word == "quit":
                     item.wait_lost()
                 if word == "crash":
@@ -198,8 +208,8 @@ async def answer(address, step, *args):
 async def main():
     logging.getLogger("coordd").addHandler(Log())
     async with asyncio.TaskGroup() as steps:
-        while line := await asyncio.to_thread(sys.stdin.readline):
-            steps.create_task(answer(*line.split()))
+        async for words in read_steps():
+            steps.create_task(answer(*words))
 
 
 asyncio.run(main())

@@ -23,7 +23,7 @@ import (
 // as in "good:200/1", and then does this:
 //
 //	good:MS     succeeds after that time
-//	slow:MS     does the same, and never looks at its cancellation
+//	slow:0      succeeds once the key QUEUE:up exists, and never looks at its cancellation
 //	fail:MS     fails with the text "boom" after that time
 //	panic:0     panics or throws, with the same text
 //	needs:0     fails like that unless the key QUEUE:up exists
@@ -104,9 +104,9 @@ var timeLimitRows = []row{
 	{"a late failure", "jobs", "push NAME fail:2000 1; work NAME 1 tries=2 delay=1 timeout=1000 ttl=600000 -> started; " +
 		"settled NAME -> 0/0/0/1; sleep; failures -> 2; settled NAME -> 0/0/0/1; stop -> stopped"},
 	lateSuccess,
-	{"a late success of the last try", Uncancelled, "push NAME slow:2500 1; work NAME 1 tries=1 timeout=1000 -> started; " +
-		"until failures -> 1; settled NAME -> 0/0/0/0; LLEN NAME:log -> 1; stop -> stopped"},
-	{"a success in time", "jobs", "push NAME slow:0 1; work NAME 1 timeout=600000 -> started; settled NAME -> 0/0/0/0; stop -> stopped; " +
+	{"a late success of the last try", Uncancelled, "push NAME slow:0 1; work NAME 1 tries=1 timeout=1000 -> started; " +
+		"settled NAME -> 0/0/0/1; until failures -> 1; INCR NAME:up -> 1; settled NAME -> 0/0/0/0; LLEN NAME:log -> 1; stop -> stopped"},
+	{"a success in time", "jobs", "push NAME good:0 1; work NAME 1 timeout=600000 -> started; settled NAME -> 0/0/0/0; stop -> stopped; " +
 		"failures -> 0; sent FORCE -> 0"},
 }
 
@@ -151,8 +151,8 @@ var suspectRows = []row{
 
 var stopRows = []row{
 	stopDeadline,
-	{"a result after the deadline is ignored", "jobs", "push NAME slow:3000 1; work NAME 1 stop-timeout=1 -> started; await NAME:log; " +
-		"stop -> stopped; sleep; settled NAME -> 1/0/0/0; failures -> 0"},
+	{"a result after the deadline is ignored", "jobs", "push NAME slow:0 1; work NAME 1 stop-timeout=1 -> started; await NAME:log; " +
+		"stop -> stopped; INCR NAME:up -> 1; sleep; settled NAME -> 1/0/0/0; sent ACK -> 0; failures -> 0"},
 	{"a job may finish before the deadline", "jobs", "push NAME good:1000 1; work NAME 2 stop-timeout=600000 -> started; await NAME:log; " +
 		"promptly stop -> stopped; settled NAME -> 0/0/0/0"},
 	{"a stop has no deadline by default", "jobs", "push NAME good:3000 1; work NAME 1 -> started; await NAME:log; stop -> stopped; " +
@@ -196,8 +196,8 @@ var restrictedJobTable = []row{
 	{refusedPush.name, "jobs", restrict + refusedPush.steps},
 	{lateSuccess.name, Uncancelled, restrict + lateSuccess.steps},
 	{"QUEUERETRY is refused", "jobs", restrict + refusedRetry},
-	{"QUEUEDISCARD is refused", Uncancelled, restrict + "push NAME slow:2000 1; work NAME 1 tries=1 timeout=1000 -> started; " +
-		"settled NAME -> 0/0/0/1; sleep; settled NAME -> 0/0/0/1; sent QUEUEDISCARD -> 1; stop -> stopped"},
+	{"QUEUEDISCARD is refused", Uncancelled, restrict + "push NAME slow:0 1; work NAME 1 tries=1 timeout=1000 -> started; " +
+		"settled NAME -> 0/0/0/1; INCR NAME:up -> 1; sleep; settled NAME -> 0/0/0/1; sent QUEUEDISCARD -> 1; stop -> stopped"},
 }
 
 // olderJobTable is for a cluster below feature version 7.
@@ -215,8 +215,8 @@ var selectorJobTable = []row{
 
 // These rows are in several tables.
 var (
-	lateSuccess = row{"a late success", Uncancelled, "push NAME slow:2500 1; work NAME 2 tries=3 delay=1 timeout=1000 ttl=600000 -> started; " +
-		"settled NAME -> 0/0/0/0; LLEN NAME:log -> 1; failures -> 1; stop -> stopped"}
+	lateSuccess = row{"a late success", Uncancelled, "push NAME slow:0 1; work NAME 2 tries=3 delay=1 timeout=1000 ttl=600000 -> started; " +
+		"settled NAME -> 0/0/1/0; until failures -> 1; INCR NAME:up -> 1; settled NAME -> 0/0/0/0; LLEN NAME:log -> 1; failures -> 1; stop -> stopped"}
 	stopDeadline = row{"a stop has a deadline", "jobs", "push NAME hang:0 1; push NAME quit:0 1; " +
 		"work NAME 2 tries=1 ttl=600000 stop-timeout=300 -> started; until-count NAME:log hang:0/1 -> 1; until-count NAME:log quit:0/1 -> 1; " +
 		"promptly stop -> stopped; LLEN NAME -> 2; failures -> 0; mentions hang RESERVE NAME next PX 600000 MAXTRIES 1 COUNT 2"}
