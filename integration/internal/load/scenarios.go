@@ -2,19 +2,23 @@ package load
 
 import (
 	_ "embed"
+	"errors"
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
 	"coordd/resp"
 )
 
-// arrivalTime lets a step whose reply is not awaited take effect, also across groups on slow disks.
+// arrivalTime lets a step whose reply is not awaited take effect once it has begun, also across groups on slow disks.
 const arrivalTime = 400 * time.Millisecond
 
 // pollTime is the default request-timeout.
 const pollTime = 5 * time.Second
+
+const beginPollInterval = 20 * time.Millisecond
 
 //go:embed scenarios.txt
 var scenarioText string
@@ -83,15 +87,21 @@ func (s *scenario) step(line string) (got string, ok bool) {
 			commands = append(commands, args)
 		}
 	}
-	err := c.send(commands...)
 	switch line[1] {
 	case 'x':
 		c.leave()
 		delete(s.conns, line[0])
-		fallthrough
-	case '!':
 		time.Sleep(arrivalTime)
-		return "", err == nil
+		return "", true
+	case '!':
+		if err := s.begin(c, commands); err != nil {
+			return err.Error(), false
+		}
+		time.Sleep(arrivalTime)
+		return "", true
+	}
+	if err := c.send(commands...); err != nil {
+		return err.Error(), false
 	}
 	replies, err := c.receive(max(len(commands), 1))
 	if err != nil {
@@ -103,6 +113,30 @@ func (s *scenario) step(line string) (got string, ok bool) {
 		s.last = replies[len(replies)-1]
 	}
 	return got, ok
+}
+
+// begin sends commands, and waits until their node has begun to run them. It may first let them wait for
+// a stalled connection, for longer than arrivalTime.
+func (s *scenario) begin(c *worker, commands [][]string) error {
+	id, err := c.conn.Do("CLIENT", "ID")
+	if err != nil {
+		return err
+	}
+	if err := c.send(commands...); err != nil {
+		return err
+	}
+	observer := s.another(c.node)
+	if observer == nil {
+		return errors.New("no connection")
+	}
+	defer observer.leave()
+	for end := time.Now().Add(pollTime); time.Now().Before(end); time.Sleep(beginPollInterval) {
+		client, err := observer.conn.Do("CLIENT", "LIST", "ID", strconv.FormatInt(id.Int, 10))
+		if err != nil || !strings.Contains(client.Str, " cmd=client|id ") {
+			return err
+		}
+	}
+	return errors.New("the commands have not begun")
 }
 
 func (s *scenario) conn(name byte) *worker {
