@@ -102,7 +102,7 @@ func runBalancerFault(t *testing.T, fault string, before, after policy) {
 func TestClientsKeepTheirConnectionsBehindAHealthyBalancer(t *testing.T) {
 	slow(t)
 	t.Parallel()
-	// The Node driver has two clients. Python probes on the connections of its renewals, and may need both at once.
+	// The Node driver has two clients. Python's subscriber probes too while it connects.
 	probesPerNode := map[string]int64{"go": 1, "node": 2, "sync": 2, "asyncio": 2}
 	for name, test := range map[string]struct {
 		policy policy
@@ -267,14 +267,37 @@ type balancer struct {
 // front counts the connections of one client.
 type front struct {
 	dials  atomic.Int64
-	probes atomic.Int64 // are open, and have carried ROLE but no work
+	probes atomic.Int64 // are open, and exist for probes
 	closed atomic.Int64 // by the client, after they had carried work
 }
 
 var (
-	probeCommand = regexp.MustCompile(`(?i)\nROLE\r`)
-	workCommand  = regexp.MustCompile(`(?i)\n(INCRBY|CHANGES|BLPOP|SUBSCRIBE)\r`)
+	probeCommand     = regexp.MustCompile(`(?i)\nROLE\r`)
+	discoveryCommand = regexp.MustCompile(`(?i)\nSENTINEL\r`)
+	upkeepCommand    = regexp.MustCompile(`(?i)\n(LOCK|LEASE|PEXPIREMEMBER|PERSIST)\r`) // renewals and acknowledgements
+	workCommand      = regexp.MustCompile(`(?i)\n(INCRBY|CHANGES|BLPOP|SUBSCRIBE)\r`)
 )
+
+// connectionUse is what a connection has carried.
+type connectionUse struct {
+	probes, discovery, upkeep, work bool
+	openedByProbe                   bool
+}
+
+func (u *connectionUse) add(request []byte) {
+	if !u.probes && probeCommand.Match(request) {
+		u.probes, u.openedByProbe = true, !u.discovery && !u.upkeep
+	}
+	u.discovery = u.discovery || discoveryCommand.Match(request)
+	u.upkeep = u.upkeep || upkeepCommand.Match(request)
+	u.work = u.work || workCommand.Match(request)
+}
+
+// isForProbes is false if a probe has only borrowed the connection. Python's take any idle one of the
+// upkeep, which has as many as its commands have ever overlapped.
+func (u *connectionUse) isForProbes() bool {
+	return u.probes && !u.work && (u.openedByProbe || !u.upkeep)
+}
 
 func newBalancer() *balancer { return &balancer{fronts: map[string]*front{}} }
 
@@ -324,7 +347,8 @@ func (f *front) pass(client net.Conn, node string) {
 		defer client.Close()
 		io.Copy(client, upstream)
 	}()
-	var probes, works bool
+	var use connectionUse
+	var probes bool
 	setProbing := func(now bool) {
 		switch {
 		case now && !probes:
@@ -336,11 +360,11 @@ func (f *front) pass(client net.Conn, node string) {
 	}
 	defer setProbing(false)
 	_, err = io.Copy(writerFunc(func(request []byte) (int, error) {
-		works = works || workCommand.Match(request)
-		setProbing(!works && (probes || probeCommand.Match(request)))
+		use.add(request)
+		setProbing(use.isForProbes())
 		return upstream.Write(request)
 	}), client)
-	if works && !errors.Is(err, net.ErrClosed) {
+	if use.work && !errors.Is(err, net.ErrClosed) {
 		f.closed.Add(1)
 	}
 }
