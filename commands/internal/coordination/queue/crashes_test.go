@@ -159,3 +159,32 @@ func TestASuspectThatNeverRunsAloneIsGivenUpAfterTheLongestDelay(t *testing.T) {
 		expect(t, options, crashes, fmt.Sprint(want))
 	}
 }
+
+// A poison job behind a rate limit. Its crashes use its tries, and then no postponement clears it.
+func TestAJobThatPostponesBetweenCrashesIsGivenUp(t *testing.T) {
+	for _, maxTries := range []int{1, 2, 3, 4, 30} {
+		for _, postponements := range []int{1, 5} {
+			for _, canRunAlone := range []bool{true, false} {
+				r := newRig(t)
+				r.do("LPUSH q job")
+				reserve, crashes := fmt.Sprintf("RESERVE q w PX 100 MAXTRIES %d CONCURRENT SUSPECTS", maxTries), 0
+				for ; r.do("LLEN {q}:dead").Int == 0 && crashes < 100; crashes++ {
+					for range postponements {
+						r.do("NACK q %d POSTPONE 1", r.do("%s", reserve).Elems[0].Int)
+						r.pass(1)
+					}
+					if item := r.do("%s", reserve).Elems; canRunAlone && item[3].Int == 1 {
+						r.do("EXTEND q %d ALONE 100", item[0].Int)
+					}
+					r.pass(100)
+					r.pass(30 * minute)
+				}
+				want := max(maxTries+1, 3)
+				if !canRunAlone {
+					want += 10
+				}
+				expect(t, fmt.Sprint("crashes with ", maxTries, " tries, alone: ", canRunAlone), crashes, fmt.Sprint(want))
+			}
+		}
+	}
+}

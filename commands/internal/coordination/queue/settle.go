@@ -121,7 +121,8 @@ func nack(tx *store.Tx, args []string) resp.Reply {
 	f := newFailure(tx, ticket, i, o.reason)
 	i.batched, i.alone, i.back = false, false, o.back
 	switch {
-	case o.untried && o.delay != 0: // postponed, so it has run without a crash
+	case o.untried && o.delay != 0 && !i.isExhausted():
+		// It was postponed, so it has run without a crash. On the last try its crashes must add up, since they use no more tries.
 		i.history = history{tries: i.tries - 1}
 	case o.untried:
 		i.tries--
