@@ -20,7 +20,7 @@ func (c chain) extended(presented, cas []*x509.Certificate, now time.Time) chain
 		return c
 	}
 	issuers := presented
-	if !slices.ContainsFunc(cas, c.has) {
+	if !c.reaches(cas) {
 		issuers = slices.Concat(presented, cas)
 	}
 	best := c
@@ -29,17 +29,20 @@ func (c chain) extended(presented, cas []*x509.Certificate, now time.Time) chain
 			continue
 		}
 		path := append(slices.Clip(c), issuer).extended(presented, cas, now)
-		if len(best) == len(c) || path.isBetter(best, now) {
+		if len(best) == len(c) || path.isBetter(best, cas, now) {
 			best = path
 		}
 	}
 	return best
 }
 
-// isBetter prefers a chain with valid dates, then one that ends in a root, and then the one that lasts longer.
-func (c chain) isBetter(other chain, now time.Time) bool {
+// isBetter prefers a chain that reaches one of cas, then one with valid dates, then one that ends in a root,
+// and then the one that lasts longer.
+func (c chain) isBetter(other chain, cas []*x509.Certificate, now time.Time) bool {
 	isValid := c.checkDates(now) == nil
 	switch {
+	case c.reaches(cas) != other.reaches(cas):
+		return c.reaches(cas)
 	case isValid != (other.checkDates(now) == nil):
 		return isValid
 	case isRoot(c.top()) != isRoot(other.top()):
@@ -51,6 +54,8 @@ func (c chain) isBetter(other chain, now time.Time) bool {
 func (c chain) top() *x509.Certificate { return c[len(c)-1] }
 
 func (c chain) has(cert *x509.Certificate) bool { return slices.ContainsFunc(c, cert.Equal) }
+
+func (c chain) reaches(cas []*x509.Certificate) bool { return slices.ContainsFunc(cas, c.has) }
 
 // expiring returns the certificate that expires first.
 func (c chain) expiring() *x509.Certificate {

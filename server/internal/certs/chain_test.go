@@ -166,3 +166,31 @@ func TestPeersNeedNoCrossCertificateOfTheirRoot(t *testing.T) {
 		n.expect("renewed", "")
 	})
 }
+
+// Peers need a path to one of the node's CAs, however long another path lasts.
+func TestALongerPathDoesNotHideTheNodesCA(t *testing.T) {
+	withNode(t, true, func(n *node) {
+		const soon, late = 5 * day, 400 * day
+		root := issue("root", nil, -day, late)
+		intermediate := issue("intermediate", root, -day, late)
+		otherRoot := issue("other root", nil, -day, late)
+		expiringRoot := issue("expiring root", nil, -day, soon)
+		for name, c := range map[string]struct{ ca, cross *issued }{
+			"an older copy of the root":         {ca: reissue(root, root, -day, soon)},
+			"an older copy of the intermediate": {ca: reissue(intermediate, root, -day, soon)},
+			"the issuer of a cross-certificate": {expiringRoot, reissue(root, expiringRoot, -day, late)},
+			"a cross-certificate":               {otherRoot, reissue(root, otherRoot, -day, soon)},
+		} {
+			presented := []*issued{issue(name, intermediate, -day, 90*day), intermediate, root}
+			if c.cross != nil {
+				presented = append(presented, c.cross)
+			}
+			n.write("tls-ca-cert-file", c.ca)
+			n.write("tls-cert-file", presented...)
+			n.expect(name, "")
+			if left := time.Until(n.Health().Expiring.NotAfter); left > soon {
+				n.t.Errorf("%s expires in %v, but the node reports %v", name, soon, left)
+			}
+		}
+	})
+}
