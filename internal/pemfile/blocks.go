@@ -23,8 +23,8 @@ type block struct {
 }
 
 var (
-	marker     = regexp.MustCompile(`-----(BEGIN|END) ([A-Z0-9 #]+)-----`)
-	headerLine = regexp.MustCompile(`(?m)^[\w -]+: .*$`)
+	marker  = regexp.MustCompile(`-----(BEGIN|END) ([A-Z0-9 #]+)-----`)
+	headers = regexp.MustCompile(`^(\s*.*:.*)+`) // as for encoding/pem, the first lines that have a colon
 )
 
 // splitBlocks finds the blocks in a file's content. With an error it returns those before the damage.
@@ -90,7 +90,7 @@ func (b *block) unterminated() error {
 }
 
 func (b *block) decode() ([]byte, error) {
-	encoded := strings.Fields(headerLine.ReplaceAllString(b.body, ""))
+	encoded := strings.Fields(headers.ReplaceAllString(b.body, ""))
 	der, err := base64.StdEncoding.DecodeString(strings.Join(encoded, ""))
 	if err != nil {
 		return nil, b.errorf("the %s is damaged: %w", b.label, err)

@@ -82,6 +82,7 @@ var savedForms = map[string]func(string) string{
 	"one line":         strings.NewReplacer("\n", " ").Replace,
 	"with attributes":  func(s string) string { return "Bag Attributes\n    friendlyName: Zoë\nsubject=CN = x\n" + s },
 	"with a header":    func(s string) string { return strings.Replace(s, "\n", "\nComment: from the vault\n\n", 1) },
+	"with odd headers": func(s string) string { return strings.Replace(s, "\n", "\nA:b\nEmpty:\nx.y:\tz\n", 1) },
 	"with a comment":   func(s string) string { return "# Főtanúsítvány\n" + s },
 }
 
