@@ -11,9 +11,10 @@ const (
 	FeatureV5 = 5 // release 0.5.0
 	FeatureV6 = 6 // release 0.6.0
 	FeatureV7 = 7 // release 0.7.0
-	FeatureV8 = 8
+	FeatureV8 = 8 // release 0.8.0
+	FeatureV9 = 9
 
-	LatestFeatureVersion = FeatureV8
+	LatestFeatureVersion = FeatureV9
 )
 
 // SetFeatureVersion sets the version under which later entries run. A new Store has the

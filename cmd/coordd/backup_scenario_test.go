@@ -190,3 +190,21 @@ func verifyFilledSinceV7(c backupClient) {
 	c.expect("kernel upgrade", "PICKINFO web FULL")
 	c.expect("*1 $2 up", "PICK web COUNT 2")
 }
+
+// fillSinceV8 adds a paused queue, and a declared pool with a reason for a member's health. It follows fillSinceV7.
+func fillSinceV8(c backupClient) {
+	c.expect("+OK", "AUTH secret")
+	c.expect(":1", "QUEUEPUSH paused job")
+	c.expect(":1", "QUEUEPAUSE paused")
+	c.expect(":2", "SADD declared sick up")
+	c.expect(":1", "POOLDECLARE declared")
+	c.expect(":1", "PICKMARK declared sick DOWN REASON", "disk full")
+}
+
+// verifyFilledSinceV8 checks the state of fillSinceV8. The client must be logged in.
+func verifyFilledSinceV8(c backupClient) {
+	c.expect(":1", "QUEUERESUME paused")
+	c.expect("job :1", "RESERVE paused worker PX 3600000")
+	c.expect("disk full", "PICKINFO declared FULL")
+	c.expect("*1 $2 up", "PICK declared COUNT 2")
+}

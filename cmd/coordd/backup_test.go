@@ -64,6 +64,7 @@ func TestBackupFixtures(t *testing.T) {
 			fillSinceV6(dialBackupClient(t, addr))
 			fillForBackup(t, addr)
 			fillSinceV7(dialBackupClient(t, addr))
+			fillSinceV8(dialBackupClient(t, addr))
 			output(t, "backup", "--addr", addr, "-a", "secret", file)
 		}
 		dir := restoreToNewDir(t, file, "--raft-log", raftLog)
@@ -86,6 +87,9 @@ func TestBackupFixtures(t *testing.T) {
 		}
 		if version >= store.FeatureV7 {
 			verifyFilledSinceV7(c)
+		}
+		if version >= store.FeatureV8 {
+			verifyFilledSinceV8(c)
 		}
 	}
 }

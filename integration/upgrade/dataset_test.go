@@ -113,6 +113,9 @@ func (b binaries) writeDataset(t *testing.T, n *cluster.Node, name string) *data
 	if b.FeatureVersion >= store.FeatureV7 {
 		reads = append(reads, d.writeSinceV7(t, n)...)
 	}
+	if b.FeatureVersion >= store.FeatureV8 {
+		reads = append(reads, d.writeSinceV8(t, n)...)
+	}
 	for _, s := range all {
 		d.run(t, n, s.write)
 		reads = append(reads, s.read)
@@ -178,6 +181,18 @@ func (d *dataset) writeSinceV7(t *testing.T, n *cluster.Node) (reads []string) {
 	}
 	d.run(t, n, "SADD %:web drained up; POOLDRAIN %:web drained REASON upgrade; POOLFAIL %:web sick refused; POOLCONVERT %:web")
 	return []string{"FAILEDSCAN %:failing 0", "DEADSCAN %:failing 0", "RESERVEDSCAN %:failing 0 FULL", "PICKINFO %:web FULL"}
+}
+
+// writeSinceV8 is like writeSinceV5, for what feature version 7 lacks.
+func (d *dataset) writeSinceV8(t *testing.T, n *cluster.Node) (reads []string) {
+	t.Helper()
+	d.run(t, n, "QUEUEPUSH %:paused finished postponed ready")
+	for _, settle := range []string{"ACK %s", "NACK %s POSTPONE 3600000"} {
+		ticket := do(t, n, "RESERVE %s:paused worker PX 3600000", d.name).Elems[0].Int
+		d.run(t, n, fmt.Sprintf(settle, fmt.Sprint("%:paused ", ticket)))
+	}
+	d.run(t, n, "QUEUEPAUSE %:paused; SADD %:declared sick up; POOLDECLARE %:declared; PICKMARK %:declared sick DOWN REASON refused")
+	return []string{"QUEUEINFO %:paused", "RESERVEDSCAN %:paused 0 FULL", "PICKINFO %:declared FULL"}
 }
 
 // parse splits the text of a sample into commands and their arguments.

@@ -31,6 +31,7 @@ func Releases() []Release {
 		{"0.5.0", "4d87913bd2637ef83656bc3c5f0d5f79b1ae734d", 5, "raftfsm/internal/clock/clock.go"},
 		{"0.6.0", "240c314734f25bc119eed5b8f02e441125c4155a", 6, "raftfsm/internal/clock/clock.go"},
 		{"0.7.0", "8ed3c40c005dff77b400c1882eac60a1c1c65014", 7, "raftfsm/internal/clock/clock.go"},
+		{"0.8.0", "3424e9847e3bcacf78ad10564fa12e466532eff9", 8, "raftfsm/internal/clock/clock.go"},
 	}
 }
 

@@ -25,8 +25,9 @@ const (
 	FeatureV5     = 5 // release 0.5.0
 	FeatureV6     = 6 // release 0.6.0
 	FeatureV7     = 7 // release 0.7.0
-	FeatureV8     = 8
-	LatestFeature = FeatureV8
+	FeatureV8     = 8 // release 0.8.0
+	FeatureV9     = 9
+	LatestFeature = FeatureV9
 )
 
 // Limits of one entry.
