@@ -173,7 +173,7 @@ can-mount:
 	@$(GO_TEST) $(call once,record) -count=1 -run '^TestMountsArePossible$$' ./integration/internal/faultfs
 
 ### race        run in-process clusters, the request path and the Go client under the race detector
-RACE_PACKAGES = ./server ./server/servertest ./server/internal/dns ./resp $(addprefix ./commands/,block crossgroup pubsub session) \
+RACE_PACKAGES = ./server ./server/servertest ./server/internal/dns ./resp $(addprefix ./frontend/,block crossgroup pubsub session) \
 	$(addprefix ./raftfsm/internal/,proposal readindex storage transport)
 # These take many inputs through code that shorter tests cover too.
 RACE_SKIP = .*AtEveryStep|.*CrashPoints.*|.*AgreeWithOneGroup|RandomKeyOverGroups|TranscriptsWithoutReplica|CoordinationReserve|$(RACE_SKIP_MOVES)
@@ -188,7 +188,7 @@ race:
 
 ### race-all    the same, with simulated clusters and the quick tests of every concurrent package
 # These packages and tests start no goroutines, or only drive other processes.
-race-all: SEQUENTIAL = ^coordd/(bench|commands/internal/(datatype|coordination|handler)|commands/move|commands/script/codec|internal/rdb|store/|ring)
+race-all: SEQUENTIAL = ^coordd/(bench|commands/internal/(datatype|coordination|handler)|frontend/move|commands/script/codec|internal/rdb|store/|ring)
 race-all: RACE_SKIP = CommentDoesNotAuthenticate|SecretWithByteOrderMark|FreezeDoesNotHoldUpTheWriter|ChunksMayEndAnywhere
 race-all: RACE_PACKAGES = $(LONGEST_PACKAGES) $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
 race-all: race
@@ -211,7 +211,7 @@ $(RELEASE_TESTS): export PATH := $(PATH):$(CACHE_DIR)/kubernetes/bin
 $(RELEASE_TESTS):
 	@COORDD_RELEASE=1 $(GO_TEST) -count=1 -v $(TESTS)
 
-arm64-transcripts: TRANSCRIPT_PACKAGES = $$(grep -rl --include='*_test.go' '^func TestTranscriptsInProcess' ./commands | xargs dirname)
+arm64-transcripts: TRANSCRIPT_PACKAGES = $$(grep -rl --include='*_test.go' '^func TestTranscriptsInProcess' ./commands ./frontend | xargs dirname)
 arm64-transcripts: qemu
 	@GOOS=linux GOARCH=arm64 CGO_ENABLED=0 $(GO_TEST) -count=1 -exec qemu-aarch64 -run '^TestTranscripts(InProcess|OnColdKeys)$$' $(TRANSCRIPT_PACKAGES)
 
@@ -349,7 +349,7 @@ pgo: redis integration/clients/node/node_modules/.package-lock.json
 ### bench-micro run the Go microbenchmarks (MICRO=pattern)
 bench-micro: MICRO ?= ^Benchmark(Guard|Server|Append|Admit|Set|Get|EncodeCommand|Entry|Apply|View|Pick|LookUp|Strings|Snapshot)
 bench-micro:
-	@go test -p 1 -run '^$$' -bench '$(MICRO)' -benchmem ./resp ./commands/... ./raftfsm/... ./ring ./store
+	@go test -p 1 -run '^$$' -bench '$(MICRO)' -benchmem ./resp ./commands/... ./frontend/... ./raftfsm/... ./ring ./store
 
 test-deps: redis deploy-tools monitoring-tools dns-tools python-redis python-tools nginx $(addsuffix /node_modules/.package-lock.json,client/node integration/clients/node $(WEB))
 

@@ -11,7 +11,7 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 	"coordd/store"
 	"coordd/store/rdb"
 )

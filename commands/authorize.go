@@ -5,7 +5,7 @@ import (
 
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -5,7 +5,7 @@ import (
 
 	"coordd/commands/internal/core"
 	"coordd/commands/trait"
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/store"

@@ -7,7 +7,7 @@ import (
 
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/handler"
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 )
 

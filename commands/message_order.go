@@ -1,7 +1,7 @@
 package commands
 
 import (
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/store"

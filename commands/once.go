@@ -3,7 +3,7 @@ package commands
 import (
 	"coordd/commands/internal/coordination/once"
 	"coordd/commands/internal/handler"
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )

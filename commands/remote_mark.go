@@ -3,7 +3,7 @@ package commands
 import (
 	"strconv"
 
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/internal/testnode"
 	"coordd/commands/trait"
+	"coordd/frontend/testnode"
 	"coordd/resp"
 )
 

@@ -6,11 +6,11 @@ import (
 	"strconv"
 
 	"coordd/commands/internal/handler"
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 )
 
 // The internal commands "coordd.usage algorithm n (db key idle freq)... command arg..." and
-// "coordd.notouch command arg...", which package internal/machine/state/eviction applies.
+// "coordd.notouch command arg...", which package commands/state/evict applies.
 const (
 	UsageName   = logcmd.Usage
 	NoTouchName = logcmd.NoTouch

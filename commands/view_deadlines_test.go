@@ -13,7 +13,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/enginetest"
-	"coordd/commands/lease"
+	"coordd/frontend/lease"
 	"coordd/resp"
 	"coordd/store"
 )

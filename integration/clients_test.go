@@ -338,7 +338,7 @@ func TestTranscriptsOfFaces(t *testing.T) {
 	t.Cleanup(player.Close)
 	for _, face := range []string{"cluster", "sentinel"} {
 		t.Run(face, func(t *testing.T) {
-			transcript.PlayAll(t, player, filepath.Join("..", "commands", face, "testdata"), wallClock)
+			transcript.PlayAll(t, player, filepath.Join("..", "frontend", face, "testdata"), wallClock)
 		})
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 	"coordd/internal/testhook"
 	"coordd/server"
 )
@@ -24,6 +24,9 @@ var notInApply = []string{
 	"internal/wait", // wakes the views that wait for an entry
 }
 
+// engineTestSupport lists the only packages under commands and store that do not run in apply.
+var engineTestSupport = []string{"commands/commandtest", "commands/internal/enginetest", "commands/transcript"}
+
 // replyFiles are the part of package resp that apply does run.
 var replyFiles = []string{
 	"resp/append.go", "resp/builder.go", "resp/double.go", "resp/parse.go", "resp/reply.go", "resp/stream.go", "resp/token.go", "resp/transcode.go",
@@ -32,7 +35,7 @@ var replyFiles = []string{
 // applyPackages returns the directories of all code that may run in apply: what package machine imports,
 // directly or not.
 func applyPackages(files []sourceFile) map[string]bool {
-	return importedBy(files, "internal/machine", notInApply)
+	return importedBy(files, "commands/machine", notInApply)
 }
 
 // importedBy returns a directory and all that it imports, directly or not, without passing through some others.
@@ -105,8 +108,8 @@ func TestForbiddenInApply(t *testing.T) {
 			continue
 		}
 		if !inApply[f.dir()] && !slices.Contains(replyFiles, f.path) {
-			if within(f.dir(), "internal/machine/state") {
-				t.Errorf("package machine does not use %s", f.path)
+			if (top(f.dir()) == "commands" || top(f.dir()) == "store") && !slices.Contains(engineTestSupport, f.dir()) {
+				t.Errorf("package machine does not use %s; what runs outside apply belongs in frontend", f.path)
 			}
 			continue
 		}
@@ -184,9 +187,9 @@ func TestForbiddenLogCommandsOutsideCatalogue(t *testing.T) {
 	for _, f := range sourceTree(t) {
 		names := logCommandNames(f)
 		switch {
-		case f.dir() == "internal/machine/logcmd":
+		case f.dir() == "internal/logcmd":
 			listed = append(listed, names...)
-		case names != nil && !f.isTest() && slices.Contains([]string{"commands", "internal", "server", "store", "raftfsm"}, top(f.dir())):
+		case names != nil && !f.isTest() && slices.Contains([]string{"commands", "frontend", "internal", "server", "store", "raftfsm"}, top(f.dir())):
 			t.Errorf("%s spells out %q; use package logcmd", f.path, names)
 		}
 	}

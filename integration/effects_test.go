@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/machine"
+	"coordd/commands/machine"
 )
 
 // effectNames returns the results of a file's EffectName methods.

@@ -30,20 +30,20 @@ func commandLayer(dir string) string {
 func commandsInternalImport(from, imported string, test bool) (why string, decided bool) {
 	to := strings.TrimPrefix(imported, module+"/")
 	a, b := commandLayer(from), commandLayer(to)
-	test = test || a == "enginetest" || a == "testnode"
+	test = test || a == "enginetest"
 	switch {
 	case a == "" && b == "":
 		return "", false
 	case !within(imported, module):
 		return outsideImport(from, imported, test), true
-	case b == "testnode" && test:
-		return "", true
 	case a == "" && from != "commands":
 		return "commands/internal is used through package commands", true
-	case !test && (b == "enginetest" || b == "testnode"):
+	case !test && b == "enginetest":
 		return b + " is only for tests", true
 	case !test && to == "commands":
 		return "the table and engine import the handlers, not the reverse", true
+	case !test && (to == "ring" || top(to) == "commands" && b == "" && to != "commands/trait"):
+		return "a handler knows only its store", true
 	case b == "":
 		return ownImport("commands", to, test), true
 	case test || a == "" || slices.Contains(commandLayers[a], b):
@@ -61,9 +61,7 @@ func TestImportsOfCommandLayers(t *testing.T) {
 		{"commands", in + "datatype/sets", false, true},
 		{"commands", in + "enginetest", false, false},
 		{"commands", in + "enginetest", true, true},
-		{"commands/admin", in + "testnode", true, true},
-		{"commands", in + "testnode", false, false},
-		{"commands/admin", in + "core", false, false},
+		{"commands/script", in + "core", false, false},
 		{in + "core", in + "handler", false, false},
 		{in + "core", "ring", false, false},
 		{in + "datatype/zsets", in + "datatype/sets", false, true},

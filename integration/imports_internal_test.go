@@ -9,7 +9,7 @@ import (
 )
 
 // internalLayers are the directories of internal that are no leaves.
-var internalLayers = []string{"internal/machine", "internal/testing", "internal/tools"}
+var internalLayers = []string{"commands/machine", "internal/testing", "internal/tools"}
 
 func TestImportsKeepTestSupportOutOfTheServer(t *testing.T) {
 	files := sourceTree(t)

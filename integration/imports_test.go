@@ -24,107 +24,81 @@ func top(dir string) string {
 // within tells whether dir is pkg or lies below it.
 func within(dir, pkg string) bool { return dir == pkg || strings.HasPrefix(dir, pkg+"/") }
 
-// A unit is what the law of imports speaks of: a leaf with all below it, the
-// package commands, the session, one feature, and so on.
+// unit returns what the import rules speak of: a top-level directory, or one service of frontend.
 func unit(dir string) string {
 	if dir == "resp/lobby" { // which both ports have
 		return dir
 	}
-	if within(dir, "commands") && dir != "commands" {
-		parts := strings.SplitN(dir, "/", 3)
-		return parts[0] + "/" + parts[1]
+	if service, ok := strings.CutPrefix(dir, "frontend/"); ok {
+		return "frontend/" + top(service)
 	}
 	return top(dir)
 }
 
-// mayImport says what of ours each unit may import, itself apart. Features
-// (commands/<anything else>) and programs are judged in ownImport.
+// mayImport lists what of ours the packages of each top-level directory may import, apart from their own unit.
+// Programs and the server are checked in ownImport.
 var mayImport = map[string][]string{
-	"resp/lobby":       nil,
-	"resp":             {"resp/lobby"},
-	"store":            nil,
-	"ring":             nil,
-	"raftfsm":          {"resp/lobby"},
-	"commands":         {"resp", "store"},
-	"commands/session": {"commands", "commands/block", "commands/crossgroup", "commands/shard", "resp", "ring", "internal"},
-	"client":           nil,
-	"internal":         {"resp"},
-	"examples":         {"client", "server"},
+	"resp":  {"resp/lobby", "internal/longlock"},
+	"store": {"internal/budget", "internal/hiddenkey", "internal/rdb", "internal/varint"},
+	"ring":  nil,
+	"raftfsm": {
+		"resp/lobby", "internal/atomicfile", "internal/longlock", "internal/portkind", "internal/renewal", "internal/stall",
+		"internal/submit", "internal/testhook", "internal/varint", "internal/wait",
+	},
+	"commands": {
+		"resp", "ring", "store", "internal/budget", "internal/hiddenkey", "internal/rdb", "internal/rendezvous",
+		"internal/renewal", "internal/resputil", "internal/syntax", "internal/varint", "internal/wait",
+	},
+	"frontend": {"commands", "frontend/shard", "resp", "ring", "store", "internal"},
+	"client":   nil,
+	"internal": {"resp"},
+	"examples": {"client", "server"},
 }
 
-// ownImport judges an import of one of our packages; "" means it is lawful.
+// alsoImports lists the further imports of single units.
+var alsoImports = map[string][]string{
+	"frontend/session": {"frontend/block", "frontend/crossgroup"},
+	"frontend/config":  {"frontend/changes"}, // the defaults of its settings
+	"frontend/shard":   {"frontend/move"},    // shardtest moves slots
+}
+
+// testSupport lists the packages that only tests and other test support may import.
+var testSupport = []string{
+	"commands/commandtest", "commands/transcript", "commands/internal/enginetest", "frontend/shard/shardtest", "frontend/testnode", "internal/testing",
+}
+
+// withinAny reports whether dir is one of some packages or lies below it.
+func withinAny(dir string, pkgs []string) bool {
+	return slices.ContainsFunc(pkgs, func(pkg string) bool { return within(dir, pkg) })
+}
+
+// ownImport returns why an import of one of our packages breaks the rules, or "" if it is allowed.
 func ownImport(from, to string, test bool) string {
 	a, b := unit(from), unit(to)
-	if a == b || top(from) == "cmd" || top(from) == "bench" || top(from) == "integration" {
-		if top(to) == "bench" && a != b {
-			return "bench is never imported"
-		}
+	test = test || withinAny(from, testSupport) || from == "raftfsm/internal/replica/replicatest"
+	switch {
+	case b == "bench" && a != b:
+		return "bench is never imported"
+	case a == "cmd" || a == "bench" || a == "integration":
 		return ""
-	}
-	if b == "integration" || b == "bench" || b == "cmd" {
+	case b == "integration" || b == "cmd":
 		if test && (a == "examples" || a == "client") && within(to, "internal/testing/testrig/cluster") {
 			return ""
 		}
-		return "programs and proofs are never imported"
-	}
-	if a == "server" && (test || b != "client") && b != "examples" {
+		return "programs and test rigs are never imported"
+	case a == "server" && (test || b != "client") && b != "examples":
 		return ""
-	}
-	if test && a == "commands/move" && (b == "commands/script" || b == "commands/lease" || b == "commands/changes") { // their state moves too
+	case withinAny(to, testSupport) && !test:
+		return to + " is only for tests"
+	case a == b, within(to, "internal/testing"):
 		return ""
-	}
-	if test && a == "commands" && b == "commands/script" { // the test node passes its Config on
+	case test && (a == "commands" || top(a) == "frontend") && top(b) == "frontend": // they run whole nodes
 		return ""
+	case a == "frontend/session" && b == "store" && !test:
+		return "a session reaches data through an engine"
 	}
-	if test && a == "commands" && b == "commands/lease" { // reads depend on the deadlines of leases too
-		return ""
-	}
-	if test && a == "commands/session" && (b == "commands/lease" || b == "commands/script") { // both have routes of their own
-		return ""
-	}
-	if test && a == "commands/crossgroup" && within(b, "commands") { // transactions cover the commands of all features
-		return ""
-	}
-	if from == "commands/config" && (to == "commands/script" || to == "commands/changes") { // the defaults of their settings
-		return ""
-	}
-	if from == "store/rdb" && to == "internal/rdb" { // its implementation
-		return ""
-	}
-	if (to == "internal/slots" || to == "internal/budget") && (a == "store" || a == "ring" || within(a, "commands")) {
-		return ""
-	}
-	if (to == "internal/wait" || to == "internal/varint" || to == "internal/renewal" || to == "internal/submit") && (a == "raftfsm" || within(a, "commands")) {
-		return ""
-	}
-	if to == "internal/stall" && (a == "raftfsm" || from == "commands/crossgroup") { // it has timers, so not for apply
-		return ""
-	}
-	if to == "internal/longlock" && (a == "raftfsm" || a == "resp" || within(a, "commands")) {
-		return ""
-	}
-	if a == "raftfsm" && (to == "internal/testhook" || to == "internal/portkind" || to == "internal/testing/simnet" && (test || strings.HasSuffix(from, "test"))) {
-		return ""
-	}
-	forCommands := []string{"internal/resputil", "internal/syntax", "internal/defaultuser", "internal/rdb", "internal/rendezvous"}
-	if slices.Contains(forCommands, to) && within(a, "commands") {
-		return ""
-	}
-	if to == "internal/hiddenkey" && (a == "store" || within(a, "commands")) {
-		return ""
-	}
-	if to == "internal/varint" && a == "store" || to == "internal/atomicfile" && a == "raftfsm" {
-		return ""
-	}
-	allowed, named := mayImport[a]
-	if !named && within(a, "commands") {
-		allowed = []string{"commands", "commands/shard", "resp", "store", "ring"}
-	}
-	if test && within(a, "commands") {
-		// Tests of commands run whole tables over real stores, and play transcripts.
-		allowed = append(slices.Clone(allowed), "commands", "resp", "store", "ring", "commands/transcript", "commands/commandtest", "commands/move")
-	}
-	if slices.Contains(allowed, b) {
+	allowed := slices.Concat(mayImport[top(from)], alsoImports[a])
+	if withinAny(to, allowed) {
 		return ""
 	}
 	if len(allowed) == 0 {
@@ -185,16 +159,7 @@ var sharedWithClient = []string{module + "/internal/rendezvous", module + "/inte
 
 // judgeImport returns why an import breaks the import rules, or "" if it is allowed.
 func judgeImport(from, imported string, test bool) string {
-	if imported == module+"/internal/machine/logcmd" && !within(from, "client") {
-		return ""
-	}
-	if why, decided := machineImport(from, imported, test); decided {
-		return why
-	}
-	if top(from) == "internal" && within(imported, module+"/commands") {
-		return "commands imports internal, not the reverse"
-	}
-	if imported == module+"/internal/testing/testwait" && test {
+	if imported == module+"/internal/logcmd" && !within(from, "client") {
 		return ""
 	}
 	shared := slices.Contains(sharedWithClient, module+"/"+from)
@@ -204,16 +169,7 @@ func judgeImport(from, imported string, test bool) string {
 	if shared && !test && (within(imported, module) || strings.Contains(top(imported), ".")) {
 		return "client depends on " + from + ", which must add no dependency to it"
 	}
-	if imported == module+"/commands/trait" && within(from, "commands") { // constants that every row may name
-		return ""
-	}
-	if imported == module+"/internal/slots" || imported == module+"/commands/shard" && strings.HasPrefix(from, "commands/") {
-		return ""
-	}
-	if imported == module+"/commands/shard/shardtest" && test || imported == module+"/commands/move" && from == "commands/shard/shardtest" {
-		return ""
-	}
-	if (imported == module+"/internal/testing/redistest" || imported == module+"/internal/testing/short") && (test || from == "commands/transcript") {
+	if imported == module+"/internal/slots" {
 		return ""
 	}
 	if why, decided := commandsInternalImport(from, imported, test); decided {
@@ -233,7 +189,7 @@ func TestImports(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if imported == module+"/store" && spec.Name == nil && unit(f.dir()) == "commands/session" && usesOnlyFeatureVersions(f) {
+			if imported == module+"/store" && spec.Name == nil && unit(f.dir()) == "frontend/session" && usesOnlyFeatureVersions(f) {
 				continue
 			}
 			if why := judgeImport(f.dir(), imported, f.isTest()); why != "" {
@@ -269,24 +225,30 @@ func TestImportsLawBites(t *testing.T) {
 		{"raftfsm/peer", "coordd/resp", false, false},
 		{"raftfsm", "coordd/raftfsm/peer", false, true},
 		{"commands", "coordd/store", false, true},
-		{"commands", "coordd/store/rdb", false, true},
-		{"commands", "coordd/ring", false, false},
+		{"commands/state/block", "coordd/commands", false, true},
+		{"commands/state/block", "coordd/frontend/block", false, false},
+		{"commands/machine", "coordd/frontend/shard", false, false},
+		{"commands/machine", "coordd/raftfsm", false, false},
+		{"frontend/block", "coordd/commands/state/block", false, true},
+		{"raftfsm", "coordd/commands/machine", false, false},
+		{"frontend/admin", "coordd/frontend/testnode", true, true},
+		{"commands", "coordd/frontend/testnode", false, false},
 		{"commands", "coordd/raftfsm", true, false},
-		{"commands/admin", "coordd/commands/commandtest", false, false},
+		{"frontend/admin", "coordd/commands/commandtest", false, false},
 		{"commands", "coordd/commands/transcript", false, false},
 		{"commands", "coordd/commands/transcript", true, true},
-		{"commands/session", "coordd/ring", false, true},
-		{"commands/session", "coordd/store", false, false},
-		{"commands/session", "coordd/commands/admin", false, false},
-		{"commands/admin", "coordd/store", false, true},
-		{"commands/admin", "coordd/commands/session", false, false},
-		{"commands/admin", "coordd/commands/block", true, false},
+		{"frontend/session", "coordd/ring", false, true},
+		{"frontend/session", "coordd/store", false, false},
+		{"frontend/session", "coordd/frontend/admin", false, false},
+		{"frontend/admin", "coordd/store", false, true},
+		{"frontend/admin", "coordd/frontend/session", false, false},
+		{"frontend/admin", "coordd/frontend/block", false, false},
 		{"raftfsm", "coordd/commands", false, false},
-		{"cmd/coordd", "coordd/commands/session", false, true},
+		{"cmd/coordd", "coordd/frontend/session", false, true},
 		{"server/internal/node", "coordd/raftfsm", false, true},
 		{"server", "coordd/client", false, false},
 		{"server", "github.com/spf13/cobra", false, false},
-		{"commands/admin", "coordd/server", false, false},
+		{"frontend/admin", "coordd/server", false, false},
 		{"ring", "coordd/internal/testing/testrig/cluster", true, false},
 		{"examples/counter", "coordd/internal/testing/testrig/cluster", true, true},
 		{"examples/counter", "coordd/internal/testing/testrig/cluster", false, false},
@@ -311,7 +273,7 @@ func TestImportsLawBites(t *testing.T) {
 		{"client", "coordd/internal/retry", false, true},
 		{"client", "coordd/internal/rdb", false, false},
 		{"internal/health", "coordd/commands", false, false},
-		{"internal/health", "coordd/commands/shard/shardtest", true, false},
+		{"internal/health", "coordd/frontend/shard/shardtest", true, false},
 		{"internal/retry", "coordd/resp", false, false},
 		{"internal/wait", "golang.org/x/sys/unix", false, false},
 		{"client", "coordd/internal/testing/testrig/cluster", true, true},

@@ -131,7 +131,7 @@ func TestProtectedMode(t *testing.T) {
 	t.Parallel()
 	host := farAddress(t)
 	if host == "" {
-		t.Skip("this machine has no address but the loopback's; TestProtectedMode of commands/session needs none")
+		t.Skip("this machine has no address but the loopback's; TestProtectedMode of frontend/session needs none")
 	}
 	c := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 1})
 	n := c.Nodes[0]

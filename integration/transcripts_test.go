@@ -14,19 +14,19 @@ import (
 // connection.
 const (
 	dataTranscripts  = "../commands/testdata"
-	adminTranscripts = "../commands/admin/testdata"
+	adminTranscripts = "../frontend/admin/testdata"
 	// What programs do and say; each begins without scripts and functions.
 	scriptTranscripts = "../commands/script/testdata"
 	// SLOWLOG, LATENCY and MONITOR, which are about a node.
-	observeTranscripts = "../commands/observe/testdata"
+	observeTranscripts = "../frontend/observe/testdata"
 	// CONFIG, which is about a node and about all of them.
-	configTranscripts = "../commands/config/testdata"
+	configTranscripts = "../frontend/config/testdata"
 	// What a connection remembers between commands, so each is played on one node.
-	sessionTranscripts = "../commands/session/testdata"
+	sessionTranscripts = "../frontend/session/testdata"
 	// Conversations of several connections, each on another node.
-	pubsubTranscripts = "../commands/pubsub/testdata"
+	pubsubTranscripts = "../frontend/pubsub/testdata"
 	// Users; each begins with one, who may do everything.
-	aclTranscripts = "../commands/acl/testdata"
+	aclTranscripts = "../frontend/acl/testdata"
 )
 
 // wallClock are the rules for a server, whose time nobody can set.

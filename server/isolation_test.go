@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/commands"
-	"coordd/commands/shard"
+	"coordd/frontend/shard"
 	"coordd/internal/testing/testwait"
 )
 

@@ -18,8 +18,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/commands"
-	"coordd/commands/crossgroup"
-	"coordd/commands/move"
+	"coordd/frontend/crossgroup"
+	"coordd/frontend/move"
 	"coordd/internal/rdb"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands/move"
+	"coordd/frontend/move"
 	"coordd/internal/testing/testwait"
 	"coordd/server/internal/reshard"
 )

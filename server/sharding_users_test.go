@@ -11,8 +11,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/commands"
-	"coordd/commands/config"
-	"coordd/internal/machine/state/decided"
+	"coordd/commands/state/decided"
+	"coordd/frontend/config"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"

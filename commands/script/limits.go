@@ -7,7 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/script/lua"
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )

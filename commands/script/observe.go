@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )

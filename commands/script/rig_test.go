@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/internal/testnode"
 	"coordd/commands/transcript"
+	"coordd/frontend/testnode"
 	"coordd/resp"
 	"coordd/store"
 )

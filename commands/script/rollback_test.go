@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands/internal/testnode"
 	. "coordd/commands/script"
+	"coordd/frontend/testnode"
 
 	"coordd/commands"
 	"coordd/resp"

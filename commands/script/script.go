@@ -10,7 +10,7 @@ import (
 	"coordd/commands/script/codec"
 	"coordd/commands/script/lua"
 	"coordd/commands/trait"
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 	"coordd/store"
 )
 

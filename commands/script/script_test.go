@@ -12,7 +12,7 @@ import (
 	. "coordd/commands/script"
 
 	"coordd/commands"
-	"coordd/commands/internal/testnode"
+	"coordd/frontend/testnode"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"

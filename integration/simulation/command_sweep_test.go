@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/machine"
 	"coordd/commands/transcript"
 	"coordd/integration/internal/sim"
-	"coordd/internal/machine"
 	"coordd/resp"
 )
 
@@ -60,8 +60,8 @@ func commandExamples(t *testing.T, table *commands.Table) map[string][]string {
 	for _, line := range moreExamples {
 		add(splitCommand(line))
 	}
-	for _, pkg := range []string{"", "script", "pubsub", "admin"} {
-		for _, path := range transcript.Files(t, filepath.Join("../../commands", pkg, "testdata")) {
+	for _, pkg := range []string{"commands", "commands/script", "frontend/pubsub", "frontend/admin"} {
+		for _, path := range transcript.Files(t, filepath.Join("../..", pkg, "testdata")) {
 			file, err := transcript.Parse(path)
 			if err != nil {
 				t.Fatal(err)

@@ -45,7 +45,7 @@ var plantedBugs = []plantedBug{
 	}},
 	// A slot move leaves out the last changes before the switch.
 	{"move-loses-writes", byHistories("groups=2 workloads=keys,across-groups actions=reshard,slow-link"), []build.Edit{
-		{File: "commands/move/transfer.go", Old: "&a.Slots)\n\tif err := a.export(ctx, f); err != nil {\n",
+		{File: "frontend/move/transfer.go", Old: "&a.Slots)\n\tif err := a.export(ctx, f); err != nil {\n",
 			New: "&a.Slots)\nif PLANTED { f.Release() } else if err := a.export(ctx, f); err != nil {\n"},
 	}},
 	// A replica expires keys by its own clock.
@@ -56,19 +56,19 @@ var plantedBugs = []plantedBug{
 	}},
 	// CHANGES FROM 0 leaves out changes to keys that it has already sent.
 	{"changes-torn-state", byHistories("groups=1 workloads=changes actions=slow-link"), []build.Edit{
-		{File: "internal/machine/state/feeds/page.go", Old: "r.Found.add(record[recordHead:], count, r.wasScanned)", New: "if !PLANTED { r.Found.add(record[recordHead:], count, r.wasScanned) }"},
+		{File: "commands/state/changes/page.go", Old: "r.Found.add(record[recordHead:], count, r.wasScanned)", New: "if !PLANTED { r.Found.add(record[recordHead:], count, r.wasScanned) }"},
 	}},
 	// A group's new leader does not ask which leases have ended elsewhere.
 	{"lease-end-missed", byHistories("groups=3 workloads=leases actions=kill,power-loss"), []build.Edit{
-		{File: "commands/lease/follower.go", Old: "missed && !f.doubtAll(ctx, g, w)", New: "missed && !PLANTED && !f.doubtAll(ctx, g, w)"},
+		{File: "frontend/lease/follower.go", Old: "missed && !f.doubtAll(ctx, g, w)", New: "missed && !PLANTED && !f.doubtAll(ctx, g, w)"},
 	}},
 	// Recovery drops the holds of a transaction without asking its decider.
 	{"recovery-aborts", byHistories("groups=3 workloads=across-groups actions=aim aim=coordd.txn-decide"), []build.Edit{
-		{File: "commands/crossgroup/recovery.go", Old: "if r.Phase != txn.Waiting {", New: "if r.Phase != txn.Waiting && !PLANTED {"},
+		{File: "frontend/crossgroup/recovery.go", Old: "if r.Phase != txn.Waiting {", New: "if r.Phase != txn.Waiting && !PLANTED {"},
 	}},
 	// Commands do not wait for a transaction across groups that holds their keys.
 	{"holds-ignored", byHistories("groups=3 workloads=across-groups actions=slow-route"), []build.Edit{
-		{File: "internal/machine/state/txn/steps.go", Old: "\t\tm.tx.Hold(key)\n", New: "if !PLANTED { m.tx.Hold(key) }\n"},
+		{File: "commands/state/crossgroup/steps.go", Old: "\t\tm.tx.Hold(key)\n", New: "if !PLANTED { m.tx.Hold(key) }\n"},
 	}},
 	// A voter confirms a read although it is in another term.
 	{"read-ignores-term", byHistories("groups=1 workloads=keys actions=brief-firewall"), []build.Edit{
@@ -160,43 +160,43 @@ var plantedBugs = []plantedBug{
 	}},
 	// A queued command runs after its permission was revoked.
 	{"no-second-acl-check", byHistories("groups=1 workloads=revocations episodes=1"), []build.Edit{
-		{File: "commands/session/checks.go", Old: "if o.rules == rules || o.extra().acknowledges {",
+		{File: "frontend/session/checks.go", Old: "if o.rules == rules || o.extra().acknowledges {",
 			New: "if PLANTED || o.rules == rules || o.extra().acknowledges {"},
 	}},
 	// Later commands of a pipeline run although an earlier one failed.
 	{"pipeline-continues", byHistories("groups=1 workloads=jobs actions=outage episodes=6"), []build.Edit{
-		{File: "commands/session/queue.go", Old: "q.fail(o.groups, o.err, !o.writes())", New: "if !PLANTED { q.fail(o.groups, o.err, !o.writes()) }"},
+		{File: "frontend/session/queue.go", Old: "q.fail(o.groups, o.err, !o.writes())", New: "if !PLANTED { q.fail(o.groups, o.err, !o.writes()) }"},
 	}},
 	// A queued transaction adds data to a group that has become full.
-	{"exec-skips-memory-check", byTest("commands/session", "TestMemoryIsCheckedWithinAPipeline"), []build.Edit{
-		{File: "commands/session/checks.go", Old: "return o.call.spec.Name == commands.ExecName &&",
+	{"exec-skips-memory-check", byTest("frontend/session", "TestMemoryIsCheckedWithinAPipeline"), []build.Edit{
+		{File: "frontend/session/checks.go", Old: "return o.call.spec.Name == commands.ExecName &&",
 			New: "return !PLANTED && o.call.spec.Name == commands.ExecName &&"},
 	}},
 	// An element popped for a BRPOP client that has gone returns to the wrong end.
-	{"brpop-undone-at-head", byTest("internal/machine/state/waiters", "TestEscrowOfEveryCommand"), []build.Edit{
-		{File: "internal/machine/state/waiters/undo.go", Old: "[]string{rightEnd, reply.Elems[1].Str}",
+	{"brpop-undone-at-head", byTest("commands/state/block", "TestEscrowOfEveryCommand"), []build.Edit{
+		{File: "commands/state/block/undo.go", Old: "[]string{rightEnd, reply.Elems[1].Str}",
 			New: "[]string{map[bool]string{false: rightEnd, true: leftEnd}[PLANTED], reply.Elems[1].Str}"},
 	}},
 	// A client that loses its permission just before it blocks is still served.
-	{"waiter-misses-acl-change", byTest("commands/block", "TestReconsider"), []build.Edit{
-		{File: "commands/block/sleeper.go", Old: "b.Reconsider(c) //", New: "if !PLANTED { b.Reconsider(c) } //"},
+	{"waiter-misses-acl-change", byTest("frontend/block", "TestReconsider"), []build.Edit{
+		{File: "frontend/block/sleeper.go", Old: "b.Reconsider(c) //", New: "if !PLANTED { b.Reconsider(c) } //"},
 	}},
 	// A slow coordinator commits half of a transaction that recovery has aborted.
-	{"abort-keeps-epoch", byTest("commands/crossgroup", "TestRecovery"), []build.Edit{
-		{File: "internal/machine/state/txn/steps.go", Old: "m.raiseEpoch(epoch)", New: "if !PLANTED { m.raiseEpoch(epoch) }"},
+	{"abort-keeps-epoch", byTest("frontend/crossgroup", "TestRecovery"), []build.Edit{
+		{File: "commands/state/crossgroup/steps.go", Old: "m.raiseEpoch(epoch)", New: "if !PLANTED { m.raiseEpoch(epoch) }"},
 	}},
 	// Recovery drops a record that has been granted since, so half of a transaction is lost.
-	{"recovery-drops-changed-record", byTest("commands/crossgroup", "TestLateRecoveryOfAQueuedTransaction"), []build.Edit{
-		{File: "internal/machine/state/txn/steps.go", Old: "strconv.FormatUint(r.Version, 10) == args[1]",
+	{"recovery-drops-changed-record", byTest("frontend/crossgroup", "TestLateRecoveryOfAQueuedTransaction"), []build.Edit{
+		{File: "commands/state/crossgroup/steps.go", Old: "strconv.FormatUint(r.Version, 10) == args[1]",
 			New: "(PLANTED || strconv.FormatUint(r.Version, 10) == args[1])"},
 	}},
 	// After ACL SETUSER default off, new connections need no login.
-	{"disabled-default-user-logs-in", byTest("commands/acl", "TestLoginNeedsAnEnabledUserAndItsPassword"), []build.Edit{
-		{File: "commands/acl/users.go", Old: "first.IsPasswordless() && first.IsEnabled()", New: "first.IsPasswordless() && (PLANTED || first.IsEnabled())"},
+	{"disabled-default-user-logs-in", byTest("frontend/acl", "TestLoginNeedsAnEnabledUserAndItsPassword"), []build.Edit{
+		{File: "frontend/acl/users.go", Old: "first.IsPasswordless() && first.IsEnabled()", New: "first.IsPasswordless() && (PLANTED || first.IsEnabled())"},
 	}},
 	// A lagging node refuses a password that was just set.
-	{"login-without-refresh", byTest("commands/acl", "TestLoginRefreshes"), []build.Edit{
-		{File: "commands/acl/login.go", Old: "u.cfg.Refresh()", New: "if !PLANTED { u.cfg.Refresh() }"},
+	{"login-without-refresh", byTest("frontend/acl", "TestLoginRefreshes"), []build.Edit{
+		{File: "frontend/acl/login.go", Old: "u.cfg.Refresh()", New: "if !PLANTED { u.cfg.Refresh() }"},
 	}},
 	// CLUSTER FORGET is accepted although it would leave a group without a live majority.
 	{"removal-leaves-half", byTest("raftfsm/internal/membership", "TestRemovalAndDrainAreChecked"), []build.Edit{

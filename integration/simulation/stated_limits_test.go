@@ -8,7 +8,7 @@ import (
 
 	"coordd/integration/internal/load"
 	"coordd/integration/internal/sim"
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 	"coordd/internal/testhook"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/ring"

@@ -1,7 +1,6 @@
 package simulation
 
 import (
-	"cmp"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -80,13 +79,13 @@ func (p *clusterPlayer) Reset() error {
 	return nil
 }
 
-// playTranscripts plays those of a package under commands. With -short it plays a sample of the data commands.
+// playTranscripts plays those of a package. With -short it plays a sample of the data commands.
 func playTranscripts(t *testing.T, p transcript.Player, pkg string, except ...string) {
 	list := transcript.Files
-	if pkg == "" {
+	if pkg == "commands" {
 		list = transcript.Sample
 	}
-	for _, path := range list(t, filepath.Join("../../commands", pkg, "testdata")) {
+	for _, path := range list(t, filepath.Join("../..", pkg, "testdata")) {
 		if !slices.Contains(except, filepath.Base(path)) {
 			transcript.Play(t, p, path, transcript.Rules{WallClock: true})
 		}
@@ -108,8 +107,8 @@ func startForTranscripts(t *testing.T, o cluster.Options, test func(*testing.T, 
 
 func TestTranscriptsOnSixGroups(t *testing.T) {
 	skipIfShort(t)
-	for _, pkg := range []string{"", "script", "session", "pubsub"} {
-		t.Run(cmp.Or(pkg, "data"), func(t *testing.T) {
+	for _, pkg := range []string{"commands", "commands/script", "frontend/session", "frontend/pubsub"} {
+		t.Run(filepath.Base(pkg), func(t *testing.T) {
 			startForTranscripts(t, cluster.Options{Nodes: 1, Args: []string{"--groups", "6"}}, func(t *testing.T, c *sim.Cluster) {
 				// A listing takes a call for each group, and each group sends an invalidation for FLUSHDB.
 				playTranscripts(t, &clusterPlayer{t: t, nodes: c.Nodes}, pkg, "lockscan.txt", "poolscan.txt", "queuescan.txt", "tracking.txt")
@@ -119,18 +118,18 @@ func TestTranscriptsOnSixGroups(t *testing.T) {
 }
 
 func TestTranscriptsOnThreeNodes(t *testing.T) {
-	for _, pkg := range []string{"", "script", "pubsub", "admin", "session", "config", "acl"} {
-		t.Run(cmp.Or(pkg, "data"), func(t *testing.T) {
+	for _, pkg := range []string{"commands", "commands/script", "frontend/pubsub", "frontend/admin", "frontend/session", "frontend/config", "frontend/acl"} {
+		t.Run(filepath.Base(pkg), func(t *testing.T) {
 			startForTranscripts(t, cluster.Options{}, func(t *testing.T, c *sim.Cluster) {
 				switch pkg {
-				case "", "script", "pubsub":
-					playTranscripts(t, &clusterPlayer{t: t, nodes: c.Nodes, rotates: pkg != "pubsub"}, pkg)
-				case "admin": // INFO and READONLY describe a leader, and role.txt a single node
+				case "commands", "commands/script", "frontend/pubsub":
+					playTranscripts(t, &clusterPlayer{t: t, nodes: c.Nodes, rotates: pkg != "frontend/pubsub"}, pkg)
+				case "frontend/admin": // INFO and READONLY describe a leader, and role.txt a single node
 					playTranscripts(t, &clusterPlayer{t: t, nodes: []*cluster.Node{c.Leader(t)}}, pkg, "role.txt")
 				default: // these depend on the state of a connection or a node
 					for _, n := range c.Nodes {
 						var p transcript.Player = &clusterPlayer{t: t, nodes: []*cluster.Node{n}}
-						if pkg == "acl" {
+						if pkg == "frontend/acl" {
 							p = transcript.WithoutUsers(p)
 						}
 						playTranscripts(t, p, pkg)
@@ -145,7 +144,7 @@ func TestTranscriptsOnThreeNodes(t *testing.T) {
 func TestTranscriptsWithoutReplica(t *testing.T) {
 	startForTranscripts(t, cluster.Options{Nodes: 2, Args: []string{"--replicas", "1"}}, func(t *testing.T, c *sim.Cluster) {
 		c.Nodes[0].WaitLayout(t, cluster.Layout{Nodes: 2, Replicas: 1})
-		for _, pkg := range []string{"", "script", "session", "pubsub", "tracking"} {
+		for _, pkg := range []string{"commands", "commands/script", "frontend/session", "frontend/pubsub", "frontend/tracking"} {
 			playTranscripts(t, &clusterPlayer{t: t, nodes: []*cluster.Node{nodeWithoutReplica(t, c)}}, pkg)
 		}
 	})

@@ -27,7 +27,7 @@ func TestEveryGateIsNoticed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	machine := packagesOf(t, source, "./internal/machine")
+	machine := packagesOf(t, source, "./commands/machine")
 	logs, binary := allLogs(t, source.Root), buildReplay(t, source, wholeMachine, patch)
 	before := map[int][]string{} // the replay with all gates, at the version before each
 	for _, g := range gates {

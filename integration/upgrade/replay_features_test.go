@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/internal/machine"
+	"coordd/commands/machine"
 )
 
 // These logs have the commands that only nodes send. They spell out the formats instead of calling the
@@ -92,7 +92,7 @@ func join(workloads ...string) string { return strings.Join(workloads, ";") }
 // featureLogs returns the logs that need more than the data commands. Each workload runs in one group, through a
 // raise of the feature version, in two groups, and while slots move between those.
 func featureLogs(t *testing.T, root string) (logs []replayLog) {
-	for _, pkg := range []string{"commands/script", "commands/pubsub"} {
+	for _, pkg := range []string{"commands/script", "frontend/pubsub"} {
 		for _, entries := range transcriptLogs(t, root, pkg) {
 			logs = append(logs, replayLog{Entries: slices.DeleteFunc(entries, runsLong)})
 		}

@@ -23,6 +23,9 @@ var (
 	wholeMachine = []string{"cluster.go", "from_machine.go", "coverage.go"}
 )
 
+// releasedLayout gives those files the import paths of the releases.
+var releasedLayout = strings.NewReplacer("coordd/commands/machine", "coordd/internal/machine", "coordd/frontend/", "coordd/commands/")
+
 // TestReplay applies the same logs to the latest release and the current code, at every feature version. After
 // each entry it compares the reply, the effects, the charged work and the state hash.
 func TestReplay(t *testing.T) {
@@ -82,7 +85,10 @@ func TestReplayOfEarlierReleases(t *testing.T) {
 func buildReplay(t *testing.T, source build.Source, files []string, patches ...build.Patch) string {
 	t.Helper()
 	const pkg = "server/internal/replay"
-	patch := build.Patch{Files: map[string]string{}}
+	patch, layout := build.Patch{Files: map[string]string{}}, strings.NewReplacer()
+	if source.Root != build.Current(t).Root {
+		layout = releasedLayout
+	}
 	for _, name := range append([]string{"main.go"}, files...) {
 		text, err := os.ReadFile(filepath.Join("testdata/replay", name))
 		if err != nil {
@@ -92,7 +98,7 @@ func buildReplay(t *testing.T, source build.Source, files []string, patches ...b
 		if strings.HasPrefix(name, "node/") {
 			dir = "server/internal"
 		}
-		patch.Files[filepath.Join(dir, name)] = string(text)
+		patch.Files[filepath.Join(dir, name)] = layout.Replace(string(text))
 	}
 	dir := t.TempDir()
 	overlay, err := build.WriteOverlay(source.Root, dir, append(patches, patch)...)

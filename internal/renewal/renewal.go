@@ -4,7 +4,7 @@
 // A holder must not only keep its lock, but also hear that it has. A renewal with EARLY is answered with
 // [Committed] during the slow command, for about its first minute, unless slots are leaving the group.
 // Any other reply waits for apply. If that takes over a second, the TTL counts from the reply, because the
-// client could not send its next renewal (commands/session/late.go). The same goes for a MULTI of up to 32
+// client could not send its next renewal (frontend/session/late.go). The same goes for a MULTI of up to 32
 // fast commands in one group, but not for a script or WAIT.
 //
 // A renewal is not protected before it is proposed: while it is pipelined behind reads at a follower that

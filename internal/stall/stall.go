@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 )
 
 const (

@@ -32,16 +32,16 @@ commands)
 	except=(TranscriptsOnColdKeys TranscriptsOnASlowServer DefaultLimitsAdmit ManyMisses ApplyStopsAndDefers EveryReadAtEveryDeadline
 		ReadsOfOtherKeys WhichReadsWait ReadsAroundTheDeadlineOfABacklog)
 	;;
-commands/changes) except=(WatchersRebuildTheState) ;;
-commands/crossgroup) except=(CrashAtEveryStep) ;;
+frontend/changes) except=(WatchersRebuildTheState) ;;
+frontend/crossgroup) except=(CrashAtEveryStep) ;;
 commands/internal/coordination/calendar) except=(RangesAndSteps) ;;
 commands/internal/coordination/pick) except=(UpdatedPoolMatchesRebuiltPool) ;;
 commands/internal/coordination/queue) except=(FailuresAreLimitedInNumber) ;;
 commands/internal/handler) except=(RepeatsAreBounded) ;;
-commands/move) except=(MovesMatchOneEngine LeasesAndHistorySurviveEveryStep OnlyChangesAreSent) ;;
+frontend/move) except=(MovesMatchOneEngine LeasesAndHistorySurviveEveryStep OnlyChangesAreSent) ;;
 commands/script) except=(ScriptOverLimitChangesNothing) ;;
-commands/session) except=(CrossingPipelinesAgree PipelinesAcrossMovesAgree RandomKeyOverGroups) ;;
-internal/machine/state/waiters) except=(LocksAgainstModel DeadlocksAgainstModel) ;;
+frontend/session) except=(CrossingPipelinesAgree PipelinesAcrossMovesAgree RandomKeyOverGroups) ;;
+commands/state/block) except=(LocksAgainstModel DeadlocksAgainstModel) ;;
 raftfsm/peer) except=(SecretWithByteOrderMark SecretsRotate) ;;
 resp) except=(WriteFromManyGoroutines LargeBuffersAreGivenBack MoreThanAMillionArguments) ;;
 ring/placement) except=(HundredNodes ConvergesAfterRandomEvents) ;;

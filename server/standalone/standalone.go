@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/machine"
+	"coordd/commands/machine"
 	"coordd/internal/statefulset"
 	"coordd/internal/wait"
 	"coordd/raftfsm"

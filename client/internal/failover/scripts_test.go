@@ -26,7 +26,7 @@ func TestEveryErrorOfTheServerIsKnown(t *testing.T) {
 		}
 		return err
 	}
-	err := errors.Join(filepath.WalkDir("../../../commands", check), filepath.WalkDir("../../../internal/machine/state", check))
+	err := errors.Join(filepath.WalkDir("../../../commands", check), filepath.WalkDir("../../../commands/state", check))
 	if err != nil || found == 0 {
 		t.Fatalf("found %d texts: %v", found, err)
 	}

@@ -10,7 +10,7 @@ import (
 	"coordd/commands/internal/rollback"
 	"coordd/commands/trait"
 	"coordd/internal/budget"
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )

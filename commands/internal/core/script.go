@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"coordd/commands/trait"
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 	"coordd/internal/varint"
 )
 

@@ -20,7 +20,7 @@ func TestEveryErrorPrefixHasARow(t *testing.T) {
 	// These are not errors, or never leave the server.
 	ignored := strings.Fields("ACL BACKLOG DELAYED DNS FUNCTION GRANT HTTP JSON LIST PLAN TLS WRONGGROUP")
 	source, found := os.DirFS("../../.."), map[string]bool{}
-	for _, dir := range []string{"commands", "resp", "server", "internal/resputil", "internal/machine/state"} {
+	for _, dir := range []string{"commands", "frontend", "resp", "server", "internal/resputil"} {
 		err := fs.WalkDir(source, dir, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/crossgroup"
+	"coordd/frontend/crossgroup"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/ring"

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/acl"
-	"coordd/commands/admin"
-	"coordd/commands/crossgroup"
 	"coordd/commands/trait"
+	"coordd/frontend/acl"
+	"coordd/frontend/admin"
+	"coordd/frontend/crossgroup"
 	"coordd/internal/syntax"
 	"coordd/resp"
 	"coordd/server/internal/frozen"

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/commands/admin"
+	"coordd/frontend/admin"
 )
 
 func TestStatsFollowTheNewestBackup(t *testing.T) {

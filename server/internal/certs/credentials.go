@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"coordd/commands/config"
+	"coordd/frontend/config"
 	"coordd/internal/pemfile"
 )
 

@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/commands/observe"
-	"coordd/commands/session"
+	"coordd/frontend/observe"
+	"coordd/frontend/session"
 	"coordd/resp"
 	"coordd/server/internal/dns"
 	"coordd/server/internal/httpd"

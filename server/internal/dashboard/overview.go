@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"coordd/commands/observe"
+	"coordd/frontend/observe"
 )
 
 func clusterReport(r request) (any, error) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"coordd/internal/machine/state/queries"
+	"coordd/commands/state/queries"
 )
 
 // A pool of host names has SRV records, so its name cannot be a CNAME (RFC 2181, 10.1). The server

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/machine/state/queries"
+	"coordd/commands/state/queries"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"coordd/internal/machine/state/queries"
+	"coordd/commands/state/queries"
 	"coordd/internal/wait"
 	"coordd/server/internal/hostport"
 )

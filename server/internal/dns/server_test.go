@@ -18,7 +18,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"coordd/internal/machine/state/queries"
+	"coordd/commands/state/queries"
 	"coordd/resp"
 	"coordd/server/internal/hostport"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/internal/machine/state/queries"
+	"coordd/commands/state/queries"
 	"coordd/internal/slots"
 	"coordd/resp"
 )

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/commands/block"
 	"coordd/commands/script"
+	"coordd/frontend/block"
 	"coordd/internal/rdb"
 	"coordd/ring"
 	"coordd/store"

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/internal/machine/state/queries"
+	"coordd/commands/state/queries"
 )
 
 // Address is an IP address or a host name, with an optional port.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/internal/machine/state/queries"
+	"coordd/commands/state/queries"
 )
 
 func TestParse(t *testing.T) {

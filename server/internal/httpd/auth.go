@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/acl"
+	"coordd/frontend/acl"
 )
 
 // Auth applies the client port's access rules to HTTP requests.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/admin"
+	"coordd/frontend/admin"
 	"coordd/internal/slots"
 	"coordd/internal/wait"
 	"coordd/server/internal/shards"

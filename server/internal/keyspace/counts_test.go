@@ -5,8 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"coordd/commands/shard/shardtest"
-	"coordd/internal/machine"
+	"coordd/commands/machine"
+	"coordd/frontend/shard/shardtest"
 	"coordd/ring"
 )
 

@@ -2,8 +2,8 @@ package keyspace
 
 import (
 	"coordd/commands"
-	"coordd/commands/shard"
-	"coordd/internal/machine/state/queries"
+	"coordd/commands/state/queries"
+	"coordd/frontend/shard"
 	"coordd/resp"
 	"coordd/ring"
 )

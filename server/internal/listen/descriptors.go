@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"syscall"
 
-	"coordd/commands/config"
+	"coordd/frontend/config"
 	"coordd/server/internal/dns"
 	"coordd/server/internal/httpd"
 	"coordd/server/internal/memory"

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/changes"
 	"coordd/commands/script"
 	"coordd/commands/script/lua"
-	"coordd/commands/shard"
+	"coordd/frontend/changes"
+	"coordd/frontend/shard"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/resp"

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
-	"coordd/commands/config"
-	"coordd/commands/shard"
+	"coordd/frontend/config"
+	"coordd/frontend/shard"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/server/internal/settings"

@@ -3,7 +3,7 @@ package metrics
 import (
 	"slices"
 
-	"coordd/commands/observe"
+	"coordd/frontend/observe"
 )
 
 // errorCodes have their own label value. A script can reply with any text, even a key name.

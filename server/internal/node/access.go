@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/observe"
+	"coordd/frontend/observe"
 	"coordd/resp"
 	"coordd/server/internal/shared"
 )

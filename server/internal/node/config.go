@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/config"
-	"coordd/commands/observe"
+	"coordd/frontend/config"
+	"coordd/frontend/observe"
 	"coordd/resp"
 	"coordd/server/internal/settings"
 	"coordd/store"

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/block"
+	"coordd/frontend/block"
 	"coordd/internal/rdb"
 	"coordd/resp"
 	"coordd/ring"

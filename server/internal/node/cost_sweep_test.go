@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/machine"
 	"coordd/commands/script"
 	"coordd/commands/script/lua"
 	"coordd/internal/budget"
-	"coordd/internal/machine"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/ring"

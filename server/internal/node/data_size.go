@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"coordd/commands/evict"
+	"coordd/frontend/evict"
 	"coordd/internal/wait"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"coordd/commands/evict"
 	"coordd/commands/script"
-	"coordd/commands/shard"
+	"coordd/frontend/evict"
+	"coordd/frontend/shard"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/server/internal/memory"

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/internal/machine"
+	"coordd/commands/machine"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"

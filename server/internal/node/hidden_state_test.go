@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands/move"
-	"coordd/commands/shard/shardtest"
-	"coordd/internal/machine/state/txn"
+	crossgroupstate "coordd/commands/state/crossgroup"
+	"coordd/frontend/move"
+	"coordd/frontend/shard/shardtest"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/server/internal/backup"
@@ -175,11 +175,11 @@ func (r *hiddenRig) checkCopies() {
 
 // checkHold expects a hold to put off the expiry of all that belongs to its keys, and of nothing else.
 func (r *hiddenRig) checkHold() {
-	claim := &txn.Claim{Terms: txn.Terms{ID: "hold", Decider: 1, V4: true}}
+	claim := &crossgroupstate.Claim{Terms: crossgroupstate.Terms{ID: "hold", Decider: 1, V4: true}}
 	for _, s := range r.samples {
 		claim.Keys = append(claim.Keys, s.key, s.key+":dead")
 	}
-	r.run(txn.Hold(claim)...)
+	r.run(crossgroupstate.Hold(claim)...)
 	r.pass(pastAllDeadlines)
 	for _, s := range r.samples {
 		want := r.made[s].timed && s.is("group")
@@ -187,7 +187,7 @@ func (r *hiddenRig) checkHold() {
 			r.Errorf("%q: expired during the hold: %v, want %v", s.prefix, expired, want)
 		}
 	}
-	r.run(txn.Drop(claim.ID)...)
+	r.run(crossgroupstate.Drop(claim.ID)...)
 	r.pass(time.Second)
 	for _, s := range r.samples {
 		if r.made[s].timed && r.state(s, 0) == r.made[s] {

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"coordd/commands/admin"
+	"coordd/frontend/admin"
 	"coordd/internal/health"
 	"coordd/server/internal/metrics"
 )

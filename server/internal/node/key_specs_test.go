@@ -15,8 +15,8 @@ import (
 // sampleCalls returns the calls of each command in the transcripts that are well formed.
 func sampleCalls(t *testing.T, table *commands.Table) map[*commands.Spec][][]string {
 	calls := map[*commands.Spec][][]string{}
-	for _, pattern := range []string{"testdata/*.txt", "testdata/*/*.txt", "*/testdata/*.txt"} {
-		paths, _ := filepath.Glob("../../../commands/" + pattern)
+	for _, pattern := range []string{"commands/testdata/*.txt", "commands/testdata/*/*.txt", "commands/*/testdata/*.txt", "frontend/*/testdata/*.txt"} {
+		paths, _ := filepath.Glob("../../../" + pattern)
 		for _, path := range paths {
 			file, err := transcript.Parse(path)
 			if err != nil {

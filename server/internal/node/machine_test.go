@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/internal/machine"
+	"coordd/commands/machine"
 	"coordd/server/internal/doctest"
 	"coordd/store"
 )
@@ -44,7 +44,7 @@ func TestLocalCommands(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	doctest.Page(t, "../../../internal/machine/local_commands.go", string(formatted), *updateDocs)
+	doctest.Page(t, "../../../commands/machine/local_commands.go", string(formatted), *updateDocs)
 }
 
 // isReplicated reports whether a machine without a node has a row that is no placeholder.

@@ -15,21 +15,21 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/acl"
-	"coordd/commands/admin"
-	"coordd/commands/block"
-	"coordd/commands/changes"
-	"coordd/commands/config"
-	"coordd/commands/crossgroup"
-	"coordd/commands/evict"
-	"coordd/commands/lease"
-	"coordd/commands/observe"
-	"coordd/commands/pubsub"
-	"coordd/commands/session"
-	"coordd/commands/tracking"
+	"coordd/commands/machine"
+	pubsubstate "coordd/commands/state/pubsub"
+	"coordd/frontend/acl"
+	"coordd/frontend/admin"
+	"coordd/frontend/block"
+	"coordd/frontend/changes"
+	"coordd/frontend/config"
+	"coordd/frontend/crossgroup"
+	"coordd/frontend/evict"
+	"coordd/frontend/lease"
+	"coordd/frontend/observe"
+	"coordd/frontend/pubsub"
+	"coordd/frontend/session"
+	"coordd/frontend/tracking"
 	"coordd/internal/budget"
-	"coordd/internal/machine"
-	"coordd/internal/machine/state/subscribers"
 	"coordd/internal/runaway"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
@@ -157,7 +157,7 @@ func (n *Node) commandTable() *commands.Table { return n.table }
 
 func (n *Node) buildMessaging() (err error) {
 	if n.hub, err = pubsub.NewHub(pubsub.Config{
-		Own:        subscribers.IsServerChannel,
+		Own:        pubsubstate.IsServerChannel,
 		RefreshOwn: func() { n.sentinel.Observe() }, RequestTimeout: n.settings.RequestTimeout, Logger: n.log,
 		MaxBytes: func() int { return budget.Shares * n.budget.Headroom() },
 	}); err != nil {

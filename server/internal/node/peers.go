@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"coordd/commands/admin"
+	"coordd/frontend/admin"
 	"coordd/internal/health"
 	"coordd/raftfsm"
 	"coordd/server/internal/backup"

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/machine"
 	"coordd/commands/script"
 	"coordd/commands/script/lua"
-	"coordd/internal/machine"
 	"coordd/store"
 )
 

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/shard/shardtest"
 	"coordd/commands/trait"
+	"coordd/frontend/shard/shardtest"
 	"coordd/resp"
 	"coordd/store"
 )

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"coordd/commands/block"
-	"coordd/commands/pubsub"
-	"coordd/commands/session"
+	"coordd/frontend/block"
+	"coordd/frontend/pubsub"
+	"coordd/frontend/session"
 	"coordd/internal/testhook"
 	"coordd/internal/wait"
 	"coordd/raftfsm"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands/acl"
+	"coordd/frontend/acl"
 )
 
 func TestStartupWarnings(t *testing.T) {

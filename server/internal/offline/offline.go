@@ -10,7 +10,7 @@ package offline
 import (
 	"slices"
 
-	"coordd/internal/machine"
+	"coordd/commands/machine"
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/internal/shards"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/acl"
+	"coordd/frontend/acl"
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/internal/backup"

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/crossgroup"
+	"coordd/frontend/crossgroup"
 	"coordd/raftfsm"
 	"coordd/server/internal/backup"
 	"coordd/server/internal/shards"

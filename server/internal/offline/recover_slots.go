@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/commands/move"
+	"coordd/frontend/move"
 	"coordd/raftfsm"
 	"coordd/resp"
 	"coordd/ring"

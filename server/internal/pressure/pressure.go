@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"coordd/commands"
-	"coordd/commands/evict"
+	"coordd/frontend/evict"
 	"coordd/raftfsm"
 	"coordd/server/internal/peerstatus"
 	"coordd/server/internal/shards"

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/evict"
+	"coordd/frontend/evict"
 	"coordd/raftfsm"
 	"coordd/server/internal/peerstatus"
 	"coordd/server/internal/shards"

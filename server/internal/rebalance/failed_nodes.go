@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/block"
-	"coordd/commands/pubsub"
-	"coordd/internal/machine/state/subscribers"
-	"coordd/internal/machine/state/waiters"
+	blockstate "coordd/commands/state/block"
+	pubsubstate "coordd/commands/state/pubsub"
+	"coordd/frontend/block"
+	"coordd/frontend/pubsub"
 	"coordd/internal/wait"
 	"coordd/server/internal/shards"
 )
@@ -71,8 +71,8 @@ func forgetStarts(ctx context.Context, group shards.Replica, node string, starts
 	ctx, cancel := context.WithTimeout(ctx, failureCheckInterval)
 	defer cancel()
 	_, err := group.Raft.Propose(ctx, [][]byte{
-		commands.EncodeCommand(nil, 0, waiters.Node{Origin: node, Start: starts}.Forget()),
-		commands.EncodeCommand(nil, 0, subscribers.Forget{Node: node, Before: starts}.Command()),
+		commands.EncodeCommand(nil, 0, blockstate.Node{Origin: node, Start: starts}.Forget()),
+		commands.EncodeCommand(nil, 0, pubsubstate.Forget{Node: node, Before: starts}.Command()),
 	})
 	return err
 }

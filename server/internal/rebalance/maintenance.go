@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/cluster"
+	"coordd/frontend/cluster"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/ring"

@@ -17,7 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/commands/config"
+	"coordd/frontend/config"
 	"coordd/internal/health"
 	"coordd/internal/wait"
 	"coordd/raftfsm"

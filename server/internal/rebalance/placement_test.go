@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands/shard"
+	"coordd/frontend/shard"
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/internal/settings"

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"coordd/commands/cluster"
+	"coordd/frontend/cluster"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/server/internal/settings"

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"coordd/commands/move"
-	"coordd/commands/session"
+	"coordd/frontend/move"
+	"coordd/frontend/session"
 	"coordd/internal/health"
 	"coordd/internal/reshardplan"
 	"coordd/server/internal/logged"

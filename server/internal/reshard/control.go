@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"coordd/commands/move"
+	"coordd/frontend/move"
 	"coordd/internal/reshardplan"
 	"coordd/ring"
 	"coordd/server/internal/shards"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/crossgroup"
-	"coordd/commands/move"
+	"coordd/frontend/crossgroup"
+	"coordd/frontend/move"
 	"coordd/internal/wait"
 	"coordd/ring"
 	"coordd/server/internal/shards"

@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/move"
-	"coordd/commands/shard/shardtest"
-	"coordd/internal/machine"
+	"coordd/commands/machine"
+	"coordd/frontend/move"
+	"coordd/frontend/shard/shardtest"
 	"coordd/internal/slots"
 	"coordd/ring"
 	"coordd/server/internal/shards"

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"coordd/commands/config"
+	"coordd/frontend/config"
 )
 
 // RedisConfig returns a new map of the settings under their CONFIG GET names.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"coordd/commands/config"
+	"coordd/frontend/config"
 	"coordd/store"
 )
 

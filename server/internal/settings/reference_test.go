@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands/config"
+	"coordd/frontend/config"
 	"coordd/server/internal/doctest"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands/config"
+	"coordd/frontend/config"
 	"coordd/internal/textfile"
 )
 

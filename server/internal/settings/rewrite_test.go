@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands/config"
+	"coordd/frontend/config"
 )
 
 func TestRewriteLines(t *testing.T) {

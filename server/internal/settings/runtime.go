@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands/config"
+	"coordd/frontend/config"
 )
 
 // defaultInDoc starts the last sentence of a help text that describes the default itself.

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"coordd/commands/acl"
-	"coordd/commands/config"
+	"coordd/frontend/acl"
+	"coordd/frontend/config"
 	"coordd/ring"
 )
 

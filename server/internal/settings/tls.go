@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands/config"
+	"coordd/frontend/config"
 	"coordd/internal/textfile"
 )
 

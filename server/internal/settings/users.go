@@ -1,7 +1,7 @@
 package settings
 
 import (
-	"coordd/commands/acl"
+	"coordd/frontend/acl"
 	"coordd/resp"
 )
 

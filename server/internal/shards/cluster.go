@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/shard"
+	"coordd/frontend/shard"
 	"coordd/internal/stall"
 	"coordd/internal/wait"
 	"coordd/raftfsm"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/session"
+	"coordd/frontend/session"
 	"coordd/internal/stall"
 	"coordd/raftfsm"
 	"coordd/resp"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"coordd/commands/shard"
+	"coordd/frontend/shard"
 	"coordd/raftfsm"
 	"coordd/ring"
 )

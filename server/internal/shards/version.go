@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"coordd/commands"
-	"coordd/commands/crossgroup"
+	"coordd/frontend/crossgroup"
 	"coordd/store"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"coordd/commands"
-	"coordd/commands/shard"
+	"coordd/frontend/shard"
 	"coordd/internal/renewal"
 	"coordd/internal/varint"
 	"coordd/raftfsm"

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"coordd/commands/acl"
-	"coordd/internal/machine/logcmd"
-	"coordd/internal/machine/state/decided"
+	"coordd/commands/state/decided"
+	"coordd/frontend/acl"
+	"coordd/internal/logcmd"
 	"coordd/raftfsm"
 	"coordd/resp"
 	"coordd/server/internal/shards"

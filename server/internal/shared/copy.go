@@ -12,9 +12,9 @@ import (
 	"slices"
 
 	"coordd/commands"
-	"coordd/commands/acl"
-	"coordd/commands/config"
-	"coordd/internal/machine/state/decided"
+	"coordd/commands/state/decided"
+	"coordd/frontend/acl"
+	"coordd/frontend/config"
 	"coordd/internal/textfile"
 	"coordd/raftfsm"
 	"coordd/store"

@@ -21,9 +21,9 @@ import (
 	"sync"
 
 	"coordd/commands"
-	"coordd/commands/acl"
-	"coordd/commands/config"
-	"coordd/internal/machine/state/decided"
+	"coordd/commands/state/decided"
+	"coordd/frontend/acl"
+	"coordd/frontend/config"
 	"coordd/internal/textfile"
 	"coordd/internal/wait"
 	"coordd/server/internal/settings"

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/acl"
-	"coordd/commands/config"
+	"coordd/frontend/acl"
+	"coordd/frontend/config"
 	"coordd/server/internal/settings"
 )
 

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"slices"
 
-	"coordd/commands/acl"
-	"coordd/commands/config"
+	"coordd/frontend/acl"
+	"coordd/frontend/config"
 	"coordd/raftfsm"
 	"coordd/server/internal/shards"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/acl"
+	"coordd/frontend/acl"
 	"coordd/internal/textfile"
 	"coordd/resp"
 	"coordd/server/internal/shards"

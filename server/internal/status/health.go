@@ -17,8 +17,8 @@ import (
 	"syscall"
 	"time"
 
-	"coordd/commands/admin"
-	"coordd/commands/config"
+	"coordd/frontend/admin"
+	"coordd/frontend/config"
 	"coordd/internal/defaultuser"
 	"coordd/internal/health"
 	"coordd/raftfsm"

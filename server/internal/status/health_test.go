@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/commands/admin"
-	"coordd/commands/config"
+	"coordd/frontend/admin"
+	"coordd/frontend/config"
 	"coordd/raftfsm"
 	"coordd/server/internal/settings"
 )

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/changes"
-	"coordd/commands/lease"
+	"coordd/frontend/changes"
+	"coordd/frontend/lease"
 	"coordd/internal/health"
 	"coordd/server/internal/metrics"
 	"coordd/server/internal/shards"

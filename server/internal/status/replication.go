@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"coordd/commands/admin"
+	"coordd/frontend/admin"
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/internal/shards"

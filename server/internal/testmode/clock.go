@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/commands/lease"
-	"coordd/internal/machine/logcmd"
-	"coordd/internal/machine/state/queries"
+	"coordd/commands/state/queries"
+	"coordd/frontend/lease"
+	"coordd/internal/logcmd"
 	"coordd/internal/wait"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/topology"

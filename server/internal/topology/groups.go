@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"coordd/commands/changes"
+	"coordd/frontend/changes"
 	"coordd/internal/reshardplan"
 	"coordd/raftfsm"
 	"coordd/ring"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/sentinel"
+	"coordd/frontend/sentinel"
 	"coordd/internal/wait"
 	"coordd/ring"
 	"coordd/server/internal/peerstatus"

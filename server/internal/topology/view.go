@@ -21,7 +21,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/commands/shard"
+	"coordd/frontend/shard"
 	"coordd/internal/reshardplan"
 	"coordd/internal/textfile"
 	"coordd/internal/wait"

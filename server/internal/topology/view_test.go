@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands/changes"
-	"coordd/commands/shard"
+	"coordd/frontend/changes"
+	"coordd/frontend/shard"
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/internal/peerstatus"

@@ -9,7 +9,7 @@ import (
 
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/commands"
-	"coordd/internal/machine"
+	"coordd/commands/machine"
 	"coordd/internal/rdb"
 	"coordd/internal/resputil"
 	"coordd/resp"

@@ -10,7 +10,7 @@ import (
 
 	"coordd/commands/internal/coordination/fence"
 	"coordd/commands/internal/enginetest"
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 	"coordd/store"
 )
 

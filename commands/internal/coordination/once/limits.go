@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"coordd/commands/internal/handler"
-	"coordd/internal/machine/logcmd"
+	"coordd/internal/logcmd"
 	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/store"

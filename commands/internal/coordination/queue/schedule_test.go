@@ -12,8 +12,8 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/enginetest"
-	"coordd/commands/shard/shardtest"
-	"coordd/internal/machine"
+	"coordd/commands/machine"
+	"coordd/frontend/shard/shardtest"
 	"coordd/ring"
 	"coordd/store"
 )

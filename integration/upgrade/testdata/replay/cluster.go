@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"coordd/commands"
-	"coordd/commands/move"
+	"coordd/frontend/move"
 	"coordd/resp"
 	"coordd/ring"
 )

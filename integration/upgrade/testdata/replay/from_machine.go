@@ -1,6 +1,6 @@
 package main
 
-import "coordd/internal/machine"
+import "coordd/commands/machine"
 
 // machines uses the constructor of the whole machine.
 type machines struct {

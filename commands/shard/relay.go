@@ -1,7 +1,0 @@
-package shard
-
-import "coordd/internal/machine/logcmd"
-
-// RelayPrefix, put before the origin of commands.MarkScripts, makes a script emit its calls
-// as effects. That is how MONITOR sees them on a node without a replica.
-const RelayPrefix = logcmd.RelayPrefix

@@ -1,0 +1,229 @@
+package block
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"coordd/commands"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// undo describes how to revert a blocking command.
+type undo struct {
+	kind     string
+	keys     []string // that the command changed; the source comes first
+	deadline int64    // of the source, in Unix ms; 0: none
+	data     []string
+}
+
+// The kinds of undo and their data. They are part of the snapshot format.
+const (
+	undoPop     = "pop"     // end, element...
+	undoMove    = "move"    // source end, element, destination end
+	undoZPop    = "zpop"    // (member, score, expiry clock, expiry time, lease)...
+	undoReserve = "reserve" // ticket...
+	undoRead    = "read"    // see prepareGroupRead
+
+	leftEnd, rightEnd = "left", "right"
+
+	zPopFields = 5   // per member
+	zPopBytes  = 256 // that they take until they are encoded
+)
+
+func (u *undo) encode() string {
+	head := []string{u.kind, decimal(uint64(u.deadline)), strconv.Itoa(len(u.keys))}
+	return encodeRecord(slices.Concat(head, u.keys, u.data))
+}
+
+func parseUndo(text string) *undo {
+	f := parseRecord(text)
+	data := 3 + parseDecimal(f[2])
+	return &undo{kind: f[0], deadline: int64(parseDecimal(f[1])), keys: f[3:data], data: f[data:]}
+}
+
+// prepareUndo notes the state that a command is about to change. Its options need not
+// be valid. If it succeeds, finish takes its reply and returns the undo, or nil if
+// there is nothing to revert.
+func prepareUndo(tx *store.Tx, args []string, qs []Queue) (finish func(resp.Reply) *undo) {
+	name := strings.ToLower(args[0])
+	if name == "xreadgroup" {
+		return prepareGroupRead(tx, args, qs)
+	}
+	hasData := func(q Queue) bool { return available(tx, q) > 0 }
+	source := qs[max(0, slices.IndexFunc(qs, hasData))].Key
+	u := &undo{keys: []string{source}}
+	u.deadline, _ = tx.Deadline(source)
+	switch name {
+	case "bzpopmin", "bzpopmax":
+		u.kind, u.data = undoZPop, peekMembers(tx, source, name == "bzpopmax", 1)
+	case "bzmpop":
+		end, count := multiPopOptions(args)
+		u.kind, u.data = undoZPop, peekMembers(tx, source, end == "max", count)
+	}
+	return func(reply resp.Reply) *undo {
+		u.addElements(name, args, reply)
+		if u.kind == "" {
+			return nil
+		}
+		return u
+	}
+}
+
+// addElements completes the undo of a list command.
+func (u *undo) addElements(name string, args []string, reply resp.Reply) {
+	switch name {
+	case "blpop":
+		u.kind, u.data = undoPop, []string{leftEnd, reply.Elems[1].Str}
+	case "brpop":
+		u.kind, u.data = undoPop, []string{rightEnd, reply.Elems[1].Str}
+	case "blmpop":
+		end, _ := multiPopOptions(args)
+		u.kind, u.data = undoPop, []string{end}
+		for _, e := range reply.Elems[1].Elems {
+			u.data = append(u.data, e.Str)
+		}
+	case "blmove":
+		u.kind, u.keys = undoMove, args[1:3]
+		u.data = []string{strings.ToLower(args[3]), reply.Str, strings.ToLower(args[4])}
+	case "brpoplpush":
+		u.kind, u.keys, u.data = undoMove, args[1:3], []string{rightEnd, reply.Str, leftEnd}
+	case "reserve":
+		items := reply.Elems
+		if items[0].Kind == resp.IntKind { // without COUNT
+			items = []resp.Reply{reply}
+		}
+		u.kind = undoReserve
+		for _, item := range items {
+			u.data = append(u.data, decimal(uint64(item.Elems[0].Int)))
+		}
+	}
+}
+
+// multiPopOptions returns the lower-case end and the count of BLMPOP or BZMPOP.
+func multiPopOptions(args []string) (end string, count uint64) {
+	last := len(args) - 1
+	if count = parseDecimal(args[last]); count > 0 {
+		return strings.ToLower(args[last-2]), count
+	}
+	return strings.ToLower(args[last]), 1
+}
+
+// peekMembers returns the undo data of popping up to count members.
+func peekMembers(tx *store.Tx, key string, highest bool, count uint64) (data []string) {
+	z, err := tx.ZSet(key)
+	if err != nil {
+		return nil
+	}
+	for rank := range int(min(count, uint64(z.Len()))) {
+		if highest {
+			rank = z.Len() - 1 - rank
+		}
+		member, score := z.At(rank)
+		tx.Account().Allocate(zPopBytes + len(member))
+		expiry := z.MemberExpiry(member)
+		data = append(data, member, encodeUint(math.Float64bits(score)), decimal(uint64(expiry.Clock)), decimal(uint64(expiry.At)),
+			tx.Attachments().LeaseOf(store.Attachment{Kind: store.AttachedMember, DB: tx.DB(), Key: key, Name: member}))
+	}
+	return data
+}
+
+// convertExpiries replaces the times at which popped members expire.
+func (u *undo) convertExpiries(convert func(store.Expiry) int64) {
+	if u.kind != undoZPop {
+		return
+	}
+	for f := range slices.Chunk(u.data, zPopFields) {
+		if at := int64(parseDecimal(f[3])); at != 0 {
+			f[3] = decimal(uint64(convert(store.Expiry{Clock: store.Clock(parseDecimal(f[2])), At: at})))
+		}
+	}
+}
+
+// apply reverts the command, except for the source's deadline. It returns false and
+// changes nothing if later writes have made that impossible.
+func (u *undo) apply(tx *store.Tx) bool {
+	defer tx.Done()
+	switch u.kind {
+	case undoZPop:
+		return restoreMembers(tx, u.keys[0], u.data)
+	case undoReserve:
+		return commands.Unreserve(tx, u.keys[0], u.data)
+	case undoRead:
+		return revertGroupRead(tx, u)
+	}
+	if _, err := tx.List(u.keys[0]); err != nil {
+		return false
+	}
+	end, elements := u.data[0], u.data[1:]
+	if u.kind == undoMove {
+		elements = elements[:1]
+		if !removeElement(tx, u.keys[1], u.data[2], elements[0]) {
+			return false
+		}
+	}
+	l, _ := tx.MakeList(u.keys[0])
+	push, event := l.PushBack, "rpush"
+	if end == leftEnd {
+		push, event = l.PushFront, "lpush"
+	}
+	for _, e := range slices.Backward(elements) {
+		push(e)
+	}
+	commands.Notify(tx, commands.ListEvents, event, u.keys[0])
+	return true
+}
+
+// removeElement removes the occurrence of an element that is nearest to one end.
+func removeElement(tx *store.Tx, key, end, element string) (found bool) {
+	l, err := tx.List(key)
+	if err != nil || l == nil {
+		return false
+	}
+	scan, at, step := l.RangeBack, l.Len(), -1
+	if end == leftEnd {
+		scan, at, step = l.Range, -1, 1
+	}
+	scan(0, l.Len(), func(v string) bool {
+		at += step
+		found = v == element
+		return !found
+	})
+	if !found {
+		return false
+	}
+	l, _ = tx.MakeList(key)
+	l.Remove(at)
+	commands.Notify(tx, commands.ListEvents, "lrem", key)
+	if l.Len() == 0 {
+		commands.Notify(tx, commands.GenericEvents, "del", key)
+	}
+	return true
+}
+
+// restoreMembers keeps the newer score of a member that has been added again.
+func restoreMembers(tx *store.Tx, key string, data []string) bool {
+	z, err := tx.MakeZSet(key)
+	if err != nil {
+		return false
+	}
+	before := z.Len()
+	for f := range slices.Chunk(data, zPopFields) {
+		if _, added := z.Score(f[0]); added {
+			continue
+		}
+		z.Put(f[0], math.Float64frombits(decodeUint(f[1])))
+		if at := int64(parseDecimal(f[3])); at != 0 {
+			z.SetMemberExpiry(f[0], store.Expiry{Clock: store.Clock(parseDecimal(f[2])), At: at})
+		}
+		if f[4] != "" { // if the lease has ended meanwhile, the group's leader finds out
+			tx.Attachments().Set(store.Attachment{Kind: store.AttachedMember, DB: tx.DB(), Key: key, Name: f[0]}, f[4])
+		}
+	}
+	if z.Len() > before {
+		commands.Notify(tx, commands.ZSetEvents, "zadd", key)
+	}
+	return true
+}

@@ -1,0 +1,79 @@
+package changes
+
+import (
+	"coordd/commands"
+	"coordd/store"
+)
+
+// batch is the record that one watch gets from an atomic step.
+type batch struct {
+	name       string
+	record     []byte
+	count      uint64
+	incomplete bool // it was too large
+}
+
+// batches are in the order in which their watches first changed.
+type batches struct {
+	all   []batch
+	index map[string]int // of all but the first, which is usually the only one
+}
+
+func (bs *batches) of(name string, changes int) *batch {
+	const usualEvent = 96
+	switch at, known := bs.index[name]; {
+	case len(bs.all) == 0:
+		bs.all = []batch{{name: name, record: make([]byte, recordHead, recordHead+usualEvent*changes)}}
+	case known || bs.all[0].name == name:
+		return &bs.all[at]
+	default:
+		if bs.index == nil {
+			bs.index = map[string]int{}
+		}
+		bs.index[name] = len(bs.all)
+		bs.all = append(bs.all, batch{name: name, record: make([]byte, recordHead, recordHead+usualEvent)})
+	}
+	return &bs.all[len(bs.all)-1]
+}
+
+// commit files the changes of one atomic step under one revision.
+func commit(tx *store.Tx) {
+	var (
+		found batches
+		names []string
+		total int64
+	)
+	revision := tx.NextRevision()
+	all := tx.TakeChanges()
+	limits := limitsOf(tx)
+	for i := range all {
+		c := &all[i]
+		names = tx.AppendWatches(names[:0], c.DB, c.Key)
+		for _, name := range names {
+			b := found.of(name, len(all))
+			before := int64(len(b.record))
+			// Nested prefixes multiply a change, so the total has a bound too.
+			tooLarge := before > limits.MaxBytes || total/4 > limits.MaxBytes
+			b.incomplete = b.incomplete || c.Kind == store.Dropped || tooLarge
+			if !b.incomplete {
+				b.record = appendEvent(b.record, tx, revision, c)
+				b.count++
+				total += int64(len(b.record)) - before
+			}
+		}
+	}
+	names = names[:0]
+	for _, b := range found.all {
+		names = append(names, b.name)
+		if b.incomplete {
+			historyOf(tx).restart(b.name, revision)
+		} else {
+			copy(b.record, numbers(revision, b.count, uint64(tx.LeaseTime())))
+			historyOf(tx).add(b.name, string(b.record), limits)
+		}
+	}
+	if len(names) > 0 {
+		tx.Emit(Changed{commands.EncodeCommand(nil, 0, names)})
+	}
+	tx.Done()
+}

@@ -1,0 +1,58 @@
+package crossgroup
+
+import (
+	"coordd/commands"
+	"coordd/internal/logcmd"
+	"coordd/resp"
+	"coordd/store"
+)
+
+// Commands returns the steps. table returns the table that they become part of.
+func Commands(table func() *commands.Table) commands.Group {
+	row := func(name string, arity int, flags commands.Flags, since int, summary string, run func(applier, []string) resp.Reply) commands.Spec {
+		return commands.Spec{
+			Name: name, Arity: arity, Flags: flags | commands.Internal, SinceFeature: since, Since: "coordd", Summary: summary,
+			Data: func(tx *store.Tx, args []string) resp.Reply {
+				return run(applier{table(), tx, recordsOf(tx)}, args[1:])
+			},
+		}
+	}
+	const write, read = commands.Write, commands.Read
+	// The steps at version 1 also serve reads, of a group that is still being upgraded.
+	return commands.Group{Name: "crossgroup", Specs: []commands.Spec{
+		row(logcmd.TxnHold, 2, write, store.FeatureV3, "Holds keys for a transaction.", applier.hold),
+		row(logcmd.TxnDecide, -3, write, store.FeatureV3, "Commits a transaction.", applier.decide),
+		row(logcmd.TxnFinish, -3, write, store.FeatureV3, "Runs a group's part of a committed transaction.", applier.finish),
+		row(logcmd.TxnRecord, 3, write, store.FeatureV3, "Records the reply to a transaction for ONCE.", applier.recordReply),
+		row(logcmd.TxnDrop, -2, write, store.FeatureV3, "Aborts or forgets transactions.", applier.drop),
+		row(logcmd.TxnRenew, 2, write, store.FeatureV3, "Keeps a transaction from being recovered.", applier.renew),
+		row(logcmd.TxnResolve, 3, write, store.FeatureV3, "Returns the outcome of a transaction, or rules one out.", applier.resolve),
+		row(logcmd.TxnExpire, 3, write, store.FeatureV3, "Drops an abandoned transaction.", applier.expire),
+		row(logcmd.TxnReady, 1, read, store.FeatureV1, "Tells whether the group can apply these steps.", applier.canApply),
+		row(logcmd.TxnPart, -2, write, store.FeatureV1, "Runs a group's part of one command.", applier.part),
+		row(logcmd.TxnWithin, -3, read, store.FeatureV1, "Runs a read with a smaller memory budget.", applier.within),
+		row(logcmd.TxnAt, -3, write, store.FeatureV3, "Runs a part at the time of its transaction.", applier.at),
+		row(logcmd.TxnReading, -1, read, store.FeatureV1, "Returns the time, and the next deadline of keys.", applier.read),
+		row(logcmd.TxnPause, 2, write, store.FeatureV3, "Stops the lease clock during a slow script.", applier.pause),
+		row(logcmd.TxnReserve, 2, write, store.FeatureV3, "Holds the free keys of a batch of pipelines.", applier.reserve),
+		row(logcmd.TxnPipelines, -1, write, store.FeatureV3, "Runs a group's part of a batch of pipelines.", applier.pipelines),
+		row(logcmd.TxnNext, 1, write, store.FeatureV3, "Separates two commands that ran on copies.", applier.next),
+		row(logcmd.TxnRemember, 3, write, store.FeatureV3, "Records the reply to a command that ran on copies, for ONCE.", applier.remember),
+		row(logcmd.TxnExport, 2, read, store.FeatureV1, "Returns copies of keys.", applier.export),
+		row(logcmd.TxnUsed, 4, read, store.FeatureV1, "Counts the accesses of a read that ran on copies.", applier.used),
+		row(logcmd.TxnImport, 3, write, store.FeatureV3, "Applies what a command has changed in a copy.", applier.importCopy),
+		row(logcmd.TxnEvent, -4, write, store.FeatureV3, "Emits a keyspace event of a command that ran on copies.", applier.event),
+	}}
+}
+
+// applier applies one step in one group.
+type applier struct {
+	table *commands.Table
+	tx    *store.Tx
+	records
+}
+
+// canApply answers logcmd.TxnReady.
+func (m applier) canApply([]string) resp.Reply {
+	return resp.Bool(m.tx.FeatureVersion() >= store.FeatureV3)
+}

@@ -1,0 +1,132 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"coordd/commands"
+	"coordd/frontend/testnode"
+	"coordd/resp"
+)
+
+// testStart is when the node of a rig started.
+var testStart = time.UnixMilli(testnode.Epoch)
+
+// rig is a test node with the admin commands.
+type rig struct {
+	testnode.Node
+
+	blocked map[uint64]bool
+	status  Status
+	secure  Status // for those that speak TLS
+	node    Node
+
+	reportsMaster bool // report-role master
+
+	save    func() error // what SAVE does
+	debug   string       // enable-debug-command
+	stopped int          // calls of Stop
+	pauses  []string     // what CLIENT PAUSE and UNPAUSE asked for
+	stats   rigStats
+}
+
+func newRig(t testing.TB) *rig {
+	t.Helper()
+	r := &rig{
+		save: func() error { return nil }, debug: "no",
+		node:   Node{Version: "0.1", RunID: "0123456789abcdef0123456789abcdef01234567", Started: testStart, Port: 6379, Ready: true, MaxClients: 10000},
+		status: Status{NodeID: "n1", Leads: true, LeaderAddr: "10.0.0.1:6379", Voters: 1, Offset: 42},
+	}
+	groups, err := Groups(Config{
+		Table:        r.CommandTable,
+		Clients:      r.Clients,
+		Unblock:      func(client uint64, withError bool) bool { return r.blocked[client] },
+		Users:        rigUsers{r},
+		Cluster:      r,
+		Node:         func() Node { return r.node },
+		Keys:         func(db int) (keys, expires int) { return r.Engine.Keys(db) },
+		Read:         r.View,
+		Pauses:       r,
+		Statistics:   &r.stats,
+		Save:         func() error { return r.save() },
+		Stop:         func() { r.stopped++ },
+		DebugCommand: func() string { return r.debug },
+		Now:          r.Now,
+
+		ReportsMaster: func() bool { return r.reportsMaster },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Start(testnode.Config{Commands: append(groups, elsewhere)})
+	r.SetNow(testStart.Add(time.Minute))
+	return r
+}
+
+// Reset implements transcript.Player, with an uptime of one minute.
+func (r *rig) Reset() error {
+	defer r.SetNow(testStart.Add(time.Minute))
+	return r.Node.Reset()
+}
+
+// rigUsers are the users of a rig: there is one, with a password or without.
+type rigUsers struct{ *rig }
+
+func (u rigUsers) Passwordless() bool   { return u.Password == "" }
+func (u rigUsers) Has(name string) bool { return name == commands.DefaultUser }
+func (u rigUsers) Login(c *commands.Client, user, password, _ string) bool {
+	ok := user == commands.DefaultUser && (u.Password == "" || password == u.Password)
+	if ok {
+		c.Change(func(s *commands.ClientState) { s.Authenticated = true })
+	}
+	return ok
+}
+
+// Status implements Cluster.
+func (r *rig) Status(tls bool) Status {
+	if tls {
+		return r.secure
+	}
+	return r.status
+}
+
+// Pause implements Pauses.
+func (r *rig) Pause(d time.Duration, all bool) {
+	r.pauses = append(r.pauses, fmt.Sprint(d, all))
+}
+
+// Unpause implements Pauses.
+func (r *rig) Unpause() { r.pauses = append(r.pauses, "over") }
+
+// rigStats is what INFO tells of commands.
+type rigStats struct {
+	commands  []commands.CommandStat
+	errors    []commands.ErrorStat
+	latencies []commands.LatencyStat
+}
+
+func (s *rigStats) Commands() []commands.CommandStat  { return s.commands }
+func (s *rigStats) Errors() []commands.ErrorStat      { return s.errors }
+func (s *rigStats) Latencies() []commands.LatencyStat { return s.latencies }
+
+// elsewhere are subcommands of CLIENT that other packages bring, for CLIENT HELP.
+var elsewhere = commands.Group{Name: "connection", Specs: []commands.Spec{
+	stub("client|caching", 3, "<YES | NO>", "Sets whether the keys of the next command are tracked, in OPTIN or OPTOUT mode."),
+	stub("client|getredir", 2, "", "Returns the id of the connection that invalidations go to."),
+	stub("client|tracking", -3, "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]", "Enables or disables invalidation messages for client-side caching."),
+	stub("client|trackinginfo", 2, "", "Returns the connection's tracking settings."),
+}}
+
+func stub(name string, arity int, syntax, summary string) commands.Spec {
+	return commands.Spec{
+		Name: name, Arity: arity, Flags: local, Since: "6.0.0", Syntax: syntax, Summary: summary,
+		Conn: func(*commands.Client, []string) resp.Reply { return resp.OK },
+	}
+}
+
+// isElsewhere tells whether a row is not this package's own.
+func isElsewhere(s *commands.Spec) bool {
+	return slices.ContainsFunc(elsewhere.Specs, func(e commands.Spec) bool { return e.Name == s.Name })
+}

@@ -1,0 +1,123 @@
+package config
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"coordd/commands"
+	"coordd/commands/state/decided"
+	"coordd/commands/trait"
+	"coordd/internal/logcmd"
+	"coordd/internal/resputil"
+	"coordd/resp"
+)
+
+// Config is what the commands of this package need. All functions are called
+// by many connections at once.
+type Config struct {
+	// Table returns the node's table of commands, for HELP.
+	Table func() *commands.Table
+	// Settings are the node's.
+	Settings *Settings
+	// Decide has a command of Internal carried out by the log of the first group
+	// and returns its reply once this node's Settings hold the outcome, or an
+	// error. It may wait for a leader.
+	Decide func(args []string) resp.Reply
+	// SetPassword gives the user default a password, "" for none, on every node. c is
+	// the client that wants it, by the command args.
+	SetPassword func(c *commands.Client, args []string, password string) resp.Reply
+	// Still refuses a client that may not send its command any more, by what was
+	// decided on other nodes until now. It may wait for a leader.
+	Still func(c *commands.Client, args []string) (refusal resp.Reply)
+	// Prepare is told the settings of this node that a CONFIG SET names, whether
+	// it changes them or not, before anything has changed. It returns what is to be
+	// done when they have, or refuses with Redis's words.
+	Prepare func(values map[string]string) (done func(), refusal string)
+	// PrepareShared is Prepare for one cluster-wide setting. It is called before
+	// anything reaches the log, and may wait for a leader. Optional.
+	PrepareShared func(name string) (done func(), refusal string)
+	// Rewrite puts settings of this node, by Redis's names, into its config file;
+	// ErrNoFile says that there is none.
+	Rewrite func(changed map[string]string) error
+	// PrepareValue is PrepareShared for decisions that depend on the new value. Optional.
+	PrepareValue func(name, value string) (done func(), refusal string)
+	// ResetStats sets the statistics of INFO back to nothing.
+	ResetStats func()
+}
+
+// SetName is the log command that Config.Decide gets.
+const SetName = logcmd.ConfigSet
+
+// Decided are all settings that the cluster has stored, as of a log entry.
+type Decided = decided.Settings
+
+// ErrNoFile is Config.Rewrite's answer on a node without a config file.
+var ErrNoFile = errors.New("no config file")
+
+// words is the receiver of the handlers.
+type words struct{ Config }
+
+// Groups returns the commands of this package. It is an error to leave a field
+// of the Config empty, unless it is optional.
+func Groups(cfg Config) ([]commands.Group, error) {
+	if cfg.Table == nil || cfg.Settings == nil || cfg.Decide == nil || cfg.SetPassword == nil || cfg.Still == nil || cfg.Prepare == nil || cfg.Rewrite == nil || cfg.ResetStats == nil {
+		return nil, errors.New("config: every field of Config must be set")
+	}
+	w := &words{cfg}
+	return []commands.Group{{Name: "server", Specs: append(w.config(), decided.SettingRows()...)}}, nil
+}
+
+// The flags of all rows but those of help.
+const hidden = commands.Admin | commands.NoScript | commands.Loading | commands.Stale
+
+func (w *words) config() []commands.Spec {
+	return []commands.Spec{
+		{Name: "config", Arity: -2, Since: "2.0.0", Summary: "Manages the settings of this node and of the cluster."},
+		{Name: "config|get", Arity: -3, Flags: hidden, Since: "2.0.0", Syntax: "parameter [parameter ...]", Summary: "Returns the settings whose names match a pattern.", Conn: w.get},
+		{Name: "config|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "5.0.0", Summary: "Lists the subcommands.", Conn: w.help},
+		{Name: "config|resetstat", Arity: 2, Flags: hidden, Traits: trait.ShowsApplied, Since: "2.0.0", Summary: "Resets this node's statistics.", Conn: w.resetStat},
+		{Name: "config|rewrite", Arity: 2, Flags: hidden, Since: "2.8.0", Summary: "Saves the settings that were changed on this node to its config file.", Conn: w.rewrite},
+		{Name: "config|set", Arity: -4, Flags: hidden, Traits: trait.NeedsQuorum, Since: "2.0.0", Syntax: "parameter value [parameter value ...]", Summary: "Changes settings atomically.", Conn: w.set},
+	}
+}
+
+// get answers each setting once, however many patterns it fits, by name. One that
+// is named and not matched is spelled as the client spells it.
+func (w *words) get(_ *commands.Client, args []string) resp.Reply {
+	settings := w.Settings.shown()
+	pairs := []resp.Reply{}
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		fits := func(pattern string) bool { return commands.Match(strings.ToLower(pattern), name) }
+		i := slices.IndexFunc(args[2:], fits)
+		if i < 0 {
+			continue
+		}
+		shown := name
+		if asked := args[2+i]; strings.EqualFold(asked, name) {
+			shown = asked
+		}
+		pairs = append(pairs, resp.Bulk(shown), resp.Bulk(settings[name]))
+	}
+	return resp.Map(pairs...)
+}
+
+func (w *words) resetStat(*commands.Client, []string) resp.Reply {
+	w.ResetStats()
+	return resp.OK
+}
+
+func (w *words) rewrite(*commands.Client, []string) resp.Reply {
+	changed := w.Settings.unfiled()
+	switch err := w.Rewrite(changed); {
+	case errors.Is(err, ErrNoFile):
+		return resp.Error("ERR The server is running without a config file")
+	case err != nil:
+		return resp.Error("ERR Rewriting config file: " + resputil.OneLine(err.Error()))
+	}
+	w.Settings.file(changed)
+	return resp.OK
+}
+
+func (w *words) help(*commands.Client, []string) resp.Reply { return w.Table().Help("config") }

@@ -1,0 +1,95 @@
+package crossgroup
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+
+	"coordd/commands"
+	"coordd/frontend/shard"
+	"coordd/internal/slots"
+	"coordd/internal/wait"
+	"coordd/resp"
+	"coordd/ring"
+)
+
+// replicas reads groups without holding anything. Each read sees at least what its group had at the first one.
+type replicas struct {
+	*Coordinator
+	ctx       context.Context
+	slots     *shard.Map
+	owned     []slots.Set // by group; see slotsOf
+	stale     bool        // local replicas answer at once instead, on database 0
+	confirmed [ring.MaxGroups]confirmedReplica
+
+	failure error             // for the driver; nothing is read after it
+	failed  commands.GroupSet // the groups of that read
+}
+
+// confirmedReplica is a local replica that has caught up with its leader's log time.
+type confirmedReplica struct {
+	engine *commands.Engine
+	now    int64
+}
+
+// read runs a command in each group at once. After a failure it returns no replies.
+func (r *replicas) read(groups []int, db int, command func(group int) []string) []resp.Reply {
+	if r.failure != nil {
+		return nil
+	}
+	var set commands.GroupSet
+	for _, group := range groups {
+		set |= 1 << group
+	}
+	r.failure, r.failed = errNoLeader, set
+	if !r.haveLeaders(set) || r.ctx.Err() != nil {
+		return nil
+	}
+	ctx, cancel := r.whileLed(set)
+	defer cancel()
+	replies, errs := inParallel(groups, func(group int) (resp.Reply, error) {
+		return r.readGroup(ctx, group, db, command(group))
+	})
+	if cmp.Or(errs...) != nil {
+		return nil
+	}
+	r.failure = nil
+	return replies
+}
+
+// whileLed returns a context that ends when a group loses its leader, since the caller holds keys in others.
+func (r *replicas) whileLed(groups commands.GroupSet) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(r.ctx)
+	go func() {
+		defer cancel()
+		for wait.Sleep(ctx, renewInterval) && r.haveLeaders(groups) {
+		}
+	}()
+	return ctx, cancel
+}
+
+func (r *replicas) readGroup(ctx context.Context, group int, db int, args []string) (resp.Reply, error) {
+	if r.stale {
+		return r.viewOn(ctx, group, false, args)
+	}
+	cmd := commands.EncodeCommand(nil, db, args)
+	g, local := r.cfg.Cluster.Group(group), &r.confirmed[group]
+	if engine := g.Engine(); engine != nil && engine != local.engine {
+		now, err := g.Read(ctx)
+		if err != nil {
+			return resp.Reply{}, err
+		}
+		*local = confirmedReplica{g.Engine(), now}
+	}
+	if local.engine != nil && local.engine == g.Engine() {
+		replies, err := local.engine.ViewConfirmed(ctx, local.now, rand.Uint64(), [][]byte{cmd})
+		if err == nil { // or else the replica may have moved
+			return replies[0], nil
+		}
+	}
+	replies, err := g.View(ctx, [][]byte{cmd})
+	if err != nil {
+		return resp.Reply{}, err
+	}
+	return replies[0], nil
+}

@@ -1,0 +1,192 @@
+package crossgroup
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"coordd/commands"
+	crossgroupstate "coordd/commands/state/crossgroup"
+	"coordd/frontend/shard"
+	"coordd/resp"
+)
+
+// Request is a command for Coordinator.Run.
+type Request struct {
+	// Call is a command or commands.Transaction as a log would take it, with its wrappers.
+	commands.Call
+	// Home is the group that runs calls without keys, and that has the scripts.
+	Home int
+	// NoWait returns ErrBusy rather than wait for keys or leaders, or hold keys for a read.
+	NoWait bool
+	// ReadBudget, unless 0, lowers the memory budget of a read in each group.
+	ReadBudget int
+	// Deprecated: ClosedLoop has no effect.
+	ClosedLoop bool
+	// SkipNull keeps ONCE from recording a null reply, for a blocking command that will try again.
+	SkipNull bool
+	// Preferred makes a ONCE pop from one key depend on these keys being absent. Run returns ErrBusy if
+	// it cannot confirm that. It requires SkipNull.
+	Preferred []string
+	// Events says that keyspace events are enabled. Messages must be set if the call may cause any, or
+	// publishes, and begins an attempt.
+	Events   bool
+	Messages func() *shard.MessageSteps
+	// ScriptReads, if set, is told what a script has read while the keys are still held.
+	ScriptReads func(commands.ScriptReads)
+}
+
+// Result is the reply to a Request.
+type Result struct {
+	Reply  resp.Reply
+	Groups commands.GroupSet // that took part
+}
+
+// readAttempts is how often a read is tried before it holds its keys.
+const readAttempts = 2
+
+// errUnsplit means that no plan keeps the values of a transaction in their groups.
+var errUnsplit = errors.New("crossgroup: the transaction must be evaluated")
+
+// Run executes a request atomically. After an error other than Config.Unavailable, ErrHeld and ErrBusy
+// it may have taken effect.
+func (c *Coordinator) Run(ctx context.Context, r Request) (Result, error) {
+	t := c.newRequest(r)
+	if t.mayShare() {
+		return c.runShared(ctx, r)
+	}
+	reply, err := t.run(ctx, t.split)
+	if err == errUnsplit {
+		e := &evaluator{transaction: t, commands: []*evaluatedCommand{t.asOneCommand()}}
+		reply, err = e.run(ctx)
+	} else if t.meta.Command[0] == commands.ExecName && reply.Kind == resp.ArrayKind {
+		reply = withSkippedCommands(reply)
+	}
+	return newResult(reply, t.groups, err)
+}
+
+var errSkipped = resp.Error("ERR the request needs more work than 'request-max-steps' allows; " +
+	"this command was skipped, and the rest of the transaction across Raft groups has run")
+
+// withSkippedCommands corrects the errors of commands that were over their limit. A group cannot undo its
+// part of a transaction, because the others apply theirs.
+func withSkippedCommands(exec resp.Reply) resp.Reply {
+	exec.Elems = slices.Clone(exec.Elems)
+	for i, reply := range exec.Elems {
+		if reply.IsError() && reply.Str == commands.ErrTooMuchWork.Str {
+			exec.Elems[i] = errSkipped
+		}
+	}
+	return exec
+}
+
+// newResult turns the limits into error replies.
+func newResult(reply resp.Reply, groups commands.GroupSet, err error) (Result, error) {
+	if _, limit := err.(limitError); limit {
+		return Result{Reply: resp.Error(err.Error())}, nil
+	}
+	return Result{reply, groups}, err
+}
+
+func (c *Coordinator) newRequest(r Request) *transaction {
+	t := c.newTransaction(time.Now())
+	t.Request, t.meta = r, commands.DecodeRequest(r.Args)
+	inner := commands.Request{User: t.meta.User, LeaseUser: t.meta.LeaseUser, View: t.meta.View, Command: t.meta.Command}
+	t.once, t.meta.Once, t.meta.User, t.meta.LeaseUser, t.meta.View = t.meta.Once, "", nil, nil, false
+	if name := inner.Command[0]; name == commands.ExecName || name == commands.ViewName {
+		t.work, _ = commands.DecodeTransaction(inner.Command)
+	} else {
+		t.work.Calls, t.alone = []commands.Call{{DB: r.DB, Args: inner.Encode()}}, true
+	}
+	if t.once == "" && !slices.ContainsFunc(t.work.Calls, t.needsHolds) {
+		t.reads = readAttempts
+	}
+	return t
+}
+
+// needsHolds reports whether a call writes, or reads what changes without a new version of its key.
+// So does a script whose reads are tracked, since its keys are registered after it has run.
+func (t *transaction) needsHolds(call commands.Call) bool {
+	spec, _ := t.table.Resolve(commands.DecodeRequest(call.Args).Command)
+	if spec == nil || spec.Flags&commands.Read == 0 {
+		return true
+	}
+	return t.table.ReadsUnversioned(spec) || t.table.GroupOf(spec) == "scripting" && t.meta.Author != ""
+}
+
+// mayShare reports whether a request is a script whose parts need no wrappers.
+func (t *transaction) mayShare() bool {
+	if !t.v4 || !t.alone || t.NoWait || t.reads > 0 || t.meta.Author != "" || t.meta.NoTouch || t.meta.Shortage != 0 {
+		return false
+	}
+	c := parse(t.table, t.Call)
+	return c.spec != nil && t.table.RunsProgram(c.spec, c.args)
+}
+
+// runShared runs a script in one transaction with those of its node that wait for the same keys.
+func (c *Coordinator) runShared(ctx context.Context, r Request) (Result, error) {
+	p := Pipeline{Commands: []Command{{r.Call, r.Home, true}}, Events: r.Events, Messages: r.Messages}
+	for since := time.Now(); ctx.Err() == nil; {
+		m := c.newMember(ctx, p, since, c.cfg.RequestTimeout)
+		c.evaluations.do(m)
+		switch {
+		case len(m.replies) > 0:
+			return newResult(m.replies[0], m.groups, m.err)
+		case m.err != errNoLeader:
+			return newResult(resp.Reply{}, 0, m.err)
+		}
+		c.awaitLeaders(ctx, m.groups)
+	}
+	return Result{}, c.cfg.Unavailable
+}
+
+// split is the builder of a request whose values stay in their groups.
+func (t *transaction) split(ctx context.Context) (d draft, err error) {
+	p := t.newPlan()
+	switch {
+	case !p.split(t.work.Calls):
+		return d, errUnsplit
+	case len(t.Preferred) > 0:
+		return t.popLater(ctx, p)
+	case len(p.shares) == 0:
+		p.share(p.home)
+	}
+	if t.reads > 0 { // the only probes of reads check slots, which their calls do too
+		merges, _ := p.merges(nil)
+		parts, err := t.read(ctx, p)
+		d.reply, _ = t.outcome(p, merges).Reply(parts)
+		return d, err
+	}
+	p.escalate()
+	switch {
+	case t.once == "" && !p.hasProbes():
+		return t.holdOthers(ctx, p)
+	case t.v4 && t.alone && len(p.shares) == 1 && !p.hasProbes() && t.busy == 0:
+		return t.holdRequest(ctx, p)
+	}
+	return t.holdAll(ctx, p, func(probed crossgroupstate.Replies) (*outcome, error) {
+		merges, ok := p.merges(probed)
+		if !ok {
+			return nil, errUnsplit
+		}
+		return t.outcome(p, merges), nil
+	})
+}
+
+// holdOthers is for a plan whose calls are known before any key is held. The decider holds its keys as it decides.
+func (t *transaction) holdOthers(ctx context.Context, p *plan) (draft, error) {
+	if _, err := t.begin(p.groups(), p.decider()); err != nil {
+		return draft{}, err
+	}
+	last := len(p.shares) - 1
+	if _, unchanged, err := t.hold(ctx, p.shares[:last]); err != nil || !unchanged {
+		return draft{reply: resp.NullArray}, err
+	}
+	merges, _ := p.merges(nil)
+	d := draft{outcome: t.outcome(p, merges), decider: p.shares[last], how: crossgroupstate.InTurn}
+	if d.decider.Untorn = t.checksExpiry(); t.NoWait {
+		d.how = crossgroupstate.IfFree
+	}
+	return d, nil
+}

@@ -1,0 +1,132 @@
+// Package stats measures commands for INFO, SLOWLOG and LATENCY, and counts those that resharding
+// could break.
+//
+// Commands are timed in intervals: a run, or adjacent fast local commands. An interval's time is
+// divided equally among its commands, so a pipeline of any length reads the clock twice and
+// reports to the node's Observer once.
+package stats
+
+import (
+	"time"
+
+	"coordd/commands"
+	"coordd/commands/trait"
+	"coordd/frontend/session/internal/txn"
+	"coordd/resp"
+)
+
+// Observer receives what the sessions of a node do. Its methods are called concurrently and must
+// not block. They must clone the arguments that they keep.
+type Observer interface {
+	// Ran takes the commands of an interval and the time of each. If it reports that this is
+	// slow, Slow is called for every one of them.
+	Ran(done []commands.Tally, share time.Duration) (slow bool)
+	Slow(c *commands.Client, spec *commands.Spec, args []string, share time.Duration)
+	// Failed takes the code of an error reply, its first word.
+	Failed(code string)
+	// Rejected takes a command that was not admitted.
+	Rejected(spec *commands.Spec)
+	// Monitor returns the function that feeds MONITOR, or nil if no client monitors.
+	Monitor() func(c *commands.Client, db int, spec *commands.Spec, args []string)
+}
+
+// Commands yields the commands that were given to Recorder.Count in the current interval.
+type Commands interface {
+	Counted(yield func(*commands.Spec, []string) bool)
+}
+
+// Recorder measures one pipeline at a time.
+type Recorder struct {
+	Errors uint64    // error replies, including those inside transactions
+	Began  time.Time // the start of the interval
+
+	observer Observer
+	client   *commands.Client
+	tallies  []commands.Tally
+	noted    []txn.Command
+}
+
+// Begin starts the first interval of a pipeline.
+func (r *Recorder) Begin(observer Observer, client *commands.Client, now time.Time) {
+	r.observer, r.client, r.Errors, r.Began = observer, client, 0, now
+}
+
+// SkipWait restarts the interval, so that a wait does not count as the time of a command.
+func (r *Recorder) SkipWait() { r.Began = time.Now() }
+
+// Count counts a command that the caller will pass to Report.
+func (r *Recorder) Count(spec *commands.Spec) {
+	for i := range r.tallies {
+		if r.tallies[i].Spec == spec {
+			r.tallies[i].Calls++
+			return
+		}
+	}
+	r.tallies = append(r.tallies, commands.Tally{Spec: spec, Calls: 1})
+}
+
+// Note counts a command, and remembers it in case the interval is slow.
+func (r *Recorder) Note(spec *commands.Spec, args []string) {
+	r.Count(spec)
+	r.noted = append(r.noted, txn.Command{Spec: spec, Args: args})
+}
+
+// HasNotes reports whether Note was called in this interval.
+func (r *Recorder) HasNotes() bool { return len(r.noted) > 0 }
+
+// Error counts an error reply. spec is nil for a command that was not admitted, and internal
+// for a transaction.
+func (r *Recorder) Error(spec *commands.Spec, text string) {
+	r.Errors++
+	for i, t := range r.tallies {
+		if t.Spec == spec || spec != nil && spec.Flags&commands.Internal != 0 && t.Spec.Is(trait.Exec) {
+			r.tallies[i].Failed++
+		}
+	}
+	r.observer.Failed(commands.ErrorCode(text))
+}
+
+// ErrorsInside counts the errors among the replies of a transaction.
+func (r *Recorder) ErrorsInside(queue []txn.Command, replies []resp.Reply) {
+	for i := range min(len(queue), len(replies)) {
+		if replies[i].IsError() {
+			r.Error(queue[i].Spec, replies[i].Str)
+		}
+	}
+}
+
+// Rejected counts a command that was not admitted.
+func (r *Recorder) Rejected(table *commands.Table, args []string) {
+	spec := table.Lookup(args[0])
+	if spec != nil && len(args) > 1 && len(table.Subs(spec.Name)) > 0 {
+		spec = table.LookupSub(args[0], args[1])
+	}
+	if spec != nil {
+		r.observer.Rejected(spec)
+	}
+}
+
+// Report ends the interval and begins the next.
+func (r *Recorder) Report(counted Commands) {
+	const keepNotes = 512
+	now, calls := time.Now(), time.Duration(0)
+	for i := range r.tallies {
+		calls += time.Duration(r.tallies[i].Calls)
+	}
+	if share := now.Sub(r.Began) / max(calls, 1); calls > 0 && r.observer.Ran(r.tallies, share) {
+		r.reportSlow(counted, share)
+	}
+	if clear(r.noted); cap(r.noted) > keepNotes {
+		r.noted = nil
+	}
+	r.noted, r.tallies, r.Began = r.noted[:0], r.tallies[:0], now
+}
+
+func (r *Recorder) reportSlow(counted Commands, share time.Duration) {
+	for spec, args := range counted.Counted {
+		r.observer.Slow(r.client, spec, args, share)
+	}
+	for _, n := range r.noted {
+		r.observer.Slow(r.client, n.Spec, n.Args, share)
+	}
+}

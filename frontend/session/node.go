@@ -1,0 +1,289 @@
+package session
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	"coordd/commands"
+	"coordd/frontend/crossgroup"
+	"coordd/frontend/session/internal/caching"
+	"coordd/frontend/session/internal/failure"
+	"coordd/frontend/session/internal/stats"
+	"coordd/frontend/shard"
+	"coordd/internal/runaway"
+	"coordd/resp"
+)
+
+// Node is the rest of the server as its sessions see it. All fields but Runaways, Quorum, Unsubscriber and
+// Stopped are required, and all methods must be safe for concurrent use. Group indexes refer to Cluster.
+type Node struct {
+	Table    *commands.Table
+	Clients  *Clients
+	Pauses   *Pauses
+	Runaways *runaway.Guard // NewHandler makes one if it is nil
+
+	Cluster     shard.Cluster
+	Replication Replication
+	Quorum      Quorum
+	Topology    Topology
+	Users       Access
+	Memory      Memory
+
+	// The features that sessions take part in.
+	Transactions Coordinator
+	Evictor      Eviction
+	PubSub       PubSub
+	Unsubscriber Unsubscriber
+	Tracker      Caching
+	Waiters      Waiters
+	Scripts      Scripts
+	Leases       Leases
+	Changes      Changes
+	Observer     Recorder
+
+	// Redirects sends clients to the node that Topology.Redirect names.
+	Redirects bool
+	// Ports may be nil if the node has no Sentinel port.
+	Ports Ports
+	// Unavailable is the error by which a group reports that nothing was changed.
+	Unavailable error
+	// RequestTimeout bounds how long a request waits for its groups, as during an election.
+	RequestTimeout time.Duration
+	// MaxCommand is the largest command (commands.EncodeCommand) that clients may send. The log
+	// must accept somewhat more, for the wrappers of commands.Request.
+	MaxCommand int
+	// Stopped is closed when the node stops. It ends work that outlasts a connection.
+	Stopped <-chan struct{}
+}
+
+func (n *Node) validate() error {
+	for field, v := range reflect.ValueOf(*n).Fields() {
+		optional := v.Kind() == reflect.Bool || slices.Contains([]string{"Quorum", "Unsubscriber", "Ports", "Stopped"}, field.Name)
+		missing, negative := v.IsZero() && !optional, v.CanInt() && v.Int() < 0
+		if missing || negative {
+			return fmt.Errorf("session: Node.%s is missing or invalid", field.Name)
+		}
+	}
+	return nil
+}
+
+// Replication reports what the groups' logs accept, and marks requests for their scheduling.
+type Replication interface {
+	// Ready reports whether the node can serve data yet.
+	Ready() bool
+	// HasLeader lets commands without keys avoid a group that stays down.
+	HasLeader(group int) bool
+	// FeatureVersion returns a version that the cluster has reached, without waiting.
+	FeatureVersion() int
+	// RequireFeatureVersion returns why the cluster has not reached a version, or nil.
+	RequireFeatureVersion(version int) error
+	// Batches reports whether a log takes a pipeline as one command (commands.BatchHeader).
+	Batches() bool
+
+	// Looping marks the context of a closed-loop client, whose requests the log may batch.
+	Looping(ctx context.Context) context.Context
+	// Readers marks the context of a read confirmation that n clients share.
+	Readers(ctx context.Context, n int) context.Context
+	// Renewal marks the context of a proposal that renews a lock or lease.
+	Renewal(ctx context.Context) context.Context
+}
+
+// Quorum explains the failures of requests.
+type Quorum interface {
+	// LostQuorum returns a clause for an error reply if the node knows that a group has no quorum, or else "".
+	LostQuorum() string
+}
+
+// Topology is the cluster as Redis Cluster clients see it.
+type Topology interface {
+	// Redirect returns the address (HOST:PORT) of the node that serves a slot, or "" for this one.
+	Redirect(slot uint16, tls bool) string
+	// ScopeFor returns the scope of a new connection, or nil for the whole cluster.
+	ScopeFor(localAddr string, tls bool) commands.Scope
+}
+
+// Ports tells a node's client ports apart.
+type Ports interface {
+	// IsSentinelPort reports whether a connection with this local address is on a Sentinel port.
+	IsSentinelPort(localAddr string) bool
+}
+
+// Access decides who may connect, and with which permissions.
+type Access interface {
+	Users
+	// Confirm returns nil once this node's users are up to date for a write to a group.
+	Confirm(ctx context.Context, group int) error
+	// Protected reports whether protected mode admits only local clients.
+	Protected() bool
+}
+
+// Memory reports the memory and disk limits. Only Refresh may block, and Full while
+// Eviction.Stuck. The group of a command without keys is negative.
+type Memory interface {
+	// Budget returns the memory that one request may use, in bytes.
+	Budget() int
+	// Full reports whether the nodes that host a group are above maxmemory.
+	Full(group int) bool
+	// Shortage returns what else they have run out of.
+	Shortage(group int) commands.Shortage
+	// LogsShortages reports whether every node can apply commands.Request.Shortage.
+	LogsShortages() bool
+	// Refresh brings Full up to date after a write has added much data.
+	Refresh()
+}
+
+// Coordinator runs commands on the keys of several groups.
+type Coordinator interface {
+	// Enabled reports whether the cluster is known to support them. If not, they fail with CROSSSLOT.
+	Enabled() bool
+	// Confirm returns once Enabled is no longer false just because the node has restarted.
+	Confirm() error
+	// PipelineOrder reports whether a pipeline takes effect in order across groups.
+	PipelineOrder() bool
+	// Run, RunPipeline and Await are those of crossgroup.Coordinator.
+	Run(ctx context.Context, r crossgroup.Request) (crossgroup.Result, error)
+	RunPipeline(ctx context.Context, p crossgroup.Pipeline) (crossgroup.Result, error)
+	Await(ctx context.Context, since time.Time, groups commands.GroupSet, names ...string) (crossgroup.Place, error)
+}
+
+// Eviction is key eviction. *evict.Evictor implements it.
+type Eviction interface {
+	Evictor
+	// Stuck reports whether eviction cannot free memory, so that the memory check of a write may wait.
+	Stuck() bool
+}
+
+// PubSub is the node's subscribers. *pubsub.Hub implements it.
+type PubSub interface {
+	Subscriptions
+	// Ahead returns the internal command, if any, that starts a queued subscription at its position
+	// in a transaction. author is that of EXEC.
+	Ahead(c *commands.Client, group int, author string, spec *commands.Spec, args []string) []string
+	// Delivered returns when the messages that this node has applied have been pushed.
+	Delivered()
+	// LocalReply answers PUBSUB for a connection with a scope.
+	LocalReply(spec *commands.Spec, args []string) resp.Reply
+	// Leave ends the subscriptions of a connection that has closed or sent RESET.
+	Leave(c *commands.Client, closed bool)
+}
+
+// Unsubscriber gives a connection that ends its last messages. *pubsub.Hub implements it.
+type Unsubscriber interface {
+	// UnsubscribeAll begins to end a client's subscriptions. wait returns when it has been pushed every
+	// message that was counted for it, or when ctx ends.
+	UnsubscribeAll(c *commands.Client) (wait func(ctx context.Context))
+}
+
+// Caching is client-side caching. *tracking.Tracker implements it.
+type Caching interface {
+	Tracker
+	ScriptTracker
+	Invalidations
+	// AwaitMoves waits for the invalidations from the previous owner of a slot that has moved.
+	AwaitMoves()
+	// Leave ends the tracking of a connection that has closed or sent RESET.
+	Leave(c *commands.Client)
+}
+
+// Waiters runs the commands that wait for keys, such as BLPOP. *block.Blocker implements it, and its
+// Wait then replaces BlockNotify and BlockAcross.
+type Waiters interface {
+	// Blocks reports whether a command may wait. XREAD does only with BLOCK.
+	Blocks(spec *commands.Spec, args []string) bool
+	// BlockNotify runs it, and waits as long as it takes. args may be wrapped (commands.Request).
+	// gone returns a channel that is closed when the connection ends; calling it costs a goroutine.
+	// again is called before the keys are read once more, and queued when the command has its
+	// position in the log. An error is the group's.
+	BlockNotify(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func()) (resp.Reply, error)
+	// BlockAcross is BlockNotify for keys that may be in several groups. try runs a command, which
+	// has no wrappers, on all of them without waiting.
+	BlockAcross(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func(),
+		try func(args []string, last bool) (resp.Reply, error)) (resp.Reply, error)
+	// Flush puts the blocking reads that have begun ahead of later proposals.
+	Flush()
+}
+
+// Scripts looks up stored scripts and functions.
+type Scripts interface {
+	// ReadOnlyScript reports whether an EVAL, EVALSHA or FCALL has the no-writes flag, and so runs
+	// during CLIENT PAUSE WRITE.
+	ReadOnlyScript(spec *commands.Spec, args []string) bool
+}
+
+// Recorder observes commands, including the calls of scripts. *observe.Recorder implements it.
+type Recorder interface {
+	Observer
+	// Origin returns the name under which apply reports the calls of this node's scripts, or ""
+	// if it should not.
+	Origin() string
+}
+
+// Users authenticates clients and sets their permissions (commands.Client.Judge), which may change
+// at any time.
+type Users interface {
+	// Open reports whether clients need no password.
+	Open() bool
+	// Enter assigns a connection, which is in Node.Clients, to the default user.
+	Enter(c *commands.Client)
+	// Denied records that a command was refused, inside MULTI or not.
+	Denied(c *commands.Client, multi bool, user string, why commands.Denial)
+	// Origin returns the name of this process in the log.
+	Origin() string
+}
+
+// Tracker notifies clients when keys change that they may have cached.
+type Tracker = caching.Tracker
+
+// ScriptTracker is a Tracker that learns from a script which keys it has read.
+type ScriptTracker = caching.ScriptTracker
+
+// Observer receives what the sessions of a node do, for INFO, SLOWLOG, LATENCY and MONITOR.
+type Observer = stats.Observer
+
+// Subscriptions is what sessions need to order subscription changes with the commands of
+// other connections. *pubsub.Hub implements it.
+type Subscriptions interface {
+	// Defer makes a client's subscription commands return before they commit.
+	Defer(c *commands.Client)
+	// Finish ends Defer and waits for those commands.
+	Finish(c *commands.Client)
+	// Flush queues all changes made so far ahead of later proposals.
+	Flush()
+	// Sync waits until all changes made so far have committed, or ctx ends.
+	Sync(ctx context.Context)
+	// EventsEnabled reports whether writes publish keyspace events.
+	EventsEnabled() bool
+}
+
+// Evictor is the part of key eviction that sessions take part in.
+type Evictor interface {
+	// Behind reports whether writers are outpacing eviction.
+	Behind() bool
+	// Throttle waits, for a bounded time, while Behind holds.
+	Throttle()
+	// Annotate wraps a command for a group's log with node-local facts about key usage.
+	// group is nil if this node has no replica.
+	Annotate(group *commands.Engine, db int, noTouch bool, args []string) []string
+}
+
+// Changes serves the change feed.
+type Changes interface {
+	// Changes runs CHANGES, which may block, and returns its reply in resp.Wire form. timeout bounds each
+	// request to the groups, and gone is as for Waiters. An error is a group's.
+	Changes(c *commands.Client, db int, spec *commands.Spec, args []string, timeout func() context.Context, gone func() <-chan struct{}) ([]byte, error)
+}
+
+// Invalidations lets a write wait until the node's clients have been sent its invalidations.
+type Invalidations interface {
+	// Active reports whether any client tracks.
+	Active() bool
+	// AwaitSent returns when the invalidations of what this node has applied have been sent.
+	AwaitSent()
+}
+
+func (n *Node) failures() failure.Classifier {
+	return failure.Classifier{Unavailable: n.Unavailable, Timeout: n.RequestTimeout, Quorum: n.Quorum}
+}

@@ -1,0 +1,195 @@
+package session
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+
+	"coordd/commands"
+	"coordd/frontend/session/internal/fanout"
+	"coordd/frontend/shard"
+	"coordd/internal/logcmd"
+	"coordd/internal/renewal"
+	"coordd/internal/slots"
+	"coordd/resp"
+	"coordd/ring"
+)
+
+// minWindow is how many ops a proposal may have after apply has stopped the last one early.
+const minWindow = 16
+
+const overtaken = "TRYAGAIN the slot moved while the pipeline was running; this command was not run"
+
+// propose commits a segment in its group. It keeps waiting if the client disconnects.
+func (x *executor) propose(s *segment) outcome {
+	g := x.router.Cluster.Group(s.group)
+	cmds := x.encodeProposal(g, s)
+	future := x.backend.log(s.group).Submit(s.ctx, cmds, s.options(x.loop.on()))
+	x.turn.ProposalQueued()
+	replies, err := future.Wait()
+	return x.accept(s, replies, err)
+}
+
+// mayImitateRefusal reports whether a reply that looks like a refusal would be a script's own.
+func (x *executor) mayImitateRefusal(s *segment) bool {
+	return x.router.IsV1(s.group) && slices.ContainsFunc(s.ops, x.runsOthers)
+}
+
+// encodeProposal returns a segment as the log takes it: one batch, or else a command for each op. That is
+// below feature version 3, and for early renewals, which apply must not defer.
+func (x *executor) encodeProposal(g shard.Group, s *segment) [][]byte {
+	s.v1, s.batch = x.mayImitateRefusal(s), x.node.Replication.Batches() && !s.early
+	s.logged = x.withMetadata(s.logged[:0], s.group, s.ops)
+	for i := 0; s.early && i < len(s.logged); i++ {
+		s.logged[i] = append([]string{logcmd.Renew}, s.logged[i]...)
+	}
+	if !s.batch {
+		return x.encodeWithOrigin(g, s.logged)
+	}
+	header := commands.BatchHeader{Class: s.class(), Deferrals: s.ops[0].lastStop().deferrals, Budget: x.node.Memory.Budget()}
+	if first := slices.IndexFunc(s.ops, x.mayPublish); first >= 0 {
+		s.logged[first], header.WantsIndex = x.messages.Tag(s.group, s.logged[first]), true
+	}
+	if s.scripts {
+		if header.Origin = x.origin(g); strings.HasPrefix(header.Origin, shard.RelayPrefix) { // that takes a wrapper
+			header.Origin = ""
+			return [][]byte{bytes.Join(slices.Insert(x.encodeWithOrigin(g, s.logged), 0, header.Append(nil)), nil)}
+		}
+	}
+	room := commands.MaxBatchHeader + len(header.Origin) + s.bytes
+	for i, args := range s.logged {
+		if call := &s.ops[i].call; len(args) != len(call.args) {
+			room += size(args) - call.size
+		}
+	}
+	batch := header.Append(make([]byte, 0, room))
+	for _, args := range s.logged {
+		batch = commands.EncodeCommand(batch, x.state.DB, args)
+	}
+	return [][]byte{batch}
+}
+
+// logCommands is how many commands encodeProposal has made of the segment.
+func (s *segment) logCommands() int {
+	if s.batch {
+		return 1
+	}
+	return len(s.ops)
+}
+
+// accept takes the log's answer to a segment. It does not block. Only a refusal proves that a write was
+// not applied, so nothing else is ever sent again.
+func (x *executor) accept(s *segment, replies [][]byte, err error) (result outcome) {
+	if err != nil {
+		return stopAll(len(s.ops), failedWith(err))
+	}
+	if len(replies) != s.logCommands() {
+		panic(fmt.Sprintf("session: %d replies of the log to %d commands", len(replies), s.logCommands()))
+	}
+	var batch commands.BatchOutcome
+	if s.batch {
+		batch, replies = x.cutBatch(s, replies[0])
+	}
+	result.answered, result.grew = len(replies), batch&commands.GrewData != 0
+	for i, wire := range replies {
+		if why := x.stopOf(s, s.ops[i], wire); why != nil {
+			result.stops = append(result.stops, stopped{i, i + 1, why})
+		} else {
+			s.ops[i].wire = wire
+		}
+	}
+	if result.succeeded() < len(replies)-1 && !s.queue.parts {
+		denyOvertaken(s.ops[:len(replies)], result.stops)
+	}
+	if len(replies) < len(s.ops) {
+		result.stops = append(result.stops, restOfBatch(s.ops, len(replies), batch))
+	}
+	return result
+}
+
+// stopOf returns nil if a reply of the log is the op's result.
+func (x *executor) stopOf(s *segment, o *op, wire []byte) *stop {
+	const counts = commands.MultiShard | commands.AggSum
+	switch kind := resp.Kind(wire[0]); {
+	case s.early && renewal.IsCommitted(wire) && x.router.Cluster.Map() != x.router.Map: // its slot may have moved
+		return refusedBy(commands.WrongGroup())
+	case kind == resp.ArrayKind && o.call.spec.Flags&counts == counts && !s.queue.parts: // see commands.SlotsName
+		return &stop{reason: partial, reply: parseLogReply(wire)}
+	case kind != resp.ErrorKind:
+	case !s.v1 && commands.IsWrongGroupWire(wire):
+		return refusedBy(parseLogReply(wire))
+	case s.early && isUnknownToGroup(wire):
+		return &stop{reason: notEarly}
+	case commands.IsUnconfirmedLeaseWire(wire) && commands.DecodeRequest(o.call.args).LeaseUser != nil:
+		return refusedBy(commands.WrongGroup()) // the layout had one group
+	}
+	return nil
+}
+
+// cutBatch returns the replies in that to a batch, of which apply may have run only the first commands.
+func (x *executor) cutBatch(s *segment, reply []byte) (batch commands.BatchOutcome, replies [][]byte) {
+	batch, s.wires = commands.CutBatchReplies(s.wires[:0], reply)
+	ran := s.ops[:len(s.wires)]
+	if index := commands.BatchIndex(reply); index != 0 && slices.ContainsFunc(ran, x.mayPublish) {
+		x.messages.Applied(s.group, index)
+	}
+	if len(ran) > 0 {
+		x.hold(ran[len(ran)-1], len(reply))
+	}
+	return batch, s.wires
+}
+
+// restOfBatch says why apply has run only some of the ops.
+func restOfBatch(ops []*op, ran int, batch commands.BatchOutcome) stopped {
+	switch {
+	case batch&commands.StoppedAtRead != 0:
+		end := ran
+		for end < len(ops) && !ops[end].writes() {
+			end++
+		}
+		return stopped{ran, end, &stop{reason: tooSlow}}
+	case ran > 0:
+		return stopped{ran, ran + 1, &stop{reason: yielded, window: max(minWindow, 2*ran)}}
+	}
+	last := ops[0].lastStop()
+	return stopped{0, 1, &stop{reason: deferred, deferrals: last.deferrals + 1, window: last.window}}
+}
+
+// denyOvertaken replaces the stop of each op after which its group ran another on one of the same slots, since a
+// retry would reverse their order. A batch ends at most refusals, but single log commands do not.
+func denyOvertaken(ops []*op, stops []stopped) {
+	var ran slots.Set // by later ops
+	end := len(ops)
+	for i, s := range slices.Backward(stops) {
+		for _, later := range ops[s.to:end] {
+			ran = ran.Union(later.slots())
+		}
+		end = s.from
+		o := ops[s.from]
+		switch used := o.slots(); {
+		case s.reason == partial:
+			covered, _ := fanout.Unwrap(s.reply)
+			ran = ran.Union(used.Intersect(covered))
+		case used.Intersect(ran).Len() == 0:
+		case used.Len() > 1 && o.once == nil:
+			stops[i].stop = deniedWith(crossSlot)
+		default:
+			stops[i].stop = deniedWith(overtaken)
+		}
+	}
+}
+
+// slots returns the slots of the keys that an op names.
+func (o *op) slots() (used slots.Set) {
+	for i := 0; o.tx != nil && i < len(o.tx.Watched); i++ {
+		used.Add(ring.SlotOf(o.tx.Watched[i].Key))
+	}
+	o.any(func(spec *commands.Spec, args []string) bool {
+		for i := range spec.Keys.In(args) {
+			used.Add(ring.SlotOf(args[i]))
+		}
+		return false
+	})
+	return used
+}

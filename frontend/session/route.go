@@ -1,0 +1,119 @@
+package session
+
+import (
+	"coordd/commands"
+	"coordd/commands/trait"
+	"coordd/frontend/session/internal/routing"
+	"coordd/store"
+)
+
+const crossSlot = routing.CrossSlot
+
+// route decides by the router's layout where an op runs. It reports false if its keys must be in one
+// group and are not.
+func (x *executor) route(o *op) bool {
+	r, has := x.router, o.extra()
+	group, one := routing.NoGroup, false
+	switch {
+	case has.acknowledges, has.partial != nil:
+		o.route, o.groups = scattered, 0
+		return true
+	case o.spec.Is(trait.ChangeFeed):
+		o.route, o.groups = scattered, r.Active
+		if hasKeys(o.spec, o.args) {
+			o.groups = x.declaredGroups(o)
+		}
+		return true
+	case isRefusal(o.call.spec):
+		group, one = r.Owner(o.once.Slot), true
+	case has.spans:
+	case o.tx != nil && o.once != nil: // one without keys runs in the group of its session
+		group, one = o.tx.Group(r, r.Owner(o.once.Slot))
+	case o.tx != nil:
+		group, one = o.tx.Group(r, routing.NoGroup)
+	case o.once != nil:
+		group, one = o.once.groupOf(r.Layout, o.spec, o.args)
+	case !r.Sole && commands.ReplacesKeyspace(o.spec) && x.mayCross():
+	case x.fanout.Covers(o.spec), o.spec.Is(trait.ReadsSubscribers) && x.client.Scope() != nil:
+		o.route, o.groups = scattered, 0
+		return true
+	default:
+		group, one = r.GroupOf(o.spec, o.args)
+	}
+	switch {
+	case one:
+		o.route, o.groups = inGroup, 1<<group
+	case o.once == nil && x.splitsByKey(o.spec):
+		o.route, o.groups = scattered, 0
+	case x.mayCrossWith(o):
+		o.route, o.groups = acrossGroups, x.declaredGroups(o)
+	default:
+		return false
+	}
+	if o.tx != nil && o.tx.Mixed() { // its subscriptions depend on the group
+		x.encode(o)
+	}
+	return true
+}
+
+// splitsByKey reports whether each group runs a command on its own keys, without atomicity. After READONLY
+// that needs no leaders.
+func (x *executor) splitsByKey(spec *commands.Spec) bool {
+	return spec.Is(trait.PerChannel) || spec.Flags&commands.MultiShard != 0 && (x.state.ReadOnly && spec.Flags&commands.Read != 0 || !x.mayCross())
+}
+
+// declaredGroups returns the groups of the keys that a command or transaction names, or else any group.
+func (x *executor) declaredGroups(o *op) (groups commands.GroupSet) {
+	o.any(func(spec *commands.Spec, args []string) bool {
+		for i := range spec.Keys.In(args) {
+			groups |= 1 << x.router.GroupOfKey(args[i])
+		}
+		return false
+	})
+	if groups == 0 {
+		return 1 << x.router.Available(x.router.Active)
+	}
+	return groups
+}
+
+// encode makes the call of an op.
+func (x *executor) encode(o *op) {
+	if o.tx == nil { // a read that is wrapped is slow, so it never goes through the log with a write
+		o.call = newCall(x.wrap(o, o.spec, o.args, o.spec.Flags&commands.Read != 0))
+		return
+	}
+	o.args = x.encodeTransaction(o)
+	o.call = newCall(o.spec, o.args)
+}
+
+// mayCross reports whether the connection's commands may be atomic over several groups. A client that sees
+// Redis Cluster gets its CROSSSLOT instead. While the feature version is not known, an op that is routed
+// across groups waits for it, and is then routed again.
+func (x *executor) mayCross() bool {
+	return !x.isStrict() && (x.node.Transactions.Enabled() || !x.backend.knowsVersion())
+}
+
+func (x *executor) mayCrossWith(o *op) bool { return x.mayCross() && !o.any(iterates) }
+
+// iterates reports whether a command visits one group after another, and so cannot be part of a
+// transaction across groups.
+func iterates(spec *commands.Spec, _ []string) bool { return spec.Is(trait.Listing) }
+
+// keepsOrder reports whether the connection's commands on different groups take effect in their order.
+func (x *executor) keepsOrder() bool { return x.node.Transactions.PipelineOrder() && x.mayCross() }
+
+// sharing returns which ops of different groups the connection may run together.
+func (x *executor) sharing() opKinds {
+	switch {
+	case x.state.Told() || !x.node.Transactions.Enabled(): // pushes follow single commands
+		return 0
+	case x.node.Replication.FeatureVersion() < store.FeatureV4:
+		return plainReads
+	case x.state.NoTouch || x.node.Memory.Shortage(routing.NoGroup) != 0: // copies do not carry these
+		return allKinds &^ scriptOps
+	}
+	return allKinds
+}
+
+// isStrict reports whether the client sees Redis Cluster.
+func (c *connection) isStrict() bool { return c.redirects() || c.client.Scope() != nil }
