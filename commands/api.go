@@ -12,8 +12,8 @@ import (
 	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
 	"coordd/internal/logcmd"
+	"coordd/internal/rdb"
 	"coordd/store"
-	"coordd/store/rdb"
 )
 
 // This file re-exports the public names that internal packages define.

@@ -22,11 +22,6 @@ const (
 // AsHead is the number of arguments before the inner command.
 const AsHead = 5
 
-// As wraps a command to run as a user; name is AsName or AsViewName.
-func As(name string, j Judge, origin, client string, args []string) []string {
-	return Request{User: []string{j.Name(), j.Rules(), origin, client}, View: name == AsViewName, Command: args}.Encode()
-}
-
 // RunsProgram reports whether a command runs a script, whose calls need
 // authorization.
 func (t *Table) RunsProgram(spec *Spec, args []string) bool {

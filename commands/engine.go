@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -49,7 +48,6 @@ type Engine struct {
 	watcher Watcher // guarded by mu; may be nil
 	views   viewLimits
 	writes  recentWrites
-	frozen  *atomic.Int64 // see HasFrozenViews; a pointer, so that cleanups do not keep the engine
 }
 
 // NewEngine joins a table and a store; the store must be used through the
@@ -60,7 +58,7 @@ func NewEngine(t *Table, s *store.Store) *Engine {
 	s.OnLoss(queue.OnListLost)
 	s.OnExpiredMembers(pick.OnExpiry)
 	queue.MoveWithLists(s)
-	e := &Engine{table: t, store: s, journal: rollback.New(s), views: newViewLimits(), frozen: new(atomic.Int64), onCommand: func(uint64, int) {}}
+	e := &Engine{table: t, store: s, journal: rollback.New(s), views: newViewLimits(), onCommand: func(uint64, int) {}}
 	e.applier.Engine, e.journal.EndCommand = e, e.applier.endCommand
 	e.storeChanged()
 	return e
@@ -96,10 +94,7 @@ func (e *Engine) View(now int64, seed uint64, db int, spec *Spec, args []string)
 func (e *Engine) Freeze() *store.Frozen {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	f := e.store.Freeze()
-	e.frozen.Add(1)
-	runtime.AddCleanup(f, func(n *atomic.Int64) { n.Add(-1) }, e.frozen)
-	return f
+	return e.store.Freeze()
 }
 
 // Restore replaces the state by a snapshot that a Frozen has written. After

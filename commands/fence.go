@@ -130,7 +130,7 @@ func (t *Table) fence(tx *store.Tx, args []string) resp.Reply {
 
 // FenceStatus reports the state of trimming; ok is false while the group's
 // feature version has none.
-func (e *Engine) FenceStatus() (status FenceStatus, ok bool) {
+func (e *Engine) FenceStatus() FenceStatus {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	tx := e.store.View(0)

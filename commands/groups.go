@@ -28,7 +28,7 @@ func DataGroups() []Group {
 
 // Coordination are the commands that Redis does not have: locks, load balancing,
 // queues, rate limits and KeyDB's member expiry.
-var Coordination = withSinceFlags(Group{Name: "coordination", Specs: sortedSpecs(lock.Specs, pick.Specs, queue.Specs, throttle.Specs, keyspace.MemberExpirySpecs)})
+var Coordination = Group{Name: "coordination", Specs: sortedSpecs(lock.Specs, pick.Specs, queue.Specs, throttle.Specs, keyspace.MemberExpirySpecs)}
 
 func sortedSpecs(parts ...[]Spec) []Spec {
 	specs := slices.Concat(parts...)
@@ -43,7 +43,7 @@ var Bitmaps = bitmaps.Group
 var Geo = geospatial.Group
 
 // Hashes are the commands on hashes.
-var Hashes = withSinceFlags(hashes.Group)
+var Hashes = hashes.Group
 
 // HyperLogLogs holds the HyperLogLog commands.
 var HyperLogLogs = hyperloglog.Group
@@ -61,10 +61,10 @@ var Server = keyspace.ServerGroup
 var Sets = sets.Group
 
 // Streams holds the stream commands.
-var Streams = withSinceFlags(streams.Group)
+var Streams = streams.Group
 
 // Strings holds the string commands.
-var Strings = withSinceFlags(strs.Group)
+var Strings = strs.Group
 
 // ZSets are the commands on sorted sets.
 var ZSets = zsets.Group

@@ -96,9 +96,6 @@ func FilterLeaseInfo(info resp.Reply, user Judge) resp.Reply {
 	return info
 }
 
-// LeaseOfWaiter returns Request.Lease.
-func LeaseOfWaiter(args []string) string { return DecodeRequest(args).Lease }
-
 // Inner returns the command inside FENCE or LEASE DO, or nil. The arity must have been checked.
 func Inner(spec *Spec, args []string) []string {
 	if spec.Name == "lease|do" {

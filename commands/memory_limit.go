@@ -57,9 +57,6 @@ func RepeatsPaused(tx *store.Tx) bool { return core.IsGroupFull(tx) }
 // command that arrived while the node was over maxmemory (Tx.Full).
 const FullName = logcmd.Full
 
-// WhenFull wraps a command in FullName.
-func WhenFull(args []string) []string { return Request{Full: true, Command: args}.Encode() }
-
 // Grows reports whether a command, or the command inside FENCE or LEASE DO, is DenyOOM.
 func (t *Table) Grows(spec *Spec, args []string) bool {
 	if spec.Is(trait.Fence | trait.LeaseDo) {

@@ -85,9 +85,6 @@ func By(author string, args []string) []string {
 	return Request{Author: author, Command: args}.Encode()
 }
 
-// Unsigned returns Request.Leased.
-func Unsigned(args []string) []string { return DecodeRequest(args).Leased }
-
 func (t *Table) authors() Group {
 	return Group{Name: "authors", Specs: []Spec{
 		{

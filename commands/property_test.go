@@ -14,8 +14,8 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/enginetest"
+	"coordd/internal/rdb"
 	"coordd/store"
-	"coordd/store/rdb"
 )
 
 // The generator of this file knows nothing of any command but its row: it

@@ -68,8 +68,8 @@ func TestEveryRenewalHasItsFactsAndACase(t *testing.T) {
 		switch described := spec.Renewal != nil; {
 		case described != tested[spec]:
 			t.Errorf("%s: has a Renewal: %v, has a case: %v", spec.Name, described, tested[spec])
-		case described && !spec.Is(trait.Renews), spec.EarlySince != nil && !described:
-			t.Errorf("%s: EarlySince requires Renewal, which requires trait.Renews", spec.Name)
+		case described && !spec.Is(trait.Renews), spec.TakesEarly != nil && !described:
+			t.Errorf("%s: TakesEarly requires Renewal, which requires trait.Renews", spec.Name)
 		}
 	}
 }

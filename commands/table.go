@@ -10,6 +10,7 @@ import (
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/internal/renewal"
+	"coordd/internal/syntax"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -30,6 +31,8 @@ type Table struct {
 	reads   map[*Spec]*Spec    // of a row that may read: the same as a Read
 	v1      map[*Spec]*Spec    // replacements at feature version 1; see addV1
 	refused map[string]Refusal // what Refusals say, by name
+
+	addedOptions map[string]*syntax.Usage // of the rows with a fixed arity and OptionsSince, by name
 
 	slotStates []SlotState
 	keyStates  []KeyState
@@ -56,6 +59,8 @@ func NewTable(groups ...Group) *Table {
 		v1:      make(map[*Spec]*Spec),
 		refused: make(map[string]Refusal, len(Refusals)),
 
+		addedOptions: make(map[string]*syntax.Usage),
+
 		slotStates: slotStatesOf(groups),
 		keyStates:  keyStatesOf(groups),
 
@@ -63,7 +68,7 @@ func NewTable(groups ...Group) *Table {
 	}
 	for _, g := range append(groups[:len(groups):len(groups)], t.transactions(), t.authors(), t.oomGroup(), t.fences(), t.slotsGroup(), t.onceGroup(), t.holdsGroup(), t.renewalsGroup(), limitsGroup()) {
 		t.addHooks(g)
-		own := withSinceFlags(g).Specs // a copy, whose subcommands inherit traits below
+		own := slices.Clone(g.Specs) // a copy, whose subcommands inherit traits below
 		for i := range own {
 			t.add(&own[i], g.Name)
 		}
@@ -99,6 +104,9 @@ func (t *Table) add(s *Spec, group string) {
 	t.byName[s.Name] = s
 	t.group[s] = group
 	t.addV1(s)
+	if s.Arity > 0 && len(s.OptionsSince) > 0 {
+		t.addedOptions[s.Name] = syntax.NewUsage(s.Name, s.Syntax, s.OptionsSince)
+	}
 	if s.Flags&MayRead != 0 {
 		reading := *s
 		reading.Flags = s.Flags&^Write | Read
@@ -193,7 +201,7 @@ func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
 			return nil, refusal
 		}
 	}
-	if s.Arity > 0 && len(args) != s.Arity && !hasAddedOption(s, args, version) || len(args) < -s.Arity {
+	if s.Arity > 0 && len(args) != s.Arity && !t.hasAddedOptions(s, args, version) || len(args) < -s.Arity {
 		return nil, errs.Arity(s.Name)
 	}
 	if s.Flags&MayRead != 0 && s.OnlyReads(args) {
@@ -205,28 +213,11 @@ func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
 	return s, resp.Reply{}
 }
 
-// hasAddedOption reports the options that commands with a fixed arity have gained. The arity stays,
-// because transactions and scripts report a wrong one in their own ways.
-func hasAddedOption(s *Spec, args []string, version int) bool {
-	switch s.Name {
-	case "unlock":
-		return len(args) == 5 && isAddedOption(s, args[3], version)
-	case "pickinfo":
-		return len(args) == 3 && isAddedOption(s, args[2], version)
-	case "pexpiremember":
-		return len(args) == 6 && isAddedOption(s, args[4], version)
-	}
-	return false
-}
-
-// isAddedOption reports whether arg is one of a row's OptionsSince that a feature version has.
-func isAddedOption(s *Spec, arg string, version int) bool {
-	for option, since := range s.OptionsSince { // at most one matches, so the order does not matter
-		if handler.IsKeyword(arg, option) {
-			return version >= since
-		}
-	}
-	return false
+// hasAddedOptions reports whether a command with a fixed arity ends with options that it has gained. The arity
+// stays, because transactions and scripts report a wrong one in their own ways.
+func (t *Table) hasAddedOptions(s *Spec, args []string, version int) bool {
+	usage := t.addedOptions[s.Name]
+	return usage != nil && len(args) > s.Arity && usage.At(version).AreLaterOptions(args[s.Arity:])
 }
 
 // findRow finds the row of any command or subcommand, in any case of letters.

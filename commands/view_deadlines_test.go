@@ -13,7 +13,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/enginetest"
-	"coordd/frontend/lease"
+	leasestate "coordd/commands/state/lease"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -73,7 +73,7 @@ func newDeadlineLog(t *testing.T, setup string, backlog int) *deadlineLog {
 
 func newDeadlineLogAt(t *testing.T, version int, setup string, backlog int) *deadlineLog {
 	var table *commands.Table
-	table = commands.NewTable(append(commands.DataGroups(), lease.Commands(lease.Config{Table: func() *commands.Table { return table }}))...)
+	table = commands.NewTable(append(commands.DataGroups(), leasestate.Commands(leasestate.Config{Table: func() *commands.Table { return table }}))...)
 	s := store.New(enginetest.Slot)
 	s.SetFeatureVersion(version)
 	l := &deadlineLog{Log: &enginetest.Log{T: t, Engine: commands.NewEngine(table, s), Store: s}, lease: "0", ticked: make(chan struct{})}

@@ -54,9 +54,7 @@ func (v *runningView) Slow() {
 func (v *runningView) Large() {
 	if !v.large {
 		v.engine.views.large <- struct{}{}
-		if v.large = true; v.engine.journal.Monitor != nil {
-			v.engine.journal.Monitor.Large()
-		}
+		v.large = true
 	}
 }
 

@@ -80,7 +80,7 @@ type Config struct {
 	DataSize func(group uint32) (bytes int64, ok bool)
 
 	// MaxFeatureVersion keeps the cluster from raising its feature version above this
-	// value, so that nodes can return to an older binary. 0 means no limit.
+	// value, so that nodes can return to an older binary. It is 0 for no limit, or else at least OldestFeatureVersion.
 	MaxFeatureVersion int
 
 	// Queries are the handlers for other nodes' QueryPeers calls, by name.
@@ -111,7 +111,7 @@ type Config struct {
 	NewMachine func(group uint32, groups int) Machine
 	// BeforeRemoval, if not nil, is called when this node is being removed, before it stops getting
 	// entries and replies. The removal waits up to 3 s for it. It may be called several times, also
-	// at once, and is not called by leaders of releases up to 0.6.0.
+	// at once.
 	BeforeRemoval func()
 	// Fatal is called at most once, after an unrecoverable error has stopped the node: it
 	// no longer votes, acknowledges, applies or serves anything. Fatal may exit the

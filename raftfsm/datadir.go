@@ -66,28 +66,12 @@ func Startable(findings []Finding) bool {
 	return !slices.ContainsFunc(findings, func(f Finding) bool { return f.Bad && !f.Harmless })
 }
 
-// OpenRecovery reads the newest state in a data directory. It fails if a group is missing.
-func OpenRecovery(dir string, newMachine NewMachine) (*Recovery, error) {
-	r, err := OpenRecoveryWith(dir, nil, newMachine)
-	for id := 1; err == nil && id <= r.Groups(); id++ {
-		if _, err := r.Machine(uint32(id)); err != nil {
-			r.Close()
-			return nil, err
-		}
-	}
-	return r, err
-}
-
-// OpenRecoveryWith is OpenRecovery for the newest replica of each group in dir and the
-// directories of other nodes, which are only read. Groups may be missing; Commit then fails
-// unless they are dropped or replaced.
-func OpenRecoveryWith(dir string, others []string, newMachine NewMachine) (*Recovery, error) {
-	return OpenRecoverySkipping(dir, others, nil, newMachine)
-}
-
-// OpenRecoverySkipping is OpenRecoveryWith without some commands of the logs. Replicas cannot
-// diverge by that, because the new cluster has only the resulting state.
-func OpenRecoverySkipping(dir string, others []string, skips []Skip, newMachine NewMachine) (*Recovery, error) {
+// OpenRecovery reads the newest replica of each group in dir and in the directories of other nodes, which are
+// only read. Groups may be missing; Commit then fails unless they are dropped or replaced.
+//
+// It leaves out the commands that skips name. Replicas cannot diverge by that, because the new cluster has only
+// the resulting state.
+func OpenRecovery(dir string, others []string, skips []Skip, newMachine NewMachine) (*Recovery, error) {
 	return offline.OpenRecovery(dir, others, skips, newMachine)
 }
 

@@ -51,7 +51,7 @@ func (n *Node) openGroup(id uint32, file storage.NodeFile) (*Group, error) {
 	})
 	g.replica = r
 	g.time = logtime.NewKeeper(r, logtime.Config{
-		Surveys: n.monitor, NextVersion: n.versions.Next, Placed: n.routes.Placed, Skipped: n.registry.Skipped, StaleReads: g.staleReads,
+		Surveys: n.monitor, NextVersion: n.versions.Next, Skipped: n.registry.Skipped, StaleReads: g.staleReads,
 	})
 	g.snapshots = compaction.NewSnapshotter(r, compaction.Limits{
 		Entries: n.cfg.SnapshotEntries, Bytes: n.cfg.SnapshotBytes, ApplyTime: n.cfg.SnapshotApplyTime,
@@ -135,13 +135,6 @@ func (g *Group) applied(onlyTicks bool) {
 // error is ErrUnavailable or ErrUnknownOutcome. The bytes of cmds must not be changed afterwards.
 func (g *Group) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 	return g.route.Propose(ctx, cmds)
-}
-
-// ProposeNotify is Propose, and calls queued before it starts to wait. Nothing that this
-// node proposes to the group from then on is applied before cmds, except a Renewal. queued
-// is not called if the commands are refused at once.
-func (g *Group) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	return g.route.ProposeNotify(ctx, cmds, queued)
 }
 
 // Read is ReadIndex, except that it returns at once with ReadStale if the group is Loaded.

@@ -59,7 +59,7 @@ func TestMigrationToTheJournal(t *testing.T) {
 func TestRecoveryReadsTheJournal(t *testing.T) {
 	t.Parallel()
 	cfg := crashedWithJournal(t)
-	r, err := OpenRecovery(cfg.Dir, toyMachine)
+	r, err := OpenRecovery(cfg.Dir, nil, nil, toyMachine)
 	if err != nil {
 		t.Fatal(err)
 	}

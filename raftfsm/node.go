@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -60,6 +61,17 @@ func (n *Node) WaitReady(ctx context.Context) error {
 	return nil
 }
 
+// AwaitUpgrade returns once the data of an old release has been raised to OldestFeatureVersion, which needs every
+// member. It does not wait in any other cluster. A node that has just joined knows after its first read of the meta group.
+func (n *Node) AwaitUpgrade(ctx context.Context) error {
+	for n.upgrade.Pending() {
+		if n.ctx.Err() != nil || !wait.Sleep(ctx, readyPoll) {
+			return cmp.Or(n.failure(), ctx.Err(), ErrUnavailable)
+		}
+	}
+	return nil
+}
+
 func (n *Node) allReady() bool {
 	return !slices.ContainsFunc(n.routes.All(), func(r *Route) bool { return !r.Ready() })
 }
@@ -91,12 +103,9 @@ func (n *Node) SilentFor(d time.Duration) []string { return n.monitor.SilentFor(
 // network delay can explain. ok is false unless a majority answered in the last second or two.
 func (n *Node) ClockOffset() (offset time.Duration, ok bool) { return n.monitor.ClockOffset() }
 
-// FastForward advances the time of all groups, including future ones, by ms. It is for tests and
-// requires feature version 4. After ErrUnknownOutcome either all groups advance or none.
+// FastForward advances the time of all groups, including future ones, by ms. It is for tests.
+// After ErrUnknownOutcome either all groups advance or none.
 func (n *Node) FastForward(ctx context.Context, ms int64) error {
-	if err := n.versions.Require(ctx, entry.FeatureV4); err != nil {
-		return err
-	}
 	if err := n.registry.Skip(ctx, ms); err != nil {
 		return err
 	}
@@ -139,7 +148,7 @@ func (n *Node) MetaList(prefix string) map[string]string {
 
 // SwapMeta sets an application value if it equals old, and reports whether it did. ""
 // stands for an absent value. Unless there is an error, this node's registry then reflects
-// the outcome. It requires feature version 2 and UTF-8 text.
+// the outcome. It requires UTF-8 text.
 func (n *Node) SwapMeta(ctx context.Context, name, old, value string) (bool, error) {
 	return n.SwapMetaWith(ctx, name, old, value, nil)
 }
@@ -147,9 +156,6 @@ func (n *Node) SwapMeta(ctx context.Context, name, old, value string) (bool, err
 // SwapMetaWith is SwapMeta, and atomically sets other values too if it succeeds.
 // Config.OnMeta receives those first, ordered by name.
 func (n *Node) SwapMetaWith(ctx context.Context, name, old, value string, others map[string]string) (bool, error) {
-	if err := n.versions.RequireIn(ctx, n.routes.Local(MetaGroup), entry.FeatureV2); err != nil {
-		return false, err
-	}
 	return n.registry.SwapMeta(ctx, name, old, value, others)
 }
 
@@ -161,7 +167,9 @@ func (n *Node) FeatureVersion() int {
 
 // RegistryFeatureVersion returns the feature version of group 0. Every node of the cluster
 // supports it, even if some groups have not been raised yet.
-func (n *Node) RegistryFeatureVersion() int { return n.routes.MetaFeatureVersion() }
+func (n *Node) RegistryFeatureVersion() int {
+	return max(n.routes.MetaFeatureVersion(), entry.OldestFeature)
+}
 
 // SetMaxFeatureVersion changes Config.MaxFeatureVersion on the running node.
 func (n *Node) SetMaxFeatureVersion(v int) { n.versions.Limit.Store(int64(v)) }
@@ -170,7 +178,7 @@ func (n *Node) SetMaxFeatureVersion(v int) { n.versions.Limit.Store(int64(v)) }
 // the error names the nodes that hold the cluster back, and reads well after the name of the
 // feature. It is ErrUnavailable if a group has no leader to ask.
 //
-// Beyond version 2 one group is enough: it shows that every node supports the version, and the
+// One group is enough: it shows that every node supports the version, and the
 // others follow once they have a leader. A group without one must not hold up the rest.
 func (n *Node) RequireFeatureVersion(ctx context.Context, v int) error {
 	return n.versions.Require(ctx, v)
@@ -181,11 +189,8 @@ func (n *Node) RequireFeatureVersion(ctx context.Context, v int) error {
 func (n *Node) Placement() Placement { return n.registry.Placement().Copy() }
 
 // SetPlacement replaces the placement if it equals old, and reports whether it did. It
-// does not wait for replicas to move. It requires feature version 2.
+// does not wait for replicas to move.
 func (n *Node) SetPlacement(ctx context.Context, old, next Placement) (bool, error) {
-	if err := n.versions.Require(ctx, entry.FeatureV2); err != nil {
-		return false, fmt.Errorf("placement: %w", err)
-	}
 	return membership.Placer{View: n.view}.Set(ctx, old, next)
 }
 
@@ -223,19 +228,12 @@ func (n *Node) Transfer(ctx context.Context, group uint32) error {
 // node still votes and serves clients, and leads while no other node can. If ctx ends
 // first the node may have been marked; calling Drain again waits for the handover.
 func (n *Node) Drain(ctx context.Context, id string) error {
-	return n.changeDrain(ctx, id, n.admin.Drain)
+	return n.admin.Drain(ctx, id)
 }
 
 // Undrain lets a drained node lead again. It is not an error if the node is not drained.
 func (n *Node) Undrain(ctx context.Context, id string) error {
-	return n.changeDrain(ctx, id, n.admin.Undrain)
-}
-
-func (n *Node) changeDrain(ctx context.Context, id string, change func(context.Context, string) error) error {
-	if err := n.versions.Require(ctx, entry.FeatureV2); err != nil {
-		return fmt.Errorf("draining: %w", err)
-	}
-	return change(ctx, id)
+	return n.admin.Undrain(ctx, id)
 }
 
 // IsDrained reports whether this node's registry marks a node as drained.
@@ -254,10 +252,6 @@ func (n *Node) Leave(ctx context.Context) error { return n.admin.Leave(ctx) }
 // ctx ends, since a replacement may be about to vote, and nodes that leave at the same time need
 // this one. It gives up with ErrQuorumLoss once no other node is left.
 func (n *Node) LeaveBeforeClose(ctx context.Context) error { return n.admin.LeaveBeforeClose(ctx) }
-
-// Leaving reports whether this node is being removed and has no replicas left to hand over.
-// The groups may stop sending it their entries at any moment from then on.
-func (n *Node) Leaving() bool { return n.departure.Leaving() }
 
 // Left is closed once this node has been removed from the cluster and no group needs
 // its vote. The node can serve nothing from then on and should be closed.

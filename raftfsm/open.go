@@ -51,6 +51,7 @@ type Node struct {
 	host       *host
 	confirmer  *readindex.Confirmer
 	versions   *feature.Versions
+	upgrade    *feature.Upgrade
 	disk       *compaction.DiskMonitor
 	directory  *monitor.Directory
 	drain      *leadership.Drain
@@ -110,10 +111,15 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	for _, task := range []func(){
 		n.joiner.Run, n.joiner.Inviter.Run, n.departure.Run, reaper.Run, n.monitor.Run, n.host.run,
 		func() { n.env.Journal.Run(n.ctx.Done()) },
-		func() { // no node can return to release 0.1.0 from feature version 2
-			n.env.EnableJournal(n.ctx, func() bool { return len(n.routes.Locals()) > 2 && n.FeatureVersion() >= entry.FeatureV2 })
+		func() {
+			if err := n.upgrade.Run(n.ctx); err != nil {
+				n.fatal(err)
+			}
 		},
-		func() { n.env.UpgradeStable(n.ctx, n.RegistryFeatureVersion) },
+		func() { // the oldest release cannot read a journal
+			n.env.EnableJournal(n.ctx, func() bool { return len(n.routes.Locals()) > 2 && n.routes.MetaFeatureVersion() >= entry.OldestFeature })
+		},
+		func() { n.env.UpgradeStable(n.ctx, n.routes.MetaFeatureVersion) },
 		func() { n.drain.Enforce(n.ctx, &n.activity, n.leaderships) },
 		func() {
 			// A single node has nobody to hand over to.
@@ -168,6 +174,7 @@ func (n *Node) wirePeers() {
 		},
 	}, n.server)
 	n.versions.Groups = n.routes
+	n.upgrade = &feature.Upgrade{Groups: n.routes, Ask: n.monitor.Ask, Log: cfg.Log}
 	n.SetMaxFeatureVersion(cfg.MaxFeatureVersion)
 }
 
@@ -231,6 +238,7 @@ func (n *Node) wireMembership() {
 		Dir: n.dir, Self: n.self, Zone: cfg.Zone, Groups: cfg.Groups, Expect: cfg.BootstrapExpect, Join: cfg.Join, Repair: cfg.SelfRepair,
 		Peers: n.peers, Connect: n.dialer.Link.Connect, Applied: n.monitor.Witness.Applied, Log: cfg.Log,
 		FixedAddr: cfg.FixedPeerAddr, Alone: func() bool { return len(n.routes.Nodes()) <= 1 }, Fatal: n.fatal,
+		CheckVersion: n.upgrade.CheckPeer,
 	}, n.server)
 	n.view = &membership.View{
 		Context: n.ctx, Self: n.self, Join: cfg.Join, Registry: n.registry, Groups: n.routes, Health: n.monitor, Peers: n.peers, Log: cfg.Log,
@@ -295,6 +303,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 func (n *Node) checkFiles(group uint32, found storage.State) error {
 	if group == MetaGroup {
 		if err := n.bootstrap.CheckPeers(cluster.Servers(found.Members)); err != nil {
+			return err
+		}
+		if err := n.upgrade.Begin(found.Version, cluster.Servers(found.Members)); err != nil {
 			return err
 		}
 		if err := n.host.removeUnhosted(); err != nil {

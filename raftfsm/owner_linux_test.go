@@ -86,7 +86,7 @@ func TestCheckNeedsNoWritePermission(t *testing.T) {
 			if got, err := Check(dir, toyMachine); err != nil || !slices.Equal(got, want) {
 				t.Errorf("got %v, %v\nwant %v", got, err, want)
 			}
-			if _, err := OpenRecovery(dir, toyMachine); !errors.Is(err, fs.ErrPermission) {
+			if _, err := OpenRecovery(dir, nil, nil, toyMachine); !errors.Is(err, fs.ErrPermission) {
 				t.Errorf("a recovery that could not commit begins with %v", err)
 			}
 		})
@@ -117,7 +117,7 @@ func TestRecoveryKeepsTheOwner(t *testing.T) {
 		t.Fatal(err)
 	}
 	givenAway(t, cfg.Dir)
-	r, err := OpenRecovery(cfg.Dir, func(uint32, int) Machine { return newToy() })
+	r, err := OpenRecovery(cfg.Dir, nil, nil, func(uint32, int) Machine { return newToy() })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -136,7 +136,7 @@ func TestCheckAndAnUnconfirmedRecoveryChangeNothing(t *testing.T) {
 			}
 			requireUnchanged(t, dir, func() {
 				requireUnchanged(t, other, func() {
-					r, err := OpenRecoveryWith(dir, []string{other}, toyMachine)
+					r, err := OpenRecovery(dir, []string{other}, nil, toyMachine)
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -191,7 +191,7 @@ func TestReadersAndNodesExcludeEachOther(t *testing.T) {
 	n.stop()
 
 	open := func() *Recovery {
-		r, err := OpenRecovery(cfg.Dir, toyMachine)
+		r, err := OpenRecovery(cfg.Dir, nil, nil, toyMachine)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -22,7 +22,7 @@ func noteBeside(dir string) error {
 // commitRecovery makes a folder the beginning of a new cluster.
 func commitRecovery(t *testing.T, dir string) (backup string, findings []Finding) {
 	t.Helper()
-	r, err := OpenRecovery(dir, toyMachine)
+	r, err := OpenRecovery(dir, nil, nil, toyMachine)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -181,7 +181,7 @@ func TestRecoverSavesWhatCanBeRead(t *testing.T) {
 	t.Run("everything", func(t *testing.T) {
 		cfg := copyOf(t, whole)
 		both(remove("group-1/log"), remove("group-1/snapshots"))(t, cfg.Dir)
-		if _, err := OpenRecovery(cfg.Dir, toyMachine); err == nil {
+		if _, err := OpenRecovery(cfg.Dir, nil, nil, toyMachine); err == nil {
 			t.Error("something was made of nothing")
 		}
 		if left, _ := filepath.Glob(filepath.Join(cfg.Dir, storage.RecoveringDir)); left != nil {
@@ -191,7 +191,7 @@ func TestRecoverSavesWhatCanBeRead(t *testing.T) {
 	t.Run("a newer version", func(t *testing.T) {
 		cfg := copyOf(t, whole)
 		futureNode(t, cfg.Dir)
-		if _, err := OpenRecovery(cfg.Dir, toyMachine); err == nil || !strings.Contains(err.Error(), "this binary supports") {
+		if _, err := OpenRecovery(cfg.Dir, nil, nil, toyMachine); err == nil || !strings.Contains(err.Error(), "this binary supports") {
 			t.Errorf("recovered from the future: %v", err)
 		}
 	})
@@ -208,7 +208,7 @@ func TestRecoveryMayBeInterrupted(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(cfg.Dir, "note"), []byte("old"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		r, err := OpenRecovery(cfg.Dir, toyMachine)
+		r, err := OpenRecovery(cfg.Dir, nil, nil, toyMachine)
 		if err != nil {
 			t.Fatal(err)
 		}

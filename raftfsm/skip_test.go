@@ -77,14 +77,14 @@ func TestRecoverySkipsCommandsThatPanic(t *testing.T) {
 	requireFindings(t, findings, fmt.Sprintf("the state machine panics: boom, at command 2 of entry %d", index),
 		fmt.Sprintf("command 1:%d:1 k beside", index), fmt.Sprintf("command 1:%d:2-3 bad one", index), fmt.Sprintf("command 1:%d:1 k after", index+1))
 
-	if _, err := OpenRecovery(dirs[1], panics); err == nil || !strings.Contains(err.Error(), "boom") {
+	if _, err := OpenRecovery(dirs[1], nil, nil, panics); err == nil || !strings.Contains(err.Error(), "boom") {
 		t.Errorf("recovery without a skip: %v", err)
 	}
 	skips := []Skip{{Group: 1, Index: index, First: 2, Last: 3}}
-	if _, err := OpenRecoverySkipping(dirs[0], dirs[1:], append(skips, Skip{Group: 1, Index: index, First: 5, Last: 5}), panics); err == nil {
+	if _, err := OpenRecovery(dirs[0], dirs[1:], append(skips, Skip{Group: 1, Index: index, First: 5, Last: 5}), panics); err == nil {
 		t.Error("a skip that matches nothing was accepted")
 	}
-	r, err := OpenRecoverySkipping(dirs[0], dirs[1:], skips, panics)
+	r, err := OpenRecovery(dirs[0], dirs[1:], skips, panics)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +102,7 @@ func TestRecoverySkipsCommandsThatPanic(t *testing.T) {
 
 func TestRecoveryCannotSkipWhatASnapshotHolds(t *testing.T) {
 	dirs, index := poisonedCluster(t, true)
-	_, err := OpenRecoverySkipping(dirs[2], dirs[:2], []Skip{{Group: 1, Index: index, First: 2, Last: 3}}, toyMachine)
+	_, err := OpenRecovery(dirs[2], dirs[:2], []Skip{{Group: 1, Index: index, First: 2, Last: 3}}, toyMachine)
 	if err == nil || !strings.Contains(err.Error(), "cannot skip") {
 		t.Errorf("got %v", err)
 	}

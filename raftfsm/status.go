@@ -126,7 +126,3 @@ func (g *Group) Followers() (list []Follower) {
 // KnownIndex returns the last entry that a node is known to have, or 0. A leader learns it
 // from acknowledgments, and other nodes from the status exchanged every second.
 func (g *Group) KnownIndex(id string) uint64 { return g.route.KnownIndex(id) }
-
-// AskApplied asks a node, which may be this one or run an older release, for its applied
-// index. It fails within a second if the node is down, stopping or has a stalled disk.
-func (g *Group) AskApplied(m Member) (uint64, error) { return g.route.AskApplied(m) }

@@ -23,6 +23,8 @@ const (
 	MetaGroup = cluster.MetaGroup
 	// MaxEntryBytes is the size of the largest command.
 	MaxEntryBytes = entry.MaxCommandBytes
+	// OldestFeatureVersion is the lowest feature version at which a node serves.
+	OldestFeatureVersion = entry.OldestFeature
 	// LatestFeatureVersion is the highest feature version that this build supports.
 	LatestFeatureVersion = entry.LatestFeature
 )
@@ -42,7 +44,6 @@ var (
 	ErrUnknownNode      = membership.ErrUnknownNode      // no member has that ID
 	ErrQuorumLoss       = membership.ErrQuorumLoss       // a removal would leave too few live voters
 	ErrNoEligibleLeader = membership.ErrNoEligibleLeader // all other voters are drained or down
-	ErrUnknownQuery     = rpc.ErrUnknownQuery            // a node has no handler for a query
 )
 
 // Types of the components.
@@ -70,8 +71,3 @@ func Looping(ctx context.Context) context.Context { return batching.WithClosedLo
 // Readers marks the context of a Read or ReadIndex that stands for n clients. The batch delay
 // counts clients, however they are divided among calls.
 func Readers(ctx context.Context, n int) context.Context { return readindex.WithReaders(ctx, n) }
-
-// Renewal marks the context of a small proposal that keeps a lock or lease alive. From feature
-// version 3 on it overtakes this node's other proposals, and it gets its log time within 20 ms of
-// reaching the leader, however busy the state machine is.
-func Renewal(ctx context.Context) context.Context { return route.WithRenewal(ctx) }

@@ -96,10 +96,6 @@ func Map(elems ...Reply) Reply { return Reply{Kind: MapKind, Elems: elems} }
 // Set makes a set, which RESP2 clients see as an array.
 func Set(elems ...Reply) Reply { return Reply{Kind: SetKind, Elems: elems} }
 
-// Pairs makes an array of pairs out of a, b, a, b, ...; RESP2 clients see a
-// flat array. What it holds are scalars.
-func Pairs(elems ...Reply) Reply { return Reply{Kind: PairsKind, Elems: elems} }
-
 // Items makes a map of key, value, key, value, ...; RESP2 clients see an array
 // of arrays of two.
 func Items(elems ...Reply) Reply { return Reply{Kind: ItemsKind, Elems: elems} }

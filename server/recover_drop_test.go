@@ -22,7 +22,7 @@ func TestRecoverDropsKeys(t *testing.T) {
 		must(t, runLine(db, line).Err())
 	}
 	c.Nodes[0].Kill()
-	_, err := standalone.RecoverWith(dir, standalone.RecoverOptions{Drop: []string{"day:*"}}, func(findings []raftfsm.Finding) error {
+	_, err := standalone.Recover(dir, standalone.RecoverOptions{Drop: []string{"day:*"}}, func(findings []raftfsm.Finding) error {
 		for _, want := range []string{"dropped 3 keys of the snapshot (0 MB), and 2 written", `"day:2" of database 1 (10 KB)`} {
 			if !strings.Contains(fmt.Sprint(findings), want) {
 				t.Errorf("%v lacks %s", findings, want)

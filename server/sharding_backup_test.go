@@ -254,7 +254,7 @@ func (c *placedCluster) copyDirs() (dirs []string) {
 }
 
 func recoverFrom(dir string, allowMissing bool, with ...string) error {
-	_, err := standalone.RecoverWith(dir, standalone.RecoverOptions{With: with, AllowMissing: allowMissing}, func([]raftfsm.Finding) error { return nil })
+	_, err := standalone.Recover(dir, standalone.RecoverOptions{With: with, AllowMissing: allowMissing}, func([]raftfsm.Finding) error { return nil })
 	return err
 }
 

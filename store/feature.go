@@ -14,6 +14,8 @@ const (
 	FeatureV8 = 8 // release 0.8.0
 	FeatureV9 = 9
 
+	// OldestFeatureVersion is the lowest at which a node serves. Only stored logs have lower ones.
+	OldestFeatureVersion = FeatureV8
 	LatestFeatureVersion = FeatureV9
 )
 

@@ -38,7 +38,7 @@ func recoverCommand() *cobra.Command {
 		return err
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		backup, err := standalone.RecoverWith(args[0], opts, func(findings []raftfsm.Finding) error {
+		backup, err := standalone.Recover(args[0], opts, func(findings []raftfsm.Finding) error {
 			printFindings(cmd.OutOrStdout(), findings)
 			cmd.Print(recoverWarning)
 			if *yes {

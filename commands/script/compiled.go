@@ -95,7 +95,7 @@ func (src source) compile(maxSize int) (*script, resp.Reply) {
 	if why != "" {
 		return nil, failure("ERR " + why)
 	}
-	program, err := lua.CompileWithin(code, name, maxSize)
+	program, err := lua.Compile(code, name, maxSize)
 	if err != nil {
 		return nil, failure(failed + err.Error())
 	}
@@ -104,8 +104,6 @@ func (src source) compile(maxSize int) (*script, resp.Reply) {
 
 // programs is an LRU cache of compiled scripts and libraries. Nodes need not have the same ones.
 type programs struct {
-	resized func(bytes int64) // may be nil
-
 	mu    sync.Mutex // guards what follows
 	bytes int
 	byKey map[string]*list.Element
@@ -144,8 +142,5 @@ func (p *programs) put(key string, s *script, limit int) {
 		oldest := p.order.Remove(p.order.Back()).(*cached)
 		delete(p.byKey, oldest.key)
 		p.bytes -= oldest.bytes
-	}
-	if p.resized != nil {
-		p.resized(int64(p.bytes))
 	}
 }

@@ -32,9 +32,9 @@ func setLimits(tx *store.Tx, args []string) resp.Reply {
 
 // LimitsOf returns the limits in effect in a group, and whether its feature version
 // allows changing them.
-func LimitsOf(e *commands.Engine) (l lua.Limits, settable bool) {
-	e.Inspect(0, func(tx *store.Tx) { l, settable = limitsAt(tx), atLeastV2(tx) })
-	return l, settable
+func LimitsOf(e *commands.Engine) (l lua.Limits) {
+	e.Inspect(0, func(tx *store.Tx) { l = limitsAt(tx) })
+	return l
 }
 
 func atLeastV2(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV2 }

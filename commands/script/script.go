@@ -35,10 +35,6 @@ type Config struct {
 	Undeclared func(keys [2]string, readOnly bool)
 	// Evicted is optional. It is called when a script leaves the cache of EVAL to make room.
 	Evicted func()
-	// CacheSize is optional. It is called with the estimated memory of the compiled scripts when that changes.
-	//
-	// Deprecated: A node no longer needs it, because the heap does not count against maxmemory.
-	CacheSize func(bytes int64)
 	// Kill is optional. It drops the slow scripts that are not in the log yet. It returns how
 	// many slow ones it has found in all, and how many requests with one are in the log.
 	Kill func() (scripts, logged int)
@@ -59,7 +55,6 @@ func Groups(cfg Config) ([]commands.Group, error) {
 		return nil, errors.New("script: Config needs Table, Owner and Groups")
 	}
 	h := &host{Config: cfg, views: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)))}
-	h.compiled.resized = cfg.CacheSize
 	specs := slices.Concat(h.specs(), h.functionSpecs(), h.internalSpecs())
 	return []commands.Group{{Name: "scripting", Specs: specs, SlotStates: []commands.SlotState{slotState}, KeyStates: keyStates}}, nil
 }

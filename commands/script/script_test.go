@@ -13,10 +13,10 @@ import (
 
 	"coordd/commands"
 	"coordd/frontend/testnode"
+	"coordd/internal/rdb"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
-	"coordd/store/rdb"
 )
 
 func TestConfigIsChecked(t *testing.T) {

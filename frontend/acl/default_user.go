@@ -37,7 +37,7 @@ func (u *Users) SetPendingDefault(rules string) {
 }
 
 // RememberDefault has the cluster keep this node's default user, for nodes whose settings lack one.
-// It requires feature version 5. Call it again if it returns false.
+// Call it again if it returns false.
 func (u *Users) RememberDefault() (done bool) {
 	index := u.Index() // first, so that a change in between makes the write fail
 	user := u.DefaultUser(false)

@@ -126,9 +126,6 @@ func (u *Users) Effects(e *commands.Effects) {
 	}
 }
 
-// EffectDecoders returns the decoders of the effects that reach nodes without a replica.
-func EffectDecoders() map[string]func([]byte) (any, error) { return aclstate.EffectDecoders() }
-
 // keep notes a refusal; c may be nil, of a client that has gone.
 func (u *Users) keep(c *commands.Client, r refusal) {
 	if r.reason == "" {

@@ -89,7 +89,7 @@ type Config struct {
 	// SetSampler, if set, receives a function to call about twice a second. Otherwise
 	// rates and the memory peak are sampled only when a client asks for them.
 	SetSampler func(sample func(counters Node))
-	// Stats returns the fields that end a section of INFO, such as "Stats". nil: the counters of Node.
+	// Stats returns the fields that end a section of INFO, such as "Stats".
 	Stats func(section string) []Stat
 }
 
@@ -123,13 +123,10 @@ func Groups(cfg Config) ([]commands.Group, error) {
 	if cfg.Table == nil || cfg.Clients == nil || cfg.Unblock == nil || cfg.Users == nil ||
 		cfg.Cluster == nil || cfg.Node == nil || cfg.Keys == nil || cfg.Read == nil ||
 		cfg.Pauses == nil || cfg.Statistics == nil ||
-		cfg.Save == nil || cfg.Stop == nil || cfg.DebugCommand == nil || cfg.Now == nil {
+		cfg.Save == nil || cfg.Stop == nil || cfg.DebugCommand == nil || cfg.Now == nil || cfg.Stats == nil {
 		return nil, errors.New("admin: every field of Config must be set")
 	}
 	a := &admin{Config: cfg, begun: readMemory().used}
-	if cfg.Stats == nil {
-		a.Stats = a.nodeStats
-	}
 	if cfg.SetSampler != nil {
 		cfg.SetSampler(a.sample)
 	}

@@ -46,7 +46,7 @@ func (a *admin) infoClients(p *page) {
 	n := a.Node()
 	p.line("maxclients", n.MaxClients)
 	p.line("blocked_clients", n.Blocked)
-	p.line("tracking_clients", n.Audience.Tracking)
+	p.line("tracking_clients", n.Tracking)
 	p.line("pubsub_clients", subscribed)
 	p.line("watching_clients", watching)
 	p.line("total_watched_keys", n.WatchedKeys)

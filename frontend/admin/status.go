@@ -75,8 +75,7 @@ type GroupStatus struct {
 	NonVoters  []string // node ids of those that only listen yet
 }
 
-// Node is what INFO shows of this process. Config.Stats replaces its counters, except that rates
-// derive from Commands, BytesIn and BytesOut.
+// Node is what INFO shows of this process. Config.Stats has its counters.
 type Node struct {
 	FeatureVersion int // lowest of the node's groups
 
@@ -91,20 +90,12 @@ type Node struct {
 	MaxMemory  uint64 // bytes; 0: no limit
 	Blocked    int    // clients that wait in a command
 
-	Connections uint64 // accepted since the start
-	Rejected    uint64 // of them refused at once
-	Commands    uint64 // answered
-	Errors      uint64 // of them with an error
-	BytesIn     uint64
-	BytesOut    uint64
-	Expired     uint64 // keys deleted because they were due
+	Tracking int // clients that cache
+
+	// Rates derive from these.
+	Commands, BytesIn, BytesOut uint64
 
 	MaxMemoryPolicy string // "" is shown as noeviction
-	Hits, Misses    uint64 // key lookups
-	Evicted         uint64 // keys
-
-	Audience Audience
-	Denied   Denied
 
 	Ephemeral    bool      // nothing is on disk
 	LastSnapshot time.Time // of any group; zero if there was none
@@ -112,12 +103,9 @@ type Node struct {
 	Snapshotting   bool   // in any group, whether requested or automatic
 	SnapshotFailed bool   // the last one of any group
 	UnsavedEntries uint64 // log entries of data groups since their last snapshots
-	ExpiredMembers uint64 // hash fields and members of sets and sorted sets
 	Backups        Backups
 
-	WatchedKeys                   int    // distinct keys of WATCH
-	EvictedScripts                uint64 // from the cache of EVAL
-	InputOverruns, OutputOverruns uint64 // connections closed for a buffer limit
+	WatchedKeys int // distinct keys of WATCH
 }
 
 // Backups describes the backups that this node has written.
@@ -131,11 +119,4 @@ type Backups struct {
 type Stat struct {
 	Name  string
 	Value uint64
-}
-
-// Audience counts who is sent what it has not asked for, of this node's clients.
-type Audience struct {
-	Channels, Patterns, ShardChannels          int // that somebody listens to
-	Tracking                                   int // clients that cache
-	TrackedKeys, TrackedItems, TrackedPrefixes int // what they are told of
 }

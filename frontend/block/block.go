@@ -12,32 +12,25 @@ import (
 
 // Node is where clients wait.
 type Node struct {
-	ID     string
-	Start  uint64 // counts the node's starts; larger than any before
-	Groups []Group
-	// Cluster, if set, replaces Groups. If it has a method AdmitsBlocked() bool, that is asked for
-	// each client that has begun to wait, and false ends its wait with an OOM error. The server's has none.
+	ID      string
+	Start   uint64 // counts the node's starts; larger than any before
 	Cluster shard.Cluster
 	// RequestTimeout bounds the first attempt, and each of the two log requests that end a wait.
 	// The wait itself has only the client's timeout.
 	RequestTimeout time.Duration
-	// Unavailable is the error by which a Log says that nothing was changed.
+	// Unavailable is the error by which a group says that nothing was changed.
 	Unavailable error
 	// IsMember, if set, reports whether a quorum confirms that the node has not been removed.
 	IsMember func(context.Context) bool
-	// Renewal, if set, marks the context of a proposal that may renew a lock.
-	Renewal func(context.Context) context.Context
 }
 
 // Blocker runs the blocking commands of a node. It is made before the command table, which has its
 // rows, and can do nothing until Start.
 type Blocker struct {
-	table   func() *commands.Table
-	node    Node
-	limit   admitter // nil unless Node.Cluster has that method
-	closed  chan struct{}
-	dropped chan struct{} // closed by DisconnectAll
-	last    atomic.Uint64 // the last client number, which is unique across groups
+	table  func() *commands.Table
+	node   Node
+	closed chan struct{}
+	last   atomic.Uint64 // the last client number, which is unique across groups
 
 	ctx     context.Context // ends the requests to the logs
 	cancel  context.CancelFunc
@@ -59,27 +52,17 @@ type Blocker struct {
 
 // New makes a Blocker; table returns the table that its rows will be part of.
 func New(table func() *commands.Table) *Blocker {
-	b := &Blocker{table: table, closed: make(chan struct{}), dropped: make(chan struct{}), clients: map[uint64]*enrollment{}, sleeping: map[uint64]*sleeper{}}
+	b := &Blocker{table: table, closed: make(chan struct{}), clients: map[uint64]*enrollment{}, sleeping: map[uint64]*sleeper{}}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	return b
 }
 
 // Start lets clients wait. Before it come Wake and Observe of every engine.
 func (b *Blocker) Start(n Node) {
-	if n.Cluster == nil {
-		n.Cluster = fixedCluster(n.Groups)
-	}
 	b.node = n
-	b.limit, _ = n.Cluster.(admitter)
 	b.addGroups(n.Cluster.Map().Groups)
 	b.running.Go(b.followMap)
 }
-
-// DisconnectAll closes the connection of every client that is blocked, now or later. A client
-// either gets its reply or takes nothing. Call it at most once.
-//
-// Deprecated: resp.Conn.End ends a wait, and also sends the connection's other replies.
-func (b *Blocker) DisconnectAll() { close(b.dropped) }
 
 // closeGrace is how long Close waits for the logs to remove this node's clients. After that the leaders do.
 const closeGrace = 500 * time.Millisecond

@@ -9,7 +9,6 @@ import (
 	"coordd/commands"
 	blockstate "coordd/commands/state/block"
 	"coordd/frontend/shard"
-	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
 )
@@ -17,9 +16,7 @@ import (
 // group is this node's side of one group.
 type group struct {
 	shard.Group
-	log      submit.Log
 	b        *Blocker
-	v2       atomic.Bool // see hasV2
 	wake     wait.Signal // run has work
 	outgoing outgoing    // guarded by the Blocker's clientsMu
 
@@ -82,7 +79,6 @@ func (b *Blocker) addGroups(count int) {
 	started := b.knownGroups() != nil
 	for i := len(b.knownGroups()); i < count; i++ {
 		g := &group{Group: b.node.Cluster.Group(i), b: b, wake: wait.NewSignal()}
-		g.log = submit.Of(g.Group, submit.Marks{Renewal: b.node.Renewal})
 		g.outgoing = outgoing{restarted: true, compare: started || g.Engine() == nil}
 		g.wake.Notify()
 		groups := append(slices.Clone(b.knownGroups()), g)

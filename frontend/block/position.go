@@ -27,7 +27,7 @@ func (g *group) logPosition(r *reader, args []string, queued func()) (resolved [
 	ctx, cancel := context.WithTimeout(context.Background(), positionTimeout)
 	defer cancel()
 	cmd := commands.EncodeCommand(nil, r.db, g.b.self().Position(r.id.Number, args))
-	future := g.log.Submit(ctx, [][]byte{cmd}, submit.Options{})
+	future := g.Submit(ctx, [][]byte{cmd}, submit.Options{})
 	queued()
 	replies, err := future.Wait()
 	if err != nil {
@@ -58,5 +58,5 @@ func (g *group) flushReaders(rs *readers) {
 		return
 	}
 	cmd := commands.EncodeCommand(nil, 0, g.b.self().Flush(g.b.nextID().Number))
-	submit.Post(g.b.ctx, g.log, positionTimeout, [][]byte{cmd}, submit.Options{}) // after an error they start with their first read
+	submit.Post(g.b.ctx, g, positionTimeout, [][]byte{cmd}, submit.Options{}) // after an error they start with their first read
 }

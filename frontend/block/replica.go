@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 
 	"coordd/commands"
-	"coordd/store"
 )
 
 // replica is this node's copy of a group, with the XREAD clients that wait on it.
@@ -45,18 +44,4 @@ func (g *group) currentReplica() *replica {
 	g.replica.Store(current)
 	engine.SetWatcher(current.readers)
 	return current
-}
-
-// hasV2 reports whether the group has reached feature version 2. From then on it does
-// not wait for the engine, which would let a later write overtake the caller.
-func (g *group) hasV2() bool {
-	if g.v2.Load() {
-		return true
-	}
-	engine := g.Engine()
-	if engine == nil {
-		return true // at version 1, every node hosts every group
-	}
-	engine.Inspect(0, func(tx *store.Tx) { g.v2.Store(tx.Index() > 0 && tx.FeatureVersion() >= store.FeatureV2) })
-	return g.v2.Load()
 }

@@ -56,9 +56,6 @@ func (b *Blocker) addSleeper(r *Request, deadline time.Time) *sleeper {
 	b.mu.Unlock()
 	c.Change(func(state *commands.ClientState) { state.Blocked = true })
 	b.Reconsider(c) // the rules may have changed since its admission
-	if b.limit != nil {
-		b.checkAdmission(s)
-	}
 	return s
 }
 
@@ -96,9 +93,6 @@ func (s *sleeper) await(changed <-chan struct{}, timeout <-chan time.Time) cause
 		return left
 	case <-s.b.closed:
 		return left
-	case <-s.b.dropped:
-		s.client.Kill()
-		return left
 	}
 }
 
@@ -115,9 +109,6 @@ func (s *sleeper) poll() {
 	case <-s.gone():
 		s.end(left)
 	case <-s.b.closed:
-		s.end(left)
-	case <-s.b.dropped:
-		s.client.Kill()
 		s.end(left)
 	default:
 	}

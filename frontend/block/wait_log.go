@@ -30,7 +30,7 @@ func (w *logWait) start() Outcome {
 	ctx, cancel := context.WithTimeout(context.Background(), b.node.RequestTimeout)
 	defer cancel()
 	w.enrollment = b.addClient(w.group, w.DB, w.Args)
-	future := w.group.log.Submit(ctx, [][]byte{commands.EncodeCommand(nil, w.DB, b.self().Wait(w.enrollment.number, w.Args))}, submit.Options{Renewal: w.mayRenew()})
+	future := w.group.Submit(ctx, [][]byte{commands.EncodeCommand(nil, w.DB, b.self().Wait(w.enrollment.number, w.Args))}, submit.Options{Renewal: w.mayRenew()})
 	w.Queued()
 	replies, err := future.Wait()
 	if err != nil {
@@ -97,10 +97,8 @@ func (w *logWait) check() Outcome {
 
 // keepsEscrow reports whether the client still gets what was popped for it before its wait ended.
 func (w *logWait) keepsEscrow() bool {
-	if why := w.sleeper.ended; why == unblocked || why == unblockedWithError {
-		return w.group.hasV2()
-	}
-	return w.sleeper.ended == timedOut
+	why := w.sleeper.ended
+	return why == timedOut || why == unblocked || why == unblockedWithError
 }
 
 // result returns what the log has decided.

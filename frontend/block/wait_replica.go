@@ -53,7 +53,7 @@ func (w *replicaWait) start() Outcome {
 // has resolved a "$" for that.
 func (w *replicaWait) takePosition() (positioned bool) {
 	switch {
-	case w.Client.State().ReadOnly || !w.group.hasV2():
+	case w.Client.State().ReadOnly:
 	case w.StartsAtEnd():
 		w.Args, positioned = w.group.logPosition(w.reader, w.Args, w.Queued)
 	default:
@@ -65,7 +65,7 @@ func (w *replicaWait) takePosition() (positioned bool) {
 // confirm returns when the replica is recent enough for the first read. After READONLY it gives up on that soon.
 func (w *replicaWait) confirm() error {
 	timeout := w.b.node.RequestTimeout
-	mayBeStale := w.Client.State().ReadOnly && shard.Loaded(w.group.Group)
+	mayBeStale := w.Client.State().ReadOnly && w.group.Loaded()
 	if mayBeStale {
 		timeout = commands.StaleAfter
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/frontend/changes"
+	changesstate "coordd/commands/state/changes"
 	"coordd/ring"
 	"coordd/store"
 )
@@ -78,7 +78,7 @@ func TestInitialStateIsPagedWhileItChanges(t *testing.T) {
 // At the edge of the history a cursor gets every event, deletes included, or COMPACTED.
 func TestHistoryIsBoundedInBytes(t *testing.T) {
 	run(t, 1, func(f *fixture) {
-		f.limit(changes.Limits{Retention: 60, MaxBytes: 2000})
+		f.limit(changesstate.Limits{Retention: 60, MaxBytes: 2000})
 		quiet := f.follow("KEY", "quiet")
 		const rounds = 20
 		var watchers []*watcher
@@ -111,7 +111,7 @@ func TestHistoryIsBoundedInBytes(t *testing.T) {
 
 func TestHistoryIsBoundedInTime(t *testing.T) {
 	run(t, 1, func(f *fixture) {
-		f.limit(changes.Limits{Retention: 10, MaxBytes: 1 << 20})
+		f.limit(changesstate.Limits{Retention: 10, MaxBytes: 1 << 20})
 		early, late, polling := f.follow("KEY", "k"), f.follow("KEY", "k"), f.follow("KEY", "quiet")
 		f.do("SET k 1")
 		f.pass(9 * time.Second)
@@ -180,7 +180,7 @@ func TestBlockWakesByKey(t *testing.T) {
 
 func TestBlockedClientKeepsItsWatch(t *testing.T) {
 	run(t, 1, func(f *fixture) {
-		f.limit(changes.Limits{Retention: 1, MaxBytes: 1 << 20})
+		f.limit(changesstate.Limits{Retention: 1, MaxBytes: 1 << 20})
 		go f.follow("KEY", "k").want("set k v", "BLOCK", "0")
 		f.pass(time.Minute)
 		f.do("SET k v")

@@ -11,6 +11,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/machine"
+	changesstate "coordd/commands/state/changes"
 	"coordd/frontend/changes"
 	"coordd/frontend/shard/shardtest"
 	"coordd/resp"
@@ -93,7 +94,7 @@ func (f *fixture) do(format string, values ...any) {
 	}
 }
 
-func (f *fixture) limit(l changes.Limits) { f.Do(0, l.Command()...) }
+func (f *fixture) limit(l changesstate.Limits) { f.Do(0, l.Command()...) }
 
 // pass advances time in steps, with an entry for every group that asks for one.
 func (f *fixture) pass(d time.Duration) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	changesstate "coordd/commands/state/changes"
 	"coordd/frontend/changes"
 	"coordd/frontend/shard"
 	"coordd/frontend/shard/shardtest"
@@ -158,7 +159,7 @@ func TestWatchersRebuildTheStateThroughRandomMoves(t *testing.T) {
 func TestMovedHistoryKeepsItsAge(t *testing.T) {
 	run(t, 2, func(f *fixture) {
 		for group := range 2 {
-			f.Do(group, changes.Limits{Retention: 10, MaxBytes: 4000}.Command()...)
+			f.Do(group, changesstate.Limits{Retention: 10, MaxBytes: 4000}.Command()...)
 		}
 		moving, local := f.keyIn(0, "moving"), f.keyIn(1, "local")
 		f.follow("KEY", moving)

@@ -35,14 +35,12 @@ type Config struct {
 	// it changes them or not, before anything has changed. It returns what is to be
 	// done when they have, or refuses with Redis's words.
 	Prepare func(values map[string]string) (done func(), refusal string)
-	// PrepareShared is Prepare for one cluster-wide setting. It is called before
-	// anything reaches the log, and may wait for a leader. Optional.
-	PrepareShared func(name string) (done func(), refusal string)
+	// SharedSet, if not nil, is called after CONFIG SET has changed a cluster-wide setting, and before it
+	// replies. It may wait for a leader.
+	SharedSet func(name string)
 	// Rewrite puts settings of this node, by Redis's names, into its config file;
 	// ErrNoFile says that there is none.
 	Rewrite func(changed map[string]string) error
-	// PrepareValue is PrepareShared for decisions that depend on the new value. Optional.
-	PrepareValue func(name, value string) (done func(), refusal string)
 	// ResetStats sets the statistics of INFO back to nothing.
 	ResetStats func()
 }

@@ -7,7 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/script"
-	"coordd/frontend/changes"
+	changesstate "coordd/commands/state/changes"
 )
 
 // Topic is a list of settings that appear together in the server's help.
@@ -31,7 +31,7 @@ func (t Topic) Settings() []Setting { return slices.Clone(declared[t]) }
 // environment variable, the config file directive, validation, CONFIG, help and reference pages.
 var declared = [...][]Setting{
 	Limits: {
-		{"max-feature-version", "0", number(0, maxInt), Local,
+		{"max-feature-version", "0", versionLimit, Local,
 			"Holds the cluster feature version at or below this value, to keep a rollback window during an upgrade; 0 for no limit. It never " +
 				"lowers the version."},
 		{"request-max-steps", strconv.Itoa(commands.DefaultMaxSteps), number(1_000_000, maxLong/2), Logged,
@@ -47,9 +47,9 @@ var declared = [...][]Setting{
 			"Most memory that one command or transaction may use for its arguments, its reply or the data it generates, from 1mb to 1gb. 0 " +
 				"means a quarter of maxmemory or a sixteenth of the container's limit, whichever is less, but at least 16mb. The smallest value " +
 				"of any node applies."},
-		{"changes-retention", strconv.Itoa(changes.DefaultRetention), number(1, maxInt).as("SECONDS"), Logged,
+		{"changes-retention", strconv.Itoa(changesstate.DefaultRetention), number(1, maxInt).as("SECONDS"), Logged,
 			"How long CHANGES keeps events, and so for how long a client can resume from its cursor."},
-		{"changes-max-bytes", strconv.Itoa(changes.DefaultMaxBytes), memory(1<<10, maxLong), Logged,
+		{"changes-max-bytes", strconv.Itoa(changesstate.DefaultMaxBytes), memory(1<<10, maxLong), Logged,
 			"Most history that each group keeps for CHANGES; the oldest events are dropped. The groups of a node together keep at " +
 				"most half of maxmemory, and an eighth (at least 4mb) when it is full."},
 		{"once-retention", strconv.Itoa(commands.DefaultOnceRetention), number(1, maxInt).as("SECONDS"), Logged,

@@ -2,10 +2,12 @@ package config
 
 import (
 	"crypto/tls"
+	"fmt"
 	"strconv"
 	"strings"
 
 	"coordd/commands"
+	"coordd/store"
 )
 
 // eventLetters are the classes of keyspace events in the order in which Redis
@@ -157,3 +159,13 @@ func tlsProtocols(text, _ string) (value, wrong string) {
 	}
 	return strings.Clone(text), ""
 }
+
+// versionLimit is 0, or a feature version at which a node can serve.
+var versionLimit = &Kind{Syntax: "N", Max: maxInt, parse: func(text, current string) (value, wrong string) {
+	value, wrong = number(0, maxInt).parse(text, current)
+	if n, _ := strconv.Atoi(value); n > 0 && n < store.OldestFeatureVersion {
+		return "", fmt.Sprintf("argument must be 0, or at least %d: this release cannot keep a rollback window for a release before 0.8.0, "+
+			"so copy the data directories instead", store.OldestFeatureVersion)
+	}
+	return value, wrong
+}}

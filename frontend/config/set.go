@@ -45,9 +45,9 @@ func (w *words) set(client *commands.Client, args []string) resp.Reply {
 			here[c.Name] = value
 		}
 	}
-	followUps, refusal := w.prepare(changes, here, everywhere)
-	if refusal.IsError() {
-		return refusal
+	done, wrong := w.Prepare(here)
+	if wrong != "" {
+		return failed(changes[0].asked, wrong)
 	}
 	if secret != nil {
 		if reply := w.SetPassword(client, args, *secret); reply.IsError() {
@@ -63,36 +63,13 @@ func (w *words) set(client *commands.Client, args []string) resp.Reply {
 		}
 	}
 	w.Settings.setHere(here)
-	for _, done := range followUps {
-		done()
+	done()
+	for _, c := range changes {
+		if c.Scope.shared() && w.SharedSet != nil {
+			w.SharedSet(c.Name)
+		}
 	}
 	return resp.OK
-}
-
-// prepare lets the node refuse the changes before any is made, and returns what to
-// run once all are. here and everywhere are the new node-local and cluster-wide values.
-func (w *words) prepare(changes []change, here, everywhere map[string]string) (followUps []func(), refusal resp.Reply) {
-	done, wrong := w.Prepare(here)
-	if wrong != "" {
-		return nil, failed(changes[0].asked, wrong)
-	}
-	followUps = append(followUps, done)
-	for _, c := range changes {
-		if c.Scope.shared() && w.PrepareValue != nil {
-			if done, wrong = w.PrepareValue(c.Name, everywhere[c.Name]); wrong != "" {
-				return nil, failed(c.asked, wrong)
-			}
-			followUps = append(followUps, done)
-		}
-		if !c.Scope.shared() || w.PrepareShared == nil {
-			continue
-		}
-		if done, wrong = w.PrepareShared(c.Name); wrong != "" {
-			return nil, failed(c.asked, wrong)
-		}
-		followUps = append(followUps, done)
-	}
-	return followUps, resp.Reply{}
 }
 
 // name finds the settings that are named.

@@ -49,7 +49,7 @@ type attempt struct {
 
 func (c *Coordinator) begin(decider int, since time.Time, abandon func()) *attempt {
 	a := &attempt{Coordinator: c, abandon: abandon, since: since, turn: wait.NewSignal()}
-	a.terms = crossgroupstate.Terms{ID: c.newID(), Decider: decider, Epoch: c.epochs[decider].Load()}
+	a.terms = crossgroupstate.NewTerms(c.newID(), decider, c.epochs[decider].Load())
 	c.mu.Lock()
 	c.turns[a.terms.ID] = a.turn
 	c.mu.Unlock()
@@ -108,8 +108,8 @@ func (a *attempt) end() (dropped bool) {
 // enter proposes a step with a share's claim until it is not told to wait. Only errors of the group
 // leave open whether the step was applied.
 func (a *attempt) enter(ctx context.Context, s *share, how crossgroupstate.Entry, step func() (resp.Reply, error)) (resp.Reply, error) {
-	s.ID, s.Decider, s.Epoch, s.Entry = a.terms.ID, a.terms.Decider, a.terms.Epoch, how
-	s.V4, s.ReadOnly, s.Timed, s.Seen = a.terms.V4, a.terms.ReadOnly, a.timed, a.seen
+	s.JoinWith(a.terms)
+	s.Entry, s.Timed, s.Seen = how, a.timed, a.seen
 	s.Age = time.Since(a.since).Milliseconds()
 	a.setEntered(func(set commands.GroupSet) commands.GroupSet { return set | 1<<s.group })
 	for queued := false; ; queued = true {
@@ -118,7 +118,7 @@ func (a *attempt) enter(ctx context.Context, s *share, how crossgroupstate.Entry
 			return reply, ErrHeld
 		case err != nil:
 			return reply, err
-		case reply.IsError(): // or the group is about to get feature version 3
+		case reply.IsError():
 			return reply, errMoved
 		case !crossgroupstate.MustWait(reply):
 			return reply, nil
@@ -289,7 +289,6 @@ func (c *Coordinator) Await(ctx context.Context, since time.Time, groups command
 		since = time.Time{}
 	}
 	a := c.begin(0, since, nil)
-	a.terms.V4 = c.atLeastV4()
 	if _, _, err := a.hold(ctx, shares, crossgroupstate.InTurn); err != nil {
 		a.end()
 		return Place{}, err

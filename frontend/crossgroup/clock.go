@@ -6,7 +6,6 @@ import (
 	"coordd/commands"
 	"coordd/internal/stall"
 	"coordd/internal/submit"
-	"coordd/store"
 )
 
 // errExpiring ends an attempt whose groups disagree on what has expired.
@@ -20,9 +19,6 @@ const expiryRetries = 5
 func (c *Coordinator) announceIfSlow() (stop func()) {
 	timer := stall.NewTimer(func(notice stall.Notice) {
 		args := notice.Postpone()
-		if c.cfg.FeatureVersion() < store.FeatureV6 {
-			args = notice.Pause()
-		}
 		for group := range c.cfg.Cluster.Map().Groups {
 			c.post(group, commands.EncodeCommand(nil, 0, args), submit.Options{Renewal: true})
 		}

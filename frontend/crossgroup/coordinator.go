@@ -20,7 +20,6 @@ import (
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"
-	"coordd/store"
 )
 
 // Config connects a Coordinator to its node. Groups are indexed from 0.
@@ -31,15 +30,13 @@ type Config struct {
 	HasLeader, Leads func(group int) bool
 	// Budget returns the memory that one request may use, in bytes.
 	Budget func() int
-	// FeatureVersion, if set, returns the version that every node supports.
+	// FeatureVersion returns the version that every node supports.
 	FeatureVersion func() int
 	// MaxStep is the size in bytes of the largest command that a log takes.
 	MaxStep        int
 	RequestTimeout time.Duration
 	// Unavailable is the error by which a group reports that nothing was changed.
 	Unavailable error
-	// Renewal, if set, marks the context of a proposal that must not queue behind others.
-	Renewal func(context.Context) context.Context
 	// Evaluated, if set, receives the effects of a script that has run on this node, with ScriptOrigin
 	// as its commands.Request.Origin.
 	Evaluated    func(*commands.Effects)
@@ -118,16 +115,6 @@ func (c *Coordinator) Effects(e *commands.Effects) {
 	}
 }
 
-// featureVersion is never below the version that introduced transactions across groups.
-func (c *Coordinator) featureVersion() int {
-	if c.cfg.FeatureVersion == nil {
-		return store.FeatureV3
-	}
-	return max(c.cfg.FeatureVersion(), store.FeatureV3)
-}
-
-func (c *Coordinator) atLeastV4() bool { return c.featureVersion() >= store.FeatureV4 }
-
 func (c *Coordinator) newID() string {
 	return string(binary.AppendUvarint(binary.BigEndian.AppendUint64(nil, c.prefix), c.lastID.Add(1)))
 }
@@ -157,8 +144,7 @@ func (c *Coordinator) send(ctx context.Context, group int, args []string) (resp.
 // post proposes a command that recovery makes up for if it is lost. It returns once later proposals
 // of this node would follow it.
 func (c *Coordinator) post(group int, cmd []byte, options submit.Options) {
-	log := submit.Of(c.cfg.Cluster.Group(group), submit.Marks{Renewal: c.cfg.Renewal})
-	submit.Post(context.Background(), log, c.cfg.RequestTimeout, [][]byte{cmd}, options)
+	submit.Post(context.Background(), c.cfg.Cluster.Group(group), c.cfg.RequestTimeout, [][]byte{cmd}, options)
 }
 
 func dropCommand(ids ...string) []byte {

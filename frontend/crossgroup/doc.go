@@ -34,7 +34,7 @@
 //     the further keys in few rounds (explore.go, guess.go), and read SCAN, KEYS and DBSIZE (listings.go).
 //   - Batch (batch.go) gives each group the commands of pipelines that each stay in one group.
 //
-// From feature version 4, scripts and pipelines that wait on a node become the members of one transaction
+// Scripts and pipelines that wait on a node become the members of one transaction
 // (combiner.go), so a longer queue makes it larger. It may run only the first commands of a pipeline, and
 // the session sends the rest again. Scripts share a transaction if they wait for the same keys or channels, or
 // follow each other in a pipeline. Those that name their keys in KEYS join it sooner, and one that wakes a

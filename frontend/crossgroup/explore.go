@@ -153,7 +153,7 @@ func (x *explorer) preview(keys []store.Need) {
 	for _, n := range keys {
 		group := x.groupOf(n)
 		if orders[group] == nil {
-			orders[group] = &crossgroupstate.Order{Limit: x.room, Loans: x.atLeastV4() && !x.isRemote(n)}
+			orders[group] = &crossgroupstate.Order{Limit: x.room, Loans: !x.isRemote(n)}
 		}
 		orders[group].Needs = append(orders[group].Needs, n)
 	}

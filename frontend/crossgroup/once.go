@@ -41,7 +41,7 @@ func (t *transaction) holdRequest(ctx context.Context, p *plan) (draft, error) {
 // popLater is for a request with Preferred keys. It reads them while its own key is held, and takes effect as
 // of that read. The key is held before the request, so a consumer that comes too late logs little.
 func (t *transaction) popLater(ctx context.Context, p *plan) (draft, error) {
-	if !t.v4 || len(p.shares) != 1 || p.hasProbes() {
+	if len(p.shares) != 1 || p.hasProbes() {
 		return draft{}, ErrBusy
 	}
 	a, err := t.begin(p.groups(), p.decider())

@@ -19,8 +19,6 @@ type Pipeline struct {
 	// Evaluate runs them on copies, which scripts need. Without it, each must use only the keys that it
 	// names, and those must be in its group.
 	Evaluate bool
-	// Deprecated: ClosedLoop has no effect.
-	ClosedLoop bool
 	// Events and Messages are those of Request.
 	Events   bool
 	Messages func() *shard.MessageSteps
@@ -114,7 +112,7 @@ func (m *member) end(replies []resp.Reply, err error) {
 // waited for long: otherwise none would ever commit in an overload.
 func (c *Coordinator) share(all []*member) (*transaction, context.Context, context.CancelFunc) {
 	t := c.newTransaction(all[0].since)
-	t.shared, t.v4, t.Home = true, true, all[0].Commands[0].Group
+	t.shared, t.Home = true, all[0].Commands[0].Group
 	ctx, cancel := context.WithTimeout(context.Background(), max(time.Until(all[0].deadline), min(maxLocalWait, c.cfg.RequestTimeout/4)))
 	return t, ctx, cancel
 }

@@ -17,7 +17,6 @@ type plan struct {
 	slots *shard.Map
 	home  int // runs the calls without keys
 
-	v4           bool // see crossgroupstate.Terms
 	groupPerSlot bool // overrides slots, for MayRefuse
 
 	shares  []*share        // in ascending order of their groups
@@ -109,7 +108,7 @@ const manyKeys = 4096
 // escalate makes a plan with many keys hold their groups, which takes no queue for each. Only keys that
 // are probed or watched must also be kept from expiring.
 func (p *plan) escalate() {
-	if !p.v4 || len(p.claimed) <= manyKeys {
+	if len(p.claimed) <= manyKeys {
 		return
 	}
 	for _, s := range p.shares {

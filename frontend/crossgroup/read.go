@@ -27,9 +27,7 @@ func (t *transaction) read(ctx context.Context, p *plan) (crossgroupstate.Replie
 				for _, k := range s.used {
 					s.Watched = append(s.Watched, commands.Watched{DB: k.DB, Key: k.Key, Version: tx.On(k.DB).WatchVersion(k.Key)})
 				}
-				if t.v4 {
-					s.Seen, s.flushes = crossgroupstate.ReadingOf(tx, s.Keys), crossgroupstate.Flushes(tx)
-				}
+				s.Seen, s.flushes = crossgroupstate.ReadingOf(tx, s.Keys), crossgroupstate.Flushes(tx)
 			})
 		}
 	}
@@ -50,7 +48,7 @@ func (t *transaction) read(ctx context.Context, p *plan) (crossgroupstate.Replie
 			return nil, errMoved
 		case results[i].IsError(): // the replies are too large to be sent together
 			results[i].Elems = slices.Repeat(results[i:i+1], len(s.calls))
-		case t.v4: // swapped there and back, keys have their old versions
+		default: // swapped there and back, keys have their old versions
 			if _, flushes := crossgroupstate.ParseReading(results[i].Elems[len(s.calls)]); flushes != s.flushes {
 				t.reads--
 				return nil, errTaken
@@ -66,16 +64,11 @@ func (t *transaction) read(ctx context.Context, p *plan) (crossgroupstate.Replie
 }
 
 func (t *transaction) watchRemote(ctx context.Context, s *share) error {
-	if len(s.used) == 0 && !t.v4 {
-		return nil
-	}
 	cmds := make([][]byte, len(s.used))
 	for i, k := range s.used {
 		cmds[i] = commands.EncodeCommand(nil, k.DB, []string{commands.KeyVersion.Name, k.Key})
 	}
-	if t.v4 {
-		cmds = append(cmds, commands.EncodeCommand(nil, 0, crossgroupstate.ReadingQuery(s.Keys...)))
-	}
+	cmds = append(cmds, commands.EncodeCommand(nil, 0, crossgroupstate.ReadingQuery(s.Keys...)))
 	versions, err := t.cfg.Cluster.Group(s.group).View(ctx, cmds)
 	if len(versions) > len(s.used) {
 		s.Seen, s.flushes = crossgroupstate.ParseReading(versions[len(s.used)])
@@ -88,10 +81,7 @@ func (t *transaction) watchRemote(ctx context.Context, s *share) error {
 }
 
 func (t *transaction) view(ctx context.Context, s *share) (resp.Reply, error) {
-	calls := slices.Clip(s.calls)
-	if t.v4 {
-		calls = append(calls, commands.Call{Args: crossgroupstate.ReadingQuery()})
-	}
+	calls := append(slices.Clip(s.calls), commands.Call{Args: crossgroupstate.ReadingQuery()})
 	args := (&commands.Transaction{Watched: s.Watched, Calls: calls}).Encode(true)
 	if t.ReadBudget > 0 {
 		args = crossgroupstate.Within(t.ReadBudget, args)

@@ -22,8 +22,6 @@ type Request struct {
 	NoWait bool
 	// ReadBudget, unless 0, lowers the memory budget of a read in each group.
 	ReadBudget int
-	// Deprecated: ClosedLoop has no effect.
-	ClosedLoop bool
 	// SkipNull keeps ONCE from recording a null reply, for a blocking command that will try again.
 	SkipNull bool
 	// Preferred makes a ONCE pop from one key depend on these keys being absent. Run returns ErrBusy if
@@ -117,7 +115,7 @@ func (t *transaction) needsHolds(call commands.Call) bool {
 
 // mayShare reports whether a request is a script whose parts need no wrappers.
 func (t *transaction) mayShare() bool {
-	if !t.v4 || !t.alone || t.NoWait || t.reads > 0 || t.meta.Author != "" || t.meta.NoTouch || t.meta.Shortage != 0 {
+	if !t.alone || t.NoWait || t.reads > 0 || t.meta.Author != "" || t.meta.NoTouch || t.meta.Shortage != 0 {
 		return false
 	}
 	c := parse(t.table, t.Call)
@@ -162,7 +160,7 @@ func (t *transaction) split(ctx context.Context) (d draft, err error) {
 	switch {
 	case t.once == "" && !p.hasProbes():
 		return t.holdOthers(ctx, p)
-	case t.v4 && t.alone && len(p.shares) == 1 && !p.hasProbes() && t.busy == 0:
+	case t.alone && len(p.shares) == 1 && !p.hasProbes() && t.busy == 0:
 		return t.holdRequest(ctx, p)
 	}
 	return t.holdAll(ctx, p, func(probed crossgroupstate.Replies) (*outcome, error) {

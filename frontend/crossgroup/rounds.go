@@ -106,7 +106,7 @@ func (e *evaluator) run(ctx context.Context) (reply resp.Reply, err error) {
 // declare starts the evaluation with the keys that the commands are known to need. It ends before one that
 // cannot run on copies.
 func (e *evaluator) declare() (refusal resp.Reply) {
-	e.evaluation = newEvaluation(e.transaction.table, e.featureVersion())
+	e.evaluation = newEvaluation(e.transaction.table, e.cfg.FeatureVersion())
 	for i, c := range e.commands {
 		refusal = e.declareCommand(c)
 		if i > 0 && (refusal.IsError() || len(e.needs) > manyKeys) {
@@ -230,7 +230,7 @@ func (e *evaluator) probeKeyless(p *plan) func(reply resp.Reply, probed crossgro
 // could change which further ones they need.
 func (e *evaluator) runRounds(ctx context.Context, p *plan, probes []crossgroupstate.Ref, first crossgroupstate.Replies) (err error) {
 	for round, probed, began := 1, first, time.Now(); ; round++ {
-		if round == MaxRounds && e.v4 { // as slow as a long script
+		if round == MaxRounds { // as slow as a long script
 			defer e.announceIfSlow()()
 		}
 		if err = e.runRound(ctx, p, round, probes, probed, first); err != nil {
@@ -273,7 +273,7 @@ func (e *evaluator) mayYield() bool {
 func (e *evaluator) extend(ctx context.Context, p *plan) (probes []crossgroupstate.Ref, probed crossgroupstate.Replies, err error) {
 	more := &plan{slots: p.slots, home: p.home, claimed: p.claimed}
 	probes = e.order(more, e.limit, e.mayBorrow)
-	if e.v4 && len(p.claimed) > manyKeys && !slices.ContainsFunc(p.shares, func(s *share) bool { return s.All }) {
+	if len(p.claimed) > manyKeys && !slices.ContainsFunc(p.shares, func(s *share) bool { return s.All }) {
 		return nil, nil, errAgain // see escalate
 	}
 	for _, s := range more.shares {
@@ -296,7 +296,7 @@ func (e *evaluator) runRound(ctx context.Context, p *plan, round int, probes []c
 	}
 	release := sync.OnceFunc(func() { e.running.Release(1) })
 	defer release()
-	if e.v4 && e.reads == 0 {
+	if e.reads == 0 {
 		defer e.announceIfSlow()()
 	}
 	run := func() error { return e.runCommands(p, first) }
@@ -401,7 +401,7 @@ func (e *evaluator) report(c *evaluatedCommand) {
 }
 
 func (e *evaluator) mayBorrow(group int) bool {
-	return e.v4 && !e.noLoans && e.cfg.Cluster.Group(group).Engine() != nil
+	return !e.noLoans && e.cfg.Cluster.Group(group).Engine() != nil
 }
 
 // borrow takes a value that its group has left out of a copy from this node's replica.

@@ -16,10 +16,8 @@ import (
 
 func (p *plan) splitByRule(c command) pendingCall {
 	switch name := c.spec.Name; {
-	case name == "mget" && p.v4:
-		return p.perGroup(c, crossgroupstate.Interleaving)
 	case name == "mget":
-		return p.perKey(c, crossgroupstate.Concatenation, 1)
+		return p.perGroup(c, crossgroupstate.Interleaving)
 	case c.spec.Is(trait.PerChannel):
 		return p.perKey(c, crossgroupstate.Concatenation, 2)
 	case c.spec.Flags&commands.MultiShard != 0 && c.spec.Flags&commands.AggSum != 0: // DEL, EXISTS

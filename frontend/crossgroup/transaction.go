@@ -31,7 +31,6 @@ type transaction struct {
 	work   commands.Transaction
 	alone  bool // work is a single command
 	shared bool // it has members
-	v4     bool // see crossgroupstate.Terms
 	seed   uint64
 
 	current  *attempt // once a builder has begun it
@@ -55,7 +54,7 @@ type draft struct {
 }
 
 func (c *Coordinator) newTransaction(since time.Time) *transaction {
-	return &transaction{Coordinator: c, since: since, table: c.cfg.Table(), v4: c.atLeastV4(), seed: rand.Uint64()}
+	return &transaction{Coordinator: c, since: since, table: c.cfg.Table(), seed: rand.Uint64()}
 }
 
 // run makes attempts until one has a result.
@@ -122,7 +121,8 @@ func (t *transaction) begin(groups commands.GroupSet, decider int) (*attempt, er
 		return nil, errNoLeader
 	}
 	a := t.Coordinator.begin(decider, t.since, t.abandon)
-	a.terms.V4, a.terms.ReadOnly, a.timed = t.v4, t.v4 && len(t.work.Calls) > 0 && !slices.ContainsFunc(t.work.Calls, t.writes), t.v4 && !t.NoWait
+	a.terms.ReadOnly = len(t.work.Calls) > 0 && !slices.ContainsFunc(t.work.Calls, t.writes)
+	a.timed = !t.NoWait
 	t.current = a
 	return a, nil
 }
@@ -193,7 +193,7 @@ func (t *transaction) holdAll(ctx context.Context, p *plan, decide func(crossgro
 }
 
 // checksExpiry reports whether an attempt may end with errExpiring.
-func (t *transaction) checksExpiry() bool { return t.v4 && !t.NoWait && t.expiring < expiryRetries }
+func (t *transaction) checksExpiry() bool { return !t.NoWait && t.expiring < expiryRetries }
 
 func (t *transaction) writes(call commands.Call) bool {
 	spec, _ := t.table.Resolve(commands.DecodeRequest(call.Args).Command)
@@ -202,7 +202,7 @@ func (t *transaction) writes(call commands.Call) bool {
 
 // newPlan returns a plan with the watched keys.
 func (t *transaction) newPlan() *plan {
-	p := &plan{table: t.table, slots: t.cfg.Cluster.Map(), home: t.Home, v4: t.v4, claimed: map[string]bool{}}
+	p := &plan{table: t.table, slots: t.cfg.Cluster.Map(), home: t.Home, claimed: map[string]bool{}}
 	for _, w := range t.work.Watched {
 		s := p.hold(w.DB, w.Key)
 		s.Watched = append(s.Watched, w)

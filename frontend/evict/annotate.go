@@ -18,9 +18,6 @@ const maxUsageBytes = 256 << 10 // fits in the margin between a command and a lo
 // the usage of the keys that it may ask about. Most commands are returned unchanged. engine is
 // nil if the group is not hosted.
 func (e *Evictor) Annotate(engine *commands.Engine, db int, noTouch bool, args []string) []string {
-	if !e.supported() {
-		return args
-	}
 	request := commands.Request{NoTouch: noTouch, Command: args}
 	if keys, asks := e.askedKeys(engine, db, args); asks {
 		request.Usage = e.usage(engine, keys)

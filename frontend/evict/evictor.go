@@ -15,11 +15,10 @@ import (
 	"coordd/store"
 )
 
-// Config connects an Evictor to its node. Every field but PoolPrefixes and the deprecated ones is required.
+// Config connects an Evictor to its node. Every field but PoolPrefixes is required.
 type Config struct {
 	Table          *commands.Table
 	RequestTimeout time.Duration
-	FeatureVersion func() int
 	// Placed reports whether nodes may host different groups.
 	Placed func() bool
 	// PeerLagging reports whether a node with other groups is Lagging.
@@ -36,11 +35,6 @@ type Config struct {
 	// lose messages.
 	Broadcast    func(message []byte)
 	ScriptSource ScriptSource
-
-	// Deprecated: It is ignored, because only the size of the data counts.
-	HeapFull func() bool
-	// Deprecated: It is ignored, because only the size of the data counts.
-	SharedHeap bool
 }
 
 // ScriptSource returns the source of a stored script or of a function's library.
@@ -62,7 +56,6 @@ type Evictor struct {
 	cfg      Config
 	settings atomic.Pointer[Settings]
 	changed  wait.Signal // signals new settings
-	upgraded atomic.Bool // the cluster is known to be at feature version 2
 
 	backlog atomic.Bool // far above the limit
 	stuck   atomic.Bool // above the limit, and eviction cannot help
@@ -107,18 +100,11 @@ func (e *Evictor) Configure(s Settings) {
 }
 
 // Enabled reports whether an evicting policy is in effect.
-func (e *Evictor) Enabled() bool { return e.settings.Load().Policy != NoEviction && e.supported() }
-
-func (e *Evictor) supported() bool {
-	if !e.upgraded.Load() && e.cfg.FeatureVersion() >= store.FeatureV2 {
-		e.upgraded.Store(true)
-	}
-	return e.upgraded.Load()
-}
+func (e *Evictor) Enabled() bool { return e.settings.Load().Policy != NoEviction }
 
 // excess returns the bytes above the limit, or 0 if eviction is off.
 func (e *Evictor) excess(s *Settings) int64 {
-	if s.MaxMemory == 0 || s.Policy == NoEviction || !e.supported() {
+	if s.MaxMemory == 0 || s.Policy == NoEviction {
 		return 0
 	}
 	return max(0, e.Used()-s.MaxMemory)

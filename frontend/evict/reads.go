@@ -53,9 +53,7 @@ func (e *Evictor) ShareReads(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-e.reads.ready:
-			if message := e.reads.take(); e.supported() {
-				e.cfg.Broadcast(message)
-			}
+			e.cfg.Broadcast(e.reads.take())
 		}
 	}
 }

@@ -6,12 +6,6 @@ import (
 	"coordd/store"
 )
 
-// Groups returns the internal commands of this package. table returns the table that they
-// become part of.
-func Groups(table func() *commands.Table, source ScriptSource) []commands.Group {
-	return []commands.Group{evictstate.Commands(table, source)}
-}
-
 // encodeEviction returns the log command for a group's victims, or nil if it has none. It
 // leaves out the last ones if the keys are very long.
 func encodeEviction(victims []candidate, g *group, round uint64, volatileOnly bool) []byte {

@@ -28,8 +28,6 @@ type FollowerConfig struct {
 	// Term returns the term in which this node leads a group, or 0.
 	Term           func(group int) uint64
 	RequestTimeout time.Duration
-	// Renewal, if set, marks the context of a proposal that must not queue behind others.
-	Renewal func(context.Context) context.Context
 }
 
 // Follower releases, in the groups that this node leads, the attachments of leases that have ended
@@ -172,7 +170,7 @@ func (f *Follower) release(ctx context.Context, g shard.Group, ids []string, rev
 	if e == nil {
 		return false
 	}
-	log := submit.Of(g, submit.Marks{Renewal: f.cfg.Renewal})
+	log := g
 	for batch := range slices.Chunk(ids, leasestate.BatchSize) {
 		present := leasestate.ParseIDs(peek(e, leasestate.PresentQuery(batch...)))
 		if len(present) == 0 {

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"coordd/commands"
+	changesstate "coordd/commands/state/changes"
+	leasestate "coordd/commands/state/lease"
 	movestate "coordd/commands/state/move"
-	"coordd/frontend/changes"
-	"coordd/frontend/lease"
 	"coordd/internal/resputil"
 	"coordd/internal/slots"
 	"coordd/ring"
@@ -33,7 +33,7 @@ type leased struct {
 }
 
 func (g *group) usage() (u [2]int) {
-	g.engine.Inspect(0, func(tx *store.Tx) { u[0], u[1] = changes.Usage(tx) })
+	g.engine.Inspect(0, func(tx *store.Tx) { u[0], u[1] = changesstate.Usage(tx) })
 	return u
 }
 
@@ -72,7 +72,7 @@ func (l leased) check(g *group, ms int64) {
 		}
 	}
 	g.engine.Inspect(0, func(tx *store.Tx) {
-		if got := lease.Count(tx); got != len(l.ids) {
+		if got := leasestate.Count(tx); got != len(l.ids) {
 			w.t.Errorf("got %d leases, want %d", got, len(l.ids))
 		}
 	})
@@ -89,7 +89,7 @@ func (l leased) check(g *group, ms int64) {
 	}
 	g.expect("EXISTS {m}set "+strings.Join(l.ids, " "), ":0")
 	g.expect("LLEN queue", ":2")
-	w.now += changes.DefaultRetention * 1000
+	w.now += changesstate.DefaultRetention * 1000
 	g.call(0, "PING")
 	if got := g.usage(); got != [2]int{1, 0} {
 		w.t.Errorf("watches and history after the retention: got %v", got)
@@ -229,8 +229,8 @@ func TestReleasedLeasesDoNotExpire(t *testing.T) {
 
 func TestUnfinishedMoveLeavesLeasesAtTheSource(t *testing.T) {
 	reset := func(w *world) {
-		w.a.apply(Reset(slots.All()))
-		w.b.apply(Reset(slots.Set{}))
+		w.a.apply(movestate.Reset(slots.All()))
+		w.b.apply(movestate.Reset(slots.Set{}))
 	}
 	for name, c := range map[string]struct {
 		step string

@@ -8,7 +8,7 @@
 //	destination  activate  serves the slots
 //	source       purge...  deletes its copy
 //
-// From feature version 3 on, the store's copy includes leases, their attachments and change history.
+// The store's copy includes leases, their attachments and change history.
 //
 // Each step is a logged command (package commands/state/move) that does no harm when it is repeated
 // or late. The driver keeps no state that matters, so any node with a replica of the source can take over.

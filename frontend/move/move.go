@@ -40,7 +40,7 @@ func Init(ctx context.Context, g Log, set slots.Set) error {
 }
 
 // StateOf reads a group's state linearizably.
-func StateOf(ctx context.Context, g Log) (s State, err error) {
+func StateOf(ctx context.Context, g Log) (s movestate.State, err error) {
 	reply, err := view(ctx, g, logcmd.MoveState)
 	if err != nil {
 		return s, err
@@ -77,7 +77,7 @@ func (m *Move) Purge(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if dest.In.ID < m.ID || dest.In.ID == m.ID && dest.In.Phase != Done {
+	if dest.In.ID < m.ID || dest.In.ID == m.ID && dest.In.Phase != movestate.Done {
 		return movestate.ErrOrder
 	}
 	r := movestate.Request{Position: movestate.Position{ID: m.ID}}

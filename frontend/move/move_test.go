@@ -272,7 +272,7 @@ func TestAbort(t *testing.T) {
 	for _, step := range []string{movestate.StepBeginIn, movestate.StepBeginOut, movestate.StepLoad, movestate.StepRelease} {
 		m := w.plan(w.a, w.b, moving)
 		w.once(step, func() error { return m.Abort(t.Context()) })
-		if err := m.Transfer(t.Context()); !errors.Is(err, ErrAborted) {
+		if err := m.Transfer(t.Context()); !errors.Is(err, movestate.ErrAborted) {
 			t.Fatalf("aborted before %s: %v", step, err)
 		}
 		w.a.expect("GET {m}", "$1 1")
@@ -280,7 +280,7 @@ func TestAbort(t *testing.T) {
 	}
 	m := w.plan(w.a, w.b, moving)
 	w.once(movestate.StepActivate, func() error {
-		if err := m.Abort(t.Context()); !errors.Is(err, ErrReleased) {
+		if err := m.Abort(t.Context()); !errors.Is(err, movestate.ErrReleased) {
 			t.Errorf("Abort after the release: %v", err)
 		}
 		if m.Purge(t.Context()) == nil {
@@ -343,8 +343,8 @@ func TestReset(t *testing.T) {
 		if err := w.plan(w.a, w.b, moving).Transfer(t.Context()); (err != nil) != reclaim {
 			t.Fatal(err)
 		}
-		w.must(propose(t.Context(), w.a, Reset(kept)))
-		w.must(propose(t.Context(), w.b, Reset(slots.All().Minus(kept))))
+		w.must(propose(t.Context(), w.a, movestate.Reset(kept)))
+		w.must(propose(t.Context(), w.b, movestate.Reset(slots.All().Minus(kept))))
 		w.moves = 0
 		w.move(w.a, w.b, kept)
 		w.now += 100

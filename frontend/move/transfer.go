@@ -29,7 +29,7 @@ func (m *Move) Transfer(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case dest.In.ID == m.ID && dest.In.Phase == Done:
+	case dest.In.ID == m.ID && dest.In.Phase == movestate.Done:
 		return nil
 	case m.Source.Engine() == nil:
 		return errNoReplica
@@ -38,7 +38,7 @@ func (m *Move) Transfer(ctx context.Context) error {
 	if dest.In.ID == m.ID {
 		a.at.Attempt += dest.In.Attempt
 	}
-	if err = a.run(ctx); errors.Is(err, ErrAborted) {
+	if err = a.run(ctx); errors.Is(err, movestate.ErrAborted) {
 		return cmp.Or(m.Abort(ctx), err) // it may have reached only the source
 	}
 	return err
@@ -92,7 +92,7 @@ func (a *attempt) catchUp(ctx context.Context) error {
 	previous := uint64(math.MaxUint64)
 	for round := range maxRounds {
 		f, out, err := a.freeze(ctx, false)
-		if err != nil || out.Phase == Released {
+		if err != nil || out.Phase == movestate.Released {
 			return err
 		}
 		before := a.at.Seq
@@ -135,7 +135,7 @@ func (a *attempt) finish(ctx context.Context) error {
 }
 
 // freeze returns a view of the source that includes this attempt's begin or release.
-func (a *attempt) freeze(ctx context.Context, released bool) (*store.Frozen, *Record, error) {
+func (a *attempt) freeze(ctx context.Context, released bool) (*store.Frozen, *movestate.Record, error) {
 	for current := false; ; current = true {
 		engine := a.Source.Engine()
 		if engine == nil {
@@ -144,9 +144,9 @@ func (a *attempt) freeze(ctx context.Context, released bool) (*store.Frozen, *Re
 		f := engine.Freeze()
 		out := movestate.Outgoing(f.View(ring.SlotOf))
 		switch {
-		case out.ID == a.ID && out.Phase == Aborted:
-			return nil, nil, ErrAborted
-		case out.ID == a.ID && out.Attempt == a.at.Attempt && (out.Phase == Released || out.Phase == Copying && !released):
+		case out.ID == a.ID && out.Phase == movestate.Aborted:
+			return nil, nil, movestate.ErrAborted
+		case out.ID == a.ID && out.Attempt == a.at.Attempt && (out.Phase == movestate.Released || out.Phase == movestate.Copying && !released):
 			return f, &out, nil
 		case current:
 			return nil, nil, movestate.ErrStale

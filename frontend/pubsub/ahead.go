@@ -5,6 +5,7 @@ import (
 
 	"coordd/commands"
 	pubsubstate "coordd/commands/state/pubsub"
+	"coordd/ring"
 )
 
 // The node executes SUBSCRIBE, but apply executes a transaction. A PUBLISH after a SUBSCRIBE in one
@@ -38,7 +39,7 @@ func (h *Hub) Ahead(c *commands.Client, group int, author string, spec *commands
 			continue
 		}
 		increment := pubsubstate.Count{Topic: name}
-		if name.Kind == pubsubstate.Pattern || p.slotMap().Owner(p.slotOf(text)) == group {
+		if name.Kind == pubsubstate.Pattern || p.cluster.Map().Owner(ring.SlotOf(text)) == group {
 			increment.N = 1
 		} else if !name.SpansGroups() {
 			continue

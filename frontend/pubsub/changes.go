@@ -138,5 +138,5 @@ func (p *place) countedByLiveGroups(s *subscriber) (counted bool) {
 // leaderless reports whether a change has timed out waiting for an election.
 func (p *place) leaderless(c *change) bool {
 	group := c.part.group
-	return p.hasLeader != nil && time.Since(c.began) >= electionWait && group < p.slotMap().Groups && !p.hasLeader(group)
+	return p.hasLeader != nil && time.Since(c.began) >= electionWait && group < p.cluster.Map().Groups && !p.hasLeader(group)
 }

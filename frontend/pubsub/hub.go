@@ -36,10 +36,7 @@ type Config struct {
 type Cluster struct {
 	Origin string // the node's id
 	Start  uint64 // which start of the node this is: a later one has a larger number
-	Logs   []Log  // of the groups of keys
-	// Owner maps a channel to an index into Logs, as if it were a key.
-	Owner func(channel string) int
-	// Cluster, if set, replaces Logs and Owner. Its groups and slots may change.
+	// Cluster has the groups of keys. They and their slots may change.
 	Cluster shard.Cluster
 	// HasLeader is optional. With it, subscriptions that span groups wait less for one that is down.
 	HasLeader func(group int) bool

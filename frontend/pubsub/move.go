@@ -10,6 +10,7 @@ import (
 	"coordd/commands"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/internal/slots"
+	"coordd/ring"
 )
 
 // Each slot is homed in exactly one part, which has the subscribers of its channels. Homes
@@ -129,7 +130,7 @@ func (p *part) admits(name string) bool {
 	if p.followsGap(name) || !p.screenReplay() {
 		return false
 	}
-	slot := p.place.slotOf(name)
+	slot := ring.SlotOf(name)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return !p.place.overtaken.Has(slot) || p.homed.Has(slot)
@@ -206,7 +207,7 @@ func (p *part) learn(r pubsubstate.Registered) {
 func (p *part) serve(set slots.Set) {
 	p.serves, p.active = set, set.Len() > 0
 	for name := range p.ignored {
-		if set.Has(p.place.slotOf(name.Text)) {
+		if set.Has(ring.SlotOf(name.Text)) {
 			delete(p.ignored, name)
 			p.mark(name)
 		}
@@ -233,7 +234,7 @@ func (p *part) followsGap(name string) (follows bool) {
 		return false
 	}
 	p.reassign(causeMissedMove, func(missed clientSet) {
-		if follows = !p.homed.Has(p.place.slotOf(name)); follows {
+		if follows = !p.homed.Has(ring.SlotOf(name)); follows {
 			p.subscribersOf(slots.All(), missed)
 		}
 		p.gapped = !follows && (!p.known || p.serves.Minus(p.homed).Len() > 0)
@@ -247,7 +248,7 @@ func (p *part) subscribersOf(set slots.Set, clients clientSet) {
 		return
 	}
 	for name, t := range p.topics {
-		if name.SpansGroups() || set.Has(p.place.slotOf(name.Text)) {
+		if name.SpansGroups() || set.Has(ring.SlotOf(name.Text)) {
 			maps.Copy(clients, t.clients)
 		}
 	}
@@ -265,7 +266,7 @@ func (p *part) claim(set slots.Set, source *part, missed clientSet) {
 			continue
 		}
 		moves := func(name pubsubstate.Topic) bool {
-			return name.Kind != pubsubstate.Pattern && moved.Has(p.place.slotOf(name.Text))
+			return name.Kind != pubsubstate.Pattern && moved.Has(ring.SlotOf(name.Text))
 		}
 		from.homed, p.homed, p.active = from.homed.Minus(moved), p.homed.Union(moved), true
 		p.takeOver(from, moves)

@@ -13,7 +13,6 @@ import (
 	"coordd/commands"
 	"coordd/frontend/shard"
 	"coordd/frontend/shard/shardtest"
-	"coordd/frontend/testnode"
 )
 
 func TestNoMessageFollowsAGapThatHidAnActivation(t *testing.T) {
@@ -108,7 +107,7 @@ func TestDisconnectIsLoggedWithItsCause(t *testing.T) {
 
 // unreadableLog fails ReadIndex at once while down is set.
 type unreadableLog struct {
-	testnode.Group
+	shard.Group
 	down *atomic.Bool
 }
 
@@ -123,7 +122,7 @@ func TestSkippedReleaseIsNoticedAfterAFailedRead(t *testing.T) {
 	withMoveRig(t, 2, func(r *moveRig) {
 		var down atomic.Bool
 		p := r.hub.place.Load()
-		p.group = func(group int) shard.Group { return unreadableLog{r.link.Group(group).(testnode.Group), &down} }
+		p.group = func(group int) shard.Group { return unreadableLog{r.link.Group(group).(shard.Group), &down} }
 		down.Store(true)
 		time.AfterFunc(moveTimeout/2, func() { down.Store(false) })
 		if !p.part(1).awaitRelease(p.part(0), 1) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/ring"
 )
 
 // Defer makes a client's subscription commands return once their changes have begun, so
@@ -38,7 +39,7 @@ const rehomingWait = 500 * time.Millisecond
 // awaitRehoming waits for earlier changes to reach the group that the map sends their
 // channel's messages to.
 func (p *place) awaitRehoming() {
-	if p.aligned.Load() == p.slotMap() {
+	if p.aligned.Load() == p.cluster.Map() {
 		return
 	}
 	for now := time.Now(); p.misplaced(now); {
@@ -51,13 +52,13 @@ func (p *place) awaitRehoming() {
 func (p *place) misplaced(then time.Time) bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	m, oldest := p.slotMap(), time.Now().Add(-rehomingWait)
+	m, oldest := p.cluster.Map(), time.Now().Add(-rehomingWait)
 	return slices.ContainsFunc(p.parts(), func(part *part) bool {
 		part.mu.Lock()
 		defer part.mu.Unlock()
 		return slices.ContainsFunc(part.pending, func(c *change) bool {
 			return !c.settled && !c.began.After(then) && c.began.After(oldest) &&
-				!c.name.SpansGroups() && m.Owner(p.slotOf(c.name.Text)) != part.group
+				!c.name.SpansGroups() && m.Owner(ring.SlotOf(c.name.Text)) != part.group
 		})
 	})
 }

@@ -20,11 +20,9 @@ type place struct {
 	Start  uint64
 
 	hub       *Hub
-	slotMap   func() *shard.Map
-	slotOf    func(channel string) uint16
+	cluster   shard.Cluster
 	hasLeader func(group int) bool // may be nil
-	group     func(index int) shard.Group
-	ctx       context.Context // ends with Hub.Close
+	ctx       context.Context      // ends with Hub.Close
 	end       context.CancelFunc
 
 	here    *part                     // the channels of this node alone, and all patterns
@@ -45,16 +43,10 @@ type place struct {
 }
 
 func newPlace(h *Hub, c Cluster) *place {
-	p := &place{Origin: c.Origin, Start: c.Start, hub: h, hasLeader: c.HasLeader, changed: make(chan struct{})}
+	p := &place{Origin: c.Origin, Start: c.Start, hub: h, cluster: c.Cluster, hasLeader: c.HasLeader, changed: make(chan struct{})}
 	p.ctx, p.end = context.WithCancel(context.Background())
-	if c.Cluster != nil {
-		p.slotMap, p.slotOf = c.Cluster.Map, ring.SlotOf
-		p.group = c.Cluster.Group
-	} else {
-		p.useFixedGroups(c.Logs, c.Owner)
-	}
 	p.here = newPart(h, p, -1)
-	m := p.slotMap()
+	m := p.cluster.Map()
 	parts := make([]*part, m.Groups)
 	for group := range parts {
 		parts[group] = newPart(h, p, group)
@@ -82,20 +74,20 @@ func (p *place) part(group int) *part {
 
 // awaitLog returns a group's log once the map has that group.
 func (p *place) awaitLog(ctx context.Context, group int) (shard.Group, error) {
-	for m := p.slotMap(); group >= m.Groups; m = p.slotMap() {
+	for m := p.cluster.Map(); group >= m.Groups; m = p.cluster.Map() {
 		select {
 		case <-m.Replaced:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
 	}
-	return p.group(group), nil
+	return p.cluster.Group(group), nil
 }
 
 // followMap adds the parts of new groups, until the hub is closed.
 func (p *place) followMap() {
 	for {
-		m := p.slotMap()
+		m := p.cluster.Map()
 		p.rearrange(func() { p.grow(m.Groups) })
 		select {
 		case <-m.Replaced:
@@ -123,7 +115,7 @@ func (p *place) rearrange(f func()) {
 
 // alignedMap returns the map if every slot is homed at its owner, or else nil; mu is held.
 func (p *place) alignedMap() *shard.Map {
-	m, parts := p.slotMap(), p.parts()
+	m, parts := p.cluster.Map(), p.parts()
 	for slot := range uint16(ring.Slots) {
 		if owner := m.Owner(slot); owner >= len(parts) || !parts[owner].homed.Has(slot) {
 			return nil
@@ -184,7 +176,7 @@ func (p *place) partsOf(t pubsubstate.Topic) []*part {
 	case t.SpansGroups():
 		return parts
 	}
-	slot := p.slotOf(t.Text)
+	slot := ring.SlotOf(t.Text)
 	home := slices.IndexFunc(parts, func(part *part) bool { return part.homed.Has(slot) })
 	return parts[home : home+1]
 }

@@ -11,6 +11,7 @@ import (
 	"coordd/commands"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/internal/submit"
+	"coordd/ring"
 )
 
 // registrar tells one group how many subscribers this node has. It tells of
@@ -103,7 +104,7 @@ func (p *part) register() {
 
 // flush returns when all dirty topics are queued for the log.
 func (p *part) flush() {
-	if !p.unqueued.Load() || p.group >= p.place.slotMap().Groups {
+	if !p.unqueued.Load() || p.group >= p.place.cluster.Map().Groups {
 		return
 	}
 	p.submitMu.Lock()
@@ -117,8 +118,8 @@ func (p *part) flush() {
 // again. submitMu is held.
 func (p *part) submit(batch uint64, args []string, names []pubsubstate.Topic) {
 	ctx, cancel := context.WithTimeout(p.ctx, p.hub.cfg.RequestTimeout)
-	g, cmds := p.place.group(p.group), [][]byte{commands.EncodeCommand(nil, 0, args)}
-	future := submit.Of(g, submit.Marks{}).Submit(ctx, cmds, submit.Options{})
+	g, cmds := p.place.cluster.Group(p.group), [][]byte{commands.EncodeCommand(nil, 0, args)}
+	future := g.Submit(ctx, cmds, submit.Options{})
 	done := make(chan struct{})
 	p.inFlight[done] = struct{}{}
 	go func() { // ends after the request timeout, or with close
@@ -195,13 +196,13 @@ func (p *part) gather() (args []string, names []pubsubstate.Topic) {
 // counts tells whether this group counts the subscribers of a topic. Channels of
 // keyspace events are counted where a PUBLISH to them would go.
 func (p *part) counts(name pubsubstate.Topic) bool {
-	return name.Kind == pubsubstate.Pattern || p.homed.Has(p.place.slotOf(name.Text))
+	return name.Kind == pubsubstate.Pattern || p.homed.Has(ring.SlotOf(name.Text))
 }
 
 // ignores reports whether a topic's count belongs here, but the group does not serve its
 // slot; part.mu is held.
 func (p *part) ignores(name pubsubstate.Topic) bool {
-	return name.Kind != pubsubstate.Pattern && p.counts(name) && !p.serves.Has(p.place.slotOf(name.Text))
+	return name.Kind != pubsubstate.Pattern && p.counts(name) && !p.serves.Has(ring.SlotOf(name.Text))
 }
 
 // count is how many clients the topic has or will have; nil has none.

@@ -67,7 +67,7 @@ func newRigWithin(t testing.TB, nodes, groups int, timeout time.Duration) *rig {
 			n.engines = append(n.engines, l.Replicas[i])
 			logs = append(logs, testnode.Local(l, nil))
 		}
-		n.cluster = Cluster{Origin: fmt.Sprint("node", i), Start: 1, Cluster: shard.Fixed(logs, r.Owner)}
+		n.cluster = Cluster{Origin: fmt.Sprint("node", i), Start: 1, Cluster: testnode.Fixed(logs, r.Owner)}
 		n.hub.Start(n.cluster)
 		t.Cleanup(func() { n.hub.Close() })
 	}

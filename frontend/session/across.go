@@ -15,8 +15,8 @@ func (x *executor) runAtomically(s *segment) outcome {
 	o := s.ops[0]
 	request := o.extra().options
 	request.Call, request.Home = commands.Call{DB: x.state.DB, Args: x.withMetadata(nil, s.group, s.ops)[0]}, s.group
-	if tracker := x.reads.Scripts(); tracker != nil {
-		request.ScriptReads = tracker.ScriptRead
+	if x.reads.Active() {
+		request.ScriptReads = x.reads.Tracker.ScriptRead
 	}
 	if x.mayPublish(o) {
 		request.Events, request.Messages = x.node.PubSub.EventsEnabled(), x.beginMessages

@@ -78,7 +78,7 @@ func (r *crossingRig) Group(index int) shard.Group {
 
 // replayingGroup has a replica that is at feature version 1 until a read index is confirmed.
 type replayingGroup struct {
-	testnode.Group
+	shard.Group
 	rig *crossingRig
 }
 

@@ -13,7 +13,6 @@ import (
 	"coordd/frontend/session/internal/txn"
 	"coordd/resp"
 	"coordd/ring"
-	"coordd/store"
 )
 
 // admission decides whether a connection's command may run.
@@ -37,7 +36,6 @@ var admissionChecks = [...]func(*admission, *commands.Spec, []string) string{
 	(*admission).withinReserves,
 	(*admission).whileSubscribed,
 	(*admission).withinEntry,
-	(*admission).loaded,
 	(*admission).enabled,
 }
 
@@ -126,7 +124,7 @@ func (a *admission) withinMemory(spec *commands.Spec, args []string) string {
 	if grows := a.tx.Open && !spec.Is(trait.EndsTransaction) || a.grows(spec, args); !grows || !a.node.Memory.Full(a.growingGroup(spec, args)) {
 		return ""
 	}
-	if spec.Is(trait.LeaseDo) && !a.tx.Open && a.node.Memory.LogsShortages() {
+	if spec.Is(trait.LeaseDo) && !a.tx.Open {
 		return "" // a registration counts against the coordination reserve
 	}
 	return commands.ErrOOM.Str
@@ -201,18 +199,9 @@ func (a *admission) withinEntry(_ *commands.Spec, args []string) string {
 	return "ERR command is larger than a log entry may be (" + strconv.Itoa(a.node.MaxCommand) + " bytes)"
 }
 
-func (a *admission) loaded(spec *commands.Spec, _ []string) string {
-	if spec.Flags&commands.Loading != 0 || spec.Data == nil || a.node.Replication.Ready() {
-		return ""
-	}
-	return "LOADING Redis is loading the dataset in memory"
-}
-
 // enabled refuses a command that some node of the cluster could not apply.
 func (a *admission) enabled(spec *commands.Spec, _ []string) string {
-	// coordd's own operator commands never reach the log, and are needed during an upgrade.
-	operator := spec.Since == "coordd" && spec.Conn != nil && spec.Flags&commands.NoScript != 0
-	if spec.FeatureVersion() == store.FeatureV1 || spec.Flags&commands.Exports != 0 || operator {
+	if int64(spec.FeatureVersion()) <= a.featureVersion.Load() {
 		return ""
 	}
 	if spec.Is(trait.Listing) && a.someReplicaHas(spec) { // it does not need the registry, whose copy may lag in an outage

@@ -117,7 +117,7 @@ var hog = commands.Group{Name: "test", Specs: []commands.Spec{{
 }}}
 
 func TestDeferredBatchIsSentAgainUntilTheTimeout(t *testing.T) {
-	for hogDeferrals, want := range map[int]string{0: "+OK|:1|", 1000: strings.Repeat("-"+NoLeader(10*time.Second)+"|", 2)} {
+	for hogDeferrals, want := range map[int]string{0: "+OK|:1|", 1000: strings.Repeat("-"+NoLeader(10*time.Second, nil)+"|", 2)} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newBatchRig(t, hog)
 			first := commands.EncodeCommand(commands.BatchHeader{Deferrals: hogDeferrals, Budget: 1 << 20}.Append(nil), 0, []string{"hog"})

@@ -8,7 +8,6 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/txn"
-	"coordd/store"
 )
 
 // authorizer holds what a connection's current command was authorized with.
@@ -84,16 +83,14 @@ func (c *connection) wrap(o *op, spec *commands.Spec, args []string, view bool) 
 	return c.node.Table.Lookup(wrapped[0]), wrapped
 }
 
-// needsRules reports whether the result of a command depends on which keys its user may use. From feature
-// version 5 that includes the attachments of COPY and LEASE INFO, and the deadlocks of LOCK.
+// needsRules reports whether the result of a command depends on which keys its user may use. That
+// includes the attachments of COPY and LEASE INFO, and the deadlocks of LOCK.
 func (c *connection) needsRules(spec *commands.Spec, args []string) bool {
 	if !spec.Is(trait.Lease) && (spec.Is(trait.Listing) || c.node.Table.RunsProgram(spec, args)) {
 		return true
 	}
 	inner := c.node.Table.Lookup(commands.DecodeRequest(args).Inner[0])
 	switch {
-	case c.node.Replication.FeatureVersion() < store.FeatureV5:
-		return false
 	case isLock(inner):
 		return c.node.blocks(spec, args)
 	case spec.Is(trait.UsesAttachments):

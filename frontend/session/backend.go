@@ -9,10 +9,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"coordd/commands"
-	"coordd/frontend/block"
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/session/internal/scripts"
-	"coordd/internal/submit"
 	"coordd/ring"
 )
 
@@ -25,13 +23,10 @@ type backend struct {
 	readOnly timeouts                            // the same after READONLY
 	bulk     [ring.MaxGroups]*semaphore.Weighted // see bulkBytes
 	scripts  scripts.Copier
-	marks    submit.Marks
-	wait     func(block.Request) block.Outcome // runs a blocking command
 
 	remoteMarks remoteMarks
 
-	versionKnown atomic.Bool
-	raised       [ring.MaxGroups]groupVersion
+	raised [ring.MaxGroups]groupVersion
 
 	acknowledged atomic.Uint64 // successful proposals
 	caughtUp     atomic.Uint64 // how many of them catchUp has waited for
@@ -41,24 +36,14 @@ func newBackend(node *Node, routes *routing.Node) *backend {
 	b := &backend{
 		node:     node,
 		routes:   routes,
-		marks:    submit.Marks{Renewal: node.Replication.Renewal, ClosedLoop: node.Replication.Looping},
 		requests: timeouts{after: node.RequestTimeout, looping: node.Replication.Looping},
 		reads:    timeouts{after: min(firstReadAttempt, node.RequestTimeout), looping: node.Replication.Looping},
 		readOnly: timeouts{after: min(commands.StaleAfter, node.RequestTimeout), looping: node.Replication.Looping},
-	}
-	if blocker, ok := node.Waiters.(*block.Blocker); ok {
-		b.wait = blocker.Wait
-	} else {
-		b.wait = node.waitWithoutBlocker
 	}
 	for g := range b.bulk {
 		b.bulk[g] = semaphore.NewWeighted(bulkInFlight)
 	}
 	return b
-}
-
-func (b *backend) log(group int) submit.Log {
-	return submit.Of(b.routes.Cluster.Group(group), b.marks)
 }
 
 // catchUp waits for this node to apply the writes that it has acknowledged, for commands that

@@ -4,7 +4,6 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // maxBatchedCommands is the longest pipeline that joins a batch. A longer one is worth a
@@ -38,8 +37,8 @@ func (b *batch) Add(session resp.Session, cmds []resp.Command) bool {
 	s.beginPipeline(p)
 	for i := range cmds {
 		s.advance(p)
-		head, args, earlySince := commandOf(b.h.node.Table, cmds[i].Args)
-		p.earlySince = earlySince
+		head, args, early := commandOf(b.h.node.Table, cmds[i].Args)
+		p.early = early
 		_, refusal := s.admission.admit(b.specs[i], args)
 		s.dispatch(p, head, b.specs[i], args, refusal)
 	}
@@ -117,7 +116,7 @@ func (b *batch) resolve(cmds []resp.Command) bool {
 	for i := range cmds {
 		head, args, _ := commandOf(b.h.node.Table, cmds[i].Args)
 		spec, _ := b.h.node.Table.Resolve(args)
-		if spec == nil || head != nil && (b.h.featureVersion.Load() < store.FeatureV3 || isAcknowledgement(cmds[i].Args)) {
+		if spec == nil || head != nil && isAcknowledgement(cmds[i].Args) {
 			return false
 		}
 		if repeated := i > 0 && spec == b.specs[i-1]; !repeated && !b.isPlain(spec) || b.h.node.blocks(spec, args) {
@@ -142,6 +141,6 @@ func (b *batch) isPlain(spec *commands.Spec) bool {
 	if !spec.Is(trait.Script) && (spec.Keys.First == 0 || spec.Keys.Find != nil) {
 		return false
 	}
-	known := spec.FeatureVersion() == store.FeatureV1 || int64(spec.FeatureVersion()) <= b.h.featureVersion.Load()
+	known := int64(spec.FeatureVersion()) <= b.h.featureVersion.Load()
 	return known && (!isSlowRead(spec) || spec.Is(trait.Streaming)) && !spec.Is(trait.Lease|trait.ChangeFeed)
 }

@@ -137,7 +137,7 @@ func TestBatchDoesNotWaitForAnotherGroup(t *testing.T) {
 		if expectResults(t, clients[2:], ":2|"); time.Since(began) > 0 {
 			t.Errorf("a healthy group answered after %v", time.Since(began))
 		}
-		expectResults(t, clients[1:2], "resumed -"+NoLeader(r.node.RequestTimeout)+"|")
+		expectResults(t, clients[1:2], "resumed -"+NoLeader(r.node.RequestTimeout, nil)+"|")
 		if took := time.Since(began); took != r.node.RequestTimeout {
 			t.Errorf("the read failed after %v, want %v", took, r.node.RequestTimeout)
 		}

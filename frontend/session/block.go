@@ -10,7 +10,6 @@ import (
 	"coordd/frontend/session/internal/output"
 	"coordd/internal/wait"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // blocks reports whether a command may wait.
@@ -121,7 +120,7 @@ func (b *blocked) request() *block.Request {
 			place.Leave()
 		},
 	}
-	if b.mayCross() && b.node.Transactions.Enabled() {
+	if b.mayCross() {
 		r.Transact = b.tryAcross
 	}
 	return r
@@ -129,14 +128,14 @@ func (b *blocked) request() *block.Request {
 
 func (b *blocked) write(r *block.Request) block.Outcome {
 	switch short := b.node.Memory.Shortage(b.group()); {
-	case short.RefuseNewState().IsError() && r.Spec.Is(trait.Acquires) && b.node.Memory.LogsShortages():
+	case short.RefuseNewState().IsError() && r.Spec.Is(trait.Acquires):
 		return blockOutcome(b.tryDuring(short)) // it either renews a lock or fails
-	case short&commands.HeadroomFull != 0 && r.Spec.Is(trait.Delivers) && b.node.Replication.FeatureVersion() >= store.FeatureV4:
+	case short&commands.HeadroomFull != 0 && r.Spec.Is(trait.Delivers):
 		if o := blockOutcome(b.tryDuring(short)); o.State != block.Empty {
 			return o
 		}
 	}
-	return b.backend.wait(*r)
+	return b.node.Waiters.Wait(*r)
 }
 
 // blockOutcome classifies the reply to a blocking command.
@@ -168,7 +167,7 @@ func (b *blocked) tryDuring(short commands.Shortage) (reply resp.Reply, err erro
 
 // readWithinMemory drops a large reply for which the node has no memory, and reads again when it has.
 func (b *blocked) readWithinMemory(r *block.Request) block.Outcome {
-	o := b.backend.wait(*r)
+	o := b.node.Waiters.Wait(*r)
 	memory, _ := output.Measure(&o.Reply)
 	if memory < largeReply || r.StartsAtEnd() || b.replies.Try(memory) {
 		return o
@@ -182,7 +181,7 @@ func (b *blocked) readWithinMemory(r *block.Request) block.Outcome {
 		b.replies.Release(b.replies.Held())
 		return b.gone()
 	}
-	return b.backend.wait(*r)
+	return b.node.Waiters.Wait(*r)
 }
 
 // tryAcross runs the command once, as a transaction across groups. ONCE records a null reply only if it is the last.

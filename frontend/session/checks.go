@@ -15,7 +15,6 @@ import (
 	"coordd/frontend/shard"
 	"coordd/internal/runaway"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // Proposals of bulkBytes or more wait on their node while it has bulkInFlight bytes of them in
@@ -74,7 +73,7 @@ func (v verdict) outcome() outcome {
 // before runs the checks that precede a runner, and cuts the segment as they say. after must follow in any case.
 func (c checks) before() verdict {
 	for _, check := range [...]func(checks) verdict{
-		checks.clusterVersion, checks.groupVersions, checks.leases, checks.eviction, checks.memory,
+		checks.groupVersions, checks.leases, checks.eviction, checks.memory,
 		checks.runawayAlone, checks.runawayTurn, checks.replica, checks.storedScripts, checks.logCapacity,
 		checks.permissions, checks.timeout,
 	} {
@@ -108,40 +107,22 @@ func (c checks) unavailable() verdict { return stopAt(0, failedWith(c.node.Unava
 func (c checks) runner() runner    { return c.queue.plan.runner }
 func (c checks) home() shard.Group { return c.router.Cluster.Group(c.group) }
 
-// clusterVersion waits until the node knows how to encode a write.
-func (c checks) clusterVersion() verdict {
-	if !c.writes || c.backend.knowsVersion() {
-		return verdict{}
-	}
-	return c.await(c.backend.awaitVersion)
-}
-
 // groupVersions waits until the groups know the commands. They are raised one by one.
 func (c checks) groupVersions() verdict {
-	newest := c.newestCommand()
-	if newest == nil || c.early { // asking a stalled group would take too long; see notEarly
+	if c.newest == nil {
 		return verdict{}
 	}
 	for rest := c.groups; rest != 0; rest &= rest - 1 {
 		group := routing.Lowest(rest)
 		g, raised := c.router.Cluster.Group(group), &c.backend.raised[group]
-		if raised.has(g, newest) {
+		if raised.has(g, c.newest) {
 			continue
 		}
-		if v := c.await(func() error { return raised.await(c.ctx, g, newest) }); v.action != proceed {
+		if v := c.await(func() error { return raised.await(c.ctx, g, c.newest) }); v.action != proceed {
 			return v
 		}
 	}
 	return verdict{}
-}
-
-// newestCommand returns the command, or ONCE, that needs the highest feature version. It may be nil.
-func (c checks) newestCommand() *commands.Spec {
-	olderThanOnce := c.newest == nil || c.newest.FeatureVersion() < store.FeatureV3
-	if olderThanOnce && slices.ContainsFunc(c.ops, func(o *op) bool { return o.once != nil }) {
-		return c.node.Table.Lookup("once")
-	}
-	return c.newest
 }
 
 // leases confirms the leases of LEASE DO in their own groups.
@@ -250,25 +231,16 @@ func (c checks) runawayTurn() verdict {
 	return verdict{}
 }
 
-// replica makes the local replica recent enough to read from, or to tell a write whether its group can refuse it.
+// replica makes the local replica recent enough to read from.
 func (c checks) replica() verdict {
 	switch earlier := c.ops[0].lastStop().confirmation; {
-	case !c.runner().perGroup(), c.confirmed():
-	case c.writes:
-		if c.mayImitateRefusal(c.segment) { // or else the replica is only replaying its log
-			return c.await(c.catchUp)
-		}
+	case !c.runner().perGroup(), c.confirmed(), c.writes:
 	case earlier.through >= c.lastNumber():
 		c.confirmation = earlier
 	case c.home().Engine() != nil || c.reads.Active():
 		return c.await(c.confirmRead)
 	}
 	return verdict{}
-}
-
-func (c checks) catchUp() error {
-	_, err := c.home().ReadIndex(c.ctx)
-	return err
 }
 
 // confirmRead waits until the local replica is recent enough for the client. After a short first attempt, it
@@ -286,7 +258,7 @@ func (c checks) confirmRead() error {
 	if !tried && confirm(c.backend.firstRead(c.state.ReadOnly, c.loop.on())) == nil {
 		return nil
 	}
-	if c.state.ReadOnly && shard.Loaded(g) { // a stale value, as from a Redis replica
+	if c.state.ReadOnly && g.Loaded() { // a stale value, as from a Redis replica
 		c.confirmation = confirmation{through: c.lastNumber(), now: g.Now(), stale: true}
 		return nil
 	}

@@ -5,11 +5,11 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/frontend/lease"
+	leasestate "coordd/commands/state/lease"
 )
 
 func TestOnlyALockUnderALeaseIsARenewal(t *testing.T) {
-	table := commands.NewTable(append(commands.DataGroups(), lease.Commands(lease.Config{}))...)
+	table := commands.NewTable(append(commands.DataGroups(), leasestate.Commands(leasestate.Config{}))...)
 	for line, want := range map[string]bool{"LEASE DO 1 lock l me 1000": true, "LEASE DO 1 SET lock v": false} {
 		args := strings.Fields(line)
 		spec, _ := table.Resolve(args)

@@ -4,7 +4,6 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // A read whose cost depends on its values stays out of the log, where it would delay all writes on every node.
@@ -47,8 +46,6 @@ func reachesWrite(specs []*commands.Spec, cmds []resp.Command) bool {
 // mayEnclose reports whether apply can stop a slow read without a trace.
 func (c *connection) mayEnclose(spec *commands.Spec, args []string) bool {
 	switch {
-	case c.node.Replication.FeatureVersion() < store.FeatureV7: // older releases need not agree on where to stop
-		return false
 	case reachesOtherKeys(spec, args), spec.Flags&commands.NotKeys != 0:
 		return false
 	case c.state.NoTouch, c.needsRules(spec, args): // the low limits apply to no wrapper or script

@@ -19,6 +19,7 @@ import (
 	"coordd/frontend/session/internal/txn"
 	"coordd/internal/runaway"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // Handler makes a Session for each connection; it implements resp.Handler.
@@ -51,10 +52,11 @@ func NewHandler(node Node) (*Handler, error) {
 
 func newHandler(node Node) *Handler {
 	h := &Handler{
-		node: node, crossSlot: stats.NewCrossSlot(node.Table, node.Transactions.Enabled), replies: replymem.New(node.Memory.Budget),
+		node: node, crossSlot: stats.NewCrossSlot(node.Table), replies: replymem.New(node.Memory.Budget),
 		routes: routing.Node{Cluster: node.Cluster, HasLeader: node.Replication.HasLeader, Timeout: node.RequestTimeout},
 		order:  ordering.Node{Order: arrival.New(ordering.MaxWait), Subscriptions: node.PubSub, FlushBlocked: node.Waiters.Flush},
 	}
+	h.featureVersion.Store(store.OldestFeatureVersion)
 	h.backend = newBackend(&h.node, &h.routes)
 	h.pipelines.New = func() any { return new(pipeline) }
 	h.joint.New = func() any { return &jointRequest{h: h} }
@@ -111,7 +113,7 @@ func (h *Handler) open(w wire, client *commands.Client) *Session {
 	}
 	s.router = routing.Router{Node: &h.routes, Layout: h.routes.Current(), Scope: client.Scope(), State: &s.state}
 	s.tx = txn.State{Budget: w, Watchers: &h.watchers, Client: client, ClientState: &s.state}
-	s.reads = caching.Reads{Tracker: node.Tracker, Cluster: node.Replication, Client: client, State: &s.state}
+	s.reads = caching.Reads{Tracker: node.Tracker, Client: client, State: &s.state}
 	s.turn = ordering.Turn{Conn: h.order.Conn(nil), Node: &h.order}
 	s.auth = authorizer{connection: &s.connection}
 	s.admission = admission{&s.connection, &s.auth, &s.tx, &s.router, &h.featureVersion, false}
@@ -141,7 +143,7 @@ func (h *Handler) Stats() Stats {
 // CrossSlotCount counts the calls of a command that may fail after resharding.
 type CrossSlotCount = stats.CrossSlotCount
 
-// Values of CrossSlotCount.Command that are not commands. From feature version 3, only as many of
+// Values of CrossSlotCount.Command that are not commands. Only as many of
 // the scripts with undeclared keys can fail as came from connections that keep CROSSSLOT.
 const (
 	UndeclaredKeys = stats.UndeclaredKeys
@@ -155,10 +157,7 @@ func (h *Handler) CrossSlot() []CrossSlotCount { return h.crossSlot.Counts() }
 // CountUndeclared adds to CrossSlot a script that used keys which a session cannot see.
 func (h *Handler) CountUndeclared(example [2]string) { h.crossSlot.Undeclared(example) }
 
-// NoLeader returns the error text for a request that no leader accepted within the timeout.
-func NoLeader(waited time.Duration) string { return failure.NoLeader(waited) }
-
-// NoLeaderOrQuorum is NoLeader that says so if the quorum is lost.
-func NoLeaderOrQuorum(waited time.Duration, q Quorum) string {
+// NoLeader returns the error text for a request that no leader accepted within the timeout. q may be nil.
+func NoLeader(waited time.Duration, q Quorum) string {
 	return failure.Classifier{Timeout: waited, Quorum: q}.NoLeader()
 }

@@ -116,14 +116,11 @@ func confine(members []member, f func()) {
 
 // selectWriters runs the checks, and releases the members that cannot be proposed now.
 func (j *jointRequest) selectWriters() {
-	versionErr := j.h.backend.awaitVersion()
 	ready := j.members[:0]
 	for i, m := range j.members {
 		v := verdict{action: wouldBlock}
 		confine(j.members[i:i+1], func() {
-			if versionErr != nil {
-				v = m.checks().unavailable()
-			} else if !j.ordered || m.s.turn.Ready() {
+			if !j.ordered || m.s.turn.Ready() {
 				v = m.checks().before()
 			}
 		})
@@ -168,7 +165,7 @@ func (j *jointRequest) submit(cmds [][]byte) submit.Future {
 		j.h.order.Flush()
 	}
 	first := j.members[0]
-	future := j.h.backend.log(j.group).Submit(first.ctx, cmds, first.options(j.looping))
+	future := j.h.backend.routes.Cluster.Group(j.group).Submit(first.ctx, cmds, first.options(j.looping))
 	if j.ordered {
 		for _, m := range j.members {
 			m.s.turn.Pass(math.MaxUint64)

@@ -12,7 +12,6 @@ import (
 	"coordd/internal/renewal"
 	"coordd/internal/submit"
 	"coordd/ring"
-	"coordd/store"
 )
 
 // lateReply is the wait for a reply from which a renewal gets that time back. One with EARLY waits only
@@ -39,9 +38,6 @@ func (o *op) successfulRenewals(table *commands.Table) (bits uint32) {
 
 // reportLateRenewals proposes logcmd.RenewLate for those among ops. It does not block.
 func (x *executor) reportLateRenewals(ops []op, waited time.Duration) {
-	if x.node.Replication.FeatureVersion() < store.FeatureV6 {
-		return
-	}
 	head := []string{logcmd.RenewLate, strconv.FormatInt(waited.Milliseconds(), 10)}
 	reports := lateReports{backend: x.backend}
 	for i := range ops {
@@ -89,7 +85,7 @@ func (r *lateReports) post(slots *shard.Map) {
 		}
 	}
 	for group, cmds := range byGroup {
-		submit.Post(context.Background(), r.backend.log(group), renewal.Timeout, cmds, submit.Options{Renewal: true})
+		submit.Post(context.Background(), r.backend.routes.Cluster.Group(group), renewal.Timeout, cmds, submit.Options{Renewal: true})
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/frontend/shard"
-	"coordd/store"
 )
 
 // withMetadata appends the calls of ops as a group's log takes them (commands.Request).
@@ -16,9 +15,6 @@ import (
 func (x *executor) withMetadata(logged [][]string, group int, ops []*op) [][]string {
 	short := x.node.Memory.Shortage(group)
 	full := short&commands.DiskLow != 0 || x.isFullFor(group, ops)
-	if short != 0 && !x.node.Memory.LogsShortages() {
-		short = 0
-	}
 	for _, o := range ops {
 		args := x.withAuthor(o)
 		if x.state.NoTouch || x.runsOthers(o) {
@@ -48,7 +44,7 @@ func (x *executor) withAuthor(o *op) []string {
 	if o.once != nil && o.writes() {
 		args = commands.Request{Once: o.once.Encode(), Command: args}.Encode()
 	}
-	if x.state.Told() && (o.writes() || o.call.script > 0 && x.reads.Scripts() != nil) {
+	if x.state.Told() && (o.writes() || o.call.script > 0 && x.reads.Active()) {
 		return commands.By(x.client.Author(o.number), args)
 	}
 	return args
@@ -83,11 +79,8 @@ func (x *executor) encodeWithOrigin(g shard.Group, calls [][]string) [][]byte {
 
 // origin returns the name under which this node reports the calls of its scripts in a group, or "".
 func (x *executor) origin(g shard.Group) string {
-	origin, e := x.node.Observer.Origin(), g.Engine()
-	switch {
-	case origin == "" || e != nil && e.FeatureVersion() == store.FeatureV1:
-		return ""
-	case e == nil && x.node.Observer.Monitor() != nil:
+	origin := x.node.Observer.Origin()
+	if origin != "" && g.Engine() == nil && x.node.Observer.Monitor() != nil {
 		return shard.RelayPrefix + origin
 	}
 	return origin

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/frontend/block"
 	"coordd/frontend/crossgroup"
 	"coordd/frontend/session/internal/caching"
 	"coordd/frontend/session/internal/failure"
@@ -34,7 +35,7 @@ type Node struct {
 
 	// The features that sessions take part in.
 	Transactions Coordinator
-	Evictor      Eviction
+	Evictor      Evictor
 	PubSub       PubSub
 	Unsubscriber Unsubscriber
 	Tracker      Caching
@@ -72,23 +73,17 @@ func (n *Node) validate() error {
 
 // Replication reports what the groups' logs accept, and marks requests for their scheduling.
 type Replication interface {
-	// Ready reports whether the node can serve data yet.
-	Ready() bool
 	// HasLeader lets commands without keys avoid a group that stays down.
 	HasLeader(group int) bool
 	// FeatureVersion returns a version that the cluster has reached, without waiting.
 	FeatureVersion() int
 	// RequireFeatureVersion returns why the cluster has not reached a version, or nil.
 	RequireFeatureVersion(version int) error
-	// Batches reports whether a log takes a pipeline as one command (commands.BatchHeader).
-	Batches() bool
 
 	// Looping marks the context of a closed-loop client, whose requests the log may batch.
 	Looping(ctx context.Context) context.Context
 	// Readers marks the context of a read confirmation that n clients share.
 	Readers(ctx context.Context, n int) context.Context
-	// Renewal marks the context of a proposal that renews a lock or lease.
-	Renewal(ctx context.Context) context.Context
 }
 
 // Quorum explains the failures of requests.
@@ -121,7 +116,7 @@ type Access interface {
 }
 
 // Memory reports the memory and disk limits. Only Refresh may block, and Full while
-// Eviction.Stuck. The group of a command without keys is negative.
+// Evictor.Stuck. The group of a command without keys is negative.
 type Memory interface {
 	// Budget returns the memory that one request may use, in bytes.
 	Budget() int
@@ -129,31 +124,18 @@ type Memory interface {
 	Full(group int) bool
 	// Shortage returns what else they have run out of.
 	Shortage(group int) commands.Shortage
-	// LogsShortages reports whether every node can apply commands.Request.Shortage.
-	LogsShortages() bool
 	// Refresh brings Full up to date after a write has added much data.
 	Refresh()
 }
 
 // Coordinator runs commands on the keys of several groups.
 type Coordinator interface {
-	// Enabled reports whether the cluster is known to support them. If not, they fail with CROSSSLOT.
-	Enabled() bool
-	// Confirm returns once Enabled is no longer false just because the node has restarted.
-	Confirm() error
 	// PipelineOrder reports whether a pipeline takes effect in order across groups.
 	PipelineOrder() bool
 	// Run, RunPipeline and Await are those of crossgroup.Coordinator.
 	Run(ctx context.Context, r crossgroup.Request) (crossgroup.Result, error)
 	RunPipeline(ctx context.Context, p crossgroup.Pipeline) (crossgroup.Result, error)
 	Await(ctx context.Context, since time.Time, groups commands.GroupSet, names ...string) (crossgroup.Place, error)
-}
-
-// Eviction is key eviction. *evict.Evictor implements it.
-type Eviction interface {
-	Evictor
-	// Stuck reports whether eviction cannot free memory, so that the memory check of a write may wait.
-	Stuck() bool
 }
 
 // PubSub is the node's subscribers. *pubsub.Hub implements it.
@@ -188,20 +170,12 @@ type Caching interface {
 	Leave(c *commands.Client)
 }
 
-// Waiters runs the commands that wait for keys, such as BLPOP. *block.Blocker implements it, and its
-// Wait then replaces BlockNotify and BlockAcross.
+// Waiters runs the commands that wait for keys, such as BLPOP. *block.Blocker implements it.
 type Waiters interface {
 	// Blocks reports whether a command may wait. XREAD does only with BLOCK.
 	Blocks(spec *commands.Spec, args []string) bool
-	// BlockNotify runs it, and waits as long as it takes. args may be wrapped (commands.Request).
-	// gone returns a channel that is closed when the connection ends; calling it costs a goroutine.
-	// again is called before the keys are read once more, and queued when the command has its
-	// position in the log. An error is the group's.
-	BlockNotify(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func()) (resp.Reply, error)
-	// BlockAcross is BlockNotify for keys that may be in several groups. try runs a command, which
-	// has no wrappers, on all of them without waiting.
-	BlockAcross(c *commands.Client, group, db int, spec *commands.Spec, args []string, gone func() <-chan struct{}, again, queued func(),
-		try func(args []string, last bool) (resp.Reply, error)) (resp.Reply, error)
+	// Wait runs it, and waits as long as it takes.
+	Wait(block.Request) block.Outcome
 	// Flush puts the blocking reads that have begun ahead of later proposals.
 	Flush()
 }
@@ -258,8 +232,10 @@ type Subscriptions interface {
 	EventsEnabled() bool
 }
 
-// Evictor is the part of key eviction that sessions take part in.
+// Evictor is the part of key eviction that sessions take part in. *evict.Evictor implements it.
 type Evictor interface {
+	// Stuck reports whether eviction cannot free memory, so that the memory check of a write may wait.
+	Stuck() bool
 	// Behind reports whether writers are outpacing eviction.
 	Behind() bool
 	// Throttle waits, for a bounded time, while Behind holds.
@@ -272,7 +248,7 @@ type Evictor interface {
 // Changes serves the change feed.
 type Changes interface {
 	// Changes runs CHANGES, which may block, and returns its reply in resp.Wire form. timeout bounds each
-	// request to the groups, and gone is as for Waiters. An error is a group's.
+	// request to the groups, and gone is as in block.Request. An error is a group's.
 	Changes(c *commands.Client, db int, spec *commands.Spec, args []string, timeout func() context.Context, gone func() <-chan struct{}) ([]byte, error)
 }
 

@@ -9,7 +9,6 @@ import (
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/session/internal/txn"
 	"coordd/ring"
-	"coordd/store"
 )
 
 // A session takes ONCE off a command first, so that admission, ordering and statistics see the
@@ -35,11 +34,6 @@ func (a *admission) admitOnce(head []string, spec *commands.Spec, args []string,
 		return nil, "ERR ONCE cannot wrap '" + spec.Name + "': it is not a command on data"
 	case !exec && a.tx.Open:
 		return nil, "ERR inside MULTI, ONCE can wrap only EXEC"
-	}
-	if a.featureVersion.Load() < store.FeatureV3 {
-		if text := a.enabled(a.node.Table.Lookup("once"), nil); text != "" {
-			return nil, text
-		}
 	}
 	if spec.Flags&commands.Read != 0 {
 		return nil, refusal

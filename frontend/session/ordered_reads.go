@@ -2,16 +2,14 @@ package session
 
 import (
 	"math"
-
-	"coordd/store"
 )
 
 // Reads in several groups keep their order without waiting for each other. A replica of each group is marked,
 // then confirmed, then read. A key that is unchanged since its mark had that value when the last mark was
 // taken. So the replies hold up to and including the first read of a changed key, and the rest are dropped.
 
-// markReplicas marks the replicas of a plan. It reports false if that needs other nodes, and they may be too old for
-// it or the connection's replies are large.
+// markReplicas marks the replicas of a plan. It reports false if that needs other nodes, and
+// the connection's replies are large.
 func (x *executor) markReplicas(p *plan) bool {
 	var unmarked []*segment
 	for i := range p.segments {
@@ -20,7 +18,7 @@ func (x *executor) markReplicas(p *plan) bool {
 			s.mark = e.ReadMark()
 			continue
 		}
-		if x.largeReads || x.node.Replication.FeatureVersion() < store.FeatureV8 {
+		if x.largeReads {
 			return false
 		}
 		mark, recent := x.backend.remoteMarks.recent(s.group)

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"coordd/frontend/shard"
-	"coordd/frontend/testnode"
 	"coordd/resp"
 )
 
@@ -18,11 +17,11 @@ type pagedCluster struct {
 }
 
 func (c *pagedCluster) Group(index int) shard.Group {
-	return pagedGroup{c.movingRig.Group(index).(testnode.Group), c}
+	return pagedGroup{c.movingRig.Group(index).(shard.Group), c}
 }
 
 type pagedGroup struct {
-	testnode.Group
+	shard.Group
 	cluster *pagedCluster
 }
 

@@ -23,7 +23,7 @@ type pipeline struct {
 
 	number       uint64       // of the command that is being added
 	once         *onceRequest // of that command, or nil
-	earlySince   int          // of that command; see cutEarly
+	early        bool         // of that command; see cutEarly
 	enclosing    bool         // that command is between two writes with few slow reads; see enclosed.go
 	writes, slow bool         // the queue has a write, or a slow read
 
@@ -74,7 +74,7 @@ func (s *Session) newOp(p *pipeline, spec *commands.Spec, args []string) *op {
 	o := p.newOp(spec, args)
 	o.rules, o.slow, o.enclosed = s.auth.judge, slow, enclosed
 	o.renewal = renewalOf(s.node.Table, spec, args)
-	o.early = p.earlySince > 0 && s.node.Replication.FeatureVersion() >= p.earlySince
+	o.early = p.early
 	return o
 }
 

@@ -25,26 +25,20 @@ const overtaken = "TRYAGAIN the slot moved while the pipeline was running; this 
 func (x *executor) propose(s *segment) outcome {
 	g := x.router.Cluster.Group(s.group)
 	cmds := x.encodeProposal(g, s)
-	future := x.backend.log(s.group).Submit(s.ctx, cmds, s.options(x.loop.on()))
+	future := g.Submit(s.ctx, cmds, s.options(x.loop.on()))
 	x.turn.ProposalQueued()
 	replies, err := future.Wait()
 	return x.accept(s, replies, err)
 }
 
-// mayImitateRefusal reports whether a reply that looks like a refusal would be a script's own.
-func (x *executor) mayImitateRefusal(s *segment) bool {
-	return x.router.IsV1(s.group) && slices.ContainsFunc(s.ops, x.runsOthers)
-}
-
-// encodeProposal returns a segment as the log takes it: one batch, or else a command for each op. That is
-// below feature version 3, and for early renewals, which apply must not defer.
+// encodeProposal returns a segment as the log takes it: one batch, or a command for each early renewal, which
+// apply must not defer.
 func (x *executor) encodeProposal(g shard.Group, s *segment) [][]byte {
-	s.v1, s.batch = x.mayImitateRefusal(s), x.node.Replication.Batches() && !s.early
 	s.logged = x.withMetadata(s.logged[:0], s.group, s.ops)
-	for i := 0; s.early && i < len(s.logged); i++ {
-		s.logged[i] = append([]string{logcmd.Renew}, s.logged[i]...)
-	}
-	if !s.batch {
+	if s.early {
+		for i := range s.logged {
+			s.logged[i] = append([]string{logcmd.Renew}, s.logged[i]...)
+		}
 		return x.encodeWithOrigin(g, s.logged)
 	}
 	header := commands.BatchHeader{Class: s.class(), Deferrals: s.ops[0].lastStop().deferrals, Budget: x.node.Memory.Budget()}
@@ -72,10 +66,10 @@ func (x *executor) encodeProposal(g shard.Group, s *segment) [][]byte {
 
 // logCommands is how many commands encodeProposal has made of the segment.
 func (s *segment) logCommands() int {
-	if s.batch {
-		return 1
+	if s.early {
+		return len(s.ops)
 	}
-	return len(s.ops)
+	return 1
 }
 
 // accept takes the log's answer to a segment. It does not block. Only a refusal proves that a write was
@@ -88,7 +82,7 @@ func (x *executor) accept(s *segment, replies [][]byte, err error) (result outco
 		panic(fmt.Sprintf("session: %d replies of the log to %d commands", len(replies), s.logCommands()))
 	}
 	var batch commands.BatchOutcome
-	if s.batch {
+	if !s.early {
 		batch, replies = x.cutBatch(s, replies[0])
 	}
 	result.answered, result.grew = len(replies), batch&commands.GrewData != 0
@@ -117,10 +111,8 @@ func (x *executor) stopOf(s *segment, o *op, wire []byte) *stop {
 	case kind == resp.ArrayKind && o.call.spec.Flags&counts == counts && !s.queue.parts: // see commands.SlotsName
 		return &stop{reason: partial, reply: parseLogReply(wire)}
 	case kind != resp.ErrorKind:
-	case !s.v1 && commands.IsWrongGroupWire(wire):
+	case commands.IsWrongGroupWire(wire):
 		return refusedBy(parseLogReply(wire))
-	case s.early && isUnknownToGroup(wire):
-		return &stop{reason: notEarly}
 	case commands.IsUnconfirmedLeaseWire(wire) && commands.DecodeRequest(o.call.args).LeaseUser != nil:
 		return refusedBy(commands.WrongGroup()) // the layout had one group
 	}

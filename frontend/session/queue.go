@@ -69,11 +69,6 @@ func (q *queue) step(head *op) {
 		head.answer(head.stop.reply)
 	case head.lastStop().waits():
 		q.retry(head)
-	case head.route == acrossGroups && !x.node.Transactions.Enabled():
-		if err := x.backend.awaitVersion(); err != nil {
-			head.fail(err)
-		}
-		q.reroute()
 	default:
 		q.prepare()
 		if !q.parts {
@@ -116,8 +111,6 @@ func (q *queue) recordStop(o *op, why *stop) {
 	switch why.reason {
 	case tooSlow:
 		o.slow = true
-	case notEarly:
-		o.early = false
 	case partial:
 		o.extras = &extras{partial: &why.reply}
 		q.x.route(o)

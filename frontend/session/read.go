@@ -10,7 +10,6 @@ import (
 	"coordd/frontend/session/internal/output"
 	"coordd/frontend/shard"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // read answers a segment from this node's replica, or without one from another node. The reads after a
@@ -75,7 +74,7 @@ func (x *executor) readLocal(e *commands.Engine, s *segment) outcome {
 			return stopAfter(n, &stop{reason: unconfirmed})
 		case s.joint && commands.ExceededRequestLimit(reply): // the connection's goroutine repeats it
 			return stopAfter(n, &stop{reason: yielded, confirmation: s.confirmation})
-		case commands.IsWrongGroup(reply) && e.FeatureVersion() >= store.FeatureV2:
+		case commands.IsWrongGroup(reply):
 			return stopAfter(n, refusedBy(reply))
 		}
 		memory, _ := output.Measure(&reply)
@@ -100,8 +99,8 @@ func (x *executor) viewSpec(o *op) *commands.Spec {
 	if x.state.NoTouch {
 		spec = commands.WithoutTouch(spec)
 	}
-	if o.call.script > 0 && x.reads.Scripts() != nil {
-		spec = commands.WithScriptReads(spec, x.client.Author(o.number), x.reads.Scripts().ScriptRead)
+	if o.call.script > 0 && x.reads.Active() {
+		spec = commands.WithScriptReads(spec, x.client.Author(o.number), x.reads.Tracker.ScriptRead)
 	}
 	return spec
 }
@@ -180,7 +179,7 @@ func (x *executor) readView(g shard.Group, s *segment, ops []*op) ([]resp.Reply,
 // needsLog reports whether a read runs a script whose calls may have to appear in this
 // node's ACL LOG or MONITOR, or be tracked. Only log entries have effects that reach other nodes.
 func (x *executor) needsLog(o *op) bool {
-	if o.call.script == 0 || o.rules == nil && x.node.Observer.Monitor() == nil && x.reads.Scripts() == nil {
+	if o.call.script == 0 || o.rules == nil && x.node.Observer.Monitor() == nil && !x.reads.Active() {
 		return false
 	}
 	return o.any(func(spec *commands.Spec, args []string) bool {

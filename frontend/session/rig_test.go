@@ -111,7 +111,7 @@ func newRigOf(t testing.TB, groups int, password string, more ...commands.Group)
 		r.groups = append(r.groups, testnode.Local(log, log.Replicas[0]))
 	}
 	node := new(Config).node() // every feature is off until a test replaces it
-	node.Table, node.Clients, node.Cluster = host.Table, NewClients(), shard.Fixed(r.groups, host.Owner)
+	node.Table, node.Clients, node.Cluster = host.Table, NewClients(), testnode.Fixed(r.groups, host.Owner)
 	node.Replication, node.Topology, node.Users, node.Memory = host, host, host, host
 	node.Unavailable, node.RequestTimeout, node.MaxCommand = errUnavailable, 10*time.Second, 1000
 	r.handler = newHandler(node)

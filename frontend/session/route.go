@@ -4,7 +4,6 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/routing"
-	"coordd/store"
 )
 
 const crossSlot = routing.CrossSlot
@@ -87,11 +86,8 @@ func (x *executor) encode(o *op) {
 }
 
 // mayCross reports whether the connection's commands may be atomic over several groups. A client that sees
-// Redis Cluster gets its CROSSSLOT instead. While the feature version is not known, an op that is routed
-// across groups waits for it, and is then routed again.
-func (x *executor) mayCross() bool {
-	return !x.isStrict() && (x.node.Transactions.Enabled() || !x.backend.knowsVersion())
-}
+// Redis Cluster gets its CROSSSLOT instead.
+func (x *executor) mayCross() bool { return !x.isStrict() }
 
 func (x *executor) mayCrossWith(o *op) bool { return x.mayCross() && !o.any(iterates) }
 
@@ -105,10 +101,8 @@ func (x *executor) keepsOrder() bool { return x.node.Transactions.PipelineOrder(
 // sharing returns which ops of different groups the connection may run together.
 func (x *executor) sharing() opKinds {
 	switch {
-	case x.state.Told() || !x.node.Transactions.Enabled(): // pushes follow single commands
+	case x.state.Told(): // pushes follow single commands
 		return 0
-	case x.node.Replication.FeatureVersion() < store.FeatureV4:
-		return plainReads
 	case x.state.NoTouch || x.node.Memory.Shortage(routing.NoGroup) != 0: // copies do not carry these
 		return allKinds &^ scriptOps
 	}

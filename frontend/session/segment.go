@@ -42,8 +42,6 @@ type segment struct {
 	bulk         int64            // see bulkBytes
 
 	// How it was proposed.
-	batch  bool       // as one log command
-	v1     bool       // the group refuses nothing, but a script can imitate a refusal
 	logged [][]string // reused by encodeProposal
 	wires  [][]byte   // reused by accept
 

@@ -180,7 +180,7 @@ func (s *Session) sendAll(p *pipeline) {
 // advance prepares the pipeline for the next command.
 func (s *Session) advance(p *pipeline) {
 	s.number++
-	p.number, p.once, p.earlySince = s.number, nil, 0
+	p.number, p.once, p.early = s.number, nil, false
 	if len(p.ops) >= maxOps { // refusals count, too
 		s.execute(p)
 	}
@@ -199,8 +199,8 @@ func (s *Session) take(p *pipeline, resolved *commands.Spec, args []string) {
 		s.enqueue(p, o)
 		return
 	}
-	head, args, earlySince := commandOf(s.node.Table, args)
-	p.earlySince = earlySince
+	head, args, early := commandOf(s.node.Table, args)
+	p.early = early
 	spec, refusal := s.admission.admit(resolved, args)
 	if s.interruptsSubscribing(spec) || head != nil && len(s.subscribing) > 0 {
 		s.sendAll(p)

@@ -65,11 +65,6 @@ func (s *Session) watch(p *pipeline, spec *commands.Spec, args []string) resp.Re
 // queue takes a command for EXEC.
 func (s *Session) queue(p *pipeline, spec *commands.Spec, args []string) {
 	spans := !s.router.Sole && routing.SpansGroups(spec)
-	if spans && !s.isStrict() && s.outage.err == nil {
-		if err := s.h.backend.awaitVersion(); err != nil {
-			p.fail(commands.AllGroups, err, false) // which EXEC reports
-		}
-	}
 	switch refusal := s.tx.Reserve(args, size(args), s.node.MaxCommand); {
 	case refusal != "":
 		s.reject(p, args, refusal)

@@ -10,19 +10,8 @@ import (
 	"coordd/commands"
 	"coordd/frontend/shard"
 	"coordd/internal/wait"
+	"coordd/store"
 )
-
-// knowsVersion is false from the start of a node until it has learned whether the cluster has feature version 3.
-func (b *backend) knowsVersion() bool { return b.versionKnown.Load() || b.node.Transactions.Enabled() }
-
-// awaitVersion waits for knowsVersion, for one request timeout at most.
-func (b *backend) awaitVersion() error {
-	if !b.knowsVersion() && b.node.Transactions.Confirm() != nil {
-		return b.node.Unavailable
-	}
-	b.versionKnown.Store(true)
-	return nil
-}
 
 // groupVersion is a feature version that one group is known to have reached.
 type groupVersion struct{ reached atomic.Int64 }
@@ -30,7 +19,7 @@ type groupVersion struct{ reached atomic.Int64 }
 // has reports whether the group knows a command, as far as this node can tell without asking.
 func (v *groupVersion) has(g shard.Group, spec *commands.Spec) bool {
 	needs := spec.FeatureVersion()
-	if needs == 1 || int64(needs) <= v.reached.Load() {
+	if needs <= store.OldestFeatureVersion || int64(needs) <= v.reached.Load() {
 		return true
 	}
 	e := g.Engine()
@@ -38,7 +27,7 @@ func (v *groupVersion) has(g shard.Group, spec *commands.Spec) bool {
 }
 
 // await returns once the group knows a command, or ctx ends. Without a replica it proposes the command's
-// bare name, which every release refuses for its missing arguments once it does.
+// bare name, which it refuses for its missing arguments once it does.
 func (v *groupVersion) await(ctx context.Context, g shard.Group, spec *commands.Spec) error {
 	const poll = 20 * time.Millisecond
 	name := strings.Split(spec.Name, "|")
@@ -58,5 +47,4 @@ func (v *groupVersion) await(ctx context.Context, g shard.Group, spec *commands.
 }
 
 // isUnknownToGroup reports whether a reply of a log says that its feature version lacks the command.
-// Released nodes have no other way to say so.
 func isUnknownToGroup(wire []byte) bool { return bytes.HasPrefix(wire, []byte("-ERR unknown ")) }

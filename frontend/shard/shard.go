@@ -7,17 +7,17 @@ import (
 	"math/rand/v2"
 
 	"coordd/commands"
+	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/ring"
 )
 
 // Group is one data group. It stays valid while replicas move, and is safe for concurrent use.
 type Group interface {
+	submit.Log
 	// Propose applies cmds exactly once and in order, and returns their replies in resp.Wire form.
 	// It keeps cmds. After any error but session.Node.Unavailable the outcome is unknown.
 	Propose(ctx context.Context, cmds [][]byte) (replies [][]byte, err error)
-	// ProposeNotify is Propose, and calls queued once the order of cmds is fixed.
-	ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) (replies [][]byte, err error)
 	// ReadIndex returns the leader's log time once this node has received the effects of
 	// every write acknowledged before the call. Deadlines up to that time need not have taken
 	// effect; see commands.Views.Confirmed.
@@ -29,6 +29,9 @@ type Group interface {
 	// Engine returns the local replica, or nil. It is never behind the effects that this
 	// node has received, so call it after Read or ReadIndex, and do not keep it.
 	Engine() *commands.Engine
+	// Loaded reports whether Engine may answer without a leader. After a restart it is empty
+	// or partial until it has caught up.
+	Loaded() bool
 	// View runs read-only commands (commands.EncodeCommand) linearizably on some replica.
 	// It also finds internal commands. The effects of writes that it saw may arrive later.
 	View(ctx context.Context, cmds [][]byte) ([]resp.Reply, error)
@@ -87,10 +90,3 @@ func Partial(ctx context.Context) context.Context { return context.WithValue(ctx
 func IsPartial(ctx context.Context) bool { return ctx.Value(partial{}) != nil }
 
 type partial struct{}
-
-// Loaded reports whether the Engine of g may answer without a leader. After a restart it is empty
-// or partial until it has caught up. A Group without a Loaded method is always loaded.
-func Loaded(g Group) bool {
-	l, ok := g.(interface{ Loaded() bool })
-	return !ok || l.Loaded()
-}

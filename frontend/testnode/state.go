@@ -12,10 +12,7 @@ import (
 // State implements the Replication, Topology, Access and Memory of package session with values that
 // a test sets. The zero value is a healthy node with one user and no limits.
 type State struct {
-	Loading      bool
-	Version      int   // for FeatureVersion
-	VersionError error // for RequireFeatureVersion, which appends the version
-	Batching     bool
+	VersionError error                    // for RequireFeatureVersion, which appends the version
 	Elsewhere    func(slot uint16) string // for Redirect
 
 	Password      string
@@ -29,14 +26,11 @@ type State struct {
 	OnRefresh     func()
 }
 
-// Ready implements session.Replication.
-func (s *State) Ready() bool { return !s.Loading }
-
 // HasLeader implements session.Replication.
 func (s *State) HasLeader(int) bool { return true }
 
 // FeatureVersion implements session.Replication.
-func (s *State) FeatureVersion() int { return s.Version }
+func (s *State) FeatureVersion() int { return store.OldestFeatureVersion }
 
 // RequireFeatureVersion implements session.Replication.
 func (s *State) RequireFeatureVersion(version int) error {
@@ -46,17 +40,11 @@ func (s *State) RequireFeatureVersion(version int) error {
 	return fmt.Errorf("%w %d", s.VersionError, version)
 }
 
-// Batches implements session.Replication.
-func (s *State) Batches() bool { return s.Batching }
-
 // Looping implements session.Replication.
 func (s *State) Looping(ctx context.Context) context.Context { return ctx }
 
 // Readers implements session.Replication.
 func (s *State) Readers(ctx context.Context, _ int) context.Context { return ctx }
-
-// Renewal implements session.Replication.
-func (s *State) Renewal(ctx context.Context) context.Context { return ctx }
 
 // Redirect implements session.Topology.
 func (s *State) Redirect(slot uint16, _ bool) string { return s.Elsewhere(slot) }
@@ -97,9 +85,6 @@ func (s *State) Full(int) bool { return s.OutOfMemory }
 
 // Shortage implements session.Memory.
 func (s *State) Shortage(int) commands.Shortage { return s.Short }
-
-// LogsShortages implements session.Memory.
-func (s *State) LogsShortages() bool { return s.Version >= store.FeatureV3 }
 
 // Refresh implements session.Memory.
 func (s *State) Refresh() {

@@ -93,15 +93,6 @@ func (t *Tracker) Stats() Stats {
 	return s
 }
 
-// Bytes returns the memory that Config.MaxBytes limits.
-//
-// Deprecated: A node no longer needs it, because the heap does not count against maxmemory.
-func (t *Tracker) Bytes() int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.bytes
-}
-
 // Leave ends the tracking of a client that goes.
 func (t *Tracker) Leave(c *commands.Client) {
 	if t.active.Load() == 0 {

@@ -22,15 +22,10 @@ type Notice struct {
 	elapsed time.Duration
 }
 
-// Postpone returns the notice as a log command, from feature version 6.
+// Postpone returns the notice as a log command.
 func (n Notice) Postpone() []string {
 	grace := min(max(n.elapsed, 2*slow), maxGrace)
 	return []string{logcmd.Postpone, strconv.FormatInt(n.began.UnixNano(), 10), strconv.FormatInt(grace.Milliseconds(), 10)}
-}
-
-// Pause returns the notice as a log command for feature versions 4 and 5.
-func (Notice) Pause() []string {
-	return []string{logcmd.TxnPause, strconv.FormatInt(2*slow.Milliseconds(), 10)}
 }
 
 // Timer times one command after another.

@@ -56,21 +56,3 @@ func Post(ctx context.Context, log Log, timeout time.Duration, cmds [][]byte, op
 		_, _ = future.Wait()
 	}()
 }
-
-// Of returns a group as a Log. The server's groups are Logs. One that a program has written against the released
-// API gets an adapter, which alone uses marks.
-func Of(group Notifier, marks Marks) Log {
-	if log, ok := group.(Log); ok {
-		return log
-	}
-	return adapter{group, marks}
-}
-
-// Notify implements Notifier on a Log. queued may be nil.
-func Notify(ctx context.Context, log Log, cmds [][]byte, options Options, queued func()) ([][]byte, error) {
-	future := log.Submit(ctx, cmds, options)
-	if _, refused := future.(failed); !refused && queued != nil {
-		queued()
-	}
-	return future.Wait()
-}

@@ -13,7 +13,7 @@ import (
 // maxShown limits the bytes of an argument that an error repeats.
 const maxShown = 128
 
-// Usage explains the syntax errors of one of coordd's own commands. It accepts nothing: the command's parser has
+// Usage explains the syntax errors of one of coordd's own commands. The command's parser has
 // refused the arguments before.
 //
 // Apply returns these replies, and scripts can store them. So changing them needs a feature version.
@@ -56,6 +56,20 @@ func (u *Usage) At(version int) *Usage {
 		u = u.older
 	}
 	return u
+}
+
+// AreLaterOptions reports whether args are only options of OptionsSince with their values, in a valid combination.
+func (u *Usage) AreLaterOptions(args []string) bool {
+	var given []*option
+	for len(args) > 0 {
+		o, rest := u.grammar.find(args[0]), args[1:]
+		if o == nil || u.OptionsSince[o.name] == 0 || o.hasValue && len(rest) == 0 {
+			return false
+		}
+		given, args = append(given, o), rest[o.length(rest):]
+	}
+	bad, _ := u.grammar.badCombination(given)
+	return bad == nil
 }
 
 // Conflict is a pair of options.

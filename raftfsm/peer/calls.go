@@ -49,6 +49,11 @@ func ServeCalls(conn net.Conn, from Identity, handle func(from Identity, v Verb,
 // came: the request may or may not have been carried out.
 var ErrLost = errors.New("no answer from peer")
 
+// RemoteError is an error with which the peer has answered a call.
+type RemoteError string
+
+func (e RemoteError) Error() string { return string(e) }
+
 // Addressee is the node that a question is for, and where it should be.
 type Addressee struct {
 	Addr string
@@ -276,7 +281,7 @@ func (l *line) answer(id uint64, ok bool, body []byte) {
 	case ok:
 		done(body, nil)
 	default:
-		done(nil, errors.New(string(body)))
+		done(nil, RemoteError(body))
 	}
 }
 

@@ -43,10 +43,6 @@ type Cluster struct {
 	Replicas int // per data group; 0 means every node
 	Nodes    []Node
 	Groups   []Group // by ID; for group 0, the registry, Plan chooses the voters
-
-	// SpreadIdle places idle groups like the others, as release 0.2.0 does. While it may be in
-	// the cluster, another plan would look to its nodes like a rebalance that never ends.
-	SpreadIdle bool
 }
 
 // Plan returns the next assignment of each group. In order of priority, it aims for enough

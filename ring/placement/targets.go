@@ -52,7 +52,7 @@ func (p planner) targets() [][]string {
 	// Membership changes need every group's quorum. On the registry's voters, an idle group
 	// has one whenever the registry does.
 	for id, g := range p.Groups {
-		if g.Idle && !p.SpreadIdle && !p.stuck(g) {
+		if g.Idle && !p.stuck(g) {
 			targets[id] = targets[0]
 		}
 	}

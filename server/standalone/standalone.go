@@ -177,16 +177,11 @@ func onSecondSignal(f func()) (stop func()) {
 // Check verifies the data directory of a stopped node without changing it.
 func Check(dir string) ([]raftfsm.Finding, error) { return offline.Check(dir) }
 
-// Recover turns dir into a new single-node cluster and returns where the old files are
-// kept. If confirm returns an error, nothing is changed.
-func Recover(dir string, confirm func([]raftfsm.Finding) error) (backup string, err error) {
-	return RecoverWith(dir, RecoverOptions{}, confirm)
-}
-
 // RecoverOptions are for a directory that does not hold every group, or whose log crashes the node.
 type RecoverOptions = node.RecoverOptions
 
-// RecoverWith is Recover with options.
-func RecoverWith(dir string, opts RecoverOptions, confirm func([]raftfsm.Finding) error) (backup string, err error) {
+// Recover turns dir into a new single-node cluster and returns where the old files are
+// kept. If confirm returns an error, nothing is changed.
+func Recover(dir string, opts RecoverOptions, confirm func([]raftfsm.Finding) error) (backup string, err error) {
 	return offline.Recover(dir, offline.RecoverOptions(opts), confirm)
 }

@@ -144,7 +144,7 @@ func (r request) run(run func() (resp.Reply, bool)) (reply resp.Reply) {
 	before, kept := *cost, false
 	attempt := func() (reply resp.Reply, undo bool) {
 		if r.tx.IsWriter() {
-			cost.ReplyCopies, cost.Account.Monitor = loggedCopies, rollback.Of(r.tx).Monitor
+			cost.ReplyCopies = loggedCopies
 		} else if !r.streamed {
 			cost.ReplyCopies = 1
 		}

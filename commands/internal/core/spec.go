@@ -23,6 +23,7 @@ type Spec struct {
 	SinceFeature int
 	// OptionsSince has the feature version that added each later option of Syntax, by its name in capitals.
 	// Below it, the usage in a syntax error leaves the option out. The command's parser must refuse it too.
+	// A positive Arity stays as it is: these options may follow that many arguments.
 	OptionsSince map[string]int
 
 	// Exactly one of Data and Conn is set, except for InSession commands and containers
@@ -42,8 +43,8 @@ type Spec struct {
 	// Renewal is set if the command restarts a TTL. It requires trait.Renews, which UNLOCK and the commands that
 	// set an absolute deadline have too.
 	Renewal *Renewal
-	// EarlySince, if set, returns the feature version from which the option EARLY may follow args, or 0.
-	EarlySince func(args []string) int
+	// TakesEarly, if set, reports whether the option EARLY may follow args.
+	TakesEarly func(args []string) bool
 
 	// KeyMode is what the command does with its keys, as Redis's key flags. ACL key permissions
 	// derive from it. The default is "RW access update" for a Write, and otherwise "RO access".
@@ -92,12 +93,7 @@ const (
 	MayRead                                 // a Write that is read-only with some arguments
 	Internal                                // appears only in the log; unknown to clients
 	NotKeys                                 // Keys locates channels, which are used only for routing
-	SinceV2                                 // released form of SinceFeature 2
-	Exports                                 // streams the whole data set (Client.Stream): needs read access to all keys; sessions run it at any feature version
-	SinceV3                                 // released form of SinceFeature 3
-	_                                       // free
-	_                                       // free
-	SinceV7                                 // released form of SinceFeature 7
+	Exports                                 // streams the whole data set (Client.Stream): needs read access to all keys
 )
 
 // Keys says which arguments are keys. The zero value means none.
@@ -145,19 +141,7 @@ func (s *Spec) Shown() Flags {
 }
 
 // FeatureVersion returns the feature version that introduced the command.
-func (s *Spec) FeatureVersion() int {
-	switch {
-	case s.SinceFeature != 0:
-		return s.SinceFeature
-	case s.Flags&SinceV7 != 0:
-		return 7
-	case s.Flags&SinceV3 != 0:
-		return 3
-	case s.Flags&SinceV2 != 0:
-		return 2
-	}
-	return 1
-}
+func (s *Spec) FeatureVersion() int { return max(s.SinceFeature, 1) }
 
 // SecondKey locates the key that follows a subcommand.
 var SecondKey = Keys{First: 2, Last: 2, Step: 1}

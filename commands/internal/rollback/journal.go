@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"weak"
 
-	"coordd/internal/budget"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -43,8 +42,6 @@ type window struct {
 type Journal struct {
 	// Origin identifies the process that proposed the running command, if it is known.
 	Origin string
-	// Monitor, if set, is that of the requests in entries.
-	Monitor budget.Monitor
 	// EndCommand does what follows each command of an entry.
 	EndCommand func()
 	// Immutable means that the commands of entries never change, so that a window need not copy them.

@@ -158,7 +158,7 @@ func BenchmarkCompile(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
-				if _, err := Compile(src, "@x"); err != nil {
+				if _, err := Compile(src, "@x", MaxSizeV1); err != nil {
 					b.Fatal(err)
 				}
 			}

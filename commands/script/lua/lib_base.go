@@ -309,7 +309,7 @@ func (m *Machine) allocProgram(src string) {
 
 // load compiles a source, whose program is counted.
 func (c *Call) load(src, name string) {
-	p, err := CompileWithin(src, name, c.M.sizeLimit)
+	p, err := Compile(src, name, c.M.sizeLimit)
 	if err != nil {
 		c.Return(nil, err.Error())
 		return

@@ -21,7 +21,7 @@ func runProgram(t testing.TB, m *Machine, src string) string {
 
 func runWithin(t testing.TB, m *Machine, limits Limits, src string) string {
 	t.Helper()
-	p, err := Compile(src, "@x")
+	p, err := Compile(src, "@x", MaxSizeV1)
 	if err != nil {
 		return err.Error()
 	}
@@ -119,7 +119,7 @@ func TestLimits(t *testing.T) {
 		"local s = 'x' while true do s = s .. s end",
 		"coroutine.wrap(function() while true do end end)()",
 	} {
-		p, err := Compile(src, "@x")
+		p, err := Compile(src, "@x", MaxSizeV1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -162,7 +162,7 @@ func TestMachinesRunSideBySide(t *testing.T) {
 			list[#list + 1] = tostring(shared)
 			for k, v in pairs(shared) do list[#list + 1] = tostring(k) .. tostring(v) end
 		end
-		return table.concat(list)`, "@x")
+		return table.concat(list)`, "@x", MaxSizeV1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +198,7 @@ func TestSourcesAreBounded(t *testing.T) {
 		"statements": {strings.Repeat("x() ", 300_000), "too complex"},
 		"comment":    {"--[[" + strings.Repeat("x", 100_000), "unfinished long comment"},
 	} {
-		if _, err := Compile(c.src, "@x"); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := Compile(c.src, "@x", MaxSizeV1); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		}
 	}
@@ -207,7 +207,7 @@ func TestSourcesAreBounded(t *testing.T) {
 		fmt.Fprintf(&outer, "local v%d ", i)
 		fmt.Fprintf(&inner, "v%d = 1 ", i)
 	}
-	_, err := Compile(outer.String()+"return function() "+inner.String()+"end", "@x")
+	_, err := Compile(outer.String()+"return function() "+inner.String()+"end", "@x", MaxSizeV1)
 	if err == nil || !strings.Contains(err.Error(), "more than 60 upvalues") {
 		t.Errorf("upvalues: %v", err)
 	}
@@ -303,7 +303,7 @@ func BenchmarkTables(b *testing.B) {
 }
 
 func benchmark(b *testing.B, src string) {
-	p, err := Compile(src, "@x")
+	p, err := Compile(src, "@x", MaxSizeV1)
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -78,14 +78,9 @@ type function struct {
 	level  int // at its beginning
 }
 
-// Compile reads a program. source is its name, "@" before that of a file. An
-// error is a *SyntaxError.
-func Compile(src, source string) (p *Program, err error) {
-	return CompileWithin(src, source, MaxSizeV1)
-}
-
-// CompileWithin is Compile for a program whose Size may be up to maxSize.
-func CompileWithin(src, source string, maxSize int) (p *Program, err error) {
+// Compile reads a program. source is its name, "@" before that of a file. Its Size may be up to
+// maxSize. An error is a *SyntaxError.
+func Compile(src, source string, maxSize int) (p *Program, err error) {
 	ps := &parser{maxNodes: maxSize, scanner: scanner{src: src, source: source, line: 1}, named: map[string]int{}}
 	defer func() {
 		switch r := recover().(type) {

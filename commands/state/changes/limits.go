@@ -35,9 +35,9 @@ func (l Limits) Command() []string {
 }
 
 // LimitsOf returns the limits of a replica; ok is false at feature version 1.
-func LimitsOf(e *commands.Engine) (l Limits, ok bool) {
-	e.Inspect(0, func(tx *store.Tx) { l, ok = limitsOf(tx), tx.FeatureVersion() >= store.FeatureV2 })
-	return l, ok
+func LimitsOf(e *commands.Engine) (l Limits) {
+	e.Inspect(0, func(tx *store.Tx) { l = limitsOf(tx) })
+	return l
 }
 
 // Usage returns a group's number of watches, and the size of its history as Limits counts it.

@@ -61,6 +61,17 @@ type Terms struct {
 	Queued []string
 }
 
+// NewTerms returns those of a new transaction, without keys.
+func NewTerms(id string, decider int, epoch uint64) Terms {
+	return Terms{ID: id, Decider: decider, Epoch: epoch, V4: true}
+}
+
+// JoinWith makes t part of a transaction. What it holds or awaits stays.
+func (t *Terms) JoinWith(transaction Terms) {
+	t.ID, t.Decider, t.Epoch = transaction.ID, transaction.Decider, transaction.Epoch
+	t.V4, t.ReadOnly = transaction.V4, transaction.ReadOnly
+}
+
 func (t *Terms) fields(c *codec) {
 	c.text(&t.ID)
 	number(c, &t.Decider)

@@ -52,7 +52,5 @@ type applier struct {
 	records
 }
 
-// canApply answers logcmd.TxnReady.
-func (m applier) canApply([]string) resp.Reply {
-	return resp.Bool(m.tx.FeatureVersion() >= store.FeatureV3)
-}
+// canApply answers logcmd.TxnReady, which nodes of release 0.8.0 ask.
+func (applier) canApply([]string) resp.Reply { return resp.Bool(true) }

@@ -44,7 +44,7 @@ func Commands(cfg Config) commands.Group {
 		{
 			Name: "lease|renew", Arity: 3, Flags: commands.Write | commands.Fast | byID, Traits: trait.Lease | trait.Renews, Keys: id, Data: h.renew,
 			Renewal:    &commands.Renewal{OfLease: true, Lost: isNoLease},
-			EarlySince: func([]string) int { return store.FeatureV5 },
+			TakesEarly: func([]string) bool { return true },
 			Syntax:     "id [EARLY]", Summary: "Restarts the TTL of a lease and returns it.",
 		},
 		{

@@ -196,12 +196,7 @@ func (g *group) Propose(_ context.Context, cmds [][]byte) ([][]byte, error) {
 	return g.cluster.logs[g.index].propose(cmds)
 }
 
-func (g *group) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	if queued != nil {
-		defer queued()
-	}
-	return g.Propose(ctx, cmds)
-}
+func (g *group) Loaded() bool { return true }
 
 func (g *group) ReadIndex(ctx context.Context) (int64, error) {
 	l := g.cluster.logs[g.index]

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	movestate "coordd/commands/state/move"
 	"coordd/frontend/move"
 	"coordd/frontend/shard"
 	"coordd/resp"
@@ -12,7 +13,7 @@ import (
 )
 
 // Commands must be part of the table of a cluster whose slots move.
-func Commands(table func() *commands.Table) commands.Group { return move.Commands(table) }
+func Commands(table func() *commands.Table) commands.Group { return movestate.Commands(table) }
 
 // SlotsOf returns the slots of keys.
 func SlotsOf(keys ...string) (set ring.SlotSet) {
@@ -87,7 +88,7 @@ type destination struct {
 
 func (d destination) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 	source, err := move.StateOf(ctx, d.of.move.Source)
-	if must(err); source.Out.Phase != move.Released {
+	if must(err); source.Out.Phase != movestate.Released {
 		return d.Group.Propose(ctx, cmds)
 	}
 	d.of.held = append(d.of.held, cmds...)

@@ -25,6 +25,7 @@ import (
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
+	"coordd/raftfsm/internal/feature"
 	"coordd/raftfsm/internal/rpc"
 	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/peer"
@@ -43,6 +44,8 @@ type Config struct {
 	Connect peer.DialFunc                     // for the probes of a portCheck
 	Applied func(id string) map[uint32]uint64 // what another node is known to have applied
 	Log     *slog.Logger
+
+	CheckVersion func(cluster.Member) error // see feature.Upgrade.CheckPeer
 
 	FixedAddr bool
 	Alone     func() bool // no other node has joined
@@ -196,8 +199,14 @@ func (b *Bootstrap) attempt(hellos map[string]hello, obstacles map[string]error,
 	self := b.cfg.Self
 	empty := map[string]cluster.Member{self.ID: self}
 	for addr, h := range hellos {
-		switch {
-		case h.ID == self.ID:
+		if h.ID == self.ID {
+			continue
+		}
+		switch err := b.cfg.CheckVersion(cluster.Member{ID: h.ID, PeerAddr: addr}); {
+		case errors.Is(err, feature.ErrOldPeer):
+			return err
+		case err != nil:
+			obstacles[addr] = err
 			continue
 		case h.Ephemeral && !b.cfg.Dir.InMemory():
 			return fmt.Errorf("the node at %s is ephemeral and this one is durable: they cannot be in one cluster", addr)
@@ -258,7 +267,7 @@ func (b *Bootstrap) promise(id string) bool {
 	return file.Cluster == "" && file.Promise == id
 }
 
-// durability is the body of rpc.Promise. Older releases ignore hello.Ephemeral, and send none.
+// durability is the body of rpc.Promise.
 func (b *Bootstrap) durability() []byte {
 	if b.cfg.Dir.InMemory() {
 		return []byte("ephemeral")
@@ -297,7 +306,7 @@ func (b *Bootstrap) serveForm(r rpc.Request) error {
 	return b.adopt(f)
 }
 
-// JoinRequest is the body of rpc.Join. Release 0.1.0 sends only the Member.
+// JoinRequest is the body of rpc.Join.
 type JoinRequest struct {
 	cluster.Member
 	FeatureVersion int    `json:"feature_version"`
@@ -308,7 +317,7 @@ type JoinRequest struct {
 // JoinTimeout bounds one request to join, which needs a leader of the meta group.
 const JoinTimeout = 5 * time.Second
 
-// Parts of a refusal, in all releases.
+// Parts of a refusal.
 const (
 	Refused      = "refused: " // starts an error that a retry cannot fix
 	AddressTaken = "is already the address of node"
@@ -324,13 +333,10 @@ func (b *Bootstrap) join(addr string, h hello, obstacles map[string]error) error
 	reply, err := b.cfg.Peers.Call(cluster.Member{ID: h.ID, PeerAddr: addr}, rpc.Join, body, JoinTimeout)
 	if err != nil {
 		text, refused := strings.CutPrefix(err.Error(), Refused)
-		switch taken := strings.Contains(text, AddressTaken); {
-		case taken && b.cfg.Repair:
-			err = errors.New("it runs an older coordd, which cannot replace a member")
-		case taken:
+		if strings.Contains(text, AddressTaken) && !b.cfg.Repair {
 			text += "; if its data directory is lost, --self-repair yes replaces it automatically"
-			fallthrough
-		case refused:
+		}
+		if refused {
 			return fmt.Errorf("the cluster of %s refuses this node: %s", addr, text)
 		}
 		obstacles[addr] = err

@@ -18,7 +18,7 @@ type Invitation struct {
 func Invite(caller rpc.Client, addr string, invitation Invitation) (peer.Identity, error) {
 	to := cluster.Member{PeerAddr: addr}
 	body, _ := json.Marshal(invitation) // strings always marshal
-	caller.Notify(to, rpc.Invite, body) // releases up to 0.5.0 refuse it, but answer the hello
+	caller.Notify(to, rpc.Invite, body)
 	reply, err := caller.Call(to, rpc.Hello, nil, callTimeout)
 	if err != nil {
 		return peer.Identity{}, err

@@ -33,28 +33,22 @@ func Measured(us int64, before, after time.Duration) Span {
 
 func (s Span) clamp(us int64) int64 { return min(max(us, s.Lo), s.Hi) }
 
-// Log is a node's estimate of a group's log time; the leader's stamps the entries. From feature
-// version 2 on it advances with the monotonic clock. At version 1 it is the wall clock, or the
-// latest stamp if that is later.
+// Log is a node's estimate of a group's log time; the leader's stamps the entries. It advances
+// with the monotonic clock.
 type Log struct {
 	Source Source // nil in a group that is read offline
 
-	mu        sync.Mutex // guards all below
-	last      int64      // ms; Now never returns less
-	base      int64      // log time minus the monotonic clock, in µs
-	monotonic bool       // the group is at feature version 2 or later
-	synced    bool       // base is current, not just a lower bound taken from old entries
+	mu     sync.Mutex // guards all below
+	last   int64      // ms; Now never returns less
+	base   int64      // log time minus the monotonic clock, in µs
+	synced bool       // base is current, not just a lower bound taken from old entries
 }
 
 // Now returns the log time (ms) for the next entry.
 func (c *Log) Now() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.monotonic {
-		c.last = max(c.last, c.microsLocked()/1000)
-	} else {
-		c.last = max(c.last, c.Source.Wall())
-	}
+	c.last = max(c.last, c.microsLocked()/1000)
 	return c.last
 }
 
@@ -64,18 +58,15 @@ func (c *Log) microsLocked() int64 { return c.base + c.Source.Monotonic().Micros
 func (c *Log) Micros() (us int64, synced bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.microsLocked(), c.synced && c.monotonic
+	return c.microsLocked(), c.synced
 }
 
-// Observe takes the stamp of an applied entry, and whether the group's time is monotonic.
-func (c *Log) Observe(ms int64, monotonic bool) {
+// Observe takes the stamp of an applied entry.
+func (c *Log) Observe(ms int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if monotonic && !c.monotonic {
-		c.monotonic, c.last = true, ms // drops what the local wall clock contributed
-	}
 	c.last = max(c.last, ms)
-	if monotonic && c.Source != nil {
+	if c.Source != nil {
 		c.base += max(0, ms*1000-c.microsLocked())
 	}
 }

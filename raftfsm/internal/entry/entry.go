@@ -18,15 +18,18 @@ import (
 
 // A group's feature version determines what its entries mean and which formats it writes.
 const (
-	FeatureV1     = 1 // release 0.1.0
-	FeatureV2     = 2 // release 0.2.0
-	FeatureV3     = 3 // release 0.3.0
-	FeatureV4     = 4 // release 0.4.0
-	FeatureV5     = 5 // release 0.5.0
-	FeatureV6     = 6 // release 0.6.0
-	FeatureV7     = 7 // release 0.7.0
-	FeatureV8     = 8 // release 0.8.0
-	FeatureV9     = 9
+	FeatureV1 = 1 // release 0.1.0
+	FeatureV2 = 2 // release 0.2.0
+	FeatureV3 = 3 // release 0.3.0
+	FeatureV4 = 4 // release 0.4.0
+	FeatureV5 = 5 // release 0.5.0
+	FeatureV6 = 6 // release 0.6.0
+	FeatureV7 = 7 // release 0.7.0
+	FeatureV8 = 8 // release 0.8.0
+	FeatureV9 = 9
+
+	// OldestFeature is the lowest version at which a node serves. Lower ones are only applied.
+	OldestFeature = FeatureV8
 	LatestFeature = FeatureV9
 )
 

@@ -1,5 +1,5 @@
-// Package feature decides which feature version a cluster may have. Every group starts at
-// version 1. Its leader raises that once every node allows it, and it is never lowered.
+// Package feature decides which feature version a cluster may have. A group's leader raises it once every node
+// allows that, and it is never lowered. A node serves from entry.OldestFeature on; upgrade.go gets it there.
 package feature
 
 import (
@@ -38,17 +38,22 @@ func (v *Versions) Allowed() int {
 	return entry.LatestFeature
 }
 
-// Range returns the lowest and highest version of this node's groups.
+// Range returns the lowest and highest version of this node's groups. A replica that is replaying
+// older entries counts as entry.OldestFeature, since its group serves nothing below that.
 func (v *Versions) Range() (lowest, highest int) {
-	lowest, highest = entry.LatestFeature, entry.FeatureV1
+	lowest, highest = v.applied()
+	return max(lowest, entry.OldestFeature), max(highest, entry.OldestFeature)
+}
+
+// applied returns the lowest and highest version that this node's replicas have applied.
+func (v *Versions) applied() (lowest, highest int) {
+	lowest = entry.LatestFeature
 	for _, g := range v.Groups.Locals() {
 		at := g.FeatureVersion()
-		if highest = max(highest, at); !g.Standby.Load() { // a new replica starts at version 1
+		highest = max(highest, at)
+		if !g.Standby.Load() { // a new replica starts with the first entry
 			lowest = min(lowest, at)
 		}
-	}
-	if v.Groups.Placed() { // all groups had version 2 by then, though a restarted replica may replay from 1
-		return max(lowest, entry.FeatureV2), max(highest, entry.FeatureV2)
 	}
 	return lowest, highest
 }
@@ -56,7 +61,7 @@ func (v *Versions) Range() (lowest, highest int) {
 // Next returns the highest version that every node allowed in s, or that another group has
 // reached: from then on no node can roll back anyway.
 func (v *Versions) Next(group uint32, s monitor.Survey) int {
-	_, reached := v.Range()
+	_, reached := v.applied()
 	// With a placement the meta group goes first. Its leader may not host this group, and
 	// would go on admitting nodes that cannot apply its log.
 	if group != cluster.MetaGroup && v.Groups.Placed() {
@@ -71,32 +76,12 @@ func (v *Versions) Next(group uint32, s monitor.Survey) int {
 
 // Require implements raftfsm.Node.RequireFeatureVersion.
 func (v *Versions) Require(ctx context.Context, version int) error {
-	if _, highest := v.Range(); version >= entry.FeatureV3 && highest < version {
-		if err := v.RequireIn(ctx, v.Groups.Local(cluster.MetaGroup), version); err != nil {
-			return err
-		}
-	}
-	version = min(version, entry.FeatureV2)
-	if lowest, _ := v.Range(); lowest >= version {
+	if _, highest := v.Range(); highest >= version {
 		return nil
 	}
-	for _, g := range v.Groups.Locals() {
-		if !g.Standby.Load() {
-			if err := v.RequireIn(ctx, g, version); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// RequireIn is Require for one group, which is nil while the node is starting.
-func (v *Versions) RequireIn(ctx context.Context, g *route.Local, version int) error {
-	if g == nil {
+	g := v.Groups.Local(cluster.MetaGroup)
+	if g == nil { // the node is starting
 		return cluster.ErrUnavailable
-	}
-	if g.FeatureVersion() >= version {
-		return nil
 	}
 	if _, err := g.Reads.ReadIndex(ctx); err != nil { // this replica may lag
 		return err

@@ -139,10 +139,10 @@ func (f *FSM) Due(now int64) bool {
 	return next != 0 && next <= now
 }
 
-// ReadNeedsTick reports whether a read at a log time must wait for another entry. From feature version 5 it
+// ReadNeedsTick reports whether a read at a log time must wait for another entry. It
 // is enough that the log has reached that time: the machine then knows what is due, and its reads wait for that alone.
 func (f *FSM) ReadNeedsTick(now int64) bool {
-	return f.Due(now) && (f.FeatureVersion() < entry.FeatureV5 || f.machineTime.Load() < now)
+	return f.Due(now) && f.machineTime.Load() < now
 }
 
 // Apply applies committed entries. It also takes configuration changes, so that the applied
@@ -302,7 +302,7 @@ func (f *FSM) adjustClocks(e *entry.Entry) {
 
 func (f *FSM) setLogTime(ms int64) {
 	f.logTime.Store(ms)
-	f.Clock.Observe(ms, f.FeatureVersion() >= entry.FeatureV2)
+	f.Clock.Observe(ms)
 }
 
 // index is a log index that only grows, and can be waited for.

@@ -95,8 +95,8 @@ func (g *Group) transfer(to cluster.Member, check func() error) error {
 	return errors.New("leadership transfer timeout")
 }
 
-// connect has both nodes open the connections for a transfer while writes still run. If that fails, as it does
-// with releases up to 0.5.0, the election opens them.
+// connect has both nodes open the connections for a transfer while writes still run. If that fails,
+// the election opens them.
 func (g *Group) connect(to cluster.Member) {
 	go func() { // ends within transport.RPCTimeout
 		_ = g.Transport.ConnectTo(raft.ServerID(to.ID), raft.ServerAddress(to.PeerAddr))

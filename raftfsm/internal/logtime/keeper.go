@@ -30,9 +30,8 @@ type Surveys interface {
 type Config struct {
 	Surveys     Surveys
 	NextVersion func(group uint32, s monitor.Survey) int // the feature version that the group may have
-	Placed      func() bool
-	Skipped     func() int64 // the ms that the cluster has been fast-forwarded
-	StaleReads  bool         // reads do not ask for ticks, so each deadline gets its own
+	Skipped     func() int64                             // the ms that the cluster has been fast-forwarded
+	StaleReads  bool                                     // reads do not ask for ticks, so each deadline gets its own
 }
 
 // Keeper keeps the time of one replica.
@@ -62,29 +61,22 @@ var errNoClocks = errors.New("a majority of the voters did not report their cloc
 
 // StartTerm commits the entries that a new leader needs before it serves.
 func (k *Keeper) StartTerm() error {
-	if err := k.startClock(); err != nil {
-		return err
-	}
-	return k.replica.SkipTo(k.cfg.Skipped()) // the group may be newer than a fast-forward
-}
-
-func (k *Keeper) startClock() error {
 	r := k.replica
 	if err := r.Commit(entry.Tick, k.outageStart(), 0); err != nil { // all earlier entries are applied then
 		return err
 	}
-	if _, synced := r.Clock.Micros(); r.FeatureVersion() == entry.FeatureV1 {
-		timeout := monitor.SurveyGrace
-		if r.LogTime() == 0 { // a new cluster starts at the highest version
-			timeout = monitor.SurveyInterval
-		}
-		if err := k.raiseFeatureVersion(k.cfg.Surveys.Survey(timeout, nil)); err != nil {
-			return err
-		}
-		if r.FeatureVersion() == entry.FeatureV1 && k.cfg.Placed() { // a group added at run time never serves at version 1
-			return errNoClocks
-		}
-	} else if !synced {
+	if err := k.reachOldestVersion(); err != nil {
+		return err
+	}
+	if err := k.startClock(); err != nil {
+		return err
+	}
+	return r.SkipTo(k.cfg.Skipped()) // the group may be newer than a fast-forward
+}
+
+func (k *Keeper) startClock() error {
+	r := k.replica
+	if _, synced := r.Clock.Micros(); !synced {
 		return k.resume()
 	}
 	return r.Commit(entry.Start, r.Clock.Now(), 0)

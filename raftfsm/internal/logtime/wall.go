@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"coordd/raftfsm/internal/clock"
-	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/monitor"
 )
@@ -40,7 +39,7 @@ func (k *Keeper) followSurveys() {
 			}
 			continue
 		}
-		err := k.raiseFeatureVersion(s)
+		err := k.raise(k.cfg.NextVersion(r.ID, s), r.Clock.Now())
 		if err == nil {
 			err = r.SkipTo(k.cfg.Skipped()) // completes a fast-forward whose node failed
 		}
@@ -78,7 +77,7 @@ func (k *Keeper) advanceTo(wall clock.Span) {
 func (k *Keeper) wallError(s monitor.Survey) int64 {
 	r := k.replica
 	wall, ok := s.MajorityWall(r.Voters())
-	if step := r.Clock.Distance(r.WallOffset(), wall); ok && r.FeatureVersion() >= entry.FeatureV2 && abs(step) > wallTolerance {
+	if step := r.Clock.Distance(r.WallOffset(), wall); ok && abs(step) > wallTolerance {
 		return step
 	}
 	return 0
@@ -94,40 +93,6 @@ func (k *Keeper) stepWallTime(ms int64) error {
 			"group", r.ID, "step", time.Duration(ms)*time.Millisecond)
 	}
 	return r.Commit(entry.Wall, r.Clock.Now(), r.WallOffset()+ms)
-}
-
-// raiseFeatureVersion raises the group as far as s permits. Leaving version 1 also takes log time
-// off the leader's wall clock, and so needs the clocks of a majority to start from.
-func (k *Keeper) raiseFeatureVersion(s monitor.Survey) error {
-	r, from := k.replica, k.replica.FeatureVersion()
-	if from == entry.LatestFeature {
-		return nil
-	}
-	to := k.cfg.NextVersion(r.ID, s)
-	wall, ok := s.MajorityWall(r.Voters())
-	if to <= from || from == entry.FeatureV1 && !ok {
-		return nil
-	}
-	if from == entry.FeatureV1 {
-		k.advanceTo(wall)
-	}
-	isNew := r.LogTime() == 0
-	us, _ := r.Clock.Micros()
-	if err := r.Commit(entry.Feature, us/1000, int64(to)); err != nil {
-		return err
-	}
-	if !isNew && r.ID == cluster.MetaGroup+1 { // all groups are raised together, so one speaks for them
-		r.Env.Log.Info("feature version raised; older binaries can no longer be used", "from", from, "to", to)
-	}
-	if from >= entry.FeatureV2 {
-		return nil
-	}
-	step := k.wallError(s)
-	if step <= -monitor.SkewWarning {
-		r.Env.Log.Warn("log time was in the future before the upgrade; existing deadlines keep their TTL, so set absolute ones again",
-			"group", r.ID, "ahead", time.Duration(-step)*time.Millisecond)
-	}
-	return k.stepWallTime(step)
 }
 
 func abs(v int64) int64 { return max(v, -v) }

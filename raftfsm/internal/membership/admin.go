@@ -78,7 +78,7 @@ func (a *Admin) admitRemoval(ctx context.Context, id string) error {
 	return a.admit(ctx, id, a.Registry.IsRemoved, a.checkRemoval, a.Registry.MarkRemoved)
 }
 
-// Drain implements raftfsm.Node.Drain, from feature version 2.
+// Drain implements raftfsm.Node.Drain.
 func (a *Admin) Drain(ctx context.Context, id string) error {
 	if err := a.checkMember(ctx, id); err != nil {
 		return err
@@ -94,7 +94,7 @@ func (a *Admin) Drain(ctx context.Context, id string) error {
 	})
 }
 
-// Undrain implements raftfsm.Node.Undrain, from feature version 2.
+// Undrain implements raftfsm.Node.Undrain.
 func (a *Admin) Undrain(ctx context.Context, id string) error {
 	if err := a.checkMember(ctx, id); err != nil {
 		return err
@@ -180,16 +180,15 @@ func (a *Admin) pause(ctx context.Context) bool {
 type admission func(ctx context.Context, id string) error
 
 // onMetaLeader runs an admission on the meta group's leader, which serves it as v, so that
-// concurrent ones see one another. If the leader is too old for that, it runs here.
+// concurrent ones see one another.
 func (a *Admin) onMetaLeader(ctx context.Context, v peer.Verb, id string, admit admission) error {
 	leader := a.metaLeader()
 	if leader.ID == "" {
 		return cluster.ErrUnavailable
 	}
 	if leader.ID != a.Self.ID {
-		if _, err := a.Peers.Call(leader, v, []byte(id), cluster.ChangeLimit(ctx)); !errors.Is(err, rpc.ErrUnsupported) {
-			return err
-		}
+		_, err := a.Peers.Call(leader, v, []byte(id), cluster.ChangeLimit(ctx))
+		return err
 	}
 	return admit(ctx, id)
 }

@@ -38,11 +38,6 @@ func NewDeparture(v *View, s *rpc.Server, withdraw func()) *Departure {
 	return &Departure{v, make(chan struct{})}
 }
 
-// Leaving implements raftfsm.Node.Leaving.
-func (d *Departure) Leaving() bool {
-	return d.done() || d.Registry.IsRemoved(d.Self.ID) && (!d.Groups.Placed() || !d.inDataGroup(d.Self.ID))
-}
-
 func (d *Departure) done() bool { return wait.IsClosed(d.Left) }
 
 // Run returns when the node has left, or stops.

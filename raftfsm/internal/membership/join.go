@@ -59,7 +59,7 @@ func (j *Joiner) register() (err error) {
 // Serve answers rpc.Join. A member's new address is used at once, since there may be no leader
 // to record it until that member can be reached.
 func (j *Joiner) Serve(r rpc.Request) ([]byte, error) {
-	req := bootstrap.JoinRequest{FeatureVersion: entry.FeatureV1}
+	var req bootstrap.JoinRequest
 	if err := json.Unmarshal(r.Body, &req); err != nil {
 		return nil, err
 	}
@@ -86,8 +86,8 @@ func (j *Joiner) admitJoin(req bootstrap.JoinRequest, returns bool) error {
 		return errors.New("its cluster has no quorum; if a majority of the nodes is lost for good, see coordd help recover")
 	}
 	if v := j.FeatureVersion(); req.FeatureVersion < v {
-		return fmt.Errorf("%sthe cluster is at feature version %d, but this node supports only version %d; upgrade its coordd binary",
-			bootstrap.Refused, v, req.FeatureVersion)
+		return fmt.Errorf("%sthe cluster is at feature version %d, which this node does not support; upgrade its coordd binary",
+			bootstrap.Refused, v)
 	}
 	if old := j.memberAt(req.PeerAddr); req.Replace && old != "" && old != req.ID && !j.Registry.IsRemoved(req.ID) {
 		if err := j.replace(ctx, old, req.Member); err != nil {

@@ -18,7 +18,7 @@ const (
 	maxHandoverCopies = 2
 )
 
-// Placer changes the placement of replicas, from feature version 2.
+// Placer changes the placement of replicas.
 type Placer struct{ *View }
 
 // Set implements raftfsm.Node.SetPlacement.

@@ -19,7 +19,7 @@ const (
 )
 
 // Pruner drops what a group keeps about nodes that were removed long ago, while this node leads
-// it. It needs feature version 5. One goroutine uses it.
+// it. One goroutine uses it.
 type Pruner struct {
 	*View
 	Replica *replica.Replica
@@ -30,7 +30,7 @@ type Pruner struct {
 
 // Step prunes if it is time to. After an error the next step tries again.
 func (p *Pruner) Step() {
-	if time.Since(p.last) < pruneInterval || p.Replica.FeatureVersion() < entry.FeatureV5 {
+	if time.Since(p.last) < pruneInterval {
 		return
 	}
 	p.last = time.Now()

@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"coordd/raftfsm/internal/cluster"
-	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/registry"
 	"coordd/raftfsm/internal/replica"
@@ -58,7 +57,7 @@ func leaderChanged(err error) bool {
 }
 
 // dropRemoved takes out one node with a tombstone. It checks the quorum again: a voter may have
-// died since the tombstone was written, and release 0.1.0 writes it unchecked.
+// died since the tombstone was written.
 func (c *Reconciler) dropRemoved() (changed bool, err error) {
 	r := c.Replica
 	for _, id := range c.Registry.Removed() {
@@ -89,7 +88,7 @@ func (c *Reconciler) awaitWithdrawal(id string) {
 	m, known := c.Groups.Nodes()[id]
 	cutsOff := c.Replica.ID == meta || !c.Groups.Placed()
 	if known && cutsOff && c.Health.Silent(id) <= monitor.DownAfter {
-		_, _ = c.Peers.Call(m, rpc.Withdraw, nil, withdrawalTimeout) // it may be down, or of an earlier release
+		_, _ = c.Peers.Call(m, rpc.Withdraw, nil, withdrawalTimeout) // it may be down
 	}
 }
 
@@ -103,7 +102,7 @@ func (c *Reconciler) awaitsHandover(id string) bool {
 func (c *Reconciler) reconcile() (changed bool, err error) {
 	r, term := c.Replica, c.Replica.ServingTerm()
 	// A lagging registry would undo the changes of an earlier leader.
-	if c.matches() || r.ID != meta && r.FeatureVersion() >= entry.FeatureV2 && c.Registry.SyncBriefly(c.Context) != nil {
+	if c.matches() || r.ID != meta && c.Registry.SyncBriefly(c.Context) != nil {
 		return false, nil
 	}
 	if s, found := c.addresses().nextChange(); found {

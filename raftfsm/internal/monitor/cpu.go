@@ -11,8 +11,7 @@ import (
 	"coordd/internal/wait"
 )
 
-// CPUState says whether a node has the CPU time to lead. It is "" between the two states, and for
-// releases up to 0.3.0.
+// CPUState says whether a node has the CPU time to lead. It is "" between the two states.
 type CPUState string
 
 // The states. They are far apart, so that leadership stays put while all nodes are busy.

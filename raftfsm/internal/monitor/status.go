@@ -3,7 +3,7 @@
 // Each second every node asks all others for their status (survey.go). The replies feed the
 // failure detector, divergence detection, clock synchronization and feature version upgrades.
 // The same request, limited to one group or to the groups that a node leads, serves membership
-// changes and the search for leaders. Releases up to 0.2.0 have other requests; see legacy.go.
+// changes and the search for leaders.
 package monitor
 
 import (
@@ -116,7 +116,6 @@ func New(cfg Config, s *rpc.Server) *Monitor {
 		}
 		respond(req.encode(m.serve(r, req)), nil)
 	})
-	m.handleLegacy(s)
 	return m
 }
 
@@ -177,16 +176,8 @@ func (m *Monitor) Ask(node cluster.Member, req Request, timeout time.Duration) (
 	if node.ID == m.cfg.Self.ID {
 		return m.report(req), nil
 	}
-	report, err := m.call(node, rpc.Status, req.encode(req), timeout)
-	if errors.Is(err, rpc.ErrUnsupported) {
-		return m.askLegacy(node, req, timeout)
-	}
-	return report, err
-}
-
-func (m *Monitor) call(node cluster.Member, v peer.Verb, body []byte, timeout time.Duration) (Report, error) {
 	report := Report{sent: m.cfg.Clock.Monotonic()}
-	reply, err := m.cfg.Peers.Call(node, v, body, timeout)
+	reply, err := m.cfg.Peers.Call(node, rpc.Status, req.encode(req), timeout)
 	if report.received = m.cfg.Clock.Monotonic(); err == nil {
 		err = json.Unmarshal(reply, &report)
 	}

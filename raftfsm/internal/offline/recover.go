@@ -35,7 +35,7 @@ type Recovery struct {
 // backupPrefix starts the name of the subdirectory that keeps the old files.
 const backupPrefix = "before-recovery-"
 
-// OpenRecovery implements raftfsm.OpenRecoverySkipping.
+// OpenRecovery implements raftfsm.OpenRecovery.
 func OpenRecovery(dir string, others []string, skips []Skip, newMachine NewMachine) (*Recovery, error) {
 	if err := storage.Accessible(dir); err != nil { // Commit would fail
 		return nil, err

@@ -181,7 +181,7 @@ func (p *proposer) awaitTurn() bool {
 
 // postponesExpiry reports whether slow commands in this group postpone expiry instead of stopping the lease clock.
 func (p *proposer) postponesExpiry() bool {
-	return p.gate.Machine != nil && p.replica.FeatureVersion() >= entry.FeatureV6
+	return p.gate.Machine != nil
 }
 
 // awaitSlowCommand proposes only renewals while one is running.
@@ -209,7 +209,7 @@ func (p *proposer) deferRepeats(sections []entry.Section) (some bool) {
 
 // proposeRenewals appends the waiting renewals out of turn. Such entries would hide a stall, in
 // which clients wait for replies and cannot renew, so during one they do not advance the
-// lease clock. From feature version 6 they do if it is apply that stalls.
+// lease clock. They do if it is apply that stalls.
 func (p *proposer) proposeRenewals() {
 	p.replica.Pause.Wait()
 	applying := p.postponesExpiry() && p.replica.Raft.CommitIndex() > p.replica.Applied()
@@ -237,7 +237,7 @@ func (p *proposer) propose(kind entry.Kind, sections []entry.Section, inTurn boo
 	}
 	f := p.replica.Raft.Apply(e.Encode(), 0)
 	go func() {
-		if _, renewals := NodeOf(sections[0].Origin); renewals && p.replica.FeatureVersion() >= entry.FeatureV5 {
+		if _, renewals := NodeOf(sections[0].Origin); renewals {
 			defer p.commits.begin()()
 		}
 		err := replica.AwaitFuture(f, p.quit)

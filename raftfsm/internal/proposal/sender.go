@@ -33,9 +33,8 @@ type SenderConfig struct {
 	Dial   func(kind peer.Kind, leader cluster.Member, timeout time.Duration) (net.Conn, error)
 	Go     func(func())
 
-	RenewalLane func() bool              // every node knows the lane for renewals
-	Recheck     func()                   // asks for a call of Follow soon
-	OnCommit    func(term, index uint64) // takes the leader's commit notices
+	Recheck  func()                   // asks for a call of Follow soon
+	OnCommit func(term, index uint64) // takes the leader's commit notices
 	// OnForeign is called if the log has commands under this node's name that it has never sent.
 	// Its own would be taken for duplicates of those.
 	OnForeign func()
@@ -59,7 +58,7 @@ func NewSender(cfg SenderConfig) *Sender {
 
 // Submit implements submit.Log.
 func (s *Sender) Submit(ctx context.Context, cmds [][]byte, options submit.Options) submit.Future {
-	if !options.Renewal || exceeds(cmds, renewalBytes) || !s.hasRenewalLane() {
+	if !options.Renewal || exceeds(cmds, renewalBytes) {
 		return s.commands.outbox.Submit(ctx, cmds, options)
 	}
 	if !s.renewing.Swap(true) {
@@ -67,8 +66,6 @@ func (s *Sender) Submit(ctx context.Context, cmds [][]byte, options submit.Optio
 	}
 	return s.renewals.outbox.Submit(ctx, cmds, options)
 }
-
-func (s *Sender) hasRenewalLane() bool { return s.renewing.Load() || s.cfg.RenewalLane() }
 
 // Follow connects to the group's leader, unless that is the zero Member or this node.
 func (s *Sender) Follow(leader cluster.Member) {

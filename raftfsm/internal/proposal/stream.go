@@ -9,10 +9,10 @@ import (
 	"coordd/raftfsm/peer"
 )
 
-// On a forwarding stream, a request is a section followed by its ClosedLoop count, which older
-// nodes omit. Replies come back as a section without an origin. A section whose Start is
+// On a forwarding stream, a request is a section followed by its ClosedLoop count.
+// Replies come back as a section without an origin. A section whose Start is
 // noticeStart is a commit notice instead, with the term in Acked and the index in First. On the lane
-// for renewals, from feature version 5, those are the origin's start and its first uncommitted number.
+// for renewals, those are the origin's start and its first uncommitted number.
 const noticeStart = 0 // start counters begin at 1
 
 // stream is the sink for a leader on another node.
@@ -63,9 +63,7 @@ func sendRequest(f *peer.Frames, s entry.Section) error {
 func parseRequest(b []byte) (entry.Section, error) {
 	r := varint.Reader{Rest: b}
 	s := entry.ReadSection(&r)
-	if r.More() {
-		s.ClosedLoop = int(min(r.Uint(), uint64(len(s.Cmds))))
-	}
+	s.ClosedLoop = int(min(r.Uint(), uint64(len(s.Cmds))))
 	return s, r.Err
 }
 

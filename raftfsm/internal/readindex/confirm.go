@@ -85,14 +85,11 @@ type termsReply struct {
 	body []byte
 }
 
-// lease returns the voter's Config.Lease. Releases up to 0.3.0 do not send it, and so grant none.
+// lease returns the voter's Config.Lease. It is 0 if the call failed.
 func (t termsReply) lease(groups int) time.Duration {
 	r := varint.Reader{Rest: t.body}
 	for range 2 * groups {
 		r.Uint()
-	}
-	if len(r.Rest) == 0 {
-		return 0
 	}
 	return time.Duration(r.Uint())
 }

@@ -24,14 +24,13 @@
 //
 // A follower sends its term with its request, which meets the first condition. With up to three voters it
 // and the leader are a majority, so the leader answers at once. Otherwise, and for its own reads, the leader asks
-// the voters in a round. Releases up to 0.5.0 neither send that term nor read it, so with them there is a round.
-// The optional leader lease replaces rounds by a bound on clock drift.
+// the voters in a round. The optional leader lease replaces rounds by a bound on clock drift.
 //
 // # Deadlines
 //
 // A read index carries the leader's time, but commits nothing. A read that depends on a deadline up to that time
 // calls Advance, which has the leader commit a tick. That needs no further confirmation, since it only takes
-// the replica to a later committed index. Releases up to 0.5.0 expect the tick with every read index, and get it.
+// the replica to a later committed index.
 //
 // Read reader.go first, then follower.go, leader.go and round.go.
 package readindex

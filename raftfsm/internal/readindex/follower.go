@@ -22,11 +22,11 @@ func (q question) encode(group uint32) []byte {
 	return varint.AppendUints(rpc.GroupBody(group), q.term, uint64(q.until))
 }
 
-// parseQuestion takes a body that starts with a group. Releases up to 0.5.0 send nothing else.
-func parseQuestion(body []byte) (q question, olderRelease bool) {
+// parseQuestion takes a body that starts with a group.
+func parseQuestion(body []byte) (question, error) {
 	r := varint.Reader{Rest: body[4:]}
-	q = question{term: r.Uint(), until: int64(r.Uint())}
-	return q, r.Err != nil
+	q := question{term: r.Uint(), until: int64(r.Uint())}
+	return q, r.Err
 }
 
 // waiter is a read that waits for the leader.

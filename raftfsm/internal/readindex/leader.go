@@ -21,26 +21,15 @@ func (c *Confirmer) serveReadIndex(req rpc.Request, respond peer.Respond) {
 		return
 	}
 	answer := func(p point, err error) { respond(varint.AppendUints(nil, p.term, p.index, uint64(p.now)), err) }
-	q, olderRelease := parseQuestion(req.Body)
+	q, err := parseQuestion(req.Body)
 	switch {
-	case olderRelease:
-		rd.tickAndConfirm(answer)
+	case err != nil:
+		respond(nil, err)
 	case q.until != 0:
 		rd.tickOnly(q.until, answer)
 	default:
 		rd.confirm(witness{req.From.Node, q.term}, answer)
 	}
-}
-
-// tickAndConfirm gets a read index that covers all deadlines up to the present.
-func (rd *Reader) tickAndConfirm(done callback) {
-	rd.tick(rd.replica.Clock.Now(), func(err error) {
-		if err != nil {
-			done(point{}, err)
-		} else {
-			rd.confirm(witness{}, done)
-		}
-	})
 }
 
 // tickOnly gets a committed index that covers the deadlines up to a log time.

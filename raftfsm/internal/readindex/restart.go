@@ -21,7 +21,7 @@ func AwaitLeases(ctx context.Context, dir *storage.Dir, lease time.Duration) err
 	if err != nil {
 		return storage.Damaged(string(note), "it cannot be read: %v", err)
 	}
-	// Releases up to 0.3.0 record nothing, so the current setting counts too.
+	// The directory of an old release may lack the note, so the current setting counts too.
 	if pause := max(granted, lease); pause > 0 && dir.File().Starts > 1 && !wait.Sleep(ctx, pause) {
 		return ctx.Err()
 	}

@@ -108,7 +108,6 @@ func (c *Client) SwapPlacement(ctx context.Context, old, next *Record) (bool, er
 	return c.swap(ctx, PlacementName, old.text, string(text), nil)
 }
 
-// swap needs feature version 2.
 func (c *Client) swap(ctx context.Context, name, old, value string, with Values) (bool, error) {
 	ch := change{Name: name, Old: &old, With: with}
 	if value != "" {

@@ -129,9 +129,11 @@ func (r *Replica) Replaying() bool { return r.Applied() < min(r.replayEnd, r.Raf
 
 // Loaded reports whether the replica has caught up at some time since it was opened. Until then it
 // lacks even what it had before a restart, since only a leader can tell which entries are committed.
+// The data of an old release must also have been raised.
 func (r *Replica) Loaded() bool {
-	if !r.loaded.Load() && r.Transport.Replayed() && r.Applied() >= min(r.replayEnd, r.Raft.LastIndex()) {
-		r.loaded.Store(true)
+	if !r.loaded.Load() && r.FeatureVersion() >= entry.OldestFeature {
+		replayed := r.Transport.Replayed() && r.Applied() >= min(r.replayEnd, r.Raft.LastIndex())
+		r.loaded.CompareAndSwap(false, replayed)
 	}
 	return r.loaded.Load()
 }
@@ -152,9 +154,9 @@ func (r *Replica) Commit(kind entry.Kind, now, value int64, sections ...entry.Se
 	return r.Await(r.Raft.Apply(e.Encode(), 0))
 }
 
-// SkipTo raises Skipped to ms. It does nothing before feature version 4. Only the leader can do it.
+// SkipTo raises Skipped to ms. Only the leader can do it.
 func (r *Replica) SkipTo(ms int64) error {
-	if ms <= r.Skipped() || r.FeatureVersion() < entry.FeatureV4 {
+	if ms <= r.Skipped() {
 		return nil
 	}
 	return r.Commit(entry.Skip, r.Clock.Now(), ms)

@@ -13,7 +13,6 @@ import (
 	"coordd/internal/submit"
 	"coordd/internal/testhook"
 	"coordd/raftfsm/internal/cluster"
-	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/proposal"
 	"coordd/raftfsm/internal/readindex"
 	"coordd/raftfsm/internal/replica"
@@ -48,8 +47,7 @@ func (t *Table) newRoute(id uint32) *Route {
 		Dial: func(kind peer.Kind, leader cluster.Member, timeout time.Duration) (net.Conn, error) {
 			return t.cfg.Dialer.Dial(kind, id, leader, timeout)
 		},
-		RenewalLane: func() bool { return t.MetaFeatureVersion() >= entry.FeatureV3 },
-		OnForeign:   func() { t.cfg.OnForeign(id) },
+		OnForeign: func() { t.cfg.OnForeign(id) },
 		OnCommit: func(term, index uint64) {
 			if l := r.local.Load(); l != nil {
 				l.Transport.NoteCommit(term, index)
@@ -74,6 +72,11 @@ func (r *Route) Submit(ctx context.Context, cmds [][]byte, options submit.Option
 		trace(testhook.Proposed, r.ID, cmds)
 	}
 	return r.sender.Submit(ctx, cmds, options)
+}
+
+// Propose is Group.Propose.
+func (r *Route) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
+	return r.Submit(ctx, cmds, submit.Options{}).Wait()
 }
 
 // Ready reports whether commands would reach a leader now.
@@ -121,7 +124,8 @@ func (r *Route) Servers() []cluster.Server {
 	return slices.Clone(v.servers)
 }
 
-// AskApplied is Group.AskApplied. It also reaches a replica that is still catching up.
+// AskApplied asks a node, which may be this one, for its applied index. It fails within a second if the node is
+// down, stopping or has a stalled disk. It also reaches a replica that is still catching up.
 func (r *Route) AskApplied(m cluster.Member) (uint64, error) {
 	p := r.table.cfg.Monitor.Progress(r.ID, m)
 	return p.Applied, p.Err

@@ -143,12 +143,12 @@ func (t *Table) Hosts(group uint32) bool {
 	return t.Route(group) != nil && t.Route(group).serving() != nil
 }
 
-// MetaFeatureVersion returns the feature version of the meta group, which every node supports.
+// MetaFeatureVersion returns the feature version of the meta group as applied on this node, or 0 while that is starting.
 func (t *Table) MetaFeatureVersion() int {
 	if l := t.Local(cluster.MetaGroup); l != nil {
 		return l.FeatureVersion()
 	}
-	return entry.FeatureV1
+	return 0
 }
 
 // Leader returns a group's leader, or the zero Member if none is known, and the term.
@@ -217,7 +217,7 @@ func (t *Table) UpdateStandby(l *Local) {
 			t.relocate.Notify()
 			t.cfg.Activity.Notify()
 		}
-	case leader != "" && l.FeatureVersion() >= entry.FeatureV2:
+	case leader != "" && l.FeatureVersion() >= entry.OldestFeature:
 		l.Standby.Store(false)
 	}
 }

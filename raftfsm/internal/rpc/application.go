@@ -4,16 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"slices"
 	"sync"
 
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/peer"
 )
-
-// ErrUnknownQuery means that a node has no handler for a query, as with an older binary.
-var ErrUnknownQuery = errors.New("unknown query: " + ErrUnsupported.Error())
 
 // QueryHandler answers a query from the node with ID from. It may be called concurrently, and
 // while this node is starting.
@@ -33,7 +30,7 @@ func (s *Server) HandleQueries(handlers map[string]QueryHandler) {
 		if handler := handlers[string(name)]; handler != nil {
 			return handler(r.From.Node, request)
 		}
-		return nil, ErrUnknownQuery
+		return nil, fmt.Errorf("unknown query %q", name)
 	})
 }
 
@@ -42,9 +39,6 @@ func (c Client) Query(ctx context.Context, nodes []cluster.Member, name string, 
 	body := append([]byte(name+"\n"), request...)
 	answers := FanOut(nodes, func(m cluster.Member) QueryResult {
 		reply, err := c.CallWhile(ctx, m, Query, body, nil, nil)
-		if errors.Is(err, ErrUnsupported) {
-			err = ErrUnknownQuery
-		}
 		return QueryResult{m, reply, err}
 	})
 	for range nodes {

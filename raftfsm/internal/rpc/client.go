@@ -15,9 +15,6 @@ import (
 	"coordd/raftfsm/peer"
 )
 
-// ErrUnsupported means that a node has no handler for a request. All releases use this text.
-var ErrUnsupported = NewError("this node runs an older coordd")
-
 type wireError string
 
 func (e wireError) Error() string { return string(e) }

@@ -13,7 +13,7 @@ import (
 	"coordd/raftfsm/peer"
 )
 
-// The requests between nodes. The values are on the wire and never change.
+// The requests between nodes. The values are on the wire and never change. 3, 4, 12 and 20 must not be reused.
 const (
 	Terms     peer.Verb = 1 // package readindex
 	ReadIndex peer.Verb = 2
@@ -35,12 +35,6 @@ const (
 	GroupCall peer.Verb = 19 // package route
 	Append    peer.Verb = 21 // package replica
 	Status    peer.Verb = 22 // package monitor
-
-	// Releases up to 0.2.0 use these instead of Status; see monitor/legacy.go.
-	Progress peer.Verb = 3
-	Agree    peer.Verb = 4
-	Survey   peer.Verb = 12
-	Leads    peer.Verb = 20
 )
 
 // Request is a call from another node.
@@ -80,12 +74,12 @@ func (s *Server) IsMember(from peer.Identity) bool {
 
 // Serve answers a request. Nodes outside the cluster may only bootstrap, join and ask for the status.
 func (s *Server) Serve(from peer.Identity, v peer.Verb, body []byte, respond peer.Respond) {
-	public := v == Hello || v == Promise || v == Form || v == Invite || v == Status || v == Survey || v == Join && from.Cluster == ""
+	public := v == Hello || v == Promise || v == Form || v == Invite || v == Status || v == Join && from.Cluster == ""
 	switch member, handler := s.IsMember(from), s.handlers[v]; {
 	case !member && !public:
 		respond(nil, fmt.Errorf("this node belongs to cluster %q, not %q", s.clusterID(), from.Cluster))
 	case handler == nil:
-		respond(nil, fmt.Errorf("unknown request %d: %w", v, ErrUnsupported))
+		respond(nil, fmt.Errorf("unknown request %d", v))
 	default:
 		handler(Request{from, member, body}, respond)
 	}

@@ -30,7 +30,7 @@ type NodeFile struct {
 	Founded bool     `json:"founded,omitempty"` // its groups have been opened once
 	Promise string   `json:"promise,omitempty"` // the node whose bootstrap it has committed to
 
-	// Both are absent until the cluster has a placement, which requires feature version 2.
+	// Both are absent until the cluster has a placement.
 	PlacedGroups int                `json:"placed_groups,omitempty"` // data groups, including those added to Groups
 	Replicas     map[uint32]Replica `json:"replicas,omitempty"`
 

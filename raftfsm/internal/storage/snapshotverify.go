@@ -29,7 +29,8 @@ const SnapshotVersion = 9
 // what the directory name gives: ID, term and index.
 type SnapshotInfo struct {
 	raft.SnapshotMeta
-	Path string
+	Path           string
+	FeatureVersion int
 }
 
 // Scan lists all snapshots on disk but temporary ones, newest first.
@@ -155,6 +156,7 @@ func (s *SnapshotStore) Check(f *SnapshotInfo) error {
 	if v := head[4]; v == 0 || v > SnapshotVersion {
 		return &VersionError{f.Path, fmt.Sprintf("a snapshot of version %d, this binary supports %d", v, SnapshotVersion)}
 	}
+	f.FeatureVersion = int(head[4])
 	return nil
 }
 
@@ -175,7 +177,7 @@ func (b BrokenSnapshot) Reason() string {
 
 // verify returns the newest intact snapshot, if any, and the corrupt ones that are newer. It
 // fails unless the log, which starts at first (0 if empty), covers the latter.
-func (s *SnapshotStore) verify(first uint64) (newest raft.SnapshotMeta, broken []BrokenSnapshot, err error) {
+func (s *SnapshotStore) verify(first uint64) (newest SnapshotInfo, broken []BrokenSnapshot, err error) {
 	found, err := s.Scan()
 	if err != nil {
 		return newest, nil, err
@@ -192,7 +194,7 @@ func (s *SnapshotStore) verify(first uint64) (newest raft.SnapshotMeta, broken [
 			if err := s.syncNames(f); err != nil {
 				return newest, nil, err
 			}
-			newest = f.SnapshotMeta
+			newest = f
 			break
 		}
 		broken = append(broken, BrokenSnapshot{f.Path, err})

@@ -11,7 +11,8 @@ import (
 )
 
 // Releases up to 0.5.0 have a key for each value in the stable store. A node keeps that format until
-// feature version 6 rules out a rollback. A new file has it too, since the node may join an older cluster.
+// the feature version rules out a rollback. A new file has it too, since an older cluster may refuse the node, and an
+// old binary then gets its directory.
 
 // confBucket is where raft-boltdb keeps the values of a stable store.
 var confBucket = []byte("conf")

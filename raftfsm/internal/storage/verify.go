@@ -15,6 +15,7 @@ type State struct {
 	Snapshot    uint64 // index of the newest snapshot; 0 if there is none
 	Term        uint64 // from the stable store
 	LastTerm    uint64 // of the last entry or the snapshot
+	Version     int    // the feature version, by the newest format of the snapshot and the entries; 0 if there is none
 	conflicts   bool   // the log has a different term at the snapshot's index
 	Broken      []BrokenSnapshot
 	Members     []raft.Server // from the latest configuration
@@ -36,6 +37,7 @@ func Verify(logs *Log, snaps *SnapshotStore, stable Stable, validate EntryValida
 		return s, err
 	}
 	s.Snapshot, s.Members, s.Broken = newest.Index, newest.Configuration.Servers, broken
+	s.Version = newest.FeatureVersion
 	if had, reaches := logs.mark.index, max(s.Last, s.Snapshot); had > reaches {
 		return s, Damaged(logs.dir, "it ends with entry %d, but entry %d had been written: its end was lost", reaches, had)
 	}
@@ -103,6 +105,9 @@ func (s *State) readEntries(logs *Log, snapshotTerm uint64, validate EntryValida
 			s.conflicts = s.conflicts || i == s.Snapshot && term != snapshotTerm
 			if err := validate(logs.dir, &l); err != nil {
 				return err
+			}
+			if l.Type == raft.LogCommand && len(l.Data) > 0 {
+				s.Version = max(s.Version, int(l.Data[0]))
 			}
 			if l.Type == raft.LogConfiguration && i > s.Snapshot {
 				s.Members = raft.DecodeConfiguration(l.Data).Servers

@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"coordd/internal/wait"
-	"coordd/raftfsm/internal/storage"
 )
 
 const (
@@ -81,7 +80,7 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, _ *raft.AppendE
 		return nil, ErrBehind
 	}
 	f := &appendFuture{pipeline: p, req: req, start: time.Now()}
-	shared := t.cfg.Shared.carries(p.id, storage.DataSize(req.Entries))
+	shared := fitsShared(req)
 	// The commit index is repeated for a follower that restarts, once everything before it has been answered.
 	f.idle = shared && len(req.Entries) == 0 && req.LeaderCommitIndex == p.commit && len(p.slots) == 0
 	p.commit = req.LeaderCommitIndex

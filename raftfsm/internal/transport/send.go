@@ -6,9 +6,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"coordd/raftfsm/internal/rpc"
-	"coordd/raftfsm/internal/storage"
 )
 
 // AppendEntries implements raft.Transport. It returns once the follower has replied, or raft has
@@ -99,7 +96,7 @@ var errTimeout = errors.New("no reply to AppendEntries in time")
 
 // send makes one attempt, on a shared connection if possible.
 func (t *Transport) send(id raft.ServerID, addr raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if !t.cfg.Shared.carries(id, storage.DataSize(req.Entries)) {
+	if !fitsShared(req) {
 		return t.sendDirect(id, addr, req, resp)
 	}
 	type reply struct {
@@ -112,9 +109,6 @@ func (t *Transport) send(id raft.ServerID, addr raft.ServerAddress, req *raft.Ap
 	defer timeout.Stop()
 	select {
 	case r := <-replies:
-		if errors.Is(r.err, rpc.ErrUnsupported) {
-			return t.sendDirect(id, addr, req, resp)
-		}
 		*resp = r.resp
 		return r.err
 	case <-timeout.C:
@@ -124,20 +118,15 @@ func (t *Transport) send(id raft.ServerID, addr raft.ServerAddress, req *raft.Ap
 	}
 }
 
-// sendDirect uses a connection of the group. Raft's own encoding is only for nodes that know no
-// other: its decoder copies all it has of an entry for every 256 KB that it reads.
+// sendDirect uses a connection of the group. It avoids raft's own encoding, whose
+// decoder copies all it has of an entry for every 256 KB that it reads.
 func (t *Transport) sendDirect(id raft.ServerID, addr raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	t.followers.sendingLarge(id, req)
-	if t.cfg.Shared.supports(id) {
-		reply, err := t.cfg.CallDirect(id, addr, encodeInParts(t.cfg.Group, req))
-		if err == nil {
-			*resp, err = DecodeResponse(reply)
-		}
-		if !errors.Is(err, rpc.ErrUnsupported) {
-			return err
-		}
+	reply, err := t.cfg.CallDirect(id, addr, encodeInParts(t.cfg.Group, req))
+	if err == nil {
+		*resp, err = DecodeResponse(reply)
 	}
-	return retryStale(func() error { return t.NetworkTransport.AppendEntries(id, joinTarget(id, addr), req, resp) })
+	return err
 }
 
 // acknowledged records a reply. It first waits until this node's copy of the entries is durable,

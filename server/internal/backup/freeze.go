@@ -18,7 +18,6 @@ import (
 	"coordd/ring"
 	"coordd/server/internal/frozen"
 	"coordd/server/internal/shards"
-	"coordd/store"
 )
 
 // A node freezes a group that it does not host with FreezeCall, and reads it with ViewQuery.
@@ -85,7 +84,7 @@ func (s *Service) freezeOnce(ctx context.Context) (cut frozenCluster, err error)
 	cut.ring = s.Raft.Map().Ring
 	cut.views = make([]groupView, cut.ring.Groups())
 	// The decider of an open transaction may be a group that has no slots any more.
-	if s.Raft.Map().Groups == 1 || s.Raft.RegistryFeatureVersion() < store.FeatureV3 {
+	if s.Raft.Map().Groups == 1 {
 		return cut, s.takeViews(ctx, cut)
 	}
 	barrier, err := s.Transactions.Await(ctx, time.Now(), commands.AllGroups>>(64-len(cut.views)), commands.AllKeys)

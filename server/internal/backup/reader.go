@@ -155,7 +155,7 @@ func checkContent(h Header, frames *frameReader) error {
 	return r.Finish()
 }
 
-// Copy copies a backup and checks it, which nodes up to release 0.3.0 do not. Of a newer feature
+// Copy copies a backup and checks it. Of a newer feature
 // version it verifies only the checksums and that the file is complete.
 func Copy(w io.Writer, r io.Reader) (Header, error) {
 	out := bufio.NewWriter(w)

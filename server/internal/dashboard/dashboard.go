@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -136,19 +135,6 @@ func (r request) do(args ...string) (resp.Reply, error) {
 		err = errors.New(reply.Str)
 	}
 	return reply, err
-}
-
-// doWithOption leaves the option out if the cluster's feature version does not have it yet.
-func (r request) doWithOption(args []string, option ...string) (resp.Reply, error) {
-	reply, err := r.do(slices.Concat(args, option)...)
-	if err != nil && lacksOption(reply) {
-		return r.do(args...)
-	}
-	return reply, err
-}
-
-func lacksOption(refusal resp.Reply) bool {
-	return strings.HasPrefix(refusal.Str, "ERR syntax error") || strings.HasPrefix(refusal.Str, "ERR wrong number of arguments")
 }
 
 func intParam(r *http.Request, name string, fallback, least, most int) (int, error) {

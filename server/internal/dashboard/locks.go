@@ -14,7 +14,7 @@ var jobOwner = regexp.MustCompile(`^[^:/]*:\d+/(\d{10,})$`)
 
 func locks(r request) (any, error) {
 	found, cursor, err := r.collect(func(cursor, match, count string) (resp.Reply, error) {
-		return r.doWithOption([]string{"LOCKSCAN", cursor, "MATCH", match, "COUNT", count}, "FULL")
+		return r.do("LOCKSCAN", cursor, "MATCH", match, "COUNT", count, "FULL")
 	})
 	p := page{[]any{}, cursor}
 	for _, lock := range found {

@@ -9,32 +9,19 @@ import (
 	"coordd/resp"
 )
 
-// Below feature version 7, a page of pools reads about maxHealthMembers members to count their states. Each
-// pool adds poolCost for its command.
-const (
-	maxHealthMembers = 20_000
-	poolCost         = 100
-)
-
-// pools pages through the pools, with the number of members in each state. An older cluster needs PICKINFO
-// for that, so it is left out if that is refused, or the page has too many members.
+// pools pages through the pools, with the number of members in each state.
 func (cfg Config) pools(r request) (any, error) {
 	include := cfg.dnsPools(r.db)
 	if r.FormValue("all") != "" {
 		include = []string{"INCLUDE", ""}
 	}
 	found, cursor, err := r.collect(func(cursor, match, count string) (resp.Reply, error) {
-		scan := []string{"POOLSCAN", cursor, "MATCH", match, "COUNT", count}
-		reply, err := r.do(slices.Concat(scan, include, []string{"FULL"})...)
-		if err != nil && lacksOption(reply) {
-			return r.doWithOption(scan, include...)
-		}
-		return reply, err
+		return r.do(slices.Concat([]string{"POOLSCAN", cursor, "MATCH", match, "COUNT", count, "FULL"}, include)...)
 	})
 	if err != nil {
 		return nil, err
 	}
-	p, budget := page{[]any{}, cursor}, int64(maxHealthMembers)
+	p := page{[]any{}, cursor}
 	for _, pool := range found {
 		key, item := resputil.Field(pool, "name").Str, toObject(pool)
 		if cfg.DNS != nil && r.db == 0 {
@@ -42,14 +29,7 @@ func (cfg Config) pools(r request) (any, error) {
 				item["dns"] = map[string]any{"name": display(name), "queries": queries}
 			}
 		}
-		if _, counted := item["up"]; counted {
-			item["states"] = listedStates(pool)
-		} else if cost := resputil.Field(pool, "members").Int + poolCost; cost <= budget {
-			budget -= cost
-			if info, err := r.do("PICKINFO", key); err == nil {
-				item["states"] = countStates(info)
-			}
-		}
+		item["states"] = listedStates(pool)
 		p.Items = append(p.Items, item)
 	}
 	return p, nil
@@ -74,14 +54,6 @@ func listedStates(pool resp.Reply) map[string]int64 {
 	return states
 }
 
-func countStates(info resp.Reply) map[string]int {
-	states := map[string]int{"up": 0, "down": 0, "drained": 0}
-	for member := range slices.Chunk(info.Elems, 2) {
-		states[resputil.Field(member[1], "state").Str]++
-	}
-	return states
-}
-
 // poolMembers pages through a pool by name, the absent members first. A member's target is its share of the
 // eligible weight, and actual its share of the picks, if there are any.
 func poolMembers(r request) (any, error) {
@@ -93,7 +65,7 @@ func poolMembers(r request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	info, err := r.doWithOption([]string{"PICKINFO", pool}, "FULL")
+	info, err := r.do("PICKINFO", pool, "FULL")
 	if err != nil {
 		return nil, err
 	}

@@ -13,7 +13,7 @@ const workerTimeout = 5 * 60_000
 
 func queues(r request) (any, error) {
 	found, cursor, err := r.collect(func(cursor, match, count string) (resp.Reply, error) {
-		return r.doWithOption([]string{"QUEUESCAN", cursor, "MATCH", match, "COUNT", count}, "FULL")
+		return r.do("QUEUESCAN", cursor, "MATCH", match, "COUNT", count, "FULL")
 	})
 	p := page{[]any{}, cursor}
 	for _, queue := range found {
@@ -40,7 +40,7 @@ func lacksWorkers(queue resp.Reply) bool {
 func failures(r request) (any, error) {
 	result, lacking, err := r.failurePage("FAILEDSCAN")
 	if lacking {
-		return partialPage{page{[]any{}, "0"}, "Failures need feature version 7, and permission for FAILEDSCAN."}, nil
+		return partialPage{page{[]any{}, "0"}, "Failures need permission for FAILEDSCAN."}, nil
 	}
 	return result, err
 }
@@ -58,7 +58,7 @@ func deadLetters(r request) (any, error) {
 	return result, err
 }
 
-// failurePage returns a page of FAILEDSCAN or DEADSCAN. lacking says that the cluster or the user lacks the command.
+// failurePage returns a page of FAILEDSCAN or DEADSCAN. lacking says that the user lacks the command.
 func (r request) failurePage(command string) (result page, lacking bool, err error) {
 	queue, err := r.key()
 	if err != nil {
@@ -70,7 +70,7 @@ func (r request) failurePage(command string) (result page, lacking bool, err err
 	}
 	reply, err := r.do(command, queue, strconv.Itoa(from), "COUNT", strconv.Itoa(to-from))
 	if err != nil {
-		return result, strings.Contains(reply.Str, "requires cluster feature version") || strings.HasPrefix(reply.Str, "NOPERM User"), err
+		return result, strings.HasPrefix(reply.Str, "NOPERM User"), err
 	}
 	result.Items, result.Cursor = toJobs(reply.Elems[1].Elems), reply.Elems[0].Str
 	for i, failure := range reply.Elems[1].Elems {

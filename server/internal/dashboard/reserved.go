@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -43,17 +42,6 @@ func reservedItems(r request) (any, error) {
 // scanState is RESERVEDSCAN for the items in one state.
 func (r request) scanState(queue, state string) scanCall {
 	return func(cursor, match, count string) (resp.Reply, error) {
-		args := []string{"RESERVEDSCAN", queue, cursor, "MATCH", match, "COUNT", count}
-		reply, err := r.do(slices.Concat(args, []string{"STATE", state, "FULL"})...)
-		if err == nil || !lacksOption(reply) {
-			return reply, err
-		}
-		reply, err = r.doWithOption(args, "FULL") // below feature version 8
-		if err != nil {
-			return reply, err
-		}
-		inOtherState := func(item resp.Reply) bool { return resputil.Field(item, "state").Str != state }
-		reply.Elems[1].Elems = slices.DeleteFunc(reply.Elems[1].Elems, inOtherState)
-		return reply, nil
+		return r.do("RESERVEDSCAN", queue, cursor, "MATCH", match, "COUNT", count, "STATE", state, "FULL")
 	}
 }

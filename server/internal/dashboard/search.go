@@ -27,7 +27,6 @@ const (
 var (
 	errSearchTooLarge = errors.New("there are too many keys")
 	errSearchTooSlow  = fmt.Errorf("it takes over %v, or needs a group that is unavailable", searchTimeout)
-	errSearchTooOld   = errors.New("it needs feature version 7")
 )
 
 // search looks for some rows of a cursor command with the option FULL.
@@ -113,9 +112,6 @@ func (cfg Config) searchDatabase(httpRequest *http.Request, db int, s search, vi
 	cursor := "0"
 	for range searchCalls {
 		reply, err := r.do(slices.Concat([]string{s.command, cursor, "COUNT", searchCount, "FULL"}, s.options(db))...)
-		if lacksOption(reply) {
-			return errSearchTooOld
-		}
 		if err != nil {
 			return err
 		}

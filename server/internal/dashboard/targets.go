@@ -118,7 +118,7 @@ func appendTargets(targets []target, pool string, info resp.Reply) []target {
 	return targets
 }
 
-// healthByMark tells a mark on any feature version, also under a drain.
+// healthByMark tells a mark also under a drain.
 func healthByMark(member resp.Reply) string {
 	if resputil.Field(member, "up-in").Int != 0 {
 		return "down"

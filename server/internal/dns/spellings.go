@@ -46,7 +46,7 @@ func (r *poolRead) spellingsIn(ctx context.Context, group int, owned slots.Set, 
 			return served, nil, err
 		}
 		served, reply, _ := commands.Covered(replies[0])
-		if reply.IsError() { // from an older release
+		if reply.IsError() {
 			return served, nil, errors.New(reply.Str)
 		}
 		if reply.Kind == resp.ArrayKind || served == (slots.Set{}) {

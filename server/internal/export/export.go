@@ -10,7 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/script"
-	"coordd/frontend/block"
+	blockstate "coordd/commands/state/block"
 	"coordd/internal/rdb"
 	"coordd/ring"
 	"coordd/store"
@@ -112,7 +112,7 @@ func (e *exporter) database(view *store.Tx) {
 		return
 	}
 	scratch := store.New(ring.SlotOf).Begin(1, 0).On(view.DB())
-	reverted, failed := block.RevertEscrows(view, scratch)
+	reverted, failed := blockstate.RevertEscrows(view, scratch)
 	for _, key := range failed {
 		e.omit("replies on their way to blocked clients", view, key)
 	}

@@ -18,8 +18,7 @@ const (
 	countInterval = 10 * time.Millisecond // between attempts during a slot move
 )
 
-// groupCounts is one group's part of admin.Keyspace. Nodes of release 0.2.0 exchange that array,
-// so the slots are a field of its first element.
+// groupCounts is one group's part of admin.Keyspace. Nodes exchange it as JSON, with the slots in its first element.
 type groupCounts [store.Databases]struct {
 	Keys, Expires, Subexpiry int
 	TotalTTL                 float64

@@ -18,7 +18,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/script"
 	"coordd/commands/script/lua"
-	"coordd/frontend/changes"
+	changesstate "coordd/commands/state/changes"
 	"coordd/frontend/shard"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
@@ -38,7 +38,6 @@ type Raft interface {
 	Map() *shard.Map
 	Led() iter.Seq[shards.Replica]
 	Do(ctx context.Context, group int, args ...string) (resp.Reply, error)
-	RequireVersion(v int) error
 	RegistryFeatureVersion() int
 }
 
@@ -55,10 +54,7 @@ type Syncer struct {
 
 // A setting is one log command, made from one or more CONFIG names.
 type setting struct {
-	names []string
-	// since, unless 0, is the feature version that allows the command. The names are stored until then.
-	// Without it they are refused below feature version 2.
-	since    int
+	names    []string
 	command  func(group int) []string
 	outdated func(shards.Replica) bool
 }
@@ -68,48 +64,45 @@ func (s *Syncer) settings() []setting {
 		names:   []string{"fence-max-released"},
 		command: func(group int) []string { return []string{commands.FenceTrimName, strconv.Itoa(s.fenceShare(group))} },
 		outdated: func(r shards.Replica) bool {
-			status, settable := r.Engine.FenceStatus()
-			return settable && status.Limit != s.fenceShare(r.ID)
+			return r.Engine.FenceStatus().Limit != s.fenceShare(r.ID)
 		},
 	}, {
 		names:   []string{"script-max-steps", "script-max-memory"},
 		command: func(int) []string { return script.SetLimits(s.scriptLimits()) },
 		outdated: func(r shards.Replica) bool {
-			limits, settable := script.LimitsOf(r.Engine)
-			return settable && limits != s.scriptLimits()
+			return script.LimitsOf(r.Engine) != s.scriptLimits()
 		},
 	}, {
 		names:   []string{"changes-retention", "changes-max-bytes"},
 		command: func(int) []string { return s.changesLimits().Command() },
 		outdated: func(r shards.Replica) bool {
-			limits, settable := changes.LimitsOf(r.Engine)
-			return settable && limits != s.changesLimits()
+			return changesstate.LimitsOf(r.Engine) != s.changesLimits()
 		},
 	}, {
-		names: []string{"stream-node-max-entries", "stream-node-max-bytes", "stream-idmp-duration", "stream-idmp-maxsize"}, since: store.FeatureV3,
+		names:   []string{"stream-node-max-entries", "stream-node-max-bytes", "stream-idmp-duration", "stream-idmp-maxsize"},
 		command: func(int) []string { return commands.SetStreamLimits(s.streamLimits()) },
 		outdated: func(r shards.Replica) (outdated bool) {
 			want := s.streamLimits()
-			r.Engine.Inspect(0, func(tx *store.Tx) { outdated = tx.FeatureVersion() >= store.FeatureV3 && tx.StreamLimits() != want })
+			r.Engine.Inspect(0, func(tx *store.Tx) { outdated = tx.StreamLimits() != want })
 			return outdated
 		},
 	}, {
-		names: []string{"once-retention", "once-max-memory"}, since: store.FeatureV3,
+		names:   []string{"once-retention", "once-max-memory"},
 		command: func(int) []string { return s.onceLimits().Command() },
 		outdated: func(r shards.Replica) (outdated bool) {
 			r.Engine.Inspect(0, func(tx *store.Tx) {
 				limits, _, _ := commands.OnceUsage(tx)
-				outdated = tx.FeatureVersion() >= store.FeatureV3 && limits != s.onceLimits()
+				outdated = limits != s.onceLimits()
 			})
 			return outdated
 		},
 	}, {
-		names: []string{"request-max-steps"}, since: store.FeatureV4,
+		names:   []string{"request-max-steps"},
 		command: func(int) []string { return s.requestLimits().Command() },
 		outdated: func(r shards.Replica) (outdated bool) {
 			want := s.requestLimits()
 			r.Engine.Inspect(0, func(tx *store.Tx) {
-				outdated = tx.FeatureVersion() >= store.FeatureV4 && commands.RequestLimitsOf(tx) != want
+				outdated = commands.RequestLimitsOf(tx) != want
 			})
 			return outdated
 		},
@@ -134,8 +127,8 @@ func (s *Syncer) scriptLimits() lua.Limits {
 	return l
 }
 
-func (s *Syncer) changesLimits() changes.Limits {
-	return changes.Limits{
+func (s *Syncer) changesLimits() changesstate.Limits {
+	return changesstate.Limits{
 		Retention: s.Value("changes-retention"),
 		MaxBytes:  min(s.Value("changes-max-bytes"), s.Sizing().ChangeHistory()),
 	}
@@ -157,9 +150,6 @@ func (s *Syncer) streamLimits() store.StreamLimits {
 }
 
 func (s *Syncer) propose(ctx context.Context, set setting, group int) error {
-	if s.Raft.RegistryFeatureVersion() < set.since {
-		return nil // Run does it after the raise
-	}
 	ctx, cancel := context.WithTimeout(ctx, s.RequestTimeout)
 	defer cancel()
 	err := s.Sync(ctx) // a node that lags would propose a superseded value
@@ -169,31 +159,24 @@ func (s *Syncer) propose(ctx context.Context, set setting, group int) error {
 	return err
 }
 
-// Prepare implements config.Config.PrepareShared.
-func (s *Syncer) Prepare(name string) (done func(), refusal string) {
+// Propose writes a changed setting to the logs of all groups, if apply depends on it.
+func (s *Syncer) Propose(name string) {
 	all := s.settings()
 	i := slices.IndexFunc(all, func(set setting) bool { return slices.Contains(set.names, name) })
 	if i < 0 {
-		return func() {}, ""
+		return
 	}
-	if all[i].since == 0 {
-		if err := s.Raft.RequireVersion(store.FeatureV2); err != nil {
-			return nil, err.Error()
-		}
+	var proposals sync.WaitGroup
+	for _, group := range shards.Active(s.Raft.Map()) {
+		proposals.Go(func() { _ = s.propose(context.Background(), all[i], group) }) // on failure the group's leader does it
 	}
-	return func() {
-		var proposals sync.WaitGroup
-		for _, group := range shards.Active(s.Raft.Map()) {
-			proposals.Go(func() { _ = s.propose(context.Background(), all[i], group) }) // on failure the group's leader does it
-		}
-		proposals.Wait()
-	}, ""
+	proposals.Wait()
 }
 
-// ServePrepare answers PrepareCall once the group is at the cluster's feature version, 2 or
-// higher, and has logged all settings.
+// ServePrepare answers PrepareCall once the group is at the cluster's feature version,
+// and has logged all settings.
 func (s *Syncer) ServePrepare(ctx context.Context, g *raftfsm.Group, _ string, _ []byte) (_ []byte, err error) {
-	if g.FeatureVersion() < max(store.FeatureV2, s.Raft.RegistryFeatureVersion()) {
+	if g.FeatureVersion() < s.Raft.RegistryFeatureVersion() {
 		return nil, raftfsm.ErrUnavailable // the call is repeated
 	}
 	for _, set := range s.settings() {
@@ -228,7 +211,7 @@ func (s *Syncer) pauseRepeats(ctx context.Context) {
 	for r := range s.Raft.Led() {
 		full, outdated := s.Full(r.ID), false
 		r.Engine.Inspect(0, func(tx *store.Tx) {
-			outdated = tx.FeatureVersion() >= store.FeatureV3 && commands.RepeatsPaused(tx) != full
+			outdated = commands.RepeatsPaused(tx) != full
 		})
 		if outdated {
 			ctx, cancel := context.WithTimeout(ctx, s.RequestTimeout)
@@ -241,7 +224,7 @@ func (s *Syncer) pauseRepeats(ctx context.Context) {
 // trimFences proposes one step in each group that is over its limit, and reports whether it did.
 func (s *Syncer) trimFences(ctx context.Context) (progress bool) {
 	for r := range s.Raft.Led() {
-		if status, ok := r.Engine.FenceStatus(); ok && status.Backlog && status.Limit == s.fenceShare(r.ID) {
+		if status := r.Engine.FenceStatus(); status.Backlog && status.Limit == s.fenceShare(r.ID) {
 			ctx, cancel := context.WithTimeout(ctx, s.RequestTimeout)
 			_, err := s.Raft.Do(ctx, r.ID, commands.FenceTrimName)
 			cancel()

@@ -15,8 +15,7 @@ const (
 	processNumbers    = 1 << 27
 )
 
-// processNumber returns what the first client IDs of the process with a run ID have above their counter. 0 is
-// that of earlier releases.
+// processNumber returns what the first client IDs of the process with a run ID have above their counter. It is never 0.
 func processNumber(runID string) uint64 {
 	return 1 + uint64(crc32.ChecksumIEEE([]byte(runID)))%processNumbers
 }

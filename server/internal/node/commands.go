@@ -33,14 +33,14 @@ func (n *Node) buildMachine() error {
 	forSentinel, errSentinel := sentinel.Groups(n.sentinelConfig())
 	forConfig, errConfig := config.Groups(config.Config{
 		Table: n.commandTable, Settings: n.live, Decide: n.shared.Propose, SetPassword: n.users.SetPassword, Still: n.shared.Reauthorize,
-		Prepare: n.prepare, PrepareShared: n.logged.Prepare, PrepareValue: n.prepareValue, Rewrite: n.settings.Rewrite,
+		Prepare: n.prepare, SharedSet: n.sharedSet, Rewrite: n.settings.Rewrite,
 		ResetStats: func() { n.counters.Reset(); n.observed.Reset() },
 	})
 	if err := cmp.Or(errAdmin, errCluster, errSentinel, errConfig); err != nil {
 		return err
 	}
 	routes := topology.Routes{
-		View: n.topology, FeatureVersion: func() int { return n.raft.FeatureVersion() }, Events: n.hub.Events,
+		View: n.topology, Events: n.hub.Events,
 		Process: func(id string) uint64 { return routableProcess(n.exchange, id) },
 	}
 	local := slices.Concat(

@@ -11,7 +11,6 @@ import (
 	"coordd/frontend/observe"
 	"coordd/resp"
 	"coordd/server/internal/settings"
-	"coordd/store"
 )
 
 // watchSettings applies CONFIG SET changes to the node's components.
@@ -60,16 +59,6 @@ func (n *Node) prepare(values map[string]string) (done func(), refusal string) {
 	}, refusal
 }
 
-// prepareValue implements config.Config.PrepareValue.
-func (n *Node) prepareValue(name, value string) (done func(), refusal string) {
-	if classes, _ := config.Events(value); name == "notify-keyspace-events" && classes&commands.SubkeyChannels != 0 {
-		if err := n.raft.RequireVersion(store.FeatureV3); err != nil { // older nodes could not read the value
-			return nil, err.Error()
-		}
-	}
-	return n.prepareEviction(name, value)
-}
-
 func (n *Node) wireLimits() resp.Limits {
 	keepAlive := time.Duration(n.live.Int("tcp-keepalive")) * time.Second
 	if keepAlive == 0 {
@@ -86,4 +75,12 @@ func (n *Node) wireLimits() resp.Limits {
 
 func outputLimit(l config.OutputLimit) resp.OutputLimit {
 	return resp.OutputLimit{Hard: int(l.Hard), Soft: int(l.Soft), SoftFor: time.Duration(min(l.SoftSeconds, math.MaxInt32)) * time.Second}
+}
+
+// sharedSet puts a cluster-wide setting into effect before CONFIG SET answers.
+func (n *Node) sharedSet(name string) {
+	if name == policySetting || name == "maxmemory" {
+		n.evictor.Settle()
+	}
+	n.logged.Propose(name)
 }

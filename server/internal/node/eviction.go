@@ -11,7 +11,6 @@ import (
 	"coordd/ring"
 	"coordd/server/internal/memory"
 	"coordd/server/internal/shards"
-	"coordd/store"
 )
 
 const policySetting = "maxmemory-policy"
@@ -20,10 +19,9 @@ func (n *Node) buildEviction() {
 	n.evictor = evict.New(evict.Config{
 		Table: n.table, RequestTimeout: n.settings.RequestTimeout, Applied: n.applied, ScriptSource: script.Source,
 		Placed: n.raft.Placed, PeerLagging: n.pressure.PeerLagging, SyncSettings: n.syncEvictionSettings,
-		PoolPrefixes:   n.exchange.DNSPrefixes,
-		FeatureVersion: func() int { return n.raft.FeatureVersion() },
-		Broadcast:      func(message []byte) { n.raft.Broadcast(message) },
-		View:           func(key string, args []string) resp.Reply { return n.keyspace.ViewSlot(ring.SlotOf(key), 0, args) },
+		PoolPrefixes: n.exchange.DNSPrefixes,
+		Broadcast:    func(message []byte) { n.raft.Broadcast(message) },
+		View:         func(key string, args []string) resp.Reply { return n.keyspace.ViewSlot(ring.SlotOf(key), 0, args) },
 	})
 	n.pressure.Raft, n.pressure.Evictor = n.raft, n.evictor
 }
@@ -86,18 +84,4 @@ func (n *Node) receiveReads(ctx context.Context) {
 			n.evictor.Receive(message)
 		}
 	}
-}
-
-// prepareEviction refuses an evicting policy until every node supports it. Otherwise
-// CONFIG SET puts the new limit into effect before it answers.
-func (n *Node) prepareEviction(name, value string) (done func(), refusal string) {
-	if name != policySetting && name != "maxmemory" {
-		return func() {}, ""
-	}
-	if name == policySetting && value != evict.NoEviction {
-		if err := n.raft.RequireVersion(store.FeatureV2); err != nil {
-			return nil, err.Error()
-		}
-	}
-	return n.evictor.Settle, ""
 }

@@ -50,7 +50,7 @@ func (n *Node) nodeInfo() admin.Node {
 		info.SnapshotFailed = info.SnapshotFailed || s.SnapshotFailed
 	}
 	info.Backups, info.Ephemeral = n.backups.Stats(), !n.settings.Durable()
-	info.Audience.Tracking, info.WatchedKeys = n.tracker.Stats().Clients, n.handler.Stats().WatchedKeys
+	info.Tracking, info.WatchedKeys = n.tracker.Stats().Clients, n.handler.Stats().WatchedKeys
 	return info
 }
 

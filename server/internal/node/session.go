@@ -10,18 +10,16 @@ import (
 	"coordd/frontend/session"
 	"coordd/raftfsm"
 	"coordd/server/internal/shards"
-	"coordd/store"
 )
 
 func (n *Node) sessionNode() session.Node {
-	version3 := &shards.Version3{Raft: n.raft}
 	return session.Node{
 		Table: n.table, Clients: n.clients, Pauses: n.pauses, Runaways: n.runaways,
 
-		Cluster: n.raft.Cluster, Replication: &sessionReplication{n.raft, version3}, Quorum: n.raft, Topology: n.topology,
+		Cluster: n.raft.Cluster, Replication: &sessionReplication{n.raft}, Quorum: n.raft, Topology: n.topology,
 		Users: &sessionAccess{n.users, n}, Memory: sessionMemory{n},
 
-		Transactions: &sessionCoordinator{n.transactions, version3, n}, Evictor: n.evictor, PubSub: n.hub, Unsubscriber: n.hub, Tracker: n.tracker,
+		Transactions: &sessionCoordinator{n.transactions, n}, Evictor: n.evictor, PubSub: n.hub, Unsubscriber: n.hub, Tracker: n.tracker,
 		Waiters: n.blocker, Scripts: n.keyspace, Leases: lease.Router{Cluster: n.raft.Cluster}, Changes: n.changes,
 		Observer: guardedRecorder{n.observed, n.shared},
 
@@ -32,20 +30,15 @@ func (n *Node) sessionNode() session.Node {
 
 // sessionReplication implements session.Replication.
 type sessionReplication struct {
-	raft     *shards.Raft
-	version3 *shards.Version3
+	raft *shards.Raft
 }
 
-func (r *sessionReplication) Ready() bool              { return true }
 func (r *sessionReplication) HasLeader(group int) bool { return r.raft.HasLeader(shards.ID(group)) }
 func (r *sessionReplication) FeatureVersion() int      { return r.raft.FeatureVersion() }
-func (r *sessionReplication) Batches() bool            { return r.version3.Known() }
 
 func (r *sessionReplication) RequireFeatureVersion(v int) error { return r.raft.RequireVersion(v) }
 
 func (*sessionReplication) Looping(ctx context.Context) context.Context { return raftfsm.Looping(ctx) }
-func (*sessionReplication) Renewal(ctx context.Context) context.Context { return raftfsm.Renewal(ctx) }
-
 func (*sessionReplication) Readers(ctx context.Context, n int) context.Context {
 	return raftfsm.Readers(ctx, n)
 }
@@ -80,17 +73,10 @@ func (m sessionMemory) Shortage(group int) commands.Shortage {
 	return m.n.pressure.Shortage(shards.ID(group))
 }
 
-func (m sessionMemory) LogsShortages() bool {
-	return m.n.raft.FeatureVersion() >= store.FeatureV3
-}
-
 // sessionCoordinator implements session.Coordinator.
 type sessionCoordinator struct {
 	*crossgroup.Coordinator
-	version3 *shards.Version3
-	n        *Node
+	n *Node
 }
 
-func (c *sessionCoordinator) Enabled() bool       { return c.version3.Known() }
-func (c *sessionCoordinator) Confirm() error      { return c.version3.Confirm() }
 func (c *sessionCoordinator) PipelineOrder() bool { return c.n.pipelineOrder.Load() }

@@ -25,7 +25,7 @@ func resolve(t *testing.T, args, environ []string) (settings.Settings, settings.
 	for pair := range slices.Chunk(args, 2) {
 		flags[strings.TrimPrefix(pair[0], "--")] = pair[1]
 	}
-	values, err := settings.FromCommandLine(flags, environ)
+	values, err := settings.FromProcess(flags, environ, "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -45,6 +45,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 		s.listenHTTP, // probes get answers during the slow steps
 		s.checkPorts, // a node that could not serve must not join
 		s.openRaft,
+		s.awaitCluster,
 		s.learnUsers, // before any client can connect
 		s.startComponents,
 		s.startDNS,
@@ -100,18 +101,23 @@ func (s *startup) openRaft() (err error) {
 	return nil
 }
 
-// learnUsers makes the node no more open than its cluster. One that restarts has cached users, and does not
-// wait for a quorum, so that an operator can log in. Its logins are provisional until the users are confirmed.
-func (s *startup) learnUsers() error {
+// awaitCluster has a joining node catch up with the registry, and any node wait for the upgrade of old data.
+func (s *startup) awaitCluster() error {
 	isNew := s.raft.Start() == 1
-	votes := s.raft.Info(shards.Registry).IsVoter(s.raft.ID())
-	isJoining := !votes && (isNew || len(s.raft.Servers(shards.Registry)) == 0)
-	if isJoining {
+	if !s.votes() && (isNew || len(s.raft.Servers(shards.Registry)) == 0) {
 		if err := s.awaitRegistry(); err != nil {
 			return err
 		}
 	}
-	s.shared.DefaultUser.AskPeers(s.running, isNew && votes)
+	return s.raft.AwaitUpgrade(s.running)
+}
+
+func (s *startup) votes() bool { return s.raft.Info(shards.Registry).IsVoter(s.raft.ID()) }
+
+// learnUsers makes the node no more open than its cluster. One that restarts has cached users, and does not
+// wait for a quorum, so that an operator can log in. Its logins are provisional until the users are confirmed.
+func (s *startup) learnUsers() error {
+	s.shared.DefaultUser.AskPeers(s.running, s.raft.Start() == 1 && s.votes())
 	return nil
 }
 
@@ -188,7 +194,7 @@ const leadershipCheck = 50 * time.Millisecond
 func (s *startup) startTasks() error {
 	s.wired.Store(true)
 	for _, loop := range []func(context.Context, *wait.Activity){
-		s.raft.Run, s.logged.Run, s.exchange.Run, s.sentinel.Run, s.drainWhenLeaving,
+		s.raft.Run, s.logged.Run, s.exchange.Run, s.sentinel.Run,
 		func(ctx context.Context, a *wait.Activity) {
 			a.Every(ctx, leadershipCheck, s.leases.CheckLeadership)
 		},

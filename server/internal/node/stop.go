@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"time"
-
-	"coordd/internal/wait"
 )
 
 // drainTimeout bounds how long a stopping node waits for running commands and for clients
@@ -95,15 +93,6 @@ func (n *Node) drainForRemoval() {
 		n.leaver.leaving.Store(true)
 		n.wire.DrainExcept(drainTimeout, n.maintainer.RemoverID())
 	}
-}
-
-// drainWhenLeaving is for a removal by the leaders of earlier releases, which do not wait for the node.
-func (n *Node) drainWhenLeaving(ctx context.Context, activity *wait.Activity) {
-	activity.Every(ctx, leaveCheckInterval, func() {
-		if n.raft.Leaving() && !n.wire.Draining() {
-			n.drainForRemoval()
-		}
-	})
 }
 
 // watchRemoval stops a node that others have removed.

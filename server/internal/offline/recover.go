@@ -36,7 +36,7 @@ type recovery struct {
 // Recover turns dir into a new single-node cluster, unless confirm returns an error.
 func Recover(dir string, opts RecoverOptions, confirm func([]raftfsm.Finding) error) (kept string, err error) {
 	r := &recovery{RecoverOptions: opts}
-	if r.Recovery, err = raftfsm.OpenRecoverySkipping(dir, opts.With, opts.Skip, r.newMachine); err != nil {
+	if r.Recovery, err = raftfsm.OpenRecovery(dir, opts.With, opts.Skip, r.newMachine); err != nil {
 		return "", err
 	}
 	defer r.Close()

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/frontend/move"
+	movestate "coordd/commands/state/move"
 	"coordd/raftfsm"
 	"coordd/resp"
 	"coordd/ring"
@@ -19,7 +19,7 @@ import (
 
 // groupClaim is the claim of a recovered group to some slots.
 type groupClaim struct {
-	move.Claim
+	movestate.Claim
 	group int
 }
 
@@ -56,13 +56,13 @@ func (r *recovery) claims() (all, unrestricted []groupClaim) {
 		if e == nil {
 			continue
 		}
-		var own []move.Claim
-		e.Inspect(0, func(tx *store.Tx) { own = move.Claims(tx) })
+		var own []movestate.Claim
+		e.Inspect(0, func(tx *store.Tx) { own = movestate.Claims(tx) })
 		for _, c := range own {
 			all = append(all, groupClaim{c, id})
 		}
 		if own == nil && id <= initial.Groups() {
-			unrestricted = append(unrestricted, groupClaim{move.Claim{Slots: initial.SlotsOf(id)}, id})
+			unrestricted = append(unrestricted, groupClaim{movestate.Claim{Slots: initial.SlotsOf(id)}, id})
 		}
 	}
 	all = slices.Concat(unrestricted, all)
@@ -139,7 +139,7 @@ func resetSlots(e *commands.Engine, slots ring.SlotSet) error {
 	if at.FeatureVersion < store.FeatureV2 {
 		return errors.New("it is at feature version 1, which cannot do without a group; restore a backup")
 	}
-	reply, _, err := resp.Parse(e.Apply(at.Index, at.LogTime, [][]byte{move.Reset(slots)})[0])
+	reply, _, err := resp.Parse(e.Apply(at.Index, at.LogTime, [][]byte{movestate.Reset(slots)})[0])
 	if reply.IsError() {
 		return errors.New(reply.Str)
 	}

@@ -7,10 +7,10 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/machine"
-	"coordd/frontend/block"
+	blockstate "coordd/commands/state/block"
+	movestate "coordd/commands/state/move"
+	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/frontend/crossgroup"
-	"coordd/frontend/move"
-	"coordd/frontend/pubsub"
 	"coordd/raftfsm"
 	"coordd/server/internal/backup"
 	"coordd/server/internal/shards"
@@ -93,7 +93,7 @@ func seed(group int, r *backup.Reader, result *Restored, caches *shared.Copy) (r
 			}
 			first := forgetClients(e)
 			if r.Header.Resharded {
-				first = slices.Insert(first, 0, move.Reset(r.Ring.SlotsOf(group)))
+				first = slices.Insert(first, 0, movestate.Reset(r.Ring.SlotsOf(group)))
 			}
 			return first, nil
 		},
@@ -103,7 +103,7 @@ func seed(group int, r *backup.Reader, result *Restored, caches *shared.Copy) (r
 // forgetClients returns the log commands that drop all of a group's waiters, subscribers and open transactions.
 func forgetClients(e *commands.Engine) (cmds [][]byte) {
 	e.Inspect(0, func(tx *store.Tx) {
-		for _, args := range slices.Concat(block.ForgetAll(tx), pubsub.ForgetAll(tx), crossgroup.ForgetAll(tx)) {
+		for _, args := range slices.Concat(blockstate.ForgetAll(tx), pubsubstate.ForgetAll(tx), crossgroup.ForgetAll(tx)) {
 			cmds = append(cmds, commands.EncodeCommand(nil, 0, args))
 		}
 	})

@@ -2,14 +2,13 @@
 // the log: cluster and Sentinel ports, request budgets and the signals for backpressure. It needs no quorum.
 //
 // A node swaps its Status with each peer every second, and at once when it changes. Two nodes
-// that both have nothing to report stop asking. Release 0.2.0 has other queries; see legacy.go.
+// that both have nothing to report stop asking.
 package peerstatus
 
 import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -180,7 +179,7 @@ func (x *Exchange) peer(id string) peer {
 
 // Queries returns the handlers for raftfsm.Config.Queries.
 func (x *Exchange) Queries() map[string]raftfsm.QueryHandler {
-	return map[string]raftfsm.QueryHandler{statusQuery: x.serve, legacyPorts: x.serveLegacyPorts, legacyPressure: x.serveLegacyPressure}
+	return map[string]raftfsm.QueryHandler{statusQuery: x.serve}
 }
 
 func (x *Exchange) serve(from string, body []byte) ([]byte, error) {
@@ -296,15 +295,10 @@ func (x *Exchange) dropFormerBudgets() {
 
 func (x *Exchange) send(ctx context.Context, timeout time.Duration, own message, skip func(id string) bool) {
 	body, _ := json.Marshal(own) // numbers and strings always encode
-	var older []string
 	for _, r := range x.cfg.Raft.Query(ctx, timeout, statusQuery, body, skip) {
-		if errors.Is(r.Err, raftfsm.ErrUnknownQuery) {
-			older = append(older, r.Node.ID)
-		} else if r.Err == nil && x.receive(r.Node.ID, r.Reply) == nil {
+		if r.Err == nil && x.receive(r.Node.ID, r.Reply) == nil {
 			x.update(r.Node.ID, func(p *peer) { p.knows = own.Version })
 		}
 	}
-	if older != nil {
-		x.sendLegacy(ctx, timeout, own, func(id string) bool { return !slices.Contains(older, id) })
-	}
+
 }

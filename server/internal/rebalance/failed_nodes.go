@@ -11,7 +11,6 @@ import (
 	blockstate "coordd/commands/state/block"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/frontend/block"
-	"coordd/frontend/pubsub"
 	"coordd/internal/wait"
 	"coordd/server/internal/shards"
 )
@@ -46,7 +45,7 @@ func (m *Maintainer) DropFailedClients(ctx context.Context) {
 				switch {
 				case time.Since(d.seen) <= failureTimeout: // it may still put back what was popped for its clients
 					dropClients(ctx, group, id)
-				case !d.dropped[group.Raft.ID] || block.Knows(group.Engine, id, true) || pubsub.Knows(group.Engine, id):
+				case !d.dropped[group.Raft.ID] || block.Knows(group.Engine, id, true) || pubsubstate.Knows(group.Engine, id):
 					d.dropped[group.Raft.ID] = forgetStarts(ctx, group, id, everyStart) == nil
 				}
 			}
@@ -61,7 +60,7 @@ const (
 )
 
 func dropClients(ctx context.Context, group shards.Replica, node string) {
-	if block.Knows(group.Engine, node, false) || pubsub.Knows(group.Engine, node) {
+	if block.Knows(group.Engine, node, false) || pubsubstate.Knows(group.Engine, node) {
 		_ = forgetStarts(ctx, group, node, silentStarts) // the next check tries again
 	}
 }

@@ -17,7 +17,6 @@ import (
 	"coordd/ring"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/topology"
-	"coordd/store"
 )
 
 const (
@@ -103,17 +102,10 @@ func canonicalName(name string) string {
 }
 
 // Drain moves leadership away from a node, and keeps it away.
-func (m *Maintainer) Drain(id string) error { return m.setDrained(m.Raft.Drain, id) }
+func (m *Maintainer) Drain(id string) error { return m.change(m.Raft.Drain, id) }
 
 // Undrain reverts Drain.
-func (m *Maintainer) Undrain(id string) error { return m.setDrained(m.Raft.Undrain, id) }
-
-func (m *Maintainer) setDrained(set func(context.Context, string) error, id string) error {
-	if err := m.Raft.RequireVersion(store.FeatureV2); err != nil {
-		return cluster.RefusedError{Reason: "draining " + err.Error()}
-	}
-	return m.change(set, id)
-}
+func (m *Maintainer) Undrain(id string) error { return m.change(m.Raft.Undrain, id) }
 
 // Forget removes another node.
 func (m *Maintainer) Forget(id string) error { return m.change(m.Raft.Remove, id) }

@@ -26,7 +26,6 @@ import (
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/topology"
-	"coordd/store"
 )
 
 const (
@@ -42,8 +41,6 @@ type Raft interface {
 	IsDrained(node string) bool
 	Leads(group int) bool
 	ReadIndex(ctx context.Context, group int) error
-	RegistryFeatureVersion() int
-	RequireFeatureVersion(ctx context.Context, v int) error
 	Meta(name string) (string, bool)
 	SwapMeta(ctx context.Context, name, old, value string) (bool, error)
 	Query(ctx context.Context, timeout time.Duration, name string, request []byte, skip func(string) bool) []raftfsm.QueryResult
@@ -196,7 +193,6 @@ func (b *Rebalancer) health(id string) placement.Health {
 // placementState is the planner's input for a cluster that is to use at least that many groups.
 func (b *Rebalancer) placementState(current raftfsm.Placement, groups int) (state placement.Cluster, err error) {
 	state.Replicas = b.Replicas()
-	state.SpreadIdle = b.Raft.RegistryFeatureVersion() < store.FeatureV3
 	accounted := b.Raft.Removed()
 	for _, m := range b.Raft.Members() {
 		accounted = append(accounted, m.ID)

@@ -2,16 +2,13 @@ package rebalance
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
 
 	"coordd/frontend/cluster"
 	"coordd/internal/wait"
-	"coordd/raftfsm"
 	"coordd/server/internal/settings"
-	"coordd/store"
 )
 
 // replicasName names the number of replicas per group, in the registry and as a setting.
@@ -92,19 +89,10 @@ func (b *Rebalancer) SetReplicas(text string) error {
 	}
 }
 
-// requireSharding returns nil if replicas may be placed and slots moved: the cluster is at
-// feature version 2, and its users and settings are in the registry.
+// requireSharding returns nil if replicas may be placed and slots moved: the users and settings are in the registry.
 func (b *Rebalancer) requireSharding(ctx context.Context) error {
-	err := b.Raft.RequireFeatureVersion(ctx, store.FeatureV2)
-	if err != nil && !errors.Is(err, raftfsm.ErrUnavailable) {
-		return fmt.Errorf("sharding %w; every node must run this release with max-feature-version 2 or unset", err)
-	}
-	if err == nil {
-		err = b.Migrate(ctx)
-	}
-	if err != nil {
-		return fmt.Errorf("sharding is not available until the upgrade to feature version 2 is complete; "+
-			"check with coordd status that every group has a leader, and try again: %w", err)
+	if err := b.Migrate(ctx); err != nil {
+		return fmt.Errorf("sharding is not available yet; check with coordd status that every group has a leader, and try again: %w", err)
 	}
 	return nil
 }

@@ -14,7 +14,6 @@ import (
 	"coordd/server/internal/logged"
 	"coordd/server/internal/reshard"
 	"coordd/server/internal/shards"
-	"coordd/store"
 )
 
 // CrossSlotQuery is the peer query for a node's counts of commands that span slots.
@@ -133,13 +132,13 @@ func (r *Resharder) countCrossSlot(ctx context.Context, p *reshardplan.Preview) 
 			p.CrossSlot[i].Example = c.Keys[:]
 		}
 	}
-	p.CrossSlot = limitUndeclared(p.CrossSlot, r.RegistryFeatureVersion() >= store.FeatureV3)
+	p.CrossSlot = limitUndeclared(p.CrossSlot)
 	slices.SortStableFunc(p.CrossSlot, func(a, b reshardplan.CrossSlot) int { return cmp.Compare(b.Count, a.Count) })
 }
 
 // limitUndeclared leaves out the scripts with undeclared keys that must have come from plain
-// connections, where they work at feature version 3.
-func limitUndeclared(sums []reshardplan.CrossSlot, v3 bool) []reshardplan.CrossSlot {
+// connections, where they work.
+func limitUndeclared(sums []reshardplan.CrossSlot) []reshardplan.CrossSlot {
 	var strict uint64
 	for i, sum := range sums {
 		if sum.Command == session.StrictScripts {
@@ -147,7 +146,7 @@ func limitUndeclared(sums []reshardplan.CrossSlot, v3 bool) []reshardplan.CrossS
 		}
 	}
 	for i, sum := range sums {
-		if v3 && sum.Command == session.UndeclaredKeys {
+		if sum.Command == session.UndeclaredKeys {
 			sums[i].Count = min(sum.Count, strict)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	movestate "coordd/commands/state/move"
 	"coordd/frontend/crossgroup"
 	"coordd/frontend/move"
 	"coordd/internal/wait"
@@ -98,7 +99,7 @@ func (d Driver) awaitObsolete(ctx context.Context, p Plan) {
 func (d Driver) abortOnCancel(ctx context.Context, id uint64) {
 	for wait.Sleep(ctx, pollInterval) {
 		if p, ok := d.current(id); ok && p.Cancelled && d.Cluster.Sync(ctx) == nil {
-			if err := d.move(p).Abort(ctx); err == nil || errors.Is(err, move.ErrReleased) {
+			if err := d.move(p).Abort(ctx); err == nil || errors.Is(err, movestate.ErrReleased) {
 				return
 			}
 		}
@@ -125,7 +126,7 @@ func (d Driver) execute(ctx context.Context, p Plan) (err error) {
 		}
 	}
 	switch err = m.Transfer(ctx); {
-	case errors.Is(err, move.ErrAborted):
+	case errors.Is(err, movestate.ErrAborted):
 		err = m.Abort(ctx) // the destination may not have heard of it yet
 	case err == nil:
 		if err = d.publish(ctx, p); err == nil {

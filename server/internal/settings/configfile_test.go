@@ -111,7 +111,7 @@ func TestServiceLinksAreNotSettings(t *testing.T) {
 			environ = append(environ, d.Variable+"=tcp://192.0.2.1:7000")
 		}
 	}
-	if values, err := FromCommandLine(nil, environ); len(values) > 0 || err != nil {
+	if values, err := FromProcess(nil, environ, ""); len(values) > 0 || err != nil {
 		t.Errorf("got %v, %v", values, err)
 	}
 }

@@ -580,7 +580,7 @@ func parseSettings(args []string, environ ...string) (Settings, error) {
 	for pair := range slices.Chunk(args, 2) {
 		flags[strings.TrimPrefix(pair[0], "--")] = pair[1]
 	}
-	values, err := FromCommandLine(flags, environ)
+	values, err := FromProcess(flags, environ, "")
 	if err != nil {
 		return Settings{}, err
 	}

@@ -99,14 +99,9 @@ func (v Values) overlay(top Values) {
 	}
 }
 
-// FromCommandLine merges flags, environment variables and the config file, in that
-// order of precedence. An empty variable counts as unset.
-func FromCommandLine(flags map[string]string, environ []string) (Values, error) {
-	return FromProcess(flags, environ, "")
-}
-
-// FromProcess is FromCommandLine with lines from standard input, which follow the config
-// file. With an error it still returns the values that it could read.
+// FromProcess merges flags, environment variables and the config file, in that order of precedence. An empty
+// variable counts as unset. input is lines from standard input, which follow the config file.
+// With an error it still returns the values that it could read.
 func FromProcess(flags map[string]string, environ []string, input string) (Values, error) {
 	variables, given := Values{}, Values{}
 	for _, row := range declaredRows() {

@@ -13,12 +13,12 @@ import (
 // Names of the calls to a group's leader. They are on the wire and never change.
 const (
 	viewCall      = "shards.view"
-	tryViewCall   = "shards.try-view" // from feature version 6
+	tryViewCall   = "shards.try-view"
 	readIndexCall = "shards.read-index"
 	pollCall      = "shards.poll"
 	chunkCall     = "shards.chunk"
 
-	earlyRepliesCall = "shards.early-replies" // from feature version 6
+	earlyRepliesCall = "shards.early-replies"
 )
 
 // A large reply travels in chunks, because it shares its connection with other calls. Each

@@ -16,8 +16,6 @@ import (
 // retryPause separates attempts while a replica opens or closes.
 const retryPause = 2 * time.Millisecond
 
-var _ submit.Log = (*group)(nil)
-
 // group implements shard.Group.
 type group struct {
 	cluster *Cluster
@@ -68,10 +66,6 @@ func (g *group) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 	return g.Submit(ctx, cmds, submit.Options{}).Wait()
 }
 
-func (g *group) ProposeNotify(ctx context.Context, cmds [][]byte, queued func()) ([][]byte, error) {
-	return submit.Notify(ctx, g, cmds, submit.Options{}, queued)
-}
-
 func (g *group) Engine() *commands.Engine {
 	if r := g.source.Load(); r != nil {
 		return r.engine
@@ -79,7 +73,6 @@ func (g *group) Engine() *commands.Engine {
 	return nil
 }
 
-// Loaded is for shard.Loaded.
 func (g *group) Loaded() bool {
 	_, log := g.local()
 	return log != nil && log.Loaded() && g.cluster.cfg.MayReadStale(g.id)

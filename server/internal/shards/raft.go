@@ -164,7 +164,7 @@ func (r *Raft) RequestContext() (context.Context, context.CancelFunc) {
 
 // NoLeader is the reply to a command whose RequestContext has ended.
 func (r *Raft) NoLeader() resp.Reply {
-	return resp.Error(session.NoLeaderOrQuorum(r.RequestTimeout, r))
+	return resp.Error(session.NoLeader(r.RequestTimeout, r))
 }
 
 // RequireVersion returns why the cluster has not reached a feature version, or nil.

@@ -2,7 +2,6 @@ package shards
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"coordd/commands"
@@ -11,28 +10,20 @@ import (
 	"coordd/internal/submit"
 	"coordd/internal/varint"
 	"coordd/raftfsm"
-	"coordd/store"
 )
 
 // announceStall passes a notice to all groups, if this node leads the stalled one.
 func (c *Cluster) announceStall(stalled int, notice stall.Notice) {
 	raft := c.raft.Load()
-	if raft == nil || raft.RegistryFeatureVersion() < store.FeatureV4 {
+	if raft == nil {
 		return
 	}
 	log := raft.Group(uint32(stalled))
 	if log == nil || !log.Leads() {
 		return
 	}
-	args, pauses := notice.Postpone(), log.FeatureVersion() < store.FeatureV6
-	if pauses {
-		args = notice.Pause()
-	}
-	cmds := [][]byte{commands.EncodeCommand(nil, 0, args)}
+	cmds := [][]byte{commands.EncodeCommand(nil, 0, notice.Postpone())}
 	for id := First; id <= c.Map().Groups; id++ {
-		if pauses && id == stalled { // it takes the stall for an outage
-			continue
-		}
 		submit.Post(context.Background(), raft.Route(uint32(id)), renewal.Timeout, cmds, submit.Options{Renewal: true})
 	}
 }
@@ -66,9 +57,6 @@ func (g *group) awaitEarly(ctx context.Context, cmds [][]byte, future submit.Fut
 
 // earlyReplies asks the leader for commands.Engine.EarlyReply, since this node's replica may be behind or missing.
 func (g *group) earlyReplies(ctx context.Context, cmds [][]byte) ([][]byte, error) {
-	if g.cluster.raft.Load().FeatureVersion() < store.FeatureV6 {
-		return slices.Repeat([][]byte{[]byte(renewal.CommittedWire)}, len(cmds)), nil
-	}
 	var body []byte
 	for _, cmd := range cmds {
 		body = varint.AppendBytes(body, cmd)
@@ -84,15 +72,10 @@ func (g *group) earlyReplies(ctx context.Context, cmds [][]byte) ([][]byte, erro
 	return replies, in.Err
 }
 
-var errNotRaised = errors.New("the group may not know these renewals yet")
-
 func (c *Cluster) serveEarlyReplies(_ context.Context, log *raftfsm.Group, _ string, body []byte) (replies []byte, err error) {
 	r, err := c.replicaOf(log)
 	if err != nil {
 		return nil, err
-	}
-	if log.FeatureVersion() < store.FeatureV6 {
-		return nil, errNotRaised
 	}
 	in := varint.Reader{Rest: body}
 	for in.More() {

@@ -14,7 +14,6 @@ import (
 	"coordd/internal/varint"
 	"coordd/raftfsm"
 	"coordd/resp"
-	"coordd/store"
 )
 
 func (g *group) View(ctx context.Context, cmds [][]byte) (replies []resp.Reply, err error) {
@@ -57,9 +56,6 @@ func isBehindBacklog(r resp.Reply) bool { return r.IsError() && r.Str == behindB
 // forwardReads runs reads at the leader. One that must wait for a backlog is sent again in separate
 // batches, so that it delays no other caller. Those after it go with it, which keeps their order.
 func (g *group) forwardReads(ctx context.Context, cmds [][]byte) ([]resp.Reply, error) {
-	if g.cluster.raft.Load().RegistryFeatureVersion() < store.FeatureV6 {
-		return g.views.read(ctx, cmds)
-	}
 	replies, err := g.tryViews.read(ctx, cmds)
 	first := slices.IndexFunc(replies, isBehindBacklog)
 	if err != nil || first < 0 {

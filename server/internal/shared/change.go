@@ -90,8 +90,7 @@ func (s *State) changeSettings(ctx context.Context, args []string) (err error) {
 	return nil
 }
 
-// Migrate moves the users and settings to the registry, unless they are there. Groups 0
-// and 1 must be at feature version 2.
+// Migrate moves the users and settings to the registry, unless they are there.
 func (s *State) Migrate(ctx context.Context) error {
 	if s.tables.Exist() {
 		return nil

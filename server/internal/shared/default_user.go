@@ -11,7 +11,6 @@ import (
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/server/internal/shards"
-	"coordd/store"
 )
 
 // PendingDefaultQuery asks a node for a default user that the cluster has yet to remember.
@@ -36,7 +35,7 @@ type DefaultUser struct {
 // bootstrapped says that it has just created the cluster with them.
 func (d *DefaultUser) AskPeers(ctx context.Context, bootstrapped bool) {
 	users := d.state.Users
-	if !d.mayRemember() || users.DefaultUser(false).Source != defaultuser.None {
+	if users.DefaultUser(false).Source != defaultuser.None {
 		return
 	}
 	limit := restartWait
@@ -61,23 +60,17 @@ func (d *DefaultUser) AskPeers(ctx context.Context, bootstrapped bool) {
 
 // mayAnswerSoon is true of a node that has not heard of the bootstrap yet.
 func mayAnswerSoon(r raftfsm.QueryResult) bool {
-	return r.Err != nil && !errors.Is(r.Err, raftfsm.ErrUnknownQuery) && !errors.Is(r.Err, syscall.ECONNREFUSED)
+	return r.Err != nil && !errors.Is(r.Err, syscall.ECONNREFUSED)
 }
 
 // ServePending answers PendingDefaultQuery. The caller's registry may lag, so it also gets a default
 // user that the cluster has already.
 func (d *DefaultUser) ServePending(string, []byte) ([]byte, error) {
 	user := d.state.Users.DefaultUser(false)
-	if !d.mayRemember() || user.Rules == defaultuser.OpenRules || user.Source == defaultuser.Pending {
+	if user.Rules == defaultuser.OpenRules || user.Source == defaultuser.Pending {
 		return nil, nil
 	}
 	return []byte(user.Rules), nil
-}
-
-// mayRemember is false while this node holds the cluster at a feature version that remembers no default user.
-func (d *DefaultUser) mayRemember() bool {
-	limit := d.state.cfg.Live.Int("max-feature-version")
-	return limit == 0 || limit >= store.FeatureV5
 }
 
 // ForgetIfAlone lets a cluster of one node drop its password with the setting.
@@ -103,8 +96,7 @@ func (d *DefaultUser) Remember(ctx context.Context) {
 		return
 	}
 	for s.Users.DefaultUser(false).Remember {
-		done := s.raft.FeatureVersion() >= store.FeatureV5 && s.Users.RememberDefault()
-		if done || !wait.Sleep(ctx, migrateInterval) {
+		if s.Users.RememberDefault() || !wait.Sleep(ctx, migrateInterval) {
 			return
 		}
 	}

@@ -1,7 +1,7 @@
 // Package shared keeps the users and settings that all nodes of a cluster have in common.
 //
 // The node that receives ACL SETUSER evaluates it and proposes the result as a compare-and-swap,
-// so releases with different command tables cannot diverge. At feature version 1 the first data
+// so releases with different command tables cannot diverge. In a new cluster, and in the oldest data, the first data
 // group stores the result, and later the registry. The migration has two idempotent steps that
 // any node can repeat: a log entry seals group 1's copy, and one registry change stores it.
 // Versions continue from group 1's log indexes, so a node keeps the newest from either log.
@@ -28,7 +28,6 @@ import (
 	"coordd/internal/wait"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
-	"coordd/store"
 )
 
 // Config connects a State to its node.
@@ -106,7 +105,7 @@ func (s *State) Run(ctx context.Context) {
 	defer renewals.Wait()
 	renewals.Go(func() { s.Lease.Run(ctx) })
 	for running := true; running && !s.tables.Exist(); running = wait.Sleep(ctx, migrateInterval) {
-		if s.raft.Leads(shards.First) && s.raft.FeatureVersion() >= store.FeatureV2 {
+		if s.raft.Leads(shards.First) {
 			attempt, cancel := context.WithTimeout(ctx, s.raft.RequestTimeout)
 			_ = s.Migrate(attempt) // repeated in the next round
 			cancel()

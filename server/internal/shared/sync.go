@@ -3,7 +3,6 @@ package shared
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"slices"
 
 	"coordd/frontend/acl"
@@ -74,7 +73,7 @@ func (s *State) syncPeers(awaitUnreachable bool) {
 }
 
 func (s *State) mayHoldOldLease(r raftfsm.QueryResult) bool {
-	return r.Err != nil && !errors.Is(r.Err, raftfsm.ErrUnknownQuery) && !s.raft.IsDown(r.Node.ID)
+	return r.Err != nil && !s.raft.IsDown(r.Node.ID)
 }
 
 // ServeSync answers SyncQuery.

@@ -32,12 +32,8 @@ import (
 	"coordd/store"
 )
 
-const (
-	// downTimeout applies to nodes known to be down, so that they delay reports less.
-	downTimeout = 250 * time.Millisecond
-	// releaseWithoutQueries is the only release that does not know health.Query.
-	releaseWithoutQueries = "0.1.0"
-)
+// downTimeout applies to nodes known to be down, so that they delay reports less.
+const downTimeout = 250 * time.Millisecond
 
 // Reporter describes a node. Only ServeHealth may be called before the node has started.
 type Reporter struct {
@@ -109,7 +105,7 @@ func (r *Reporter) Health(ctx context.Context) health.Report {
 			skip := func(id string) bool { return slices.Contains(down, id) != isDown }
 			for _, result := range r.Raft.Query(ctx, timeout, health.Query, nil, skip) {
 				wg.Go(func() {
-					h, failure := r.peerHealth(result, own)
+					h, failure := r.peerHealth(result)
 					add(result.Node, h, failure)
 				})
 			}
@@ -218,7 +214,7 @@ func (r *Reporter) outsideView(group int, assigned []string) health.View {
 func (r *Reporter) groupView(g *raftfsm.Group) health.View {
 	s := g.Status()
 	v := health.View{Leads: g.Leads(), Term: s.Term, Commit: max(s.Commit, s.Applied), Applied: s.Applied, Members: map[string]health.Peer{}}
-	if _, err := g.AskApplied(raftfsm.Member{ID: r.Raft.ID()}); err != nil {
+	if _, err := r.Raft.Route(int(g.ID)).AskApplied(raftfsm.Member{ID: r.Raft.ID()}); err != nil {
 		v.Fault = err.Error()
 	}
 	for _, m := range s.Servers {
@@ -232,7 +228,7 @@ func (r *Reporter) groupView(g *raftfsm.Group) health.View {
 }
 
 // peerHealth decodes a node's answer, or says why there is none.
-func (r *Reporter) peerHealth(result raftfsm.QueryResult, own nodeHealth) (h nodeHealth, failure string) {
+func (r *Reporter) peerHealth(result raftfsm.QueryResult) (h nodeHealth, failure string) {
 	err := result.Err
 	if err == nil {
 		err = json.Unmarshal(result.Reply, &h)
@@ -240,38 +236,10 @@ func (r *Reporter) peerHealth(result raftfsm.QueryResult, own nodeHealth) (h nod
 	switch {
 	case err == nil:
 		return h, ""
-	case errors.Is(err, raftfsm.ErrUnknownQuery):
-		return r.oldPeerHealth(result.Node, own), ""
 	case errors.Is(err, context.DeadlineExceeded):
 		return nodeHealth{}, fmt.Sprintf("no answer for %v", max(r.Raft.Silent(result.Node.ID), health.QueryTimeout).Round(time.Second))
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return nodeHealth{}, "connection refused"
 	}
 	return nodeHealth{}, err.Error()
-}
-
-// oldPeerHealth describes a node that reports only its applied indexes. Where it leads,
-// the term and configuration are those that this node has from it.
-func (r *Reporter) oldPeerHealth(m raftfsm.Member, own nodeHealth) nodeHealth {
-	h := nodeHealth{Version: releaseWithoutQueries, MaxFeatureVersion: store.FeatureV1, Groups: map[int]health.View{}}
-	var mu sync.Mutex // guards h.Groups
-	var wg sync.WaitGroup
-	for id, local := range own.Groups {
-		wg.Go(func() {
-			g := r.Raft.Route(id)
-			applied, err := g.AskApplied(m)
-			v := health.View{Applied: applied}
-			if err != nil {
-				v.Fault = err.Error()
-			}
-			if leader, term := g.Leader(); leader == m.ID {
-				v.Leads, v.Term, v.Commit, v.Members = true, term, max(applied, local.Commit), local.Members
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			h.Groups[id] = v
-		})
-	}
-	wg.Wait()
-	return h
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/frontend/changes"
-	"coordd/frontend/lease"
+	changesstate "coordd/commands/state/changes"
+	leasestate "coordd/commands/state/lease"
 	"coordd/internal/health"
 	"coordd/server/internal/metrics"
 	"coordd/server/internal/shards"
@@ -81,8 +81,8 @@ func (r *Reporter) KeyCounters() map[int]metrics.CountFunc {
 		counters[replica.ID] = func(proceed func() bool) (commands.Totals, bool) {
 			t, complete := replica.Engine.TotalsWithPrefix(r.Settings.DNSPrefix, proceed)
 			replica.Engine.Inspect(0, func(tx *store.Tx) {
-				t.Leases = lease.Count(tx)
-				t.Watches, t.HistoryBytes = changes.Usage(tx)
+				t.Leases = leasestate.Count(tx)
+				t.Watches, t.HistoryBytes = changesstate.Usage(tx)
 				_, t.OnceSessions, t.OnceBytes = commands.OnceUsage(tx)
 			})
 			return t, complete

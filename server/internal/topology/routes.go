@@ -16,8 +16,7 @@ var routesUsage = syntax.NewUsage("routes", "[epoch [UNORDERED]]", nil)
 
 // Routes answers ROUTES, by which the client packages send writes to the leaders.
 type Routes struct {
-	View           *View
-	FeatureVersion func() int
+	View *View
 	// Events returns the classes of keyspace events that are published.
 	Events func() commands.EventClass
 	// Process returns what the next client IDs of another node have above their counter, or 0 if it should get no routes.
@@ -77,11 +76,11 @@ func groupsOfSlots(r ring.Ring) string {
 func (r Routes) mayRoute(c *commands.Client) bool {
 	s := r.View.Settings
 	onClusterPort := c.Scope() != nil && s.Redirect == "no"
-	return !onClusterPort && s.Reads != "stale" && r.FeatureVersion() >= store.FeatureV7
+	return !onClusterPort && s.Reads != "stale"
 }
 
 // writesCauseEvents reports whether a client's writes publish. Messages from several groups keep their order only on one
-// connection. That matters to callers without UNORDERED, such as the packages of 0.7.0, which route a program's own writes.
+// connection. That matters to callers without UNORDERED, which may route a program's own writes.
 func (r Routes) writesCauseEvents() bool {
 	const channels = commands.EventsByKey | commands.EventsByName | commands.SubkeyChannels
 	return r.Events()&^(channels|commands.ExpiredEvents|commands.EvictedEvents|commands.MissEvents) != 0

@@ -39,11 +39,8 @@ type Status struct {
 }
 
 // StatusOf reports the state of trimming; ok is false at feature version 1.
-func StatusOf(tx *store.Tx) (status Status, ok bool) {
-	if tx.FeatureVersion() < store.FeatureV2 {
-		return Status{}, false
-	}
-	return Status{Limit: fenceLimit(tx), Backlog: fenceRecordsOf(tx).backlog()}, true
+func StatusOf(tx *store.Tx) Status {
+	return Status{Limit: fenceLimit(tx), Backlog: fenceRecordsOf(tx).backlog()}
 }
 
 // Trim is the handler of logcmd.FenceTrim, which sets a group's limit. Without an argument it only

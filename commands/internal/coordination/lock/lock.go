@@ -14,7 +14,7 @@ import (
 // able to renew when memory is short.
 var Specs = handler.WithUsage([]core.Spec{
 	{
-		Name: "lock", Arity: -4, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.Acquires | trait.Renews, EarlySince: earlySince, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: lock,
+		Name: "lock", Arity: -4, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.Acquires | trait.Renews, TakesEarly: takesEarly, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: lock,
 		Renewal: &core.Renewal{TTLAt: 3, Lost: handler.MemberLost},
 		Syntax:  "name owner ttl-ms [WAIT ms] [SHARED | PERMITS n] [TOKEN token [EXCLUSIVE] [EARLY | DETACH]]",
 		Summary: "Acquires or renews a lock with a TTL and returns its fencing token. WAIT blocks in FIFO order (0: no timeout). TOKEN only renews.",
@@ -138,14 +138,10 @@ func holderFields(tx *store.Tx, held *store.Lock, h store.Holder) []resp.Reply {
 	return fields
 }
 
-// earlySince allows EARLY after "LOCK key owner ttl TOKEN token [EXCLUSIVE]".
-func earlySince(args []string) int {
-	switch {
-	case len(args) < 6 || !handler.IsKeyword(args[4], "TOKEN"):
-	case len(args) == 6:
-		return store.FeatureV5
-	case len(args) == 7 && handler.IsKeyword(args[6], "EXCLUSIVE"):
-		return store.FeatureV6
+// takesEarly allows EARLY after a renewal by token.
+func takesEarly(args []string) bool {
+	if len(args) < 6 || !handler.IsKeyword(args[4], "TOKEN") {
+		return false
 	}
-	return 0
+	return len(args) == 6 || len(args) == 7 && handler.IsKeyword(args[6], "EXCLUSIVE")
 }

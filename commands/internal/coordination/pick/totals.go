@@ -36,11 +36,6 @@ func (t Totals) Unhealthy(yield func(health string, n int) bool) {
 // Up returns the number of members that can be picked.
 func (t Totals) Up() int { return t.members[stateUp] }
 
-// AddPage is AddSelected for all pools, without a prefix.
-func (t *Totals) AddPage(tx *store.Tx, cursor uint64, count int) (next uint64) {
-	return t.AddSelected(tx, Selection{Pattern: "*"}, cursor, count)
-}
-
 // AddSelected adds the selected pools on a page of a database.
 func (t *Totals) AddSelected(tx *store.Tx, selected Selection, cursor uint64, count int) (next uint64) {
 	return Summarize(tx, selected, cursor, count, func(s Summary) {

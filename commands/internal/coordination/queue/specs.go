@@ -29,7 +29,7 @@ var Specs = handler.WithUsage([]core.Spec{
 	{
 		Name: "extend", Arity: 5, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: extend,
 		Renewal:      &core.Renewal{TTLAt: 4, Lost: handler.MemberLost},
-		EarlySince:   func([]string) int { return store.FeatureV5 },
+		TakesEarly:   func([]string) bool { return true },
 		Syntax:       "list ticket <PX ms | ALONE ms | CONCURRENT ms> [EARLY]",
 		OptionsSince: map[string]int{"ALONE": store.FeatureV7, "CONCURRENT": store.FeatureV8},
 		Summary:      "Resets the timeout of a reservation.",

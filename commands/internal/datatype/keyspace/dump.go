@@ -4,9 +4,9 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/datatype/streams"
 	"coordd/commands/internal/handler"
+	"coordd/internal/rdb"
 	"coordd/resp"
 	"coordd/store"
-	"coordd/store/rdb"
 )
 
 // dump serializes a value in Redis's format. The format cannot hold the TTLs or DOWN

@@ -35,7 +35,7 @@ var MemberExpirySpecs = []core.Spec{
 	{
 		Name: "pexpiremember", Arity: 4, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: pexpireMember,
 		Renewal:      &core.Renewal{TTLAt: 3, Lost: handler.MemberLost},
-		EarlySince:   earlyWithLease,
+		TakesEarly:   earlyWithLease,
 		Syntax:       "key member milliseconds [LEASE id [EARLY]]",
 		OptionsSince: map[string]int{"LEASE": store.FeatureV6},
 		Summary:      "Sets or renews the TTL of a set, sorted set or hash member in milliseconds.",
@@ -99,11 +99,8 @@ func expireMember(tx *store.Tx, args []string) resp.Reply {
 var errLeaseOption = resp.Error("ERR LEASE takes the ID of a lease, or 0 for none")
 
 // earlyWithLease allows EARLY after the option LEASE.
-func earlyWithLease(args []string) int {
-	if len(args) > 4 && handler.IsKeyword(args[4], "LEASE") {
-		return store.FeatureV6
-	}
-	return 0
+func earlyWithLease(args []string) bool {
+	return len(args) > 4 && handler.IsKeyword(args[4], "LEASE")
 }
 
 // pexpireMember with LEASE changes only a member of that lease, so a late heartbeat spares a successor.

@@ -8,9 +8,9 @@ import (
 	"coordd/commands/internal/datatype/zsets"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/rdb"
 	"coordd/resp"
 	"coordd/store"
-	"coordd/store/rdb"
 )
 
 // restoreOptions are the options of RESTORE.

@@ -1,8 +1,8 @@
 package streams
 
 import (
+	"coordd/internal/rdb"
 	"coordd/store"
-	"coordd/store/rdb"
 )
 
 // Dump is a stream as DUMP writes it.

@@ -9,8 +9,8 @@ import (
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/internal/errs"
 	"coordd/commands/transcript"
+	"coordd/internal/rdb"
 	"coordd/resp"
-	"coordd/store/rdb"
 )
 
 // A stream goes to a Redis and comes back with all that its groups know. What the

@@ -12,7 +12,6 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/txn"
-	"coordd/store"
 )
 
 // Tracker notifies clients when keys change that they may have cached.
@@ -45,7 +44,6 @@ type NodeTracker interface {
 // Reads holds the reads of one connection that are not announced yet.
 type Reads struct {
 	Tracker NodeTracker
-	Cluster interface{ FeatureVersion() int }
 	Client  *commands.Client
 	State   *commands.ClientState
 
@@ -60,14 +58,6 @@ type read struct {
 
 // Active reports whether the client tracks keys.
 func (r *Reads) Active() bool { return r.State.Tracking.On }
-
-// Scripts returns nil unless the client tracks, and scripts report what they read.
-func (r *Reads) Scripts() ScriptTracker {
-	if !r.State.Tracking.On || r.Cluster.FeatureVersion() < store.FeatureV3 {
-		return nil
-	}
-	return r.Tracker
-}
 
 // Add collects the keys of a command that is about to run. For EXEC, queue is its transaction.
 func (r *Reads) Add(number uint64, spec *commands.Spec, args []string, queue []txn.Command) {
@@ -96,7 +86,7 @@ func (r *Reads) add(number uint64, spec *commands.Spec, args []string) {
 	}
 	t := r.State.Tracking
 	next := read{number: number, cached: !t.BCast && !(t.OptIn && !t.Caching) && !(t.OptOut && t.Caching)}
-	if !spec.Is(trait.Script) || r.Scripts() == nil {
+	if !spec.Is(trait.Script) {
 		for i := range spec.Keys.In(args) {
 			next.keys = append(next.keys, args[i])
 		}

@@ -28,9 +28,6 @@ const (
 	PartlyApplied  = "UNKNOWN this write was applied to some of its keys only: no leader could be reached for the others"
 )
 
-// NoLeader returns the error text for a request that no leader accepted within the timeout.
-func NoLeader(timeout time.Duration) string { return Classifier{Timeout: timeout}.NoLeader() }
-
 // Quorum is session.Quorum.
 type Quorum interface{ LostQuorum() string }
 
@@ -41,7 +38,8 @@ type Classifier struct {
 	Quorum      Quorum        // may be nil
 }
 
-// NoLeader is the function of that name, with the cause if it is known. Clients match the first three words.
+// NoLeader returns the error text for a request that no leader accepted within the timeout, with the cause if it is
+// known. Clients match the first three words.
 func (c Classifier) NoLeader() string {
 	seconds := strconv.FormatFloat(c.Timeout.Seconds(), 'f', -1, 64)
 	cause := cmp.Or(c.lostQuorum(), "it is unreachable or overloaded")

@@ -8,6 +8,7 @@ import (
 	"coordd/commands"
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/shard"
+	"coordd/frontend/testnode"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/ring"
@@ -36,7 +37,7 @@ func (s *echoSender) Send(calls ...Call) (results []Result) {
 }
 
 func TestOnlyRefusedKeysAreSentAgain(t *testing.T) {
-	cluster := shard.Fixed(make([]shard.Group, 2), func(slot uint16) int { return int(slot) / 8192 })
+	cluster := testnode.Fixed(make([]shard.Group, 2), func(slot uint16) int { return int(slot) / 8192 })
 	p, run := &Planner{Router: &routing.Router{Node: &routing.Node{Cluster: cluster, HasLeader: func(int) bool { return true }}}}, &echoSender{}
 	p.Refresh()
 	mget := p.Run(run, &commands.Spec{Flags: commands.Read}, []string{"MGET", "a", "b", "{a}2"}, nil)

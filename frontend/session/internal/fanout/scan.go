@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"coordd/commands"
-	"coordd/frontend/shard"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/ring"
@@ -19,8 +18,8 @@ const remotePages = 16
 // so a cursor means the same on every node and under every slot map.
 type scanWalk struct {
 	command
-	scanScope
-	from uint64 // position
+	slots slots.Set // that the scan has had from its first call on
+	from  uint64    // position
 }
 
 // scanPage is what is left of a group's reply. It may reach across other groups' slots.
@@ -34,7 +33,7 @@ type scanPage struct {
 func (c command) scan() resp.Reply {
 	c.args = slices.Clone(c.args)
 	w := &scanWalk{command: c}
-	w.scanScope, w.from = c.decodeCursor()
+	w.slots, w.from = c.decodeCursor()
 	if w.from >= scanEnd {
 		return w.invalid()
 	}
@@ -48,7 +47,7 @@ func (c command) scan() resp.Reply {
 		group := w.Owner(slot)
 		switch page := pages[group]; {
 		case !w.slots.Has(slot):
-			position = w.after(slot)
+			position = after(slot)
 		case page != nil && !page.covered.Has(slot):
 			if err := w.Await(group, commands.WrongGroup()); err != nil {
 				return w.Failures.Reply(err, false)
@@ -57,10 +56,10 @@ func (c command) scan() resp.Reply {
 		case page != nil && position < page.next:
 			keys = page.take(keys, slot)
 			if position = page.next; position>>slotShift > uint64(slot) {
-				position = w.after(slot)
+				position = after(slot)
 			}
 		case page != nil && (len(keys) > 0 || remote >= remotePages) && position>>cursorShift != w.from>>cursorShift:
-			return scanReply(w.encodeCursor(&w.scanScope, position), keys)
+			return scanReply(w.encodeCursor(&w.slots, position), keys)
 		default:
 			var failure resp.Reply
 			if pages[group], failure = w.fetch(group, position); failure.IsError() {
@@ -90,23 +89,17 @@ func scanReply(cursor uint64, found []resp.Reply) resp.Reply {
 
 // fetch reads a group's page from a position on.
 func (w *scanWalk) fetch(group int, position uint64) (page *scanPage, failure resp.Reply) {
-	v1, shift := w.IsV1(group), cursorShift
-	if v1 {
-		shift = 0
-	}
-	w.args[1] = strconv.FormatUint(position>>shift, 10)
+	w.args[1] = strconv.FormatUint(position>>cursorShift, 10)
 	covered, reply := w.readSlots(group)
 	page = &scanPage{covered: covered, next: scanEnd}
 	switch {
-	case v1 != w.IsV1(group): // the form of its cursors has changed meanwhile
-		return w.fetch(group, position)
 	case covered.Len() == 0:
 		return page, failure
 	case reply.IsError():
 		return nil, reply
 	}
 	if next, _ := strconv.ParseUint(reply.Elems[0].Str, 10, 64); next != 0 {
-		page.next = next << shift
+		page.next = next << cursorShift
 	}
 	page.keys = reply.Elems[1].Elems
 	return page, failure
@@ -125,26 +118,5 @@ func (p *scanPage) take(keys []resp.Reply, slot uint16) []resp.Reply {
 	return keys
 }
 
-// after returns the first position of the slot that the walk visits after slot.
-func (w *scanWalk) after(slot uint16) uint64 {
-	if w.v1 {
-		return uint64(nextSlotV1(w.Map, slot)) << slotShift
-	}
-	return uint64(slot+1) << slotShift
-}
-
-// nextSlotV1 returns the slot that SCAN visits next at feature version 1, or ring.Slots.
-// It finishes one group before the next, and takes groups in the order of their first slots.
-func nextSlotV1(l *shard.Map, slot uint16) uint16 {
-	group := l.Owner(slot)
-	for slot++; slot < ring.Slots; slot++ {
-		if l.Owner(slot) == group {
-			return slot
-		}
-	}
-	var seen commands.GroupSet
-	for slot = 0; slot < ring.Slots && (!seen.Has(group) || seen.Has(l.Owner(slot))); slot++ {
-		seen |= 1 << l.Owner(slot)
-	}
-	return slot
-}
+// after returns the first position of the next slot.
+func after(slot uint16) uint64 { return uint64(slot+1) << slotShift }

@@ -222,17 +222,15 @@ func (p *Planner) RunAll(s Sender, spec *commands.Spec, all [][]string) (replies
 
 func (c command) slotCalls(left slots.Set) (calls []Call) {
 	for g, owned := range c.Owned {
-		set, text, call := left.Intersect(owned), c.Texts[g], Call{g, c.spec, c.args}
+		set, text := left.Intersect(owned), c.Texts[g]
 		if set.Len() == 0 {
 			continue
 		}
 		if set != owned {
 			text = set.String()
 		}
-		if c.Epoch > 0 || !c.IsV1(g) {
-			call.Spec, call.Args = c.onSlots(text)
-		}
-		calls = append(calls, call)
+		spec, args := c.onSlots(text)
+		calls = append(calls, Call{g, spec, args})
 	}
 	return calls
 }

@@ -10,7 +10,6 @@ import (
 	"coordd/commands/trait"
 	"coordd/frontend/shard"
 	"coordd/ring"
-	"coordd/store"
 )
 
 // Node is the routing state that all connections share. It is safe for concurrent use.
@@ -32,13 +31,6 @@ func (n *Node) Current() *Layout {
 		n.layout.Store(l)
 	}
 	return l
-}
-
-// IsV1 reports whether a group is at feature version 1. Such a group is on every node, and its
-// slots cannot move.
-func (n *Node) IsV1(group int) bool {
-	e := n.Cluster.Group(group).Engine()
-	return e != nil && e.FeatureVersion() == store.FeatureV1
 }
 
 // WithLeader returns those of groups that have a leader. All of them must exist.

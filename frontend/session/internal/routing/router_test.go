@@ -8,11 +8,12 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/frontend/shard"
+	"coordd/frontend/testnode"
 )
 
 // newRouter has three groups, of which the second has no leader.
 func newRouter() *Router {
-	cluster := shard.Fixed(make([]shard.Group, 3), func(slot uint16) int { return int(slot) / 6000 })
+	cluster := testnode.Fixed(make([]shard.Group, 3), func(slot uint16) int { return int(slot) / 6000 })
 	r := &Router{Node: &Node{Cluster: cluster, HasLeader: func(g int) bool { return g != 1 }, Timeout: time.Second}}
 	r.Refresh()
 	return r

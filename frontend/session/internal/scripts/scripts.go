@@ -90,7 +90,7 @@ func (c *Copier) missing(ctx context.Context, g shard.Group, group int, digests 
 		c.seen = map[groupScript]time.Time{}
 	}
 	for i, reply := range known {
-		if reply.IsError() || reply.Int == 1 { // a leader of release 0.2.0 cannot tell
+		if reply.IsError() || reply.Int == 1 {
 			c.seen[groupScript{group, strings.Clone(digests[i])}] = began
 		} else {
 			missing = append(missing, digests[i])
@@ -137,10 +137,7 @@ func load(ctx context.Context, r *routing.Router, group int, sources []string) e
 	}
 	cmds := make([][]byte, len(sources))
 	for i, source := range sources {
-		request := commands.Request{Command: []string{"SCRIPT", "LOAD", source}}
-		if !r.IsV1(group) {
-			request.Slots = r.Texts[group]
-		}
+		request := commands.Request{Command: []string{"SCRIPT", "LOAD", source}, Slots: r.Texts[group]}
 		cmds[i] = commands.EncodeCommand(nil, 0, request.Encode())
 	}
 	g := r.Cluster.Group(group)

@@ -10,6 +10,7 @@ import (
 	"coordd/commands"
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/shard"
+	"coordd/frontend/testnode"
 	"coordd/resp"
 )
 
@@ -40,7 +41,7 @@ func (g *fakeGroup) Propose(_ context.Context, cmds [][]byte) ([][]byte, error) 
 func TestAMissingScriptIsCopiedAndThenCheckedOncePerWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, target, views := &Copier{}, &fakeGroup{}, []int{}
-		cluster := shard.Fixed([]shard.Group{&fakeGroup{source: "return 1"}, target}, func(slot uint16) int { return int(slot) / 8192 })
+		cluster := testnode.Fixed([]shard.Group{&fakeGroup{source: "return 1"}, target}, func(slot uint16) int { return int(slot) / 8192 })
 		r := &routing.Router{Node: &routing.Node{Cluster: cluster, HasLeader: func(int) bool { return true }}}
 		r.Refresh()
 		for _, pause := range []time.Duration{0, 0, 0, Wait} {

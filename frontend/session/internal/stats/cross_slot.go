@@ -29,7 +29,7 @@ type CrossSlotCount struct {
 const (
 	// UndeclaredKeys counts scripts where they are applied, and so on connections of every kind.
 	UndeclaredKeys = "script with undeclared keys"
-	// StrictScripts counts all scripts of strict connections, from feature version 3. Only
+	// StrictScripts counts all scripts of strict connections. Only
 	// those can fail because of undeclared keys.
 	StrictScripts = "script of a strict connection"
 
@@ -37,28 +37,21 @@ const (
 )
 
 // CrossSlot holds the counts of a node. It is safe for concurrent use. A strict connection is
-// one that keeps Redis Cluster's CROSSSLOT at every feature version.
+// one that keeps Redis Cluster's CROSSSLOT.
 type CrossSlot struct {
 	table  *commands.Table
-	isV3   func() bool
 	byName func() map[string]*crossSlotRow // built on first use, and never changed
 }
 
 type crossSlotRow struct {
 	keys    commands.KeySpec // of a command that has only one
-	always  crossSlotCounter
-	belowV3 crossSlotCounter // calls that feature version 3 runs across groups
-}
-
-type crossSlotCounter struct {
 	calls   atomic.Uint64
 	example atomic.Pointer[[2]string]
 }
 
-// NewCrossSlot returns zero counts for the commands of a table. isV3 reports whether
-// connections that are not strict can use several groups at once.
-func NewCrossSlot(table *commands.Table, isV3 func() bool) *CrossSlot {
-	return &CrossSlot{table, isV3, sync.OnceValue(func() map[string]*crossSlotRow { return crossSlotRows(table) })}
+// NewCrossSlot returns zero counts for the commands of a table.
+func NewCrossSlot(table *commands.Table) *CrossSlot {
+	return &CrossSlot{table, sync.OnceValue(func() map[string]*crossSlotRow { return crossSlotRows(table) })}
 }
 
 func crossSlotRows(table *commands.Table) map[string]*crossSlotRow {
@@ -76,13 +69,12 @@ func crossSlotRows(table *commands.Table) map[string]*crossSlotRow {
 
 // Counts returns the counts that are not zero, sorted by command.
 func (c *CrossSlot) Counts() (counts []CrossSlotCount) {
-	v3 := c.isV3()
 	for name, row := range c.byName() {
-		count := CrossSlotCount{Command: name}
-		if !v3 {
-			row.belowV3.addTo(&count)
+		count := CrossSlotCount{Command: name, Count: row.calls.Load()}
+		if keys := row.example.Load(); keys != nil {
+			count.Keys = *keys
 		}
-		if row.always.addTo(&count); count.Count > 0 && (v3 || name != StrictScripts) {
+		if count.Count > 0 {
 			counts = append(counts, count)
 		}
 	}
@@ -94,21 +86,21 @@ func (c *CrossSlot) Counts() (counts []CrossSlotCount) {
 // the whole keyspace.
 func (c *CrossSlot) Undeclared(example [2]string) {
 	if example == [2]string{} {
-		c.byName()[wholeKeyspace].always.count(&keyPair{})
+		c.byName()[wholeKeyspace].count(&keyPair{})
 	} else {
-		c.byName()[UndeclaredKeys].always.count(&keyPair{example, len(example)})
+		c.byName()[UndeclaredKeys].count(&keyPair{example, len(example)})
 	}
 }
 
 // Command counts a command if it depends on two slots being in one group.
 func (c *CrossSlot) Command(spec *commands.Spec, args []string, strict bool) {
 	c.countScript(spec, args, strict)
-	if spec.Keys.Find == nil && spec.Keys.First == spec.Keys.Last || spec.Flags&(commands.MultiShard|commands.NotKeys) != 0 || !strict && c.isV3() {
+	if spec.Keys.Find == nil && spec.Keys.First == spec.Keys.Last || spec.Flags&(commands.MultiShard|commands.NotKeys) != 0 || !strict {
 		return
 	}
 	var pair keyPair
 	if c.addKeys(&pair, spec, args); pair.found() {
-		c.byName()[spec.Name].counter(strict).count(&pair)
+		c.byName()[spec.Name].count(&pair)
 	}
 }
 
@@ -120,7 +112,7 @@ func (c *CrossSlot) Transaction(t *txn.Transaction, strict bool) {
 		wide = wide || routing.SpansGroups(q.Spec)
 		mayFail = mayFail || wide || q.Spec.Is(trait.Lease) && !q.Spec.Is(trait.LeaseDo)
 	}
-	if !mayFail && !strict && c.isV3() {
+	if !mayFail && !strict {
 		return
 	}
 	var pair keyPair
@@ -130,8 +122,8 @@ func (c *CrossSlot) Transaction(t *txn.Transaction, strict bool) {
 	for _, q := range t.Queue {
 		c.addKeys(&pair, q.Spec, q.Args)
 	}
-	if wide || pair.found() {
-		c.byName()["exec"].counter(strict || mayFail && c.cannotCross(t)).count(&pair)
+	if (wide || pair.found()) && (strict || c.cannotCross(t)) {
+		c.byName()["exec"].count(&pair)
 	}
 }
 
@@ -150,7 +142,7 @@ func (c *CrossSlot) cannotCross(t *txn.Transaction) bool {
 
 func (c *CrossSlot) countScript(spec *commands.Spec, args []string, strict bool) {
 	if strict && c.table.RunsProgram(spec, args) {
-		c.byName()[StrictScripts].always.calls.Add(1)
+		c.byName()[StrictScripts].calls.Add(1)
 	}
 }
 
@@ -181,21 +173,7 @@ func (c *CrossSlot) addKeys(p *keyPair, spec *commands.Spec, args []string) {
 	}
 }
 
-func (r *crossSlotRow) counter(always bool) *crossSlotCounter {
-	if always {
-		return &r.always
-	}
-	return &r.belowV3
-}
-
-func (c *crossSlotCounter) addTo(sum *CrossSlotCount) {
-	sum.Count += c.calls.Load()
-	if keys := c.example.Load(); keys != nil {
-		sum.Keys = *keys
-	}
-}
-
-func (c *crossSlotCounter) count(pair *keyPair) {
+func (c *crossSlotRow) count(pair *keyPair) {
 	const maxExample = 128
 	if pair.found() && c.example.Load() == nil {
 		var example [2]string

@@ -10,10 +10,9 @@ type Holder = { owner: string; token: Int64; ttl: Int64; permits?: Int64; age?: 
 type HeldLock = Named & { mode: string; holding: number; holders: Holder[]; waiting: number; waiters: string[]; finished: boolean };
 /** states is absent if the members were not read. */
 type Pool = Named & { members: number; outstanding: number; states?: Partial<Record<PoolMember["state"], number>>; dns?: { name: string; queries: number } } & PoolHealth;
-/** Counts that include drained members; absent below feature version 8. */
+/** Counts that include drained members. */
 type PoolHealth = Partial<Record<`health-${PoolMember["state"]}`, number>>;
 type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number; scheduled?: number; idle?: number; paused?: 0 | 1; "without-workers": boolean } & QueueTotals;
-/** Absent below feature version 8. */
 type QueueTotals = { finished?: Int64; failed?: Int64; "dead-lettered"?: Int64 };
 type Scheduled = { id: string; item: string; every: number; ttl: Int64; due: number; late?: number; cron?: string; tz?: string; "skip-if-pending"?: 1 } & Runs;
 type Runs = { "last-push"?: number; skipped?: number };
@@ -35,7 +34,7 @@ interface PoolMember {
   reason: string;
   /** When it was drained or failed; absent or 0 if that is not known. */
   since?: number;
-  /** Its state without regard to a drain; absent below feature version 8. */
+  /** Its state without regard to a drain. */
   health?: "up" | "down" | "failed" | "expired" | "absent";
   "health-reason": string;
   "health-since"?: number;

@@ -1,8 +1,0 @@
-package crossgroup
-
-import "coordd/store"
-
-// PipelineFeatureVersion is the feature version that introduced RunPipeline.
-//
-// Deprecated: Use store.FeatureV4.
-const PipelineFeatureVersion = store.FeatureV4
