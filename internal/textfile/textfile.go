@@ -1,49 +1,50 @@
-// Package textfile reads text files in the encodings that editors produce, and replaces
-// files atomically.
+// Package textfile reads text, password and PEM files in the encodings that editors produce, and
+// replaces files atomically.
 package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"os"
-	"strings"
-	"unicode/utf16"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"coordd/internal/atomicfile"
 )
 
-const utf8BOM = "\uFEFF"
-
 // Read reads a file that a user may have saved with any editor.
 func Read(path string) ([]byte, error) {
 	content, err := os.ReadFile(path)
-	return []byte(Decode(content)), err
+	if err != nil {
+		return nil, err
+	}
+	text, err := Decode(content)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return text, nil
 }
 
-// Decode returns content as UTF-8 without a byte order mark.
-func Decode(content []byte) string {
-	text := strings.TrimPrefix(DecodeUTF16(content), utf8BOM)
-	if !strings.Contains(text, "\n") { // CR line endings would make it one long line
-		text = strings.ReplaceAll(text, "\r", "\n")
+// Decode is ToUTF8, and also converts the line endings of a file that has only CR.
+func Decode(content []byte) ([]byte, error) {
+	text, err := ToUTF8(content)
+	if !bytes.Contains(text, []byte("\n")) {
+		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	}
-	return text
+	return text, err
 }
 
-// DecodeUTF16 converts content that starts with a UTF-16 byte order mark, as
-// Windows PowerShell writes it, to UTF-8. Other content is returned as it is.
-func DecodeUTF16(content []byte) string {
-	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		if len(content) == 0 || len(content)%2 != 0 || order.Uint16(content) != 0xFEFF {
-			continue
-		}
-		var units []uint16
-		for i := 2; i < len(content); i += 2 {
-			units = append(units, order.Uint16(content[i:]))
-		}
-		return string(utf16.Decode(units))
+// ToUTF8 removes a byte order mark, and converts UTF-16 that has one. All other bytes stay as they
+// are, since a password need not be text.
+func ToUTF8(content []byte) ([]byte, error) {
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
+	if replacement := []byte("\uFFFD"); bytes.Count(text, replacement) > bytes.Count(content, replacement) {
+		return nil, errors.New("it has the byte order mark of UTF-16, but is not valid UTF-16: save it as UTF-8")
 	}
-	return string(content)
+	return text, err
 }
 
 // Replace replaces a file's content atomically and durably, and keeps its mode.

@@ -25,7 +25,8 @@ const (
 type Link struct {
 	Connect DialFunc // opens a TCP connection; may be replaced before the first Dial
 
-	secure  *tls.Config // nil: connections are plain, and nothing is proven
+	secure  *tls.Config                  // nil: connections are plain, and nothing is proven
+	report  func(addr string, err error) // see Proof.Dialed
 	log     *slog.Logger
 	dialled seldom       // complaints about nodes that were dialled
 	came    seldom       // and about who came
@@ -55,8 +56,12 @@ func NewLink(proof *Proof, log *slog.Logger) *Link {
 	l := &Link{log: log, mistrust: map[string]mistrust{}, moved: map[string]string{}, lobby: lobby.New(room, seats, stay)}
 	l.Connect = new(net.Dialer).DialContext
 	l.ctx, l.cancel = context.WithCancel(context.Background())
+	l.report = func(string, error) {}
 	if proof != nil {
 		l.secure = proof.config()
+		if proof.Dialed != nil {
+			l.report = proof.Dialed
+		}
 	}
 	return l
 }
@@ -118,11 +123,13 @@ func (l *Link) dial(addr string, p Preamble, timeout time.Duration) (net.Conn, e
 	conn, err := l.greet(raw, p, timeout)
 	if err == nil {
 		l.lobby.Trust(raw.RemoteAddr())
+		l.report(addr, nil)
 		return conn, nil
 	}
 	raw.Close()
 	if why := unproven(err); why != nil {
 		l.note(addr, why)
+		l.report(addr, why)
 		if unsaid, now := l.dialled.take(time.Now()); now {
 			l.log.Warn("cannot connect to peer", "error", why, "to", addr, "suppressed", unsaid)
 		}

@@ -17,6 +17,10 @@ type Proof struct {
 	// Verify judges what another node shows; the first certificate is its own, and
 	// that it holds its key is proven; there is always one.
 	Verify func(shown []*x509.Certificate) error
+	// Dialed, if set, hears of each dialed connection that was accepted, with a nil error, or that
+	// failed to authenticate. It must not block. It does not hear of inbound connections, which
+	// anyone can make fail.
+	Dialed func(addr string, err error)
 }
 
 // config is the same for both ends of a connection.
@@ -46,11 +50,13 @@ func (p *Proof) config() *tls.Config {
 // that only one of them asks for proof.
 var ErrUnproven = errors.New("peer authentication failed")
 
+// ErrCertificateRejected means that the peer ended the handshake with an alert.
+var ErrCertificateRejected = errors.New("the peer rejected this node's certificate: its cluster secret or CA is different or missing")
+
 // doubt is why one side does not believe the other.
 type doubt struct{ error }
 
 var (
-	errNotTrusted = doubt{errors.New("the peer rejected this node's certificate: its cluster secret or CA is different or missing")}
 	errWantsProof = doubt{errors.New("the peer requires authentication, but this node was started without a cluster secret or tls-cluster")}
 	errHasNone    = doubt{errors.New("the peer did not authenticate: it has no cluster secret or tls-cluster, or is not a coordd node")}
 	errOffersTLS  = doubt{errors.New("the peer tried to authenticate, but this node was started without a cluster secret or tls-cluster")}
@@ -69,7 +75,7 @@ func unproven(err error) error {
 	case errors.As(err, &header) && header.Conn != nil: // its first words are no TLS
 		return errHasNone.error
 	case errors.As(err, &remote) && remote.Op == "remote error":
-		return errNotTrusted.error
+		return ErrCertificateRejected
 	}
 	return nil
 }

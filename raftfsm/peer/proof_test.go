@@ -334,7 +334,7 @@ func TestMistrustIsNotTriedAgainAtOnce(t *testing.T) {
 	if link.mistrusts(addr) == nil {
 		t.Error("it would be dialled again at once")
 	}
-	link.mistrust[addr] = mistrust{time.Now().Add(-mistrustPause), errNotTrusted}
+	link.mistrust[addr] = mistrust{time.Now().Add(-mistrustPause), ErrCertificateRejected}
 	if link.mistrusts(addr) != nil {
 		t.Error("it would never be dialled again")
 	}

@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -58,11 +57,7 @@ func withNode(t *testing.T, forPeers bool, test func(*node)) {
 	synctest.Test(t, func(t *testing.T) {
 		own := filepath.Join(dir, "node.pem")
 		n := &node{t: t, settings: map[string]string{"tls-cert-file": own, "tls-key-file": own, "tls-ca-cert-file": filepath.Join(dir, "ca.pem")}}
-		cfg := Config{Setting: func(name string) string { return n.settings[name] }, Running: t.Context(), Log: slog.New(slog.NewTextHandler(&n.logged, nil))}
-		if forPeers {
-			cfg.Peers = func() []string { return nil }
-		}
-		n.Files = NewFiles(cfg)
+		n.Files = NewFiles(Config{Setting: func(name string) string { return n.settings[name] }, ForPeers: forPeers, Log: slog.New(slog.NewTextHandler(&n.logged, nil))})
 		n.root = issue("root", nil, -day, 900*day)
 		n.intermediate = issue("intermediate", n.root, -day, 20*day)
 		n.write("tls-ca-cert-file", n.root)
@@ -74,9 +69,7 @@ func withNode(t *testing.T, forPeers bool, test func(*node)) {
 
 // write stores certificates with the key of the first.
 func (n *node) write(setting string, certs ...*issued) {
-	time.Sleep(time.Second)
 	must(0, os.WriteFile(n.settings[setting], encode(certs...), 0o600))
-	must(0, os.Chtimes(n.settings[setting], time.Now(), time.Now()))
 }
 
 func encode(certs ...*issued) []byte {
@@ -169,25 +162,63 @@ func TestClientsMayTrustAnotherCA(t *testing.T) {
 	})
 }
 
-// Clients may accept a certificate that Go cannot parse. Other nodes do not.
-func TestAnExtraCertificateThatCannotBeParsed(t *testing.T) {
-	for forPeers, want := range map[bool][2]string{false: {"renewed", ""}, true: {"first", "malformed"}} {
-		withNode(t, forPeers, func(n *node) {
+func TestACertificateThatCannotBeParsedIsRefused(t *testing.T) {
+	for _, setting := range []string{"tls-cert-file", "tls-ca-cert-file"} {
+		withNode(t, false, func(n *node) {
 			emptySequence := []byte{0x30, 0}
-			n.write("tls-cert-file", issue("renewed", n.root, 0, day), &issued{cert: &x509.Certificate{Raw: emptySequence}})
-			n.expect(want[0], want[1])
+			n.write(setting, issue("renewed", n.root, 0, day), &issued{cert: &x509.Certificate{Raw: emptySequence}})
+			n.expect("first", n.settings[setting]+": only 2 of its 3 PEM blocks")
 		})
 	}
 }
 
-func TestAnUnusedEntryIsLoggedOnce(t *testing.T) {
-	withNode(t, false, func(n *node) {
-		n.write("tls-ca-cert-file", n.root, &issued{cert: &x509.Certificate{Raw: []byte{0x30, 0}}})
-		n.expect("first", "")
-		if log := n.logged.String(); strings.Count(log, "is not used") != 1 || !strings.Contains(log, "ca.pem, line") {
-			n.t.Errorf("the log must name the entry once:\n%s", log)
+func TestOnlyNewContentIsReloaded(t *testing.T) {
+	withNode(t, true, func(n *node) {
+		path, first := n.settings["tls-cert-file"], n.current.Load()
+		must(0, os.Chtimes(path, time.Now(), time.Now()))
+		n.Refresh()
+		if n.current.Load() != first {
+			t.Error("a file was reloaded for its time")
+		}
+		const size = 4096
+		for _, name := range []string{"second", "third"} {
+			content := encode(issue(name, n.root, 0, day))
+			must(0, os.WriteFile(path, append(content, strings.Repeat("\n", size-len(content))...), 0o600))
+			must(0, os.Chtimes(path, time.Now(), time.Now())) // the clock stands still
+			n.expect(name, "")
 		}
 	})
+}
+
+func TestADirectoryAsTheKubeletMountsIt(t *testing.T) {
+	withNode(t, true, func(n *node) {
+		dir := n.t.TempDir()
+		n.settings["tls-ca-cert-file"], n.settings["tls-ca-cert-dir"] = "", dir
+		n.expect("first", "no file in "+dir)
+
+		version := filepath.Join(dir, "..2027_01_04")
+		must(0, os.Mkdir(version, 0o700))
+		must(0, os.WriteFile(filepath.Join(version, "ca.crt"), encode(n.root), 0o600))
+		must(0, os.WriteFile(filepath.Join(version, "unlisted.crt"), encode(n.intermediate), 0o600))
+		must(0, os.WriteFile(filepath.Join(dir, "README"), []byte("The CAs."), 0o600))
+		must(0, os.Symlink("..2027_01_04", filepath.Join(dir, "..data")))
+		must(0, os.Symlink("..data/ca.crt", filepath.Join(dir, "ca.crt")))
+		must(0, os.Symlink("..data/gone.crt", filepath.Join(dir, "gone.crt")))
+		n.expect("first", "")
+		n.expectOnlyCA(n.root)
+
+		must(0, os.WriteFile(filepath.Join(dir, "cut.crt"), encode(n.root)[:400], 0o600))
+		n.expect("first", "cut.crt: only 1 of its 2 PEM blocks")
+	})
+}
+
+func (n *node) expectOnlyCA(ca *issued) {
+	n.t.Helper()
+	want := x509.NewCertPool()
+	want.AddCert(ca.cert)
+	if !n.current.Load().cas.Equal(want) {
+		n.t.Errorf("%s is not the only CA", ca.cert.Subject)
+	}
 }
 
 // A Secret of cert-manager has the node's chain beside its CA.
@@ -195,9 +226,7 @@ func TestTheOwnChainInTheCADirectoryIsNoCA(t *testing.T) {
 	withNode(t, true, func(n *node) {
 		n.settings["tls-ca-cert-dir"] = filepath.Dir(n.settings["tls-cert-file"])
 		n.expect("first", "")
-		if cas := n.current.Load().cas; slices.ContainsFunc(cas, n.intermediate.cert.Equal) || !strings.Contains(n.logged.String(), "not trusted as a CA") {
-			n.t.Errorf("the intermediate is trusted, or left out silently:\n%s", &n.logged)
-		}
+		n.expectOnlyCA(n.root)
 		n.write("tls-cert-file", issue("foreign", issue("other root", nil, -day, day), 0, day))
 		n.expect("first", "unknown authority")
 		n.write("tls-cert-file", issue("self-signed", nil, 0, day))

@@ -1,128 +1,101 @@
 package certs
 
 import (
+	"bytes"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
-
-	"coordd/internal/pemfile"
 )
 
-// chain is the node's certificate, followed by each issuer that the node has.
-type chain []*x509.Certificate
-
-// extended follows the links from the top of c, in whatever order the issuers are. Of several paths
-// it takes the best, as a client would. It takes no issuer from cas once it has reached one of them.
-func (c chain) extended(presented, cas []*x509.Certificate, now time.Time) chain {
-	if isRoot(c.top()) {
-		return c
+// verify returns the valid paths from the first certificate of chain, through the others, to roots.
+func verify(chain []*x509.Certificate, roots *x509.CertPool, usage x509.ExtKeyUsage) ([][]*x509.Certificate, error) {
+	intermediates := x509.NewCertPool()
+	for _, cert := range chain[1:] {
+		intermediates.AddCert(cert)
 	}
-	issuers := presented
-	if !c.reaches(cas) {
-		issuers = slices.Concat(presented, cas)
-	}
-	best := c
-	for _, issuer := range issuers {
-		if c.has(issuer) || !hasSigned(issuer, c.top()) {
-			continue
-		}
-		path := append(slices.Clip(c), issuer).extended(presented, cas, now)
-		if len(best) == len(c) || path.isBetter(best, cas, now) {
-			best = path
-		}
-	}
-	return best
+	return chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{usage}})
 }
 
-// isBetter prefers a chain that reaches one of cas, then one with valid dates, then one that ends in a root,
-// and then the one that lasts longer.
-func (c chain) isBetter(other chain, cas []*x509.Certificate, now time.Time) bool {
-	isValid := c.checkDates(now) == nil
-	switch {
-	case c.reaches(cas) != other.reaches(cas):
-		return c.reaches(cas)
-	case isValid != (other.checkDates(now) == nil):
-		return isValid
-	case isRoot(c.top()) != isRoot(other.top()):
-		return isRoot(c.top())
+// check returns the certificate that expires first, and any fault that the files alone show.
+// An unknown authority is not one: clients and other nodes may trust other CAs than this node does.
+func (c *credentials) check() (expiring *x509.Certificate, err error) {
+	trusted, err := verifyPeer(c.chain, c.cas)
+	if _, isUnknown := errors.AsType[x509.UnknownAuthorityError](err); c.forPeers && err != nil && !isUnknown {
+		return c.describe(err)
 	}
-	return c.expiring().NotAfter.After(other.expiring().NotAfter)
+	presented, err := verify(c.chain, c.anchors(trusted), x509.ExtKeyUsageAny)
+	if err != nil {
+		return c.describe(err)
+	}
+	expiring = firstToExpire(presented)
+	if c.forPeers && len(trusted) > 0 {
+		expiring = slices.MinFunc([]*x509.Certificate{expiring, firstToExpire(trusted)}, byExpiry)
+	}
+	return expiring, nil
 }
 
-func (c chain) top() *x509.Certificate { return c[len(c)-1] }
-
-func (c chain) has(cert *x509.Certificate) bool { return slices.ContainsFunc(c, cert.Equal) }
-
-func (c chain) reaches(cas []*x509.Certificate) bool { return slices.ContainsFunc(cas, c.has) }
-
-// expiring returns the certificate that expires first.
-func (c chain) expiring() *x509.Certificate {
-	return slices.MinFunc(c, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
-}
-
-func (c chain) checkDates(now time.Time) error {
-	for i, cert := range c {
-		name := "tls-cert-file"
-		if i > 0 {
-			name = fmt.Sprintf("%q in the chain of tls-cert-file", cert.Subject)
-		}
-		switch {
-		case now.After(cert.NotAfter):
-			return fmt.Errorf("%s expired at %s", name, cert.NotAfter.Format(time.RFC3339))
-		case now.Before(cert.NotBefore):
-			return fmt.Errorf("%s is not valid before %s", name, cert.NotBefore.Format(time.RFC3339))
+// anchors returns what a client has to trust: the certificates at which the file's chain ends, or a
+// root of one of the trusted paths. An intermediate among the node's CAs cannot stand in for a presented
+// one, since a client may know only the root.
+func (c *credentials) anchors(trusted [][]*x509.Certificate) *x509.CertPool {
+	anchors, leaf := x509.NewCertPool(), c.chain[0]
+	hasIntermediates := slices.ContainsFunc(c.chain, func(cert *x509.Certificate) bool { return !cert.Equal(leaf) })
+	for _, cert := range c.chain {
+		hasIssuer := slices.ContainsFunc(c.chain, func(issuer *x509.Certificate) bool { return namesIssuer(cert, issuer) })
+		// Intermediates that have not signed the leaf are the wrong ones, unless a CA has signed it.
+		mustContinue := cert.Equal(leaf) && hasIntermediates && len(trusted) == 0
+		if isSelfIssued(cert) || !hasIssuer && !mustContinue {
+			anchors.AddCert(cert)
 		}
 	}
-	return nil
-}
-
-// checkLinks reports a chain that ends although the certificates presented with it were meant to
-// continue it: one has the name of the next issuer but not its key, or neither they nor cas have signed the leaf.
-// Any other chain may work, since clients may trust its last issuer, and ignore spare certificates.
-func (c chain) checkLinks(presented, cas []*x509.Certificate) error {
-	top := c.top()
-	signers := slices.DeleteFunc(slices.Clone(cas), func(ca *x509.Certificate) bool { return !hasSigned(ca, top) })
-	if isRoot(top) || slices.ContainsFunc(signers, isRoot) {
-		return nil
-	}
-	for _, cert := range presented {
-		switch {
-		case c.has(cert):
-		case isNamedIssuer(cert, top):
-			return fmt.Errorf("tls-cert-file has the wrong intermediates: its %q has another key than the one that signed %q, or is not a CA", cert.Subject, top.Subject)
-		case len(c) == 1 && len(signers) == 0 && !slices.ContainsFunc(cas, top.Equal):
-			return fmt.Errorf("tls-cert-file has the wrong intermediates: %q was signed by %q, not by the %q in the file", top.Subject, top.Issuer, cert.Subject)
+	for _, path := range trusted {
+		if root := path[len(path)-1]; isSelfIssued(root) {
+			anchors.AddCert(root)
 		}
 	}
-	return nil
+	return anchors
 }
 
-// validRoots verifies no signatures, since an operating system's bundle has over a hundred roots.
-func validRoots(cas []*x509.Certificate, now time.Time) []*x509.Certificate {
-	return slices.DeleteFunc(slices.Clone(cas), func(ca *x509.Certificate) bool { return !pemfile.IsSelfIssued(ca) || !isValidAt(ca, now) })
+// describe returns the certificate that an error of verify is about, and an error that names it.
+func (c *credentials) describe(err error) (*x509.Certificate, error) {
+	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
+	if _, isUnknown := errors.AsType[x509.UnknownAuthorityError](err); isUnknown {
+		return c.chain[0], fmt.Errorf("tls-cert-file has the wrong intermediates: %w", err)
+	}
+	if !isInvalid || invalid.Reason != x509.Expired {
+		return c.chain[0], fmt.Errorf("tls-cert-file is not a valid server certificate: %w", err)
+	}
+	cert, name := invalid.Cert, "tls-cert-file"
+	if !cert.Equal(c.chain[0]) {
+		name = fmt.Sprintf("%q in the chain of tls-cert-file", cert.Subject)
+	}
+	if time.Now().Before(cert.NotBefore) {
+		return cert, fmt.Errorf("%s is not valid before %s", name, cert.NotBefore.Format(time.RFC3339))
+	}
+	return cert, fmt.Errorf("%s expired at %s", name, cert.NotAfter.Format(time.RFC3339))
 }
 
-func isRoot(cert *x509.Certificate) bool {
-	return pemfile.IsSelfIssued(cert) && isValidSignature(cert.CheckSignature(cert.SignatureAlgorithm, cert.RawTBSCertificate, cert.Signature))
+// isLeafValid reports whether the node's own certificate is within its dates.
+func (c *credentials) isLeafValid() bool {
+	now, leaf := time.Now(), c.chain[0]
+	return !now.Before(leaf.NotBefore) && !now.After(leaf.NotAfter)
 }
 
-func isValidAt(cert *x509.Certificate, now time.Time) bool {
-	return !now.Before(cert.NotBefore) && !now.After(cert.NotAfter)
+// firstToExpire returns the certificate that ends the path that lasts longest.
+func firstToExpire(paths [][]*x509.Certificate) *x509.Certificate {
+	var ends []*x509.Certificate
+	for _, path := range paths {
+		ends = append(ends, slices.MinFunc(path, byExpiry))
+	}
+	return slices.MaxFunc(ends, byExpiry)
 }
 
-func hasSigned(issuer, cert *x509.Certificate) bool {
-	return isNamedIssuer(issuer, cert) && isValidSignature(cert.CheckSignatureFrom(issuer))
+func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+
+func namesIssuer(cert, issuer *x509.Certificate) bool {
+	return bytes.Equal(cert.RawIssuer, issuer.RawSubject)
 }
 
-// isNamedIssuer compares the names as text, because clients accept another encoding of the same name.
-func isNamedIssuer(issuer, cert *x509.Certificate) bool {
-	return issuer.Subject.String() == cert.Issuer.String()
-}
-
-// isValidSignature also accepts the algorithms that Go does not verify, since clients may.
-func isValidSignature(verification error) bool {
-	_, isInsecure := errors.AsType[x509.InsecureAlgorithmError](verification)
-	return verification == nil || isInsecure || errors.Is(verification, x509.ErrUnsupportedAlgorithm)
-}
+func isSelfIssued(cert *x509.Certificate) bool { return namesIssuer(cert, cert) }

@@ -44,10 +44,9 @@ func TestDatesAndLinksOfPresentedChains(t *testing.T) {
 			"first intermediate expired":     {[]*issued{expiredLower, upper}, `"CN=lower" in the chain of tls-cert-file expired`, ""},
 			"second intermediate too early":  {[]*issued{lower, reissue(upper, root, day, 2*day)}, "is not valid before", ""},
 			"root expired":                   {[]*issued{lower, upper, reissue(root, root, -day, -time.Hour)}, `"CN=public root" in the chain`, ""},
-			"wrong first intermediate":       {[]*issued{other}, `signed by "CN=lower", not by the "CN=other"`, ""},
+			"wrong first intermediate":       {[]*issued{other}, "wrong intermediates", ""},
 			"a spare intermediate":           {[]*issued{lower, other}, "", "lower"},
-			"a link that Go cannot parse":    {[]*issued{{cert: &x509.Certificate{Raw: []byte{0x30, 0}}}, root}, "", "leaf"},
-			"second has another key":         {[]*issued{lower, issue("upper", root, -day, day)}, `its "CN=upper" has another key`, ""},
+			"second has another key":         {[]*issued{lower, issue("upper", root, -day, day)}, `candidate authority certificate "upper"`, ""},
 			"same name, another key":         {[]*issued{issue("lower", upper, -day, day), upper}, "wrong intermediates", ""},
 			"root without the intermediates": {[]*issued{root}, "wrong intermediates", ""},
 		} {
@@ -116,8 +115,8 @@ func TestTheNodesOwnCAsDoNotHideAFaultyIntermediate(t *testing.T) {
 			n.write("tls-ca-cert-file", n.root, n.intermediate)
 			n.expect("first", "")
 			for problem, intermediate := range map[string]*issued{
-				"expired at":      reissue(n.intermediate, n.root, -day, -time.Hour),
-				"has another key": issue("intermediate", n.root, -day, day),
+				"expired at":          reissue(n.intermediate, n.root, -day, -time.Hour),
+				"wrong intermediates": issue("intermediate", n.root, -day, day),
 			} {
 				n.write("tls-cert-file", issue("renewed", n.intermediate, 0, day), intermediate)
 				n.expect("first", problem)
@@ -192,5 +191,22 @@ func TestALongerPathDoesNotHideTheNodesCA(t *testing.T) {
 				n.t.Errorf("%s expires in %v, but the node reports %v", name, soon, left)
 			}
 		}
+	})
+}
+
+func TestPeersMayHaveTheIntermediateAmongTheirCAs(t *testing.T) {
+	withNode(t, true, func(n *node) {
+		n.write("tls-ca-cert-file", n.intermediate)
+		n.write("tls-cert-file", issue("with its root", n.intermediate, 0, day), n.root)
+		n.expect("with its root", "")
+	})
+}
+
+func TestTheCAOfThePeersExpires(t *testing.T) {
+	withNode(t, true, func(n *node) {
+		n.write("tls-ca-cert-file", reissue(n.root, n.root, -day, day))
+		n.expect("first", "")
+		time.Sleep(2 * day)
+		n.expect("first", `"CN=root" in the chain of tls-cert-file expired`)
 	})
 }

@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"crypto/x509"
 	"fmt"
 )
@@ -26,11 +27,8 @@ func (c *Files) Health() (h Health) {
 	return h
 }
 
-// checkInUse is credentials.check, with the peers' latest verdict.
+// checkInUse is credentials.check, with the errors of the latest handshakes.
 func (c *Files) checkInUse(current *credentials) (expiring *x509.Certificate, err error) {
 	expiring, err = current.check()
-	if verdict := c.verdict.Load(); err == nil && verdict != nil {
-		err = *verdict
-	}
-	return expiring, err
+	return expiring, cmp.Or(err, c.handshakes.problem())
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 
 	"coordd/raftfsm/peer"
 )
@@ -13,9 +14,12 @@ func (c *Files) PeerAuth() *peer.Proof {
 	return &peer.Proof{
 		Certificate: func() (*tls.Certificate, error) { return &c.current.Load().own, nil },
 		Verify: func(chain []*x509.Certificate) error {
-			_, err := verifyPeer(chain, c.current.Load().caPool)
-			return err
+			if _, err := verifyPeer(chain, c.current.Load().cas); err != nil {
+				return fmt.Errorf("%w: %w", errUntrusted, err)
+			}
+			return nil
 		},
+		Dialed: c.handshakes.record,
 	}
 }
 
@@ -51,11 +55,5 @@ func ConfigAuth(cfg *tls.Config) (*peer.Proof, error) {
 // verifyPeer requires a server certificate from the dialing side too, so that a
 // client certificate from the same CA does not make its holder a node.
 func verifyPeer(chain []*x509.Certificate, roots *x509.CertPool) ([][]*x509.Certificate, error) {
-	intermediates := x509.NewCertPool()
-	for _, cert := range chain[1:] {
-		intermediates.AddCert(cert)
-	}
-	return chain[0].Verify(x509.VerifyOptions{
-		Roots: roots, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-	})
+	return verify(chain, roots, x509.ExtKeyUsageServerAuth)
 }

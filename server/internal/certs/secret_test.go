@@ -2,7 +2,6 @@ package certs
 
 import (
 	"crypto/x509"
-	"errors"
 	"slices"
 	"testing"
 
@@ -30,8 +29,8 @@ func TestCommentDoesNotAuthenticate(t *testing.T) {
 	if verify(SecretAuth([]string{comment, "fedcba9876543210"})) == nil {
 		t.Error("accepted a peer with the same comment and another secret")
 	}
-	if err := verify(peer.SecretProof([]string{comment})); !errors.Is(err, errCommentAsSecret) {
-		t.Errorf("peer that signs with the comment: %v", err)
+	if verify(peer.SecretProof([]string{comment})) == nil {
+		t.Error("accepted a peer that signs with the comment")
 	}
 	if err := verify(peer.SecretProof([]string{secret})); err != nil {
 		t.Errorf("peer that signs with the secret: %v", err)

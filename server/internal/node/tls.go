@@ -2,13 +2,10 @@ package node
 
 import (
 	"crypto/tls"
-	"maps"
-	"slices"
 	"time"
 
 	"coordd/server/internal/certs"
 	"coordd/server/internal/settings"
-	"coordd/server/internal/shards"
 )
 
 // certCheckInterval is how often the certificate files are checked for changes.
@@ -17,11 +14,7 @@ const certCheckInterval = 2 * time.Second
 // setUpTLS loads the certificates and chooses how peers authenticate.
 func (n *Node) setUpTLS() (err error) {
 	s := n.settings
-	cfg := certs.Config{Setting: n.live.Get, Running: n.running, Log: n.log}
-	if s.TLSCluster == "yes" && n.opts.PeerTLS == nil {
-		cfg.Peers = n.otherPeerAddrs
-	}
-	n.certs = certs.NewFiles(cfg)
+	n.certs = certs.NewFiles(certs.Config{Setting: n.live.Get, ForPeers: s.TLSCluster == "yes" && n.opts.PeerTLS == nil, Log: n.log})
 	if s.UsesTLSFiles() {
 		if err = n.certs.Load(); err != nil {
 			return err
@@ -40,25 +33,6 @@ func (n *Node) setUpTLS() (err error) {
 		}
 	}
 	return nil
-}
-
-// otherPeerAddrs returns the peer addresses of the other nodes. A node that they refuse may have an
-// empty registry, so it also uses its Raft configuration, and the join setting if it has none.
-func (n *Node) otherPeerAddrs() []string {
-	byID := map[string]string{}
-	if n.wired.Load() {
-		for _, server := range n.raft.Servers(shards.Registry) {
-			byID[server.ID] = server.PeerAddr
-		}
-		for _, member := range n.raft.Members() {
-			byID[member.ID] = member.PeerAddr
-		}
-	}
-	if len(byID) == 0 {
-		return slices.DeleteFunc(slices.Clone(n.settings.Join), func(addr string) bool { return addr == n.settings.PeerAdvertise })
-	}
-	delete(byID, n.raft.ID())
-	return slices.Collect(maps.Values(byID))
 }
 
 // ReloadCertificates rereads the certificate files and logs the outcome after trigger.

@@ -1,6 +1,8 @@
 package settings
 
 import (
+	"bytes"
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -10,15 +12,20 @@ import (
 	"coordd/internal/textfile"
 )
 
-// readSecretLines returns the non-empty lines of a secret file. The bytes that
-// older nodes derive their key from are kept: a UTF-8 byte order mark, which
-// peer.SecretProof handles, and a single line in any encoding.
+// readSecretLines returns the non-empty lines of a secret file. All nodes must derive the same key from
+// it, whatever their release. So only several lines of UTF-16 are decoded: any other file may be binary,
+// and peer.SecretProof handles a UTF-8 byte order mark.
 func readSecretLines(path string) ([]string, error) {
 	content, err := os.ReadFile(path)
-	if raw := textfile.Lines(content); len(raw) <= 1 {
+	raw := textfile.Lines(content)
+	if len(raw) <= 1 || len(content)%2 != 0 || bytes.HasPrefix(content, []byte("\uFEFF")) {
 		return raw, err
 	}
-	return textfile.Lines([]byte(textfile.DecodeUTF16(content))), err
+	text, err := textfile.ToUTF8(content)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return textfile.Lines(text), nil
 }
 
 // commentLine matches lines that unrelated files have in common: comments and PEM

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -22,5 +23,24 @@ func TestCommentsAreNotSecrets(t *testing.T) {
 		if got := WithoutComments(s.Secrets); !slices.Equal(got, want) {
 			t.Errorf("%q: got %q, want %q", content, got, want)
 		}
+	}
+}
+
+// Nodes of different releases must derive the same key from a file.
+func TestASecretKeepsItsBytes(t *testing.T) {
+	for content, want := range map[string][]string{
+		"\x80\xff\r\x00\xc3":     {"\x80\xff\r\x00\xc3"},
+		"\x80\xff\n\x00\xc3\xc3": {"\x80\xff", "\x00\xc3\xc3"},
+		"\xff\xfek\x00":          {"\xff\xfek\x00"},
+		"\xff\xfek\nk":           {"\xff\xfek", "k"},
+		"\uFEFFone\ntwo":         {"\uFEFFone", "two"},
+	} {
+		if got, err := readSecretLines(writeFile(t, "secret", content)); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%q: got %q (%v), want %q", content, got, err, want)
+		}
+	}
+	path := writeFile(t, "secret", "\xff\xfe\x00\xdc\x00\xdc\nk")
+	if got, err := readSecretLines(path); err == nil || !strings.Contains(err.Error(), path) {
+		t.Errorf("invalid UTF-16 gives %q (%v)", got, err)
 	}
 }

@@ -127,7 +127,11 @@ func merge(input string, variables, given Values) (Values, error) {
 	if file := cmp.Or(given["config"], variables["config"]); file != (Value{}) {
 		r.readFile(file.Text, file)
 	}
-	r.readText("stdin", textfile.Decode([]byte(input)))
+	text, err := textfile.Decode([]byte(input))
+	if err != nil {
+		return nil, Invalidf("stdin: %w", err)
+	}
+	r.readText("stdin", string(text))
 	for _, pattern := range textfile.Lines([]byte(given["include"].Text)) {
 		r.include(Value{Text: pattern, From: given["include"].From}, ".")
 	}

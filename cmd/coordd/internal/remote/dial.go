@@ -115,7 +115,7 @@ func (e endpoint) dial(ctx context.Context) (*Conn, error) {
 	c.closeWith(ctx)
 	if err := c.login(); err != nil {
 		c.Close()
-		return nil, e.withSkipped(e.explainPort(ctx, e.withTLSHint(err)))
+		return nil, e.explainPort(ctx, e.withTLSHint(err))
 	}
 	return c, nil
 }
@@ -143,17 +143,9 @@ func (e endpoint) connect(ctx context.Context) (net.Conn, error) {
 	secure := tls.Client(nc, config)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		nc.Close()
-		return nil, e.withSkipped(fmt.Errorf("TLS handshake with %s failed: %w (%s)", e.addr, rootCause(err), handshakeHint(err)))
+		return nil, fmt.Errorf("TLS handshake with %s failed: %w (%s)", e.addr, rootCause(err), handshakeHint(err))
 	}
 	return secure, nil
-}
-
-// withSkipped adds the unused entries of the TLS files to a failure that they may explain.
-func (e endpoint) withSkipped(err error) error {
-	if e.tlsSkipped == nil {
-		return err
-	}
-	return fmt.Errorf("%w; not used: %w", err, e.tlsSkipped)
 }
 
 // login authenticates and fills c.Info.

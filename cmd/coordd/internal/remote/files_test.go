@@ -1,7 +1,6 @@
 package remote
 
 import (
-	"bytes"
 	"crypto/x509"
 	"encoding/pem"
 	"net/http/httptest"
@@ -9,8 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"coordd/internal/pemfile"
 )
 
 func TestCredentialFilesInEveryEncoding(t *testing.T) {
@@ -43,7 +40,7 @@ func TestCredentialFilesInEveryEncoding(t *testing.T) {
 		if password, err := o.password(); password != "two words " {
 			t.Errorf("%s: the password is %q: %v", name, password, err)
 		}
-		if _, err := o.tlsConfig(new(pemfile.Reader)); err != nil {
+		if _, err := o.tlsConfig(); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 		o.PasswordFile = write("one\ntwo\n")
@@ -53,17 +50,16 @@ func TestCredentialFilesInEveryEncoding(t *testing.T) {
 	}
 }
 
-func TestAFailedHandshakeNamesSkippedCAs(t *testing.T) {
+func TestADamagedCAFileIsRefusedByName(t *testing.T) {
 	https := httptest.NewTLSServer(nil)
 	defer https.Close()
-	other := bytes.ReplaceAll(https.Certificate().Raw, []byte("Acme Co"), []byte("Another"))
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: https.Certificate().Raw})
 	path := filepath.Join(t.TempDir(), "ca.pem")
-	bundle := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: other}), https.Certificate().Raw...)
-	if err := os.WriteFile(path, bundle, 0o600); err != nil {
+	if err := os.WriteFile(path, append(ca, ca[:100]...), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	o := Options{Addr: https.Listener.Addr().String(), CACert: path}
-	if _, err := o.Dial(t.Context()); err == nil || !strings.Contains(err.Error(), "not used: "+path+" has a binary (DER) certificate") {
+	if _, err := o.Dial(t.Context()); err == nil || !strings.Contains(err.Error(), path+": only 1 of its 2 PEM blocks") {
 		t.Errorf("got the error %v", err)
 	}
 }

@@ -16,7 +16,6 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"coordd/internal/pemfile"
 	"coordd/internal/textfile"
 )
 
@@ -147,7 +146,6 @@ func (o *Options) PerServer() (map[string]Options, error) {
 type endpoint struct {
 	addr, user, password string
 	tls                  *tls.Config // nil for plain TCP
-	tlsSkipped           error       // what the TLS files have that is not used
 	timeout              time.Duration
 }
 
@@ -159,8 +157,7 @@ func (o *Options) endpoints() ([]endpoint, error) {
 	if err != nil {
 		return nil, err
 	}
-	var reader pemfile.Reader
-	config, err := o.tlsConfig(&reader)
+	config, err := o.tlsConfig()
 	if err != nil {
 		return nil, err
 	}
@@ -187,7 +184,6 @@ func (o *Options) endpoints() ([]endpoint, error) {
 		}
 		if u.Scheme == "rediss" || o.TLS || o.Insecure || o.CACert+o.Cert+o.SNI != "" {
 			e.tls = config
-			e.tlsSkipped = errors.Join(reader.Skipped...)
 		}
 		list = append(list, e)
 	}
@@ -236,20 +232,27 @@ func (o *Options) password() (string, error) {
 	return password, nil
 }
 
-func (o *Options) tlsConfig(reader *pemfile.Reader) (*tls.Config, error) {
+func (o *Options) tlsConfig() (*tls.Config, error) {
 	config := &tls.Config{ServerName: o.SNI, InsecureSkipVerify: o.Insecure} // #nosec G402 -- only with --insecure
 	if o.CACert != "" {
-		cas, err := reader.CAFile(o.CACert)
+		file, err := textfile.ReadPEM(o.CACert)
+		if err == nil {
+			config.RootCAs, err = file.Pool()
+		}
 		if err != nil {
 			return nil, fmt.Errorf("CA certificate: %w", err)
 		}
-		config.RootCAs = pemfile.Pool(cas)
 	}
 	if (o.Cert == "") != (o.Key == "") {
 		return nil, fmt.Errorf("%w: a client certificate and its key must be given together", ErrInvalid)
 	}
 	if o.Cert != "" {
-		pair, err := reader.KeyPair(o.Cert, o.Key)
+		cert, certErr := textfile.ReadPEM(o.Cert)
+		key, keyErr := textfile.ReadPEM(o.Key)
+		if err := cmp.Or(certErr, keyErr); err != nil {
+			return nil, fmt.Errorf("client certificate: %w", err)
+		}
+		pair, err := cert.KeyPair(key)
 		if err != nil {
 			return nil, fmt.Errorf("client certificate: %w", err)
 		}

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,32 +14,25 @@ import (
 	"coordd/raftfsm/peer"
 )
 
+var quiet = slog.New(slog.DiscardHandler)
+
 // member is a node's certificate files and its peer port.
 type member struct {
 	*Files
 	dir      string
 	listener *peer.Listener
-	writes   time.Duration
+	others   []*member
 }
 
 // startMembers starts one member for each certificate. trusted returns the CAs of each.
 func startMembers(t *testing.T, certs []*issued, trusted func(i int) []*issued) []*member {
 	members := make([]*member, len(certs))
-	quiet := slog.New(slog.DiscardHandler)
 	for i, cert := range certs {
 		m := &member{dir: t.TempDir()}
 		members[i] = m
 		own := filepath.Join(m.dir, "own")
 		settings := map[string]string{"tls-cert-file": own, "tls-key-file": own, "tls-ca-cert-file": filepath.Join(m.dir, "cas")}
-		otherAddrs := func() (addrs []string) {
-			for _, other := range members {
-				if other != m {
-					addrs = append(addrs, other.listener.Addr().String())
-				}
-			}
-			return addrs
-		}
-		m.Files = NewFiles(Config{Setting: func(name string) string { return settings[name] }, Peers: otherAddrs, Running: t.Context(), Log: quiet})
+		m.Files = NewFiles(Config{Setting: func(name string) string { return settings[name] }, ForPeers: true, Log: quiet})
 		m.write("own", cert)
 		m.write("cas", trusted(i)...)
 		must(0, m.Load())
@@ -46,29 +40,39 @@ func startMembers(t *testing.T, certs []*issued, trusted func(i int) []*issued) 
 		m.listener.Serve()
 		t.Cleanup(func() { m.listener.Close() })
 	}
+	for i, m := range members {
+		m.others = slices.Concat(members[:i], members[i+1:])
+	}
 	return members
 }
 
 func (m *member) write(file string, certs ...*issued) {
-	path := filepath.Join(m.dir, file)
-	must(0, os.WriteFile(path, encode(certs...), 0o600))
-	m.writes++
-	must(0, os.Chtimes(path, time.Time{}, time.Now().Add(m.writes*time.Second)))
+	must(0, os.WriteFile(filepath.Join(m.dir, file), encode(certs...), 0o600))
+}
+
+// dialOthers opens a connection to each other member, as a node does when it needs one.
+func (m *member) dialOthers() {
+	link := peer.NewLink(m.PeerAuth(), quiet)
+	defer link.Close()
+	for _, other := range m.others {
+		_, _ = link.Dial(other.listener.Addr().String(), peer.Preamble{Kind: peer.Calls}, time.Minute) // Health reports errors
+	}
 }
 
 func (m *member) expect(t *testing.T, inUse, problem string) {
 	t.Helper()
 	m.Refresh()
+	m.dialOthers()
 	name, err := m.current.Load().own.Leaf.Subject.CommonName, m.Health().Problem
 	if name != inUse || (err == nil) != (problem == "") || err != nil && !strings.Contains(err.Error(), problem) {
 		t.Errorf("%s is in use (problem: %v), want %s and %q", name, err, inUse, problem)
 	}
 }
 
-// ageAcceptances makes the peers' earlier answers too old to count.
-func (m *member) ageAcceptances() {
-	for addr, at := range m.monitor.acceptedAt {
-		m.monitor.acceptedAt[addr] = at.Add(-acceptanceLifetime)
+// ageHandshakes makes the earlier failures too old to count.
+func (m *member) ageHandshakes() {
+	for addr, last := range m.handshakes.latest {
+		m.handshakes.latest[addr] = handshake{last.at.Add(-failureLifetime), last.err}
 	}
 }
 
@@ -107,14 +111,15 @@ func TestPeersRefuseWhatTheNodeItselfTrusts(t *testing.T) {
 	a.expect(t, "a2", "refused by the peers")
 	b.expect(t, "b", "") // another node's certificate is not its problem
 
-	b.listener.Stop() // a peer that is down says nothing
+	b.listener.Stop() // the refusal of a peer that is down counts for a while
 	c.write("cas", ca, next)
 	c.expect(t, "c", "")
+	a.expect(t, "a2", "refused by the peers at "+b.listener.Addr().String()+":")
+	a.ageHandshakes()
 	a.expect(t, "a2", "")
 
 	c.write("cas", ca) // a peer changes its mind
 	must(0, c.Load())
-	a.ageAcceptances()
 	a.expect(t, "a2", "refused by the peers")
 }
 
@@ -125,9 +130,10 @@ func TestAllNodesChangeTheirCAAtOnce(t *testing.T) {
 		m.write("cas", next)
 		m.write("own", valid("new", next))
 	}
-	a.expect(t, "new", "refused by the peers")
+	a.expect(t, "new", "this node refuses the peer's certificate: x509: certificate signed by unknown authority")
 	b.expect(t, "new", "")
-	if c.monitor.check(t.Context(), c.current.Load(), c.cfg.Peers()) == nil {
+	c.dialOthers()
+	if c.Health().Problem == nil {
 		t.Error("the node that is left behind reports nothing")
 	}
 	for _, m := range []*member{c, b, a} {
@@ -135,16 +141,27 @@ func TestAllNodesChangeTheirCAAtOnce(t *testing.T) {
 	}
 }
 
-func TestFilesThatDoNotFitTogetherAreUsedOncePeersAcceptThem(t *testing.T) {
+func TestACertificateMustLeadToOneOfTheNodesCAs(t *testing.T) {
 	ca, a, b, c := startWithOneCA(t)
 	own := valid("a2", nil)
-	a.write("own", own)
 	for _, m := range []*member{b, c} {
-		a.expect(t, "a", "or else work with every other node")
 		m.write("cas", ca, own)
 		must(0, m.Load())
 	}
+	a.write("own", own)
+	a.expect(t, "a", "lead to one of this node's CAs")
+	a.write("cas", ca, own)
 	a.expect(t, "a2", "")
+}
+
+// Anyone who reaches the peer port can make a handshake fail.
+func TestAFailedInboundHandshakeIsNoProblem(t *testing.T) {
+	cas := []*issued{valid("ca", nil), valid("other ca", nil)}
+	members := startMembers(t, []*issued{valid("a", cas[0]), valid("b", cas[1])}, func(i int) []*issued { return cas[i : i+1] })
+	members[1].expect(t, "b", "check this node's CAs")
+	if problem := members[0].Health().Problem; problem != nil {
+		t.Error(problem)
+	}
 }
 
 func TestAWrongCAFileIsNotUsed(t *testing.T) {
@@ -158,7 +175,7 @@ func TestAWrongCAFileIsNotUsed(t *testing.T) {
 func TestANodeStartsWithAClientCertificate(t *testing.T) {
 	ca := valid("ca", nil)
 	members := startMembers(t, []*issued{valid("a", ca, x509.ExtKeyUsageClientAuth), valid("b", ca)}, func(int) []*issued { return []*issued{ca} })
-	members[0].expect(t, "a", "is a server certificate")
+	members[0].expect(t, "a", "not a valid server certificate")
 	members[0].write("own", valid("a2", ca))
 	members[0].expect(t, "a2", "")
 }
@@ -177,7 +194,7 @@ func TestANodeStartsWithTheWrongCA(t *testing.T) {
 	ca := valid("ca", nil)
 	trusted := [][]*issued{{valid("wrong", nil)}, {ca}}
 	members := startMembers(t, []*issued{valid("a", ca), valid("b", ca)}, func(i int) []*issued { return trusted[i] })
-	members[0].expect(t, "a", "refuses the certificates of the peers")
+	members[0].expect(t, "a", "check this node's CAs")
 	must(0, members[0].Load()) // as SIGHUP does
 	if members[0].Health().Problem == nil {
 		t.Error("a reload of the same files hides the problem")
@@ -186,16 +203,16 @@ func TestANodeStartsWithTheWrongCA(t *testing.T) {
 	members[0].expect(t, "a", "")
 }
 
-// Each digit is the CA of a node. The smaller side may be another cluster's node at a dead member's address.
-func TestTheSmallerSideOfASplitReportsIt(t *testing.T) {
-	cas := map[byte]*issued{'0': valid("ca 0", nil), '1': valid("ca 1", nil)}
-	for sides, want := range map[string]string{"01": "!!", "001": "..!", "0011": "!!!!", "00011": "...!!"} {
+// Each digit is the CA of a node. A node that is alone may be another cluster's node at a dead member's address.
+func TestANodeThatTrustsNoOtherReportsIt(t *testing.T) {
+	cas := map[byte]*issued{'0': valid("ca 0", nil), '1': valid("ca 1", nil), '2': valid("ca 2", nil)}
+	for sides, want := range map[string]string{"01": "!!", "001": "..!", "00012": "...!!"} {
 		var certs []*issued
 		for i := range sides {
 			certs = append(certs, valid("node", cas[sides[i]]))
 		}
 		for i, m := range startMembers(t, certs, func(i int) []*issued { return []*issued{cas[sides[i]]} }) {
-			m.Refresh()
+			m.dialOthers()
 			if problem := m.Health().Problem; (problem != nil) != (want[i] == '!') {
 				t.Errorf("%s: node %d reports %v", sides, i, problem)
 			}
