@@ -43,7 +43,7 @@ func number(least, most int64) *Kind {
 
 // memory is a number of bytes, with one of Redis's units or none.
 func memory(least, most int64) *Kind {
-	return bounded("SIZE", least, most, bytes, "argument must be a memory value")
+	return bounded("SIZE", least, most, ParseSize, "argument must be a memory value")
 }
 
 func bounded(syntax string, least, most int64, read func(string) (int64, bool), malformed string) *Kind {
@@ -67,9 +67,9 @@ var units = map[string]int64{
 	"g": 1e9, "gb": 1 << 30,
 }
 
-// bytes reads a number of bytes: -1 for one that does not fit, 0 for no digits,
-// as Redis does.
-func bytes(text string) (n int64, ok bool) {
+// ParseSize reads a number of bytes with an optional unit. As in Redis, it returns -1 for one that does
+// not fit, and 0 if there are no digits.
+func ParseSize(text string) (n int64, ok bool) {
 	digits := strings.TrimRight(text, "bBkKmMgG")
 	unit, known := units[strings.ToLower(text[len(digits):])]
 	if digits == "" {

@@ -86,8 +86,8 @@ func outputLimits(words []string) (limits map[string]OutputLimit, wrong string) 
 		if class == "replica" {
 			class = "slave"
 		}
-		hard, okHard := bytes(words[1])
-		soft, okSoft := bytes(words[2])
+		hard, okHard := ParseSize(words[1])
+		soft, okSoft := ParseSize(words[2])
 		seconds, err := strconv.ParseInt(words[3], 10, 32)
 		switch {
 		case class != "normal" && class != "slave" && class != "pubsub":

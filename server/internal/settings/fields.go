@@ -2,12 +2,14 @@ package settings
 
 import (
 	"fmt"
-	"math"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+
+	"coordd/frontend/config"
 )
 
 // MaxVoters is the largest initial cluster. More voters slow every write for little gain.
@@ -138,23 +140,16 @@ func size(p *int64, lo int64) field {
 	}
 }
 
+// parseSize is config.ParseSize, but requires a number that fits.
 func parseSize(text string) (int64, error) {
-	units := map[string]int64{
-		"": 1, "b": 1,
-		"k": 1e3, "kb": 1 << 10,
-		"m": 1e6, "mb": 1 << 20,
-		"g": 1e9, "gb": 1 << 30,
-	}
-	digits := strings.TrimRight(text, "bBkKmMgG")
-	unit, known := units[strings.ToLower(text[len(digits):])]
-	n, err := strconv.ParseUint(digits, 10, 63)
-	if err != nil || !known {
+	n, ok := config.ParseSize(text)
+	switch {
+	case !ok || !strings.ContainsFunc(text, unicode.IsDigit):
 		return 0, fmt.Errorf("%q is not a size, such as 1048576, 512mb or 1gb", text)
-	}
-	if int64(n) > math.MaxInt64/unit {
+	case n < 0:
 		return 0, fmt.Errorf("%q is too large", text)
 	}
-	return int64(n) * unit, nil
+	return n, nil
 }
 
 // Listen addresses may be wildcards; advertised addresses may not.
