@@ -3,7 +3,7 @@ package renewal
 import (
 	"hash/maphash"
 
-	lru "github.com/hashicorp/golang-lru"
+	lru "github.com/hashicorp/golang-lru/v2"
 )
 
 // An ID is the same, within a process, for renewals that differ only in their TTL.
@@ -28,12 +28,12 @@ func IDOf(db int, args []string, ttlPosition int) ID {
 
 // Refusals has apply's replies to the latest early renewals that found nothing to renew. It is local to a
 // node and safe for concurrent use, so it can be read while a slow command has the store.
-type Refusals struct{ replies *lru.Cache }
+type Refusals struct{ replies *lru.Cache[ID, []byte] }
 
 // NewRefusals returns an empty set.
 func NewRefusals() Refusals {
 	const size = 32 << 10
-	replies, _ := lru.New(size) // fails only for a size of 0
+	replies, _ := lru.New[ID, []byte](size) // fails only for a size of 0
 	return Refusals{replies}
 }
 
@@ -44,8 +44,4 @@ func (r Refusals) Add(id ID, reply []byte) { r.replies.Add(id, reply) }
 func (r Refusals) Remove(id ID) { r.replies.Remove(id) }
 
 // Get returns the last refusal of a renewal, which the caller must not change.
-func (r Refusals) Get(id ID) (reply []byte, found bool) {
-	value, _ := r.replies.Get(id)
-	reply, found = value.([]byte)
-	return reply, found
-}
+func (r Refusals) Get(id ID) (reply []byte, found bool) { return r.replies.Get(id) }

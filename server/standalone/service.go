@@ -4,18 +4,16 @@ import (
 	"context"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/coreos/go-systemd/v22/daemon"
+
 	"coordd/server/internal/node"
 )
-
-// notifyTimeout keeps a service manager that reads nothing from blocking the node.
-const notifyTimeout = 5 * time.Second
 
 // JSONError marks an error of Load or Run that log-format asks to have printed as JSON.
 type JSONError struct{ Err error }
@@ -41,20 +39,9 @@ type service struct {
 
 // notify sends a message of the sd_notify protocol if NOTIFY_SOCKET is set.
 func (s service) notify(state string) {
-	for _, pair := range s.environ {
-		path, ok := strings.CutPrefix(pair, "NOTIFY_SOCKET=")
-		if !ok || path == "" {
-			continue
-		}
-		conn, err := net.Dial("unixgram", path)
-		if err == nil {
-			_ = conn.SetDeadline(time.Now().Add(notifyTimeout)) // fails only after Close
-			_, err = io.WriteString(conn, state)
-			_ = conn.Close() // nothing is buffered
-		}
-		if err != nil && s.settings.Daemonize == "no" { // a daemon outlives the parent that listened
-			s.log.Warn("cannot notify the service manager", "error", err)
-		}
+	_, err := daemon.SdNotify(false, state)
+	if err != nil && s.settings.Daemonize == "no" { // a daemon outlives the parent that listened
+		s.log.Warn("cannot notify the service manager", "error", err)
 	}
 }
 

@@ -7,15 +7,12 @@
 package metrics
 
 import (
-	"compress/gzip"
-	"io"
 	"log/slog"
 	"net/http"
 	"runtime"
-	"strconv"
-	"strings"
 	"sync"
 
+	"github.com/klauspost/compress/gzhttp"
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 )
@@ -24,9 +21,10 @@ const maxScrapes = 16 // concurrent; more get status 503
 
 // Registry holds the metrics of one node and serves them.
 type Registry struct {
-	log     *slog.Logger
-	scrapes chan struct{}          // holds one element for each running scrape
-	timings map[int]timingObserver // by group
+	log        *slog.Logger
+	scrapes    chan struct{}          // holds one element for each running scrape
+	timings    map[int]timingObserver // by group
+	compressed http.Handler           // encode, with gzip if the request accepts it
 
 	mu         sync.Mutex // guards collectors, which only grows
 	collectors []func(*Scrape)
@@ -35,6 +33,8 @@ type Registry struct {
 // New returns a Registry with the metrics of the process, which need no started node.
 func New(version string, log *slog.Logger) *Registry {
 	r := &Registry{log: log, scrapes: make(chan struct{}, maxScrapes), timings: map[int]timingObserver{}}
+	compress, _ := gzhttp.NewWrapper(gzhttp.EnableZstd(false)) // fails only for invalid options
+	r.compressed = compress(http.HandlerFunc(r.encode))
 	r.Add(func(s *Scrape) {
 		s.Gauge("build_info", "Always 1; the labels give the version.", 1, "version", version, "goversion", runtime.Version())
 		collectRuntime(s.under("go_"))
@@ -71,29 +71,17 @@ func (r *Registry) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "too many concurrent scrapes", http.StatusServiceUnavailable)
 		return
 	}
-	format, body := expfmt.NegotiateAccept(req.Header, expfmt.DefaultAcceptedFormats()...), io.Writer(w)
+	r.compressed.ServeHTTP(w, req)
+}
+
+func (r *Registry) encode(w http.ResponseWriter, req *http.Request) {
+	format := expfmt.NegotiateAccept(req.Header, expfmt.DefaultAcceptedFormats()...)
 	w.Header().Set("Content-Type", string(format))
-	if acceptsGzip(req.Header) {
-		w.Header().Set("Content-Encoding", "gzip")
-		compressed := gzip.NewWriter(w)
-		defer compressed.Close()
-		body = compressed
-	}
-	encoder := expfmt.NewEncoder(body, format)
+	encoder := expfmt.NewEncoder(w, format)
 	for _, family := range r.gather() {
 		if err := encoder.Encode(family); err != nil {
 			r.log.Debug("cannot send metrics", "error", err)
 			return
 		}
 	}
-}
-
-func acceptsGzip(header http.Header) bool {
-	for coding := range strings.SplitSeq(strings.ReplaceAll(header.Get("Accept-Encoding"), " ", ""), ",") {
-		if name, weight, _ := strings.Cut(coding, ";q="); name == "gzip" {
-			q, err := strconv.ParseFloat(weight, 64)
-			return err != nil || q > 0
-		}
-	}
-	return false
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"math/bits"
 	"os"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"github.com/dustin/go-humanize"
 	"golang.org/x/term"
 )
 
@@ -68,13 +68,7 @@ func WriteJSON(w io.Writer, v any) error {
 }
 
 // Bytes formats a size, as in "1.5 MiB".
-func Bytes(n int64) string {
-	if n < 1<<10 {
-		return fmt.Sprintf("%d B", n)
-	}
-	power := (bits.Len64(uint64(n)) - 1) / 10
-	return fmt.Sprintf("%.1f %ciB", float64(n)/float64(int64(1)<<(10*power)), "KMGTPE"[power-1])
-}
+func Bytes(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }
 
 const (
 	redrawInterval = 100 * time.Millisecond
