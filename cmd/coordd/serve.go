@@ -111,7 +111,6 @@ func runServe(cmd *cobra.Command, args []string) error {
 		Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr(), Exit: exit, GC: debug.FreeOSMemory,
 		SetMemoryLimit: func(bytes int64) { debug.SetMemoryLimit(min(bytes, goMemLimit)) },
 		OnSIGHUP:       func(f func()) { onSIGHUP(ctx, f) },
-		Started:        func(activity func() uint64) { go newIdleGC(activity).run(ctx) },
 	})
 }
 

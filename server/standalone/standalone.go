@@ -102,8 +102,6 @@ type Process struct {
 	OnSIGHUP       func(f func())    // arranges for f to be called on SIGHUP
 	GC             func()            // forces a garbage collection, and should return the free memory to the OS
 	SetMemoryLimit func(bytes int64) // sets the runtime's soft memory limit
-	// Started is called once the node serves. activity counts its commands and log entries.
-	Started func(activity func() uint64)
 }
 
 // Run runs a node until ctx ends or the node stops. SHUTDOWN and removal from the cluster
@@ -140,7 +138,6 @@ func Run(ctx context.Context, c *Config, p Process) (err error) {
 		}
 		return err
 	}
-	p.Started(n.Activity)
 	svc.ready(n, p.Stdout)
 	if inPod {
 		go pod.noteReady(ctx)

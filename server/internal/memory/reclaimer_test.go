@@ -26,7 +26,11 @@ func TestReclaimer(t *testing.T) {
 		var now step
 		releases := 0
 		collect := func() { h.live, h.cycles = (now.data+now.other)*mb, h.cycles+1 }
-		r := NewReclaimer(func() int64 { return now.data * mb }, func() { releases++; collect() })
+		r := NewReclaimer(ReclaimerConfig{
+			Activity: func() uint64 { return 0 },
+			DataSize: func() int64 { return now.data * mb },
+			Release:  func() { releases++; collect() },
+		})
 		r.read = func() heap { return h }
 		for _, now = range steps {
 			releases = 0
@@ -34,11 +38,48 @@ func TestReclaimer(t *testing.T) {
 				if now.collects {
 					collect()
 				}
-				r.check()
+				for range checksPerAttempt {
+					r.check()
+				}
 			}
 			if releases != now.releases {
 				t.Errorf("%s: %d releases at %+v", name, releases, now)
 			}
+		}
+	}
+}
+
+func TestGarbageIsReclaimedOnceAfterWork(t *testing.T) {
+	var commands uint64
+	var h heap
+	releases := 0
+	r := NewReclaimer(ReclaimerConfig{Activity: func() uint64 { return commands }, Release: func() { releases++ }})
+	r.read = func() heap { return h }
+	much := heap{live: 1000 * mb, garbage: 10 * mb, free: 10 * mb}
+	for _, step := range []struct {
+		what     string
+		commands uint64
+		heap     heap
+		releases int
+	}{
+		{"nothing was ever done", 0, much, 0},
+		{"the node works", 100_000, much, 0},
+		{"it still works", 100_000, much, 0},
+		{"it rests", 0, much, 1},
+		{"it was released already", 0, much, 1},
+		{"a few commands are no work", busyThreshold, much, 1},
+		{"it works again", busyThreshold + 1, much, 1},
+		{"it rests again", 0, much, 2},
+		{"it works on a small heap", 100_000, heap{}, 2},
+		{"a little garbage", 0, heap{garbage: leastGarbageAfterWork}, 2},
+		{"it works on a large heap", 100_000, heap{}, 2},
+		{"a small part of it is garbage", 0, heap{live: 1000 * mb, garbage: 10 * mb}, 2},
+	} {
+		commands += step.commands
+		h = step.heap
+		r.check()
+		if releases != step.releases {
+			t.Fatalf("%s: %d releases, want %d", step.what, releases, step.releases)
 		}
 	}
 }

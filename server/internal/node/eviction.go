@@ -60,9 +60,19 @@ func (n *Node) startEviction() {
 	n.every(time.Second, n.shares.limitCaches) // replicas come and go
 	if !n.opts.embedded() {
 		n.background(func(ctx context.Context) { n.gcLimit.Run(ctx, n.RaftActivity()) })
-		dataSize := func() int64 { return n.evictor.LastUsed() + n.evictor.ChangeHistory() }
-		n.background(memory.NewReclaimer(dataSize, n.opts.GC).Run)
 	}
+}
+
+// startReclaimer returns unused memory to the OS, unless the node shares its process.
+func (n *Node) startReclaimer() {
+	if n.releaseMemory == nil {
+		return
+	}
+	cfg := memory.ReclaimerConfig{Activity: n.activity, Release: n.releaseMemory}
+	if n.settings.Durable() {
+		cfg.DataSize = func() int64 { return n.evictor.LastUsed() + n.evictor.ChangeHistory() }
+	}
+	n.background(memory.NewReclaimer(cfg).Run)
 }
 
 func (n *Node) configureMemory() {

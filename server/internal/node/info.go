@@ -21,8 +21,8 @@ func (n *Node) traffic() health.Traffic {
 	return health.Traffic{Commands: stats.Commands, AcrossGroups: stats.AcrossGroups}
 }
 
-// Activity counts the entries that this node has applied and the commands of its clients.
-func (n *Node) Activity() (total uint64) {
+// activity counts the entries that this node has applied and the commands of its clients.
+func (n *Node) activity() (total uint64) {
 	for _, g := range n.raft.Locals() {
 		total += g.Status().Applied
 	}

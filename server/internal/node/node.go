@@ -108,6 +108,8 @@ type Node struct {
 	applied  wait.Signal // wakes the evictor
 	pressure pressure.Monitor
 
+	releaseMemory func() // Options.GC, also on an ephemeral node
+
 	certs       *certs.Files
 	peerAuth    *peer.Proof // nil: peers are not authenticated
 	clientLimit *listen.ClientLimit
@@ -119,6 +121,7 @@ type Node struct {
 
 // New builds a node without starting anything.
 func New(s settings.Settings, opts Options) (n *Node, err error) {
+	releaseMemory := opts.GC
 	if !s.Durable() {
 		opts.GC, opts.SetMemoryLimit = nil, nil // the heap holds the log too, so it does not follow the size of the data
 	} else if err := raftfsm.Accessible(s.Dir); err != nil {
@@ -127,7 +130,7 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 	n = &Node{
 		settings: s, opts: opts, started: time.Now(), runID: newRunID(), raft: &shards.Raft{Cluster: shards.New(), RequestTimeout: s.RequestTimeout},
 		clients: session.NewClients(), pauses: session.NewPauses(), runaways: runaway.NewGuard(), budget: memory.NewBudget(memory.ContainerLimit()),
-		applied: wait.NewSignal(), planChanged: wait.NewSignal(),
+		applied: wait.NewSignal(), planChanged: wait.NewSignal(), releaseMemory: releaseMemory,
 	}
 	n.running, n.stop = context.WithCancelCause(context.Background())
 	n.log = slog.New(levelFilter{cmp.Or(opts.LogHandler, slog.DiscardHandler), &n.level})

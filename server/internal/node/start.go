@@ -207,6 +207,7 @@ func (s *startup) startTasks() error {
 		reshard.Driver{Cluster: s.resharder, Log: s.log, Changed: s.planChanged, Activity: s.commandsServed, Transactions: s.transactions}.Run,
 		func(ctx context.Context) { s.backups.RunSchedule(ctx, s.settings.Backups) },
 	)
+	s.startReclaimer()
 	s.every(sampleInterval, func() {
 		s.sampleInfo(s.counters.Traffic())
 		s.status.Traffic.Sample()
