@@ -397,31 +397,37 @@ func TestABadRenewalIsReportedAndOutlastsAFailover(t *testing.T) {
 	awaitStatusPart(t, follower, `"healthy"`)
 }
 
-// The node trusts the new CA itself, so only the others can tell it that they do not.
-func TestACertificateThatOnlyThePeersRefuse(t *testing.T) {
-	slow(t)
-	t.Parallel()
-	c := startTLS(t, 3, "--tls-cluster", "yes")
-	next := cluster.NewCA(t)
-	var both []byte
-	for _, ca := range []*cluster.CA{c.ca, next} {
+// writeBundle stores the certificates of some CAs in one file.
+func writeBundle(t *testing.T, path string, cas ...*cluster.CA) {
+	t.Helper()
+	var bundle []byte
+	for _, ca := range cas {
 		content, err := os.ReadFile(ca.File)
 		if err != nil {
 			t.Fatal(err)
 		}
-		both = append(both, content...)
+		bundle = append(bundle, content...)
 	}
-	bundle := filepath.Join(t.TempDir(), "bundle.pem")
-	if err := os.WriteFile(bundle, both, 0o600); err != nil {
+	if err := os.WriteFile(path, bundle, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	early, renewed := c.Nodes[0], next.Issue(t, nextHour())
+}
+
+// The node trusts the new CA itself, so only a new connection can tell it that the others do not.
+func TestACertificateThatOnlyThePeersRefuse(t *testing.T) {
+	slow(t)
+	t.Parallel()
+	c := startTLS(t, 3, "--tls-cluster", "yes")
+	next, bundle := cluster.NewCA(t), filepath.Join(t.TempDir(), "bundle.pem")
+	writeBundle(t, bundle, c.ca, next)
+	early, renewed := c.Leader(t), next.Issue(t, nextHour())
 	requireReply(t, early.Dial(t), "OK", "CONFIG", "SET", "tls-ca-cert-file", bundle, "tls-cert-file", renewed.File, "tls-key-file", renewed.KeyFile)
+	restarted := c.Others(early)[0]
+	restarted.Kill(t)
+	restarted.Start(t)
 	awaitStatusPart(t, early, "has a problem with its certificate: tls-cert-file is refused by the peers at")
 
-	for _, n := range c.Others(early) {
-		requireReply(t, n.Dial(t), "OK", "CONFIG", "SET", "tls-ca-cert-file", bundle)
-	}
+	writeBundle(t, c.ca.File, c.ca, next)
 	awaitStatusPart(t, early, `"healthy"`)
 }
 
@@ -432,8 +438,10 @@ func TestANodeRestartsWithARefusedCertificate(t *testing.T) {
 	c := startTLS(t, 3, "--tls-cluster", "yes")
 	n := c.Nodes[0]
 	n.Kill(t)
-	own := c.ca.Issue(t, nextHour(), x509.ExtKeyUsageClientAuth)
-	n.Args = append(n.Args, "--tls-cert-file", own.File, "--tls-key-file", own.KeyFile)
+	next, bundle := cluster.NewCA(t), filepath.Join(t.TempDir(), "bundle.pem")
+	writeBundle(t, bundle, c.ca, next)
+	own := next.Issue(t, nextHour())
+	n.Args = append(n.Args, "--tls-cert-file", own.File, "--tls-key-file", own.KeyFile, "--tls-ca-cert-file", bundle)
 	n.Start(t)
 	cluster.Poll(t, time.Minute, "the node to log the refusal", func() error {
 		if !strings.Contains(n.Log(), "tls-cert-file is refused") {
