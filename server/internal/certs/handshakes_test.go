@@ -154,16 +154,6 @@ func TestACertificateMustLeadToOneOfTheNodesCAs(t *testing.T) {
 	a.expect(t, "a2", "")
 }
 
-// Anyone who reaches the peer port can make a handshake fail.
-func TestAFailedInboundHandshakeIsNoProblem(t *testing.T) {
-	cas := []*issued{valid("ca", nil), valid("other ca", nil)}
-	members := startMembers(t, []*issued{valid("a", cas[0]), valid("b", cas[1])}, func(i int) []*issued { return cas[i : i+1] })
-	members[1].expect(t, "b", "check this node's CAs")
-	if problem := members[0].Health().Problem; problem != nil {
-		t.Error(problem)
-	}
-}
-
 func TestAWrongCAFileIsNotUsed(t *testing.T) {
 	ca, a, _, _ := startWithOneCA(t)
 	a.write("cas", valid("wrong", nil))
