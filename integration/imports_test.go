@@ -39,7 +39,7 @@ func unit(dir string) string {
 // Programs and the server are checked in ownImport.
 var mayImport = map[string][]string{
 	"resp":  {"resp/lobby", "internal/longlock"},
-	"store": {"internal/budget", "internal/hiddenkey", "internal/rdb", "internal/varint"},
+	"store": {"internal/budget", "internal/hiddenkey", "internal/varint"},
 	"ring":  nil,
 	"raftfsm": {
 		"resp/lobby", "internal/atomicfile", "internal/longlock", "internal/portkind", "internal/renewal", "internal/stall",
@@ -207,7 +207,7 @@ func usesOnlyFeatureVersions(f sourceFile) bool {
 		if !ok {
 			continue
 		}
-		if pkg, ok := selector.X.(*ast.Ident); ok && pkg.Name == "store" && !strings.HasPrefix(selector.Sel.Name, "FeatureV") {
+		if pkg, ok := selector.X.(*ast.Ident); ok && pkg.Name == "store" && !strings.Contains(selector.Sel.Name, "FeatureV") {
 			return false
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	variants "coordd/integration/internal/build"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -192,7 +193,8 @@ func TestRecover(t *testing.T) {
 // settings are what the recovered state says, from the start, and can be changed.
 func TestRecoveredDecisions(t *testing.T) {
 	t.Parallel()
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--max-feature-version", "1"}}).Nodes[0]
+	first := variants.Releases()[0].Source(t).Build(t)
+	n := cluster.Start(t, cluster.Options{Binary: first, Nodes: 1}).Nodes[0]
 	n.Do(t, "ACL", "SETUSER", "early", "on", ">x")
 	n.Do(t, "CONFIG", "SET", "notify-keyspace-events", "gK")
 	writeEntries(t, n, "k:", 10)
@@ -215,6 +217,7 @@ func TestRecoveredDecisions(t *testing.T) {
 			}
 		}
 	}
+	n.Binary = binary(t)
 	n.Start(t)
 	n.WaitReady(t)
 	n.Do(t, "ACL", "SETUSER", "new", "on", ">x")

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 
@@ -79,12 +78,5 @@ func TestDrainedNodeWithTheOnlyCompleteLog(t *testing.T) {
 	testwait.Until(t, "the other node takes over", func() bool { return leadsAll(behind) })
 	if got := read(t, behind, "k"); !slices.Equal(got, []string{"w"}) {
 		t.Fatalf("got %q", got)
-	}
-}
-
-func TestDrainRequiresFeatureVersion2(t *testing.T) {
-	n := startCluster(t, 1, func(c *Config) { c.MaxFeatureVersion = 1 })[0]
-	if err := n.Drain(patientContext(t), n.ID()); err == nil || !strings.Contains(err.Error(), "feature version 2") {
-		t.Fatal(err)
 	}
 }

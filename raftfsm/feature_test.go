@@ -10,7 +10,6 @@ import (
 
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/bootstrap"
-	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/rpc"
 	"coordd/raftfsm/internal/storage"
@@ -31,7 +30,7 @@ func TestNewClusterStartsAtLatestFeatureVersion(t *testing.T) {
 
 func TestFeatureVersionWaitsForEveryNode(t *testing.T) {
 	t.Parallel()
-	nodes := startCluster(t, 3, func(cfg *Config) { cfg.MaxFeatureVersion = entry.FeatureV1 })
+	nodes := startCluster(t, 3, func(cfg *Config) { cfg.MaxFeatureVersion = OldestFeatureVersion })
 	nodes[0].SetMaxFeatureVersion(0)
 	nodes[1].SetMaxFeatureVersion(0)
 	last := nodes[2].self
@@ -39,11 +38,11 @@ func TestFeatureVersionWaitsForEveryNode(t *testing.T) {
 		t.Helper()
 		nodes[0].waitForSurveys(t, 2)
 		testwait.Until(t, "the version is held because the last node "+why, func() bool {
-			err := nodes[0].RequireFeatureVersion(t.Context(), entry.FeatureV2)
-			return strings.HasSuffix(fmt.Sprint(err), fmt.Sprintf("at version 1: node %s (%s) %s", last.ID, last.PeerAddr, why))
+			err := nodes[0].RequireFeatureVersion(t.Context(), LatestFeatureVersion)
+			return strings.HasSuffix(fmt.Sprint(err), fmt.Sprintf("at version %d: node %s (%s) %s", OldestFeatureVersion, last.ID, last.PeerAddr, why))
 		})
 	}
-	expectHeld("has max-feature-version 1")
+	expectHeld(fmt.Sprint("has max-feature-version ", OldestFeatureVersion))
 	nodes[2].stop()
 	expectHeld("does not answer")
 
@@ -51,7 +50,7 @@ func TestFeatureVersionWaitsForEveryNode(t *testing.T) {
 	cfg.MaxFeatureVersion = 0
 	nodes[2] = start(t, cfg)
 	waitForFeatureVersion(t, nodes, LatestFeatureVersion)
-	if err := nodes[0].RequireFeatureVersion(t.Context(), entry.FeatureV2); err != nil {
+	if err := nodes[0].RequireFeatureVersion(t.Context(), LatestFeatureVersion); err != nil {
 		t.Error(err)
 	}
 
@@ -65,10 +64,10 @@ func TestFeatureVersionWaitsForEveryNode(t *testing.T) {
 	})
 }
 
-// From version 2 on, a step of the wall clocks must not move log time, on which TTLs run.
-func TestRaiseFromVersion2KeepsLogTime(t *testing.T) {
+// A step of the wall clocks must not move log time, on which TTLs run.
+func TestRaiseKeepsLogTime(t *testing.T) {
 	t.Parallel()
-	n := startCluster(t, 1, func(cfg *Config) { withSkewedClock(cfg); cfg.MaxFeatureVersion = entry.FeatureV2 })[0]
+	n := startCluster(t, 1, func(cfg *Config) { withSkewedClock(cfg); cfg.MaxFeatureVersion = OldestFeatureVersion })[0]
 	n.skewClock(hourMillis)
 	n.SetMaxFeatureVersion(0)
 	waitForFeatureVersion(t, []*testNode{n}, LatestFeatureVersion)
@@ -78,14 +77,14 @@ func TestRaiseFromVersion2KeepsLogTime(t *testing.T) {
 // Group 0 admits new nodes, and with a placement its leader cannot see the other groups' versions.
 func TestPlacedGroupIsRaisedAfterTheMetaGroup(t *testing.T) {
 	t.Parallel()
-	nodes := startCluster(t, 2, func(cfg *Config) { cfg.MaxFeatureVersion = entry.FeatureV2 })
+	nodes := startCluster(t, 2, func(cfg *Config) { cfg.MaxFeatureVersion = OldestFeatureVersion })
 	n := nodes[0]
 	placeOn(t, n, 2, n)
 	awaitHosts(t, nodes, 2, n)
 	n.SetMaxFeatureVersion(0)
 	allows := monitor.Answer{Report: monitor.Report{Allowed: LatestFeatureVersion}}
 	s := monitor.Survey{n.ID(): allows, nodes[1].ID(): allows}
-	for group, want := range map[uint32]int{MetaGroup: LatestFeatureVersion, 2: entry.FeatureV2} {
+	for group, want := range map[uint32]int{MetaGroup: LatestFeatureVersion, 2: OldestFeatureVersion} {
 		if got := n.versions.Next(group, s); got != want {
 			t.Errorf("group %d would be raised to version %d, want %d", group, got, want)
 		}

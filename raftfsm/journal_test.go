@@ -5,30 +5,26 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"coordd/internal/testing/testwait"
+	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
 )
 
 // crashedWithJournal returns a copy of a running node's directory, as kill -9 would leave it.
 // Its first value was written before the migration, and only the journal has the second.
 func crashedWithJournal(t *testing.T) Config {
-	cfg := testConfig(t, t.TempDir(), freeAddr(t))
-	cfg.Groups, cfg.MaxFeatureVersion, cfg.RaftLog = 2, 1, "bolt" // small files
+	cfg := oldDirectory(t, "bolt", 2, entry.FeatureV1, time.Now(), "k old") // small files
 	n := start(t, cfg)
 	waitReady(t, n)
-	propose(t, n, "k old")
-	if n.dir.File().Format != storage.DirFormat || storage.Exists(filepath.Join(cfg.Dir, storage.JournalDir)) {
-		t.Fatal("release 0.1.0 could not open the directory at feature version 1")
-	}
-	n.SetMaxFeatureVersion(0)
 	testwait.Until(t, "the journal is created", func() bool { return n.dir.File().Format == storage.JournalDirFormat })
 	if err := enableJournal(n); err != nil { // waits for the node's own call
 		t.Fatal(err)
 	}
 	propose(t, n, "k new")
 	n.Abort()
-	cfg.Dir, cfg.MaxFeatureVersion = t.TempDir(), 0
+	cfg.Dir = t.TempDir()
 	if err := os.CopyFS(cfg.Dir, os.DirFS(n.cfg.Dir)); err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/submit"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/fsm"
 )
@@ -43,9 +44,9 @@ func withLeaseClock(cfg *Config) {
 
 // renew returns the lease clock at which a renewal through h was applied.
 func (h *simHost) renew() time.Duration {
-	ctx, cancel := context.WithTimeout(Renewal(h.sim.ctx), time.Minute)
+	ctx, cancel := context.WithTimeout(h.sim.ctx, time.Minute)
 	defer cancel()
-	replies, err := h.node.Load().Route(1).Propose(ctx, oneCmd("renew"))
+	replies, err := h.node.Load().Route(1).Submit(ctx, oneCmd("renew"), submit.Options{Renewal: true}).Wait()
 	if err != nil {
 		h.sim.t.Errorf("renewal through %v: %v", h, err)
 		return 0
@@ -104,7 +105,7 @@ func TestRenewalsAreAppliedOnceAcrossAFailover(t *testing.T) {
 		const count = 100
 		for i := range count {
 			clients.Go(func() {
-				if _, err := followers[i%2].node.Load().Route(1).Propose(Renewal(s.ctx), oneCmd("k x")); err != nil {
+				if _, err := followers[i%2].node.Load().Route(1).Submit(s.ctx, oneCmd("k x"), submit.Options{Renewal: true}).Wait(); err != nil {
 					t.Error(err)
 				}
 			})

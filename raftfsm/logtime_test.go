@@ -82,19 +82,6 @@ func TestRestartTakesTimeFromTheWallClock(t *testing.T) {
 	}
 }
 
-func TestFutureLogTimeOfVersion1Heals(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
-	n := startCluster(t, 1, func(cfg *Config) { withSkewedClock(cfg); cfg.MaxFeatureVersion = entry.FeatureV1 })[0]
-	n.skewClock(hourMillis)
-	n.waitForClocks(t, 1, 1)
-	n.skewClock(0)
-	propose(t, n, fmt.Sprint("until ", n.Group(1).Now()+100))
-	n.SetMaxFeatureVersion(0)
-	testwait.Until(t, "the deadline passes", func() bool { return n.toys[1].NextDeadline() == 0 })
-	n.waitForClocks(t, 1, 0)
-}
-
 // leaseToy always has leases, and records how its clocks were adjusted.
 type leaseToy struct {
 	*toy

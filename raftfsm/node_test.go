@@ -249,27 +249,22 @@ func TestStaleReadsAskNobody(t *testing.T) {
 	}
 }
 
-// Up to feature version 4, all that was due when a read came in is done before it is answered, though that takes
-// many entries. Later the machine only has to have been told the time.
+// Before a read is answered, all that was due when it came in is done, or the machine has been told the time.
 func TestAReadWaitsForAllThatIsDue(t *testing.T) {
-	for _, version := range []int{4, 5} {
-		cfg := testConfig(t, t.TempDir(), freeAddr(t))
-		cfg.MaxFeatureVersion = version
-		n := start(t, cfg)
-		waitReady(t, n)
-		for range 10 {
-			at := n.Group(1).Now() + 20
-			propose(t, n, slices.Repeat([]string{fmt.Sprint("until ", at)}, 40)...)
-			for asked := int64(0); asked <= at; {
-				asked = n.Group(1).Now()
-				read(t, n, "until")
-				next := n.toys[1].NextDeadline()
-				n.toys[1].mu.Lock()
-				told := version >= entry.FeatureV5 && n.toys[1].now >= asked
-				n.toys[1].mu.Unlock()
-				if next != 0 && next <= asked && !told {
-					t.Fatalf("version %d: read at %d, and %d is still due", version, asked, next)
-				}
+	n := start(t, testConfig(t, t.TempDir(), freeAddr(t)))
+	waitReady(t, n)
+	for range 10 {
+		at := n.Group(1).Now() + 20
+		propose(t, n, slices.Repeat([]string{fmt.Sprint("until ", at)}, 40)...)
+		for asked := int64(0); asked <= at; {
+			asked = n.Group(1).Now()
+			read(t, n, "until")
+			next := n.toys[1].NextDeadline()
+			n.toys[1].mu.Lock()
+			told := n.toys[1].now >= asked
+			n.toys[1].mu.Unlock()
+			if next != 0 && next <= asked && !told {
+				t.Fatalf("read at %d, and %d is still due", asked, next)
 			}
 		}
 	}

@@ -92,10 +92,6 @@ func TestInvalidPlacementIsRefused(t *testing.T) {
 	if ok, err := n.SetPlacement(patientContext(t), Placement{Groups: 2}, Placement{Groups: 3}); ok || err != nil {
 		t.Errorf("replacing an outdated placement: %v, %v", ok, err)
 	}
-	old := startCluster(t, 1, func(c *Config) { c.MaxFeatureVersion = 1 })[0]
-	if _, err := old.SetPlacement(patientContext(t), old.Placement(), Placement{Groups: 2}); err == nil {
-		t.Error("a placement was accepted at feature version 1")
-	}
 }
 
 func TestWritesApplyOnceWhileAGroupMovesAwayAndBack(t *testing.T) {

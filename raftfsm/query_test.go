@@ -2,7 +2,7 @@ package raftfsm
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"testing"
 
 	"coordd/internal/testing/testwait"
@@ -22,8 +22,8 @@ func TestQueryPeers(t *testing.T) {
 		r := n.QueryPeers(t.Context(), "echo", []byte("a\nb"), func(id string) bool { return id == nodes[1].ID() })
 		return len(r) == 1 && r[0].Node.ID == nodes[2].ID() && string(r[0].Reply) == "a\nb"+n.ID()
 	})
-	testwait.Until(t, "ErrUnknownQuery", func() bool {
-		return errors.Is(n.QueryPeers(t.Context(), "newer", nil, nil)[0].Err, ErrUnknownQuery)
+	testwait.Until(t, "an unknown query is refused", func() bool {
+		return fmt.Sprint(n.QueryPeers(t.Context(), "newer", nil, nil)[0].Err) == `unknown query "newer"`
 	})
 	nodes[1].stop()
 	if r := n.QueryPeers(hung, "hang", nil, nil); len(r) != 2 || r[0].Err == nil || r[1].Err == nil {

@@ -78,18 +78,16 @@ func checkUnchanged(t *testing.T, dir string) (findings []Finding) {
 }
 
 // killedNode returns a copy of the directory of a node that was running.
-func killedNode(t *testing.T, kind string, groups, version int) string {
+func killedNode(t *testing.T, kind string, groups int) string {
 	cfg := testConfig(t, t.TempDir(), freeAddr(t))
-	cfg.RaftLog, cfg.Groups, cfg.MaxFeatureVersion = kind, groups, version
+	cfg.RaftLog, cfg.Groups = kind, groups
 	n := start(t, cfg)
 	waitReady(t, n)
 	propose(t, n, "k old")
 	if err := n.Group(1).Snapshot(); err != nil {
 		t.Fatal(err)
 	}
-	if version >= entry.FeatureV6 {
-		n.env.Stable.Upgrade(nil, func(err error) { t.Error(err) })
-	}
+	n.env.Stable.Upgrade(nil, func(err error) { t.Error(err) })
 	if groups > 1 {
 		testwait.Until(t, "the journal is created", func() bool { return n.dir.File().Format == storage.JournalDirFormat })
 		if err := enableJournal(n); err != nil { // waits for the node's own call
@@ -113,7 +111,11 @@ func onEachLayout(t *testing.T, f func(t *testing.T, dir string)) {
 	} {
 		t.Run(fmt.Sprintf("%s, %d groups, version %d", c.kind, c.groups, c.version), func(t *testing.T) {
 			t.Parallel()
-			f(t, killedNode(t, c.kind, c.groups, c.version))
+			if c.version < OldestFeatureVersion {
+				f(t, oldDirectory(t, c.kind, c.groups, c.version, time.Now(), "k old", "k new").Dir)
+			} else {
+				f(t, killedNode(t, c.kind, c.groups))
+			}
 		})
 	}
 }
@@ -153,7 +155,7 @@ func TestCheckAndAnUnconfirmedRecoveryChangeNothing(t *testing.T) {
 func TestCheckTakesABoltFileWithoutBucketsAsEmpty(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	cfg := Config{Dir: killedNode(t, "bolt", 1, 1)}
+	cfg := Config{Dir: killedNode(t, "bolt", 1)}
 	for file, want := range map[string]string{stableDB: "terms and votes were lost", boltLog: "no entries after the snapshot"} {
 		dir := copyOf(t, cfg).Dir
 		remove(file)(t, dir)

@@ -64,14 +64,6 @@ func TestMetricsValues(t *testing.T) {
 	expect(stored...)
 }
 
-func TestMetricsCountQueuesAtFeatureVersion1(t *testing.T) {
-	srv := start(t, server.Config{HTTPAddr: anyPort, Settings: map[string]string{"max-feature-version": "1"}})
-	db := dial(t, srv)
-	must(t, runLine(db, "LPUSH jobs a").Err())
-	must(t, runLine(db, "RESERVE jobs w PX 3600000").Err())
-	awaitPage(t, srv, "/metrics", `coordd_queue_items{group="1",state="reserved"} 1`)
-}
-
 func TestMetricsNameTheSelectedQueues(t *testing.T) {
 	srv := start(t, server.Config{HTTPAddr: anyPort, Ephemeral: true, Settings: map[string]string{"metrics-queues": "mail*", "groups": "2"}})
 	db := dial(t, srv)

@@ -169,22 +169,3 @@ func TestOtherSetsDoNotDisplaceTheRecordsOfPools(t *testing.T) {
 		t.Errorf("sets with leased members must displace only each other, but the records are %s", got)
 	}
 }
-
-func TestAnUpgradeKeepsAlertsButMakesNoPool(t *testing.T) {
-	srv := start(t, server.Config{HTTPAddr: anyPort, Ephemeral: true, Settings: map[string]string{"metrics-pools": "*", "max-feature-version": "7"}})
-	db := dial(t, srv)
-	expire := func(keys ...string) {
-		lease := runLine(db, "LEASE GRANT 500000").Val()
-		for _, key := range keys {
-			must(t, runLine(db, fmt.Sprint("LEASE DO ", lease, " SADD ", key, " ", lease)).Err())
-		}
-		must(t, runLine(db, "DEBUG FAST-FORWARD 600000").Err())
-	}
-	expire("online", "web")
-	awaitPage(t, srv, "/metrics", `coordd_pools_unavailable{group="1"} 2`)
-	must(t, runLine(db, "CONFIG SET max-feature-version 8").Err())
-	testwait.Until(t, "the raise", func() bool { return runLine(db, "POOLDECLARE nothing").Err() == nil })
-	expire("online")
-	awaitPage(t, srv, "/metrics", `coordd_pools_unavailable{group="1"} 1`)
-	expectPools(t, srv, "web", 1)
-}

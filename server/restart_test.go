@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"strings"
@@ -44,10 +45,14 @@ func TestRevokedPasswordOverHTTPAfterARestart(t *testing.T) {
 func TestLostDirectoryIsAMetric(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
-	// Just after the start, the raise to version 6 would replace a file, which stops a node without a directory.
-	srv := start(t, server.Config{Dir: dir, HTTPAddr: anyPort, Settings: map[string]string{"max-feature-version": "5"}})
+	srv := start(t, server.Config{Dir: dir, HTTPAddr: anyPort})
 	awaitPage(t, srv, "/metrics", "coordd_data_directory_lost 0")
 	must(t, srv.WaitReady(t.Context()))
+	// The conversion of this file reopens it, which stops a node without a directory.
+	testwait.Until(t, "the votes are one record", func() bool {
+		content, _ := os.ReadFile(filepath.Join(dir, "stable", "stable.db"))
+		return bytes.Contains(content, []byte("terms and votes"))
+	})
 	must(t, os.Rename(dir, dir+".old"))
 	awaitPage(t, srv, "/metrics", "coordd_data_directory_lost 1")
 }

@@ -152,15 +152,3 @@ func TestCalendarSchedulesOnEveryPath(t *testing.T) {
 		}
 	})
 }
-
-func TestSchedulesAtFeatureVersion3(t *testing.T) {
-	t.Parallel()
-	play(t, `
-		SCHEDULE q a DELAY 60000 -> 1
-		SCHEDULE q a AT 0 EVERY 3000000000000 ID j -> j
-		SCHEDULE q b AT 0 EVERY 3000000000000 ID j -> j
-		LLEN q -> 2
-		SCHEDULE q a CRON @daily -> ERR
-		SCHEDULE q a DELAY 1 EVERY 1 SKIPIFPENDING -> ERR
-		CL.THROTTLE k 1 1 1 -1 -> ERR`, singleConn(t, servertest.Start(t, servertest.Ephemeral(), servertest.WithSetting("max-feature-version", "3"))))
-}

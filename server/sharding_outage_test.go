@@ -96,16 +96,16 @@ func TestGroupsServeWithoutTheRegistry(t *testing.T) {
 func TestFeatureVersionIsKnownWithoutTheRegistry(t *testing.T) {
 	t.Parallel()
 	const host, registry = 0, 1
-	c := startPlaced(t, 2, [][]int{{host}, {host}}, servertest.WithSetting("max-feature-version", "2"))
+	c := startPlaced(t, 2, [][]int{{host}, {host}}, servertest.WithSetting("max-feature-version", "8"))
 	c.isolateRegistry(registry)
 	for _, node := range c.running() {
-		c.raft(node).SetMaxFeatureVersion(3)
+		c.raft(node).SetMaxFeatureVersion(store.FeatureV9)
 	}
-	testwait.Until(t, "feature version 3", func() bool { return c.raft(host).FeatureVersion() >= store.FeatureV3 })
+	testwait.Until(t, "the raise", func() bool { return c.raft(host).FeatureVersion() == store.FeatureV9 })
 	c.Nodes[registry].Kill()
 	c.Nodes[host].Kill()
 	c.Nodes[host].Restart()
-	if got := c.raft(host).RegistryFeatureVersion(); got != 2 {
+	if got := c.raft(host).RegistryFeatureVersion(); got != store.FeatureV8 {
 		t.Fatalf("group 0 has feature version %d, so the test shows nothing", got)
 	}
 	must(t, c.client(host).MSet(t.Context(), keyIn(1, 2, "k"), "v", keyIn(2, 2, "k"), "v").Err())

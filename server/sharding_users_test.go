@@ -38,13 +38,12 @@ func wantRefusal(t *testing.T, err error, text string) {
 
 func TestUsersMigrateWhileTheyChange(t *testing.T) {
 	t.Parallel()
-	c := servertest.StartCluster(t, 3, servertest.WithSetting("max-feature-version", "1"), servertest.WithSetting("request-timeout", "30s"))
+	c := servertest.StartCluster(t, 3, servertest.WithSetting("request-timeout", "30s"))
 	ctx, first := t.Context(), c.Nodes[0].Server()
 	must(t, runLine(dial(t, first), "CONFIG SET maxmemory-samples 9 requirepass secret").Err())
 	login := func(n *servertest.Node) *redis.Client {
 		return connect(t, redis.Options{Dialer: n.Dial, Password: "secret"})
 	}
-	wantRefusal(t, runLine(login(c.Nodes[0]), "CLUSTER RESHARD START 2").Err(), "has max-feature-version 1")
 
 	var writers sync.WaitGroup
 	var created [2]int
@@ -61,9 +60,6 @@ func TestUsersMigrateWhileTheyChange(t *testing.T) {
 				}
 			}
 		})
-	}
-	for _, n := range c.Nodes {
-		must(t, login(n).ConfigSet(ctx, "max-feature-version", "2").Err())
 	}
 	awaitMigration(t, first)
 	writers.Wait()
@@ -91,10 +87,9 @@ func TestUsersMigrateWhileTheyChange(t *testing.T) {
 
 func TestMigrationResumesAfterTheSeal(t *testing.T) {
 	t.Parallel()
-	n := servertest.Start(t, servertest.WithSetting("max-feature-version", "1"), servertest.WithSetting("request-timeout", "30s"))
+	n := servertest.Start(t, servertest.WithSetting("request-timeout", "30s"))
 	db := dial(t, n.Server())
 	must(t, runLine(db, "ACL SETUSER early on >secret +@all").Err())
-	must(t, runLine(db, "CONFIG SET max-feature-version 2").Err())
 	awaitMigration(t, n.Server())
 	// An empty registry in a snapshot is what a crash between the two steps leaves.
 	raft := n.Server().Node().Raft()

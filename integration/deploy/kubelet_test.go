@@ -31,7 +31,8 @@ func startKubernetes(t *testing.T) *kubernetes {
 		t.Skip("the kubelet is set up for cgroup v1")
 	}
 	t.Setenv("CGO_ENABLED", "0")
-	dir, p, old := t.TempDir(), newPodman(t), releases.Releases()[3].Source(t)
+	all := releases.Releases()
+	dir, p, old := t.TempDir(), newPodman(t), all[len(all)-1].Source(t)
 	p.buildImage(old.Build(t), "docker.io/library/coordd:old")
 	p.buildImage(build(t), "docker.io/library/coordd:new")
 	write(t, dir+"/pause/pause.go", "package main\nimport \"time\"\nfunc main() { time.Sleep(1 << 62) }\n")

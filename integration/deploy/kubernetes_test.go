@@ -21,12 +21,12 @@ func TestChartInKubernetes(t *testing.T) {
 		}
 	}
 
-	k.run(upgrade(k.oldChart, "image.tag=old")...)
+	k.run(upgrade(k.oldChart, "image.tag=old,rbac=false")...)
 	k.awaitMembers(3)
 	if out, err := k.try(upgrade(chart, "replicaCount=1")...); err == nil || !strings.Contains(out, "coordd cluster remove") {
 		t.Fatalf("scaling down pods that cannot leave: %v: %s", err, out)
 	}
-	k.underWriter("upgrade from 0.4.0", scale("replicaCount=3", 3))
+	k.underWriter("upgrade", scale("replicaCount=3", 3))
 	k.underWriter("delete a pod", func() {
 		k.kubectl("delete pod coordd-1")
 		k.awaitMembers(3)
@@ -60,7 +60,7 @@ func TestChartInKubernetes(t *testing.T) {
 		}
 		return nil
 	})
-	if reply := redis("EXISTS", "upgrade from 0.4.0"); reply != "1" {
+	if reply := redis("EXISTS", "upgrade"); reply != "1" {
 		t.Errorf("reinstalling has lost the data: EXISTS returns %q", reply)
 	}
 	if k.kubectl("get secret/coordd -o=jsonpath={.data}") != secret {

@@ -84,8 +84,8 @@ func testFutureLogTime(t *testing.T, oldBinary, newBinary string, nodes int) {
 	for _, each := range c.Nodes {
 		each.Stop(t)
 		each.Binary = newBinary
-		c.StartAll(t)
 	}
+	c.StartAll(t)
 	c.WaitUpgraded(t)
 	requireExpiry(0)
 	cluster.Poll(t, time.Minute, "wall time to follow the clocks", func() error { return checkWallTime(t, n) })

@@ -85,9 +85,11 @@ func (h *history) aimAtEach(names []string) {
 // aimedNever lists the internal commands that nothing proposes in a history.
 var aimedNever = []string{
 	"coordd.after-hold", "coordd.grace", "coordd.renew-at", // apply defers them to the end of a hold
-	"coordd.enter",     // apply calls it
-	"coordd.backlog",   // DEBUG FAST-FORWARD
-	"coordd.txn-pause", // only below feature version 6
+	"coordd.enter",                                              // apply calls it
+	"coordd.backlog",                                            // DEBUG FAST-FORWARD
+	"coordd.txn-pause",                                          // only stored logs have it
+	"coordd.from",                                               // only a script that MONITOR watches from a node without a replica
+	"coordd.acl.put", "coordd.config.set", "coordd.shared.seal", // only until the registry has the users, just after the bootstrap
 }
 
 // aimedHistories each provoke some of the commands. They take turns until none is left.
@@ -100,9 +102,6 @@ var aimedHistories = []struct{ spec, provokes string }{
 	{"workloads=lock-turns,messages actions=isolate", "coordd.forget coordd.rejoin"},
 	{"workloads=renewals actions=remove nodes=4 episodes=1", "node/ gone/"},
 	{"workloads=renewals actions=drain episodes=1", "drain/"},
-	{"workloads=jobs actions=configure version=1 episodes=1", "coordd.acl.put coordd.config.set"},
-	{"workloads=appends actions=failover version=2 episodes=1", "coordd.from"},
-	{"workloads=jobs actions=raise-version,reshard version=1", "coordd.shared.seal"},
 }
 
 // aimedHistoryFor returns the index of the history for a command. The first is for all that are not listed.

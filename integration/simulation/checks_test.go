@@ -66,7 +66,6 @@ func (h *history) noteLayout(r health.Report) {
 	withSlots := slices.DeleteFunc(slices.Clone(r.Groups), func(g health.Group) bool { return g.SlotCount() == 0 })
 	h.load.Layout.SetSeveralGroups(len(withSlots) > 1)
 	h.load.Layout.SetResharding(false)
-	h.load.Layout.SetFeatureVersion(r.FeatureVersion)
 }
 
 // checkServiceWithout requires a majority to serve while the other nodes are away.

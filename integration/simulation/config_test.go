@@ -107,20 +107,6 @@ func TestStreamStateAndSettingsReachNewGroups(t *testing.T) {
 	})
 }
 
-func TestStreamSettingsWaitForFeatureVersion3(t *testing.T) {
-	simulate(t, 1, "--max-feature-version 2", func(t *testing.T, c *sim.Cluster) {
-		n := c.Nodes[0]
-		expect(t, n, "CONFIG SET stream-node-max-entries 1", "OK")
-		requireTrimmed(t, n, "s", ":0")
-		expect(t, n, "XCFGSET s IDMP-MAXSIZE 5", "-...requires cluster feature version 3...")
-		expect(t, n, "CONFIG SET max-feature-version 0", "OK")
-		c.WaitUpgraded(t)
-		time.Sleep(time.Second)
-		requireTrimmed(t, n, "raised", ":5")
-		expect(t, n, "XCFGSET s IDMP-MAXSIZE 5", "OK")
-	})
-}
-
 func TestElectionTimeoutFollowsAHigherHeartbeatTimeout(t *testing.T) {
 	for heartbeat, want := range map[string]string{"2s": "2s", "100ms": "500ms"} {
 		simulate(t, 1, "--heartbeat-timeout "+heartbeat, func(t *testing.T, c *sim.Cluster) {

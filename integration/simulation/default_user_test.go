@@ -159,7 +159,7 @@ func (c startCase) prepare(t *testing.T, sc *sim.Cluster) *cluster.Node {
 		c.checkForecast(t, fmt.Sprint(restored.Password, restored.Warnings))
 	case "recover":
 		first.Stop(t)
-		if _, err := standalone.Recover(sim.MachineOf(first).Dir(), func(findings []raftfsm.Finding) error {
+		if _, err := standalone.Recover(sim.MachineOf(first).Dir(), standalone.RecoverOptions{}, func(findings []raftfsm.Finding) error {
 			c.checkForecast(t, fmt.Sprint(findings))
 			return nil
 		}); err != nil {

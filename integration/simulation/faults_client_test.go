@@ -7,7 +7,6 @@ import (
 
 	"coordd/integration/internal/sim"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // clientFaults are what other clients do. None of them is an outage.
@@ -22,9 +21,6 @@ func clientFaults() []action {
 
 // slowCommand stalls one group for less than the request timeout.
 func (e *episode) slowCommand() func() {
-	if !e.hasVersion(store.FeatureV4) {
-		return nil
-	}
 	return func() {
 		d, key := e.between(300*time.Millisecond, 6*time.Second), fmt.Sprint("slow:", e.IntN(100))
 		e.sim.Logf("slow command: %v on %s", d, key)
@@ -34,9 +30,6 @@ func (e *episode) slowCommand() func() {
 
 // slowCommands keeps one group busy for several short TTLs, with one command after another.
 func (e *episode) slowCommands() func() {
-	if !e.hasVersion(store.FeatureV6) {
-		return nil
-	}
 	return func() {
 		d, key := e.between(300*time.Millisecond, 1500*time.Millisecond), fmt.Sprint("slow:", e.IntN(100))
 		rest := e.between(0, 100*time.Millisecond)
@@ -91,9 +84,6 @@ func (e *episode) slowReader() func() {
 }
 
 func (e *episode) carelessClient() func() {
-	if !e.hasVersion(store.FeatureV4) {
-		return nil
-	}
 	return func() {
 		m := e.anyMember()
 		e.sim.Logf("careless client: %v", m)

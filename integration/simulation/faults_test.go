@@ -8,7 +8,6 @@ import (
 	"coordd/integration/internal/sim"
 	"coordd/internal/health"
 	"coordd/internal/testing/simnet"
-	"coordd/store"
 )
 
 func faults() []action {
@@ -244,7 +243,7 @@ func (e *episode) outage() func() {
 		return nil
 	}
 	d := e.outageDuration()
-	if !e.isFixed() || !e.hasVersion(store.FeatureV2) || d < outageLockTTL || e.evicts() {
+	if !e.isFixed() || d < outageLockTTL || e.evicts() {
 		return func() { e.takeAway(nodes, d) }
 	}
 	return func() {
@@ -416,9 +415,6 @@ func (e *episode) halfOpen() func() {
 
 // stepClocks steps some wall clocks, which must change the length of no TTL.
 func (e *episode) stepClocks() func() {
-	if !e.hasVersion(store.FeatureV2) {
-		return nil
-	}
 	return func() {
 		e.locked(func() { e.wrongClocks = true })
 		e.excuseClocks()

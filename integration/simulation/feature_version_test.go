@@ -11,7 +11,7 @@ import (
 
 // A command across groups runs on copies at its node. What it writes back must suit the oldest node.
 func TestScriptsAcrossGroupsRunAtTheClustersFeatureVersion(t *testing.T) {
-	for version := store.FeatureV3; version <= store.LatestFeatureVersion; version++ {
+	for version := store.OldestFeatureVersion; version <= store.LatestFeatureVersion; version++ {
 		simulate(t, 1, fmt.Sprint("--groups 3 --max-feature-version ", version), func(t *testing.T, c *sim.Cluster) {
 			const script = "redis.call('INCR',KEYS[1])redis.call('INCR',KEYS[2])return(redis.call('INFO'):match('feature_version:(%d+)'))"
 			expect(t, c.Nodes[0], "EVAL "+script+" 2 "+strings.Join(keysOfGroups(3)[:2], " "), fmt.Sprint(version))

@@ -46,16 +46,3 @@ func TestFenceLimitAcrossGroups(t *testing.T) {
 		expect(t, c.Nodes[0], "CONFIG SET fence-max-released -1", "-ERR CONFIG SET failed...")
 	})
 }
-
-func TestFenceLimitWaitsForFeatureVersion(t *testing.T) {
-	simulate(t, 1, "--max-feature-version 1 --fence-max-released 2", func(t *testing.T, c *sim.Cluster) {
-		n := c.Nodes[0]
-		// The password must not be set either: later commands do not authenticate.
-		expect(t, n, "CONFIG SET requirepass secret fence-max-released 5", "-ERR CONFIG SET failed (possibly related to argument 'fence-max-released')...")
-		fences := fenceAndRelease(t, n, 10)
-		requireFenceRecords(t, n, fences, 10)
-		expect(t, n, "CONFIG SET max-feature-version 0", "OK")
-		c.WaitUpgraded(t)
-		requireFenceRecords(t, n, fences, 2)
-	})
-}

@@ -56,7 +56,6 @@ type history struct {
 	load    *load.Workload
 	tracker *load.Members
 	all     []*member
-	joined  []string // the workloads that have started
 
 	recoveries sync.WaitGroup
 	recovering atomic.Int64
@@ -104,10 +103,6 @@ func (h *history) runEpisodes() {
 
 // runWithoutFaults ends a history with a time in which every workload runs, and no fault excuses anything.
 func (h *history) runWithoutFaults() {
-	waitsForVersion := func(w historyWorkload) bool { return h.has(w.name) && !h.hasVersion(w.version) }
-	if slices.ContainsFunc(historyWorkloads(), waitsForVersion) {
-		h.runEpisode(episodePlan{runs: []func(){h.newEpisode(nil).raiseVersion()}})
-	}
 	time.Sleep(2*time.Second + h.load.ThinkTime)
 	if h.has("read-cost") {
 		h.checkReadCost()
@@ -159,14 +154,8 @@ func (h *history) startClients() {
 	}
 	w.GapDisconnects = func(node int) int { return cluster.GapDisconnects(h.all[node].Log()) }
 	w.Begin()
-	h.joinWorkloads()
-}
-
-// joinWorkloads starts those that the feature version now allows.
-func (h *history) joinWorkloads() {
 	for _, w := range historyWorkloads() {
-		if h.has(w.name) && w.crews != nil && h.hasVersion(w.version) && !slices.Contains(h.joined, w.name) {
-			h.joined = append(h.joined, w.name)
+		if h.has(w.name) && w.crews != nil {
 			h.load.Join(w.crews()...)
 		}
 	}
@@ -255,7 +244,6 @@ func (h *history) runEpisode(plan episodePlan, atOnce ...func()) {
 	}
 	running.Wait()
 	if h.settle(); !h.stopped.Load() {
-		h.joinWorkloads()
 	}
 }
 

@@ -114,14 +114,3 @@ func TestRevokedLeaseWaitersAreNotServed(t *testing.T) {
 		}
 	})
 }
-
-func TestLeasesAndChangesNeedFeatureVersion2(t *testing.T) {
-	simulate(t, 1, "--max-feature-version 1", func(t *testing.T, c *sim.Cluster) {
-		playLines(`
-			LEASE GRANT 1000 -> -ERR 'lease|grant'...
-			CHANGES KEY k FROM 0 -> -ERR 'changes'...
-			FENCE l 1 LEASE DO 1 SET k v -> -ERR unknown command...
-			`+leaseScript+`k 1 -> -ERR Unknown Redis command...
-			CONFIG SET changes-retention 5 -> -ERR CONFIG SET failed...`, connect(t, c.Nodes[0]))
-	})
-}

@@ -216,7 +216,7 @@ func TestWholeClusterStopsPromptly(t *testing.T) {
 func TestDiscoveryThroughEveryOperation(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	needs := map[string]string{"leave": "leave-on-shutdown=yes", "leave-in-outage": "leave-on-shutdown=yes", "raise-version": "version=5"}
+	needs := map[string]string{"leave": "leave-on-shutdown=yes", "leave-in-outage": "leave-on-shutdown=yes", "raise-version": "version=8"}
 	for _, op := range operations() {
 		t.Run(op.name, func(t *testing.T) {
 			spec := fmt.Sprintf("seed=1 %s nodes=4 groups=2 replicas=3 episodes=1 workloads=discovery actions=%s %s", plainCluster, op.name, needs[op.name])

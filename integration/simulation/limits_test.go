@@ -111,13 +111,6 @@ func TestEvictionIsObservable(t *testing.T) {
 	})
 }
 
-func TestEvictingPolicyNeedsFeatureVersion2(t *testing.T) {
-	simulate(t, 1, "--max-feature-version 1", func(t *testing.T, c *sim.Cluster) {
-		expect(t, c.Nodes[0], "CONFIG SET maxmemory-policy noeviction maxmemory-samples 7", "OK")
-		expect(t, c.Nodes[0], "CONFIG SET maxmemory-policy allkeys-lru", "-ERR CONFIG SET failed...")
-	})
-}
-
 func TestMovesEvictNothing(t *testing.T) {
 	simulate(t, 1, "--maxmemory-policy allkeys-lru --maxmemory 6500kb", func(t *testing.T, c *sim.Cluster) {
 		n := c.Nodes[0]

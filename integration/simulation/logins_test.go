@@ -55,7 +55,7 @@ func TestRevokedLoginsAtANodeThatWasAway(t *testing.T) {
 		flags    string
 		restarts bool
 	}{
-		{"", true}, {"", false}, {"--reads stale", true}, {"--groups 3", true}, {"--groups 3 --max-feature-version 1", true},
+		{"", true}, {"", false}, {"--reads stale", true}, {"--groups 3", true},
 		{"--replicas 2", true}, {"--replicas 2", false},
 	} {
 		t.Run(fmt.Sprint(tc), func(t *testing.T) {

@@ -83,22 +83,6 @@ func TestOwnCommandsShowTheirUsage(t *testing.T) {
 	})
 }
 
-// Scripts can store a reply, so all nodes must give the same until the raise.
-func TestMessagesOfVersion5(t *testing.T) {
-	simulate(t, 1, "--max-feature-version 5", func(t *testing.T, c *sim.Cluster) {
-		playLines(`
-			LEASE grant 5 NAME -> -ERR syntax error: use LEASE GRANT ttl-ms [NAME text]
-			LEASE LIST 0 x -> -ERR syntax error: use LEASE LIST cursor [COUNT count]
-			PICK web 2 -> -ERR syntax error at '2': no option of PICK, ...
-			LOCK x a 1 SHARED SHARED -> -ERR SHARED and PERMITS exclude ...
-			LOCKSCAN 0 MATCH -> -ERR syntax error
-			EXPIREMEMBER k m 1 h -> -ERR Invalid unit arg
-			SCHEDULE q x EVERY 1 -> -ERR exactly one of DELAY and AT must be given
-			FENCE x 1 SET k v -> -FENCED ... nobody can tell who has held it since
-			ACK q 1 FORCE -> -ERR ticket is not a positive integer or out of range`, connect(t, c.Nodes[0]))
-	})
-}
-
 func TestFailuresNameALostQuorum(t *testing.T) {
 	eachLayout(t, func(t *testing.T, c *sim.Cluster) {
 		n := c.Nodes[0]

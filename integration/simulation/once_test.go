@@ -159,9 +159,6 @@ func TestOnceLimits(t *testing.T) {
 		time.Sleep(time.Second / 2)
 		client.send("ONCE c 1 0 INCR n", "ONCE c 2 0 INCR n", "GET n").receive(":3", "-OOM command not allowed when used memory...", "3")
 	})
-	simulate(t, 1, "--max-feature-version 2", func(t *testing.T, c *sim.Cluster) {
-		connect(t, c.Nodes[0]).send("ONCE s 1 0 INCR n", "EXISTS n").receive("-ERR 'once' ...", ":0")
-	})
 }
 
 func TestOnceAcknowledgementReachesEveryGroup(t *testing.T) {

@@ -115,7 +115,7 @@ func (e *episode) markLeaving(m *member) (id string) {
 func (e *episode) forget(m *member, id string) {
 	e.await(operationLimit, "the removal of "+m.Name, func() error {
 		request := []string{"CLUSTER", "FORGET", id}
-		if e.hasVersion(store.FeatureV2) && e.IntN(2) == 0 {
+		if e.IntN(2) == 0 {
 			request[1] = "REMOVE"
 		}
 		reply, err := e.anyMember().node.Try(request...)
@@ -274,7 +274,7 @@ func (e *episode) changeAddresses() func() {
 }
 
 func (e *episode) changeReplicas() func() {
-	if e.changesMembers() || !e.hasVersion(store.FeatureV2) || e.replicas == 0 {
+	if e.changesMembers() || e.replicas == 0 {
 		return nil
 	}
 	return func() {
@@ -290,7 +290,7 @@ func (e *episode) changeReplicas() func() {
 }
 
 func (e *episode) reshard() func() {
-	if !e.hasVersion(store.FeatureV2) || slices.Contains(e.planned, "replace") { // a new group may have few voters
+	if slices.Contains(e.planned, "replace") { // a new group may have few voters
 		return nil
 	}
 	return func() {
@@ -310,7 +310,7 @@ func (e *episode) reshard() func() {
 }
 
 func (e *episode) drain() func() {
-	if !e.hasVersion(store.FeatureV2) || e.changesMembers() {
+	if e.changesMembers() {
 		return nil
 	}
 	return func() {
@@ -334,10 +334,8 @@ func (e *episode) failover() func() {
 // configure changes a user and settings, to values that no client notices.
 func (e *episode) configure() func() {
 	requests := [][]string{{"ACL", "SETUSER", "spare", "on", fmt.Sprint(">", e.Uint64())}, {"CONFIG", "SET", "notify-keyspace-events", "KEA"}}
-	if e.hasVersion(store.FeatureV4) {
-		for _, name := range []string{"request-max-steps", "script-max-steps", "changes-retention", "once-retention", "fence-max-released", "stream-node-max-bytes"} {
-			requests = append(requests, []string{"CONFIG", "SET", name, strconv.Itoa(900_000_000 + e.IntN(1000))})
-		}
+	for _, name := range []string{"request-max-steps", "script-max-steps", "changes-retention", "once-retention", "fence-max-released", "stream-node-max-bytes"} {
+		requests = append(requests, []string{"CONFIG", "SET", name, strconv.Itoa(900_000_000 + e.IntN(1000))})
 	}
 	return func() {
 		e.sim.Logf("configure")
@@ -379,9 +377,6 @@ func (e *episode) raiseVersion() func() {
 
 // backUp takes a backup, and checks the cluster that is restored from it.
 func (e *episode) backUp() func() {
-	if !e.hasVersion(store.FeatureV3) {
-		return nil
-	}
 	return func() {
 		e.sim.Logf("backup")
 		var file bytes.Buffer

@@ -17,8 +17,6 @@ import (
 const (
 	undeclaredRow = "script with undeclared keys"
 	keyspaceRow   = "script with a keyspace-wide command"
-	// listingRow stands for keyspaceRow below feature version 8. From then on such a script counts as one with undeclared keys.
-	listingRow = "script that lists keys"
 )
 
 // planCases are calls, with the row of the plan that counts them on a plain connection and on one that
@@ -44,30 +42,28 @@ var planCases = []struct{ calls, plain, strict string }{
 	{"EVAL $call 1 $a:l SORT $a:l BY $a:*", "", ""},
 	{"EVAL $call 1 $a:l SORT $a:l BY w*", "", undeclaredRow},
 	{"EVAL $call 1 $far LEASE DO $lease SET $far 1", "", undeclaredRow},
-	{"EVAL_RO $call 0 KEYS *", listingRow, listingRow},
-	{"EVAL $call 1 $a DBSIZE", listingRow, listingRow},
+	{"EVAL_RO $call 0 KEYS *", "", undeclaredRow},
+	{"EVAL $call 1 $a DBSIZE", "", undeclaredRow},
 	{"EVAL redis.call('GET',ARGV[1])return(redis.call('FLUSHDB')) 1 $a $b", keyspaceRow, keyspaceRow},
 }
 
 // The plan counts a call if and only if it fails after the reshard.
 func TestReshardPlanCountsWhatFails(t *testing.T) {
 	for name, setup := range map[string]struct {
-		flags   string
-		version int // 0 for the latest
-		strict  bool
+		flags  string
+		strict bool
 	}{
-		"Plain": {}, "Redirect": {"--redirect yes", 0, true},
-		"Version2": {"--max-feature-version 2", 2, true}, "Version7": {"--max-feature-version 7", 7, false},
+		"Plain": {}, "Redirect": {"--redirect yes", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 1, setup.flags, func(t *testing.T, c *sim.Cluster) {
-				if setup.version != 0 {
-					c.RequireFeatureVersion(t, setup.version)
-				}
 				n, rows := c.Nodes[0], make([]string, len(planCases))
 				fails, want := planPlayer(t, n), map[string]uint64{}
 				for i, pc := range planCases {
-					rows[i] = planRow(pc.plain, pc.strict, setup.strict, setup.version)
+					rows[i] = pc.plain
+					if setup.strict {
+						rows[i] = pc.strict
+					}
 					if fails(pc.calls) {
 						t.Fatalf("%s fails on one group", pc.calls)
 					}
@@ -87,20 +83,6 @@ func TestReshardPlanCountsWhatFails(t *testing.T) {
 			})
 		})
 	}
-}
-
-func planRow(plainRow, strictRow string, strict bool, heldVersion int) string {
-	switch {
-	case plainRow == listingRow && heldVersion != 0:
-		return keyspaceRow
-	case plainRow == listingRow && strict:
-		return undeclaredRow
-	case plainRow == listingRow:
-		return ""
-	case strict:
-		return strictRow
-	}
-	return plainRow
 }
 
 // planPlayer returns a function that runs the calls of a case, and reports whether one got an error.

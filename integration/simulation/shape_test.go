@@ -113,11 +113,7 @@ func (s *shape) draw() {
 	s.nodes = s.number("nodes", 1, 2, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7, 8, 9)
 	s.groups = s.number("groups", 1, 1, 2, 3, 3, 6)
 	s.replicas = s.number("replicas", 0, 0, 0, 0, 3, 3, 3, 3, 3, 1, 2)
-	oldest := store.FeatureV1
-	if s.replicas > 0 {
-		oldest = store.FeatureV2
-	}
-	s.version = s.number("version", append(slices.Repeat([]int{store.LatestFeatureVersion}, 5), oldest+s.rand.IntN(store.LatestFeatureVersion-oldest))...)
+	s.version = s.number("version", append(slices.Repeat([]int{store.LatestFeatureVersion}, 5), store.OldestFeatureVersion)...)
 	weakest := "stale"
 	if slices.ContainsFunc(historyWorkloads(), func(w historyWorkload) bool { return !w.writesOnly && slices.Contains(s.list("workloads"), w.name) }) {
 		weakest = "lease"
@@ -126,8 +122,8 @@ func (s *shape) draw() {
 	s.raftLog = s.choose("raft-log", "wal", "wal", "wal", "bolt")
 	s.syncTime = time.Duration(s.number("sync-ms", 1, 1, 5, 20)) * time.Millisecond
 	s.mixedTimeouts = s.oneIn("mixed-timeouts", 4, true)
-	s.leaveOnShutdown = s.oneIn("leave-on-shutdown", 3, s.nodes >= 3 && s.version > store.FeatureV1)
-	s.removeDead = s.oneIn("remove-dead-after", 3, s.nodes >= 3 && s.version > store.FeatureV1)
+	s.leaveOnShutdown = s.oneIn("leave-on-shutdown", 3, s.nodes >= 3)
+	s.removeDead = s.oneIn("remove-dead-after", 3, s.nodes >= 3)
 	s.selfRepair = s.oneIn("self-repair", 4, s.nodes >= 3)
 
 	// Few workloads at a time get further into their own cases than all of them together.
@@ -193,10 +189,9 @@ func (s *shape) flags(node int) []string {
 	return flags
 }
 
-// A historyWorkload is some clients with their checker. They start once the cluster has their feature version.
+// A historyWorkload is some clients with their checker.
 type historyWorkload struct {
 	name         string
-	version      int
 	crews        func() []load.Crew
 	writesOnly   bool // its checker holds with stale reads
 	keepsCursors bool // its checker needs every event of CHANGES
@@ -208,33 +203,33 @@ func historyWorkloads() []historyWorkload {
 		return func() []load.Crew { return []load.Crew{crew()} }
 	}
 	return []historyWorkload{
-		{name: "keys", version: store.FeatureV1, writesOnly: true}, // load.Lasting; see history.startClients
-		{name: "deadlines", version: store.FeatureV1},              // all of load.Kinds
-		{name: "appends", version: store.FeatureV1, crews: one(load.Appends)},
-		{name: "events", version: store.FeatureV1, crews: one(load.Notifications)},
-		{name: "lock-turns", version: store.FeatureV1, crews: one(load.Turns)},
-		{name: "changes", version: store.FeatureV2, crews: one(load.Changes), keepsCursors: true},
-		{name: "leases", version: store.FeatureV2, crews: one(load.LeaseHolders), keepsCursors: true},
-		{name: "once", version: store.FeatureV3, crews: one(load.Resenders)},
-		{name: "across-groups", version: store.FeatureV3, crews: load.CrossGroupCrews},
-		{name: "tickets-and-schedules", version: store.FeatureV4, crews: load.OwnerCrews, writesOnly: true},
-		{name: "revocations", version: store.FeatureV3, crews: one(load.Revocations)},
-		{name: "jobs", version: store.FeatureV3, crews: one(load.JobPipelines), writesOnly: true},
-		{name: "triggers", version: store.FeatureV5, crews: one(load.Triggers), keepsCursors: true},
-		{name: "messages", version: store.FeatureV5, crews: one(load.Messages), writesOnly: true},
-		{name: "once-pops", version: store.FeatureV4, crews: one(load.OncePops)},
-		{name: "renewals", version: store.FeatureV4, crews: one(load.Renewers), writesOnly: true},
-		{name: "scenarios", version: store.FeatureV4, crews: one(load.Scenarios)},
-		{name: "holders", version: store.FeatureV6, crews: func() []load.Crew { return []load.Crew{load.Holders(), load.Waiters()} }},
-		{name: "failing-jobs", version: store.FeatureV7, crews: one(load.FailingJobs)},
-		{name: "early-renewals", version: store.FeatureV5, crews: one(load.EarlyRenewers)},
-		{name: "watches", version: store.FeatureV3, crews: one(load.Watches)},
-		{name: "expiry-bursts", version: store.FeatureV5, crews: one(load.ExpiryBursts)},
-		{name: "logins", version: store.FeatureV3, crews: one(load.Logins), writesOnly: true},
-		{name: "discovery", version: store.FeatureV1, crews: one(load.Discovery)},
-		{name: "read-cost", version: store.LatestFeatureVersion}, // see history.checkReadCost
-		{name: "memory", version: store.FeatureV4, crews: one(load.Memory), alone: true},
-		{name: "cache", version: store.FeatureV4, crews: one(load.Cache), alone: true},
-		{name: "hot-key", version: store.FeatureV3, crews: one(load.HotKey), alone: true},
+		{name: "keys", writesOnly: true}, // load.Lasting; see history.startClients
+		{name: "deadlines"},              // all of load.Kinds
+		{name: "appends", crews: one(load.Appends)},
+		{name: "events", crews: one(load.Notifications)},
+		{name: "lock-turns", crews: one(load.Turns)},
+		{name: "changes", crews: one(load.Changes), keepsCursors: true},
+		{name: "leases", crews: one(load.LeaseHolders), keepsCursors: true},
+		{name: "once", crews: one(load.Resenders)},
+		{name: "across-groups", crews: load.CrossGroupCrews},
+		{name: "tickets-and-schedules", crews: load.OwnerCrews, writesOnly: true},
+		{name: "revocations", crews: one(load.Revocations)},
+		{name: "jobs", crews: one(load.JobPipelines), writesOnly: true},
+		{name: "triggers", crews: one(load.Triggers), keepsCursors: true},
+		{name: "messages", crews: one(load.Messages), writesOnly: true},
+		{name: "once-pops", crews: one(load.OncePops)},
+		{name: "renewals", crews: one(load.Renewers), writesOnly: true},
+		{name: "scenarios", crews: one(load.Scenarios)},
+		{name: "holders", crews: func() []load.Crew { return []load.Crew{load.Holders(), load.Waiters()} }},
+		{name: "failing-jobs", crews: one(load.FailingJobs)},
+		{name: "early-renewals", crews: one(load.EarlyRenewers)},
+		{name: "watches", crews: one(load.Watches)},
+		{name: "expiry-bursts", crews: one(load.ExpiryBursts)},
+		{name: "logins", crews: one(load.Logins), writesOnly: true},
+		{name: "discovery", crews: one(load.Discovery)},
+		{name: "read-cost"}, // see history.checkReadCost
+		{name: "memory", crews: one(load.Memory), alone: true},
+		{name: "cache", crews: one(load.Cache), alone: true},
+		{name: "hot-key", crews: one(load.HotKey), alone: true},
 	}
 }

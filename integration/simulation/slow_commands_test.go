@@ -358,19 +358,3 @@ func TestHeartbeatOfOneLease(t *testing.T) {
 		}
 	})
 }
-
-// Apply would reject the newer options, so they must not be confirmed either.
-func TestRenewalsAtFeatureVersion5(t *testing.T) {
-	simulate(t, 1, "--max-feature-version 5", func(t *testing.T, c *sim.Cluster) {
-		awaitSpreadLeaders()
-		conn := connect(t, c.Nodes[0])
-		renew := fmt.Sprint("LOCK key me 5000 TOKEN ", conn.expect("LOCK key me 5000", ":...").Int)
-		block(t, c.Nodes[0], slowWrite("", 8*time.Second))
-		conn.expect(renew+" EARLY", "COMMITTED")
-		heartbeat := connect(t, c.Nodes[0]).send("PEXPIREMEMBER pool m 5000 LEASE 0 EARLY")
-		conn.expect(renew+" EXCLUSIVE EARLY", "-ERR syntax error ...")
-		heartbeat.receive("-ERR wrong number of arguments ...")
-		time.Sleep(3 * time.Second) // within the TTL only if its clock has stopped
-		conn.expect(renew, ":...")
-	})
-}

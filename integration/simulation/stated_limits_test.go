@@ -12,7 +12,6 @@ import (
 	"coordd/internal/testhook"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/ring"
-	"coordd/store"
 )
 
 // These tests provoke limits that the manual states and that histories rarely reach. The tests of package load
@@ -20,7 +19,7 @@ import (
 
 // onSlowDisks runs crews on a cluster with several groups until during returns, and requires that they find
 // no fault. It returns how many requests timed out.
-func onSlowDisks(t *testing.T, c *sim.Cluster, seed uint64, version int, crews []load.Crew, during func(*load.Workload)) int64 {
+func onSlowDisks(t *testing.T, c *sim.Cluster, seed uint64, crews []load.Crew, during func(*load.Workload)) int64 {
 	var addrs []string
 	for _, n := range c.Nodes {
 		addrs = append(addrs, n.Addr)
@@ -28,7 +27,6 @@ func onSlowDisks(t *testing.T, c *sim.Cluster, seed uint64, version int, crews [
 	w := load.New(t, seed, []load.Kind{}, addrs...)
 	w.Dialer, w.PerNode, w.ThinkTime = c.DialContext, 0, 100*time.Millisecond
 	w.Layout.SetSeveralGroups(true)
-	w.Layout.SetFeatureVersion(version)
 	setSyncTime := func(d time.Duration) {
 		for _, m := range c.Machines() {
 			m.SetSyncTime(d)
@@ -46,25 +44,13 @@ func onSlowDisks(t *testing.T, c *sim.Cluster, seed uint64, version int, crews [
 	return verdict.Refused + verdict.Unknown
 }
 
-func TestHotKeyTimesOutOnlyBeforeScriptsShareTransactions(t *testing.T) {
+func TestHotKeyDoesNotTimeOut(t *testing.T) {
 	skipIfShort(t)
-	for version, wantTimeouts := range map[int]bool{store.FeatureV3: true, store.FeatureV4: false} {
-		simulate(t, 3, fmt.Sprint("--groups 3 --max-feature-version ", version), func(t *testing.T, c *sim.Cluster) {
-			for _, n := range c.Nodes {
-				cluster.Poll(t, failoverTime, "the feature version", func() error {
-					active, _, err := n.FeatureVersion()
-					if err == nil && active != version {
-						return fmt.Errorf("%s is at %d", n.Name, active)
-					}
-					return err
-				})
-			}
-			timeouts := onSlowDisks(t, c, 1, version, []load.Crew{load.HotKey()}, func(*load.Workload) { time.Sleep(2 * requestTimeout) })
-			if (timeouts > 0) != wantTimeouts {
-				t.Errorf("%d timeouts at feature version %d", timeouts, version)
-			}
-		})
-	}
+	simulate(t, 3, "--groups 3", func(t *testing.T, c *sim.Cluster) {
+		if timeouts := onSlowDisks(t, c, 1, []load.Crew{load.HotKey()}, func(*load.Workload) { time.Sleep(2 * requestTimeout) }); timeouts > 0 {
+			t.Errorf("%d timeouts", timeouts)
+		}
+	})
 }
 
 func TestContendedKeysTimeOutInASeriesOfSlowCommands(t *testing.T) {
@@ -73,7 +59,7 @@ func TestContendedKeysTimeOutInASeriesOfSlowCommands(t *testing.T) {
 	var timeouts int64
 	for seed := uint64(1); seed <= seeds && timeouts == 0 && !t.Failed(); seed++ {
 		simulate(t, 5, "--groups 3", func(t *testing.T, c *sim.Cluster) {
-			timeouts = onSlowDisks(t, c, seed, store.LatestFeatureVersion, load.CrossGroupCrews(), func(w *load.Workload) {
+			timeouts = onSlowDisks(t, c, seed, load.CrossGroupCrews(), func(w *load.Workload) {
 				time.Sleep(time.Second) // for the bank to open
 				client := connect(t, c.Nodes[0])
 				for range commands {

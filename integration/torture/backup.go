@@ -10,16 +10,12 @@ import (
 
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // checkBackup takes a backup while clients work and slots move, and starts a node from it. That must
 // have what was acknowledged before, and no part of a transaction without the rest.
 func (r *run) checkBackup() {
 	source := r.Nodes[r.anyone()]
-	if active, _, err := source.FeatureVersion(); err != nil || active < store.FeatureV3 {
-		return
-	}
 	const check, oneDay = "a backup is restored", "86400000"
 	id := strconv.Itoa(r.report.Checks[check])
 	r.insist(source, "SADD", "backup:pool", "member")

@@ -110,8 +110,7 @@
 //
 // # Mixed releases
 //
-// With --mixed, every second node starts on an earlier release, and upgrades and rollbacks join the
+// With --mixed, every second node starts on the latest release, and upgrades and rollbacks join the
 // faults. After two thirds of the run all nodes are upgraded, and the feature version rises while the
-// other faults continue. With 0.1.0, LEASE and CHANGES must be refused until then, and the workloads of
-// leases and watchers start at the raise.
+// other faults continue.
 package main

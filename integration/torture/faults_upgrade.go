@@ -4,22 +4,14 @@ package main
 
 import (
 	"slices"
-	"time"
 
 	"coordd/integration/internal/build"
-	"coordd/internal/testing/testrig/cluster"
-	"coordd/store"
 )
 
 // upgradeFaults upgrade a node that runs the old binary, or roll back one that runs the new.
 var upgradeFaults = []fault{
 	{name: "other-binary", what: "SIGTERM of a node, then an upgrade or a rollback", needsOld: true, make: func(r *run) *injury { return r.switchBinary(r.restart) }},
 	{name: "kill-other-binary", what: "kill -9 of a node, then an upgrade or a rollback", needsOld: true, make: func(r *run) *injury { return r.switchBinary(r.kill) }},
-}
-
-// startsAtVersion1 reports whether the run lacks feature version 2 until the upgrade is finished.
-func (c *config) startsAtVersion1() bool {
-	return (c.mixed || c.old != "") && c.oldRelease.FeatureVersion == store.FeatureV1
 }
 
 // buildBinaries builds the servers.
@@ -65,46 +57,12 @@ func (r *run) finishUpgrade() {
 			n.Do(r, "CONFIG", "SET", "max-feature-version", "0")
 		}
 	}
-	founders := slices.Clone(r.Nodes[:r.nodes])
-	r.beside.Go(func() { r.joinAfterRaise(founders) })
-}
-
-// joinAfterRaise starts the remaining clients once each node has reported the raise.
-func (r *run) joinAfterRaise(nodes []*cluster.Node) {
-	for ; len(nodes) > 0 && !r.ended(); time.Sleep(cluster.PollEvery) {
-		if active, _, err := nodes[0].FeatureVersion(); err == nil && active >= store.LatestFeatureVersion {
-			nodes = nodes[1:]
-		}
-	}
-	join := func() {
-		if r.joinLatestCrews(); r.startsAtVersion1() {
-			r.joinVersion2Crews()
-		}
-	}
-	select {
-	case r.todo <- join:
-	case <-r.over:
-	}
-}
-
-// requireVersion2Refused checks that no node accepts LEASE or CHANGES before the raise.
-func (r *run) requireVersion2Refused() {
-	for _, n := range r.Nodes[:r.nodes] {
-		for _, args := range [][]string{{"LEASE", "GRANT", "1000"}, {"CHANGES", "KEY", "k", "FROM", "0"}} {
-			if reply, err := cluster.Do(n.Addr, args...); err == nil && !reply.IsError() {
-				r.Errorf("%s accepted %q at feature version %d", n.Name, args, r.oldRelease.FeatureVersion)
-			}
-		}
-	}
 }
 
 // requireFeatureVersion checks the version of a healthy cluster.
 func (r *run) requireFeatureVersion() {
 	if r.upgrading {
 		r.RequireFeatureVersion(r, r.oldRelease.FeatureVersion)
-		if r.startsAtVersion1() {
-			r.requireVersion2Refused()
-		}
 		r.report.Checks["the version is held"]++
 		return
 	}

@@ -8,7 +8,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -64,9 +63,7 @@ func parse(args []string) (c config, err error) {
 	f.IntVar(&c.groups, "groups", 1, "how many groups hold keys")
 	faults := f.String("faults", "", "`names` of the faults to be made, with commas (default: all)")
 	f.StringVar(&c.old, "old", "", "like --mixed, with the `path` of the old binary")
-	f.BoolVar(&c.mixed, "mixed", false, "mix in a release, upgrade and roll back nodes, and finish the upgrade after two thirds of the run")
-	releases := build.Releases()
-	version := f.String("release", releases[len(releases)-1].Version, "`version` of the old binary of --mixed or --old")
+	f.BoolVar(&c.mixed, "mixed", false, "mix in the latest release, upgrade and roll back nodes, and finish the upgrade after two thirds of the run")
 	out := f.String("out", "", "`directory` for histories, logs and pictures of a failure (default: a temporary one)")
 	f.StringVar(&c.record, "record", "", "`file` that a line of JSON about the run is appended to")
 	if err := f.Parse(args); err != nil {
@@ -75,11 +72,8 @@ func parse(args []string) (c config, err error) {
 	if f.NArg() > 0 {
 		return c, fmt.Errorf("%q is no flag", f.Arg(0))
 	}
-	at := slices.IndexFunc(releases, func(r build.Release) bool { return r.Version == *version })
-	if at < 0 {
-		return c, fmt.Errorf("--release %s: there is no such release", *version)
-	}
-	c.oldRelease = releases[at]
+	releases := build.Releases()
+	c.oldRelease = releases[len(releases)-1]
 	c.limit = time.Duration(*minutes * float64(time.Minute))
 	if *faults != "" {
 		c.faults = strings.Split(*faults, ",")
@@ -98,9 +92,6 @@ func (c *config) validate() error {
 	if c.sharded {
 		if c.nodes = cmp.Or(c.nodes, 5); c.nodes <= minReplicas {
 			return fmt.Errorf("--sharded needs more than %d nodes", minReplicas)
-		}
-		if c.startsAtVersion1() {
-			return fmt.Errorf("--sharded needs feature version 2, which release %s lacks", c.oldRelease.Version)
 		}
 	}
 	if c.nodes = cmp.Or(c.nodes, 3); c.nodes < 3 {

@@ -150,12 +150,7 @@ func newRun(t cluster.T, c config, rep *report) *run {
 	r.load.Begin()
 	r.load.ProbeOutages()
 	r.load.Join(crews...)
-	if !r.startsAtVersion1() {
-		r.joinVersion2Crews()
-	}
-	if !r.upgrading {
-		r.joinLatestCrews()
-	}
+	r.joinFeatureCrews()
 	if c.sharded {
 		r.startResharding()
 	}
@@ -172,15 +167,12 @@ func (r *run) work() ([]load.Kind, []load.Crew) {
 	return load.Lasting(), []load.Crew{load.Appends(), load.Notifications()}
 }
 
-// joinVersion2Crews starts the clients whose commands need feature version 2.
-func (r *run) joinVersion2Crews() {
+// joinFeatureCrews starts the clients that every run has.
+func (r *run) joinFeatureCrews() {
 	r.load.Join(load.Changes())
 	if !r.report.Lasting {
 		r.load.Join(load.LeaseHolders())
 	}
-}
-
-func (r *run) joinLatestCrews() {
 	r.load.Join(load.Resenders())
 	r.load.Join(load.CrossGroupCrews()...)
 	r.load.Join(load.OwnerCrews()...)
@@ -190,7 +182,7 @@ func (r *run) joinLatestCrews() {
 // the other coordd.
 func (r *run) equip() {
 	for i, n := range r.Nodes {
-		if r.seed%3 == 2 && !r.upgrading { // earlier releases need the same settings on all nodes
+		if r.seed%3 == 2 {
 			timeout := []string{"500ms", "700ms"}[i%2]
 			n.Args = append(n.Args, "--reads", []string{"lease", "lease", "quorum"}[i%3], "--heartbeat-timeout", timeout, "--election-timeout", timeout)
 		}

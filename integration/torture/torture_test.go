@@ -80,9 +80,6 @@ func TestParse(t *testing.T) {
 		{[]string{"--faults", "dead-node"}, false},
 		{[]string{"--sharded", "--nodes", "3"}, false},
 		{[]string{"--sharded", "--mixed"}, true},
-		{[]string{"--sharded", "--mixed", "--release", "0.1.0"}, false},
-		{[]string{"--mixed", "--release", "0.1.0"}, true},
-		{[]string{"--mixed", "--release", "0.0.1"}, false},
 		{[]string{"now"}, false},
 	} {
 		got, err := parse(c.args)

@@ -38,7 +38,7 @@ func TestARM64(t *testing.T) {
 	})
 
 	// To the tests of mixed releases, amd64 is the old binary and arm64 the new one.
-	b := binaries{build.Release{FeatureVersion: store.LatestFeatureVersion}, amd64Server, arm64Server}
+	b := binaries{Release: build.Release{FeatureVersion: store.LatestFeatureVersion}, old: amd64Server, new: arm64Server}
 	t.Run("FollowerAndLeader", b.testFollowerAndLeader)
 	t.Run("NumbersAndSnapshots", b.testNumbers)
 }

@@ -3,21 +3,34 @@
 //
 // TestUpgrade has these subtests for each release that has the feature:
 //
+//   - DataDirectory: a single node opens a snapshot and a log tail, with both log stores. Old entries keep their meaning.
+//   - StopAll: all nodes are killed and upgraded, with snapshots at different indexes.
+//   - StopAllInFlight: the same with replicas set, while slots move and transactions across groups run.
+//   - Reshard: a cluster created by 0.1.0 keeps every kind of state when upgraded, placed and resharded.
+//   - Restore: the release's backup is restored.
+//   - RememberedPassword: upgraded nodes without requirepass still require the password that the cluster remembers.
+//
+// These are for the releases beside which a new node cannot run:
+//
+//   - NewNodeRefused: it stops with advice as a member, as a joining node and at a bootstrap. The old binary opens
+//     its directory.
+//   - MissingMember: upgraded nodes name it and take no clients. They go on or stop, depending on its binary.
+//   - RollingThroughLatest: two rolling upgrades under load.
+//
+// And these are for the latest release:
+//
 //   - RollingUnderLoad: upgrade, rollback and raise with old and new leaders. Other nodes return no error,
 //     histories are linearizable, and replicas are equal.
 //   - RedisBenchmark: a cluster with secret and password files serves redis-benchmark through a rolling upgrade.
-//   - DataDirectory: each binary opens the other's snapshot and log tail, with both log stores. Old entries keep
-//     their meaning.
-//   - Journal: the same with several groups, whose latest writes are in the journal.
+//   - Rollback, Journal: it opens what the new binary has written while the version is held, with one group and several.
 //   - SnapshotsBothWays: each binary installs a snapshot sent by the other.
 //   - StoppedOldNodeHoldsVersion, OldBinaryRefused: the raise waits for every member, and the old binary is
 //     refused after it.
-//   - Reshard: a cluster created by 0.1.0 refuses to reshard while mixed, and keeps every kind of state when
-//     upgraded, placed and resharded.
+//   - HeldBelowOldest: a new node is refused while the release holds an older version, and starts once it does not.
 //   - Placement: five nodes with three replicas reshard while mixed, roll back and upgrade. New groups and
 //     replicas take the cluster's version.
 //   - Backups: each binary restores the other's backup while the version is held. The old one refuses a later backup.
-//   - RememberedPassword: an upgraded node without requirepass still requires the password that the cluster remembers.
+//   - NewNodeAcrossGroups: old nodes apply what a new one has computed for a command across groups.
 //
 // The other tests compare code:
 //
@@ -27,9 +40,7 @@
 //   - TestReplayOfEarlierReleases: the same for the other releases; before 0.6.0, for their data commands.
 //   - TestEveryGateIsNoticed: removing any one gate of the latest release's feature version, or of the next, changes
 //     that replay. Outside the state machine it must fail a test of its own package.
-//   - TestGoAPI: apidiff finds no incompatible change in any importable package outside integration, bench and
-//     examples. A type may move if it leaves an alias. Since the latest release, no such package is new; existing
-//     ones may gain names.
+//   - TestGoAPI: apidiff finds no incompatible change in server, server/servertest and client.
 //   - TestPythonAPI: griffe finds no incompatible change in the Python package.
 //
 // TestARM64 uses the same rigs for two architectures of the working tree, with arm64 under qemu-user:

@@ -12,7 +12,6 @@ import (
 )
 
 // testJournal takes a directory with several groups back and forth between the binaries.
-// Feature version 1 has no journal; later releases must read the one that is written now.
 func (b binaries) testJournal(t *testing.T) {
 	t.Parallel()
 	for _, logStore := range []string{"wal", "bolt"} {

@@ -28,8 +28,12 @@ func (b binaries) testRememberedPassword(t *testing.T) {
 	configured.Start(t)
 	awaitPassword()
 
-	upgraded.Stop(t)
-	upgraded.Binary = b.new
-	upgraded.Start(t)
+	for _, n := range c.Nodes {
+		n.Stop(t)
+	}
+	for _, n := range c.Nodes {
+		n.Binary, n.Env = b.new, nil
+		n.Start(t)
+	}
 	awaitPassword()
 }

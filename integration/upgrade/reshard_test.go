@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -18,16 +17,8 @@ func (b binaries) testReshard(t *testing.T) {
 	bulk.Write(t, first.Addr)
 	datasets := b.writeDatasetPerGroup(t, first, 3)
 
-	restartWith(t, first, b.new)
-	for _, args := range [][]string{{"replicas", "3"}, {"reshard", "--groups", "3", "--yes"}} {
-		_, stderr, code, err := cluster.Run(first.AdminSpec(args...), "", cluster.ReshardWithin)
-		if err != nil || code != 1 || !strings.Contains(stderr, "feature version") {
-			t.Errorf("%v in a mixed cluster: exit status %d, error %v, output %q; want a refusal that names the feature version", args, code, err, stderr)
-		}
-	}
-	for _, n := range c.Others(first) {
-		restartWith(t, n, b.new)
-	}
+	c.KillAll(t)
+	startAllWith(t, c, b.new)
 	c.WaitUpgraded(t)
 	startWith(t, c.Add(t), b.new)
 	c.Resize(t, cluster.Layout{Nodes: 4, Groups: 3, Replicas: 3})

@@ -102,6 +102,16 @@ func (b binaries) testRollingUnderLoad(t *testing.T) {
 	c.serve(t)
 }
 
+func (b binaries) testRollingThroughLatest(t *testing.T) {
+	c := startLoaded(t, b.old)
+	c.serve(t)
+	for _, binary := range []string{b.latest, b.new} {
+		c.switchTo(t, binary, 0, 1, 2)
+		c.WaitUpgraded(t)
+	}
+	c.serve(t)
+}
+
 func (b binaries) testSnapshotsBothWays(t *testing.T) {
 	t.Parallel()
 	for name, run := range map[string]struct{ sender, receiver string }{"OldToNew": {b.old, b.new}, "NewToOld": {b.new, b.old}} {

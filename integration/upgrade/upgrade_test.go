@@ -11,59 +11,69 @@ import (
 	"coordd/store"
 )
 
-// binaries are the paths of a released and the current server.
+// binaries are the paths of a released and the current server, and of the latest release.
 type binaries struct {
 	build.Release
-	old, new string
+	old, new, latest string
 }
 
-// releasesToRun leaves those between the first and the latest to make test-release, because each takes minutes to compile.
+// releasesToRun leaves most releases to make test-release, because each must be compiled.
 func releasesToRun() []build.Release {
 	all := build.Releases()
 	if cluster.IsReleaseRun() {
 		return all
 	}
-	return []build.Release{all[0], all[len(all)-1]}
+	return append(all[:1:1], all[len(all)-2:]...)
 }
 
 func TestUpgrade(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the releases from git history")
 	}
-	current := build.Current(t).Build(t)
 	releases := releasesToRun()
-	for i, release := range releases {
-		b := binaries{release, release.Source(t).Build(t), current}
+	current, latest := build.Current(t).Build(t), releases[len(releases)-1].Source(t).Build(t)
+	for _, release := range releases {
+		b := binaries{release, release.Source(t).Build(t), current, latest}
 		// The releases are not subtests of their own, so that their parallel tests overlap.
 		run := func(name string, test func(*testing.T)) { t.Run(release.Version+"/"+name, test) }
-		runOnLatest := func(name string, test func(*testing.T)) {
-			run(name, func(t *testing.T) {
-				if i < len(releases)-1 {
-					cluster.ReleaseOnly(t)
-				}
-				test(t)
-			})
-		}
-		run("RollingUnderLoad", b.testRollingUnderLoad)
-		runOnLatest("RedisBenchmark", b.testRedisBenchmark)
 		run("DataDirectory", b.testDataDirectory)
-		run("Journal", b.testJournal)
-		runOnLatest("SnapshotsBothWays", b.testSnapshotsBothWays)
-		runOnLatest("StoppedOldNodeHoldsVersion", b.testStoppedOldNodeHoldsVersion)
-		runOnLatest("OldBinaryRefused", b.testOldBinaryRefused)
+		run("StopAll", b.testStopAll)
 		if release.FeatureVersion == store.FeatureV1 {
 			run("Reshard", b.testReshard)
 		} else {
-			runOnLatest("Placement", b.testPlacement)
-			run("Backups", b.testBackups)
-		}
-		if release.FeatureVersion >= store.FeatureV3 {
-			runOnLatest("NewNodeAcrossGroups", b.testNewNodeAcrossGroups)
+			run("StopAllInFlight", b.testStopAllInFlight)
+			run("Restore", b.testRestore)
 		}
 		if release.FeatureVersion >= store.FeatureV5 {
-			runOnLatest("RememberedPassword", b.testRememberedPassword)
+			run("RememberedPassword", b.testRememberedPassword)
 		}
+		if release.FeatureVersion < store.OldestFeatureVersion {
+			run("NewNodeRefused", b.testNewNodeRefused)
+			run("MissingMember", b.testMissingMember)
+			run("RollingThroughLatest", b.testRollingThroughLatest)
+			continue
+		}
+		run("RollingUnderLoad", b.testRollingUnderLoad)
+		run("RedisBenchmark", b.testRedisBenchmark)
+		run("Rollback", b.testRollback)
+		run("Journal", b.testJournal)
+		run("SnapshotsBothWays", b.testSnapshotsBothWays)
+		run("StoppedOldNodeHoldsVersion", b.testStoppedOldNodeHoldsVersion)
+		run("OldBinaryRefused", b.testOldBinaryRefused)
+		run("HeldBelowOldest", b.testHeldBelowOldest)
+		run("Placement", b.testPlacement)
+		run("Backups", b.testBackups)
+		run("NewNodeAcrossGroups", b.testNewNodeAcrossGroups)
 	}
+}
+
+// startAllWith starts every node with binary. None may be running.
+func startAllWith(t *testing.T, c *cluster.Cluster, binary string) {
+	t.Helper()
+	for _, n := range c.Nodes {
+		n.Binary = binary
+	}
+	c.StartAll(t)
 }
 
 // restartWith stops a node gracefully and starts it with binary.

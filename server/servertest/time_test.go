@@ -166,8 +166,6 @@ func TestFastForwardRejectsBadSteps(t *testing.T) {
 	}
 	expect(t, db, "DEBUG SLEEP 0", "not allowed")
 	expectAhead(t, n, 0)
-	old := servertest.Start(t, patient, servertest.WithSetting("max-feature-version", "3"))
-	expect(t, scriptClient(t, old), "DEBUG FAST-FORWARD 1", "feature version 4")
 }
 
 func TestFastForwardUnderSynctest(t *testing.T) { synctest.Test(t, TestSessionExpires) }

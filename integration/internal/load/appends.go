@@ -78,7 +78,7 @@ func (a *appends) join(w *Workload) {
 		c := &appender{worker: w.recruit(i%len(w.addrs), 1<<40), crew: a}
 		w.wg.Go(func() {
 			if a.across {
-				c.crosses, c.contention, c.once = true, contended, w.newResender(c.home)
+				c.crosses, c.contended, c.once = true, true, w.newResender(c.home)
 				defer c.once.leave()
 			}
 			c.run(c.transact)

@@ -64,7 +64,7 @@ func (b *bank) join(w *Workload) {
 	b.w = w
 	for i := range w.addrs {
 		c := &teller{worker: w.recruit(i, 1<<48), bank: b, once: w.newResender(i)}
-		c.crosses, c.contention = true, contended
+		c.crosses, c.contended = true, true
 		w.wg.Go(func() {
 			defer c.once.leave()
 			c.run(c.operate)

@@ -12,7 +12,7 @@ const cacheValue = 20_000
 
 // Cache returns the crew that keeps a cluster at its memory limit, under changing policies. Writes may
 // be refused with OOM or DISKFULL, but a key has its last value or none, and deleting always works. It evicts other
-// crews' keys, so it must work alone. It needs feature version 4.
+// crews' keys, so it must work alone.
 func Cache() Crew {
 	return &owners{requests: "request at the memory limit", clients: 4, newClient: func(c keyOwner) func() {
 		return (&cacheClient{keyOwner: c, values: map[string]string{}}).operate

@@ -35,7 +35,7 @@ type feedCrew struct {
 	watchers []*feedWatcher
 }
 
-// Changes returns the crew that checks CHANGES. It needs feature version 2.
+// Changes returns the crew that checks CHANGES.
 func Changes() Crew { return &feedCrew{} }
 
 func (*feedCrew) name() string { return "change event" }

@@ -20,13 +20,13 @@ type Crew interface {
 	keepLast()        // writes to files what was seen last, after finish
 }
 
-// Crews are those that work at every feature version.
+// Crews are the basic ones.
 func Crews() []Crew { return []Crew{Appends(), Notifications(), Turns()} }
 
-// CrossGroupCrews use keys of several groups at once. They need feature version 3.
+// CrossGroupCrews use keys of several groups at once.
 func CrossGroupCrews() []Crew { return []Crew{appendsAcrossGroups(), newBank(), &pipelines{}} }
 
-// OwnerCrews check PICK tickets and SCHEDULE. They need feature version 4.
+// OwnerCrews check PICK tickets and SCHEDULE.
 func OwnerCrews() []Crew { return []Crew{newTicketHolders(), newSchedulers()} }
 
 // Join adds crews to a workload that runs, each once. The nodes that are not down

@@ -54,9 +54,6 @@
 // # Timeouts without a fault
 //
 // With several groups ([Layout]), a request on a contended key may time out once it has waited for
-// request-timeout, in two cases that the manual states. After CLUSTERDOWN it must have changed nothing, and after
-// UNKNOWN it must be applied once or not at all.
-//
-//   - across-groups, hot-key: two or more slow commands took up most of its wait.
-//   - hot-key: the feature version was below 4, where scripts across groups do not share transactions.
+// request-timeout, if two or more slow commands took up most of its wait, as the manual states. After CLUSTERDOWN it
+// must have changed nothing, and after UNKNOWN it must be applied once or not at all.
 package load

@@ -9,7 +9,7 @@ import (
 
 // EarlyRenewers returns the crew that checks that every confirmed renewal takes effect, also if the
 // reply was COMMITTED. Each asks for a longer TTL than the last, so the lock shows which one was
-// applied. It needs feature version 5.
+// applied.
 func EarlyRenewers() Crew {
 	const step = time.Hour
 	return &owners{requests: "early renewal", clients: 6, newClient: func(c keyOwner) func() {

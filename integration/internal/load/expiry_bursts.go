@@ -17,7 +17,6 @@ const (
 
 // ExpiryBursts returns the crew that reads while many keys, fields, members and reservations expire
 // together. All are there before their deadline and none after it, and a queue's counts always add up.
-// It needs feature version 5.
 func ExpiryBursts() Crew {
 	return &owners{requests: "read around a burst of expiry", newClient: func(c keyOwner) func() {
 		return func() {

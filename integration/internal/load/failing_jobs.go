@@ -29,7 +29,7 @@ const (
 // lost. In a round without faults exactly the bad ones are dead-lettered, each with its error.
 type failingJobs struct{ rounds atomic.Int64 }
 
-// FailingJobs returns that crew. It needs feature version 7.
+// FailingJobs returns that crew.
 func FailingJobs() Crew { return &failingJobs{} }
 
 func (*failingJobs) name() string  { return "round of failing jobs" }

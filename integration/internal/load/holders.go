@@ -22,7 +22,7 @@ const (
 
 // Holders returns the crew that drives every kind of hold through the Go client. A hold that is renewed
 // in time is kept and has one holder. A dead holder's is freed, a replaced holder is told, and the
-// waiting program gets its turn. It needs feature version 6.
+// waiting program gets its turn.
 func Holders() Crew {
 	kinds := holdKinds()
 	return &owners{requests: "hold of the Go client", clients: len(kinds), newClient: func(c keyOwner) func() {

@@ -18,7 +18,7 @@ type hotKey struct {
 	answered, unknown atomic.Int64
 }
 
-// HotKey makes the crew. It needs feature version 3.
+// HotKey makes the crew.
 func HotKey() Crew { return &hotKey{} }
 
 func (*hotKey) name() string { return "script on a hot key" }
@@ -29,7 +29,7 @@ func (h *hotKey) join(w *Workload) {
 	nodes := 1 + int(w.seed%2)*(len(w.addrs)-1) // one or all
 	for i := range hotClients {
 		c := w.recruit(i%nodes, 1<<55)
-		c.crosses, c.contention, c.think = true, hot, hotThink
+		c.crosses, c.contended, c.think = true, true, hotThink
 		w.wg.Go(func() {
 			c.run(func() {
 				switch _, f := c.exec([]string{"EVAL", hotScript, "2", "hot", fmt.Sprint("hot:", i)}); f {

@@ -14,7 +14,7 @@ const jobTimeout = 3 * time.Minute
 
 // JobPipelines returns the crew that checks pipelines which fail in part. Each sets the payloads
 // of jobs and queues them, so no command may run once an earlier one has failed, and none may fail
-// without an outage. Only a failed read spares the commands of other groups. It needs feature version 3.
+// without an outage. Only a failed read spares the commands of other groups.
 func JobPipelines() Crew {
 	return &owners{requests: "pipeline of jobs", clients: 4, newClient: func(c keyOwner) func() { return func() { queueJobs(c) } }}
 }

@@ -3,16 +3,13 @@ package load
 import (
 	"sync/atomic"
 	"time"
-
-	"coordd/store"
 )
 
 // Layout has the properties of a cluster on which the manual's rules depend. Its zero value stands for one
-// group at the latest feature version, for which they are strictest. It is safe for concurrent use.
+// group, for which they are strictest. It is safe for concurrent use.
 type Layout struct {
-	severalGroups   condition
-	resharding      condition
-	unsharedScripts condition // scripts across groups each take a transaction of their own
+	severalGroups condition
+	resharding    condition
 }
 
 // SetSeveralGroups says whether keys may be in different groups from now on.
@@ -20,9 +17,6 @@ func (l *Layout) SetSeveralGroups(several bool) { l.severalGroups.set(several) }
 
 // SetResharding says whether slots may move between groups from now on.
 func (l *Layout) SetResharding(resharding bool) { l.resharding.set(resharding) }
-
-// SetFeatureVersion records the lowest feature version that any group has from now on.
-func (l *Layout) SetFeatureVersion(version int) { l.unsharedScripts.set(version < store.FeatureV4) }
 
 // A condition remembers when it last held.
 type condition struct {

@@ -23,7 +23,7 @@ type holderCrew struct {
 	holders []*leaseHolder
 }
 
-// LeaseHolders returns the crew that checks LEASE. It needs feature version 2.
+// LeaseHolders returns the crew that checks LEASE.
 func LeaseHolders() Crew { return &holderCrew{} }
 
 func (*holderCrew) name() string { return "LEASE request" }

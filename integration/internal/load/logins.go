@@ -15,7 +15,7 @@ const redialPause = 2 * time.Millisecond
 type logins struct{ checked atomic.Int64 }
 
 // Logins returns the crew that checks that a new connection gets access with the current password, and
-// never with a revoked one. It needs feature version 3.
+// never with a revoked one.
 func Logins() Crew { return &logins{} }
 
 func (*logins) name() string  { return "login" }

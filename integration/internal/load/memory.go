@@ -20,7 +20,7 @@ const (
 
 // Memory returns the crew that alternates between ordinary work and memory pressure. Ordinary work is
 // neither refused nor evicted, also after pressure. Under pressure a node keeps to its limit. It evicts
-// other crews' keys, so it must work alone. It needs feature version 4.
+// other crews' keys, so it must work alone.
 func Memory() Crew {
 	return &owners{requests: "write below the memory limit", clients: 1, newClient: func(c keyOwner) func() {
 		m := &memoryClient{keyOwner: c}

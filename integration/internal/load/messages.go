@@ -12,7 +12,6 @@ import (
 // Messages returns the crew that checks messages across clients. A producer publishes "queued" and
 // pushes a job, and the consumer of that job publishes "done" on the same channel. A subscriber that
 // was confirmed before, or that PUBLISH has counted, must get both in that order or be disconnected.
-// It needs feature version 5, from which PUBLISH waits for a held channel.
 func Messages() Crew {
 	return &owners{requests: "exchange of messages", clients: 4, newClient: func(c keyOwner) func() { return (&messenger{keyOwner: c}).operate }}
 }

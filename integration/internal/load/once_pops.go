@@ -17,7 +17,7 @@ const popWithin = 2 * time.Second
 
 // OncePops returns the crew that checks blocking pops under ONCE. Consumers repeat their request on
 // new connections, and some of the old ones stay open. Each job must reach the last attempt of
-// exactly one consumer. It needs feature version 4.
+// exactly one consumer.
 func OncePops() Crew {
 	return &owners{requests: "request on jobs of blocked clients", newClient: func(c keyOwner) func() {
 		return (&popRounds{keyOwner: c, consumers: []*resender{c.newResender(0), c.newResender(0)}}).operate

@@ -41,7 +41,7 @@ func (p *pipelines) join(w *Workload) {
 	p.w = w
 	for i := range 2 * len(w.addrs) {
 		c := w.recruit(i/2, 1<<52)
-		c.contention = contended
+		c.contended = true
 		w.wg.Go(func() { c.run(func() { p.operate(c) }) })
 	}
 }

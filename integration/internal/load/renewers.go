@@ -12,7 +12,7 @@ const (
 )
 
 // Renewers returns the crew that checks that a lock which is renewed in time is kept, whatever other
-// clients and nodes do. It needs feature version 4.
+// clients and nodes do.
 func Renewers() Crew {
 	return &owners{requests: "renewal of a lock", newClient: func(c keyOwner) func() {
 		c.think = renewInterval

@@ -32,7 +32,7 @@ type resenders struct {
 	book *book
 }
 
-// Resenders makes the crew. It needs feature version 3.
+// Resenders makes the crew.
 func Resenders() Crew { return &resenders{} }
 
 func (*resenders) name() string { return "request sent with ONCE" }

@@ -17,7 +17,6 @@ const (
 )
 
 // Revocations returns the crew that checks that a user writes nothing once it has lost the permission.
-// It needs feature version 3.
 func Revocations() Crew {
 	return &owners{requests: "request on a revoked user", clients: 3, newClient: func(c keyOwner) func() { return (&revoker{keyOwner: c}).operate }}
 }

@@ -24,7 +24,7 @@ const beginPollInterval = 20 * time.Millisecond
 var scenarioText string
 
 // Scenarios returns the crew that plays those of scenarios.txt in turn. They reach the commands and
-// connection states that no other crew uses. It needs feature version 4.
+// connection states that no other crew uses.
 func Scenarios() Crew {
 	var all [][]string
 	for block := range strings.SplitSeq(strings.TrimSpace(scenarioText), "\n\n") {

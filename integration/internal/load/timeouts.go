@@ -15,25 +15,13 @@ const (
 	earliestTimeout = requestTimeout - requestTimeout/16
 )
 
-// A contention says how busy the keys of a client are, where transactions across groups hold them.
-type contention uint8
-
-const (
-	uncontended contention = iota
-	contended              // by a few clients
-	hot                    // by hundreds of scripts
-)
-
 // isAllowedTimeout reports whether a reply that has just arrived is a timeout that the manual allows without a
 // fault. The keys must be contended in a cluster with several groups. And the request must have been behind a
-// series of slow commands (ISOLATION.md), or on a hot key before scripts share transactions (UPGRADING.md).
+// series of slow commands (ISOLATION.md).
 func (c *worker) isAllowedTimeout(sent time.Time, reply resp.Reply) bool {
 	timedOut := isTimeout(reply) && time.Since(sent) >= earliestTimeout
-	if !timedOut || c.contention == uncontended || !c.Layout.severalGroups.since(sent) {
+	if !timedOut || !c.contended || !c.Layout.severalGroups.since(sent) {
 		return false
-	}
-	if c.contention == hot && c.Layout.unsharedScripts.since(sent) {
-		return true
 	}
 	return c.Clock.hadSlowSeries(span{int64(sent.Sub(c.start)), c.now()})
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // Triggers returns the crew that checks that CHANGES reports what commands did, not how values differ,
-// however they are sent: a SET of the same value is an event, and a new TTL is none. It needs feature version 5.
+// however they are sent: a SET of the same value is an event, and a new TTL is none.
 func Triggers() Crew {
 	return &owners{requests: "pipeline of triggers", newClient: func(c keyOwner) func() { return (&trigger{keyOwner: c}).operate }}
 }

@@ -24,7 +24,7 @@ const (
 )
 
 // Waiters returns the crew that checks that a Go client gets its turn at a busy lock, however many other
-// locks it is waiting for. It needs feature version 5.
+// locks it is waiting for.
 func Waiters() Crew {
 	return &owners{requests: "wait of the Go client", clients: 1, newClient: func(c keyOwner) func() {
 		return func() { waitForBusyLock(c) }

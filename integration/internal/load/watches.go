@@ -19,7 +19,7 @@ const (
 )
 
 // Watches returns the crew that checks the Go client's watches. A watcher gets each value in order, and
-// reaches the last. It starts over only if it has fallen behind a short history. It needs feature version 3.
+// reaches the last. It starts over only if it has fallen behind a short history.
 func Watches() Crew {
 	return &owners{requests: "write for a watch of the Go client", newClient: func(c keyOwner) func() {
 		return func() { writeForWatcher(c) }

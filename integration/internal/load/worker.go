@@ -27,7 +27,7 @@ type worker struct {
 	// time its requests out, because that node holds keys for longer.
 	crosses bool
 	// contention decides whether they may time out without a fault.
-	contention contention
+	contended bool
 	// halfCloses says that it closes its sending side after a request, as nc -N does.
 	halfCloses bool
 

@@ -19,14 +19,14 @@ type groups struct {
 func (g groups) Locals() []*route.Local { return g.locals }
 func (g groups) Placed() bool           { return false }
 
-func TestVersion3DoesNotWaitForALeaderlessGroup(t *testing.T) {
+func TestRequireDoesNotWaitForALeaderlessGroup(t *testing.T) {
 	var g groups
-	for id, version := range []int{entry.FeatureV3, entry.FeatureV2} {
+	for id, version := range []int{entry.LatestFeature, entry.OldestFeature} {
 		f := fsm.NewOffline(uint32(id), registry.New())
 		f.Seed(1, version, 0, 0)
 		g.locals = append(g.locals, &route.Local{Replica: &replica.Replica{FSM: f}})
 	}
-	if err := (&Versions{Groups: g}).Require(t.Context(), entry.FeatureV3); err != nil {
+	if err := (&Versions{Groups: g}).Require(t.Context(), entry.LatestFeature); err != nil {
 		t.Error(err)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/replica"
 	"coordd/raftfsm/internal/replica/replicatest"
-	"coordd/raftfsm/internal/rpc"
 )
 
 // A leader that was paused has heard of nobody for as long. When it goes on it must
@@ -65,8 +64,8 @@ func TestMajorityWall(t *testing.T) {
 	}
 }
 
-// withMonitors runs a test on three replicas. Of an old one, only the requests of release 0.2.0 are answered.
-func withMonitors(t *testing.T, old bool, test func(t *testing.T, m *Monitor, nodes []*replicatest.Node)) {
+// withMonitors runs a test on three replicas.
+func withMonitors(t *testing.T, test func(t *testing.T, m *Monitor, nodes []*replicatest.Node)) {
 	monitors, members := map[*replicatest.Node]*Monitor{}, map[string]cluster.Member{}
 	replicatest.Run(t, 3, func(n *replicatest.Node) {
 		members[n.Self.ID] = n.Self
@@ -77,40 +76,35 @@ func withMonitors(t *testing.T, old bool, test func(t *testing.T, m *Monitor, no
 			Placed:   func() bool { return false }, Allowed: func() int { return 2 },
 			Yields: func() bool { return false },
 		}, n.Server)
-		if old {
-			n.Server.HandleInline(rpc.Status, nil)
-		}
 	}, func(t *testing.T, nodes []*replicatest.Node) {
 		time.Sleep(time.Second) // for the followers to apply
 		test(t, monitors[nodes[1]], nodes)
 	})
 }
 
-func TestStatusOfNewAndOldNodes(t *testing.T) {
-	for _, old := range []bool{false, true} {
-		withMonitors(t, old, func(t *testing.T, m *Monitor, nodes []*replicatest.Node) {
-			leader := nodes[0]
-			if p := m.Progress(1, leader.Self); p.Err != nil || p.Applied != leader.Applied() || m.Progress(2, leader.Self).Err == nil {
-				t.Errorf("old %v: progress %+v", old, p)
+func TestStatus(t *testing.T) {
+	withMonitors(t, func(t *testing.T, m *Monitor, nodes []*replicatest.Node) {
+		leader := nodes[0]
+		if p := m.Progress(1, leader.Self); p.Err != nil || p.Applied != leader.Applied() || m.Progress(2, leader.Self).Err == nil {
+			t.Errorf("progress %+v", p)
+		}
+		if r, err := m.Ask(leader.Self, Request{Led: true}, time.Second); err != nil || r.Groups[1].Term != leader.Term() || len(r.Groups[1].Servers) != 3 {
+			t.Errorf("the leader leads %+v, %v", r.Groups, err)
+		}
+		if r, err := m.Ask(nodes[2].Self, Request{Led: true}, time.Second); err != nil || r.Groups == nil || len(r.Groups) > 0 {
+			t.Errorf("a follower leads %+v, %v", r.Groups, err)
+		}
+		for _, diverged := range []bool{false, true} {
+			checks, stopped := m.divergenceChecks(true), false
+			if m.cfg.OnDivergence = func(uint32) { stopped = true }; diverged {
+				checks[0].hashes.Latest.Hash++
 			}
-			if r, err := m.Ask(leader.Self, Request{Led: true}, time.Second); err != nil || r.Groups[1].Term != leader.Term() || len(r.Groups[1].Servers) != 3 {
-				t.Errorf("old %v: the leader leads %+v, %v", old, r.Groups, err)
+			s := m.survey(time.Second, nil, checks)
+			if m.detectDivergence(checks[0], s); stopped != diverged || s[leader.Self.ID].Allowed != 2 {
+				t.Errorf("diverged %v, stopped %v, survey %+v", diverged, stopped, s)
 			}
-			if r, err := m.Ask(nodes[2].Self, Request{Led: true}, time.Second); err != nil || r.Groups == nil || len(r.Groups) > 0 {
-				t.Errorf("old %v: a follower leads %+v, %v", old, r.Groups, err)
-			}
-			for _, diverged := range []bool{false, true} {
-				checks, stopped := m.divergenceChecks(true), false
-				if m.cfg.OnDivergence = func(uint32) { stopped = true }; diverged {
-					checks[0].hashes.Latest.Hash++
-				}
-				s := m.survey(time.Second, nil, checks)
-				if m.detectDivergence(checks[0], s); stopped != diverged || s[leader.Self.ID].Allowed != 2 {
-					t.Errorf("old %v: diverged %v, stopped %v, survey %+v", old, diverged, stopped, s)
-				}
-			}
-		})
-	}
+		}
+	})
 }
 
 func TestFormerMembersAreForgotten(t *testing.T) {

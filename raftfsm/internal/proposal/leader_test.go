@@ -1,7 +1,6 @@
 package proposal
 
 import (
-	"context"
 	"net"
 	"reflect"
 	"slices"
@@ -10,17 +9,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/internal/submit"
-	"coordd/internal/varint"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/replica/replicatest"
 	"coordd/raftfsm/peer"
 )
 
-// A request says how many of its commands are from closed-loop clients. Older nodes neither send nor read that.
+// A request says how many of its commands are from closed-loop clients.
 func TestRequests(t *testing.T) {
-	plain := sec("a", 4, "4", "5", "6", "7")
-	s := plain
+	s := sec("a", 4, "4", "5", "6", "7")
 	s.ClosedLoop = 3
 	here, there := net.Pipe()
 	out, in := peer.NewFrames(here), peer.NewFrames(there)
@@ -30,26 +26,6 @@ func TestRequests(t *testing.T) {
 	b, _ := in.Receive()
 	if got, err := parseRequest(b); err != nil || !reflect.DeepEqual(got, s) {
 		t.Errorf("%+v came as %+v, %v", s, got, err)
-	}
-	if got, err := parseRequest(plain.Append(nil)); err != nil || !reflect.DeepEqual(got, plain) {
-		t.Errorf("from an older node came %+v, %v", got, err)
-	}
-	if got := entry.ReadSection(&varint.Reader{Rest: b}); !reflect.DeepEqual(got, plain) {
-		t.Errorf("an older node read %+v", got)
-	}
-}
-
-func TestRenewalsShareTheLaneBeforeFeatureVersion3(t *testing.T) {
-	for _, known := range []bool{false, true} {
-		s := NewSender(SenderConfig{NodeID: "n", Start: 1, RenewalLane: func() bool { return known }, Recheck: func() {}})
-		sink := &recorder{}
-		s.lead(sink)
-		ctx, cancel := context.WithCancel(t.Context())
-		cancel()
-		_, _ = s.Submit(ctx, oneCmd("k x"), submit.Options{Renewal: true}).Wait()
-		if _, own := NodeOf(sink.last(t).Origin); own != known {
-			t.Errorf("the lane is known: %v, and used: %v", known, own)
-		}
 	}
 }
 

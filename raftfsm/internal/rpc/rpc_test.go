@@ -14,7 +14,7 @@ func TestOutsidersMayOnlyBootstrapAndJoin(t *testing.T) {
 	for v := range Status + 1 {
 		s.Handle(v, func(Request) ([]byte, error) { return nil, nil })
 	}
-	for clusterID, want := range map[string][]peer.Verb{"": {Hello, Promise, Form, Join, Survey, Status}, "other": {Hello, Promise, Form, Survey, Status}} {
+	for clusterID, want := range map[string][]peer.Verb{"": {Hello, Promise, Form, Join, Status}, "other": {Hello, Promise, Form, Status}} {
 		for v := range Status + 1 {
 			s.Serve(peer.Identity{Cluster: clusterID}, v, nil, func(_ []byte, err error) {
 				if slices.Contains(want, v) != (err == nil) {
@@ -26,9 +26,10 @@ func TestOutsidersMayOnlyBootstrapAndJoin(t *testing.T) {
 }
 
 func TestOnlyDeclaredErrorsSurviveTheWire(t *testing.T) {
-	_, unknown := result(nil, errors.New("unknown request 22: this node runs an older coordd"))
+	declared := NewError("not yet")
+	_, wrapped := result(nil, errors.New("request 22: not yet"))
 	_, unavailable := result(nil, errors.New(cluster.ErrUnavailable.Error()))
-	if !errors.Is(unknown, ErrUnsupported) || errors.Is(unavailable, ErrUnsupported) || errors.Is(unavailable, cluster.ErrUnavailable) {
-		t.Errorf("misread %q or %q", unknown, unavailable)
+	if !errors.Is(wrapped, declared) || errors.Is(unavailable, declared) || errors.Is(unavailable, cluster.ErrUnavailable) {
+		t.Errorf("misread %q or %q", wrapped, unavailable)
 	}
 }

@@ -12,8 +12,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-
-	"coordd/raftfsm/internal/rpc"
 )
 
 // fakeLog is durable unless synced is open.
@@ -80,8 +78,11 @@ func newLeader(t *testing.T) *leaderFixture {
 	f := &leaderFixture{log: &fakeLog{}}
 	f.Transport = New(Config{
 		Group: 1, Log: f.log, Logger: hclog.NewNullLogger(), OnReply: func(string) {}, Closed: t.Context().Done(),
-		Shared:     NewShared(f.entries.call, f.heartbeats.call),
-		CallDirect: func(raft.ServerID, raft.ServerAddress, [][]byte) ([]byte, error) { return nil, rpc.ErrUnsupported },
+		Shared: NewShared(f.entries.call, f.heartbeats.call),
+		CallDirect: func(raft.ServerID, raft.ServerAddress, [][]byte) ([]byte, error) {
+			f.dials++
+			return nil, net.ErrClosed
+		},
 		Dial: func(string, string, time.Duration) (net.Conn, error) {
 			f.dials++
 			return nil, net.ErrClosed

@@ -4,33 +4,12 @@ import (
 	"errors"
 	"reflect"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"coordd/internal/varint"
-	"coordd/raftfsm/internal/rpc"
 )
-
-func TestAnOlderNodeGetsTheGroupsOwnConnection(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newLeader(t)
-		send := func() (shared []fakeCall) {
-			go func() { _ = f.send("b", "b:1", appendRequest(1, 1), new(raft.AppendEntriesResponse)) }()
-			return f.entries.take()
-		}
-		send()[0].done(nil, rpc.ErrUnsupported)
-		synctest.Wait()
-		if shared := send(); len(shared) != 0 || f.dials != 2 {
-			t.Errorf("%d further shared requests and %d dials, want 0 and 2", len(shared), f.dials)
-		}
-		time.Sleep(probeInterval + time.Second)
-		if len(send()) != 1 {
-			t.Error("the node is not tried again after an upgrade")
-		}
-	})
-}
 
 func TestRequestsAreAnsweredWhenTheGroupCannotTakeThem(t *testing.T) {
 	closed := make(chan struct{})

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"coordd/server/servertest"
 )
 
 // expectAttention compares the findings, as "KIND DB/FILTER", and then the notices.
@@ -70,10 +68,4 @@ func TestAttentionIsBounded(t *testing.T) {
 		r.run("MSET " + strings.Join(numbered(fmt.Sprint(batch, ":%d v"), 10_000), " "))
 	}
 	r.expect("/api/attention", 200, "The search of pools is incomplete in database 3")
-}
-
-func TestAttentionOnAnOldCluster(t *testing.T) {
-	r := start(t, "1", servertest.WithSetting("max-feature-version", "6"))
-	r.expectAttention("The search of pools is incomplete in all databases: it needs feature version 7.",
-		"The search of queues is incomplete in all databases: it needs feature version 7.")
 }

@@ -176,24 +176,20 @@ func TestPoolsAndQueues(t *testing.T) {
 }
 
 func TestReservedJobsComeBeforeDelayedOnes(t *testing.T) {
-	for _, version := range []string{"6", "7", "8"} {
-		t.Run(version, func(t *testing.T) {
-			r := start(t, "1", servertest.WithSetting("max-feature-version", version))
-			const delay = `for _ = 1, 600 do -- a smaller hash is scanned in one call
+	r := start(t, "1")
+	const delay = `for _ = 1, 600 do -- a smaller hash is scanned in one call
 				redis.call('LPUSH', 'q', 'delayed')
 				redis.call('NACK', 'q', redis.call('RESERVE', 'q', 'w', 'PX', 3600000)[1], 'DELAY', 3600000)
 			end return 1`
-			if err := r.db.Eval(t.Context(), delay, []string{"q"}).Err(); err != nil {
-				t.Fatal(err)
-			}
-			r.run("LPUSH q"+strings.Repeat(" running", 30), "RESERVE q w PX 3600000 COUNT 30")
-			want := slices.Concat(slices.Repeat([]string{"running"}, 30), slices.Repeat([]string{"delayed"}, 600))
-			for _, limit := range []int{7, 30, 50, 1000} {
-				if got := r.list("/api/reserved?"+id("q"), limit); !slices.Equal(got, want) {
-					t.Errorf("limit %d: got %d jobs, and the first delayed one is at %d", limit, len(got), slices.Index(got, "delayed"))
-				}
-			}
-		})
+	if err := r.db.Eval(t.Context(), delay, []string{"q"}).Err(); err != nil {
+		t.Fatal(err)
+	}
+	r.run("LPUSH q"+strings.Repeat(" running", 30), "RESERVE q w PX 3600000 COUNT 30")
+	want := slices.Concat(slices.Repeat([]string{"running"}, 30), slices.Repeat([]string{"delayed"}, 600))
+	for _, limit := range []int{7, 30, 50, 1000} {
+		if got := r.list("/api/reserved?"+id("q"), limit); !slices.Equal(got, want) {
+			t.Errorf("limit %d: got %d jobs, and the first delayed one is at %d", limit, len(got), slices.Index(got, "delayed"))
+		}
 	}
 }
 
@@ -382,25 +378,14 @@ func TestScheduledItemsAreInDueOrder(t *testing.T) {
 	})
 }
 
-func TestListsAtFeatureVersion3(t *testing.T) {
-	r := start(t, "3", servertest.WithSetting("max-feature-version", "3"))
-	r.run("SADD web a", "PICK web", "LEASE DO "+grant(r, r.db)+" SADD leased a", "SCHEDULE q b DELAY 7200000", "SCHEDULE q a DELAY 3600000")
-	r.expectAll("/api/pools?all=1", 50, "web")
-	r.expect("/api/scheduled?limit=1&"+id("q"), 200, `"item":"a"`)
-}
-
-func TestQueuesWithoutTheCommandsOfVersion7(t *testing.T) {
-	for version, rules := range map[string]string{"6": "on", "7": "-deadscan -failedscan"} {
-		t.Run(version, func(t *testing.T) {
-			r := start(t, "3", servertest.WithSetting("max-feature-version", version))
-			r.run("ACL SETUSER default "+rules, "LPUSH q a", "RESERVE q w PX 3600000", "SCHEDULE q b DELAY 3600000", "LPUSH {q}:dead c")
-			r.expectAll("/api/queues?", 50, "q")
-			r.expect("/api/reserved?"+id("q"), 200, `"item":"a"`)
-			r.expect("/api/scheduled?"+id("q"), 200, `"item":"b"`)
-			r.expect("/api/dead-letters?"+id("q"), 200, `[{"item":"c"}]`)
-			r.expect("/api/failures?"+id("q"), 200, `"notice":"Failures need`)
-		})
-	}
+func TestQueuesWithoutPermissionForFailures(t *testing.T) {
+	r := start(t, "3")
+	r.run("ACL SETUSER default -deadscan -failedscan", "LPUSH q a", "RESERVE q w PX 3600000", "SCHEDULE q b DELAY 3600000", "LPUSH {q}:dead c")
+	r.expectAll("/api/queues?", 50, "q")
+	r.expect("/api/reserved?"+id("q"), 200, `"item":"a"`)
+	r.expect("/api/scheduled?"+id("q"), 200, `"item":"b"`)
+	r.expect("/api/dead-letters?"+id("q"), 200, `[{"item":"c"}]`)
+	r.expect("/api/failures?"+id("q"), 200, `"notice":"Failures need`)
 }
 
 func TestFinishedJob(t *testing.T) {

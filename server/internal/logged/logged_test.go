@@ -19,22 +19,12 @@ import (
 // fakeRaft has three groups, and records the commands that are proposed.
 type fakeRaft struct {
 	Raft
-	version int
 
 	mu       sync.Mutex
 	proposed []string
 }
 
-func (r *fakeRaft) Map() *shard.Map             { return &shard.Map{Ring: ring.New(3), Groups: 3} }
-func (r *fakeRaft) RegistryFeatureVersion() int { return r.version }
-
-func (r *fakeRaft) RequireVersion(v int) error {
-	if r.version < v {
-		return errors.New("too old")
-	}
-	return nil
-}
-
+func (r *fakeRaft) Map() *shard.Map { return &shard.Map{Ring: ring.New(3), Groups: 3} }
 func (r *fakeRaft) Do(_ context.Context, group int, args ...string) (resp.Reply, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -44,27 +34,21 @@ func (r *fakeRaft) Do(_ context.Context, group int, args ...string) (resp.Reply,
 
 func TestConfigSetReachesEveryGroup(t *testing.T) {
 	for _, c := range []struct {
-		name          string
-		version       int
-		syncErr       error
-		refusal, want string
+		name    string
+		syncErr error
+		want    string
 	}{
-		{name: "fence-max-released", version: 2, want: "1:34 2:33 3:33"},
-		{name: "fence-max-released", version: 2, syncErr: errors.New("no leader")},
-		{name: "script-max-steps", version: 1, refusal: "too old"},
-		{name: "stream-idmp-maxsize", version: 1},
-		{name: "stream-idmp-maxsize", version: 3, want: "1:100 2:100 3:100"},
-		{name: "maxmemory", version: 3},
+		{name: "fence-max-released", want: "1:34 2:33 3:33"},
+		{name: "fence-max-released", syncErr: errors.New("no leader")},
+		{name: "stream-idmp-maxsize", want: "1:100 2:100 3:100"},
+		{name: "maxmemory"},
 	} {
-		raft := &fakeRaft{version: c.version}
+		raft := new(fakeRaft)
 		s := Syncer{Raft: raft, Value: func(string) int64 { return 100 }, Sync: func(context.Context) error { return c.syncErr }}
-		done, refusal := s.Prepare(c.name)
-		if refusal == "" {
-			done()
-		}
+		s.Propose(c.name)
 		slices.Sort(raft.proposed)
-		if got := strings.Join(raft.proposed, " "); got != c.want || refusal != c.refusal {
-			t.Errorf("%+v: proposed %q, refusal %q", c, got, refusal)
+		if got := strings.Join(raft.proposed, " "); got != c.want {
+			t.Errorf("%+v: proposed %q", c, got)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/frontend/block"
+	blockstate "coordd/commands/state/block"
 	"coordd/internal/rdb"
 	"coordd/resp"
 	"coordd/ring"
@@ -159,7 +159,7 @@ func (r *sweepStore) reset() {
 	}
 	r.start, r.engine = r.store.Savepoint(), commands.NewEngine(r.table, r.store)
 	r.engine.KeepCommands()
-	r.engine.Wake(block.New(func() *commands.Table { return r.table }).Wake)
+	r.engine.Wake(blockstate.New(func() *commands.Table { return r.table }).Wake)
 }
 
 func (r *sweepStore) snapshot(t *testing.T) []byte {

@@ -3,6 +3,8 @@ package node
 import (
 	"strings"
 	"testing"
+
+	aclstate "coordd/commands/state/acl"
 )
 
 func TestByteOrderMarks(t *testing.T) {
@@ -21,7 +23,7 @@ func TestByteOrderMarks(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if !n.users.IsDefaultPassword("pw") {
+				if !strings.Contains(n.users.DefaultUser(false).Rules, aclstate.HashPassword("pw")) {
 					t.Error("the password is not pw")
 				}
 				if flag != "--config" {

@@ -63,14 +63,11 @@ var flagNames = map[commands.Flags]string{
 const sessionFlags = commands.NoMulti | commands.Loading | commands.Stale | commands.AggSum | commands.AllSucceeded |
 	commands.NonDeterministic | commands.NonDeterministicOrder
 
-// sinceFlags only repeat SinceFeature.
-const sinceFlags = commands.SinceV2 | commands.SinceV3 | commands.SinceV7
-
 // placeholderSource returns those fields of a row that scripts and ACL rules depend on.
 func placeholderSource(t *testing.T, spec *commands.Spec) string {
 	fields := []string{fmt.Sprintf("Name: %q, Arity: %d", spec.Name, spec.Arity)}
 	var flags []string
-	rest := spec.Flags &^ (sessionFlags | sinceFlags)
+	rest := spec.Flags &^ sessionFlags
 	for _, flag := range slices.Sorted(maps.Keys(flagNames)) {
 		if rest&flag != 0 {
 			flags = append(flags, "commands."+flagNames[flag])

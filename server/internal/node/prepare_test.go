@@ -52,11 +52,11 @@ func startAtVersion(t *testing.T, version int) *Node {
 
 // Slots can hold state of the cluster's version, such as the messages of idempotent producers.
 func TestSlotsWaitForTheDestinationsFeatureVersion(t *testing.T) {
-	v2, v3 := startAtVersion(t, store.FeatureV2), startAtVersion(t, store.FeatureV3)
+	held, latest := startAtVersion(t, store.OldestFeatureVersion), startAtVersion(t, store.LatestFeatureVersion)
 	for _, c := range []struct {
 		registry, group *Node
 		want            error
-	}{{v2, v2, nil}, {v3, v3, nil}, {v3, v2, raftfsm.ErrUnavailable}} {
+	}{{held, held, nil}, {latest, latest, nil}, {latest, held, raftfsm.ErrUnavailable}} {
 		g := c.group.raft.Local(shards.First)
 		if _, err := c.registry.logged.ServePrepare(t.Context(), g, "", nil); !errors.Is(err, c.want) {
 			t.Errorf("cluster at %d, group at %d: got %v, want %v", c.registry.raft.FeatureVersion(), g.FeatureVersion(), err, c.want)

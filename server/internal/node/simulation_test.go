@@ -14,6 +14,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/script"
 	"coordd/commands/script/lua"
+	blockstate "coordd/commands/state/block"
 	"coordd/frontend/acl"
 	"coordd/frontend/block"
 	"coordd/frontend/changes"
@@ -62,7 +63,7 @@ func newSimulation(t *testing.T, groups int) *simulation {
 // prepare gives each group a token counter and a lease clock that are far from those of the others.
 func (s *simulation) prepare(group int, e *commands.Engine) {
 	e.KeepCommands()
-	e.Wake(s.node.blocker.Wake)
+	e.Wake(blockstate.New(func() *commands.Table { return s.node.table }).Wake)
 	e.LimitViews(healthyNode{}.Budget)
 	e.Listen(simulatedEvents)
 	e.SkipTokens(7_700_000_000 + uint64(group)*1_000_000)

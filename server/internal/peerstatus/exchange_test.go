@@ -2,6 +2,7 @@ package peerstatus
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -58,7 +59,7 @@ func (n *node) Query(_ context.Context, _ time.Duration, name string, body []byt
 		return nil
 	}
 	n.locked(func() { n.sent = append(n.sent, name+" "+string(body)) })
-	r := raftfsm.QueryResult{Node: raftfsm.Member{ID: "peer"}, Err: raftfsm.ErrUnknownQuery}
+	r := raftfsm.QueryResult{Node: raftfsm.Member{ID: "peer"}, Err: errors.New("no answer")}
 	if serve := n.remote[name]; serve != nil {
 		r.Reply, r.Err = serve("peer", body)
 	}
@@ -122,24 +123,5 @@ func TestOvertakenStatusIsIgnored(t *testing.T) {
 		if _, err := n.serve("peer", []byte(c.body)); err != nil || n.least.Load() != c.want {
 			t.Errorf("%s: budget %d (%v), want %d", c.body, n.least.Load(), err, c.want)
 		}
-	}
-}
-
-func TestOlderReleases(t *testing.T) {
-	n := newNode(Status{Ports: Ports{Main: 1}, Pressure: Pressure{Full: 2}})
-	n.remote = map[string]raftfsm.QueryHandler{"cluster-ports": func(string, []byte) ([]byte, error) { return []byte(`{"port":7}`), nil }}
-	n.Swap(t.Context())
-	if want := []string{`memory-pressure {"Full":2,"Lagging":false}`, `cluster-ports {"port":1}`}; !slices.Equal(n.sent[1:], want) || n.PeerPorts("peer").Main != 7 {
-		t.Errorf("to 0.2.0: sent %q, learned %+v", n.sent, n.PeerPorts("peer"))
-	}
-	if reply, _ := n.Queries()["cluster-ports"]("peer", []byte(`{"tls":8}`)); string(reply) != `{"port":1}` || n.PeerPorts("peer") != (Ports{TLS: 8}) {
-		t.Errorf("from 0.2.0: replied %s, learned %+v", reply, n.PeerPorts("peer"))
-	}
-	if _, err := n.Queries()["memory-pressure"]("peer", []byte(`{"Full":4,"Lagging":true}`)); !slices.Equal(n.PeerPressure(), []Pressure{{Full: 4, Lagging: true}}) {
-		t.Errorf("from 0.2.0: pressure %+v (%v)", n.PeerPressure(), err)
-	}
-	n.remote = nil
-	if n.Swap(t.Context()); n.PeerPorts("peer") != (Ports{}) {
-		t.Error("a node that went back to 0.1.0 keeps its cluster ports")
 	}
 }

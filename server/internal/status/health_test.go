@@ -12,7 +12,7 @@ import (
 
 // Peers ask before Raft has opened.
 func TestHealthOfAStartingNode(t *testing.T) {
-	live, err := config.New(map[string]string{"max-feature-version": "2"})
+	live, err := config.New(map[string]string{"max-feature-version": "8"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,8 +21,8 @@ func TestHealthOfAStartingNode(t *testing.T) {
 		HasStarted: func() bool { return false }, Backups: func() admin.Backups { return admin.Backups{LastFailed: true} },
 	}
 	reply, err := r.ServeHealth("", nil)
-	h, failure := r.peerHealth(raftfsm.QueryResult{Reply: reply, Err: err}, nodeHealth{})
-	if failure != "" || h.Addr != "a:1" || h.Version != "v" || h.MaxFeatureVersion != 2 || !h.Backup.Failed || len(h.Groups) != 0 {
+	h, failure := r.peerHealth(raftfsm.QueryResult{Reply: reply, Err: err})
+	if failure != "" || h.Addr != "a:1" || h.Version != "v" || h.MaxFeatureVersion != 8 || !h.Backup.Failed || len(h.Groups) != 0 {
 		t.Errorf("got %s, failure %q", reply, failure)
 	}
 }

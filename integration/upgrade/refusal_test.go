@@ -1,0 +1,167 @@
+package upgrade
+
+import (
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"coordd/internal/testing/testrig/cluster"
+	"coordd/store"
+)
+
+const stopAllAdvice = "stop all nodes and then start them with this binary, or first take them to 0.8.0"
+
+// requireRefusal starts a node with binary, which must exit with some advice.
+func requireRefusal(t *testing.T, n *cluster.Node, binary, advice string) {
+	t.Helper()
+	logged := len(n.Log())
+	n.Binary = binary
+	n.Start(t)
+	requireExit(t, n, logged, advice)
+}
+
+// requireExit waits for a node to fail with some advice, in what it has logged after so many bytes.
+func requireExit(t *testing.T, n *cluster.Node, logged int, advice string) {
+	t.Helper()
+	code, err := n.Process().ExitCode(cluster.ReadyWithin)
+	if output := n.Log()[logged:]; err != nil || code == 0 || !strings.Contains(output, advice) {
+		t.Fatalf("%s: exit code %d (%v), want a failure that says %q:\n%s", n.Name, code, err, advice, output)
+	}
+}
+
+// snapshotsAndLogs returns the sizes of the files that hold a node's data.
+func snapshotsAndLogs(t *testing.T, n *cluster.Node) map[string]int64 {
+	t.Helper()
+	sizes := map[string]int64{}
+	err := fs.WalkDir(os.DirFS(n.Dir), ".", func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() || !strings.HasSuffix(path, ".wal") && !strings.Contains(path, "/snapshots/") {
+			return err
+		}
+		info, err := entry.Info()
+		if err == nil {
+			sizes[path] = info.Size()
+		}
+		return err
+	})
+	if err != nil || len(sizes) == 0 {
+		t.Fatalf("%s has no data: %v", n.Name, err)
+	}
+	return sizes
+}
+
+// testNewNodeRefused brings the new binary among the release's nodes in every way.
+func (b binaries) testNewNodeRefused(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Binary: b.old, Args: []string{"--groups", "2"}})
+	first, member := c.Nodes[0], c.Nodes[1]
+	data := b.writeDataset(t, first, "{kept}")
+
+	t.Log("as a member")
+	member.Kill(t)
+	before := snapshotsAndLogs(t, member)
+	requireRefusal(t, member, b.new, stopAllAdvice)
+	if after := snapshotsAndLogs(t, member); !maps.Equal(after, before) {
+		t.Errorf("the refused node has changed its files from %v to %v", before, after)
+	}
+	startWith(t, member, b.old)
+	data.verify(t, member)
+
+	t.Log("as a joining node")
+	joiner := c.Add(t)
+	requireRefusal(t, joiner, b.new, stopAllAdvice)
+	if status := raftStatus(t, first); len(status.Voters) != 3 || len(status.Nonvoters) != 0 {
+		t.Fatalf("the new binary was admitted: %+v", status)
+	}
+	startWith(t, joiner, b.old)
+	data.verify(t, joiner)
+
+	t.Log("at a bootstrap")
+	founders := cluster.New(t, cluster.Options{Binary: b.old})
+	founders.Nodes[0].Start(t)
+	requireRefusal(t, founders.Nodes[1], b.new, stopAllAdvice)
+	founders.Nodes[1].Binary = b.old
+	founders.StartAll(t)
+}
+
+// testMissingMember upgrades a majority, which must wait, and be able to go back.
+func (b binaries) testMissingMember(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Binary: b.old, Args: []string{"--groups", "2"}})
+	data := b.writeDataset(t, c.Nodes[0], "{kept}")
+	missing := c.Nodes[2]
+	startOthers := func() (logged []int) {
+		c.KillAll(t)
+		for _, n := range c.Others(missing) {
+			logged, n.Binary = append(logged, len(n.Log())), b.new
+			n.Start(t)
+		}
+		for i, n := range c.Others(missing) {
+			awaitWarningAbout(t, n, logged[i], missing)
+		}
+		return logged
+	}
+
+	t.Log("it returns with the old binary")
+	logged := startOthers()
+	missing.Start(t)
+	for i, n := range c.Others(missing) {
+		requireExit(t, n, logged[i], stopAllAdvice)
+	}
+	startAllWith(t, c, b.old)
+	c.RequireFeatureVersion(t, b.FeatureVersion)
+	data.verify(t, c.Nodes[0])
+
+	t.Log("it returns with the new binary")
+	startOthers()
+	startAllWith(t, c, b.new)
+	c.WaitUpgraded(t)
+	for _, n := range c.Nodes {
+		data.verify(t, n)
+	}
+	c.RequireEqual(t, 1)
+}
+
+// awaitWarningAbout waits until a node names the member that it waits for, and requires that it takes no clients.
+func awaitWarningAbout(t *testing.T, n *cluster.Node, logged int, missing *cluster.Node) {
+	t.Helper()
+	names := func(line string) bool {
+		return strings.Contains(line, "the upgrade is waiting") && strings.Contains(line, missing.PeerAddr)
+	}
+	cluster.Poll(t, cluster.ReadyWithin, n.Name+" to name the missing member", func() error {
+		if log := n.Log()[logged:]; !slices.ContainsFunc(strings.Split(log, "\n"), names) {
+			return fmt.Errorf("the log has:\n%s", log)
+		}
+		return nil
+	})
+	if reply, err := n.Try("PING"); err == nil {
+		t.Errorf("%s answers %v while it waits", n.Name, reply)
+	}
+}
+
+// testHeldBelowOldest has the release keep a rollback window, which the new binary cannot.
+func (b binaries) testHeldBelowOldest(t *testing.T) {
+	t.Parallel()
+	b.FeatureVersion = store.OldestFeatureVersion - 1
+	c := cluster.New(t, cluster.Options{Binary: b.old})
+	holder, member := c.Nodes[0], c.Nodes[1]
+	holder.Env = []string{b.HoldVersion()}
+	c.StartAll(t)
+	data := b.writeDataset(t, holder, "kept")
+
+	member.Stop(t)
+	requireRefusal(t, member, b.new, "has max-feature-version 7")
+	member.Env = holder.Env
+	requireRefusal(t, member, b.new, "must be 0, or at least 8")
+	member.Env = nil
+	startWith(t, member, b.old)
+	c.RequireFeatureVersion(t, b.FeatureVersion)
+
+	releaseVersion(t, holder)
+	restartWith(t, member, b.new)
+	c.RequireFeatureVersion(t, store.OldestFeatureVersion)
+	data.verify(t, member)
+}
