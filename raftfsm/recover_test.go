@@ -181,7 +181,7 @@ func TestRecoverSavesWhatCanBeRead(t *testing.T) {
 	t.Run("everything", func(t *testing.T) {
 		cfg := copyOf(t, whole)
 		both(remove("group-1/log"), remove("group-1/snapshots"))(t, cfg.Dir)
-		if _, err := OpenRecovery(cfg.Dir, nil, nil, toyMachine); err == nil {
+		if recoverFirstGroup(cfg.Dir, toyMachine) == nil {
 			t.Error("something was made of nothing")
 		}
 		if left, _ := filepath.Glob(filepath.Join(cfg.Dir, storage.RecoveringDir)); left != nil {
@@ -248,4 +248,15 @@ func TestRecoveryMayBeInterrupted(t *testing.T) {
 			t.Errorf("interrupted after %d steps: what lies beside the log is %q, %v", steps, note, err)
 		}
 	}
+}
+
+// recoverFirstGroup returns why a recovery would lack group 1, or nil. It changes nothing.
+func recoverFirstGroup(dir string, newMachine NewMachine) error {
+	r, err := OpenRecovery(dir, nil, nil, newMachine)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	_, err = r.Machine(1)
+	return err
 }

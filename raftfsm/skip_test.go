@@ -77,7 +77,7 @@ func TestRecoverySkipsCommandsThatPanic(t *testing.T) {
 	requireFindings(t, findings, fmt.Sprintf("the state machine panics: boom, at command 2 of entry %d", index),
 		fmt.Sprintf("command 1:%d:1 k beside", index), fmt.Sprintf("command 1:%d:2-3 bad one", index), fmt.Sprintf("command 1:%d:1 k after", index+1))
 
-	if _, err := OpenRecovery(dirs[1], nil, nil, panics); err == nil || !strings.Contains(err.Error(), "boom") {
+	if err := recoverFirstGroup(dirs[1], panics); err == nil || !strings.Contains(err.Error(), "boom") {
 		t.Errorf("recovery without a skip: %v", err)
 	}
 	skips := []Skip{{Group: 1, Index: index, First: 2, Last: 3}}

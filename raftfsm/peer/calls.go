@@ -52,6 +52,7 @@ var ErrLost = errors.New("no answer from peer")
 // RemoteError is an error with which the peer has answered a call.
 type RemoteError string
 
+// Error implements error.
 func (e RemoteError) Error() string { return string(e) }
 
 // Addressee is the node that a question is for, and where it should be.

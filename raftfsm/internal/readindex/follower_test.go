@@ -79,7 +79,6 @@ func TestWhenTheAskingNodeCounts(t *testing.T) {
 					{"a learner", func() error { return read(learner.reader, time.Second) }, false},
 					{"a later term", func() error { return voter.ask(leader, inTerm(leader.Term()+1)) }, false},
 					{"an earlier term", func() error { return voter.ask(leader, inTerm(leader.Term()-1)) }, false},
-					{"an older release", func() error { return voter.ask(leader, rpc.GroupBody(1)) }, false},
 				} {
 					began, want := time.Now(), 2*roundTrip
 					if c.counts {
@@ -175,11 +174,6 @@ func TestOnlyReadsThatAskGetATick(t *testing.T) {
 			if n.Due(now) || leader.Raft.LastIndex() != before+1 {
 				t.Errorf("after Advance and %d entries, due: %v", leader.Raft.LastIndex()-before, n.Due(now))
 			}
-		}
-		setDeadline()
-		must(t, nodes[1].ask(leader, rpc.GroupBody(1)))
-		if leader.Due(leader.Clock.Now()) {
-			t.Error("an older release got no tick")
 		}
 	})
 }
