@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client/internal/failover"
+	"coordd/internal/minserver"
 	"coordd/internal/wait"
 )
 
@@ -49,6 +50,9 @@ var (
 	// lost, or the server answered UNKNOWN. The error also wraps that cause. A Client
 	// avoids it by asking again, with the exceptions that its documentation lists.
 	ErrUnknownOutcome = failover.ErrUnknownOutcome
+	// ErrServerTooOld means that the server must be upgraded to coordd 0.8.0 or later. Dial
+	// returns it. With another go-redis client, each call does until the server has been upgraded.
+	ErrServerTooOld = minserver.ErrTooOld
 )
 
 // typed gives an error of the server that has a meaning here its own kind.

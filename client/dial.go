@@ -59,7 +59,6 @@ type DialConfig struct {
 // or until their context ends. Writes are sent with ONCE, so they are applied once. A write
 // that is given up, and may have run, fails with ErrUnknownOutcome. So does one whose reply is
 // lost if ONCE cannot cover it:
-//   - the cluster is below feature version 3;
 //   - it is sent through Watch or Conn, which depend on their connection, or with DoRawWriteTo;
 //   - it spans several Raft groups, as FLUSHALL or a DEL of several keys can, on a cluster
 //     port or with --redirect yes.
@@ -80,7 +79,7 @@ type Client struct {
 }
 
 // Dial connects to the cluster that the nodes at addrs (host:port) belong to. It fails if none
-// of them answers. ctx applies only to this call.
+// of them answers, or with ErrServerTooOld. ctx applies only to this call.
 //
 // The other nodes are discovered if the user may run SENTINEL MASTERS and SENTINELS, or CLUSTER NODES. Otherwise only
 // addrs are used.

@@ -197,14 +197,3 @@ func TestDialErrors(t *testing.T) {
 		t.Errorf("after Close: %v", err)
 	}
 }
-
-func TestDialBelowFeatureVersion3(t *testing.T) {
-	t.Parallel()
-	ctx := bounded(t)
-	c := cluster.Start(t, cluster.Options{Binary: must[string](t)(build()), Nodes: 1, Args: []string{"--max-feature-version", "2"}})
-	db := dial(t, client.DialConfig{}, c.Nodes[0].Addr)
-	_, err := db.TxPipelined(ctx, func(p redis.Pipeliner) error { return p.Incr(ctx, "n").Err() })
-	if got := db.Incr(ctx, "n"); err != nil || got.Val() != 2 {
-		t.Errorf("%v after a transaction with error %v", got, err)
-	}
-}

@@ -28,7 +28,6 @@ type lease struct {
 	// onLoss is told once why the lease was lost. May be nil.
 	onLoss func(cause string)
 
-	fallback    fallback
 	ctx         context.Context
 	cancel      context.CancelCauseFunc
 	outcomes    chan outcome

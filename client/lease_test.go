@@ -32,16 +32,6 @@ func play(answer func(n int, request string) (any, error)) *script {
 	return &script{answer: answer, news: make(chan struct{}, 1)}
 }
 
-// playOlder is play for a server that does not know the option TOKEN.
-func playOlder(answer func(n int, request string) (any, error)) *script {
-	return play(func(n int, request string) (any, error) {
-		if strings.Contains(request, " TOKEN ") {
-			return nil, errorReply("ERR syntax error at 'TOKEN'")
-		}
-		return answer(n, request)
-	})
-}
-
 // Do implements Doer.
 func (s *script) Do(_ context.Context, args ...any) *redis.Cmd {
 	words := make([]string, len(args))
@@ -128,17 +118,16 @@ func TestTimeIsCountedFromTheRequest(t *testing.T) {
 	}
 }
 
-// A renewal that is granted when the lock counts as lost is given up; so is a lock
-// that comes back with another token, which was somebody else's in between.
+// A renewal that is granted when the lock counts as lost is given up.
 func TestLateGrantIsGivenUp(t *testing.T) {
 	lost := make(chan struct{})
-	s := playOlder(func(n int, request string) (any, error) {
+	s := play(func(n int, request string) (any, error) {
 		switch {
 		case n == 1:
 			return int64(7), nil
 		case strings.HasPrefix(request, "LOCK"):
 			<-lost
-			return int64(8), nil
+			return int64(7), nil
 		}
 		return int64(1), nil
 	})
@@ -148,13 +137,6 @@ func TestLateGrantIsGivenUp(t *testing.T) {
 	}
 	isLost(t, lock)
 	close(lost)
-	s.await(t, "UNLOCK door "+lock.Owner())
-
-	s = playOlder(func(n int, _ string) (any, error) { return int64(n), nil })
-	if lock, err = Acquire(t.Context(), s, "door", LockConfig{TTL: 300 * time.Millisecond}); err != nil {
-		t.Fatal(err)
-	}
-	isLost(t, lock)
 	s.await(t, "UNLOCK door "+lock.Owner())
 }
 

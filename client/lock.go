@@ -26,7 +26,7 @@ type LockConfig struct {
 	// Owner is the holder's name in LOCKINFO. Empty means HOST:PID:RANDOM, new for each Lock.
 	// Acquiring a lock again with the same owner shares the existing hold, which lets a
 	// program resume after a restart. Doing so with Shared or Permits downgrades an exclusive
-	// hold, whose Lock is then lost (from feature version 6).
+	// hold, whose Lock is then lost.
 	Owner string
 	// Shared acquires a read lock, which other shared owners can hold at the same time.
 	Shared bool
@@ -58,10 +58,8 @@ type Lock struct {
 	tries   sync.WaitGroup // those that do not wait
 	fenced  atomic.Bool    // Fence has shown the loss
 
-	keepUntil   atomic.Pointer[time.Time] // set by KeepUntil
-	anyMode     fallback                  // the cluster lacks EXCLUSIVE
-	modeChecked atomic.Bool               // it is known whether it does
-	refused     atomic.Bool               // a renewal got nil, so what the owner still holds is another Lock's
+	keepUntil atomic.Pointer[time.Time] // set by KeepUntil
+	refused   atomic.Bool               // a renewal got nil, so what the owner still holds is another Lock's
 
 	returned atomic.Bool // Unlock has asked for its end, or is about to
 	unlock   sync.Once
@@ -216,20 +214,16 @@ func (l *Lock) isHeld() bool { return l.held.Load() && l.lease.ctx.Err() == nil 
 
 // lock is LOCK, waiting for so long at the server.
 func (l *Lock) lock(ctx context.Context, send sender, wait time.Duration) (token int64, err error) {
-	var keep time.Duration
-	if until := l.keepUntil.Load(); until != nil {
-		keep = time.Until(*until)
-	}
-	args := l.lockArgs(max(l.cfg.TTL, keep), wait)
-	if l.cfg.Lease != nil && keep <= 0 {
+	args := l.lockArgs(wait)
+	if l.cfg.Lease != nil {
 		return l.cfg.Lease.attach(ctx, l.db, send, args).Int64()
 	}
-	token, err = send(ctx, l.db, args...).Int64() // detaches the lock from its lease
+	token, err = send(ctx, l.db, args...).Int64()
 	return token, typed(err)
 }
 
-func (l *Lock) lockArgs(ttl, wait time.Duration) []any {
-	args := []any{"LOCK", l.name, l.cfg.Owner, millis(ttl)}
+func (l *Lock) lockArgs(wait time.Duration) []any {
+	args := []any{"LOCK", l.name, l.cfg.Owner, millis(l.cfg.TTL)}
 	if wait > 0 {
 		args = append(args, "WAIT", millis(wait))
 	}
@@ -269,9 +263,7 @@ func (l *Lock) KeepUntil(ctx context.Context, t time.Time) error {
 		return err
 	}
 	l.keepUntil.Store(&t)
-	held, err := l.lease.fallback.run(func() (bool, error) {
-		return l.renewByToken(ctx, doIdempotent, max(l.cfg.TTL, time.Until(t)), true, "DETACH")
-	}, func() (bool, error) { return l.extend(ctx, doIdempotent) })
+	held, err := l.renewByToken(ctx, doIdempotent, max(l.cfg.TTL, time.Until(t)), "DETACH")
 	if err == nil && !held {
 		l.lease.lose(causeGone)
 		return ErrLost
@@ -354,15 +346,11 @@ func (l *Lock) Unlock() error {
 		l.returned.Store(true)
 		ctx, cancel := context.WithTimeout(context.Background(), l.cfg.TTL)
 		defer cancel()
-		unlock := func(options ...any) func() (bool, error) {
-			cmd := releaseCmd{db: l.db, args: append([]any{"UNLOCK", l.name, l.cfg.Owner}, options...), session: l.session, route: routeTo(l.name)}
-			return func() (bool, error) { return cmd.send(ctx) }
+		unlock := releaseCmd{db: l.db, args: []any{"UNLOCK", l.name, l.cfg.Owner}, session: l.session, route: routeTo(l.name)}
+		if !l.unique { // however late it arrives, it spares the owner's next hold
+			unlock.args = append(unlock.args, "TOKEN", l.token)
 		}
-		byToken := unlock("TOKEN", l.token) // however late it arrives, it spares the owner's next hold
-		if l.unique {
-			byToken = unlock()
-		}
-		released, err := l.lease.fallback.run(byToken, unlock())
+		released, err := unlock.send(ctx)
 		if l.unlocked = err; err == nil && !released {
 			l.unlocked = ErrNotHeld
 			l.lease.onLoss(causeGone)

@@ -54,7 +54,7 @@ func (s *lockSession) next(live int64, send sender) sender {
 			if redis.HasErrorPrefix(cmd.Err(), "STALE") {
 				cmd.SetErr(redis.Nil)
 			}
-			if !failover.OnceUnavailable(cmd.Err()) {
+			if !failover.LacksMemoryForOnce(cmd.Err()) {
 				s.bare.Store(false)
 				return cmd
 			}

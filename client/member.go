@@ -50,8 +50,6 @@ type Member struct {
 	extended    atomic.Bool // by the last heartbeat
 	noTTL       atomic.Bool // the user may not run PEXPIREMEMBER
 	extendedAny atomic.Bool // a heartbeat may have changed a successor's TTL
-	notEarly    fallback    // the cluster lacks EARLY
-	anyLease    fallback    // the cluster lacks the option LEASE of PEXPIREMEMBER
 
 	// restoring guards the next two among heartbeats. Register uses them before, and Leave after.
 	restoring sync.Mutex
@@ -59,7 +57,7 @@ type Member struct {
 	loss      string   // why it was missing, until that has been reported
 
 	mu        sync.Mutex // guards what follows
-	lease     string     // "" if the server has no leases, or the user may not grant one
+	lease     string     // "" if the user may not grant one
 	err       error      // of the last heartbeat
 	onError   func(error)
 	confirmed time.Time // when the newest heartbeat that succeeded was sent
@@ -71,7 +69,7 @@ type standing struct {
 	weight    string // "" if unchanged
 	down      bool
 	downUntil time.Time // zero if the mark does not expire
-	reason    string    // of the mark; "" if it has none, as below feature version 8
+	reason    string    // of the mark; "" if it has none
 }
 
 // addScript adds a member with its TTL and mark in one step.
@@ -215,7 +213,7 @@ func (m *Member) addWith(ctx context.Context, weight string) error {
 	if err != nil {
 		return err
 	}
-	extended, err := m.extend(ctx, doIdempotent, doIdempotent)
+	extended, err := m.extend(ctx, doIdempotent)
 	m.extended.Store(extended)
 	return err
 }

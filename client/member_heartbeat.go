@@ -131,7 +131,7 @@ func (m *Member) beat(ctx context.Context, tell func(heartbeat)) (loss string, e
 	)
 	renewal.Go(func() { leased, leaseErr = m.renewLease(ctx, lease) })
 	if joined {
-		extended, err = m.extend(ctx, sender(doEarly).within(m.replyTimeout()), sender(doRenewal).within(m.replyTimeout()))
+		extended, err = m.extend(ctx, sender(doEarly).within(m.replyTimeout()))
 	}
 	renewal.Wait()
 	if err := cmp.Or(leaseErr, err); err != nil {
@@ -165,21 +165,17 @@ func (m *Member) renewLease(ctx context.Context, id string) (held bool, err erro
 	if id == "" || m.cfg.Lease != nil {
 		return true, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.replyTimeout())
-	defer cancel()
-	return await(ctx, func() (bool, error) { return m.notEarly.renew(ctx, m.pool.db, "LEASE", "RENEW", id) }, nil)
+	send := sender(doEarly).within(m.replyTimeout())
+	return wasHeld(send(ctx, m.pool.db, "LEASE", "RENEW", id))
 }
 
 // extend resets the member's TTL unless it is absent or a successor's. A user who may not do that
-// relies on the lease alone. sendOlder is for a cluster below feature version 6.
-func (m *Member) extend(ctx context.Context, send, sendOlder sender) (extended bool, err error) {
+// relies on the lease alone.
+func (m *Member) extend(ctx context.Context, send sender) (extended bool, err error) {
 	if m.noTTL.Load() {
 		return false, nil
 	}
-	extended, err = m.anyLease.run(
-		func() (bool, error) { return m.extendOwn(ctx, send) },
-		func() (bool, error) { return m.extendAny(ctx, sendOlder) },
-	)
+	extended, err = m.extendOwn(ctx, send)
 	if isDenied(err) && m.leaseID() != "" {
 		m.noTTL.Store(true)
 		return false, nil

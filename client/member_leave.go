@@ -17,8 +17,8 @@ const maxLeasesSearched = 1000
 var errTooManyLeases = errors.New("client: too many leases to search")
 
 // Leave removes the member from the pool, unless another instance has registered under the same
-// name since; telling that needs leases (feature version 2). If Leave fails, the member expires
-// after its TTL. Call it only once. It leaves no record, so use Fail if the service has failed.
+// name since. If Leave fails, the member expires after its TTL. Call it only once. It leaves no
+// record, so use Fail if the service has failed.
 func (m *Member) Leave(ctx context.Context) error {
 	m.stop()
 	select {
@@ -60,8 +60,8 @@ func (m *Member) Leave(ctx context.Context) error {
 }
 
 // Fail is Leave for a service that has failed. The pool then lists the member as failed, with the reason,
-// unless another instance has registered under the same name. The record needs feature version 7
-// and permission for POOLFAIL; without them Fail only leaves.
+// unless another instance has registered under the same name. The record needs permission for
+// POOLFAIL; without it Fail only leaves.
 //
 // It also works if ctx has ended, as that of a failed service often has. It gives up after 2 s, and
 // the member then expires.

@@ -151,7 +151,7 @@ func (p *Pool) markDown(ctx context.Context, member string, d time.Duration, rec
 	if up, all := countRotation(info); err != nil || fields(info[member])["state"] != stateUp || !enough(up-1, all) {
 		return err
 	}
-	if err := p.sendMark(ctx, member, d, reason); err != nil {
+	if err := doIdempotent(ctx, p.db, "PICKMARK", p.name, member, "DOWN", "PX", millis(d), "REASON", reason).Err(); err != nil {
 		return err
 	}
 	// Other clients may have marked the rest meanwhile.
@@ -160,20 +160,6 @@ func (p *Pool) markDown(ctx context.Context, member string, d time.Duration, rec
 		return err
 	}
 	return doIdempotent(ctx, p.db, "PICKMARK", p.name, member, "UP").Err()
-}
-
-// sendMark leaves out the reason below feature version 8.
-func (p *Pool) sendMark(ctx context.Context, member string, d time.Duration, reason string) error {
-	mark := []any{"PICKMARK", p.name, member, "DOWN", "PX", millis(d)}
-	reasons := feature{p, "PICKMARK REASON"}
-	if !reasons.isRefused() {
-		err := doIdempotent(ctx, p.db, append(mark, "REASON", reason)...).Err()
-		if !isUnknownOption(err) {
-			return err
-		}
-		reasons.noteRefusal()
-	}
-	return doIdempotent(ctx, p.db, mark...).Err()
 }
 
 // countRotation returns how many members are up, and how many will be once their marks expire.

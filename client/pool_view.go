@@ -160,8 +160,7 @@ func (v *PoolView) Members() map[string]float64 {
 }
 
 // States returns the state of each member as PICKINFO reports it: "up", "down" or "drained". A mark
-// of PICKMARK shows within 3 s. Marks and drains need feature version 7, and permission for PICKINFO.
-// From version 8, drains show without that permission.
+// of PICKMARK shows within 3 s. Marks need permission for PICKINFO; drains show without it.
 func (v *PoolView) States() map[string]string {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -110,10 +110,9 @@ type Item struct {
 //
 // When ctx ends, Work stops reserving items, waits for the running handlers up to the StopTimeout,
 // and returns nil. It takes at most 7 s longer than that, also without a quorum.
-// An item that arrives after ctx has
-// ended, or whose handler returns ctx's error, is handed back without using up a try (from feature
-// version 3). An error reply such as WRONGTYPE stops Work in the same way, and is returned. OOM,
-// DISKFULL and BUSY go to OnError, and Work tries again.
+// An item that arrives after ctx has ended, or whose handler returns ctx's error, is handed back
+// without using up a try. An error reply such as WRONGTYPE stops Work in the same way, and is
+// returned. OOM, DISKFULL and BUSY go to OnError, and Work tries again.
 func (q *Queue) Work(ctx context.Context, concurrency int, handle func(ctx context.Context, item Item) error) error {
 	if err := q.cfg.check(); err != nil {
 		return err

@@ -13,11 +13,11 @@ import (
 var ErrTimeLimit = errors.New("the handler exceeded its time limit")
 
 // ErrCrashed is the failure of an item that was dead-lettered because its worker died. The next worker of the
-// queue reports it, from feature version 8.
+// queue reports it.
 var ErrCrashed = errors.New("the job has crashed its worker")
 
-// Permanent wraps the error of a queue handler, so that its item is dead-lettered at once. It needs feature
-// version 7 and write access to the dead-letter list; otherwise the item is retried as usual. Permanent(nil) is nil.
+// Permanent wraps the error of a queue handler, so that its item is dead-lettered at once. It needs
+// write access to the dead-letter list; otherwise the item is retried as usual. Permanent(nil) is nil.
 func Permanent(err error) error {
 	if err == nil {
 		return nil
@@ -47,7 +47,7 @@ type retryAfterError struct {
 func (e retryAfterError) Unwrap() error { return e.error }
 
 // Postpone returns the error by which a queue handler puts its item off for delay, as after a rate limit. That is
-// no failure, and uses no try. Below feature version 8 it acts like RetryAfter. A negative delay is an ordinary failure.
+// no failure, and uses no try. A negative delay is an ordinary failure.
 func Postpone(delay time.Duration) error {
 	if delay < 0 {
 		return fmt.Errorf("client: the delay of Postpone is negative: %v", delay)
@@ -57,7 +57,7 @@ func Postpone(delay time.Duration) error {
 
 type postponeError struct{ delay time.Duration }
 
-// Error is seen only if the postponement counts as a failure.
+// Error is seen only if the postponement is joined with a failure.
 func (e postponeError) Error() string {
 	return fmt.Sprint("the handler asked to postpone the job by ", e.delay)
 }

@@ -24,7 +24,7 @@ type job struct {
 func (w *worker) start(r reservation) *job {
 	j := &job{worker: w, reservation: r, lease: lease{ttl: w.cfg.Lease, every: w.cfg.Lease / 3}}
 	j.lease.renew = func(ctx context.Context) (bool, error) {
-		return j.lease.fallback.renew(ctx, w.db, "EXTEND", w.list, r.Ticket, "PX", millis(w.cfg.Lease))
+		return wasHeld(doEarly(ctx, w.db, "EXTEND", w.list, r.Ticket, "PX", millis(w.cfg.Lease)))
 	}
 	j.lease.keep(r.sent)
 	return j
@@ -61,11 +61,9 @@ func (j *job) execute(working context.Context) {
 		admitted = j.isolate(working)
 	}
 	if !admitted || working.Err() != nil || j.lease.err() != nil {
-		handedBack := j.handBack(working)
-		if handedBack { // otherwise it is handled after all
-			j.gate.leave(j)
-			return
-		}
+		j.handBack(working)
+		j.gate.leave(j)
+		return
 	}
 	if j.suspect && j.cfg.Timeout == 0 {
 		timer := time.AfterFunc(unlimitedWait, j.endIsolation)
@@ -88,22 +86,19 @@ func (j *job) conclude(working context.Context, err error) {
 		return
 	}
 	v := verdictOf(err)
-	ended := false
 	switch {
 	case v.finite && isStop(working, err):
-		ended = j.handBack(working)
+		j.handBack(working)
 	case v.postponed:
-		ended = j.postpone(working, v.delay)
+		j.postpone(working, v.delay)
+	default:
+		if !v.hasDelay {
+			v.delay = j.cfg.retryDelay(j.Tries)
+		}
+		j.logFailure(j.Item, err, "")
+		j.fail(working, err, v)
+		j.callHook(j.Item, err)
 	}
-	if ended {
-		return
-	}
-	if !v.hasDelay {
-		v.delay = j.cfg.retryDelay(j.Tries)
-	}
-	j.logFailure(j.Item, err, "")
-	j.fail(working, err, v)
-	j.callHook(j.Item, err)
 }
 
 // isStop reports whether a handler has returned the error of the context of Work.
@@ -117,31 +112,21 @@ func (j *job) succeed(working context.Context) { j.end(working, true, j.command(
 func (j *job) fail(working context.Context, err error, v verdict) {
 	text := textOf(err)
 	reason := []any{"ERROR", text[:min(len(text), maxErrorBytes)]}
-	plain := j.command("NACK", "DELAY", millis(v.delay))
-	commands := [][]any{slices.Concat(plain, reason, j.cfg.position()), plain}
+	commands := [][]any{slices.Concat(j.command("NACK", "DELAY", millis(v.delay)), reason, j.cfg.position())}
 	if v.permanent {
 		commands = slices.Insert(commands, 0, j.command("DEADLETTER", reason...))
 	}
 	j.end(working, j.cfg.OnFailure == nil, commands...)
 }
 
-// postpone delays the item without using a try. It reports false if the server refuses that, as below feature version 8.
-func (j *job) postpone(working context.Context, delay time.Duration) bool {
-	postponing := feature{j.worker, "POSTPONE"}
-	if postponing.isRefused() {
-		return false
-	}
-	command := append(j.command("NACK", "POSTPONE", millis(delay)), j.cfg.position()...)
-	accepted := j.tryEnd(working, settleGrace, command)
-	if !accepted {
-		postponing.noteRefusal()
-	}
-	return accepted
+// postpone delays the item without using a try.
+func (j *job) postpone(working context.Context, delay time.Duration) {
+	j.endAlone(working, settleGrace, append(j.command("NACK", "POSTPONE", millis(delay)), j.cfg.position()...))
 }
 
-// handBack returns the item without using a try. It reports false if the server refuses that, as below feature version 3.
-func (j *job) handBack(working context.Context) bool {
-	return j.tryEnd(working, stopGrace, j.command("NACK", "UNTRIED"))
+// handBack returns the item without using a try.
+func (j *job) handBack(working context.Context) {
+	j.endAlone(working, stopGrace, j.command("NACK", "UNTRIED"))
 }
 
 // abandon hands back a job whose handler still runs at the deadline of a stop.
@@ -150,10 +135,7 @@ func (j *job) abandon(working context.Context, call *handlerCall) {
 		j.logf("the StopTimeout of %v has passed, so the running jobs are handed back", j.cfg.StopTimeout)
 	})
 	j.afterReturn(call, func() {})
-	handedBack := j.handBack(working)
-	if !handedBack {
-		j.end(working, false, j.command("NACK"))
-	}
+	j.handBack(working)
 }
 
 // afterReturn calls then when a handler that has outlasted its job returns. Until then, later calls of Work find it in the gate.

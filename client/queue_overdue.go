@@ -48,7 +48,7 @@ func (j *job) sendIfAllowed(name string, args ...any) bool {
 	defer cancel()
 	cmd := releaseCmd{db: j.db, args: append([]any{name, j.list}, args...), route: routeTo(j.list)}
 	found, err := cmd.send(ctx)
-	if isRefusal(err) && !isPressure(err) {
+	if isDenied(err) {
 		command.noteRefusal()
 	}
 	return found

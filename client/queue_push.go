@@ -3,16 +3,14 @@ package client
 import (
 	"context"
 	"strings"
-
-	"github.com/redis/go-redis/v9"
 )
 
 // maxRoutedPush is in bytes. A larger push may outlast its attempt at a healthy leader, and be written twice.
 const maxRoutedPush = 1 << 20
 
 // Push adds items to the end of the queue. If it returns nil, a majority of the servers has
-// stored them. After ErrUnknownOutcome they were pushed once or not at all. From feature version 8,
-// and if the user may run QUEUEPUSH, the queue is then listed even if it never had a worker.
+// stored them. After ErrUnknownOutcome they were pushed once or not at all. If the user may run
+// QUEUEPUSH, the queue is then listed even if it never had a worker.
 func (q *Queue) Push(ctx context.Context, items ...string) error {
 	queuePush := feature{q, "QUEUEPUSH"}
 	if isComparable(q.db) {
@@ -20,7 +18,7 @@ func (q *Queue) Push(ctx context.Context, items ...string) error {
 	}
 	if !queuePush.isRefused() {
 		switch err := q.push(ctx, "QUEUEPUSH", items); {
-		case lacksQueuePush(err):
+		case deniesQueuePush(err):
 			queuePush.noteRefusal()
 		case !isDenied(err): // an ACL selector may allow only LPUSH on this key
 			return err
@@ -42,13 +40,7 @@ func (q *Queue) push(ctx context.Context, command string, items []string) error 
 	return send(ctx, q.db, args...).Err()
 }
 
-// lacksQueuePush reports whether err refuses the command itself, rather than its key or its items.
-func lacksQueuePush(err error) bool {
-	if !isRefusal(err) {
-		return false
-	}
-	if isDenied(err) {
-		return strings.Contains(err.Error(), "'queuepush'")
-	}
-	return redis.HasErrorPrefix(err, "unknown command") || strings.Contains(err.Error(), "requires cluster feature version")
+// deniesQueuePush reports whether the user may not run the command, whatever its key is.
+func deniesQueuePush(err error) bool {
+	return isDenied(err) && strings.Contains(err.Error(), "'queuepush'")
 }

@@ -16,14 +16,9 @@ func (j *job) command(name string, options ...any) []any {
 	return append([]any{name, j.list, j.Ticket}, options...)
 }
 
-// tryEnd ends the reservation with a request of its own. It reports false if the server refuses that.
-func (j *job) tryEnd(working context.Context, grace time.Duration, command []any) bool {
-	err := j.settleWithin(working, grace, command, nil)
-	if isRefusal(err) {
-		return false
-	}
-	j.finish(err)
-	return true
+// endAlone ends the reservation with a request of its own.
+func (j *job) endAlone(working context.Context, grace time.Duration, command []any) {
+	j.finish(j.settleWithin(working, grace, command, nil))
 }
 
 // end ends the reservation with the first of some commands that the server accepts. free says that its slot has nothing left to do.

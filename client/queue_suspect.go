@@ -23,6 +23,6 @@ func (j *job) isolate(working context.Context) bool {
 
 // endIsolation lets other jobs start beside a suspect that is still running.
 func (j *job) endIsolation() {
-	_, _ = j.confirm(j.lease.ctx, j.Ticket, "CONCURRENT") // they start even if this is refused, as below feature version 8
+	_, _ = j.confirm(j.lease.ctx, j.Ticket, "CONCURRENT") // they start even if this is refused
 	j.gate.open(j)
 }

@@ -176,9 +176,9 @@ func TestANegativeStopTimeoutIsRefused(t *testing.T) {
 	}
 }
 
-func TestPushFallsBackOnlyIfQueuePushIsUnknownOrDenied(t *testing.T) {
+func TestPushFallsBackOnlyIfQueuePushIsDenied(t *testing.T) {
 	for reply, fallsBack := range map[error]bool{
-		errorReply("ERR unknown command 'QUEUEPUSH', with args beginning with: 'q'"):  true,
+		errorReply("ERR unknown command 'QUEUEPUSH', with args beginning with: 'q'"):  false,
 		errorReply("NOPERM User u has no permissions to run the 'queuepush' command"): true,
 		errorReply("NOPERM No permissions to access a key"):                           true, // a selector may allow LPUSH
 		errorReply("WRONGTYPE Operation against a key holding the wrong kind"):        false,

@@ -161,10 +161,7 @@ func (w *worker) reserve(ctx context.Context, count int, wait time.Duration) ([]
 	defer findLeader(w.db, wait)()
 	request := w.newRequest(count, wait)
 	items, err := w.read(request, doOnce(ctx, w.db, request.args...))
-	switch {
-	case request.isTooNew(err):
-		return w.reserve(ctx, count, wait)
-	case count > 1 && isRefusal(err):
+	if count > 1 && isRefusal(err) {
 		return w.reserve(ctx, 1, wait)
 	}
 	return items, err
@@ -174,13 +171,8 @@ func (w *worker) reserve(ctx context.Context, count int, wait time.Duration) ([]
 type reserveRequest struct {
 	args   []any
 	count  int
-	shared bool   // other handlers can run beside its items
-	newest string // the name of the feature that a syntax error refuses; may be empty
+	shared bool // other handlers can run beside its items
 	sent   time.Time
-}
-
-func (r reserveRequest) isTooNew(err error) bool {
-	return r.newest != "" && redis.HasErrorPrefix(err, "syntax error")
 }
 
 func (w *worker) newRequest(count int, wait time.Duration) reserveRequest {
@@ -194,18 +186,18 @@ func (w *worker) newRequest(count int, wait time.Duration) reserveRequest {
 	if w.cfg.MaxTries != 0 {
 		args = append(args, "MAXTRIES", w.cfg.MaxTries)
 	}
+	args = append(args, w.cfg.position()...)
 	shared := w.gate.isShared()
-	options, newest := w.newerOptions(shared)
-	return reserveRequest{args: append(args, options...), count: count, shared: shared, newest: newest, sent: time.Now()}
+	if shared {
+		args = append(args, "CONCURRENT")
+	}
+	return reserveRequest{args: append(args, "SUSPECTS"), count: count, shared: shared, sent: time.Now()}
 }
 
 // read returns the items in a reply. Their size limits the next request.
 func (w *worker) read(request reserveRequest, cmd *redis.Cmd) (items []*reservation, err error) {
 	reply, err := cmd.Slice()
 	if err != nil {
-		if request.isTooNew(err) {
-			feature{w, request.newest}.noteRefusal()
-		}
 		if isRefusal(err) {
 			w.most.Store(1)
 		}
@@ -252,22 +244,6 @@ func (w *worker) confirmIfLate(working context.Context, r *reservation) bool {
 	}
 	r.sent = sent
 	return err == nil
-}
-
-// newerOptions returns the options of RESERVE that the cluster has not refused, and the name of the newest feature among them.
-func (w *worker) newerOptions(shared bool) (options []any, newest string) {
-	version7, version8 := feature{w, "CONCURRENT BACK"}, feature{w, "SUSPECTS"}
-	if version7.isRefused() {
-		return nil, ""
-	}
-	options = w.cfg.position()
-	if shared {
-		options = append(options, "CONCURRENT")
-	}
-	if version8.isRefused() {
-		return options, version7.name
-	}
-	return append(options, "SUSPECTS"), version8.name
 }
 
 // confirm extends a reservation that may have expired, so COMMITTED would not do. It returns

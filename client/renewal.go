@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -46,29 +45,6 @@ func (send sender) within(limit time.Duration) sender {
 		defer cancel()
 		return redis.NewCmdResult(await(ctx, func() (any, error) { return send(ctx, db, args...).Result() }, nil))
 	}
-}
-
-// fallback remembers that a cluster lacks the options of one feature version.
-type fallback struct{ needed atomic.Bool }
-
-// run returns the result of newer, or else that of the same request for such a cluster.
-func (f *fallback) run(newer, older func() (bool, error)) (bool, error) {
-	if !f.needed.Load() {
-		ok, err := newer()
-		if !isUnknownOption(err) {
-			return ok, err
-		}
-		f.needed.Store(true)
-	}
-	return older()
-}
-
-// renew sends LEASE RENEW or EXTEND, early if it can.
-func (f *fallback) renew(ctx context.Context, db Doer, args ...any) (held bool, err error) {
-	return f.run(
-		func() (bool, error) { return wasHeld(doEarly(ctx, db, args...)) },
-		func() (bool, error) { return wasHeld(doRenewal(ctx, db, args...)) },
-	)
 }
 
 // isTimely reports whether a grant that arrives now leaves time for its first renewal.

@@ -100,18 +100,14 @@ func grantAll(request string) (any, error) {
 	return int64(1), nil
 }
 
-// playSlow is a cluster of feature version 5 or 6. left returns how long its slow command still runs.
-func playSlow(version int, left func() time.Duration) *script {
+// playSlow is a cluster with a slow command. left returns how long that still runs.
+func playSlow(left func() time.Duration) *script {
 	return play(func(_ int, request string) (any, error) {
-		unknown := version < 6 && (strings.Contains(request, " EXCLUSIVE") || strings.Contains(request, " LEASE "))
-		if left() > time.Second && strings.HasSuffix(request, " EARLY") && !unknown {
+		if left() > time.Second && strings.HasSuffix(request, " EARLY") {
 			time.Sleep(time.Second)
 			return "COMMITTED", nil
 		}
 		time.Sleep(left())
-		if unknown {
-			return nil, errorReply("ERR syntax error")
-		}
 		return grantAll(request)
 	})
 }
@@ -122,25 +118,20 @@ func (s *script) count(part string) int {
 
 func TestHoldsOutlastASlowCommand(t *testing.T) {
 	for kind, hold := range holdKinds {
-		for _, version := range []int{5, 6} {
-			if kind == "member" && version < 6 {
-				continue // its heartbeat has no early form there
-			}
-			for _, after := range []time.Duration{time.Millisecond, time.Second} { // around the first renewal
-				simulate(t, fmt.Sprintf("%s/version %d/after %v", kind, version, after), func(t *testing.T) {
-					begins := time.Now().Add(after)
-					lost := hold(t, playSlow(version, func() time.Duration {
-						if time.Now().Before(begins) {
-							return 0
-						}
-						return 30*time.Second - time.Since(begins)
-					}))
-					for range 40 {
-						time.Sleep(time.Second)
-						succeed(t, lost())
+		for _, after := range []time.Duration{time.Millisecond, time.Second} { // around the first renewal
+			simulate(t, fmt.Sprintf("%s/after %v", kind, after), func(t *testing.T) {
+				begins := time.Now().Add(after)
+				lost := hold(t, playSlow(func() time.Duration {
+					if time.Now().Before(begins) {
+						return 0
 					}
-				})
-			}
+					return 30*time.Second - time.Since(begins)
+				}))
+				for range 40 {
+					time.Sleep(time.Second)
+					succeed(t, lost())
+				}
+			})
 		}
 	}
 }
@@ -150,7 +141,7 @@ func TestGrantsBetweenSlowCommands(t *testing.T) {
 	for kind, hold := range holdKinds {
 		simulate(t, kind, func(t *testing.T) {
 			began := time.Now()
-			lost := hold(t, playSlow(6, func() time.Duration { return slow - time.Since(began)%(slow+gap) }))
+			lost := hold(t, playSlow(func() time.Duration { return slow - time.Since(began)%(slow+gap) }))
 			if took := time.Since(began); took > slow+gap {
 				t.Errorf("granted after %v", took)
 			}
@@ -263,7 +254,6 @@ func TestHeartbeat(t *testing.T) {
 		"slow command": {map[string]any{own: "COMMITTED", detached: no}, []string{own, detached}},
 		"succeeded":    {map[string]any{own: no, detached: no}, []string{own, detached, look}},
 		"removed":      {map[string]any{own: no, detached: no, look: int64(-2)}, []string{own, detached, look, add, setTTL}},
-		"version 5":    {map[string]any{own: errorReply("ERR wrong number of arguments")}, []string{own, plain}},
 		"removed, without PTTL": {
 			map[string]any{own: no, detached: no, look: errorReply("NOPERM"), plain: no}, []string{own, detached, look, plain, add, setTTL},
 		},

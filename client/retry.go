@@ -41,6 +41,9 @@ func routeTo(key string) *failover.Route { return &failover.Route{Key: key} }
 // doOnce runs a command at most once, whatever retries db is configured for. If it may have
 // run but there is no reply, the error wraps ErrUnknownOutcome.
 func doOnce(ctx context.Context, db Doer, args ...any) *redis.Cmd {
+	if err := checkServer(ctx, db); err != nil {
+		return failedCmd(ctx, args, err)
+	}
 	return markUnknown(doSingle(ctx, db, false, args))
 }
 
@@ -133,6 +136,9 @@ func failedCmd(ctx context.Context, args []any, err error) *redis.Cmd {
 
 // doIdempotent runs a command that go-redis may resend.
 func doIdempotent(ctx context.Context, db Doer, args ...any) *redis.Cmd {
+	if err := checkServer(ctx, db); err != nil {
+		return failedCmd(ctx, args, err)
+	}
 	standbyOf(db) // to know the nodes before the first renewal
 	cmd := db.Do(failover.Idempotent.With(ctx), args...)
 	reloadSlots(ctx, db, cmd.Err())
@@ -142,7 +148,7 @@ func doIdempotent(ctx context.Context, db Doer, args ...any) *redis.Cmd {
 // isFinal reports whether err ends a wait for a lock or an item. That includes UNBLOCKED,
 // which a blocked write gets only from an operator's CLIENT UNBLOCK.
 func isFinal(err error) bool {
-	return errors.Is(err, redis.ErrClosed) || isRefusal(err)
+	return errors.Is(err, redis.ErrClosed) || errors.Is(err, ErrServerTooOld) || isRefusal(err)
 }
 
 // isRefusal reports whether err is an error reply that has nothing to do with a failover.

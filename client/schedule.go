@@ -18,8 +18,6 @@ type ScheduleConfig struct {
 	// period are unchanged keeps its next push. Empty means a new ID.
 	ID string
 
-	// The fields below need feature version 4.
-
 	// Cron repeats the push by a cron expression, such as "30 7 * * mon-fri" or "@daily". It
 	// excludes Delay, At and Every.
 	Cron string
@@ -29,8 +27,7 @@ type ScheduleConfig struct {
 	SkipIfPending bool
 }
 
-// Schedule has the servers push an item later, and returns the ID for Unschedule. It needs feature
-// version 3.
+// Schedule has the servers push an item later, and returns the ID for Unschedule.
 func (q *Queue) Schedule(ctx context.Context, item string, cfg ScheduleConfig) (id string, err error) {
 	args := []any{"SCHEDULE", q.list, item}
 	switch {

@@ -75,7 +75,7 @@ func grantLease(ctx context.Context, db Doer, ttl time.Duration, name string) (i
 }
 
 func (l *Lease) renew(ctx context.Context) (held bool, err error) {
-	return l.renewal.fallback.renew(ctx, l.db, "LEASE", "RENEW", l.id)
+	return wasHeld(doEarly(ctx, l.db, "LEASE", "RENEW", l.id))
 }
 
 // ID returns the lease's id, as the LEASE commands take it.

@@ -142,7 +142,12 @@ func (w watch) request(ctx context.Context, cursor string, block bool) (any, err
 	}
 	defer findLeader(w.db, wait)()
 	// The caller retries. go-redis would wait for a frozen node a second time.
-	send := func(db Doer) *redis.Cmd { return doSingle(ctx, db, false, args) }
+	send := func(db Doer) *redis.Cmd {
+		if err := checkServer(ctx, db); err != nil {
+			return failedCmd(ctx, args, err)
+		}
+		return doSingle(ctx, db, false, args)
+	}
 	return await(ctx, func() (any, error) { return withStandby(ctx, w.db, wait, send).Result() }, nil)
 }
 

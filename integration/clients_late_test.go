@@ -25,15 +25,7 @@ func TestErrorRepliesToThePackages(t *testing.T) {
 
 func TestFailingJobsOfThePackages(t *testing.T) { runOnThePackages(t, late.JobCases(), workerPrograms) }
 
-func TestFailingJobsOfThePackagesOnAnOlderCluster(t *testing.T) {
-	runOnThePackages(t, late.OlderJobCases(), workerPrograms, "--max-feature-version", "6")
-}
-
-func TestFailingJobsOfThePackagesAtFeatureVersion7(t *testing.T) {
-	runOnThePackages(t, late.Version7JobCases(), workerPrograms, "--max-feature-version", "7")
-}
-
-func TestFailingJobsOfThePackagesWithAnOlderUser(t *testing.T) {
+func TestFailingJobsOfThePackagesWithARestrictedUser(t *testing.T) {
 	runOnThePackages(t, late.RestrictedJobCases(), workerPrograms)
 }
 
@@ -44,14 +36,12 @@ func TestFailingJobsOfThePackagesWithASelector(t *testing.T) {
 // A holder program reads lines of the form "address step", and answers each with "address answer". It has a client
 // for each address. Each kind of hold has its own process: on a busy machine, one event loop takes longer than a TTL to
 // open the connections of all cases.
-func runOnThePackages(t *testing.T, cases []late.Case, programs func(*testing.T) map[string]*exec.Cmd, args ...string) {
+func runOnThePackages(t *testing.T, cases []late.Case, programs func(*testing.T) map[string]*exec.Cmd) {
 	slow(t)
 	t.Parallel()
-	args = append(args, "--groups", "3", "--advertise", "127.0.0.1:1") // so clients keep to their proxies
+	args := []string{"--groups", "3", "--advertise", "127.0.0.1:1"} // so clients keep to their proxies
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: args})
-	if !slices.Contains(args, "--max-feature-version") {
-		c.WaitUpgraded(t)
-	}
+	c.WaitUpgraded(t)
 	for name, program := range programs(t) {
 		t.Run(name, func(t *testing.T) {
 			cases := slices.DeleteFunc(slices.Clone(cases), func(c late.Case) bool { return name == "asyncio" && c.Kind == late.Uncancelled })

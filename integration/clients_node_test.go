@@ -109,7 +109,6 @@ func TestNodePackage(t *testing.T) {
 	node := requireNodePackage(t)
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
 	secure := startTLS(t, 1, "--once-max-memory", "1mb")
-	pinned := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--max-feature-version", "2"}})
 	// The routing tests pause a node of this cluster, and switch on its keyspace events.
 	routed := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
 	c.WaitUpgraded(t)
@@ -117,7 +116,7 @@ func TestNodePackage(t *testing.T) {
 	secure.WaitUpgraded(t)
 	waitKnown(t, c, 3)
 	env := []string{"TEST_NODES=" + strings.Join(addrs(c), ","), "TEST_TLS_NODE=" + secure.secure[0], "TEST_CA=" + secure.ca.File,
-		"TEST_CERT=" + secure.own.File, "TEST_KEY=" + secure.own.KeyFile, "TEST_V2_NODE=" + pinned.Nodes[0].Addr}
+		"TEST_CERT=" + secure.own.File, "TEST_KEY=" + secure.own.KeyFile}
 	scratch := func() string {
 		return cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--ephemeral", "yes"}}).Nodes[0].Addr
 	}

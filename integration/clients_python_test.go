@@ -42,10 +42,9 @@ func TestPythonPackage(t *testing.T) {
 	t.Parallel()
 	shared := startPythonNodes(t)
 	secure := startTLS(t, 1)
-	pinned := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--max-feature-version", "2"}})
 	secure.WaitUpgraded(t)
 	env := append(pythonEnv(t), "TEST_TLS_NODE="+secure.secure[0],
-		"TEST_CA="+secure.ca.File, "TEST_CERT="+secure.own.File, "TEST_KEY="+secure.own.KeyFile, "TEST_V2_NODE="+pinned.Nodes[0].Addr)
+		"TEST_CA="+secure.ca.File, "TEST_CERT="+secure.own.File, "TEST_KEY="+secure.own.KeyFile)
 	eachPython(t, func(t *testing.T, python string) {
 		const waiting = "test_processes.py or test_waiters.py" // they take half of the time
 		const routing = "test_routing.py"

@@ -102,11 +102,9 @@ func (r runningService) awaitExpiry(t *testing.T) {
 	})
 }
 
-func startServiceNode(t *testing.T, args ...string) *cluster.Node {
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: args})
-	if len(args) == 0 {
-		c.WaitUpgraded(t)
-	}
+func startServiceNode(t *testing.T) *cluster.Node {
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1})
+	c.WaitUpgraded(t)
 	return c.Nodes[0]
 }
 
@@ -171,21 +169,17 @@ func TestRegistrationEnds(t *testing.T) {
 func TestRegistrationEndsAmidFaults(t *testing.T) {
 	slow(t)
 	t.Parallel()
-	node, older, restricted := startServiceNode(t), startServiceNode(t, "--max-feature-version", "2"), startServiceNode(t)
+	node, restricted := startServiceNode(t), startServiceNode(t)
 	restricted.Do(t, "ACL", "SETUSER", "default", "-poolfail")
-	onlyLeaves := func(node *cluster.Node) func(*testing.T, service) {
-		return func(t *testing.T, s service) {
-			r := s.start(t, node, "error")
+	faults := map[string]func(*testing.T, service){
+		"no permission": func(t *testing.T, s service) {
+			r := s.start(t, restricted, "error")
 			r.end(t)
 			r.requireExit(t, 1, clientsWithin)
-			if left := node.Do(t, "EXISTS", r.pool).Int; left != 0 || strings.Contains(strings.ToLower(r.Output()), "poolfail") {
+			if left := restricted.Do(t, "EXISTS", r.pool).Int; left != 0 || strings.Contains(strings.ToLower(r.Output()), "poolfail") {
 				t.Errorf("%d keys are left, and it printed:\n%s", left, r.Output())
 			}
-		}
-	}
-	faults := map[string]func(*testing.T, service){
-		"older cluster": onlyLeaves(older),
-		"no permission": onlyLeaves(restricted),
+		},
 		"SIGKILL": func(t *testing.T, s service) {
 			r := s.start(t, node, "block")
 			r.Kill()

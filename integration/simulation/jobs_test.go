@@ -21,15 +21,7 @@ func TestFailingJobsOfTheGoClient(t *testing.T) {
 	eachGrouping(t, func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.JobCases()) })
 }
 
-func TestFailingJobsOfTheGoClientOnAnOlderCluster(t *testing.T) {
-	simulate(t, 3, "--max-feature-version 6", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.OlderJobCases()) })
-}
-
-func TestFailingJobsOfTheGoClientAtFeatureVersion7(t *testing.T) {
-	simulate(t, 3, "--max-feature-version 7", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.Version7JobCases()) })
-}
-
-func TestFailingJobsOfTheGoClientWithAnOlderUser(t *testing.T) {
+func TestFailingJobsOfTheGoClientWithARestrictedUser(t *testing.T) {
 	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.RestrictedJobCases()) })
 }
 

@@ -364,7 +364,6 @@ func TestNothingIsRouted(t *testing.T) {
 		asks        int // in 70 s; -1 for every second
 	}{
 		{"stale reads", "--reads stale", client.DialConfig{}, -1},
-		{"feature version 6", "--max-feature-version 6", client.DialConfig{}, -1},
 		{"switched off", "", client.DialConfig{NoRouting: true}, 0},
 		{"no permission", "", client.DialConfig{Username: "app", Password: "secret"}, 1},
 	} {

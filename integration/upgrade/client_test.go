@@ -9,51 +9,96 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
+	"coordd/integration/internal/build"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/store"
 )
 
-// Releases before 0.3.0 have neither ONCE nor NACK UNTRIED, and the first has no leases.
+// recipes has one use of each of the Go client's ways to send a first request.
+var recipes = map[string]func(context.Context, client.Doer) error{
+	"lock": func(ctx context.Context, db client.Doer) error {
+		lock, err := client.Acquire(ctx, db, "door", client.LockConfig{})
+		if err != nil {
+			return err
+		}
+		return errors.Join(lock.KeepUntil(ctx, time.Now()), lock.Unlock())
+	},
+	"member": func(ctx context.Context, db client.Doer) error {
+		member, err := client.NewPool(db, "web").Register(ctx, "a", client.MemberConfig{})
+		if err != nil {
+			return err
+		}
+		return member.Leave(ctx)
+	},
+	"view": func(ctx context.Context, db client.Doer) error {
+		view, err := client.NewPool(db, "web").View(ctx)
+		if err == nil {
+			view.Close()
+		}
+		return err
+	},
+	"worker": func(ctx context.Context, db client.Doer) error {
+		ctx, stop := context.WithCancel(ctx)
+		defer stop()
+		q := client.NewQueue(db, "jobs", client.QueueConfig{})
+		pushed := q.Push(ctx, "a")
+		return errors.Join(pushed, q.Work(ctx, 1, func(context.Context, client.Item) error {
+			stop()
+			return nil
+		}))
+	},
+}
+
+// The client's user may not run INFO. Its own go-redis clients outlive the upgrade of their server.
 func TestGoClientWithReleases(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the releases from git history")
 	}
+	current := build.Current(t).Build(t)
 	for _, release := range releasesToRun() {
 		t.Run(release.Version, func(t *testing.T) {
 			t.Parallel()
-			n := cluster.Start(t, cluster.Options{Binary: release.Source(t).Build(t), Nodes: 1}).Nodes[0]
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			defer cancel()
-			db, err := client.Dial(ctx, []string{n.Addr}, client.DialConfig{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer db.Close()
-			_, err = db.TxPipelined(ctx, func(p redis.Pipeliner) error { return p.Incr(ctx, "n").Err() })
-			if got := db.Incr(ctx, "n"); err != nil || got.Val() != 2 {
-				t.Errorf("%v after a transaction with error %v", got, err)
-			}
+			c := cluster.Start(t, cluster.Options{Binary: release.Source(t).Build(t), Nodes: 1})
+			n := c.Nodes[0]
+			n.Do(t, "ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all", "-info")
+			plain := redis.NewClient(&redis.Options{Addr: n.Addr, Username: "app", Password: "secret"})
+			defer plain.Close()
+			clustered := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{n.Addr}, Username: "app", Password: "secret"})
+			defer clustered.Close()
 
-			db.ZAdd(ctx, "web", redis.Z{Member: "drained"})
-			member, err := client.NewPool(db, "web").Register(ctx, "a", client.MemberConfig{})
-			if err != nil || db.ZCard(ctx, "web").Val() != 2 {
-				t.Fatalf("Register: %v", err)
+			var want error
+			if release.FeatureVersion < store.FeatureV8 {
+				want = client.ErrServerTooOld
 			}
-			if err := member.Leave(ctx); err != nil || db.ZCard(ctx, "web").Val() != 1 {
-				t.Errorf("Leave: %v", err)
-			}
-
-			working, stop := context.WithCancel(ctx)
-			defer stop()
-			q := client.NewQueue(db, "jobs", client.QueueConfig{MaxTries: 1, OnError: func(err error) { t.Error(err) }})
-			err = errors.Join(q.Push(ctx, "a"), q.Work(working, 1, func(context.Context, client.Item) error { stop(); return working.Err() }))
-			list := "jobs"
-			if release.FeatureVersion < store.FeatureV3 { // a plain NACK uses up the try
-				list = "{jobs}:dead"
-			}
-			if n := db.LLen(ctx, list).Val(); err != nil || n != 1 {
-				t.Errorf("%d items in %s after the worker stopped: %v", n, list, err)
-			}
+			useClients(t, n, want, plain, clustered)
+			n.Stop(t)
+			n.Binary = current
+			n.Start(t)
+			n.WaitReady(t)
+			c.WaitUpgraded(t)
+			useClients(t, n, nil, plain, clustered)
 		})
+	}
+}
+
+// useClients expects one result of Dial, and of each recipe on each client.
+func useClients(t *testing.T, n *cluster.Node, want error, clients ...client.Doer) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	dialed, err := client.Dial(ctx, []string{n.Addr}, client.DialConfig{Username: "app", Password: "secret"})
+	if !errors.Is(err, want) {
+		t.Errorf("Dial: got %v, want %v", err, want)
+	}
+	if err == nil {
+		defer dialed.Close()
+		clients = append(clients, dialed)
+	}
+	for _, db := range clients {
+		for name, use := range recipes {
+			if err := use(ctx, db); !errors.Is(err, want) || ctx.Err() != nil {
+				t.Fatalf("%s on a %T: got %v, want %v (context: %v)", name, db, err, want, ctx.Err())
+			}
+		}
 	}
 }

@@ -36,7 +36,7 @@ type backends struct {
 
 	mu                   sync.Mutex // guards the rest, and all suspects and backendProbes
 	tick                 int
-	firstProcess         int64 // 0 while none is known, as with earlier releases and Redis
+	firstProcess         int64 // 0 while none is known
 	balanced             bool  // another one has been seen too
 	suspects             map[backend]*suspect
 	ordinary             backendProbe            // the Monitor's
@@ -69,7 +69,7 @@ type backendProbe struct {
 	pending, refused bool
 }
 
-// process returns 0 if there is no connection, or the server does not tell.
+// process returns 0 if there is no connection, or its greeting has not arrived.
 func (p *backendProbe) process() int64 {
 	if p.conn == nil {
 		return 0

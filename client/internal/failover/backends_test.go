@@ -17,9 +17,8 @@ import (
 
 // What a dial reaches, other than a process with a positive number.
 const (
-	earlierRelease = 0
-	hangingDial    = -1 // as in a TLS handshake with a frozen node
-	fullNode       = -2
+	hangingDial = -1 // as in a TLS handshake with a frozen node
+	fullNode    = -2
 )
 
 // startBehind returns a client whose dials reach the processes in first, and then those in later in turn.
@@ -65,8 +64,10 @@ func serveAs(c net.Conn, process int) {
 			fmt.Fprintf(c, "*2\r\n$2\r\nid\r\n:%d\r\n", process<<processShift+1)
 		case "ROLE", "GET":
 			fmt.Fprintf(c, "+%d\r\n", process)
-		case "ONCE", "SENTINEL", "CLUSTER":
-			io.WriteString(c, "-ERR unknown command 'ONCE'\r\n")
+		case "QUEUERESUME":
+			io.WriteString(c, "-ERR wrong number of arguments\r\n")
+		case "SENTINEL", "CLUSTER":
+			io.WriteString(c, "-NOPERM hidden\r\n")
 		}
 	}
 }
@@ -91,18 +92,17 @@ func TestSearchForAProcessWithoutAProbe(t *testing.T) {
 		wantClosed   bool
 		maxDials     int64
 	}{
-		"it is found":        {[]int{1, 2}, []int{1, 3, 2}, false, 2 + dialsPerSearch},
-		"it is not found":    {[]int{1, 2}, []int{1, 3}, true, maxSearchDials},
-		"it may be full":     {[]int{1, 2}, []int{1, 3, fullNode}, false, 2 * int64(length/time.Second)},
-		"dials hang":         {[]int{1, 2}, []int{hangingDial}, false, maxSearchDials + 2*int64(length/time.Second)},
-		"an earlier release": {nil, []int{earlierRelease}, false, 2},
+		"it is found":     {[]int{1, 2}, []int{1, 3, 2}, false, 2 + dialsPerSearch},
+		"it is not found": {[]int{1, 2}, []int{1, 3}, true, maxSearchDials},
+		"it may be full":  {[]int{1, 2}, []int{1, 3, fullNode}, false, 2 * int64(length/time.Second)},
+		"dials hang":      {[]int{1, 2}, []int{hangingDial}, false, maxSearchDials + 2*int64(length/time.Second)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db, dials := startBehind(t, test.first, test.later)
 				var closed atomic.Bool
 				go func() { // ends with db
-					db.BLPop(t.Context(), 0, "list")
+					db.BLPop(Urgent.With(t.Context()), 0, "list") // without ONCE, so that it is not repeated
 					closed.Store(true)
 				}()
 				time.Sleep(length) // in simulated time

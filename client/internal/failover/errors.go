@@ -60,13 +60,8 @@ func connectionFailed(err error) bool {
 // These never get another one. go-redis does not export the error's type.
 func pinned(err error) bool { return strings.HasPrefix(err.Error(), "redis: Conn is in a bad state") }
 
-// lacksOnce reports whether err comes from a cluster that is too old for ONCE.
-func lacksOnce(err error) bool {
-	return hasPrefix(err, "unknown command 'ONCE'", "'once' ", "EXECABORT Transaction discarded because of: 'once' ")
-}
-
-// OnceUnavailable reports whether a command did not run because the cluster lacks ONCE or the memory for it.
-func OnceUnavailable(err error) bool { return lacksOnce(err) || hasPrefix(err, "OOM ONCE") }
+// LacksMemoryForOnce reports whether a command did not run because the cluster has no memory for its ONCE.
+func LacksMemoryForOnce(err error) bool { return hasPrefix(err, "OOM ONCE") }
 
 func onceFull(err error) bool { return hasPrefix(err, "OOM ONCE records") }
 

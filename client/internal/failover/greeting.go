@@ -16,7 +16,7 @@ const processShift = 24
 type greeting struct {
 	read    atomic.Bool  // something has arrived
 	full    atomic.Bool  // the node is at maxclients
-	process atomic.Int64 // 0 if it is unknown, as for earlier releases and Redis
+	process atomic.Int64 // 0 if it is unknown
 }
 
 // note looks at the result of a read.

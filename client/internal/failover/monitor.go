@@ -12,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/minserver"
 	"coordd/internal/retry"
 	"coordd/internal/wait"
 )
@@ -27,7 +28,6 @@ const (
 	reportAfter = 3
 
 	discoveryInterval = 5 * time.Second
-	onceInterval      = time.Second // between checks for ONCE while the cluster lacks it
 )
 
 var errNoAnswer = errors.New("the node did not answer in time")
@@ -50,31 +50,33 @@ type Monitor struct {
 	done chan struct{} // closed when run has returned
 	wake chan struct{}
 
-	addrs     atomic.Pointer[[]string] // of all known nodes
-	routes    atomic.Pointer[routes]   // nil without routing
-	hasOnce   atomic.Bool
+	addrs     atomic.Pointer[[]string]  // of all known nodes
+	routes    atomic.Pointer[routes]    // nil without routing
 	refusedAt atomic.Pointer[time.Time] // when the current node last said that it has no leader
 
 	mu   sync.Mutex // guards node
 	node *node
 
 	// Only Start and then run use these.
-	probes                []*probe // the current node's is first
-	timeout               time.Duration
-	failures              int // of the current node, in a row
-	reported              bool
-	discovered, onceAsked time.Time
+	probes     []*probe // the current node's is first
+	timeout    time.Duration
+	failures   int // of the current node, in a row
+	reported   bool
+	discovered time.Time
 }
 
-// Start chooses the first of the healthiest nodes. It fails if none answers.
+// Start chooses the first of the healthiest nodes. It fails if none answers, or if that one is too old.
 func Start(ctx context.Context, cfg Config) (*Monitor, error) {
 	m := &Monitor{cfg: cfg, done: make(chan struct{}), wake: make(chan struct{}, 1), timeout: minProbeTimeout}
 	m.setPeers(nil)
-	m.hasOnce.Store(cfg.Local) // until a write is refused: a node without a leader cannot tell yet
 	for {
 		last := m.timeout == maxProbeTimeout
 		best, ranks, errs := m.survey(ctx)
 		if ranks[best] > silent {
+			if p := m.probes[best]; p.isTooOld(ctx) {
+				m.closeProbes()
+				return nil, fmt.Errorf("%s: %w", p.addr, minserver.ErrTooOld)
+			}
 			m.ctx, m.stop = context.WithCancelCause(context.Background())
 			m.moveTo(best, nil)
 			m.refresh(ctx, maxProbeTimeout)
@@ -116,6 +118,10 @@ func (m *Monitor) run() {
 			m.replaceCurrent()
 		}
 	}
+	m.closeProbes()
+}
+
+func (m *Monitor) closeProbes() {
 	for _, p := range m.probes {
 		p.close()
 	}
@@ -218,16 +224,12 @@ func (m *Monitor) report(err error) {
 	}
 }
 
-// refresh asks the current node, when it is time, for its peers, the routes and whether it has ONCE.
+// refresh asks the current node, when it is time, for its peers and the routes.
 func (m *Monitor) refresh(ctx context.Context, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for _, p := range m.probes[1:] {
 		p.close()
-	}
-	if !m.hasOnce.Load() && time.Since(m.onceAsked) > onceInterval {
-		m.hasOnce.Store(m.probes[0].hasOnce(ctx))
-		m.onceAsked = time.Now()
 	}
 	if routes := m.routes.Load(); routes != nil {
 		routes.refresh(ctx, m.probes[0])
@@ -256,8 +258,6 @@ func (m *Monitor) setPeers(peers []string) {
 func (m *Monitor) observe(err error) {
 	switch {
 	case err == nil:
-	case lacksOnce(err):
-		m.hasOnce.Store(false)
 	case hasPrefix(err, "CLUSTERDOWN") || IsReply(err, retry.Unknown):
 		m.refusedAt.Store(new(time.Now()))
 	case connectionFailed(err):

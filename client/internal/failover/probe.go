@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/minserver"
 	"coordd/internal/retry"
 )
 
@@ -71,8 +72,8 @@ func loginFailed(err error) bool {
 	return hasPrefix(err, "NOAUTH", "WRONGPASS", "max number of clients")
 }
 
-// denied reports whether the user may not run a command, or the server lacks it.
-func denied(err error) bool { return hasPrefix(err, "NOPERM", "unknown ", "'lease") }
+// denied reports whether the user may not run a command.
+func denied(err error) bool { return hasPrefix(err, "NOPERM") }
 
 // blind reports whether the user may run no command that shows if the node has a leader.
 func (p *probe) blind() bool { return p.check == len(checks)-1 }
@@ -112,10 +113,11 @@ func (p *probe) explain(ctx context.Context, err error) error {
 	return fmt.Errorf("%s: %w", p.addr, err)
 }
 
-// hasOnce reports whether the cluster accepts ONCE. The request has no effect outside MULTI.
-func (p *probe) hasOnce(ctx context.Context) bool {
-	err := p.do(ctx, "ONCE", "probe", 1, 0, "EXEC").Err()
-	return replied(err) && !lacksOnce(err)
+// isTooOld reports whether the node says that it is older than the client needs.
+func (p *probe) isTooOld(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, maxProbeTimeout)
+	defer cancel()
+	return errors.Is(minserver.Verdict(p.do(ctx, minserver.Probe).Err()), minserver.ErrTooOld)
 }
 
 // peers returns the addresses of the other nodes, or nil if the node does not tell. SENTINEL is

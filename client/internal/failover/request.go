@@ -101,7 +101,7 @@ func (r *request) review() (again bool) {
 // refusesOnce reports whether the command did not run, but might without ONCE. That excludes
 // the CROSSSLOT of a script, which may have written before it failed.
 func (r *request) refusesOnce(err error) bool {
-	return lacksOnce(err) || hasPrefix(err, "ONCE cannot wrap") || r.kind == spanningWrite && hasPrefix(err, "CROSSSLOT")
+	return hasPrefix(err, "ONCE cannot wrap") || r.kind == spanningWrite && hasPrefix(err, "CROSSSLOT")
 }
 
 // finish completes the error of a request that will not be sent again.

@@ -19,8 +19,6 @@ const (
 	// routeIdle is how long routes are used, and how long an idle connection to a leader is kept. So a client
 	// with rare requests does not connect for each.
 	routeIdle = 5 * time.Second
-	// refusedRoutesPause is the time between attempts at a server that is too old, and may be upgraded.
-	refusedRoutesPause = time.Minute
 )
 
 // A Route lets a request that does not block go to the leader of its key.
@@ -53,9 +51,7 @@ type routes struct {
 	db      int
 	table   atomic.Pointer[routeTable] // never nil
 	wanted  atomic.Bool                // a request has found the table old
-
-	askAfter time.Time // only the Monitor's goroutine uses these two
-	denied   bool
+	denied  bool                       // only the Monitor's goroutine uses it
 }
 
 // routeTable is a reply to ROUTES. It never changes.
@@ -91,16 +87,13 @@ func (r *routes) leaderOf(key string) *leader {
 
 // refresh asks the current node for the routes, if a request has wanted them.
 func (r *routes) refresh(ctx context.Context, p *probe) {
-	if !r.wanted.Load() || r.denied || time.Now().Before(r.askAfter) {
+	if !r.wanted.Load() || r.denied {
 		return
 	}
 	old := r.table.Load()
 	reply, err := p.do(ctx, "ROUTES", old.epoch, "UNORDERED").Slice()
 	if err != nil {
-		r.denied = hasPrefix(err, "NOPERM")
-		if replied(err) {
-			r.askAfter = time.Now().Add(refusedRoutesPause)
-		}
+		r.denied = denied(err)
 		return
 	}
 	next := r.parse(reply, old)

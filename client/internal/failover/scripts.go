@@ -10,11 +10,12 @@ import (
 	"coordd/internal/retry"
 )
 
-// clusterError matches the replies with which any release reports a failure around a script.
+// clusterError matches the replies with which the cluster reports a failure around a script.
 var clusterError = regexp.MustCompile(`^(` +
 	`CLUSTERDOWN (no leader |the slot did not finish moving|a transaction across Raft groups)|` +
 	`TRYAGAIN (another attempt at this ONCE|the slot moved)|UNKNOWN (the outcome |this write was applied)|` +
-	`LOADING Redis is loading|BUSY the script was held back|STALE this seq|ERR max number of clients|MOVED \d+ \S*:\d+$)`)
+	`LOADING Redis is loading|BUSY the script was held back|STALE this seq|ERR max number of clients|` +
+	`ERR 'once' requires |MOVED \d+ \S*:\d+$)`)
 
 // ScriptError reports whether cmd's script has returned an error that only looks like the cluster's.
 func ScriptError(cmd redis.Cmder) bool {

@@ -191,7 +191,7 @@ func (s *Sender) run(ctx context.Context, requests []*request, send redis.Proces
 		for _, r := range requests {
 			r.kind = repeatable
 		}
-	case mode == 0 && s.monitor.hasOnce.Load() && slices.ContainsFunc(requests, func(r *request) bool { return r.kind != repeatable }):
+	case mode == 0 && slices.ContainsFunc(requests, func(r *request) bool { return r.kind != repeatable }):
 		session := s.sessions.take()
 		defer s.sessions.put(session)
 		session.number(requests)

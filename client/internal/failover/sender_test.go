@@ -16,14 +16,14 @@ import (
 var (
 	errDown    = errorReply("CLUSTERDOWN no leader")
 	errUnknown = errorReply("UNKNOWN outcome")
-	errNoOnce  = errorReply("ERR unknown command 'ONCE', with args")
+	errNoWrap  = errorReply("ERR ONCE cannot wrap 'publish'")
+	errNotYet  = errorReply("ERR 'once' requires cluster feature version 3, but the cluster is at version 1: the version is being raised, try again")
 )
 
 // play runs a pipeline. The commands get the errors in turn, and the last one from then on.
-func play(t *testing.T, hasOnce bool, pipeline string, errs ...error) (sent []string, cmds []redis.Cmder, reconnected bool) {
+func play(t *testing.T, pipeline string, errs ...error) (sent []string, cmds []redis.Cmder, reconnected bool) {
 	m := &Monitor{ctx: t.Context()}
 	m.use("node", nil)
-	m.hasOnce.Store(hasOnce)
 	first, s := m.current(), &Sender{monitor: m}
 	s.sessions.put(&session{name: "s"})
 	for name := range strings.FieldsSeq(pipeline) {
@@ -42,28 +42,27 @@ func play(t *testing.T, hasOnce bool, pipeline string, errs ...error) (sent []st
 func TestRepeats(t *testing.T) {
 	const incr = "ONCE s 1 0 incr"
 	for name, c := range map[string]struct {
-		old      bool
 		pipeline string
 		errs     []error
 		sent     []string
 		unknown  bool // of the first command
 	}{
-		"lost reply":          {false, "incr", []error{io.EOF, errDown, errUnknown, nil}, []string{incr, incr, incr, incr}, false},
-		"recorded error":      {false, "incr", []error{io.EOF, errorReply("WRONGTYPE")}, []string{incr, incr}, false},
-		"refused repeat":      {false, "incr", []error{io.EOF, errorReply("NOPERM")}, []string{incr, incr}, true},
-		"old, lost reply":     {true, "incr", []error{io.EOF}, []string{"incr"}, true},
-		"old, not run":        {true, "incr", []error{errDown, nil}, []string{"incr", "incr"}, false},
-		"old, read":           {true, "get", []error{io.EOF, nil}, []string{"get", "get"}, false},
-		"read at a shutdown":  {false, "xread", []error{errorReply("UNBLOCKED force unblock"), nil}, []string{"xread", "xread"}, false},
-		"found to be old":     {false, "incr", []error{errNoOnce, nil}, []string{incr, "incr"}, false},
-		"old after a loss":    {false, "incr", []error{io.EOF, errNoOnce}, []string{incr, incr}, true},
-		"script over groups":  {false, "eval", []error{errorReply("CROSSSLOT")}, []string{"ONCE s 1 0 eval"}, false},
-		"overtaken":           {false, "incr set", []error{errUnknown, nil}, []string{incr, "ONCE s 2 0 set"}, true},
-		"spanning goes first": {false, "flushall set", []error{errorReply("CROSSSLOT"), nil}, []string{"ONCE s 1 0 flushall", "flushall", "ONCE s 2 1 set"}, false},
+		"lost reply":          {"incr", []error{io.EOF, errDown, errUnknown, nil}, []string{incr, incr, incr, incr}, false},
+		"recorded error":      {"incr", []error{io.EOF, errorReply("WRONGTYPE")}, []string{incr, incr}, false},
+		"refused repeat":      {"incr", []error{io.EOF, errorReply("NOPERM")}, []string{incr, incr}, true},
+		"read":                {"get", []error{io.EOF, nil}, []string{"get", "get"}, false},
+		"new cluster":         {"incr", []error{errNotYet, nil}, []string{incr, incr}, false},
+		"new cluster, script": {"eval", []error{errNotYet, nil}, []string{"ONCE s 1 0 eval", "ONCE s 1 0 eval"}, false},
+		"read at a shutdown":  {"xread", []error{errorReply("UNBLOCKED force unblock"), nil}, []string{"xread", "xread"}, false},
+		"not wrapped":         {"incr", []error{errNoWrap, nil}, []string{incr, "incr"}, false},
+		"not wrapped, lost":   {"incr", []error{io.EOF, errNoWrap}, []string{incr, incr}, true},
+		"script over groups":  {"eval", []error{errorReply("CROSSSLOT")}, []string{"ONCE s 1 0 eval"}, false},
+		"overtaken":           {"incr set", []error{errUnknown, nil}, []string{incr, "ONCE s 2 0 set"}, true},
+		"spanning goes first": {"flushall set", []error{errorReply("CROSSSLOT"), nil}, []string{"ONCE s 1 0 flushall", "flushall", "ONCE s 2 1 set"}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				sent, cmds, _ := play(t, !c.old, c.pipeline, c.errs...)
+				sent, cmds, _ := play(t, c.pipeline, c.errs...)
 				if err := cmds[0].Err(); !slices.Equal(sent, c.sent) || errors.Is(err, ErrUnknownOutcome) != c.unknown {
 					t.Errorf("sent %q with error %v, want %q", sent, err, c.sent)
 				}
@@ -75,7 +74,7 @@ func TestRepeats(t *testing.T) {
 func TestLongOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for first, unknown := range map[error]bool{io.EOF: true, errDown: false} {
-			_, cmds, _ := play(t, true, "incr", first, errDown)
+			_, cmds, _ := play(t, "incr", first, errDown)
 			if err := cmds[0].Err(); !errors.Is(err, errDown) || errors.Is(err, ErrUnknownOutcome) != unknown {
 				t.Errorf("after %v: %v", first, err)
 			}
@@ -86,7 +85,7 @@ func TestLongOutage(t *testing.T) {
 // On the same connection, a repeat would run without the WATCH that the first EXEC has ended.
 func TestTransactionIsRepeatedOnAnotherConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sent, _, reconnected := play(t, true, "multi incr exec", nil, nil, errUnknown, nil)
+		sent, _, reconnected := play(t, "multi incr exec", nil, nil, errUnknown, nil)
 		if want := slices.Repeat([]string{"multi", "incr", "ONCE s 1 0 exec"}, 2); !slices.Equal(sent, want) || !reconnected {
 			t.Errorf("sent %q, reconnected: %v", sent, reconnected)
 		}

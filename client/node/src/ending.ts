@@ -17,7 +17,7 @@ function reportUnended({ sender }: Workplace, { renewal }: Reservation, error: u
  * Sends one command, and returns the error reply if the server refuses it. Any other failure is reported.
  * It gives up a grace period after the work has stopped.
  */
-export function tryEnd(place: Workplace, reservation: Reservation, grace: number, command: Arg[]): Promise<unknown> {
+function tryEnd(place: Workplace, reservation: Reservation, grace: number, command: Arg[]): Promise<unknown> {
   return new Promise((resolve) => {
     let timer: NodeJS.Timeout | undefined;
     const finish = (error?: unknown) => {

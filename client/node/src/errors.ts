@@ -17,6 +17,11 @@ export class UnknownOutcomeError extends Error {
   override name = "UnknownOutcomeError";
 }
 
+/** The server must be upgraded to coordd 0.8.0 or later. The command did not run. */
+export class ServerTooOldError extends Error {
+  override name = "ServerTooOldError";
+}
+
 /** The client was closed. */
 export class ClosedError extends Error {
   override name = "ClosedError";
@@ -52,7 +57,7 @@ export class FencedError extends ReplyError {}
 /** Waiting for the lock would deadlock. */
 export class DeadlockError extends ReplyError {}
 
-/** A queue handler throws it to have its item dead-lettered at once. It needs feature version 7. */
+/** A queue handler throws it to have its item dead-lettered at once. */
 export class PermanentError extends Error {
   override name = "PermanentError";
 }
@@ -74,7 +79,7 @@ export class RetryAfterError extends Error {
 
 /**
  * A queue handler throws it to put its item off for delay milliseconds, as after a rate limit. That is no failure, and
- * uses no try. Below feature version 8 it acts like RetryAfterError.
+ * uses no try.
  */
 export class PostponeError extends Error {
   override name = "PostponeError";
@@ -90,7 +95,7 @@ export class PostponeError extends Error {
   }
 }
 
-/** An item was dead-lettered because its worker died. The queue's next worker reports it, from feature version 8. */
+/** An item was dead-lettered because its worker died. The queue's next worker reports it. */
 export class CrashError extends Error {
   override name = "CrashError";
 }

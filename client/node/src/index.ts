@@ -14,6 +14,7 @@ export {
   PermanentError,
   PostponeError,
   RetryAfterError,
+  ServerTooOldError,
   TimeLimitError,
   UnavailableError,
   UnknownOutcomeError,

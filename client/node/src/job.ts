@@ -1,7 +1,7 @@
 import { reasonOf } from "./causes";
-import { end, HAND_BACK_GRACE, SETTLE_GRACE, tryEnd } from "./ending";
+import { end, HAND_BACK_GRACE, SETTLE_GRACE } from "./ending";
 import { LostError, TimeLimitError } from "./errors";
-import { isUnknownOption, optional } from "./failover/protocol";
+import { optional } from "./failover/protocol";
 import { type Item, JobItem } from "./item";
 import { retryAt, succeedLate } from "./overdue";
 import { reportFailure } from "./reports";
@@ -81,8 +81,7 @@ export class Job {
       const thrown = await awaited;
       clearTimeout(timer);
       transition = this.conclude(thrown, returned);
-      // An older server refuses the first NACK, and with retryFirst the next item would then overtake this one.
-      if ((thrown || this.interruption) && (config.onFailure || config.retryFirst)) free = false;
+      if ((thrown || this.interruption) && config.onFailure) free = false;
     }
     this.ended = transition.then(() => renewal.end(false));
     if (!free) await this.ended;
@@ -146,35 +145,27 @@ export class Job {
     return end(this.place, this.reservation, SETTLE_GRACE, [["ACK"]]);
   }
 
-  /** Returns the item without using a try, or with one below feature version 3. */
+  /** Returns the item without using a try. */
   private handBack(): Promise<void> {
-    return end(this.place, this.reservation, HAND_BACK_GRACE, [["NACK", "UNTRIED"], ["NACK"]]);
+    return end(this.place, this.reservation, HAND_BACK_GRACE, [["NACK", "UNTRIED"]]);
   }
 
   private async postponeOrFail(error: unknown): Promise<void> {
     const { permanent, postponed, delay = retryDelayOf(this.place.config, this.item.tries) } = verdictOf(error);
-    if (postponed) {
-      const accepted = await this.postpone(delay);
-      if (accepted) return;
-    }
+    if (postponed) return this.postpone(delay);
     await Promise.all([reportFailure(this.place, this.item, error), this.fail(error, delay, permanent)]);
   }
 
-  /** Delays the item without using a try. Returns false if the server refuses that, as below feature version 8. */
-  private async postpone(delay: number): Promise<boolean> {
-    const { config, refusals } = this.place;
-    if (refusals.has("POSTPONE")) return false;
-    const command = ["NACK", "POSTPONE", Math.max(delay, 1), ...positionOf(config)];
-    const refusal = await tryEnd(this.place, this.reservation, SETTLE_GRACE, command);
-    if (isUnknownOption(refusal)) refusals.note("POSTPONE");
-    return !refusal;
+  /** Delays the item without using a try. */
+  private postpone(delay: number): Promise<void> {
+    const command = ["NACK", "POSTPONE", Math.max(delay, 1), ...positionOf(this.place.config)];
+    return end(this.place, this.reservation, SETTLE_GRACE, [command]);
   }
 
   /** Has the item retried after delay, or dead-lettered. */
   private fail(error: unknown, delay: number, permanent = false): Promise<void> {
     const reason = ["ERROR", reasonOf(error)];
-    const plain = ["NACK", ...optional("DELAY", delay || undefined)];
-    const commands = [[...plain, ...reason, ...positionOf(this.place.config)], plain];
+    const commands = [["NACK", ...optional("DELAY", delay || undefined), ...reason, ...positionOf(this.place.config)]];
     if (permanent) commands.unshift(["DEADLETTER", ...reason]);
     return end(this.place, this.reservation, SETTLE_GRACE, commands);
   }

@@ -4,7 +4,7 @@ import type { Sender } from "./failover/sender";
 import { checkCallback, Held, isAbort, type Work } from "./held";
 import { processName } from "./names";
 import { DEFAULT_TTL, GONE, type Renewal, startRenewal } from "./renewal";
-import type { RenewOptions } from "./renewer";
+import { type RenewOptions, sendRenewal } from "./renewer";
 import { millis, now } from "./time";
 
 export interface LeaseOptions {
@@ -79,8 +79,7 @@ export class Lease extends Held {
 }
 
 export function renewLease(sender: Sender, id: string, options: RenewOptions): Promise<unknown> {
-  const command = ["LEASE", "RENEW", id];
-  return sender.renewer.renew({ 5: command, 1: command }, options);
+  return sendRenewal(sender, ["LEASE", "RENEW", id], options);
 }
 
 export async function grantLease(sender: Sender, options: LeaseOptions): Promise<Lease> {

@@ -1,14 +1,14 @@
 import { randomUUID } from "node:crypto";
 import { FencedError, HeldError, UnavailableError } from "./errors";
 import { isPressure, pauseAfter } from "./failover/pressure";
-import { type Arg, codeOf, fields, isUnknownOption, optional } from "./failover/protocol";
+import { type Arg, codeOf, fields, optional } from "./failover/protocol";
 import { MIN_TIME_LEFT } from "./failover/routes";
 import type { Sender } from "./failover/sender";
 import { Held } from "./held";
 import { checkLease, type Lease, ttlOf } from "./lease";
 import { processName } from "./names";
 import { type Grant, type Renewal, startRenewal } from "./renewal";
-import { type Forms, isCommitted, type RenewOptions } from "./renewer";
+import { type RenewOptions, sendRenewal } from "./renewer";
 import { after, controller, ignore, millis, now, settlesWithin, sleep } from "./time";
 
 const MIN_REPLY_WAIT = 1000; // a shorter wait must not fail on a free lock
@@ -86,10 +86,7 @@ export class Lock extends Held {
     }
     if (claim.unique) return claim.unlock();
     // However late it arrives, it spares the owner's next hold.
-    return claim.unlock("TOKEN", this.token).catch((error: unknown) => {
-      if (!isUnknownOption(error)) throw error;
-      return claim.unlock();
-    });
+    return claim.unlock("TOKEN", this.token);
   }
 }
 
@@ -163,7 +160,6 @@ export class Claim implements Grant {
       const confirmBy = now() + timeLeft(MIN_CONFIRM_WAIT);
       const renewal = await startRenewal(this, sent, () => tryOnce(confirmBy - now()));
       if (!renewal) continue;
-      if (this.exclusive) void this.sender.renewer.check(this.forms); // before a renewal depends on EXCLUSIVE
       return new Lock(this, this.token, renewal);
     }
   }
@@ -220,18 +216,10 @@ export class Claim implements Grant {
     }
   }
 
-  private get forms(): Forms {
-    const byToken = ["LOCK", this.key, this.owner, this.ttl, "TOKEN", this.token];
-    const forms: Forms = { 5: byToken, 1: this.command };
-    if (this.exclusive) forms[6] = [...byToken, "EXCLUSIVE"];
-    return forms;
-  }
-
-  async renew(options: RenewOptions): Promise<boolean> {
-    const reply = await this.sender.renewer.renew(this.forms, options);
-    const held = reply === this.token || isCommitted(reply);
-    if (reply && !held) void this.abandon(); // the oldest form found it free, so another owner may have held it
-    return held;
+  renew(options: RenewOptions): Promise<unknown> {
+    const command = ["LOCK", this.key, this.owner, this.ttl, "TOKEN", this.token];
+    if (this.exclusive) command.push("EXCLUSIVE");
+    return sendRenewal(this.sender, command, options);
   }
 
   unlock(...options: Arg[]): Promise<boolean> {

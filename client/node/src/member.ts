@@ -7,7 +7,7 @@ import { type Arg, codeOf, fields, tolerate } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import { GRACE } from "./held";
 import { checkLease, type Lease, membersOf, renewLease, ttlOf } from "./lease";
-import { isCommitted } from "./renewer";
+import { isCommitted, sendRenewal } from "./renewer";
 import { after, controller, ignore, now, repeat, settlesWithin } from "./time";
 import { parseWeight } from "./view";
 
@@ -41,7 +41,7 @@ export class Member {
   #weight?: number;
   /** The rest of the mark that it had when it left; -1 if that was permanent. */
   #downFor = 0;
-  /** Empty if the mark had none, as below feature version 8. */
+  /** Empty if the mark had none. */
   #markReason = "";
   #heartbeat?: AbortController;
   #error?: Error;
@@ -138,7 +138,7 @@ export class Member {
       this.#downFor = Number(info.get("up-in"));
     }
     if (this.#downFor) {
-      const marked = await this.#sender.call(["PICKINFO", this.#pool, "MARKED"]).catch(tolerate("ERR")); // below version 7
+      const marked = await this.#sender.call(["PICKINFO", this.#pool, "MARKED"]).catch(tolerate("NOPERM"));
       this.#markReason = String(
         (fields(fields(marked).get(this.name)).get("health-reason") as Buffer | undefined) ?? "",
       );
@@ -152,7 +152,7 @@ export class Member {
     try {
       await this.#callReserved("POOLFAIL", this.#pool, this.name, reason);
     } catch (error) {
-      if (!codeOf(error)) throw error; // an older cluster, or an ACL, refuses it
+      if (!codeOf(error)) throw error; // an ACL may refuse it
     }
   }
 
@@ -228,8 +228,8 @@ export class Member {
   /** Resets the member's TTL. Returns false if it is absent or a successor's, or if the user may not. */
   async #extend(signal?: AbortSignal): Promise<boolean> {
     const under = (leaseId: string) => {
-      const forms = { 6: [...this.#setTTL, "LEASE", leaseId], 1: this.#setTTL };
-      return this.#sender.renewer.renew(forms, { ttl: this.#ttl, signal }).catch(tolerate("NOPERM"));
+      const command = [...this.#setTTL, "LEASE", leaseId];
+      return sendRenewal(this.#sender, command, { ttl: this.#ttl, signal }).catch(tolerate("NOPERM"));
     };
     const reply = await under(this.#leaseId);
     if (isCommitted(reply)) under(NO_LEASE).catch(ignore); // that does not tell whether it is still attached
@@ -245,7 +245,8 @@ export class Member {
   async #removed(): Promise<boolean> {
     const present = await this.#present();
     if (present !== undefined) return !present;
-    const reply = await this.#sender.renewer.renew({ 1: this.#setTTL }, { ttl: this.#ttl }).catch(tolerate("NOPERM"));
+    const options = { ttl: this.#ttl, early: false };
+    const reply = await sendRenewal(this.#sender, this.#setTTL, options).catch(tolerate("NOPERM"));
     return reply !== undefined && !reply;
   }
 
@@ -306,8 +307,6 @@ export class Member {
     if (holder === undefined) return; // it expires, unless a successor renews it
     if (holder === null || holder === this.#leaseId) {
       if ((await call("SREM").catch(tolerate("WRONGTYPE"))) === undefined) await call("ZREM");
-    } else if (!this.#sender.renewer.accepts(6)) {
-      await call("PERSIST"); // the TTL may be this instance's, and end before the successor's next heartbeat
     }
   }
 

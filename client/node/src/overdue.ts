@@ -1,6 +1,5 @@
 // What becomes of a job when its handler returns after the time limit.
 
-import { isPressure } from "./failover/pressure";
 import { type Arg, codeOf } from "./failover/protocol";
 import { reportEvent } from "./reports";
 import { after, now } from "./time";
@@ -12,7 +11,7 @@ async function sendIfAllowed({ sender, config, refusals }: Workplace, name: stri
   try {
     return (await sender.release([name, config.key, ...args], { routeBy: config.key, unordered: true })) > 0;
   } catch (error) {
-    if (codeOf(error) && !isPressure(error)) refusals.note(name);
+    if (codeOf(error) === "NOPERM") refusals.note(name);
     return false;
   }
 }

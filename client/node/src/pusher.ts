@@ -4,8 +4,8 @@ import { Refusals } from "./refusals";
 /** In bytes. A larger push may outlast its attempt at a healthy leader, and be written twice. */
 const MAX_ROUTED_PUSH = 2 ** 20;
 
-/** Refusals of the command itself, rather than of its key or its items. */
-const NO_QUEUEPUSH = /^(ERR unknown command|ERR .*requires cluster feature version|NOPERM .*'queuepush')/;
+/** A denial of the command itself, rather than of its key. */
+const NO_QUEUEPUSH = /^NOPERM .*'queuepush'/;
 
 interface PushSender {
   call(args: Arg[], options: { routeBy?: string }): Promise<unknown>;

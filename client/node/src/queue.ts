@@ -108,16 +108,13 @@ export class Queue {
     };
   }
 
-  /** Adds items to the end of the queue. From feature version 8 it is then listed, even if it never had a worker. */
+  /** Adds items to the end of the queue. If the user may run QUEUEPUSH, that also lists the queue. */
   async push(...items: (string | Buffer)[]): Promise<void> {
     items.forEach(checkItem);
     if (items.length > 0) await this.#sender.pusher.push(this.#config.key, items);
   }
 
-  /**
-   * Has the servers push an item later, and returns the ID for unschedule. It needs feature version 3, or 4 with cron
-   * or skipIfPending.
-   */
+  /** Has the servers push an item later, and returns the ID for unschedule. */
   async schedule(item: string | Buffer, options: ScheduleOptions = {}): Promise<string> {
     checkItem(item);
     const args = [...firstPush(options), ...optional("TZ", options.tz), ...optional("ID", options.id)];

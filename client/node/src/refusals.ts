@@ -1,17 +1,17 @@
 import { now } from "./time";
 
-const REFUSAL_TIME = 60_000; // the cluster or the ACL user may be upgraded meanwhile
+const REFUSAL_TIME = 60_000; // the user may gain the permission meanwhile
 
-/** The commands and options that an older cluster, or an ACL, has refused. They are not sent again for a while. */
+/** The commands that an ACL has refused. They are not sent again for a while. */
 export class Refusals {
   private readonly until = new Map<string, number>();
 
-  has(feature: string): boolean {
-    const until = this.until.get(feature);
+  has(command: string): boolean {
+    const until = this.until.get(command);
     return until !== undefined && now() < until;
   }
 
-  note(feature: string): void {
-    this.until.set(feature, now() + REFUSAL_TIME);
+  note(command: string): void {
+    this.until.set(command, now() + REFUSAL_TIME);
   }
 }

@@ -1,7 +1,6 @@
-import { type Arg, codeOf, isUnknownOption, optional } from "./failover/protocol";
+import { type Arg, codeOf, optional } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import { processName } from "./names";
-import type { Refusals } from "./refusals";
 import { now } from "./time";
 
 const BLOCK = 1000; // also how long an idle worker takes to stop
@@ -42,7 +41,7 @@ export type Taker = (delivery?: Delivery) => void;
 
 type Reserved = [ticket: number, value: Buffer, tries: number, mark?: number];
 
-/** Sends the RESERVE commands of one worker, in the newest form that the cluster accepts. */
+/** Sends the RESERVE commands of one worker. */
 export class Reserver {
   /** The most items that one command should ask for, by the size of the last ones. */
   limit = 1;
@@ -52,12 +51,12 @@ export class Reserver {
   constructor(
     private readonly sender: Sender,
     private readonly config: ReserverConfig,
-    private readonly refusals: Refusals,
     private readonly signal: AbortSignal,
     private readonly recover: (error: unknown) => Promise<void>,
   ) {
-    const { key, worker = processName(), ttl, maxTries } = config;
+    const { key, worker = processName(), ttl, maxTries, retryFirst } = config;
     this.command = ["RESERVE", key, worker, "PX", ttl, ...optional("MAXTRIES", maxTries)];
+    if (!retryFirst) this.command.push("BACK");
   }
 
   /** Reserves up to count items that are ready. */
@@ -73,16 +72,11 @@ export class Reserver {
   private async reserve(command: Arg[], count: number, routeBy?: string): Promise<Delivery[]> {
     const sent = now();
     const shared = this.sender.gate.slots > 1;
-    const { options, newest } = this.newerOptions(shared);
-    const args = [...command, ...(count > 1 ? ["COUNT", count] : []), ...options];
+    const args = [...command, ...(count > 1 ? ["COUNT", count] : []), ...(shared ? ["CONCURRENT"] : []), "SUSPECTS"];
     let reply: unknown;
     try {
       reply = await this.sender.call(args, { routeBy, unordered: true, signal: this.signal });
     } catch (error) {
-      if (newest && isUnknownOption(error)) {
-        this.refusals.note(newest);
-        return this.reserve(command, count, routeBy);
-      }
       if (count > 1 && codeOf(error)) {
         this.limit = 1;
         return this.reserve(command, 1, routeBy);
@@ -100,13 +94,5 @@ export class Reserver {
       const isLastTry = tries >= (maxTries ?? Infinity);
       return { ticket, value, tries, suspect, crashed: mark === CRASHED, isLastTry, sole: !shared && isLastTry, sent };
     });
-  }
-
-  /** Returns the options of RESERVE that the cluster has not refused, and the newest feature among them. */
-  private newerOptions(shared: boolean): { options: Arg[]; newest?: string } {
-    if (this.refusals.has("CONCURRENT BACK")) return { options: [] };
-    const options = [...(shared ? ["CONCURRENT"] : []), ...(this.config.retryFirst ? [] : ["BACK"])];
-    if (this.refusals.has("SUSPECTS")) return { options, newest: "CONCURRENT BACK" };
-    return { options: [...options, "SUSPECTS"], newest: "SUSPECTS" };
   }
 }

@@ -26,7 +26,7 @@ export async function isolate(place: Workplace, job: object, ticket: number): Pr
   }
 }
 
-/** Lets other jobs start beside a suspect that is still running, even if an older cluster refuses to hear of that. */
+/** Lets other jobs start beside a suspect that is still running, even if the server cannot be told. */
 export async function endIsolation({ sender, config }: Workplace, job: object, ticket: number): Promise<void> {
   await sender.callReserved(["EXTEND", config.key, ticket, "CONCURRENT", config.ttl], config.ttl).catch(ignore);
   sender.gate.open(job);

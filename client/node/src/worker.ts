@@ -8,7 +8,7 @@ import type { Item } from "./item";
 import { Job } from "./job";
 import { Refusals } from "./refusals";
 import { startRenewal } from "./renewal";
-import type { RenewOptions } from "./renewer";
+import { type RenewOptions, sendRenewal } from "./renewer";
 import { reportCrash } from "./reports";
 import { type Delivery, Reserver, type ReserverConfig } from "./reserver";
 import { TimeSlices } from "./slices";
@@ -47,9 +47,7 @@ export class Worker {
     );
     const stopping = this.stopping.signal;
     const refusals = new Refusals();
-    const reserver = new Reserver(sender, config, refusals, this.reserveDeadline.signal, (error) =>
-      this.recover(error),
-    );
+    const reserver = new Reserver(sender, config, this.reserveDeadline.signal, (error) => this.recover(error));
     this.exchange = new Exchange(sender, config.key, reserver, stopping);
     this.idle = new IdleLoops(sender, reserver, stopping, concurrency);
     const settle = this.exchange.settle.bind(this.exchange);
@@ -113,7 +111,7 @@ export class Worker {
     const { key, ttl } = this.config;
     const what = `the reservation of an item in "${key}"`;
     const extend = ["EXTEND", key, ticket, "PX", ttl];
-    const renew = (options: RenewOptions) => sender.renewer.renew({ 5: extend, 1: extend }, options);
+    const renew = (options: RenewOptions) => sendRenewal(sender, extend, options);
     const confirm = () => renew({ ttl, early: false, signal: this.reserveDeadline.signal });
     const renewal = await startRenewal({ sender, what, ttl, renew }, sent, confirm).catch((error) =>
       this.recover(error),

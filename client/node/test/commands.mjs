@@ -1,5 +1,5 @@
 import { Redis } from "ioredis";
-import { assert, env, eventually, nodes, once, test } from "./support.mjs";
+import { assert, eventually, nodes, once, test } from "./support.mjs";
 
 const binary = Buffer.from([0, 255, 13, 10]);
 const calls = [
@@ -41,12 +41,12 @@ const calls = [
   (r) => r.get("n"),
 ];
 
-for (const [options, node = nodes[0]] of [
-  [{}],
-  [{ protocol: 2, stringNumbers: true, db: 1 }],
-  [{ replyMapping: "resp3", enableAutoPipelining: true }],
-  [{ connectionName: "feature-version-2" }, env.TEST_V2_NODE],
+for (const options of [
+  {},
+  { protocol: 2, stringNumbers: true, db: 1 },
+  { replyMapping: "resp3", enableAutoPipelining: true },
 ]) {
+  const [node] = nodes;
   test(`results equal those of ioredis with ${JSON.stringify(options)}`, async ({ key, open, closing }) => {
     const scripts = { add: { numberOfKeys: 1, lua: `return redis.call("INCRBY", KEYS[1], ARGV[1]) -- ${key}` } };
     const ours = await open({ ...options, scripts, keyPrefix: `${key}a:` }, node);

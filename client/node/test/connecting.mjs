@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { createRequire } from "node:module";
 import { inspect, promisify } from "node:util";
 import * as coordd from "coordd";
-import { assert, env, eventually, nodes, once, sleep, test, tls } from "./support.mjs";
+import { assert, count, env, eventually, nodes, once, sleep, test, tls } from "./support.mjs";
 
 test("import and require give the same exports", () => {
   for (const [name, value] of Object.entries(createRequire(import.meta.url)("coordd")))
@@ -42,6 +42,36 @@ test("users, URLs and AUTH", async ({ db, key, open, proxied }) => {
   await other.select(2);
   proxy.cut();
   assert.match(await other.client("INFO"), new RegExp(`db=2 .*user=${user}`));
+});
+
+test("an old server is refused until it is upgraded", async ({ key, open, proxyOf, closing }) => {
+  const proxy = await proxyOf(nodes[0]);
+  proxy.intercept = (data) => data.replace("QUEUERESUME", "UNKNOWN-ONE");
+  await assert.rejects(open({}, proxy.address), { name: "ServerTooOldError", message: /upgrade it/ });
+  const lazy = closing(new coordd.Client(proxy.address, { lazyConnect: true })).on("error", () => {});
+  for (const call of [
+    () => lazy.incr(key),
+    () => lazy.fencedLock(key),
+    () => lazy.election(key).campaign(),
+    () => lazy.pool(key).register("a"),
+    () => lazy.pool(key).view(),
+    () => lazy.queue(key).work(() => {}),
+  ]) {
+    await assert.rejects(call, coordd.ServerTooOldError);
+  }
+  proxy.intercept = (data) => data;
+  await eventually(() => lazy.status === "ready");
+  assert.equal(await lazy.incr(key), 1);
+  const asked = count(proxy, "QUEUERESUME");
+  await lazy.withLock(`${key}lock`, () => {});
+  assert.equal(count(proxy, "QUEUERESUME"), asked);
+});
+
+test("a write waits until a new cluster has ONCE", async ({ key, proxied }) => {
+  const [client, proxy] = await proxied();
+  proxy.refuse("ONCE", "ERR 'once' requires cluster feature version 3, but the cluster is at version 1");
+  assert.equal(await client.incr(key), 1);
+  assert.match(proxy.seen, /(ONCE[^*]*incr[^]*){2}/);
 });
 
 test("TLS", async ({ key, open }) => {

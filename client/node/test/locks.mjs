@@ -1,6 +1,6 @@
 import { hostname } from "node:os";
 import { FencedError, HeldError, LostError, UnavailableError } from "coordd";
-import { aborted, acquire, assert, env, eventually, sleep, test } from "./support.mjs";
+import { aborted, acquire, assert, eventually, sleep, test } from "./support.mjs";
 
 const ttl = 3000;
 
@@ -132,12 +132,6 @@ test("a candidate campaigns again after a lost term", async ({ db, key }) => {
     return "done";
   });
   assert.equal(result, "done");
-});
-
-test("locks work without ONCE", async ({ key, open }) => {
-  const old = await open({}, env.TEST_V2_NODE);
-  const count = () => old.withLock(key, (lock) => lock.fence("INCR", `${key}n`));
-  assert.deepEqual((await Promise.all([count(), count()])).sort(), [1, 2]);
 });
 
 test("an exception does not wait for an outage to end", async ({ key, proxied }) => {

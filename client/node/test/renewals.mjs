@@ -1,5 +1,5 @@
 import { LostError } from "coordd";
-import { aborted, acquire, assert, count, env, eventually, sleep, test } from "./support.mjs";
+import { aborted, acquire, assert, count, eventually, sleep, test } from "./support.mjs";
 
 const ttl = 4000;
 const longTTL = 7500; // where only a quarter of it is left for a busy machine
@@ -51,18 +51,6 @@ testEach("another type is a loss", ["lock", "shared", "term"], async ({ db, prox
   await aborted(held.signal);
   assert(held.lost);
   assert.equal(count(proxy, "EARLY"), 1);
-});
-
-test("older clusters renew", async ({ key, open, proxied }) => {
-  const [version5, proxy] = await proxied();
-  proxy.intercept = (data) => data.replace("EXCLUSIVE", "NO-OPTION");
-  // This lock is never renewed. Its release is answered after the check for EXCLUSIVE, on the same connection.
-  await version5.withLock(key, { ttl: 600_000 }, () => {});
-  const version2 = await open({}, env.TEST_V2_NODE);
-  await version2.withLock(key, { ttl }, () =>
-    version5.withLock(key, { ttl }, () => eventually(() => count(proxy, "EARLY") >= 3)),
-  );
-  assert.doesNotMatch(proxy.seen, /EXCLUSIVE\r\n\$5\r\nEARLY/);
 });
 
 test("a heartbeat spares a successor", async ({ db, key, proxied }) => {

@@ -64,10 +64,6 @@ test("what ONCE cannot cover has an unknown outcome", async ({ key, proxied }) =
   await client.watch(key);
   proxy.loseReply("EXEC");
   await assert.rejects(client.multi().incr(key).exec(), UnknownOutcomeError);
-  const [old, oldProxy] = await proxied({}, env.TEST_V2_NODE);
-  oldProxy.loseReply("INCR");
-  await assert.rejects(old.incr(key), UnknownOutcomeError);
-  assert.equal(await old.get(key), "1");
 });
 
 test("a WATCH that is lost with its connection is a conflict", async ({ key, proxied }) => {

@@ -498,14 +498,12 @@ for (const [name, word, answer] of [
   });
 }
 
-for (const refusal of ["NOPERM User a has no permissions", "ERR syntax error", "ERR unknown command"]) {
-  testRoutes(`ROUTES is not repeated after ${refusal}`, async ({ home, isRouted }) => {
-    home.routes = `{err='${refusal}'}`;
-    const end = performance.now() + 1500; // routes are refreshed after a second
-    await eventually(async () => !(await isRouted()) && performance.now() > end);
-    assert.equal(count(home, "ROUTES"), 1);
-  });
-}
+testRoutes("ROUTES is not repeated after NOPERM", async ({ home, isRouted }) => {
+  home.routes = "{err='NOPERM User a has no permissions'}";
+  const end = performance.now() + 1500; // routes are refreshed after a second
+  await eventually(async () => !(await isRouted()) && performance.now() > end);
+  assert.equal(count(home, "ROUTES"), 1);
+});
 
 testRoutes("ROUTES is sent at most once a second", async ({ home, isRouted }) => {
   const start = performance.now();

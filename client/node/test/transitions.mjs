@@ -1,6 +1,6 @@
 // What the clients' shared table of jobs cannot express.
 import { CrashError, PermanentError, PostponeError, RetryAfterError } from "coordd";
-import { assert, count, env, eventually, once, test } from "./support.mjs";
+import { assert, count, eventually, once, test } from "./support.mjs";
 
 const group = (...errors) => new AggregateError(errors);
 
@@ -116,8 +116,10 @@ test("the default log has the stacks of an error and its cause, as text", async 
   assert.match(warnings[0].detail, /at .*sendMail[^]*Error: refused\\x0aforged \\x1b[^]*at connectToMailer/);
 });
 
-test("pushes keep their order and their bytes when QUEUEPUSH is refused", async ({ key, proxied }) => {
-  const [db, proxy] = await proxied({}, env.TEST_V2_NODE);
+test("pushes keep their order and their bytes when QUEUEPUSH is refused", async ({ db: admin, key, proxied }) => {
+  const username = key.slice(1, -1);
+  await admin.acl("SETUSER", username, "on", ">secret", "~*", "+@all", "-queuepush");
+  const [db, proxy] = await proxied({ username, password: "secret" });
   const queue = db.queue(key);
   const pushes = [];
   // The first is refused once the second is under way, and the second once the third has begun.

@@ -1,5 +1,5 @@
 import { PermanentError } from "coordd";
-import { assert, count, env, eventually, test } from "./support.mjs";
+import { assert, count, eventually, test } from "./support.mjs";
 
 const items = (length) => Array.from({ length }, (_, i) => String(i));
 
@@ -137,15 +137,6 @@ test("a RESERVE that is refused for its COUNT is repeated for one item", async (
   assert.deepEqual(reported, []);
 });
 
-test("loops share requests on an older cluster", async ({ key, open, reported }) => {
-  const db = await open({}, env.TEST_V2_NODE);
-  const queue = db.queue(key);
-  await queue.push(...items(20));
-  const handled = new Set();
-  await queue.work(({ value }) => handled.add(value).size === 20 && queue.stop(), { concurrency: 4 });
-  assert.deepEqual([await queueInfo(db, key), reported], [[0, 0], []]);
-});
-
 test("an item's signal has aborted if it is first read after the job", async ({ db, key }) => {
   const queue = db.queue(key, { timeout: 50, retryDelay: 60_000 });
   await queue.push("slow", "quick");
@@ -174,11 +165,13 @@ test("a job is acknowledged before the next handler blocks the event loop", asyn
   assert.deepEqual(acks, [0, 1, 2]);
 });
 
-test("with retryFirst, the next job waits for the NACK", async ({ key, proxied }) => {
+test("with retryFirst, the next job does not overtake a failed one", async ({ key, proxied }) => {
   const [db, proxy] = await proxied();
   const queue = db.queue(key, { retryDelay: 0, retryFirst: true });
   await queue.push("bad", "next");
   const packets = record(proxy);
-  await queue.work(({ tries }) => (tries === 1 ? assert.fail() : queue.stop()));
-  assert.deepEqual(packets, ["RESERVE", "NACK", "RESERVE", "ACK"]);
+  const handled = [];
+  await queue.work(({ value }) => (handled.push(value) === 1 ? assert.fail() : queue.stop()));
+  assert.deepEqual(handled, ["bad", "bad"]);
+  assert.deepEqual(packets, ["RESERVE", "NACK RESERVE", "ACK"]);
 });

@@ -68,7 +68,6 @@ class Proxy:
         self.address = f"127.0.0.1:{self._listener.getsockname()[1]}"
         self._sockets = []
         self._faults = []
-        self.without_once = False  # acts as a server of an older release
         self.hides_nodes = True
         self.routes = b"-NOPERM hidden\r\n"  # the reply to ROUTES
         self.silent = False  # drops everything
@@ -127,13 +126,7 @@ class Proxy:
             while data := client.recv(1 << 16):
                 self.requests.append(data)
                 data = self.intercept(data)
-                if self.without_once:
-                    data = data.replace(bulk("ONCE"), bulk("ONCX")).replace(bulk("UNTRIED"), bulk("UNKNOWN"))
-                fault = (
-                    self._faults.pop(0)[1]
-                    if self._faults and self._faults[0][0] in data and b"ONCX" not in data
-                    else None
-                )
+                fault = self._faults.pop(0)[1] if self._faults and self._faults[0][0] in data else None
                 if self.hides_nodes and (bulk("SENTINEL") in data or bulk("NODES") in data):
                     fault = b"-NOPERM hidden\r\n"
                 if bulk("ROUTES") in data:
@@ -157,7 +150,7 @@ class Proxy:
                 if self.silent:
                     continue
                 if not losing.is_set():
-                    client.sendall(data.replace(b"'ONCX'", b"'ONCE'"))
+                    client.sendall(data)
                 elif data.endswith(bulk("done")):
                     break
         _close(client, node)

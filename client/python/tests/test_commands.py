@@ -9,7 +9,7 @@ import threading
 
 import pytest
 import redis
-from support import WITHIN, eventually, info, is_blocked
+from support import WITHIN, bulk, eventually, info, is_blocked
 
 import coordd
 
@@ -88,22 +88,36 @@ def test_a_transaction_under_watch_is_not_repeated(proxy, proxied, key):
             increment(pipe), pipe.execute()
 
 
-def test_an_older_server_gets_bare_commands(proxy, proxied, key):
-    proxy.without_once = True
-    assert proxied.incr(key) == 1
-    assert proxied.pipeline().incr(key).execute() == [2]
-    assert proxied.pipeline(transaction=False).incr(key).incr(key).execute() == [3, 4]
-    proxy.lose_reply("INCRBY")
-    with pytest.raises(coordd.UnknownOutcomeError, match="INCRBY ran once or not at all"):
-        proxied.incr(key)
-    proxy.lose_reply("GET")
-    assert proxied.get(key) == "5"
+def test_an_old_server_is_refused_until_it_is_upgraded(proxy, key):
+    proxy.intercept = lambda data: data.replace(b"QUEUERESUME", b"UNKNOWN-ONE")
+    with pytest.raises(coordd.ServerTooOldError, match="upgrade it"):
+        coordd.connect(proxy.address)
+    with coordd.Client.from_url(f"redis://{proxy.address}") as lazy:
+        calls = [
+            lambda: lazy.incr(key),
+            lambda: lazy.pipeline().incr(key).execute(),
+            lambda: lazy.fenced_lock(key),
+            lambda: lazy.election(key).campaign(),
+            lambda: lazy.pool(key).register("a"),
+            lambda: lazy.pool(key).view(),
+            lambda: lazy.queue(key).work(print),
+            lambda: lazy.pubsub().subscribe(key),
+        ]
+        for call in calls:
+            with pytest.raises(coordd.ServerTooOldError):
+                call()
+        proxy.intercept = lambda data: data
+        assert lazy.incr(key) == 1
+        asked = proxy.count("QUEUERESUME")
+        with lazy.fenced_lock(key + "lock"):
+            assert proxy.count("QUEUERESUME") == asked
 
 
-def test_below_feature_version_3(key):
-    with coordd.connect(os.environ["TEST_V2_NODE"]) as db:
-        assert db.pipeline().incr(key).execute() == [1]
-        assert db.incr(key) == 2
+@pytest.mark.parametrize("name", ["INCRBY", "EVAL"])
+def test_a_write_waits_until_a_new_cluster_has_once(proxy, proxied, key, name):
+    proxy.answer(name, "-ERR 'once' requires cluster feature version 3, but the cluster is at version 1")
+    assert (proxied.incr(key) if name == "INCRBY" else proxied.eval("return 1", 0)) == 1
+    assert sum(bulk("ONCE") in data and bulk(name) in data for data in proxy.requests) == 2
 
 
 @pytest.mark.parametrize("error", ["CLUSTERDOWN", "UNKNOWN", "TRYAGAIN", "LOADING", "BUSY"])

@@ -171,7 +171,7 @@ async def test_an_ack_is_repeated_after_its_reserve_has_run(working, proxy, db, 
 
 
 @in_asyncio
-async def test_a_refused_command_falls_back_to_an_older_form(working, proxy, db, key):
+async def test_a_refused_count_or_deadletter_is_done_without(working, proxy, db, key):
     async with working(2, "abcd", retry_delay=600) as jobs:
         proxy.intercept = lambda data: data.replace(b"COUNT", b"WRONG").replace(b"DEADLETTER", b"NOTCOMMAND")
         jobs.end(2, coordd.PermanentError())

@@ -1,7 +1,6 @@
 """Renewals, heartbeats and late grants. The cases mostly wait, so they run side by side."""
 
 import asyncio
-import os
 import threading
 import time
 
@@ -98,17 +97,6 @@ async def another_type_is_a_loss(db, proxy, key, kind):
     assert proxy.count("EARLY") == 1
 
 
-async def an_older_cluster_renews(db, proxy, key, version):
-    proxy.intercept = lambda data: data.replace(b"EXCLUSIVE", b"NO-OPTION")
-    async with coordd.asyncio.connect(proxy.address if version == 5 else os.environ["TEST_V2_NODE"]) as old:
-        async with old.fenced_lock(key, ttl=600):  # no renewal comes before the check for EXCLUSIVE is answered
-            await until(lambda: not old._sender.renewer.accepts(6))
-        async with old.fenced_lock(key, ttl=TTL) as lock:
-            assert not await lock.wait_lost(TTL)
-    assert not any(bulk("EXCLUSIVE") + bulk("EARLY") in data for data in proxy.requests)
-    assert bool(proxy.count("EARLY")) == (version == 5)
-
-
 async def many_holds_share_their_writes(db, proxy, key, _):
     locks = await asyncio.gather(*(db.fenced_lock(f"{key}{i}", ttl=2 * TTL) for i in range(20)))
     proxy.intercept = lambda data: b"" if bulk("EARLY") in data else data
@@ -179,7 +167,6 @@ CASES = {
     a_confirmation_within_two_thirds_of_the_ttl_is_accepted: [None],
     a_downgrade_ends_only_the_outer_hold: [None, "task"],
     another_type_is_a_loss: ["lock", "shared", "term"],
-    an_older_cluster_renews: [2, 5],
     many_holds_share_their_writes: [None],
     an_outage_of_one_group_costs_only_its_holds: [None],
     a_heartbeat_spares_a_successor: [None],

@@ -579,8 +579,7 @@ async def test_idle_connections_close(connect, node, leader, key, monkeypatch):
 @pytest.mark.parametrize("reply", [b"*3\r\n:0\r\n$0\r\n\r\n*1\r\n$-1\r\n", b"-ERR syntax error\r\n"])
 @in_asyncio
 async def test_a_withdrawn_leaders_connections_close(connect, node, leader, key, reply, monkeypatch):
-    for name in "_REFRESH_AFTER", "_REFUSED_PAUSE":
-        monkeypatch.setattr(_routes, name, 0.01)
+    monkeypatch.setattr(_routes, "_REFRESH_AFTER", 0.01)
     monkeypatch.setattr(_leader, "_DROPPED_PAUSE", 0.01)
     monkeypatch.setattr(_routes, "_MAX_AGE", 2 * WITHIN)
     async with connect(node.address) as client:
@@ -634,12 +633,11 @@ async def test_the_switch(api, node, key):
     assert Config.parse(node.address, 1, {}).routing
 
 
-@pytest.mark.parametrize("reply", ["NOPERM no", "ERR unknown command 'ROUTES'", "ERR syntax error", "OOM"])
-@pytest.mark.parametrize("pause_is_over", [False, True])
+@pytest.mark.parametrize("reply", ["NOPERM no", "OOM"])
 @in_asyncio
-async def test_a_refusal_of_routes(connect, proxy, key, reply, pause_is_over, monkeypatch):
-    monkeypatch.setattr(_routes, "_REFUSED_PAUSE" if pause_is_over else "_REFRESH_AFTER", 0)
-    asks_again = pause_is_over and not reply.startswith("NOPERM")
+async def test_a_refusal_of_routes(connect, proxy, key, reply, monkeypatch):
+    monkeypatch.setattr(_routes, "_REFRESH_AFTER", 0)
+    asks_again = not reply.startswith("NOPERM")
     proxy.routes = f"-{reply}\r\n".encode()
     async with connect(proxy.address) as client:
         await push_until(client, key, lambda: proxy.count("UNORDERED") > asks_again)

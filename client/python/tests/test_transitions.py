@@ -165,7 +165,7 @@ async def test_a_suspect_without_a_time_limit_admits_others(proxy, db, key, monk
         seen.append((item.value, withdrawals()))
         if item.value == b"suspect":
             if is_refused:
-                proxy.answer("EXTEND", "-ERR syntax error")
+                proxy.answer("EXTEND", "-NOPERM denied")
             db.lpush(key, "other")
             await until(lambda: len(seen) == 2)
         queue.stop()

@@ -150,7 +150,9 @@ var suspectRows = []row{
 }
 
 var stopRows = []row{
-	stopDeadline,
+	{"a stop has a deadline", "jobs", "push NAME hang:0 1; push NAME quit:0 1; " +
+		"work NAME 2 tries=1 ttl=600000 stop-timeout=300 -> started; until-count NAME:log hang:0/1 -> 1; until-count NAME:log quit:0/1 -> 1; " +
+		"promptly stop -> stopped; LLEN NAME -> 2; failures -> 0; mentions hang RESERVE NAME next PX 600000 MAXTRIES 1 COUNT 2"},
 	{"a result after the deadline is ignored", "jobs", "push NAME slow:0 1; work NAME 1 stop-timeout=1 -> started; await NAME:log; " +
 		"stop -> stopped; INCR NAME:up -> 1; sleep; settled NAME -> 1/0/0/0; sent ACK -> 0; failures -> 0"},
 	{"a job may finish before the deadline", "jobs", "push NAME good:1000 1; work NAME 2 stop-timeout=600000 -> started; await NAME:log; " +
@@ -184,28 +186,13 @@ var longJobTable = []row{
 		"mentions OK ACL SETUSER default +queuepush; wait 61000; enqueue NAME good:0 -> pushed; listed NAME -> yes"},
 }
 
-// version7JobTable is for a cluster at feature version 7.
-var version7JobTable = []row{
-	refusedPush, refusedPostponement, lateSuccess, stopDeadline,
-	{"SUSPECTS is refused", "jobs", "push NAME good:0 5; work NAME 1 -> started; settled NAME -> 0/0/0/0; sent SUSPECTS -> 1; stop -> stopped"},
-	{"a crashing job", "jobs", crashing + "work NAME 4 tries=1 ttl=3000 -> started; " + onlyCrashIsDead},
-}
-
-// restrictedJobTable is for a user who may run only the queue commands that the packages of 0.7.0 sent.
+// restrictedJobTable is for a user who may not run the queue commands that a worker can do without.
 var restrictedJobTable = []row{
-	{refusedPush.name, "jobs", restrict + refusedPush.steps},
+	{"QUEUEPUSH is refused", "jobs", restrict + pushes + "sent QUEUEPUSH -> 1; stop -> stopped"},
 	{lateSuccess.name, Uncancelled, restrict + lateSuccess.steps},
 	{"QUEUERETRY is refused", "jobs", restrict + refusedRetry},
 	{"QUEUEDISCARD is refused", Uncancelled, restrict + "push NAME slow:0 1; work NAME 1 tries=1 timeout=1000 -> started; " +
 		"settled NAME -> 0/0/0/1; INCR NAME:up -> 1; sleep; settled NAME -> 0/0/0/1; sent QUEUEDISCARD -> 1; stop -> stopped"},
-}
-
-// olderJobTable is for a cluster below feature version 7.
-var olderJobTable = []row{
-	{"an older cluster", "jobs", "push NAME fail:0 1; push NAME final:0 1; push NAME good:0 3; work NAME 2 tries=2 delay=1 max-delay=9 -> started; " +
-		"settled NAME -> 0/0/0/2; LLEN NAME:log -> 7; stop -> stopped"},
-	{"QUEUERETRY is refused", "jobs", refusedRetry},
-	refusedPush, refusedPostponement, stopDeadline,
 }
 
 // selectorJobTable is for a user who may run QUEUEPUSH, but only on other keys.
@@ -213,17 +200,9 @@ var selectorJobTable = []row{
 	{"a selector allows only LPUSH", "jobs", "mentions OK ACL SETUSER default -queuepush (~unrelated +queuepush); " + pushes + "stop -> stopped"},
 }
 
-// These rows are in several tables.
-var (
-	lateSuccess = row{"a late success", Uncancelled, "push NAME slow:0 1; work NAME 2 tries=3 delay=1 timeout=1000 ttl=600000 -> started; " +
-		"settled NAME -> 0/0/1/0; until failures -> 1; INCR NAME:up -> 1; settled NAME -> 0/0/0/0; LLEN NAME:log -> 1; failures -> 1; stop -> stopped"}
-	stopDeadline = row{"a stop has a deadline", "jobs", "push NAME hang:0 1; push NAME quit:0 1; " +
-		"work NAME 2 tries=1 ttl=600000 stop-timeout=300 -> started; until-count NAME:log hang:0/1 -> 1; until-count NAME:log quit:0/1 -> 1; " +
-		"promptly stop -> stopped; LLEN NAME -> 2; failures -> 0; mentions hang RESERVE NAME next PX 600000 MAXTRIES 1 COUNT 2"}
-	refusedPush         = row{"QUEUEPUSH is refused", "jobs", pushes + "sent QUEUEPUSH -> 1; stop -> stopped"}
-	refusedPostponement = row{"postponing is refused", "jobs", "push NAME later:100 1; work NAME 1 tries=3 delay=600000 -> started; " +
-		"settled NAME -> 0/0/0/1; until failures -> 3; sent POSTPONE -> 1; stop -> stopped"}
-)
+// lateSuccess is in two tables.
+var lateSuccess = row{"a late success", Uncancelled, "push NAME slow:0 1; work NAME 2 tries=3 delay=1 timeout=1000 ttl=600000 -> started; " +
+	"settled NAME -> 0/0/1/0; until failures -> 1; INCR NAME:up -> 1; settled NAME -> 0/0/0/0; LLEN NAME:log -> 1; failures -> 1; stop -> stopped"}
 
 const (
 	crashing        = "push NAME good:1500 1; push NAME crash:500 1; push NAME good:1500 2; "
@@ -248,14 +227,8 @@ func JobCases() []Case { return expand(jobTable) }
 // LongJobCases returns those that take minutes, and so need simulated time. They change the default user.
 func LongJobCases() []Case { return expand(longJobTable) }
 
-// Version7JobCases returns those for a cluster at feature version 7.
-func Version7JobCases() []Case { return expand(version7JobTable) }
-
-// RestrictedJobCases returns those for an ACL user that was written for 0.7.0. They change the default user.
+// RestrictedJobCases returns those for an ACL user who lacks the optional queue commands. They change the default user.
 func RestrictedJobCases() []Case { return expand(restrictedJobTable) }
-
-// OlderJobCases returns those for a cluster below feature version 7.
-func OlderJobCases() []Case { return expand(olderJobTable) }
 
 // SelectorJobCases returns those for an ACL user with selectors. They change the default user.
 func SelectorJobCases() []Case { return expand(selectorJobTable) }

@@ -49,7 +49,7 @@ export class Backends {
   private tick = 0;
   private nextDial = 0;
   private pauseTicks = 0;
-  /** 0 while none is known, as with earlier releases and Redis. */
+  /** 0 while none is known. */
   private firstProcess = 0;
   /** Whether another one has been seen too. */
   private balanced = false;

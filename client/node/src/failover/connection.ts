@@ -1,6 +1,6 @@
 import Denque from "denque";
 import { Command, Redis, type RedisOptions } from "ioredis";
-import { ReplyError } from "../errors";
+import { ReplyError, ServerTooOldError } from "../errors";
 import { splitAddress } from "../options";
 import { ignore, now } from "../time";
 import { type Arg, codeOf, fields, upper } from "./protocol";
@@ -12,7 +12,7 @@ const OUTAGE_CLOSE_WITHIN = 1000;
 /** A connection, as far as Backends needs to know it. */
 export interface Link {
   readonly address: string;
-  /** The server process that it has reached: undefined while it opens, and 0 for earlier releases and Redis. */
+  /** The server process that it has reached: undefined while it opens, and 0 if HELLO has failed. */
   process?: number;
   close(): void;
 }
@@ -22,6 +22,24 @@ export async function identify(redis: Redis): Promise<number> {
   const reply = await redis.call("HELLO").catch(ignore);
   const id: unknown = Array.isArray(reply) ? fields(reply).get("id") : (reply as { id?: unknown } | undefined)?.id;
   return Math.floor(Number(id) / IDS_PER_PROCESS) || 0;
+}
+
+/** Asks on each new connection of a client whether the server is recent enough, until one is. */
+export class ServerCheck {
+  private passed = false;
+
+  /**
+   * QUEUERESUME came with coordd 0.8.0. Without arguments it runs nothing, and its refusal says whether the server has
+   * it. Unlike INFO, that needs no permission, and does not depend on how far the node has replayed its log.
+   */
+  async run({ redis, address }: Connection): Promise<void> {
+    if (this.passed) return;
+    const refusal = await redis.call("QUEUERESUME").then(String, (error: Error) => error.message);
+    if (refusal.startsWith("ERR unknown command")) {
+      throw new ServerTooOldError(`${address}: the server is not coordd 0.8.0 or later; upgrade it`);
+    }
+    this.passed ||= refusal.startsWith("ERR wrong number of arguments");
+  }
 }
 
 export const isFull = (failure: Error): boolean => failure.message.includes("max number of clients");
@@ -37,6 +55,7 @@ export function dialOptions(options: RedisOptions): Omit<RedisOptions, "replyMap
 
 /** Whether a connection failed for a reason that would recur, such as a wrong password. */
 export function isPermanent(error: Error): boolean {
+  if (error instanceof ServerTooOldError) return true;
   return codeOf(error) !== "" && !/^(LOADING|CLUSTERDOWN|ERR max number of clients)/.test(error.message);
 }
 
@@ -70,6 +89,7 @@ export class Connection implements Link {
     readonly address: string,
     options: RedisOptions,
     private readonly onBroken: () => void = ignore,
+    private readonly check?: ServerCheck,
   ) {
     this.redis = new Redis({ ...options, ...splitAddress(address), lazyConnect: true, retryStrategy: null });
     this.redis.on("error", (error) => this.broke(error));
@@ -84,7 +104,7 @@ export class Connection implements Link {
       if (codeOf(error) !== "NOPERM") throw error;
     });
     // PING is first, so that it gets the greeting of a full node.
-    [, this.process] = await Promise.all([pinged, identify(this.redis)]);
+    [, this.process] = await Promise.all([pinged, identify(this.redis), this.check?.run(this)]);
     this.ready = !this.failure;
   }
 

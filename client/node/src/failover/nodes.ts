@@ -2,7 +2,7 @@ import { ClosedError, UnavailableError } from "../errors";
 import { joinAddress, type Settings, splitAddress } from "../options";
 import { controller, ignore, now, settlesWithin, sleep } from "../time";
 import { Backends } from "./backends";
-import { Connection, dialOptions, isFull, isPermanent, type Link } from "./connection";
+import { Connection, dialOptions, isFull, isPermanent, type Link, ServerCheck } from "./connection";
 import { type Arg, codeOf, fields } from "./protocol";
 import { Routes } from "./routes";
 
@@ -33,6 +33,7 @@ export class Nodes {
   outage?: Error;
   readonly dependents = new Set<Dependent>();
   readonly routes: Routes;
+  readonly serverCheck = new ServerCheck();
   private readonly closing = controller();
   readonly closed: AbortSignal = this.closing.signal;
   private readonly connections = new Map<string, Connection>();
@@ -215,7 +216,7 @@ export class Nodes {
     this.closed.throwIfAborted();
     let connection = this.connections.get(address);
     if (!connection || connection.failure) {
-      connection = new Connection(address, dialOptions(this.settings), () => this.suspect());
+      connection = new Connection(address, dialOptions(this.settings), () => this.suspect(), this.serverCheck);
       this.connections.set(address, connection);
     }
     return connection;

@@ -42,8 +42,6 @@ const CLUSTER_ERRORS = [
   /^TRYAGAIN (another attempt at this ONCE|the slot moved)/,
   /^UNKNOWN (the outcome |this write was applied)/,
 ];
-export const NO_ONCE =
-  /^(ERR (unknown command 'ONCE'|'once' |ONCE cannot wrap)|EXECABORT Transaction discarded because of: 'once' )/;
 
 export const upper = (arg: Arg): string => String(arg).toUpperCase();
 
@@ -78,11 +76,6 @@ export function blockTime(command: Arg[]): number {
 /** The first word of an error reply. Empty for anything else. */
 export function codeOf(reply: unknown): string {
   return reply instanceof ReplyError ? reply.message.split(" ", 1)[0] : "";
-}
-
-/** Whether reply is how an older cluster refuses a newer option. */
-export function isUnknownOption(reply: unknown): boolean {
-  return reply instanceof ReplyError && /^ERR (syntax error|wrong number of arguments)/.test(reply.message);
 }
 
 /** Like codeOf, but empty for an error that a script has made. */

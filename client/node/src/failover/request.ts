@@ -8,7 +8,6 @@ import {
   codeOf,
   IDEMPOTENT,
   maySpanGroups,
-  NO_ONCE,
   serverCode,
   snapshot,
   STATEFUL,
@@ -20,6 +19,8 @@ import type { Route } from "./route";
 
 // Replies that say only that this attempt did not run.
 const TEMPORARY = /^(BUSY|CLUSTERDOWN|LOADING|MOVED|TRYAGAIN|OOM ONCE|UNBLOCKED force unblock) /;
+// How a new cluster of coordd 0.8.0 refuses ONCE until all its members have answered.
+const ONCE_NOT_ENABLED = /^(ERR|EXECABORT Transaction discarded because of:) 'once' requires /;
 
 export interface RequestOptions {
   /** Whether it is sent with ONCE. */
@@ -85,7 +86,7 @@ export class Request {
 
   /** Whether the last attempt failed because the command can run only without ONCE. */
   get refusedOnce(): boolean {
-    return NO_ONCE.test(this.failure?.message ?? "");
+    return this.failure?.message.startsWith("ERR ONCE cannot wrap") ?? false;
   }
 
   /** Whether it would be wrong to repeat this after a later request has run. */
@@ -139,6 +140,8 @@ export class Request {
       this.wrap = this.mayHaveRun = false; // earlier attempts were refused too
     } else if (this.wrap && (this.refusedOnce || (this.idempotent && error.message.startsWith("OOM ONCE ")))) {
       this.wrap = false;
+    } else if (this.wrap && ONCE_NOT_ENABLED.test(error.message)) {
+      return; // it did not run, and is repeated
     } else if (code && (TEMPORARY.test(error.message) || (code === "UNBLOCKED" && this.name === "CHANGES"))) {
       this.mayHaveRun ||= this.name === "XREAD" && code !== "MOVED"; // it may have waited
     } else if (this.uncertain && (codeOf(reply) === "EXECABORT" || ["NOAUTH", "NOPERM", "STALE"].includes(code))) {

@@ -10,7 +10,6 @@ import { ATTEMPT_TIMEOUT, Leader, type Route } from "./route";
 export const MIN_TIME_LEFT = 1000;
 const REFRESH_AFTER = 1000;
 const MAX_AGE = 5000;
-const REFUSED_PAUSE = 60_000; // the node may be upgraded
 
 type RoutesReply = [epoch: number, slots: Buffer | null, leaders: ([Buffer, number, number] | null)[]];
 
@@ -70,7 +69,7 @@ export class Routes {
     const reply = await this.cluster.askCurrent(["ROUTES", this.epoch, "UNORDERED"]).catch(ignore);
     if (generation !== this.generation) return;
     const refusal = codeOf(reply);
-    this.refreshAt = now() + (refusal ? REFUSED_PAUSE : REFRESH_AFTER);
+    this.refreshAt = now() + REFRESH_AFTER;
     if (refusal === "NOPERM") this.enabled = false; // each refusal would be an entry in ACL LOG
     if (refusal) this.replaceLeaders([]);
     else if (Array.isArray(reply)) this.learn(reply as RoutesReply);

@@ -4,7 +4,6 @@ import { escapeControls, messageOf, stacksOf } from "../causes";
 import { NoLeaseError } from "../errors";
 import { Gate } from "../gate";
 import { Pusher } from "../pusher";
-import { Renewer } from "../renewer";
 import { onAbort } from "../time";
 import { Waiters } from "../waiters";
 import { Batches } from "./batches";
@@ -41,7 +40,6 @@ export class Sender {
   readonly waiters = new Waiters();
   readonly gate = new Gate();
   readonly pusher: Pusher = new Pusher(this);
-  readonly renewer: Renewer = new Renewer(this);
   readonly prefix: string;
 
   constructor(

@@ -145,7 +145,8 @@ export class Session implements Dependent {
   private connect(): Connection {
     const existing = this.connections.get(this.address);
     if (existing && !existing.failure) return existing;
-    const connection = new Connection(this.address, { ...dialOptions(this.nodes.settings), ...this.options });
+    const options = { ...dialOptions(this.nodes.settings), ...this.options };
+    const connection = new Connection(this.address, options, ignore, this.nodes.serverCheck);
     this.connections.set(this.address, connection);
     void connection.opened.then(() => {
       const { failure } = connection;
@@ -259,8 +260,6 @@ export class Session implements Dependent {
     } else if (reply instanceof Error) {
       const waitedAsAsked = request.block > 0 && !["BUSY", "CLUSTERDOWN"].includes(codeOf(reply));
       if (waitedAsAsked) request.since = Math.max(request.since, this.progressAt);
-      // A server without ONCE has left the transaction open.
-      if (request.options.queued && reply.message.startsWith("ERR unknown command")) request.connection?.close();
       request.fail(reply);
     } else if (!this.readTooEarly(request)) {
       for (const earlier of this.failed) if (!earlier.done && earlier.mustPrecede(request)) earlier.giveUp();

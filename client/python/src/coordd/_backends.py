@@ -68,7 +68,7 @@ class Backends:
     ) -> None:
         self._create, self._serves, self._disconnect, self._spawn = create, serves, disconnect, spawn
         self._tick = self._next_dial = self._pause_ticks = 0
-        self._first_process = 0  # while none is known, as with earlier releases and Redis
+        self._first_process = 0  # while none is known
         self._balanced = False  # another one has been seen too
         self._suspects: dict[Backend, _Suspect] = {}
         self._ordinary: _Probe | None = None

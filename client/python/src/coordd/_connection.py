@@ -65,7 +65,7 @@ class AsyncConnection(redis.asyncio.Connection):
     idle_list: list[Any]  # where it is kept between calls
     sent = False  # whether the last exchange may have reached the node
     following = False  # whether its node is probed while it is idle
-    process: int | None = None  # the server's; None while it opens, and 0 for earlier releases and Redis
+    process: int | None = None  # the server's; None while it opens, and 0 if HELLO is refused
     required_process = 0  # if set, nothing is sent to any other
     ip = ""  # of the node, once it is connected
     _scope: asyncio.Timeout | None = None

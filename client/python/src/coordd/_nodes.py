@@ -18,13 +18,16 @@ from ._config import Address, Config
 from ._connection import Connection
 from ._connections import Connections
 from ._log import log
-from ._protocol import Args, code_of, fields, is_full, text
-from .errors import ClosedError, UnavailableError
+from ._protocol import Args, code_of, fields, is_full, message_of, text
+from .errors import ClosedError, ServerTooOldError, UnavailableError
 
 T = TypeVar("T")
 
 # The first that the user may run is the probe. Each answer depends on the node's contact with a leader.
 _PROBES = (("ROLE",), ("LEASE", "INFO", "9007199254740991"), ("DBSIZE",))
+# It came with coordd 0.8.0. Without arguments it runs nothing, and its refusal says whether the server has it.
+# Unlike INFO, that needs no permission, and does not depend on how far the node has replayed its log.
+_VERSION_PROBE = ("QUEUERESUME",)
 _PROBE_EVERY = 0.2
 _SLOW_CALL = 0.05  # a node that answers sooner needs no probe
 _SUSPECT_AFTER = 0.4  # then the other nodes are probed too
@@ -59,6 +62,7 @@ class Nodes:
         self._monitor: asyncio.Task[None] | None = None
         self._suspect = asyncio.Event()
         self._first_probe = 0
+        self._server_checked = False  # a node was recent enough
         self._full_since: dict[Address, float] = {}  # when it began to refuse probes
         self._leaderless: set[Address] = set()  # by their answers to the last probe
         self.outage: redis.RedisError | None = None  # why the last probes found no node that can serve
@@ -176,6 +180,8 @@ class Nodes:
                 raise redis.ConnectionError("the client is closed")
             if watched and not self._used:
                 self.watch()
+            if not self._server_checked:
+                await self._check_server(conn, timeout)
             await conn.exchange(commands, replies, timeout)
             self.connections.redials.answered(conn.address)
         except BaseException as error:
@@ -186,6 +192,16 @@ class Nodes:
             raise
         finally:
             self.connections.busy.pop(conn, None)
+
+    async def _check_server(self, conn: Connection, timeout: float) -> None:
+        replies: list[Any] = []
+        try:
+            await conn.exchange([_VERSION_PROBE], replies, timeout)
+        finally:
+            conn.sent = False  # none of the caller's commands
+        if message_of(replies[0]).startswith("ERR unknown command"):
+            raise ServerTooOldError(f"{conn.address}: the server is not coordd 0.8.0 or later; upgrade it")
+        self._server_checked = True
 
     async def _first(self, ask: Callable[[Address], Coroutine[Any, Any, None]], addresses: list[Address]) -> Address:
         """Returns a node for which ask succeeds. The first address has a head start.

@@ -163,11 +163,6 @@ def is_full(failure: object) -> bool:
     return isinstance(failure, redis.ConnectionError) and "max number of clients" in str(failure)
 
 
-def is_unknown_option(reply: Any) -> bool:
-    """Whether reply is how an older cluster refuses a newer option."""
-    return message_of(reply).startswith(("ERR syntax error", "ERR wrong number of arguments"))
-
-
 def cluster_code(args: Args, reply: Any) -> str:
     """Like code_of, but empty for a script's own error."""
     message = message_of(reply)

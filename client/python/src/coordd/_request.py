@@ -10,12 +10,8 @@ from . import _protocol as protocol
 from ._protocol import Args, code_of, message_of
 from .errors import ClosedError, UnavailableError, UnknownOutcomeError
 
-_NO_ONCE = (
-    "ERR unknown command 'ONCE'",
-    "ERR 'once' ",
-    "EXECABORT Transaction discarded because of: 'once' ",
-    "ERR ONCE cannot wrap",
-)
+# How a new cluster of coordd 0.8.0 refuses ONCE until all its members have answered.
+_ONCE_NOT_ENABLED = "ERR 'once' requires ", "EXECABORT Transaction discarded because of: 'once' requires "
 
 
 @dataclasses.dataclass(slots=True)
@@ -92,7 +88,7 @@ class Request:
         elif (
             code in protocol.TEMPORARY
             or (code == "UNBLOCKED" and self.args[0] == "CHANGES")
-            or (self.wrap and message_of(reply).startswith("OOM ONCE "))
+            or (self.wrap and message_of(reply).startswith(("OOM ONCE ", *_ONCE_NOT_ENABLED)))
         ):
             self.fail(reply, may_have_run=False)
         elif code == "UNKNOWN":
@@ -108,7 +104,7 @@ class Request:
         message = message_of(reply)
         if message.startswith("CROSSSLOT"):
             return protocol.may_span_groups(self.args)
-        return message.startswith(_NO_ONCE) or (self.idempotent and message.startswith("OOM ONCE "))
+        return message.startswith("ERR ONCE cannot wrap") or (self.idempotent and message.startswith("OOM ONCE "))
 
 
 def keep_order(requests: list[Request]) -> None:

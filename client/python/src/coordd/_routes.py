@@ -23,7 +23,6 @@ _SLOTS = 16384
 _TIMEOUT = 3.0  # for ROUTES
 _REFRESH_AFTER = 1.0
 _MAX_AGE = 5.0
-_REFUSED_PAUSE = 60.0  # until an older cluster may have been upgraded
 _UNREACHABLE_PAUSE = 30.0
 
 
@@ -104,7 +103,7 @@ class Routes:
         except redis.RedisError as error:
             reply = error
         if code := code_of(reply):
-            pause = math.inf if code == "NOPERM" else _REFUSED_PAUSE  # each NOPERM is an entry in ACL LOG
+            pause = math.inf if code == "NOPERM" else _REFRESH_AFTER  # each NOPERM is an entry in ACL LOG
             self._replace(_Table())
         elif not isinstance(reply, Exception):
             epoch, slots, rows = reply

@@ -27,6 +27,7 @@ from ._request import Request, keep_order
 from ._routes import Routes
 from ._sessions import Session, Sessions
 from ._waiters import Waiters
+from .errors import ServerTooOldError
 
 _REPLY_TIMEOUT = 15.0  # above the server's request-timeout
 _MAX_CALLS = 64  # at a time on an event loop, and as many reserved; calls that block at the server do not count
@@ -48,7 +49,7 @@ class Sender:
         self._calls = asyncio.Semaphore(_MAX_CALLS)
         self._reserved_calls = asyncio.Semaphore(_MAX_CALLS)
         batches = Batches(self.nodes, lambda requests: self._repeat(requests, config.timeout, 0, True))
-        self.renewer = Renewer(self.nodes, batches, self.call_reserved)
+        self.renewer = Renewer(batches, self.call_reserved)
 
     @property
     def _timeout(self) -> float:
@@ -223,9 +224,9 @@ class Sender:
         try:
             conn = nodes.connections.take(address, nodes.blocking(), reserved)
             await nodes.exchange(conn, commands, replies, timeout)
-        except (redis.ConnectionError, redis.TimeoutError, redis.ResponseError) as error:  # the last, of AUTH or SELECT
+        except (redis.ConnectionError, redis.TimeoutError, redis.ResponseError, ServerTooOldError) as error:
             sent = conn is not None and conn.sent and not protocol.is_full(error)
-            final = not is_temporary(error)
+            final = not is_temporary(error)  # such as a refusal of AUTH or SELECT
             for request in _deliver(requests, replies):
                 if final and not request.may_have_run:
                     request.finish(error)

@@ -256,7 +256,7 @@ class Queue(_Named[aio.Queue]):
         self._on_failure = on_failure
 
     def push(self, *items: str | bytes) -> None:
-        """Adds items to the end of the queue. From feature version 8, that also makes the name a listed queue."""
+        """Adds items to the end of the queue. If the user may run QUEUEPUSH, that also lists the queue."""
         thread, queue = self._bind()
         thread.inline(queue.push(*items))
 
@@ -275,9 +275,9 @@ class Queue(_Named[aio.Queue]):
         """Has the servers push an item after delay seconds or at a time, and then every so many seconds.
 
         Returns the ID for unschedule. An ID that exists replaces its entry, but a repeating entry whose item and period
-        are unchanged keeps its next push. It needs feature version 3.
+        are unchanged keeps its next push.
 
-        From feature version 4, cron is an expression that replaces delay, at and every, in the zone tz or else UTC.
+        cron is an expression that replaces delay, at and every, in the zone tz or else UTC.
         skip_if_pending skips a repeat while the previous item is queued or reserved.
         """
         thread, queue = self._bind()

@@ -27,6 +27,10 @@ class UnknownOutcomeError(redis.RedisError):
     """
 
 
+class ServerTooOldError(redis.RedisError):
+    """The server must be upgraded to coordd 0.8.0 or later. The command did not run."""
+
+
 class ClosedError(redis.RedisError):
     """The client was closed."""
 
@@ -60,7 +64,7 @@ class NoLeaseError(LostError, redis.ResponseError):
 
 
 class PermanentError(Exception):
-    """A queue handler raises it to have its item dead-lettered at once. It needs feature version 7."""
+    """A queue handler raises it to have its item dead-lettered at once."""
 
 
 class RetryAfterError(Exception):
@@ -76,10 +80,7 @@ class RetryAfterError(Exception):
 
 
 class PostponeError(Exception):
-    """A queue handler raises it to put its item off for delay seconds, without using a try.
-
-    Below feature version 8 it is a failure with that delay, and uses a try.
-    """
+    """A queue handler raises it to put its item off for delay seconds, without using a try."""
 
     def __init__(self, delay: float | timedelta) -> None:
         self.delay = delay.total_seconds() if isinstance(delay, timedelta) else delay

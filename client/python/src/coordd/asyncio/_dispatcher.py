@@ -12,7 +12,7 @@ from .._pressure import is_pressure, wait_out
 from ..errors import UnavailableError, UnknownOutcomeError
 from ._item import Item
 from ._reserver import Reserve, Reserver
-from ._settling import HAND_BACK, Form, Settle, Settlement, Transition
+from ._settling import HAND_BACK, Settle, Settlement, Transition
 from ._source import Source
 
 _BLOCK_MS = 1000  # also how long an idle worker takes to stop
@@ -54,7 +54,7 @@ class Dispatcher:
         self._idle: list[Claim] = []
         self._waiting: asyncio.Task[None] | None = None  # serves the idle loops
 
-    def settle(self, item: Item, transition: Transition) -> "asyncio.Future[Form]":
+    def settle(self, item: Item, transition: Transition) -> "asyncio.Future[None]":
         """Ends a reservation. The result is done when that has succeeded or failed, and must not be cancelled."""
         settlement = Settlement(item, transition, self._loop.create_future())
         if not self._settlements:

@@ -11,8 +11,7 @@ from typing import Any, Generic, Protocol, Self, TypeVar
 import redis
 
 from .._log import log
-from .._protocol import GRACE, Duration, millis, seconds
-from .._renewer import Forms
+from .._protocol import GRACE, Args, Duration, millis, seconds
 from .._sender import Sender
 from ..errors import LostError, UnavailableError
 
@@ -106,7 +105,7 @@ class Held:
         self._attempts: set[asyncio.Task[bool]] = set()  # the unanswered renewals
         self._refused = False  # the server has answered a renewal with its loss
 
-    def _renewal(self) -> Forms:
+    def _renewal(self) -> Args:
         raise NotImplementedError
 
     async def _renew(self, early: bool = True) -> bool:

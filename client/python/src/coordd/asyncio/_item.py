@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from .._renewer import Forms
+from .._protocol import Args
 from ._held import Held
 from ._source import Source
 
@@ -35,9 +35,8 @@ class Item(Held):
         """A str with decode_responses, and otherwise bytes."""
         return self._sender.decode(self._value)
 
-    def _renewal(self) -> Forms:
-        command = "EXTEND", self._list, self.ticket, "PX", self._ttl_ms
-        return {5: command, 1: command}
+    def _renewal(self) -> Args:
+        return "EXTEND", self._list, self.ticket, "PX", self._ttl_ms
 
     async def _confirm(self) -> bool:
         """Starts renewing it. Returns False if it has expired."""

@@ -18,7 +18,7 @@ from .._sender import Sender
 from ..errors import CrashError, TimeLimitError
 from ._item import Item
 from ._overdue import conclude_overdue
-from ._settling import HAND_BACK, SUCCEED, Form, Transition, fail, postpone
+from ._settling import HAND_BACK, SUCCEED, Transition, fail, postpone
 from ._slices import SliceEndedError
 from ._source import Settings
 from ._suspect import Isolation
@@ -58,7 +58,7 @@ class Workplace:
     sender: Sender
     settings: Settings
     handlers: Handlers
-    settle: Callable[[Item, Transition], "asyncio.Future[Form]"]
+    settle: Callable[[Item, Transition], "asyncio.Future[None]"]
     is_stopped: Callable[[], bool]
     stopping: "asyncio.Future[None]"
     """Is done soon after is_stopped turns true."""
@@ -199,10 +199,10 @@ class Job:
         verdict = Verdict.of(error)
         retry_delay = settings.delay_after(item.tries) if verdict.delay is None else verdict.delay
         delay = max(retry_delay, item._ttl) if self._abandoned else retry_delay  # not to run beside this try
-        transition = fail(verdict, delay, settings.retry_first)
         if verdict.is_postponement:
-            transition = [postpone(delay, settings.retry_first), *transition]
+            transition = postpone(delay, settings.retry_first)
         else:
+            transition = fail(verdict, delay, settings.retry_first)
             self._log_failure(error, verdict)
         settling = place.settle(item, transition)
         if self._abandoned:
@@ -210,12 +210,7 @@ class Job:
         if not place.handlers.on_failure:
             claim_next()
         await self._wait_settled(settling)
-        if verdict.is_postponement:
-            was_refused = settling.done() and settling.result() is not transition[0]
-            if not was_refused:
-                return None
-            self._log_failure(error, verdict)
-        return error
+        return None if verdict.is_postponement else error
 
     def _log_failure(self, error: BaseException, verdict: Verdict) -> None:
         item = self._item

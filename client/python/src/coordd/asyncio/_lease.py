@@ -6,18 +6,12 @@ from collections.abc import Awaitable, Callable
 from typing import Any, Self
 
 from .._names import process_name
-from .._protocol import Duration, split_name, text
-from .._renewer import Forms
+from .._protocol import Args, Duration, split_name, text
 from .._request import Request
 from .._sender import Sender
 from ..errors import NoLeaseError
 from ._failure import failure_of
 from ._held import GONE, Releasable
-
-
-def lease_renewal(lease_id: str) -> Forms:
-    command = "LEASE", "RENEW", lease_id
-    return {5: command, 1: command}
 
 
 class Lease(Releasable):
@@ -47,8 +41,8 @@ class Lease(Releasable):
         await self._accept(sent, confirm)
         return self
 
-    def _renewal(self) -> Forms:
-        return lease_renewal(self.id)
+    def _renewal(self) -> Args:
+        return "LEASE", "RENEW", self.id
 
     async def _give_back(self) -> bool:
         return await self._sender.release("LEASE", "REVOKE", self.id)

@@ -14,8 +14,7 @@ import redis
 from .._connection import NoReplyError
 from .._leader import ATTEMPT_TIMEOUT, MIN_TIME_LEFT
 from .._pressure import is_pressure, wait_out
-from .._protocol import Args, Duration, fields, is_unknown_option, millis, seconds, split_name
-from .._renewer import COMMITTED, Forms
+from .._protocol import Args, Duration, fields, millis, seconds, split_name
 from .._request import Request
 from .._sender import Sender
 from .._sessions import Session
@@ -95,8 +94,6 @@ class Lock(Releasable):
             self._sender.sessions.put(session)
         if not acquired:
             raise HeldError(f"{self._what} is held by another owner")
-        if not self._mode:
-            self._sender.renewer.check(self._renewal())  # for EXCLUSIVE, before a renewal depends on it
         return self
 
     async def _acquire_in(self, session: Session, wait: float | None) -> bool:
@@ -176,7 +173,7 @@ class Lock(Releasable):
         abandoning.add_done_callback(lambda _: self._sender.sessions.put(session))
         await asyncio.wait([abandoning], timeout=_WITHDRAW_TIMEOUT)
 
-    async def _abandon(self, session: Session | None = None) -> None:
+    async def _abandon(self, session: Session) -> None:
         """Releases a grant whose reply was not read, unless others may share its owner. If that fails, it expires.
 
         In the session of an acquisition, UNLOCK also acknowledges its requests, which then never run.
@@ -185,20 +182,9 @@ class Lock(Releasable):
         with contextlib.suppress(redis.RedisError):
             await self._sender.release("UNLOCK", self.name, owner, session=session, route_key=self.name)
 
-    def _renewal(self) -> Forms:
-        lock = "LOCK", self.name, self.owner, self._ttl_ms
-        under_lease: Args = ("LEASE", "DO", self._lease.id) if self._lease else ()
-        forms: Forms = {5: (*lock, "TOKEN", self.token), 1: (*under_lease, *lock, *self._mode)}
-        if not self._mode:
-            forms[6] = (*forms[5], "EXCLUSIVE")
-        return forms
-
-    async def _renew(self, early: bool = True) -> bool:
-        reply = await self._sender.renewer.renew(self._renewal(), early)
-        held = reply in (self.token, COMMITTED)
-        if reply and not held:  # the oldest form found it free, so another owner may have held it
-            self._sender.nodes.spawn(self._abandon())
-        return held
+    def _renewal(self) -> Args:
+        by_token = "LOCK", self.name, self.owner, self._ttl_ms, "TOKEN", self.token
+        return by_token if self._mode else (*by_token, "EXCLUSIVE")
 
     async def _give_back(self) -> bool:
         if self._refused:  # after a downgrade, the owner and token are those of the shared hold
@@ -208,12 +194,7 @@ class Lock(Releasable):
             return await unlock()
         if self._lost:  # the owner may have acquired it again
             return False
-        try:
-            return await unlock("TOKEN", self.token)
-        except redis.ResponseError as error:
-            if not is_unknown_option(error):
-                raise
-        return await unlock()
+        return await unlock("TOKEN", self.token)
 
     async def fence(self, *command: Any) -> Any:
         """Runs a write under the token. If another owner has had the lock since, it is lost and raises FencedError."""

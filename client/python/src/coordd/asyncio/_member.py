@@ -18,7 +18,7 @@ from ..errors import ClosedError, LostError, NoLeaseError
 from ._failure import failure_of
 from ._heartbeat import Heartbeat
 from ._held import DEFAULT_TTL, GONE, clean_up
-from ._lease import Lease, lease_renewal
+from ._lease import Lease
 
 _NO_LEASE = "0"
 _MAX_LEASES_SEARCHED = 1000
@@ -43,7 +43,7 @@ class Member:
         # A lease of its own is renewed by the heartbeat. Unlike a Lease, it continues after a long outage.
         self._lease_id = lease.id if lease else ""
         self._down_ms = 0  # of the mark that it had when it left; -1 if that was permanent
-        self._mark_reason = b""  # empty if it had none, as below feature version 8
+        self._mark_reason = b""  # empty if it had none
         self._heartbeat: asyncio.Task[None] | None = None
         self._repairing = asyncio.Lock()  # heartbeats overlap, but only one may grant or add
         self._extended = False  # by the last heartbeat
@@ -122,9 +122,9 @@ class Member:
         return bool(reply or await self._extend_under(_NO_LEASE))
 
     async def _extend_under(self, lease_id: str) -> Any:
-        command = "PEXPIREMEMBER", self._pool, self._name, self._ttl_ms
+        command = "PEXPIREMEMBER", self._pool, self._name, self._ttl_ms, "LEASE", lease_id
         try:
-            return await self._sender.renewer.renew({6: (*command, "LEASE", lease_id), 1: command})
+            return await self._sender.renewer.renew(command)
         except redis.exceptions.NoPermissionError:
             return None
 
@@ -139,13 +139,14 @@ class Member:
         """A user without PTTL finds that out by setting the TTL, even if it is a successor's."""
         if (present := await self._present()) is not None:
             return not present
+        command = "PEXPIREMEMBER", self._pool, self._name, self._ttl_ms
         try:
-            return not await self._sender.renewer.renew({1: ("PEXPIREMEMBER", self._pool, self._name, self._ttl_ms)})
+            return not await self._sender.renewer.renew(command, early=False)
         except redis.exceptions.NoPermissionError:
             return False
 
     async def _renew_lease(self, lease_id: str) -> bool:
-        return bool(self._callers_lease or await self._sender.renewer.renew(lease_renewal(lease_id)))
+        return bool(self._callers_lease or await self._sender.renewer.renew(("LEASE", "RENEW", lease_id)))
 
     async def _beat(self) -> None:
         """Leaves a member that is in the pool as it is, with its weight and lease."""
@@ -235,7 +236,7 @@ class Member:
     async def _record_failure(self, reason: str) -> None:
         """The server records nothing while a successor is in the pool."""
         encoded = str(reason).encode(errors="backslashreplace")
-        with contextlib.suppress(redis.ResponseError):  # an older cluster, or an ACL, refuses it
+        with contextlib.suppress(redis.ResponseError):  # an ACL may refuse it
             await self._sender.call_reserved("POOLFAIL", self._pool, self._name, encoded)
 
     async def rejoin(self) -> None:
@@ -249,19 +250,13 @@ class Member:
         with contextlib.suppress(redis.exceptions.NoPermissionError):
             if info := fields(await self._sender.call("PICKINFO", self._pool)).get(self._name):
                 self._weight, self._down_ms = float(fields(info)["weight"]), fields(info)["up-in"]
-        if self._down_ms:
-            self._mark_reason = await self._read_mark_reason()
+            if self._down_ms:
+                marked = fields(await self._sender.call("PICKINFO", self._pool, "MARKED"))
+                self._mark_reason = fields(marked.get(self._name, [])).get("health-reason", b"")
         await self._revoke()
         with contextlib.suppress(redis.exceptions.NoPermissionError):  # then it expires
             if await self._present() is not False:
                 await self._remove_unless_replaced()
-
-    async def _read_mark_reason(self) -> bytes:
-        try:
-            marked = fields(await self._sender.call("PICKINFO", self._pool, "MARKED"))
-        except redis.ResponseError:  # below feature version 7
-            return b""
-        return bytes(fields(marked.get(self._name, [])).get("health-reason", b""))
 
     async def _revoke(self) -> None:
         if not self._callers_lease:
@@ -273,9 +268,6 @@ class Member:
         if holders is None:
             return  # it expires, unless a successor renews it
         if holders and holders != [self._lease_id]:
-            if not self._sender.renewer.accepts(6):
-                # The TTL may be this instance's, and end before the successor's next heartbeat.
-                await self._sender.call("PERSIST", self._pool, self._name)
             return
         try:
             await self._sender.call("SREM", self._pool, self._name)

@@ -7,7 +7,7 @@ from typing import Any
 import redis
 
 from .._log import log
-from .._refusals import lacks_command, lacks_option
+from .._refusals import denies_command
 from .._request import Request
 from ._item import Item
 
@@ -44,6 +44,6 @@ async def _attempt(item: Item, command: str, *args: Any) -> bool:
     try:
         return bool(await sender.result(Request((command, item._list, *args), idempotent=True)))
     except redis.RedisError as error:
-        if lacks_command(error) or lacks_option(error):
+        if denies_command(error):
             sender.refusals.add(command)
         return False

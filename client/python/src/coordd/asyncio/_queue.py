@@ -10,7 +10,7 @@ from typing import Any
 import redis
 
 from .._protocol import Duration, message_of, millis, text
-from .._refusals import lacks_command
+from .._refusals import denies_command
 from .._request import Request
 from .._sender import Sender
 from ._item import Item
@@ -51,7 +51,7 @@ class Queue(Source):
         self._on_failure = on_failure
 
     async def push(self, *items: str | bytes) -> None:
-        """Adds items to the end of the queue. From feature version 8, that also makes the name a listed queue."""
+        """Adds items to the end of the queue. If the user may run QUEUEPUSH, that also lists the queue."""
         size = sum(len(item) for item in items if isinstance(item, Sized))
         route_key = self._name if size <= _MAX_ROUTED_PUSH else None
         if self._sender.refusals.allows("QUEUEPUSH"):
@@ -59,7 +59,7 @@ class Queue(Source):
                 await self._sender.result(Request(("QUEUEPUSH", self._name, *items), route_key=route_key))
                 return
             except redis.ResponseError as error:
-                if lacks_command(error):
+                if denies_command(error):
                     self._sender.refusals.add("QUEUEPUSH")
                 elif not message_of(error).startswith("NOPERM"):  # an ACL selector may allow only LPUSH on this key
                     raise
@@ -80,9 +80,9 @@ class Queue(Source):
         """Has the servers push an item after delay seconds or at a time, and then every so many seconds.
 
         Returns the ID for unschedule. An ID that exists replaces its entry, but a repeating entry whose item and period
-        are unchanged keeps its next push. It needs feature version 3.
+        are unchanged keeps its next push.
 
-        From feature version 4, cron is an expression that replaces delay, at and every, in the zone tz or else UTC.
+        cron is an expression that replaces delay, at and every, in the zone tz or else UTC.
         skip_if_pending skips a repeat while the previous item is queued or reserved.
         """
         if cron is not None:

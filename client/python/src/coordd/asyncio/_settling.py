@@ -8,39 +8,37 @@ from typing import Any
 import redis
 
 from .._log import log
-from .._refusals import lacks_command, lacks_option
+from .._refusals import denies_command
 from .._request import Request
 from ._item import Item
 from ._verdict import Verdict
 
 Form = tuple[Any, ...]
-"""A command's name, and the options after the ticket. Only its keywords are of the type str."""
+"""A command's name, and the options after the ticket."""
 
 Transition = list[Form]
-"""The commands that can end a reservation, best first. The later ones are for a server that refuses the earlier."""
+"""The commands that can end a reservation, best first. A second is for a user who may not run the first."""
 
 SUCCEED: Transition = [("ACK",)]
-HAND_BACK: Transition = [("NACK", "UNTRIED"), ("NACK",)]
+HAND_BACK: Transition = [("NACK", "UNTRIED")]
 
 
 def fail(verdict: Verdict, delay: float, retry_first: bool) -> Transition:
     error = "ERROR", verdict.reason.encode(errors="backslashreplace")
-    plain = "NACK", "DELAY", _millis(delay)
-    nack = (*plain, *error) if retry_first else (*plain, *error, "BACK")
-    return [("DEADLETTER", *error), nack, plain] if verdict.is_permanent else [nack, plain]
+    nack = "NACK", "DELAY", _millis(delay), *error, *_position(retry_first)
+    return [("DEADLETTER", *error), nack] if verdict.is_permanent else [nack]
 
 
-def postpone(delay: float, retry_first: bool) -> Form:
-    nack = "NACK", "POSTPONE", _millis(delay)
-    return nack if retry_first else (*nack, "BACK")
+def postpone(delay: float, retry_first: bool) -> Transition:
+    return [("NACK", "POSTPONE", _millis(delay), *_position(retry_first))]
+
+
+def _position(retry_first: bool) -> tuple[str, ...]:
+    return () if retry_first else ("BACK",)
 
 
 def _millis(delay: float) -> int:
     return max(1, math.ceil(delay * 1000))
-
-
-def _feature(form: Form) -> str:
-    return " ".join(word for word in form if isinstance(word, str))
 
 
 @dataclasses.dataclass(slots=True)
@@ -49,16 +47,16 @@ class Settlement:
 
     item: Item
     transition: Transition  # without the forms that were refused
-    done: "asyncio.Future[Form]"  # with the form that was sent last
+    done: "asyncio.Future[None]"
 
     def skip_refused(self) -> None:
-        """Leaves out the forms that the cluster has refused lately."""
-        while len(self.transition) > 1 and not self.item._sender.refusals.allows(_feature(self.transition[0])):
+        """Leaves out a command that the user was denied lately."""
+        if len(self.transition) > 1 and not self.item._sender.refusals.allows(self.transition[0][0]):
             self.transition = self.transition[1:]
 
     def finish(self) -> None:
         self.item._end(lost=False)
-        self.done.set_result(self.transition[0])
+        self.done.set_result(None)
 
 
 class Settle:
@@ -79,13 +77,12 @@ class Settle:
         return [cls(acks), *others] if acks else others
 
     def conclude(self) -> Settlement | None:
-        """Finishes the settlements, or returns one that the server has refused and that has an older form."""
+        """Finishes the settlements, or returns one whose DEADLETTER the server has refused."""
         first, reply = self._settlements[0], self.request.reply
         if isinstance(reply, redis.ResponseError) and len(first.transition) > 1:
-            if self.request.args[0] == "DEADLETTER":
-                log.warning("an item in %r is retried, not dead-lettered: %s", first.item._list, reply)
-            if lacks_command(reply) or lacks_option(reply):
-                first.item._sender.refusals.add(_feature(first.transition[0]))
+            log.warning("an item in %r is retried, not dead-lettered: %s", first.item._list, reply)
+            if denies_command(reply):
+                first.item._sender.refusals.add("DEADLETTER")
             first.transition = first.transition[1:]
             return first
         if self.request.done:  # otherwise the client was closed

@@ -59,7 +59,7 @@ class Isolation:
             except UnavailableError:
                 continue
             except redis.RedisError:
-                pass  # below feature version 8, a suspect that hangs must not stop the others either
+                pass  # a suspect that hangs must not stop the others even then
             break
         self._gate.open(self._closed)
 
