@@ -43,7 +43,7 @@ func runBackup(cmd *cobra.Command, opts *remote.Options, path string) error {
 	if f, ok := out.(*os.File); ok && path == stdio && term.IsTerminal(int(f.Fd())) {
 		return usagef(cmd, "refusing to write a backup to a terminal")
 	}
-	conn, err := opts.Dial(cmd.Context())
+	conn, err := opts.DialAnyVersion(cmd.Context())
 	if err != nil {
 		return err
 	}

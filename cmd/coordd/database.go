@@ -2,10 +2,8 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -59,16 +57,5 @@ func (db *database) report(cmd *cobra.Command, done outcome) error {
 		return remote.WriteJSON(cmd.OutOrStdout(), done.counts)
 	}
 	_, err := fmt.Fprintln(cmd.OutOrStdout(), done.text)
-	return err
-}
-
-// explainOldCluster adds the cause to the refusal of a command or option that the cluster does not have yet.
-// version is the feature version that has it.
-func explainOldCluster(err error, version int) error {
-	reply, ok := errors.AsType[*remote.ReplyError](err)
-	lacksOption := ok && (strings.HasPrefix(reply.Reply, "ERR syntax error") || strings.HasPrefix(reply.Reply, "ERR wrong number of arguments"))
-	if lacksOption || errors.Is(err, remote.ErrUnknownCommand) {
-		return fmt.Errorf("this needs feature version %d, and coordd status shows the cluster's: %w", version, err)
-	}
 	return err
 }

@@ -91,7 +91,7 @@ func (l listing) attach(cmd *cobra.Command, db *database) {
 			return l.fetch(conn, args, *match, *limit)
 		})
 		if err != nil {
-			return explainOldCluster(err, 7)
+			return err
 		}
 		write := l.writeTable
 		if db.JSON {

@@ -41,7 +41,7 @@ func freeLockCommand(db *database) *cobra.Command {
 				return err
 			}
 		}
-		return explainOldCluster(freeLock(cmd, db, lock, holder), 5)
+		return freeLock(cmd, db, lock, holder)
 	}
 	return cmd
 }

@@ -56,7 +56,7 @@ func poolAction(db *database, use, short, long string, act func(send poolSender,
 		defer session.Close()
 		result, err := act(func(args ...any) (any, error) {
 			reply, err := session.Do(cmd.Context(), args...).Result()
-			return reply, explainOldCluster(session.Explain(err), 7)
+			return reply, session.Explain(err)
 		}, args)
 		if err != nil {
 			return err

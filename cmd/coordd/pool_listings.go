@@ -17,18 +17,17 @@ const absentTTL = -2
 const poolListHelp = `A set or sorted set is a pool once it has had a counted pick, a mark, a drain, a
 reported failure, a registration or POOLDECLARE, or if its name starts with the node's
 dns-prefix. It stays listed until it has no members, records or drains; see also
-"coordd pool retire". Below feature version 8, any set with member TTLs is listed too.
+"coordd pool retire".
 
-UP counts the members that can be picked. From feature version 8, a drained member
-also counts as DOWN, FAILED or EXPIRED if it is. Failed and expired members have left
-their pool, and stay listed for a day or until they are back.`
+UP counts the members that can be picked. A drained member also counts as DOWN,
+FAILED or EXPIRED if it is. Failed and expired members have left their pool, and stay
+listed for a day or until they are back.`
 
 const poolShowHelp = `A member is up, down (marked by PICKMARK), drained (by "coordd pool drain" or a
 weight of 0), failed or expired. SINCE and REASON explain that STATE.
 
 HEALTH disregards a drain, and has its own time and reason if it differs from the
-state. It is "absent" if nothing but a drain is known. Below feature version 8, the
-health of a drained member is not known.
+state. It is "absent" if nothing but a drain is known.
 
 A member that is not in the pool has no WEIGHT. OPEN counts the tickets of PICK LEAST
 and BOUND; other picks have none.`
@@ -58,22 +57,12 @@ func poolListCommand(db *database) *cobra.Command {
 			return cmp.Or(cmp.Compare(min(a.Number("up"), 1), min(b.Number("up"), 1)), cmp.Compare(a.Text("name"), b.Text("name")))
 		},
 		columns: []remote.Column{
-			column("POOL", remote.TextCell("name")), column("UP", remote.IntCell("up")), column("DOWN", healthCountCell("down")),
-			column("DRAINED", remote.IntCell("drained")), column("FAILED", healthCountCell("failed")), column("EXPIRED", healthCountCell("expired")),
+			column("POOL", remote.TextCell("name")), column("UP", remote.IntCell("up")), column("DOWN", remote.IntCell("health-down")),
+			column("DRAINED", remote.IntCell("drained")), column("FAILED", remote.IntCell("health-failed")), column("EXPIRED", remote.IntCell("health-expired")),
 		},
 	}.command(db)
 	cmd.Flags().BoolVar(&all, "all", false, "list every set and sorted set")
 	return cmd
-}
-
-// healthCountCell leaves drained members out below feature version 8.
-func healthCountCell(health string) func(remote.Row) string {
-	return func(r remote.Row) string {
-		if r.Has("health-" + health) {
-			return remote.IntCell("health-" + health)(r)
-		}
-		return remote.IntCell(health)(r)
-	}
 }
 
 // healthCell adds the time and reason if SINCE and REASON show those of a drain.

@@ -16,9 +16,7 @@ have left the pool. A "coordd register" whose check still fails reports it again
 
 const retireHelp = `It deletes the pool's drains and records, so that it is no longer listed and raises
 no alert. If the pool still has members, it asks for confirmation and deletes them too.
-Stop their registrations first, or they add themselves again.
-
-This needs feature version 8.`
+Stop their registrations first, or they add themselves again.`
 
 func forgetCommand(db *database) *cobra.Command {
 	return poolAction(db, "forget POOL MEMBER", "Remove an absent member from the listings", forgetHelp, forgetMember)
@@ -61,7 +59,7 @@ func retireCommand(db *database) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		done, err := retirePool(cmd, db, args[0], *yes)
 		if err != nil {
-			return explainOldCluster(err, 8)
+			return err
 		}
 		return db.report(cmd, done)
 	}

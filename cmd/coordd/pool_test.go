@@ -44,20 +44,15 @@ func TestPoolSubcommands(t *testing.T) {
 
 func TestPoolListingsShowHealthBesideADrain(t *testing.T) {
 	const since = ` since 20\d\d-\S+`
-	for version, c := range map[string]struct{ counts, down, failed string }{
-		"7": {`0 +0 +2 +0 +0`, `-`, `-`},
-		"8": {`0 +1 +2 +1 +0`, `down` + since, `failed` + since + `: status 503`},
-	} {
-		r := newCLIRig(t, "pool", map[string]string{"max-feature-version": version})
-		r.do("SADD", "web", "a")
-		r.do("PICKMARK", "web", "a", "DOWN")
-		r.do("POOLFAIL", "web", "b", "status 503")
-		r.expect("show web", "", `\na +down .* down\nb +failed .* status 503 +failed\n$`)
-		r.do("POOLDRAIN", "web", "a", "REASON", "deploy")
-		r.do("POOLDRAIN", "web", "b", "REASON", "deploy")
-		r.expect("list", "", `\nweb +`+c.counts+`\n$`)
-		r.expect("show web", "", `\na +drained .* deploy +`+c.down+`\nb +drained .* deploy +`+c.failed+`\n$`)
-	}
+	r := newCLIRig(t, "pool", nil)
+	r.do("SADD", "web", "a")
+	r.do("PICKMARK", "web", "a", "DOWN")
+	r.do("POOLFAIL", "web", "b", "status 503")
+	r.expect("show web", "", `\na +down .* down\nb +failed .* status 503 +failed\n$`)
+	r.do("POOLDRAIN", "web", "a", "REASON", "deploy")
+	r.do("POOLDRAIN", "web", "b", "REASON", "deploy")
+	r.expect("list", "", `\nweb +0 +1 +2 +1 +0\n$`)
+	r.expect("show web", "", `\na +drained .* deploy +down`+since+`\nb +drained .* deploy +failed`+since+`: status 503\n$`)
 }
 
 func TestPoolForgetAndRetire(t *testing.T) {
@@ -96,12 +91,6 @@ func TestPoolForgetAndRetire(t *testing.T) {
 	} {
 		r.expect(step[0], step[1], step[2])
 	}
-
-	r = newCLIRig(t, "pool", map[string]string{"max-feature-version": "7"})
-	r.do("SADD", "web", "a")
-	r.do("POOLDRAIN", "web", "a")
-	r.expect("retire web --yes", "", `^exit 1: .*feature version 8`)
-	r.expect("show web", "", `\na +drained +1 `)
 }
 
 func TestLocksListing(t *testing.T) {
@@ -118,11 +107,4 @@ func TestLocksListing(t *testing.T) {
 	r.expect("", "", `^LOCK .* WAITING\nreport +exclusive +host:1`+held+`1: host:2\ncatalog +shared \(2\) +r1`+held+`-\ncatalog +shared \(2\) +r2`+held+`-\n$`)
 	r.expect("--match rep* --json", "", `(?s)"holders": \[\s*\{\s*"age": \d+,\s*"owner": "host:1".*"waiters": \[\s*"host:2"\s*\]`)
 	r.expect("report", "", `^exit 2: unexpected argument`)
-}
-
-func TestPoolAndLocksNameTheFeatureVersion(t *testing.T) {
-	r := newCLIRig(t, "", map[string]string{"max-feature-version": "6"})
-	for _, line := range []string{"pool list", "pool show web", "pool drain web a", "pool undrain web a", "pool convert web", "pool forget web a", "locks"} {
-		r.expect(line, "", `^exit 1: .* feature version 7`)
-	}
 }

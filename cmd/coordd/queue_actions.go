@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -15,8 +14,7 @@ A delayed job keeps its tries. A reserved job is taken from its worker without
 using a try; if that worker is alive, the job may run twice.`
 
 const discardHelp = `It asks for confirmation first. Their failures stay listed. The worker of a
-reserved job finds it lost at its next renewal. Discarding a reserved job needs
-feature version 8.
+reserved job finds it lost at its next renewal.
 
 Name a ready job by --ready and --item, and a schedule by --schedule.`
 
@@ -62,9 +60,9 @@ func (a queueAction) command(db *database) *cobra.Command {
 			return err
 		}
 		if s.isAll() {
-			return explainOldCluster(a.takeAll(cmd, db, s), 7)
+			return a.takeAll(cmd, db, s)
 		}
-		return explainOldCluster(a.takeOne(cmd, db, s), 7)
+		return a.takeOne(cmd, db, s)
 	}
 	return cmd
 }
@@ -108,12 +106,8 @@ func (a queueAction) takeOne(cmd *cobra.Command, db *database, s jobSelection) e
 // explainMiss says why no call has found the selected job.
 func (a queueAction) explainMiss(s jobSelection, what string, refusal error) error {
 	queue := remote.Printable(s.queue)
-	reply, isRefused := errors.AsType[*remote.ReplyError](refusal)
 	switch {
-	case isRefused && strings.HasPrefix(reply.Reply, "ERR expected DELAYED"): // how feature version 7 refuses RESERVED
-		return fmt.Errorf("%s has no delayed or dead job with the ticket %s; a reserved one needs feature version 8, or the command ACK%s",
-			queue, s.ticket, a.scheduleHint())
-	case isRefused:
+	case refusal != nil:
 		return refusal
 	case s.ticket != "":
 		return fmt.Errorf("%s has no %s%s", queue, what, a.scheduleHint())

@@ -15,7 +15,7 @@ const queueListHelp = `LAST ASKED is the time since a worker asked for a job. A 
 week after its last use, and while it is paused.
 
 FINISHED, FAILED and DEAD-LETTERED are totals for as long as the queue has been
-listed; FAILED counts tries. They need feature version 8.`
+listed; FAILED counts tries.`
 
 const queueFailuresHelp = `Each failed try is a row, also if the job has succeeded since. A queue keeps up to
 1,000 for a week, with the first 256 bytes of each payload, or fewer if there is
@@ -36,7 +36,7 @@ func queueListings() []listing {
 			column("QUEUE", remote.TextCell("name")), column("READY", remote.IntCell("ready")), column("RESERVED", remote.IntCell("reserved")),
 			column("DELAYED", remote.IntCell("delayed")), column("SCHEDULED", remote.IntCell("scheduled")), column("DEAD", remote.IntCell("dead")),
 			column("LAST ASKED", remote.DurationCell("idle")), column("PAUSED", pausedCell),
-			column("FINISHED", totalCell("finished")), column("FAILED", totalCell("failed")), column("DEAD-LETTERED", totalCell("dead-lettered")),
+			column("FINISHED", remote.IntCell("finished")), column("FAILED", remote.IntCell("failed")), column("DEAD-LETTERED", remote.IntCell("dead-lettered")),
 		},
 	}, {
 		use: "ready QUEUE", short: "List the ready jobs, the next one first",
@@ -103,16 +103,6 @@ func pausedCell(r remote.Row) string {
 		return "yes"
 	}
 	return "no"
-}
-
-// totalCell is empty below feature version 8.
-func totalCell(name string) func(remote.Row) string {
-	return func(r remote.Row) string {
-		if !r.Has(name) {
-			return ""
-		}
-		return remote.IntCell(name)(r)
-	}
 }
 
 func failureColumns() []remote.Column {

@@ -12,8 +12,7 @@ import (
 const pauseHelp = `A paused queue accepts jobs, but gives none to its workers, and raises no alert
 for missing workers. Jobs that are running go on.
 
-The queue must be one that "coordd queue list" shows, or have ready jobs. This
-needs feature version 8.`
+The queue must be one that "coordd queue list" shows, or have ready jobs.`
 
 // pauseAction is coordd queue pause or resume.
 type pauseAction struct {
@@ -38,7 +37,7 @@ func (a pauseAction) command(db *database) *cobra.Command {
 		Use: a.name + " QUEUE", Short: a.short, Long: a.short + ".\n\n" + pauseHelp,
 		Args: checkOperands, ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return explainOldCluster(a.run(cmd, db, args[0]), 8)
+			return a.run(cmd, db, args[0])
 		},
 	}
 }

@@ -211,21 +211,3 @@ func TestQueuePauseAndResume(t *testing.T) {
 		r.expect(step[0], "", step[1])
 	}
 }
-
-func TestQueueAtFeatureVersion7(t *testing.T) {
-	r := newCLIRig(t, "queue", map[string]string{"max-feature-version": "7"})
-	reserved, dead := r.reserve("a"), r.reserve("b")
-	r.do("DEADLETTER", "mail", dead)
-	r.expect("list", "", `\nmail .* no +- +- +-\n$`)
-	r.expect("pause mail", "", `^exit 1: .* feature version 8`)
-	r.expect(fmt.Sprint("discard mail --yes ", dead), "", `^discarded 1 `)
-	r.expect(fmt.Sprint("discard mail --yes ", reserved), "", `^exit 1: .* needs feature version 8, or the command ACK`)
-	r.expect(fmt.Sprint("retry mail ", reserved), "", `^retried 1 `)
-}
-
-func TestQueueNamesTheFeatureVersion(t *testing.T) {
-	r := newCLIRig(t, "queue", map[string]string{"max-feature-version": "6"})
-	for _, line := range []string{"list", "dead mail", "retry mail 1"} {
-		r.expect(line, "", `^exit 1: .* feature version 7`)
-	}
-}

@@ -58,7 +58,7 @@ func formatCrossSlot(counts []reshardplan.CrossSlot) string {
 		}
 		b.WriteByte('\n')
 	}
-	b.WriteString("On a cluster port, with --redirect yes and below feature version 3, keys that are used together\n" +
+	b.WriteString("On a cluster port and with --redirect yes, keys that are used together\n" +
 		"need a common {hash tag}. On every connection, send LOCKSCAN and its like, FLUSHDB and its like, and\n" +
 		"LEASE commands other than DO outside MULTI and scripts.\n")
 	return b.String() + limits

@@ -45,7 +45,7 @@ func statusCommand() *cobra.Command {
 }
 
 func runStatus(ctx context.Context, opts *remote.Options, stdout io.Writer) error {
-	conn, err := opts.Dial(ctx)
+	conn, err := opts.DialAnyVersion(ctx)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return fmt.Errorf("the node is not running, or is still waiting to form or join a cluster: %w", err)
 	}
@@ -54,12 +54,6 @@ func runStatus(ctx context.Context, opts *remote.Options, stdout io.Writer) erro
 	}
 	defer conn.Close()
 	report, err := fetchStatus(conn)
-	if errors.Is(err, remote.ErrUnknownCommand) {
-		if newer := upgradedNode(conn); newer != nil {
-			conn = newer
-			report, err = fetchStatus(conn)
-		}
-	}
 	if err == nil {
 		report, err = awaitElections(conn, report)
 	}
@@ -97,25 +91,6 @@ func fetchStatus(conn *remote.Conn) (report health.Report, err error) {
 		return report, fmt.Errorf("%s sent an invalid status report: %w", conn.Addr, err)
 	}
 	return report, nil
-}
-
-// upgradedNode returns a member that runs another version than conn's node, or nil.
-func upgradedNode(conn *remote.Conn) *remote.Conn {
-	reply, err := conn.ClusterNodes()
-	if err != nil {
-		return nil
-	}
-	for line := range strings.Lines(reply.Str) {
-		fields := strings.Fields(line) // ID HOST:PORT@PEER-PORT FLAGS ...
-		if len(fields) < 3 || strings.Contains(fields[2], "fail") {
-			continue
-		}
-		addr, _, _ := strings.Cut(fields[1], "@")
-		if other, err := conn.Node(addr); err == nil && other.Info["coordd_version"] != conn.Info["coordd_version"] {
-			return other
-		}
-	}
-	return nil
 }
 
 func printStatus(stdout io.Writer, r health.Report) error {

@@ -3,6 +3,9 @@ package upgrade
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -71,6 +74,7 @@ func TestGoClientWithReleases(t *testing.T) {
 				want = client.ErrServerTooOld
 			}
 			useClients(t, n, want, plain, clustered)
+			useCommandLine(t, current, n, want)
 			n.Stop(t)
 			n.Binary = current
 			n.Start(t)
@@ -78,6 +82,21 @@ func TestGoClientWithReleases(t *testing.T) {
 			c.WaitUpgraded(t)
 			useClients(t, n, nil, plain, clustered)
 		})
+	}
+}
+
+// useCommandLine expects one result of a command with a session, a listing and an export.
+func useCommandLine(t *testing.T, binary string, n *cluster.Node, want error) {
+	t.Helper()
+	for _, line := range []string{"lock door -- true", "queue list", "export " + filepath.Join(t.TempDir(), "dump.rdb")} {
+		spec := cluster.Spec{Path: binary, Args: strings.Fields(line), Env: []string{"COORDD_ADDR=redis://app:secret@" + n.Addr, "PATH=" + os.Getenv("PATH")}}
+		_, diag, code, err := cluster.Run(spec, "", time.Minute)
+		switch {
+		case err != nil:
+			t.Fatal(err)
+		case want == nil && code != 0, want != nil && !strings.Contains(diag, want.Error()):
+			t.Errorf("coordd %s: exit status %d, want %v:\n%s", line, code, want, diag)
+		}
 	}
 }
 

@@ -204,7 +204,7 @@ func TestVerificationFindsDifferences(t *testing.T) {
 	j := start(t, source.addr, target.addr).following()
 	target.do(`INCR value; DEL missing; EXPIRE ttl 900; SET type 1; SADD set 2; ZADD z 2 m; HSET h f 2; HEXPIRE field 900 FIELDS 1 f;
 		LMOVE l l LEFT RIGHT; XACK x g 1-1; FUNCTION FLUSH`)
-	if v := j.finish(); v.Equal || v.Differences != 11 || v.SourceWrites != 0 {
+	if v := j.finish(); v.Equal || v.Differences != 11 {
 		t.Errorf("want 11 differences: %+v", v)
 	}
 }

@@ -63,9 +63,9 @@ func TestInterruptedFunctionDeleteIsRepeated(t *testing.T) {
 func TestUnsupportedLibrariesAreSkipped(t *testing.T) {
 	t.Parallel()
 	source := node{t, redistest.Start(t, redistest.Valkey9, "--repl-diskless-sync-delay", "0")}
-	target := node{t, servertest.Start(t, servertest.WithSetting("max-feature-version", "6")).Addr()}
-	forValkey := func(name string) string { return strings.Replace(library(name), "redis.", "server.", 1) }
-	source.do(library("kept") + ";" + forValkey("early"))
+	target := node{t, servertest.Start(t, servertest.WithSetting("request-max-memory", "1mb")).Addr()}
+	tooLarge := func(name string) string { return library(name) + "--" + strings.Repeat("x", 2<<20) }
+	source.do(library("kept") + ";" + tooLarge("early"))
 	start(t, source.addr, target.addr).wantError("nothing was written")
 
 	var notices strings.Builder
@@ -73,7 +73,7 @@ func TestUnsupportedLibrariesAreSkipped(t *testing.T) {
 		c.Options.SkipUnsupported = true
 		c.Notice = func(text string) { notices.WriteString(text) }
 	}).following()
-	source.do(forValkey("late") + ";" + library("new"))
+	source.do(tooLarge("late") + ";" + library("new"))
 	j.wantEqual()
 	target.want("FCALL new 0", "1")
 	if j.result.Functions != 2 {

@@ -20,14 +20,13 @@ const (
 
 // Verification is the result of comparing both sides at cut-over.
 type Verification struct {
-	Equal        bool     `json:"equal"`
-	Keys         int64    `json:"keys"`
-	Functions    int      `json:"functions"`
-	Differences  int64    `json:"differences"`
-	Examples     []string `json:"examples,omitempty"`
-	SourceWrites int64    `json:"source_writes"` // always 0: a write makes the import follow again
-	SkippedKeys  int      `json:"skipped_keys"`
-	OtherKeys    int64    `json:"other_keys"` // in coordd, but not from this import
+	Equal       bool     `json:"equal"`
+	Keys        int64    `json:"keys"`
+	Functions   int      `json:"functions"`
+	Differences int64    `json:"differences"`
+	Examples    []string `json:"examples,omitempty"`
+	SkippedKeys int      `json:"skipped_keys"`
+	OtherKeys   int64    `json:"other_keys"` // in coordd, but not from this import
 }
 
 func (v *Verification) differs(subject any, how string) {

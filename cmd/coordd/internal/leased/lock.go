@@ -179,9 +179,6 @@ func (l *Lock) finish(h *hold) {
 	send := func(args ...any) {
 		l.release("lock "+remote.Printable(l.Name), func(ctx context.Context) error {
 			err := h.feed.Session.Do(ctx, args...).Err()
-			if len(args) > 4 && err != nil && strings.HasPrefix(err.Error(), "ERR syntax error") { // before feature version 5
-				err = h.feed.Session.Do(ctx, args[:4]...).Err()
-			}
 			if !errors.Is(err, remote.ErrNull) {
 				return err
 			}

@@ -36,8 +36,8 @@ func ParseCapacity(info map[string]string) Capacity {
 		steps:   cmp.Or(number("request_max_steps"), commands.DefaultMaxSteps),
 		free:    -1,
 	}
-	if len(info) > 0 {
-		c.feature = min(c.feature, cmp.Or(number("feature_version"), store.FeatureV1))
+	if version := number("feature_version"); version > 0 {
+		c.feature = min(c.feature, max(version, store.FeatureV8)) // a node reports less until it has replayed its log
 	}
 	if limit := number("maxmemory"); limit > 0 {
 		c.free = max(0, limit-number("used_memory"))
@@ -77,19 +77,6 @@ func (c Capacity) try(args []string) string {
 // TryLibrary predicts FUNCTION LOAD in a cluster that has no libraries. It returns the names of
 // the library's functions, or why it cannot be loaded.
 func (c Capacity) TryLibrary(source string) (functions []string, refusal string) {
-	functions, refusal = c.loadLocally(source)
-	if refusal == "" || c.feature == store.LatestFeatureVersion {
-		return functions, refusal
-	}
-	raised := c
-	raised.feature = store.LatestFeatureVersion
-	if _, again := raised.loadLocally(source); again == "" {
-		return nil, fmt.Sprintf("it needs a higher feature version than the cluster's %d: %s", c.feature, refusal)
-	}
-	return nil, refusal
-}
-
-func (c Capacity) loadLocally(source string) (functions []string, refusal string) {
 	switch {
 	case len(source) > maxElementBytes:
 		return nil, "it is over 59 MB"
@@ -131,23 +118,15 @@ func (c Capacity) newTrial() *trial {
 
 func (t *trial) limit(limits commands.RequestLimits) {
 	t.budget = limits.Budget
-	if t.engine.FeatureVersion() >= store.FeatureV4 {
-		t.apply(limits.Command()...)
-	}
+	t.apply(limits.Command()...)
 }
 
 // apply runs a write as the log entry that a node would propose.
 func (t *trial) apply(args ...string) resp.Reply {
-	var entry []byte
-	batched := t.engine.FeatureVersion() >= store.FeatureV3
-	if batched {
-		entry = commands.BatchHeader{Budget: t.budget}.Append(nil)
-	}
+	entry := commands.BatchHeader{Budget: t.budget}.Append(nil)
 	t.index++
 	replies := t.engine.Apply(t.index, time.Now().UnixMilli(), [][]byte{commands.EncodeCommand(entry, 0, args)})
-	if batched {
-		_, replies = commands.CutBatchReplies(nil, replies[0])
-	}
+	_, replies = commands.CutBatchReplies(nil, replies[0])
 	return asRESP2(replies[0])
 }
 

@@ -105,10 +105,6 @@ func libraryCases() []dryRunCase {
 	broken, skip := libraryOf("broken", "b", "local x = nosuch"), Options{SkipUnsupported: true}
 	return []dryRunCase{
 		{name: "Valkey's names", file: fileOf(small, valkeyLibrary)},
-		{name: "Valkey's names too early", settings: "max-feature-version 6", file: fileOf(small, valkeyLibrary),
-			want: `library "valkey": it needs a higher feature version than the cluster's 6`},
-		{name: "Valkey's names skipped", settings: "max-feature-version 6", file: fileOf(small, valkeyLibrary, library(1)), opts: skip,
-			warning: `skipped, unsupported function library "valkey"`},
 		{name: "failing library", file: fileOf(small, broken), want: `library "broken": ERR Error registering functions`},
 		{name: "failing library skipped", file: fileOf(small, broken, library(1)), opts: skip, warning: `library "broken"`},
 		{name: "many functions", file: fileOf(small, libraryOf("a", "f", "for i = 1, 500 do redis.register_function('f' .. i, function() end) end"))},
@@ -152,7 +148,6 @@ func keyCases() []dryRunCase {
 		{name: "string of many budgets", settings: "request-max-memory 16mb", file: fileOf(textOf(80 << 20))},
 		{name: "largest RESTORE", settings: "request-max-memory 16mb", file: fileOf(setOf(34_000))},
 		{name: "stream that XSETID refuses", file: fileOf(streamOf(20_000, 30_000)), want: "last ID is below a deleted one"},
-		{name: "stream at feature version 1", settings: "max-feature-version 1", file: fileOf(streamOf(20_000, 0), library(1))},
 	}
 }
 
@@ -209,7 +204,7 @@ func TestTryLibraryAgreesWithFunctionLoad(t *testing.T) {
 		libraryOf("complex", "f", "local x = 0 "+strings.Repeat("x = x + 1 ", 30_000)),
 		libraryOf("long", "f", "--"+textOf(3<<19).Text),
 	}
-	for _, settings := range []string{"", "request-max-memory 1mb", "request-max-steps 1000000", "max-feature-version 1", "max-feature-version 2", "max-feature-version 6"} {
+	for _, settings := range []string{"", "request-max-memory 1mb", "request-max-steps 1000000", "max-feature-version 8"} {
 		cluster := startCoordd(t, settings)
 		capacity := ParseCapacity(remote.ParseInfo(cluster.run("INFO")))
 		for _, source := range libraries {
@@ -232,16 +227,13 @@ func TestCheckWarnsOfDataOverMaxmemory(t *testing.T) {
 	}
 }
 
-// The values are sent in older forms, so the cluster need not read RDB version 15 itself.
 func TestImportOfRDB15(t *testing.T) {
 	const file = "REDIS0015\xf2\x00\x02\x01a\x02bb\xfe\x00" + "\x20\x04hash\x00\xc0\x01\x01x" + "\x21\x07limiter\x01" + "\x00\x01k\x01v" +
 		"\xff\x00\x00\x00\x00\x00\x00\x00\x00"
-	for _, settings := range []string{"", "max-feature-version 6", "max-feature-version 1"} {
-		cluster := startCoordd(t, settings)
-		_, err := cluster.importFile([]byte(file), Options{})
-		expectText(t, err, `unsupported type gcra (use --skip-unsupported): "limiter"`)
-		must(cluster.importFile([]byte(file), Options{SkipUnsupported: true}))
-		cluster.expect("HMGET hash a bb", "1 x")
-		cluster.expect("GET k", "v")
-	}
+	cluster := startCoordd(t, "")
+	_, err := cluster.importFile([]byte(file), Options{})
+	expectText(t, err, `unsupported type gcra (use --skip-unsupported): "limiter"`)
+	must(cluster.importFile([]byte(file), Options{SkipUnsupported: true}))
+	cluster.expect("HMGET hash a bb", "1 x")
+	cluster.expect("GET k", "v")
 }

@@ -35,9 +35,7 @@ func Export(conn *remote.Conn, target string, out io.Writer) (*rdb.Summary, erro
 }
 
 func requestRDB(conn *remote.Conn, target string) (io.Reader, error) {
-	if reply, err := conn.Call("REPLCONF", "rdb-only", "1", "rdb-target", target); refusedWith(reply, "ERR REPLCONF is not offered") {
-		return nil, fmt.Errorf("coordd at %s is too old to export; upgrade this node first", conn.Addr)
-	} else if err != nil {
+	if _, err := conn.Call("REPLCONF", "rdb-only", "1", "rdb-target", target); err != nil {
 		return nil, err
 	}
 	err := conn.Send("SYNC")

@@ -50,11 +50,9 @@ func TestExportReturnsItemsAndReportsLosses(t *testing.T) {
 }
 
 func TestRedisCLIDownloadsRDB(t *testing.T) {
-	redis, cluster := startRedis(t, ""), connect(t, servertest.Start(t, servertest.WithSetting("max-feature-version", "1")).Addr())
+	redis, cluster := startRedis(t, ""), startCoordd(t, "")
 	must(cluster.conn.Call("FUNCTION", "LOAD", library(7)))
 	cluster.run("SET k v")
-	_, err := cluster.conn.Call("FENCE", "lock", "1", "SYNC")
-	expectText(t, err, "SYNC is not offered") // as older replicas reply
 	for flag, keys := range map[string]string{"--rdb": "k", "--functions-rdb": ""} {
 		path := filepath.Join(t.TempDir(), "out.rdb")
 		if out, err := exec.Command(onPath(t, "redis-cli"), "-u", "redis://"+cluster.Addr, flag, path).CombinedOutput(); err != nil {

@@ -104,14 +104,21 @@ func TestProblemsAreReportedBeforeWriting(t *testing.T) {
 func TestLimits(t *testing.T) {
 	huge := string(make([]byte, maxElementBytes))
 	for want, v := range map[string]rdb.Value{
-		"":                  {Kind: rdb.String, Text: huge},
-		"over 59 MB":        {Kind: rdb.List, Elems: []string{huge}},
-		"feature version 1": {Kind: rdb.Hash, Elems: []string{"f", "v"}, Deadlines: []int64{1}},
+		"":           {Kind: rdb.String, Text: huge},
+		"over 59 MB": {Kind: rdb.List, Elems: []string{huge}},
 	} {
-		got := (&filePass{capacity: ParseCapacity(map[string]string{"feature_version": "1"})}).whyUnsupported(&rdb.Record{Value: v}, measure(&v))
+		got := (&filePass{capacity: ParseCapacity(nil)}).whyUnsupported(&rdb.Record{Value: v}, measure(&v))
 		if !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+// A node of 0.8.0 reports version 1 until it has replayed its log.
+func TestCapacityOfANodeThatIsReplaying(t *testing.T) {
+	capacity := ParseCapacity(map[string]string{"feature_version": "1"})
+	if _, refusal := capacity.TryLibrary(valkeyLibrary); refusal != "" {
+		t.Error(refusal)
 	}
 }
 

@@ -82,15 +82,11 @@ func (p *filePass) whyUnsupported(rec *rdb.Record, size valueSize) string {
 		return "string over 512 MB"
 	case len(rec.Key)+size.largest > maxElementBytes:
 		return "key name, element or consumer group state over 59 MB"
-	case p.isV1() && len(v.Deadlines) > 0:
-		return "hash field TTLs at cluster feature version 1"
 	case v.Stream == nil:
 	case v.Stream.Last.Less(v.Stream.Deleted) && !p.capacity.fitsWhole(v, size): // XSETID refuses it
 		return "large stream whose last ID is below a deleted one"
 	case slices.ContainsFunc(v.Stream.Entries, func(e rdb.Entry) bool { return len(e.Fields) > maxEntryStrings }):
 		return "stream entry with over 524,286 fields"
-	case p.isV1() && slices.ContainsFunc(v.Stream.Groups, func(g rdb.Group) bool { return len(g.Released) > 0 }):
-		return "XNACK state at cluster feature version 1"
 	}
 	return ""
 }

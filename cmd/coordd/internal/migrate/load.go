@@ -71,11 +71,7 @@ func (p *loadPass) written(rec *rdb.Record, existed, repeated bool) {
 }
 
 func (p *loadPass) restoreCommand(rec *rdb.Record) []string {
-	encode := rdb.Append
-	if p.isV1() {
-		encode = rdb.AppendV1
-	}
-	args := []string{"RESTORE", rec.Key, strconv.FormatInt(rec.Deadline, 10), string(encode(nil, &rec.Value)), "ABSTTL"}
+	args := []string{"RESTORE", rec.Key, strconv.FormatInt(rec.Deadline, 10), string(rdb.Append(nil, &rec.Value)), "ABSTTL"}
 	if p.replaces(rec.DB, rec.Key) {
 		args = append(args, "REPLACE")
 	}

@@ -11,7 +11,6 @@ import (
 
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/rdb"
-	"coordd/store"
 )
 
 // Options say what an import does with keys that it cannot simply create.
@@ -75,8 +74,6 @@ func (p *filePass) connect(ctx context.Context, dial Dialer) (err error) {
 	p.capacity = ParseCapacity(info)
 	return nil
 }
-
-func (p *filePass) isV1() bool { return p.capacity.feature == store.FeatureV1 }
 
 func (p *filePass) run(ctx context.Context, dial Dialer, in io.Reader, actions passActions) error {
 	file, err := rdb.NewFileReader(in)

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"coordd/internal/minserver"
 	"coordd/resp"
 )
 
@@ -17,9 +18,36 @@ import (
 // A frozen process still accepts connections.
 const nextAddrDelay = 500 * time.Millisecond
 
-// Dial logs in to the first coordd node that answers. The connection is closed when ctx
-// ends, which interrupts any call.
+// Dial logs in to the first coordd node that answers, and fails if that is too old. The connection
+// is closed when ctx ends, which interrupts any call.
 func (o *Options) Dial(ctx context.Context) (*Conn, error) {
+	c, err := o.DialAnyVersion(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.checkVersion(); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+func (c *Conn) checkVersion() error {
+	_, refusal := c.Call(minserver.Probe)
+	err := minserver.Verdict(refusal)
+	switch {
+	case !errors.Is(err, minserver.ErrTooOld):
+		return err
+	case c.isSentinelPort(): // it knows only Sentinel's commands, and the refusal says so
+		return refusal
+	}
+	return fmt.Errorf("%s: %w", c.Addr, err)
+}
+
+func (c *Conn) isSentinelPort() bool { return c.Info["redis_mode"] == "sentinel" }
+
+// DialAnyVersion is Dial for the commands that prepare and follow an upgrade.
+func (o *Options) DialAnyVersion(ctx context.Context) (*Conn, error) {
 	c, err := o.DialRedis(ctx)
 	if err != nil {
 		return nil, err

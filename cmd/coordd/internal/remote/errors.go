@@ -66,7 +66,7 @@ func (c *Conn) Check(reply resp.Reply) error {
 		e.cause = "the server is not ready yet"
 	case isUnknownCommand(reply):
 		e.Reply, _, _ = strings.Cut(e.Reply, ", with args") // they may be secret
-		if c.Info["redis_mode"] == "sentinel" {
+		if c.isSentinelPort() {
 			e.cause = "this is a Sentinel port; use the node's client port"
 		} else if version := c.Info["coordd_version"]; version != "" {
 			e.cause = "coordd " + Printable(version) + " on this node is too old for this command"

@@ -31,9 +31,6 @@ func (r Row) Text(name string) string { return resputil.Field(r.Reply, name).Str
 // Number returns a field, or 0.
 func (r Row) Number(name string) int64 { return resputil.Field(r.Reply, name).Int }
 
-// Has reports whether the row has a field.
-func (r Row) Has(name string) bool { return r.indexOf(name) >= 0 }
-
 // SetText replaces the text of a field that the row has.
 func (r Row) SetText(name, text string) { r.Elems[r.indexOf(name)].Str = text }
 
