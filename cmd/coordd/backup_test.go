@@ -94,14 +94,6 @@ func TestBackupFixtures(t *testing.T) {
 	}
 }
 
-func TestBackupAtFeatureVersion1(t *testing.T) {
-	hold := map[string]string{"max-feature-version": "1"}
-	old, _ := startOnDir(t, server.Config{Dir: t.TempDir(), Settings: hold})
-	fillForBackup(t, old.Addr())
-	_, c := startOnDir(t, server.Config{Dir: restoreToNewDir(t, takeBackup(t, old.Addr(), "-a", "secret")), Settings: hold})
-	verifyFilled(c)
-}
-
 func TestTokensGrowAcrossRestoreAndRecover(t *testing.T) {
 	var last int64
 	grant := func(when string, c backupClient) {

@@ -15,8 +15,3 @@ func TestClusterReplicas(t *testing.T) {
 	awaitClusterOutput(t, "every group on all nodes\n", node, "replicas", "all")
 	awaitClusterOutput(t, `"replicas": 0`, node, "replicas", "--json")
 }
-
-func TestClusterReplicasNeedsFeatureVersion2(t *testing.T) {
-	node := servertest.Start(t, servertest.WithSetting("max-feature-version", "1"))
-	awaitClusterOutput(t, "feature version 2", node, "replicas", "3")
-}

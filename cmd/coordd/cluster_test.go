@@ -39,12 +39,11 @@ func TestClusterDrain(t *testing.T) {
 	awaitClusterOutput(t, `"state": "undrained"`, a, "undrain", a.Server().ID()[:8], "--json")
 }
 
-func TestClusterRemoveAtFeatureVersion1(t *testing.T) {
-	c := servertest.StartCluster(t, 3, servertest.WithSetting("max-feature-version", "1"))
+func TestClusterRemoveKeepsTheQuorum(t *testing.T) {
+	c := servertest.StartCluster(t, 3)
 	dead := c.Nodes[0]
 	dead.Stop()
 	leader := c.Leader()
-	awaitClusterOutput(t, "feature version 2", leader, "drain", leader.Addr())
 	awaitClusterOutput(t, "would lose the quorum", leader, "remove", leader.Addr())
 	awaitClusterOutput(t, "is removed", leader, "remove", dead.Server().ID())
 	awaitClusterOutput(t, "is removed", leader, "remove", leader.Addr())

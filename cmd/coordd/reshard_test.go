@@ -11,7 +11,7 @@ import (
 )
 
 func TestReshard(t *testing.T) {
-	crossSlotFails := servertest.WithSetting("max-feature-version", "2")
+	crossSlotFails := servertest.WithSetting("redirect", "yes")
 	nodes := servertest.StartCluster(t, 2, servertest.WithSetting("request-timeout", "20s"), crossSlotFails).Nodes
 	for _, n := range nodes {
 		conn, err := (&remote.Options{Addr: n.Addr()}).Dial(t.Context())

@@ -26,7 +26,7 @@ server)
 	;;
 
 # The others leave out their sweeps and their largest inputs.
-cmd/coordd) except=(WaitingIsTold LocalGivesUp DamagedTickets ClusterRemoveAtFeatureVersion1 BackupFixtures TokensGrowAcross) ;;
+cmd/coordd) except=(WaitingIsTold LocalGivesUp DamagedTickets ClusterRemoveKeepsTheQuorum BackupFixtures TokensGrowAcross) ;;
 cmd/coordd/internal/migrate) except=(CheckPredictsLoad TryLibraryAgrees) ;;
 commands)
 	except=(TranscriptsOnColdKeys TranscriptsOnASlowServer DefaultLimitsAdmit ManyMisses ApplyStopsAndDefers EveryReadAtEveryDeadline
