@@ -32,8 +32,8 @@ func (t Topic) Settings() []Setting { return slices.Clone(declared[t]) }
 var declared = [...][]Setting{
 	Limits: {
 		{"max-feature-version", "0", versionLimit, Local,
-			"Holds the cluster feature version at or below this value, to keep a rollback window during an upgrade; 0 for no limit. It never " +
-				"lowers the version."},
+			"Holds the cluster feature version at or below this value, to keep a rollback window during an upgrade; 0 for no limit, or " +
+				"at least 8. It never lowers the version."},
 		{"request-max-steps", strconv.Itoa(commands.DefaultMaxSteps), number(1_000_000, maxLong/2), Logged,
 			"Most work that one command or transaction may do before it fails and is undone. It counts steps, not time; " +
 				"docs/operations/ISOLATION.md says what the default admits. Scripts have script-max-steps instead."},

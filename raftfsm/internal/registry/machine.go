@@ -35,10 +35,10 @@ type Registry struct {
 
 // Names in the registry. They are in snapshots and never change.
 const (
-	drainPrefix = "drain/"  // + node ID: the node should not lead; from feature version 2
+	drainPrefix = "drain/"  // + node ID: the node should not lead
 	zonePrefix  = "zone/"   // + node ID: its zone
 	firstPrefix = "first/"  // + node ID: see FirstNode
-	skippedName = "skipped" // see Skipped; from feature version 4
+	skippedName = "skipped" // see Skipped
 
 	NodePrefix    = "node/"     // + node ID: a Member
 	GonePrefix    = "gone/"     // + node ID: a tombstone, with the time of the removal in ms, or "yes" up to release 0.4.0
@@ -50,9 +50,8 @@ const (
 type change struct {
 	Name  string  `json:"name"`
 	Value *string `json:"value,omitempty"` // nil: remove
-	Old   *string `json:"old,omitempty"`   // if set, the value must equal it; from feature version 2
+	Old   *string `json:"old,omitempty"`   // if set, the value must equal it
 	// With holds more values to set, before Name and under its condition; "" removes one.
-	// From feature version 2.
 	With map[string]string `json:"with,omitempty"`
 }
 

@@ -173,8 +173,7 @@ func (s *Syncer) Propose(name string) {
 	proposals.Wait()
 }
 
-// ServePrepare answers PrepareCall once the group is at the cluster's feature version,
-// and has logged all settings.
+// ServePrepare answers PrepareCall once the group is at the cluster's feature version, and has logged all settings.
 func (s *Syncer) ServePrepare(ctx context.Context, g *raftfsm.Group, _ string, _ []byte) (_ []byte, err error) {
 	if g.FeatureVersion() < s.Raft.RegistryFeatureVersion() {
 		return nil, raftfsm.ErrUnavailable // the call is repeated

@@ -50,7 +50,7 @@ func (c *Cluster) RequireFeatureVersion(t T, want int) {
 }
 
 // RequireFeatureVersion fails the test at once if the node is above version want. It waits
-// while the node is below, since the groups of a new cluster start at version 1.
+// while the node is below, since the groups of a new cluster are raised one by one.
 func (n *Node) RequireFeatureVersion(t T, want int) {
 	t.Helper()
 	Poll(t, EqualWithin, fmt.Sprint(n.Name, " to reach feature version ", want), func() error {

@@ -8,8 +8,7 @@ type Named = { name: string; id?: string };
 
 type Holder = { owner: string; token: Int64; ttl: Int64; permits?: Int64; age?: number };
 type HeldLock = Named & { mode: string; holding: number; holders: Holder[]; waiting: number; waiters: string[]; finished: boolean };
-/** states is absent if the members were not read. */
-type Pool = Named & { members: number; outstanding: number; states?: Partial<Record<PoolMember["state"], number>>; dns?: { name: string; queries: number } } & PoolHealth;
+type Pool = Named & { members: number; outstanding: number; states: Partial<Record<PoolMember["state"], number>>; dns?: { name: string; queries: number } } & PoolHealth;
 /** Counts that include drained members. */
 type PoolHealth = Partial<Record<`health-${PoolMember["state"]}`, number>>;
 type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number; scheduled?: number; idle?: number; paused?: 0 | 1; "without-workers": boolean } & QueueTotals;

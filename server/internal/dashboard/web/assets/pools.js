@@ -20,7 +20,6 @@ const tones = { up: "good", down: "bad", drained: "warn", failed: "bad", expired
 /** @param {Pool} pool */
 export function health(pool) {
   const { states } = pool;
-  if (!states) return "–";
   const badges = states.up ? [] : [badge("none up", "bad")];
   for (const state of /** @type {PoolMember["state"][]} */ (Object.keys(tones))) {
     const members = pool[`health-${state}`] ?? states[state];
