@@ -16,6 +16,7 @@ type grammar struct {
 type option struct {
 	name     string
 	parent   *option // that its bracket follows, as TOKEN in "TOKEN token [DETACH]"; may be nil
+	optional bool    // it is inside a bracket
 	hasValue bool
 	hasList  bool // its value is the number of further arguments
 }
@@ -36,7 +37,11 @@ func (g *grammar) addSequence(list []Argument, parent *option) {
 	var required *option
 	for _, a := range list {
 		if a.Optional {
+			first := len(g.options)
 			g.add(a, required)
+			for _, o := range g.options[first:] {
+				o.optional = true
+			}
 			continue
 		}
 		g.add(a, parent)

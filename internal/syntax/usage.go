@@ -59,11 +59,13 @@ func (u *Usage) At(version int) *Usage {
 }
 
 // AreLaterOptions reports whether args are only options of OptionsSince with their values, in a valid combination.
+// A later alternative to a required option does not count, because it adds no arguments.
 func (u *Usage) AreLaterOptions(args []string) bool {
 	var given []*option
 	for len(args) > 0 {
 		o, rest := u.grammar.find(args[0]), args[1:]
-		if o == nil || u.OptionsSince[o.name] == 0 || o.hasValue && len(rest) == 0 {
+		isLater := o != nil && o.optional && u.OptionsSince[o.name] != 0
+		if !isLater || o.hasValue && len(rest) == 0 {
 			return false
 		}
 		given, args = append(given, o), rest[o.length(rest):]

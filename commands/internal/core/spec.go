@@ -23,7 +23,7 @@ type Spec struct {
 	SinceFeature int
 	// OptionsSince has the feature version that added each later option of Syntax, by its name in capitals.
 	// Below it, the usage in a syntax error leaves the option out. The command's parser must refuse it too.
-	// A positive Arity stays as it is: these options may follow that many arguments.
+	// A positive Arity stays as it is: those of them in brackets may follow that many arguments.
 	OptionsSince map[string]int
 
 	// Exactly one of Data and Conn is set, except for InSession commands and containers
@@ -76,7 +76,7 @@ const (
 	NoScript                                // not from scripts
 	NoAuth                                  // allowed before AUTH
 	NoMulti                                 // not inside MULTI
-	Loading                                 // allowed while the node is not ready
+	Loading                                 // only for COMMAND: Redis allows it while loading
 	Stale                                   // allowed while no leader is known
 	Movable                                 // Keys.Find must be asked (movablekeys)
 	Dangerous                               // @dangerous, as KEYS and FLUSHALL
