@@ -201,7 +201,7 @@ const (
 	NoScript              = core.NoScript              // not from scripts
 	NoAuth                = core.NoAuth                // allowed before AUTH
 	NoMulti               = core.NoMulti               // not inside MULTI
-	Loading               = core.Loading               // allowed while the node is not ready
+	Loading               = core.Loading               // only for COMMAND: Redis allows it while loading
 	Stale                 = core.Stale                 // allowed while no leader is known
 	Movable               = core.Movable               // Keys.Find must be asked (movablekeys)
 	Dangerous             = core.Dangerous             // @dangerous, as KEYS and FLUSHALL

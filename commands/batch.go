@@ -6,7 +6,7 @@ import (
 )
 
 // BatchHeader makes the encoded commands that follow it one log command, of which apply may
-// run only the first few. It requires feature version 3 of the cluster.
+// run only the first few.
 type BatchHeader = core.BatchHeader
 
 // MaxBatchHeader is the largest size of an encoded BatchHeader.

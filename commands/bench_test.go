@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/internal/datatype/strs"
 	"coordd/commands/internal/enginetest"
 	"coordd/store"
 )
@@ -36,7 +37,7 @@ func BenchmarkEncodeCommand(b *testing.B) {
 func BenchmarkApplyEntry(b *testing.B) {
 	for _, keys := range []int{100_000, 1_000_000} {
 		b.Run(fmt.Sprint(keys), func(b *testing.B) {
-			e := commands.NewEngine(commands.NewTable(commands.Strings), store.New(enginetest.Slot))
+			e := commands.NewEngine(commands.NewTable(strs.Group), store.New(enginetest.Slot))
 			cmds := make([][]byte, 512)
 			fill := func(next func(i int) int) {
 				for i := range cmds {

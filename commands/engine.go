@@ -154,18 +154,6 @@ func (e *Engine) LogTime() int64 {
 	return e.store.Time()
 }
 
-// Versions are the versions of keys (store.Tx.WatchVersion), for WATCH.
-func (e *Engine) Versions(db int, keys []string) []uint64 {
-	e.mu.RLock()
-	defer e.mu.RUnlock()
-	tx := e.store.View(0).On(db)
-	versions := make([]uint64, len(keys))
-	for i, key := range keys {
-		versions[i] = tx.WatchVersion(key)
-	}
-	return versions
-}
-
 // Keys counts the keys of a database, and those of them with a deadline.
 func (e *Engine) Keys(db int) (keys, expires int) {
 	e.mu.RLock()

@@ -128,8 +128,7 @@ func (t *Table) fence(tx *store.Tx, args []string) resp.Reply {
 	return core.RunUntracked(spec, tx, args[fencedAt:])
 }
 
-// FenceStatus reports the state of trimming; ok is false while the group's
-// feature version has none.
+// FenceStatus reports the state of trimming.
 func (e *Engine) FenceStatus() FenceStatus {
 	e.mu.RLock()
 	defer e.mu.RUnlock()

@@ -23,7 +23,10 @@ import (
 // DataGroups are all commands that run behind the log. Whoever builds a table
 // starts with them and adds the groups of local commands.
 func DataGroups() []Group {
-	return []Group{Strings, Bitmaps, Hashes, Lists, Sets, ZSets, Geo, HyperLogLogs, Streams, Coordination, Generic, Server}
+	return []Group{
+		strs.Group, bitmaps.Group, hashes.Group, lists.Group, sets.Group, zsets.Group, geospatial.Group, hyperloglog.Group,
+		streams.Group, Coordination, keyspace.GenericGroup, keyspace.ServerGroup,
+	}
 }
 
 // Coordination are the commands that Redis does not have: locks, load balancing,
@@ -35,36 +38,3 @@ func sortedSpecs(parts ...[]Spec) []Spec {
 	slices.SortFunc(specs, func(a, b Spec) int { return strings.Compare(a.Name, b.Name) })
 	return specs
 }
-
-// Bitmaps holds the bitmap commands.
-var Bitmaps = bitmaps.Group
-
-// Geo holds the geospatial commands.
-var Geo = geospatial.Group
-
-// Hashes are the commands on hashes.
-var Hashes = hashes.Group
-
-// HyperLogLogs holds the HyperLogLog commands.
-var HyperLogLogs = hyperloglog.Group
-
-// Generic are the commands on keys of any type.
-var Generic = keyspace.GenericGroup
-
-// Lists are the commands on lists.
-var Lists = lists.Group
-
-// Server holds MEMORY and the commands on whole databases, which run in every group.
-var Server = keyspace.ServerGroup
-
-// Sets are the commands on sets.
-var Sets = sets.Group
-
-// Streams holds the stream commands.
-var Streams = streams.Group
-
-// Strings holds the string commands.
-var Strings = strs.Group
-
-// ZSets are the commands on sorted sets.
-var ZSets = zsets.Group

@@ -7,6 +7,8 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/core"
+	"coordd/commands/internal/datatype/keyspace"
+	"coordd/commands/internal/datatype/strs"
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
@@ -28,7 +30,7 @@ func grown() commands.Group {
 // Once an entry has made enough, what may grow is refused, on its own, behind FENCE
 // and in a transaction. The next entry is as any.
 func TestAnEntryThatHasGrown(t *testing.T) {
-	e := commands.NewEngine(commands.NewTable(commands.Strings, commands.Generic, commands.Coordination, grown()), store.New(enginetest.Slot))
+	e := commands.NewEngine(commands.NewTable(strs.Group, keyspace.GenericGroup, commands.Coordination, grown()), store.New(enginetest.Slot))
 	enginetest.Apply(e, 1, "LOCK f me 60000")
 	work := commands.Transaction{Calls: []commands.Call{{Args: []string{"APPEND", "a", "2"}}, {Args: []string{"GET", "a"}}}}
 	oom := "-" + commands.ErrOOM.Str + "\r\n"

@@ -6,6 +6,9 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/core"
+	"coordd/commands/internal/datatype/keyspace"
+	"coordd/commands/internal/datatype/lists"
+	"coordd/commands/internal/datatype/strs"
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/internal/errs"
 	"coordd/resp"
@@ -26,7 +29,7 @@ func crowd() commands.Spec {
 // Behind many replies, what only writes is carried out, and nothing else is: not on
 // its own, nor in a transaction, nor with words before it. The next entry is as any.
 func TestAnEntryWithManyReplies(t *testing.T) {
-	e := commands.NewEngine(commands.NewTable(commands.Strings, commands.Coordination, commands.Lists, commands.Server, commands.Group{Name: "test", Specs: []commands.Spec{crowd()}}), store.New(enginetest.Slot))
+	e := commands.NewEngine(commands.NewTable(strs.Group, commands.Coordination, lists.Group, keyspace.ServerGroup, commands.Group{Name: "test", Specs: []commands.Spec{crowd()}}), store.New(enginetest.Slot))
 	work := commands.Transaction{Calls: []commands.Call{{Args: []string{"SET", "a", "2"}}, {Args: []string{"GET", "a"}}}}
 	enginetest.Apply(e, 1, "LOCK f x 60000") // with token 1
 	tooMuch := "-" + errs.ManyReplies.Str + "\r\n"

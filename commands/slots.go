@@ -114,7 +114,7 @@ func servesKeys(tx *store.Tx, spec *Spec, args []string) bool {
 
 // runServedPart answers a command that Serves rejects. One that adds up a result per key runs
 // on the served keys, or else the next command of a pipeline could overtake it on those. A
-// batch, which is what has a budget, stops instead.
+// batch, which is what has a budget, stops instead. Nodes now send such commands only in batches.
 func runServedPart(tx *store.Tx, spec *Spec, args []string) resp.Reply {
 	if spec.Flags&(MultiShard|AggSum) != MultiShard|AggSum || tx.Cost().Budget > 0 || tx.AnyHeld() {
 		return WrongGroup()

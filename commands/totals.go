@@ -13,7 +13,7 @@ type Totals struct {
 	Keys, ExpiringKeys int
 	LockWaiters        int
 	Queue              QueueTotals
-	Pool               PoolTotals // unlike store.Totals, by the states and pools that POOLSCAN FULL shows
+	Pool               PoolTotals // by the states and pools that POOLSCAN FULL shows
 
 	Leases, Watches, HistoryBytes int // left to the packages of those features
 	OnceSessions, OnceBytes       int // see OnceUsage
@@ -34,14 +34,9 @@ type PoolSummary = pick.Summary
 // totalsPage is the number of keys that Totals visits while apply waits.
 const totalsPage = 256
 
-// Totals is TotalsWithPrefix without a prefix.
-func (e *Engine) Totals(proceed func() bool) (t Totals, complete bool) {
-	return e.TotalsWithPrefix("", proceed)
-}
-
-// TotalsWithPrefix scans the local state. prefix is as in Pools. It releases the engine lock after each page, so like SCAN it
+// Totals scans the local state. prefix is as in Pools. It releases the engine lock after each page, so like SCAN it
 // sees no single moment. It calls proceed between pages and gives up if that returns false.
-func (e *Engine) TotalsWithPrefix(prefix string, proceed func() bool) (t Totals, complete bool) {
+func (e *Engine) Totals(prefix string, proceed func() bool) (t Totals, complete bool) {
 	walk := func(db int, page pageFunc) bool { return e.walk(db, page, proceed) }
 	addKeys := func(tx *store.Tx, cursor uint64, count int) uint64 { return tx.AddTotals(&t.Totals, cursor, count) }
 	addPools := func(tx *store.Tx, cursor uint64, count int) uint64 {

@@ -50,7 +50,9 @@ func TestScanSlotSeesOneSlotOfOneDatabase(t *testing.T) {
 	e.Apply(2, 2000, nil) // the last one is due now
 
 	keys := func(db int, slot uint16, limit int) (found []string) {
-		e.ScanSlot(db, slot, limit, func(key string) { found = append(found, key) })
+		e.Inspect(0, func(tx *store.Tx) {
+			tx.On(db).ScanSlots(slot, slot, 0, limit, func(key string, _ store.Type) { found = append(found, key) })
+		})
 		slices.Sort(found)
 		return found
 	}

@@ -32,19 +32,19 @@ var forms = []struct {
 	{"map", Map(Bulk("k"), Int(1)), "*2\r\n$1\r\nk\r\n:1\r\n", "%1\r\n$1\r\nk\r\n:1\r\n", ""},
 	{"set", Set(Bulk("m")), "*1\r\n$1\r\nm\r\n", "~1\r\n$1\r\nm\r\n", ""},
 	{"push", Reply{Kind: PushKind, Elems: []Reply{Bulk("message")}}, "*1\r\n$7\r\nmessage\r\n", ">1\r\n$7\r\nmessage\r\n", ""},
-	{"pairs", Pairs(Bulk("a"), Double(1.5), Bulk("b"), Double(2)),
+	{"pairs", pairs(Bulk("a"), Double(1.5), Bulk("b"), Double(2)),
 		"*4\r\n$1\r\na\r\n$3\r\n1.5\r\n$1\r\nb\r\n$1\r\n2\r\n",
 		"*2\r\n*2\r\n$1\r\na\r\n,1.5\r\n*2\r\n$1\r\nb\r\n,2\r\n",
 		"&2\r\n^2\r\n$1\r\na\r\n,1.5\r\n^2\r\n$1\r\nb\r\n,2\r\n"},
-	{"pairs, none", Pairs(), "*0\r\n", "*0\r\n", "&0\r\n"},
-	{"pairs in an array", Array(Pairs(Bulk("a"), Null)), "*1\r\n*2\r\n$1\r\na\r\n$-1\r\n",
+	{"pairs, none", pairs(), "*0\r\n", "*0\r\n", "&0\r\n"},
+	{"pairs in an array", Array(pairs(Bulk("a"), Null)), "*1\r\n*2\r\n$1\r\na\r\n$-1\r\n",
 		"*1\r\n*1\r\n*2\r\n$1\r\na\r\n_\r\n", "*1\r\n&1\r\n^2\r\n$1\r\na\r\n$-1\r\n"},
 	{"items", Items(Bulk("a"), Int(1), Bulk("b"), Array()),
 		"*2\r\n*2\r\n$1\r\na\r\n:1\r\n*2\r\n$1\r\nb\r\n*0\r\n",
 		"%2\r\n$1\r\na\r\n:1\r\n$1\r\nb\r\n*0\r\n",
 		"@2\r\n`2\r\n$1\r\na\r\n:1\r\n`2\r\n$1\r\nb\r\n*0\r\n"},
 	{"items, none", Items(), "*0\r\n", "%0\r\n", "@0\r\n"},
-	{"items in an array", Array(Items(Null, Pairs(Null, Null))), "*1\r\n*1\r\n*2\r\n$-1\r\n*2\r\n$-1\r\n$-1\r\n",
+	{"items in an array", Array(Items(Null, pairs(Null, Null))), "*1\r\n*1\r\n*2\r\n$-1\r\n*2\r\n$-1\r\n$-1\r\n",
 		"*1\r\n%1\r\n_\r\n*1\r\n*2\r\n_\r\n_\r\n", "*1\r\n@1\r\n`2\r\n$-1\r\n&1\r\n^2\r\n$-1\r\n$-1\r\n"},
 	{"double", Double(1.5), "$3\r\n1.5\r\n", ",1.5\r\n", ""},
 	{"double, written in its own way", DoubleText(13.361389338970184, "13.36138933897018433"), "$20\r\n13.36138933897018433\r\n", ",13.36138933897018433\r\n", ""},
@@ -213,3 +213,5 @@ func TestReplyProperties(t *testing.T) {
 		}
 	})
 }
+
+func pairs(elems ...Reply) Reply { return Reply{Kind: PairsKind, Elems: elems} }

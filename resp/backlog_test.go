@@ -56,7 +56,7 @@ func TestALargeMessageCountsOnceForAllReceivers(t *testing.T) {
 	for _, text := range texts {
 		message := messageOf(text)
 		for _, c := range conns {
-			c.PushShared(message)
+			c.Push(message)
 		}
 	}
 	for _, c := range clients {
@@ -69,7 +69,7 @@ func TestMessagesThatWereReadLeaveTheBacklog(t *testing.T) {
 	for _, size := range []int{minShared / 2, minShared} {
 		text := strings.Repeat("x", size)
 		for range 2 * backlogFactor * testBudget / size {
-			conns[0].PushShared(messageOf(text))
+			conns[0].Push(messageOf(text))
 			requireMessages(t, clients[0], text)
 		}
 	}
@@ -83,7 +83,7 @@ func TestAFullBacklogDisconnectsThoseFurthestBehind(t *testing.T) {
 			stalled, reader := conns[:8], conns[8]
 			for _, c := range stalled {
 				for c.OutputBuffer() < limit/10 {
-					c.PushShared(messageOf(strings.Repeat("x", size)))
+					c.Push(messageOf(strings.Repeat("x", size)))
 				}
 			}
 			if closed := s.Stats().Overruns; closed != 0 {
@@ -91,7 +91,7 @@ func TestAFullBacklogDisconnectsThoseFurthestBehind(t *testing.T) {
 			}
 
 			largest := strings.Repeat("y", limit*3/10)
-			reader.PushShared(messageOf(largest))
+			reader.Push(messageOf(largest))
 			requireMessages(t, clients[8], largest)
 			for i, c := range stalled {
 				if want := i < 4; c.dead.Load() != want { // from 1.1 times the limit to 0.7

@@ -46,16 +46,6 @@ func (c *Client) Do(args ...string) (Reply, error) {
 	return c.Receive()
 }
 
-// DoRaw is Do, and returns the bytes of the reply as they came. They belong to
-// the caller.
-func (c *Client) DoRaw(args ...string) ([]byte, error) {
-	if err := c.Send(args...); err != nil {
-		return nil, err
-	}
-	raw, err := c.receive()
-	return append([]byte(nil), raw...), err
-}
-
 // Send writes a command. Receive or Flush sends what has been gathered; more
 // than a few kilobytes go at once.
 func (c *Client) Send(args ...string) error {
@@ -78,7 +68,12 @@ func (c *Client) Flush() error {
 
 // Receive waits for the next reply, or push.
 func (c *Client) Receive() (Reply, error) {
-	raw, err := c.receive()
+	if c.w.Buffered() > 0 {
+		if err := c.Flush(); err != nil {
+			return Reply{}, err
+		}
+	}
+	raw, err := c.next()
 	if err != nil {
 		return Reply{}, err
 	}
@@ -137,17 +132,7 @@ func (c *Client) deadline() time.Time {
 	return time.Now().Add(c.Timeout)
 }
 
-// receive returns the bytes of the next reply, valid until the next call.
-func (c *Client) receive() ([]byte, error) {
-	if c.w.Buffered() > 0 {
-		if err := c.Flush(); err != nil {
-			return nil, err
-		}
-	}
-	return c.next()
-}
-
-// next is receive without the flush.
+// next returns the bytes of the next reply, valid until the next call.
 func (c *Client) next() ([]byte, error) {
 	c.nc.SetReadDeadline(c.deadline())
 	var e extent

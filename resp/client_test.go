@@ -33,9 +33,6 @@ func TestClient(t *testing.T) {
 	if r, err := c.Do("MAP"); err != nil || !same(r, Map(Bulk("k"), Double(1.5))) {
 		t.Errorf("%+v, %v", r, err)
 	}
-	if raw, err := c.DoRaw("MAP"); err != nil || string(raw) != "%1\r\n$1\r\nk\r\n,1.5\r\n" {
-		t.Errorf("%q, %v", raw, err)
-	}
 	const n = 5000 // a pipeline
 	for i := range n {
 		if err := c.Send(strings.Repeat("x", i%300)); err != nil {

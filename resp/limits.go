@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"errors"
 	"math"
 	"time"
 )
@@ -55,19 +54,6 @@ type Limits struct {
 type OutputLimit struct {
 	Hard, Soft int
 	SoftFor    time.Duration
-}
-
-// Validate says what is senseless.
-func (l Limits) Validate() error {
-	for _, n := range []int{
-		l.MaxClients, l.MaxBulk, l.MaxQuery, l.MaxOutput, l.MaxInline, l.MaxArgs, l.UnauthMaxBulk, l.UnauthMaxArgs, l.UnauthMaxCommands, int(l.IdleTimeout),
-		l.Normal.Hard, l.Normal.Soft, int(l.Normal.SoftFor), l.PubSub.Hard, l.PubSub.Soft, int(l.PubSub.SoftFor),
-	} {
-		if n < 0 {
-			return errors.New("resp: a limit must not be negative")
-		}
-	}
-	return nil
 }
 
 // withDefaults fills in what is zero.

@@ -69,16 +69,11 @@ func (c *Conn) overrun() {
 	c.Kill()
 }
 
-// Push is Write for what the client did not ask for: somebody sends it soon,
-// though Serve may be waiting for something else. It does not wait.
-func (c *Conn) Push(p []byte) { c.push(p, false) }
-
-// PushShared is Push for a message that the caller never changes again. A large one is not
-// copied, however many connections it is pushed to.
-func (c *Conn) PushShared(p []byte) { c.push(p, len(p) >= minShared) }
-
-func (c *Conn) push(p []byte, shared bool) {
-	c.withinLimits(len(p), 0, func() { c.enqueue(p, shared) })
+// Push is Write for what the client did not ask for. It does not wait, and p is sent soon, even while
+// Serve waits for something else. The caller must never change p again: a large one is not copied, however
+// many connections it is pushed to.
+func (c *Conn) Push(p []byte) {
+	c.withinLimits(len(p), 0, func() { c.enqueue(p, len(p) >= minShared) })
 	c.server.limitBacklog()
 	c.sendSoon()
 }

@@ -83,11 +83,3 @@ func TestSoftOutputLimitOfTheDead(t *testing.T) {
 		return o.watch == nil
 	})
 }
-
-func TestOutputLimitsAreValidated(t *testing.T) {
-	for _, l := range []Limits{{Normal: OutputLimit{Hard: -1}}, {PubSub: OutputLimit{Soft: -1}}, {PubSub: OutputLimit{SoftFor: -1}}} {
-		if l.Validate() == nil {
-			t.Errorf("%+v is taken", l)
-		}
-	}
-}

@@ -351,3 +351,6 @@ func TestMemberless(t *testing.T) {
 		}
 	}
 }
+
+// MemberDeadline is MemberExpiry without the clock; 0 means never.
+func (c *timed) MemberDeadline(m string) int64 { return c.MemberExpiry(m).At }

@@ -39,7 +39,7 @@ func TestDamagedTicketsReplayAsTheyLoad(t *testing.T) {
 				}
 			}
 			pool.SetClock(0)
-			left := pool.HasMemberState() || pool.Tickets() > 0
+			left := pool.notes != nil && !pool.notes.empty() || pool.Tickets() > 0
 			tx.Done()
 			if left || tx.Attachments().Count("1") > 0 {
 				t.Fatalf("seed %d: tickets or their attachments are left", seed)

@@ -1,4 +1,4 @@
-// Package commandtest has cluster topologies for the tests of the command packages.
+// Package commandtest has cluster topologies and other helpers for the tests of the command packages.
 package commandtest
 
 import (

@@ -5,12 +5,6 @@ import (
 	"coordd/commands/script/lua"
 )
 
-// ErrorObserver is an Observer that counts the errors inside scripts: those of the commands that
-// they call, and those nested in their replies. A script's own error reply is left to the session.
-type ErrorObserver interface {
-	ScriptFailed(code string)
-}
-
 // callFailed notes the error of a call. It is counted once it cannot become the script's reply.
 func (r *run) callFailed(err *lua.Table) {
 	r.countLastError()
@@ -35,8 +29,8 @@ func (r *run) countLastError() {
 }
 
 func (r *run) countError(err *lua.Table) {
-	if o, ok := r.Observer.(ErrorObserver); ok && r.observed {
-		o.ScriptFailed(commands.ErrorCode(errorText(err)))
+	if r.observed {
+		r.Observer.ScriptFailed(commands.ErrorCode(errorText(err)))
 	}
 }
 

@@ -30,8 +30,7 @@ func setLimits(tx *store.Tx, args []string) resp.Reply {
 	return resp.OK
 }
 
-// LimitsOf returns the limits in effect in a group, and whether its feature version
-// allows changing them.
+// LimitsOf returns the limits in effect in a group.
 func LimitsOf(e *commands.Engine) (l lua.Limits) {
 	e.Inspect(0, func(tx *store.Tx) { l = limitsAt(tx) })
 	return l

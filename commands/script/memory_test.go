@@ -31,7 +31,7 @@ func TestShortMemory(t *testing.T) {
 	} {
 		r := newRig(t)
 		r.do("SET", "a", "1")
-		wire, err := r.apply(0, commands.WhenFull([]string{"EVAL", c.script, "0"}))
+		wire, err := r.apply(0, commands.Request{Full: true, Command: []string{"EVAL", c.script, "0"}}.Encode())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -65,7 +65,7 @@ func TestShortMemoryOfFunctions(t *testing.T) {
 		"redis.register_function('plain', function() return 1 end)\n"+
 		"redis.register_function{function_name='oom', callback=function() return redis.call('set','a','1') end, flags={'allow-oom'}}\n")
 	for name, want := range map[string]string{"plain": "-OOM ", "oom": "+OK"} {
-		wire, err := r.apply(0, commands.WhenFull([]string{"FCALL", name, "0"}))
+		wire, err := r.apply(0, commands.Request{Full: true, Command: []string{"FCALL", name, "0"}}.Encode())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -18,6 +18,9 @@ type Observer interface {
 	ScriptCalled(db int, spec *commands.Spec, args []string, failed bool)
 	// Rejected reports a command that was not allowed to run.
 	Rejected(spec *commands.Spec)
+	// ScriptFailed reports the error of a command that a script has called, or one nested in its reply. A script's
+	// own error reply is left to the session.
+	ScriptFailed(code string)
 }
 
 func (h *host) from(tx *store.Tx, args []string) resp.Reply {

@@ -14,7 +14,7 @@ func (u *Users) Open() bool { return u.open.Load() }
 // Passwordless tells whether the user default takes any password.
 func (u *Users) Passwordless() bool { return u.passwordless.Load() }
 
-// Origin implements session.Users.
+// Origin implements session.Access.
 func (u *Users) Origin() string { return u.cfg.Origin }
 
 // Enter makes a connection one of the user default: it has just been opened and

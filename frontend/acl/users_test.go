@@ -10,7 +10,9 @@ import (
 
 	"coordd/commands"
 	aclstate "coordd/commands/state/acl"
+	"coordd/commands/state/decided"
 	"coordd/frontend/testnode"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -218,7 +220,7 @@ func TestUsersAreState(t *testing.T) {
 	if got := r.do("a", "coordd.acl.get"); !strings.HasPrefix(got, "ERR unknown command") {
 		t.Errorf("a client read them: %s", got)
 	}
-	read := Stored(r.Engine.View(0, 0, 0, r.Table.Lookup(GetName), []string{GetName}))
+	read := decided.ParseUsers(r.Engine.View(0, 0, 0, r.Table.Lookup(logcmd.ACLGet), []string{logcmd.ACLGet}))
 	if read.Index != 1 || len(read.Users) != 1 {
 		t.Errorf("the state holds %v", read)
 	}

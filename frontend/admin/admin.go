@@ -82,9 +82,7 @@ type Config struct {
 	CachedBytes func() (bytes uint64, ok bool)
 	// MeasureData, if set, brings CachedBytes up to date for a client that asks. It may wait briefly.
 	MeasureData func()
-	// KeyCounts, if set, replaces Keys in INFO. It may wait briefly for other nodes.
-	KeyCounts func(groups commands.GroupSet) KeyCounts
-	// Keyspace, if set, replaces KeyCounts.
+	// Keyspace counts the keys of groups for INFO. It may wait briefly for other nodes.
 	Keyspace func(groups commands.GroupSet) Keyspace
 	// SetSampler, if set, receives a function to call about twice a second. Otherwise
 	// rates and the memory peak are sampled only when a client asks for them.
@@ -121,7 +119,7 @@ type admin struct {
 // field of the Config empty.
 func Groups(cfg Config) ([]commands.Group, error) {
 	if cfg.Table == nil || cfg.Clients == nil || cfg.Unblock == nil || cfg.Users == nil ||
-		cfg.Cluster == nil || cfg.Node == nil || cfg.Keys == nil || cfg.Read == nil ||
+		cfg.Cluster == nil || cfg.Node == nil || cfg.Keys == nil || cfg.Keyspace == nil || cfg.Read == nil ||
 		cfg.Pauses == nil || cfg.Statistics == nil ||
 		cfg.Save == nil || cfg.Stop == nil || cfg.DebugCommand == nil || cfg.Now == nil || cfg.Stats == nil {
 		return nil, errors.New("admin: every field of Config must be set")

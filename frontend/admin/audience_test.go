@@ -38,17 +38,12 @@ func TestAudienceIsShown(t *testing.T) {
 			}
 		}
 	}
-	r.node.Audience = Audience{Channels: 1, Patterns: 2, ShardChannels: 3, Tracking: 4, TrackedKeys: 5, TrackedItems: 6, TrackedPrefixes: 7}
+	r.node.Tracking = 4
 	reply, err := r.Do("cache", resp.RESP3, []string{"INFO"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, line := range []string{
-		"pubsub_channels:1", "pubsub_patterns:2", "pubsubshard_channels:3",
-		"tracking_clients:4", "tracking_total_keys:5", "tracking_total_items:6", "tracking_total_prefixes:7",
-	} {
-		if !strings.Contains(reply.Str, line+"\r\n") {
-			t.Errorf("INFO has no %s", line)
-		}
+	if !strings.Contains(reply.Str, "tracking_clients:4\r\n") {
+		t.Errorf("INFO has no tracking_clients:4")
 	}
 }

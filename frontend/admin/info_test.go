@@ -32,8 +32,11 @@ func TestInfoFields(t *testing.T) {
 	r := newRig(t)
 	r.node = Node{
 		Version: "1.2.3", RunID: "abc", Started: testStart, Port: 7001, Ready: true, MaxClients: 77, MaxMemory: 3 << 20, Blocked: 3,
-		Connections: 5, Rejected: 1, Commands: 100, Errors: 3, BytesIn: 11, BytesOut: 12, Expired: 4,
 		LastSnapshot: time.Unix(1_720_000_000, 0),
+	}
+	r.counters = []Stat{
+		{"total_connections_received", 5}, {"rejected_connections", 1}, {"total_commands_processed", 100},
+		{"total_error_replies", 3}, {"total_net_input_bytes", 11}, {"total_net_output_bytes", 12}, {"expired_keys", 4},
 	}
 	r.SetNow(testStart.Add(25 * time.Hour))
 	r.ask(t, "", "SET a 1")
@@ -73,6 +76,7 @@ func TestInfoFields(t *testing.T) {
 func TestInfoPace(t *testing.T) {
 	r := newRig(t)
 	r.SetNow(r.node.Started)
+	r.counters = []Stat{{Name: "total_commands_processed"}, {Name: "total_net_output_bytes"}} // which the rates follow
 	for _, look := range []struct {
 		after         time.Duration
 		commands      uint64

@@ -30,6 +30,8 @@ type rig struct {
 	stopped int          // calls of Stop
 	pauses  []string     // what CLIENT PAUSE and UNPAUSE asked for
 	stats   rigStats
+
+	counters []Stat // of the section Stats
 }
 
 func newRig(t testing.TB) *rig {
@@ -47,6 +49,7 @@ func newRig(t testing.TB) *rig {
 		Cluster:      r,
 		Node:         func() Node { return r.node },
 		Keys:         func(db int) (keys, expires int) { return r.Engine.Keys(db) },
+		Keyspace:     r.keyspace,
 		Read:         r.View,
 		Pauses:       r,
 		Statistics:   &r.stats,
@@ -54,6 +57,7 @@ func newRig(t testing.TB) *rig {
 		Stop:         func() { r.stopped++ },
 		DebugCommand: func() string { return r.debug },
 		Now:          r.Now,
+		Stats:        r.statsOf,
 
 		ReportsMaster: func() bool { return r.reportsMaster },
 	})
@@ -63,6 +67,20 @@ func newRig(t testing.TB) *rig {
 	r.Start(testnode.Config{Commands: append(groups, elsewhere)})
 	r.SetNow(testStart.Add(time.Minute))
 	return r
+}
+
+func (r *rig) keyspace(commands.GroupSet) (all Keyspace) {
+	for db := range all {
+		all[db].Keys, all[db].Expires = r.Engine.Keys(db)
+	}
+	return all
+}
+
+func (r *rig) statsOf(section string) []Stat {
+	if section != "Stats" {
+		return nil
+	}
+	return r.counters
 }
 
 // Reset implements transcript.Player, with an uptime of one minute.

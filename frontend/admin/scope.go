@@ -28,34 +28,16 @@ func (a *admin) reportsMaster(c *commands.Client) bool {
 	return a.ReportsMaster != nil && a.ReportsMaster() && c.Scope() == nil
 }
 
-// KeyCounts describes the keys of each database.
-type KeyCounts [databases]struct {
+// Keyspace describes the keys of each database.
+type Keyspace [databases]struct {
 	Keys, Expires int
+	Subexpiry     int     // keys with fields that expire
 	TotalTTL      float64 // milliseconds
 }
 
-// Keyspace is KeyCounts, and how many keys of each database have fields that expire.
-type Keyspace [databases]struct {
-	Keys, Expires, Subexpiry int
-	TotalTTL                 float64
-}
-
-func (a *admin) keysFor(c *commands.Client) (all Keyspace) {
-	groups := commands.AllGroups
+func (a *admin) keysFor(c *commands.Client) Keyspace {
 	if c.Scope() != nil {
-		groups = c.Scope().Groups()
+		return a.Keyspace(c.Scope().Groups())
 	}
-	switch {
-	case a.Keyspace != nil:
-		return a.Keyspace(groups)
-	case a.KeyCounts != nil:
-		for db, n := range a.KeyCounts(groups) {
-			all[db].Keys, all[db].Expires, all[db].TotalTTL = n.Keys, n.Expires, n.TotalTTL
-		}
-	default:
-		for db := range all {
-			all[db].Keys, all[db].Expires = a.Keys(db)
-		}
-	}
-	return all
+	return a.Keyspace(commands.AllGroups)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	blockstate "coordd/commands/state/block"
+	"coordd/internal/logcmd"
 )
 
 func TestSeparatedKeys(t *testing.T) {
@@ -129,7 +130,7 @@ func TestReaderFollowsItsStream(t *testing.T) {
 		"no change": func(*rig, *rigNode, bool) {},
 		"replica":   func(_ *rig, n *rigNode, hosted bool) { n.host(0, !hosted) },
 		"move":      func(r *rig, _ *rigNode, _ bool) { r.move(1, "k") },
-		"forgotten": func(r *rig, _ *rigNode, _ bool) { r.Do(0, ForgetName, "a", "0") },
+		"forgotten": func(r *rig, _ *rigNode, _ bool) { r.Do(0, logcmd.Forget, "a", "0") },
 	} {
 		for _, hosted := range []bool{false, true} {
 			inRig(t, fmt.Sprint(name, "/hosted=", hosted), func(r *rig) {

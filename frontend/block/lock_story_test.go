@@ -98,7 +98,7 @@ func (s *lockStory) step() {
 		s.died(n)
 		s.w.restart(n)
 	case p < 85:
-		s.w.do(ForgetName, n.id, "0")
+		s.w.do(logcmd.Forget, n.id, "0")
 	case p < 89:
 		time.Sleep(time.Second)
 	}

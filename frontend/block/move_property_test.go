@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/logcmd"
 	"coordd/ring"
 )
 
@@ -67,7 +68,7 @@ func (m *moveStory) step() {
 	case action == 14 && recent >= 0:
 		m.clients[recent].unblock()
 	case action == 15 && group < m.Map().Groups:
-		m.Do(group, ForgetName, n.blocker.node.ID, "0")
+		m.Do(group, logcmd.Forget, n.blocker.node.ID, "0")
 	default:
 		m.sleep(200 * time.Millisecond)
 	}

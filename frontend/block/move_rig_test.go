@@ -45,7 +45,7 @@ func inRig(t *testing.T, name string, f func(r *rig)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			b := New(machine.Standalone(1).Table)
-			r := &rig{t: t, Cluster: shardtest.New(b.table(), 1, func(_ int, e *commands.Engine) { e.Wake(b.Wake) })}
+			r := &rig{t: t, Cluster: shardtest.New(b.table(), 1, func(_ int, e *commands.Engine) { e.Wake(blockstate.New(b.table).Wake) })}
 			defer func() {
 				for _, n := range r.nodes {
 					n.blocker.Close()
@@ -97,9 +97,9 @@ func (n *rigNode) receive(group int, original *commands.Effects) {
 	e := *original
 	e.Touched, e.Emitted = slices.Clone(e.Touched), slices.Clone(e.Emitted)
 	for i, effect := range e.Emitted {
-		if named, ok := effect.(interface{ EffectName() string }); ok && EffectDecoders()[named.EffectName()] != nil {
+		if named, ok := effect.(interface{ EffectName() string }); ok && blockstate.EffectDecoders()[named.EffectName()] != nil {
 			data, _ := effect.(encoding.BinaryAppender).AppendBinary(nil)
-			e.Emitted[i], _ = EffectDecoders()[named.EffectName()](data)
+			e.Emitted[i], _ = blockstate.EffectDecoders()[named.EffectName()](data)
 		}
 	}
 	n.mu.Lock()

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"coordd/internal/logcmd"
 )
 
 func TestMoveKeepsOrder(t *testing.T) {
@@ -174,12 +176,12 @@ func TestNodeFailsDuringMove(t *testing.T) {
 			a.crash()
 			r.do("RPUSH k x")
 			finish := r.release(1, "k")
-			r.Do(0, ForgetName, "a", "0")
+			r.Do(0, logcmd.Forget, "a", "0")
 			if restarts {
 				r.node("a") // both groups forget the old start before its record arrives
 			}
 			if finish(); !restarts && Knows(r.Engine(1), "a", false) {
-				r.Do(1, ForgetName, "a", "0")
+				r.Do(1, logcmd.Forget, "a", "0")
 			}
 			r.sleep(0)
 			next.expect("k x")
@@ -189,7 +191,7 @@ func TestNodeFailsDuringMove(t *testing.T) {
 		n := r.node("a")
 		c := n.block("BLPOP k 0")
 		n.hold(0)
-		r.Do(0, ForgetName, "a", "0")
+		r.Do(0, logcmd.Forget, "a", "0")
 		finish := r.release(1, "k")
 		n.resume(false, 0)
 		finish()

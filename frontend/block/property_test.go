@@ -111,7 +111,7 @@ func (s *story) step() {
 		s.died(n)
 		s.w.restart(n)
 	case p < 91:
-		s.w.do(ForgetName, n.id, "0")
+		s.w.do(logcmd.Forget, n.id, "0")
 	case p < 95:
 		time.Sleep(time.Second)
 	}

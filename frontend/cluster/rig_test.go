@@ -9,6 +9,7 @@ import (
 	"coordd/frontend/testnode"
 	"coordd/resp"
 	"coordd/ring"
+	"coordd/store"
 )
 
 const idA, idB, idC = commandtest.NodeA, commandtest.NodeB, commandtest.NodeC
@@ -38,7 +39,9 @@ func newRig(t testing.TB, topology ring.Topology) *rig {
 			if r.noLeader {
 				return errors.New("no leader")
 			}
-			r.Engine.ScanSlot(db, slot, limit, f)
+			r.Engine.Inspect(0, func(tx *store.Tx) {
+				tx.On(db).ScanSlots(slot, slot, 0, limit, func(key string, _ store.Type) { f(key) })
+			})
 			return nil
 		},
 		Forget:  func(id string) error { return r.forget(id) },

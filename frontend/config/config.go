@@ -9,7 +9,6 @@ import (
 	"coordd/commands"
 	"coordd/commands/state/decided"
 	"coordd/commands/trait"
-	"coordd/internal/logcmd"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
@@ -21,7 +20,7 @@ type Config struct {
 	Table func() *commands.Table
 	// Settings are the node's.
 	Settings *Settings
-	// Decide has a command of Internal carried out by the log of the first group
+	// Decide has logcmd.ConfigSet carried out by the log of the first group
 	// and returns its reply once this node's Settings hold the outcome, or an
 	// error. It may wait for a leader.
 	Decide func(args []string) resp.Reply
@@ -44,9 +43,6 @@ type Config struct {
 	// ResetStats sets the statistics of INFO back to nothing.
 	ResetStats func()
 }
-
-// SetName is the log command that Config.Decide gets.
-const SetName = logcmd.ConfigSet
 
 // Decided are all settings that the cluster has stored, as of a log entry.
 type Decided = decided.Settings

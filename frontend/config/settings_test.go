@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/state/decided"
+	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -85,7 +87,7 @@ func TestDecidedSettingsAreState(t *testing.T) {
 	r.do("CONFIG SET notify-keyspace-events KEA timeout 9")
 	r.do("FLUSHALL")
 	read := func(e *commands.Engine) Decided {
-		return Stored(e.View(0, 0, 0, r.Table.Lookup(GetName), []string{GetName}))
+		return decided.ParseSettings(e.View(0, 0, 0, r.Table.Lookup(logcmd.ConfigGet), []string{logcmd.ConfigGet}))
 	}
 	want := Decided{Index: 1, Values: map[string]string{"notify-keyspace-events": "AKE"}}
 	if got := read(r.Engine); !reflect.DeepEqual(got, want) {
@@ -130,10 +132,10 @@ func TestPassword(t *testing.T) {
 // An entry that no session makes is answered, not obeyed.
 func TestBrokenDecision(t *testing.T) {
 	r := newRig(t, nil)
-	if got := r.Apply([]string{SetName, "notify-keyspace-events"}); !got.IsError() {
+	if got := r.Apply([]string{logcmd.ConfigSet, "notify-keyspace-events"}); !got.IsError() {
 		t.Error("a name without a value was taken")
 	}
-	if got := r.Apply([]string{SetName, "notify-keyspace-events", "x", "timeout"}); !got.IsError() {
+	if got := r.Apply([]string{logcmd.ConfigSet, "notify-keyspace-events", "x", "timeout"}); !got.IsError() {
 		t.Error("a name without a value was taken")
 	}
 	if keys := r.Engine.View(0, 0, store.System, r.Table.Lookup("dbsize"), []string{"DBSIZE"}); keys.Int != 0 {
@@ -245,5 +247,23 @@ func TestPrepare(t *testing.T) {
 	}
 	if cert, pass := r.settings.Get("tls-cert-file"), r.password; cert != "a" || pass != "p" {
 		t.Errorf("tls-cert-file is %q, requirepass %q", cert, pass)
+	}
+}
+
+func TestMaxFeatureVersionIsOneAtWhichANodeServes(t *testing.T) {
+	r := newRig(t, map[string]string{"max-feature-version": "0"})
+	for _, version := range strings.Fields("8 9 0") {
+		if got := r.do("CONFIG SET max-feature-version " + version); got != "OK" || r.settings.Get("max-feature-version") != version {
+			t.Errorf("%s: %s", version, got)
+		}
+	}
+	for _, version := range strings.Fields("1 2 3 4 5 6 7") {
+		got := r.do("CONFIG SET max-feature-version " + version)
+		if !strings.Contains(got, "must be 0, or at least 8") || r.settings.Get("max-feature-version") != "0" {
+			t.Errorf("%s: %s", version, got)
+		}
+		if _, err := Check("max-feature-version", version); err == nil {
+			t.Errorf("a node can start with %s", version)
+		}
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"coordd/commands"
-	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -221,28 +220,9 @@ func TestLargeValuesAreNotCopied(t *testing.T) {
 	}
 }
 
-// Nodes of release 0.3.0 cannot decode the newer steps.
-func TestVersion3UsesItsOwnProtocol(t *testing.T) {
-	inRig(t, "", func(r *rig) {
-		r.version = store.FeatureV3
-		got := r.holding("SET @ak 1 ; MGET @ak @bk", func() {
-			r.cluster.Engine(1).Inspect(0, func(tx *store.Tx) {
-				decided := crossgroupstate.Records(tx)[0]
-				text, _, _ := tx.On(store.Transactions).Get("o" + decided.ID)
-				if decided.V4 || crossgroupstate.ParseOutcome(resp.Bulk(text)).Time != 0 {
-					r.Errorf("record %+v", decided)
-				}
-			})
-		})
-		if got != "[OK [1 nil]]" {
-			r.Error(got)
-		}
-	})
-}
-
 func TestTicketsRiseAfterAPoolChangesGroups(t *testing.T) {
 	for _, line := range []string{"RENAME @ak @ck", "COPY @ak @ck"} {
-		for _, version := range []int{store.FeatureV3, store.FeatureV4} {
+		for _, version := range []int{store.OldestFeatureVersion, store.LatestFeatureVersion} {
 			inRig(t, fmt.Sprint(line, version), func(r *rig) {
 				r.version = version
 				r.cluster.Engine(0).SkipTokens(100)

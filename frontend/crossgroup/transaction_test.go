@@ -15,6 +15,7 @@ import (
 	"coordd/frontend/shard/shardtest"
 	"coordd/internal/logcmd"
 	"coordd/ring"
+	"coordd/store"
 )
 
 var oneGroupScripts = map[string]string{
@@ -145,7 +146,8 @@ func TestWatch(t *testing.T) {
 				r.expect("SET @bn 1", "OK")
 				key, request := tags.Replace(watched), commands.DecodeRequest(argsOf(line))
 				work, _ := commands.DecodeTransaction(request.Command)
-				work.Watched = []commands.Watched{{Key: key, Version: r.cluster.Engine(r.cluster.Map().Owner(ring.SlotOf(key))).Versions(0, []string{key})[0]}}
+				work.Watched = []commands.Watched{{Key: key}}
+				r.cluster.Engine(r.cluster.Map().Owner(ring.SlotOf(key))).Inspect(0, func(tx *store.Tx) { work.Watched[0].Version = tx.WatchVersion(key) })
 				request.Command = work.Encode(false)
 				r.check(`EVAL "redis.call('set',KEYS[1],1) redis.call('del',KEYS[1])" 2 `+watched+" @b", "nil")
 				before := r.dump()

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/store"
 )
 
 func TestPolicies(t *testing.T) {
@@ -106,18 +105,6 @@ func TestOneEvictionPerRound(t *testing.T) {
 	r.want(1, "coordd.evict 0 allkeys 0 a")
 	r.want(0, "coordd.evict 0 allkeys 0 b")
 	r.want(1, "coordd.evict 1 allkeys 0 b")
-}
-
-func TestNoEvictionBeforeUpgrade(t *testing.T) {
-	r := newRig(t, "allkeys-lru", 1)
-	r.leader.cfg.FeatureVersion = func() int { return store.FeatureV1 }
-	r.follower.cfg.FeatureVersion = r.leader.cfg.FeatureVersion
-	r.do("SET k v")
-	r.limit(1)
-	r.want(1, "DBSIZE")
-	if args := r.leader.Annotate(r.Logs[0].Replicas[0], 0, true, []string{"GET", "k"}); len(args) != 2 {
-		t.Errorf("an old node cannot apply %q", args)
-	}
 }
 
 func TestUsedFollowsChanges(t *testing.T) {

@@ -38,7 +38,7 @@ func newRig(t *testing.T, policy string, groups int) *rig {
 	r.Start(testnode.Config{Groups: groups, Replicas: 2})
 	r.SetNow(time.UnixMilli(1_800_000_000_000)) // a whole minute, as LFU decay counts those
 	node := func(i int) *Evictor {
-		cfg := Config{Table: r.Table, RequestTimeout: time.Minute, FeatureVersion: func() int { return store.FeatureV2 }}
+		cfg := Config{Table: r.Table, RequestTimeout: time.Minute}
 		cfg.Placed, cfg.PeerLagging, cfg.SyncSettings = func() bool { return r.placed }, func() bool { return false }, func(context.Context) {}
 		e := New(cfg)
 		for index, l := range r.Logs {

@@ -170,7 +170,6 @@ func (f *Follower) release(ctx context.Context, g shard.Group, ids []string, rev
 	if e == nil {
 		return false
 	}
-	log := g
 	for batch := range slices.Chunk(ids, leasestate.BatchSize) {
 		present := leasestate.ParseIDs(peek(e, leasestate.PresentQuery(batch...)))
 		if len(present) == 0 {
@@ -180,7 +179,7 @@ func (f *Follower) release(ctx context.Context, g shard.Group, ids []string, rev
 			present = leasestate.MarkRevoked(present)
 		}
 		ctx, cancel := context.WithTimeout(ctx, f.cfg.RequestTimeout)
-		_, err := log.Submit(ctx, releaseCommand(present), submit.Options{Renewal: true}).Wait()
+		_, err := g.Submit(ctx, releaseCommand(present), submit.Options{Renewal: true}).Wait()
 		cancel()
 		if err != nil {
 			return false

@@ -38,7 +38,9 @@ func exec(watched []commands.Watched, lines ...string) []string {
 }
 
 func (g *group) watch(key string) []commands.Watched {
-	return []commands.Watched{{Key: key, Version: g.engine.Versions(0, []string{key})[0]}}
+	watched := commands.Watched{Key: key}
+	g.engine.Inspect(0, func(tx *store.Tx) { watched.Version = tx.WatchVersion(key) })
+	return []commands.Watched{watched}
 }
 
 func TestRefusals(t *testing.T) {

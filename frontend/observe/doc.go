@@ -3,7 +3,7 @@
 // commandstats, errorstats and latencystats.
 //
 // A session tells the Recorder of a stretch of its work at a time, not of each
-// command (session.Observer): the counters cost a few atomic additions for a
+// command (session.Recorder): the counters cost a few atomic additions for a
 // pipeline. The time of a command is its share of what its pipeline took, and
 // that includes the way through the log: it is what a client waits for, where
 // Redis tells what a processor was busy with.

@@ -22,7 +22,7 @@ type monitors struct {
 	list []*commands.Client
 }
 
-// Monitor implements session.Observer.
+// Monitor implements session.Recorder.
 func (r *Recorder) Monitor() func(c *commands.Client, db int, spec *commands.Spec, args []string) {
 	if !r.monitors.some.Load() {
 		return nil

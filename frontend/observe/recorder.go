@@ -14,7 +14,7 @@ import (
 	"coordd/commands"
 )
 
-// Recorder counts what the sessions of a node do; it fits session.Observer.
+// Recorder counts what the sessions of a node do; it fits session.Recorder.
 type Recorder struct {
 	table  func() *commands.Table
 	now    func() time.Time
@@ -107,7 +107,7 @@ func (r *Recorder) statOf(spec *commands.Spec) *stat {
 	return r.stats[r.table().Lookup(spec.Name)]
 }
 
-// Ran implements session.Observer.
+// Ran implements session.Recorder.
 func (r *Recorder) Ran(done []commands.Tally, share time.Duration) (slow bool) {
 	nanos := uint64(max(share, 0))
 	for i := range done {
@@ -139,20 +139,20 @@ func (s *stat) times() *histogram {
 	return &histogram{} // taken away by Reset meanwhile
 }
 
-// Slow implements session.Observer.
+// Slow implements session.Recorder.
 func (r *Recorder) Slow(c *commands.Client, spec *commands.Spec, args []string, share time.Duration) {
 	r.slow.add(r.now(), c, redacted(spec, args), share)
 	r.latency.add(r.now(), spec, share)
 }
 
-// Rejected implements session.Observer.
+// Rejected implements session.Recorder.
 func (r *Recorder) Rejected(spec *commands.Spec) {
 	if s := r.statOf(spec); s != nil {
 		s.rejected.Add(1)
 	}
 }
 
-// Failed implements session.Observer.
+// Failed implements session.Recorder.
 func (r *Recorder) Failed(code string) { r.failed.add(code) }
 
 // Reset is CONFIG RESETSTAT: all counters begin anew. SLOWLOG and LATENCY have

@@ -19,7 +19,7 @@ func (r *Recorder) ScriptCalled(db int, spec *commands.Spec, args []string, fail
 	}
 }
 
-// ScriptFailed implements script.ErrorObserver.
+// ScriptFailed implements script.Observer.
 func (r *Recorder) ScriptFailed(code string) {
 	r.scriptErrors.Add(1)
 	r.Failed(code)

@@ -105,6 +105,16 @@ func TestDisconnectIsLoggedWithItsCause(t *testing.T) {
 	})
 }
 
+// unreadableCluster has an unreadableLog for each group.
+type unreadableCluster struct {
+	shard.Cluster
+	down *atomic.Bool
+}
+
+func (c unreadableCluster) Group(index int) shard.Group {
+	return unreadableLog{c.Cluster.Group(index), c.down}
+}
+
 // unreadableLog fails ReadIndex at once while down is set.
 type unreadableLog struct {
 	shard.Group
@@ -119,10 +129,11 @@ func (l unreadableLog) ReadIndex(ctx context.Context) (int64, error) {
 }
 
 func TestSkippedReleaseIsNoticedAfterAFailedRead(t *testing.T) {
-	withMoveRig(t, 2, func(r *moveRig) {
+	withUnstartedRig(t, 2, func(r *moveRig) {
 		var down atomic.Bool
+		r.hub.Start(Cluster{Origin: "node", Start: 1, Cluster: unreadableCluster{r.link, &down}})
+		synctest.Wait()
 		p := r.hub.place.Load()
-		p.group = func(group int) shard.Group { return unreadableLog{r.link.Group(group).(shard.Group), &down} }
 		down.Store(true)
 		time.AfterFunc(moveTimeout/2, func() { down.Store(false) })
 		if !p.part(1).awaitRelease(p.part(0), 1) {

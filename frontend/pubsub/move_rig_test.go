@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/frontend/shard/shardtest"
 	"coordd/frontend/testnode"
 	"coordd/resp"
@@ -56,7 +57,7 @@ func (r *moveRig) transmit(group int, e *commands.Effects) {
 	e.Emitted = slices.Clone(e.Emitted)
 	for i, effect := range e.Emitted {
 		if named, ok := effect.(interface{ EffectName() string }); ok {
-			e.Emitted[i] = must(EffectDecoders()[named.EffectName()](must(effect.(encoding.BinaryAppender).AppendBinary(nil))))
+			e.Emitted[i] = must(pubsubstate.EffectDecoders()[named.EffectName()](must(effect.(encoding.BinaryAppender).AppendBinary(nil))))
 		}
 	}
 	r.hub.Effects(group, e)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/frontend/shard/shardtest"
 	"coordd/internal/slots"
 )
@@ -56,7 +57,7 @@ func TestChangesWhileNoGroupServesTheSlot(t *testing.T) {
 			r.expect(joins, "subscribe "+name+" 1", "message "+name+" x")
 			r.expect(leaves, "unsubscribe "+name+" 0")
 			m.Finish()
-			if Knows(r.Engine(0), "node") {
+			if pubsubstate.Knows(r.Engine(0), "node") {
 				r.t.Error("the source still has counts")
 			}
 		})
@@ -292,7 +293,7 @@ func (r *moveRig) churn(random *rand.Rand) (clients []*conn, counted []int64) {
 }
 
 func TestMalformedEffects(t *testing.T) {
-	for name, decode := range EffectDecoders() {
+	for name, decode := range pubsubstate.EffectDecoders() {
 		for _, b := range [][]byte{nil, {0xff}, commands.EncodeCommand(nil, 0, []string{"node", "x"})} {
 			if _, err := decode(b); err == nil {
 				t.Errorf("%s accepts %q", name, b)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/ring"
 )
 
@@ -16,7 +17,7 @@ func looks(t *testing.T, w *Watcher, steps ...look) {
 	for i, step := range steps {
 		var got []string
 		for _, e := range w.Look(step.at) {
-			if !IsChannel(e.Channel) {
+			if !isChannel(e.Channel) {
 				t.Errorf("step %d: %s is no channel of Sentinel's", i, e.Channel)
 			}
 			got = append(got, e.Channel+" "+e.Payload)
@@ -127,7 +128,7 @@ func TestOddAddress(t *testing.T) {
 		t.Error(got)
 	}
 	for name, want := range map[string]bool{"+switch-master": true, "-sdown": true, "+sdow": false, "switch-master": false, "__redis__:invalidate": false, "": false} {
-		if IsChannel(name) != want {
+		if isChannel(name) != want {
 			t.Errorf("%q: %v", name, !want)
 		}
 	}
@@ -147,4 +148,9 @@ func TestEventsNameSentinelPorts(t *testing.T) {
 		look{withPort.For(true), "+sentinel sentinel " + idC + " 10.0.0.3 26443" + at},
 	)
 	looks(t, NewWatcher("mymaster"), look{three(idA), ""}, look{withPort, ""})
+}
+
+// isChannel reports whether a channel is one of Sentinel's, on which only the node itself publishes.
+func isChannel(name string) bool {
+	return name != pubsubstate.InvalidationChannel && pubsubstate.IsServerChannel(name)
 }

@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,17 +18,12 @@ import (
 	"coordd/frontend/testnode"
 	"coordd/internal/submit"
 	"coordd/resp"
-	"coordd/store"
 )
 
-// crossingRig is a session that may use transactions across groups. Its node hosts the even groups.
+// crossingRig is a session whose requests to groups can be observed. Its node hosts the even groups.
 type crossingRig struct {
 	*movingRig
-	coordinator testCoordinator
-	names       *strings.Replacer // of A, B and C by keys in the first three groups
-
-	replaying *commands.Engine // see replayingGroup
-	replayed  atomic.Bool
+	names *strings.Replacer // of A, B and C by keys in the first three groups
 
 	unreachable commands.GroupSet // their views time out
 
@@ -38,30 +32,13 @@ type crossingRig struct {
 	rounds int // proposals and confirmations
 }
 
-type testCoordinator struct {
-	*crossgroup.Coordinator
-	host    *testnode.Node
-	ordered bool
-	confirm func() error
-}
-
-func (c *testCoordinator) Enabled() bool       { return c.host.Batching }
-func (c *testCoordinator) PipelineOrder() bool { return c.ordered }
-func (c *testCoordinator) Confirm() error      { return c.confirm() }
-
 func newCrossingRig(t *testing.T, groups int, more ...commands.Group) *crossingRig {
 	r := &crossingRig{movingRig: &movingRig{}}
-	r.coordinator.confirm = func() error { return nil }
 	r.rig = newRigOf(t, 1, "", more...)
 	r.cluster = shardtest.New(r.node.Table, groups, nil)
-	r.coordinator.Coordinator = crossgroup.New(crossgroup.Config{
-		Cluster: r, Table: r.host.CommandTable, HasLeader: func(int) bool { return true }, Budget: r.host.Budget, MaxStep: 1 << 30,
-		RequestTimeout: r.node.RequestTimeout, Unavailable: errUnavailable, FeatureVersion: r.host.FeatureVersion,
-	})
+	r.setCluster(r)
 	r.Node = r.cluster.Node(func(_ int, e *commands.Effects) { r.coordinator.Effects(e) }, 0, 2)
-	r.known, r.handler.routes.Cluster = r.cluster.Map(), r
-	r.coordinator.host, r.coordinator.ordered = r.host, true
-	r.host.Batching, r.node.Transactions = true, &r.coordinator
+	r.known, r.coordinator.ordered = r.cluster.Map(), true
 	if r.router.Refresh(); groups >= 3 {
 		r.names = strings.NewReplacer(" A", " "+keyIn(r.rig, 0, 0), " B", " "+keyIn(r.rig, 1, 0), " C", " "+keyIn(r.rig, 2, 0))
 	}
@@ -69,29 +46,7 @@ func newCrossingRig(t *testing.T, groups int, more ...commands.Group) *crossingR
 }
 
 func (r *crossingRig) Group(index int) shard.Group {
-	g := observedGroup{r.Node.Group(index), r, index}
-	if r.replaying != nil {
-		return replayingGroup{g, r}
-	}
-	return g
-}
-
-// replayingGroup has a replica that is at feature version 1 until a read index is confirmed.
-type replayingGroup struct {
-	shard.Group
-	rig *crossingRig
-}
-
-func (g replayingGroup) Engine() *commands.Engine {
-	if !g.rig.replayed.Load() {
-		return g.rig.replaying
-	}
-	return g.Group.Engine()
-}
-
-func (g replayingGroup) ReadIndex(ctx context.Context) (int64, error) {
-	g.rig.replayed.Store(true)
-	return g.Group.ReadIndex(ctx)
+	return observedGroup{r.Node.Group(index), r, index}
 }
 
 func (r *crossingRig) check(t *testing.T, pipeline, want string) {
@@ -154,7 +109,6 @@ func TestCrossingPipelinesAgreeWithOneGroup(t *testing.T) {
 		r, one := newCrossingRig(t, 1+int(seed%3)), newRig(t, 1)
 		r.coordinator.ordered = seed%4 > 0
 		if seed%5 > 0 {
-			r.host.Version = []int{store.FeatureV4, store.FeatureV7, store.FeatureV7, store.FeatureV7}[seed%5-1]
 			r.Host(1, seed%2 == 0)
 		}
 		for range 6 {
@@ -186,9 +140,6 @@ func TestPipelineOrderOfWrites(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r, overtaken := newCrossingRig(t, 3), false
 			r.coordinator.ordered = c.order
-			if c.rounds == 6 {
-				r.host.Version = store.FeatureV4
-			}
 			r.before = func(group int, _ string) {
 				if group == 0 {
 					time.Sleep(time.Millisecond)
@@ -220,6 +171,7 @@ func TestPipelineOrderOfReads(t *testing.T) {
 			t.Errorf("read A = %d and then B = %d: %v", a, b, err)
 		}
 		r.before, r.rounds = nil, 0
+		time.Sleep(2 * markLifetime) // a mark from before those writes would cost another round
 		if r.serve(r.names.Replace(strings.Repeat("GET A\nGET B\nGET C\n", 40))); r.rounds > 4 {
 			t.Errorf("%d round trips for a pipeline of reads", r.rounds)
 		}
@@ -271,41 +223,6 @@ func TestCommandsWaitForHeldKeys(t *testing.T) {
 	}
 }
 
-func TestRestartedNodeHidesRefusals(t *testing.T) {
-	for pipeline, want := range map[string]string{"INCR A": ":2|", "MULTI\nINCR A\nEXEC": "+OK|+QUEUED|*1|:2|"} {
-		synctest.Test(t, func(t *testing.T) {
-			r := newCrossingRig(t, 3)
-			r.replaying = r.logs[0].Replicas[0]
-			r.replaying.SetFeatureVersion(store.FeatureV1)
-			done := r.holdAFor(time.Second)
-			r.check(t, pipeline, want)
-			<-done
-		})
-	}
-}
-
-func TestRestartedNodeLearnsTheVersionBeforeItRefuses(t *testing.T) {
-	noLeader := "-" + NoLeader(newCrossingRig(t, 3).node.RequestTimeout) + "|"
-	for _, c := range []struct{ request, atVersion3, withoutLeader string }{
-		{"MSET A 1 B 2", "+OK|", noLeader},
-		{"DEL A B", ":0|", noLeader},
-		{"MULTI\nINCR A\nINCR B\nEXEC", "+OK|+QUEUED|+QUEUED|*2|:1|:1|", "+OK|+QUEUED|+QUEUED|" + noLeader},
-		{"INCR A\nINCR B", ":1|:1|", noLeader + noLeader},
-		{"GET A\nGET B", "$-1|$-1|", "$-1|$-1|"},
-	} {
-		for want, err := range map[*string]error{&c.atVersion3: nil, &c.withoutLeader: errUnavailable} {
-			r := newCrossingRig(t, 3)
-			r.host.Batching = false
-			r.handler.backend.versionKnown.Store(false)
-			r.coordinator.confirm = func() error {
-				r.host.Batching = err == nil
-				return err
-			}
-			r.check(t, c.request, *want)
-		}
-	}
-}
-
 func TestClusterClientsKeepCrossSlot(t *testing.T) {
 	const cross = "-" + routing.CrossSlot + "|"
 	for name, change := range map[string]func(r *crossingRig){
@@ -313,8 +230,7 @@ func TestClusterClientsKeepCrossSlot(t *testing.T) {
 			scope := &fixedScope{groups: commands.AllGroups}
 			r.Session = r.handler.open(r.wire, commands.NewClient(commands.ClientConfig{ID: rigID + 1, Authenticated: true, Scope: scope}))
 		},
-		"redirects":         func(r *crossingRig) { r.node.Redirects, r.host.Elsewhere = true, func(uint16) string { return "" } },
-		"feature version 2": func(r *crossingRig) { r.host.Batching = false },
+		"redirects": (*crossingRig).keepCrossSlot,
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newCrossingRig(t, 3)

@@ -15,7 +15,7 @@ func TestGates(t *testing.T) {
 	big := strings.Repeat("x", 1000)
 	for _, c := range []struct {
 		name    string
-		lacks   string // "" nothing, "password" or "state"
+		lacks   string // "" nothing, or "password"
 		command string
 		want    string
 	}{
@@ -35,16 +35,12 @@ func TestGates(t *testing.T) {
 		{"password before room", "password", "SET a " + big, "-NOAUTH Authentication required.|"},
 		{"room", "", "SET a " + big, "-ERR command is larger than a log entry may be (1000 bytes)|"},
 		{"room for a local one", "", "WATCH " + big, "-ERR command is larger than a log entry may be (1000 bytes)|"},
-		{"ready", "state", "GET a", "-LOADING Redis is loading the dataset in memory|"},
-		{"room before ready", "state", "SET a " + big, "-ERR command is larger than a log entry may be (1000 bytes)|"},
-		{"local ones need no state", "state", "PING", "+PONG|"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := newRig(t, 1)
 			if c.lacks == "password" {
 				r = newRigOf(t, 1, "sesame")
 			}
-			r.host.Loading = c.lacks == "state"
 			r.expect(t, c.command, c.want)
 		})
 	}

@@ -20,7 +20,6 @@ import (
 // newBatchRig has feature version 3, and a value of 300,000 bytes at the key "big".
 func newBatchRig(t *testing.T, more ...commands.Group) *rig {
 	r := newRigOf(t, 1, "", more...)
-	r.host.Batching = true
 	r.expect(t, "SETRANGE big 299999 x", ":300000|")
 	return r
 }
@@ -117,7 +116,7 @@ var hog = commands.Group{Name: "test", Specs: []commands.Spec{{
 }}}
 
 func TestDeferredBatchIsSentAgainUntilTheTimeout(t *testing.T) {
-	for hogDeferrals, want := range map[int]string{0: "+OK|:1|", 1000: strings.Repeat("-"+NoLeader(10*time.Second, nil)+"|", 2)} {
+	for hogDeferrals, want := range map[int]string{0: "+OK|:1|", 1000: strings.Repeat("-"+NoLeader(10*time.Second, &testnode.State{})+"|", 2)} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newBatchRig(t, hog)
 			first := commands.EncodeCommand(commands.BatchHeader{Deferrals: hogDeferrals, Budget: 1 << 20}.Append(nil), 0, []string{"hog"})

@@ -24,8 +24,8 @@ import (
 	"coordd/ring"
 )
 
-// movingRig is a session on a node that hosts the even groups. The node learns a new map
-// only after a refusal, and pending steps of moves run while it waits.
+// movingRig is a session without transactions across groups, on a node that hosts the even groups. The node learns a
+// new map only after a refusal, and pending steps of moves run while it waits.
 type movingRig struct {
 	*rig
 	*shardtest.Node
@@ -42,7 +42,10 @@ func newMovingRig(t *testing.T, groups int) *movingRig {
 	m := &movingRig{}
 	m.rig = newRigOf(t, 1, "")
 	m.cluster = shardtest.New(m.node.Table, groups, nil)
-	m.Node, m.known, m.handler.routes.Cluster = m.cluster.Node(nil, 0, 2), m.cluster.Map(), m
+	m.keepCrossSlot()
+	m.setCluster(m)
+	m.Node = m.cluster.Node(func(_ int, e *commands.Effects) { m.coordinator.Effects(e) }, 0, 2)
+	m.known = m.cluster.Map()
 	return m
 }
 
@@ -115,7 +118,6 @@ func TestPipelinesAcrossMovesAgreeWithOneGroup(t *testing.T) {
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		m, one := newMovingRig(t, 1+int(seed%3)), newRig(t, 1)
-		m.host.Batching = seed%4 > 0
 		for range 8 {
 			m.eager = random.IntN(2) == 0
 			m.releaseRandom(random)
@@ -164,7 +166,7 @@ func TestRefusedCommandDoesNotRunAfterALaterOne(t *testing.T) {
 	m := newMovingRig(t, 1)
 	m.cluster.Move(shardtest.SlotsOf("a"), 1)
 	m.pending = []func(){func() { m.cluster.Move(shardtest.SlotsOf("b"), 1) }}
-	m.expect(t, "MSET a 1 b 1\nSET b 2\nGET b", "-"+routing.CrossSlot+"|+OK|$1|2|")
+	m.expect(t, "MSET a 1 b 1\nSET b 2\nGET b", "+OK|+OK|$1|2|")
 }
 
 func TestFreezeEndsAtTheRequestTimeout(t *testing.T) {
@@ -173,11 +175,15 @@ func TestFreezeEndsAtTheRequestTimeout(t *testing.T) {
 		m.cluster.Release(shardtest.SlotsOf("a"), 1)
 		for command, want := range map[string]string{
 			"INCR a": failure.ErrMoving.Error(), "GET a": failure.ErrMoving.Error(), "WATCH a": failure.ErrMoving.Error(), "SCAN 0": failure.ErrMoving.Error(),
-			"LOCKSCAN 0": failure.ErrMoving.Error(), "DBSIZE": failure.ErrMoving.Error(), "DEL a b": failure.PartlyApplied, "FLUSHALL": failure.PartlyApplied,
+			"LOCKSCAN 0": failure.ErrMoving.Error(), "DBSIZE": failure.ErrMoving.Error(), "DEL a b": failure.ErrMoving.Error(), "FLUSHALL": failure.PartlyApplied,
 		} {
+			m.expect(t, "SET b 1", "+OK|")
 			start := time.Now()
 			if m.expect(t, command, "-"+want+"|"); time.Since(start) != m.node.RequestTimeout {
 				t.Errorf("%s waited for %v", command, time.Since(start))
+			}
+			if want != failure.PartlyApplied {
+				m.expect(t, "GET b", "$1|1|")
 			}
 		}
 	})

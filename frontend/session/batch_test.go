@@ -11,6 +11,7 @@ import (
 	"coordd/commands"
 	"coordd/frontend/session/internal/failure"
 	"coordd/frontend/session/internal/output"
+	"coordd/frontend/testnode"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/store"
@@ -97,7 +98,7 @@ func TestBatchMakesOneRequestPerGroup(t *testing.T) {
 	expectResults(t, r.submit(t, "DEL "+a+" "+b), "resumed :2|")
 }
 
-type stuckEvictor struct{ Eviction }
+type stuckEvictor struct{ noEviction }
 
 func (stuckEvictor) Stuck() bool { return true }
 
@@ -111,14 +112,14 @@ func TestBatchDeclinesWhatMayWait(t *testing.T) {
 		"unknown command": {pipeline: "NOSUCH a"},
 		"no key":          {pipeline: "DBSIZE"},
 		"slow read":       {pipeline: "MGET a b"},
-		"new command":     {pipeline: "DELEX a"},
+		"new command":     {pipeline: "NOVEL a"},
 		"long pipeline":   {pipeline: strings.Repeat(plain+"\n", maxBatchedCommands+1)},
 		"transaction":     {plain, func(r *rig) { r.serve("MULTI") }},
 		"tracking":        {plain, func(r *rig) { r.state.Tracking.On = true }},
 		"eviction":        {plain, func(r *rig) { r.node.Evictor = stuckEvictor{} }},
 		"pause":           {plain, func(r *rig) { r.node.Pauses.Pause(time.Hour, false) }},
 	} {
-		r := newRig(t, 1)
+		r := newRigOf(t, 1, "", novelCommand())
 		if c.prepare != nil {
 			c.prepare(r)
 		}
@@ -137,7 +138,7 @@ func TestBatchDoesNotWaitForAnotherGroup(t *testing.T) {
 		if expectResults(t, clients[2:], ":2|"); time.Since(began) > 0 {
 			t.Errorf("a healthy group answered after %v", time.Since(began))
 		}
-		expectResults(t, clients[1:2], "resumed -"+NoLeader(r.node.RequestTimeout, nil)+"|")
+		expectResults(t, clients[1:2], "resumed -"+NoLeader(r.node.RequestTimeout, &testnode.State{})+"|")
 		if took := time.Since(began); took != r.node.RequestTimeout {
 			t.Errorf("the read failed after %v, want %v", took, r.node.RequestTimeout)
 		}

@@ -2,9 +2,12 @@ package session
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"testing"
 
+	"coordd/commands"
+	"coordd/commands/commandtest"
 	"coordd/frontend/testnode"
 	"coordd/internal/submit"
 	"coordd/resp"
@@ -12,17 +15,23 @@ import (
 
 // okLog answers every write with OK and carries nothing out, so that only the
 // session's own work is measured.
-type okLog struct{ replies [][]byte }
+type okLog struct {
+	reply   []byte // to the last batch
+	replies [][]byte
+}
 
 func (l *okLog) Submit(ctx context.Context, cmds [][]byte, _ submit.Options) submit.Future {
 	return testnode.Answered(l.Propose(ctx, cmds))
 }
 
 func (l *okLog) Propose(_ context.Context, cmds [][]byte) ([][]byte, error) {
-	for len(l.replies) < len(cmds) {
-		l.replies = append(l.replies, []byte("+OK\r\n"))
+	const ok = "+OK\r\n"
+	l.reply = commands.BatchHeader{}.AppendOutcome(l.reply[:0], 0)
+	for range commandtest.CountCommands(cmds) {
+		l.reply = append(binary.LittleEndian.AppendUint32(l.reply, uint32(len(ok))), ok...)
 	}
-	return l.replies[:len(cmds)], nil
+	l.replies = append(l.replies[:0], l.reply)
+	return l.replies, nil
 }
 
 func (*okLog) ReadIndex(context.Context) (int64, error) { return testNow, nil }

@@ -97,6 +97,7 @@ func TestBlockInMulti(t *testing.T) {
 // Its keys are in one group, and an error of the log is told as for any write.
 func TestBlockFailures(t *testing.T) {
 	r, b := newBlockingRig(t, 4)
+	r.keepCrossSlot()
 	r.expect(t, "WAITFOR a b c d e f", "-"+routing.CrossSlot+"|")
 	b.err = errUnavailable
 	r.expect(t, "WAITFOR k", "-CLUSTERDOWN no leader accepted the request within 10 s: it is unreachable or overloaded; nothing was changed|")
@@ -108,7 +109,7 @@ func TestBlockFailures(t *testing.T) {
 func TestBlockedReplyComesLast(t *testing.T) {
 	r, _ := newBlockingRig(t, 1)
 	delivered := 0
-	r.node.PubSub = (&Config{Delivered: func() { delivered++ }}).node().PubSub
+	r.node.PubSub = deliveryCounter{count: &delivered}
 	r.expect(t, "WAITFOR k", "+waited|")
 	if delivered != 0 || r.logs[0].Reads != 0 {
 		t.Error("a client that is told nothing was held up")
@@ -120,3 +121,10 @@ func TestBlockedReplyComesLast(t *testing.T) {
 		t.Errorf("%d deliveries were waited for, %d reads", delivered, r.logs[0].Reads)
 	}
 }
+
+type deliveryCounter struct {
+	noSubscribers
+	count *int
+}
+
+func (d deliveryCounter) Delivered() { *d.count++ }

@@ -42,8 +42,8 @@ func newGateRig(t *testing.T) *rig {
 func TestScriptsShareAProposal(t *testing.T) {
 	r := newGateRig(t)
 	expectResults(t, r.submit(t, "EVAL a k", "INCR k\nEVAL b k", "EVAL c k"), "+a|", ":1|+b|", "+c|")
-	if got := r.logs[0].Proposed; !slices.Equal(got, []int{3}) {
-		t.Errorf("proposals of %v batches, want [3]", got)
+	if got := r.logs[0].Proposed; !slices.Equal(got, []int{4}) {
+		t.Errorf("proposals of %v commands, want [4]", got)
 	}
 	if r.handler.NewBatch().Add(r.Session, commandsOf("EVAL keyless")) {
 		t.Error("a batch has taken a script without keys, whose routing may wait")

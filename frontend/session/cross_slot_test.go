@@ -10,6 +10,7 @@ import (
 
 func TestCrossSlotCounts(t *testing.T) {
 	r := newRig(t, 1)
+	r.keepCrossSlot()
 	r.serve("SET a b\nMGET a b\nDEL a b\nDBSIZE\nMSET {a}1 x {a}2 y\nSORT a BY {a}*\nXREAD STREAMS a 0\nLMPOP 9 a b LEFT\nMULTI\nINCR a\nPING\nGET a\nEXEC")
 	if got := r.handler.CrossSlot(); got != nil {
 		t.Fatalf("safe commands were counted: %v", got)
@@ -36,18 +37,13 @@ func TestAllocationsOfCrossSlotCounts(t *testing.T) {
 	}
 }
 
-func TestCrossSlotCountsAfterUpgrade(t *testing.T) {
-	table, v3 := newRig(t, 1).node.Table, false
-	counts := stats.NewCrossSlot(table, func() bool { return v3 })
+func TestCrossSlotCountsOnlyStrictConnections(t *testing.T) {
+	table := newRig(t, 1).node.Table
+	counts := stats.NewCrossSlot(table)
 	counts.Command(table.Lookup("mset"), strings.Fields("MSET a 1 b 1"), false)
 	counts.Command(table.Lookup("rename"), strings.Fields("RENAME a b"), true)
-	ab := [2]string{"a", "b"}
-	want := []CrossSlotCount{{Command: "mset", Count: 1, Keys: ab}, {Command: "rename", Count: 1, Keys: ab}}
+	want := []CrossSlotCount{{Command: "rename", Count: 1, Keys: [2]string{"a", "b"}}}
 	if got := counts.Counts(); !slices.Equal(got, want) {
-		t.Errorf("below version 3: got %v, want %v", got, want)
-	}
-	v3 = true
-	if got := counts.Counts(); !slices.Equal(got, want[1:]) {
-		t.Errorf("at version 3: got %v, want %v", got, want[1:])
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -8,7 +8,7 @@
 //  1. Admission (admission.go) looks it up, checks it, and notes the ACL rules that have allowed it.
 //  2. It becomes an op in the connection's queue (op.go, queue.go), with its groups (route.go).
 //  3. A plan (plan.go) cuts the first ops into segments and picks a runner. It is a pure function of
-//     the ops, the layout and the feature version.
+//     the ops and the layout.
 //  4. Each segment passes the checks (checks.go), which return proceed, cut, would block or fail.
 //  5. The runner returns how many of its ops it has answered, and why it stopped (outcome.go).
 //  6. The replies wait for the pushes that must precede them (effects.go).
@@ -20,7 +20,7 @@
 //
 //	byGroup            one proposal or read in each group      propose.go, read.go
 //	orderedReads       the same, for reads in several groups   ordered_reads.go
-//	remoteReads        those, if other nodes have no marks     across.go
+//	remoteReads        those, if remote replies are large      across.go
 //	atomically         one op across groups                    across.go
 //	batched, evaluated many ops in one such transaction        across.go
 //	scatter            a part in each group, not atomic        scatter.go

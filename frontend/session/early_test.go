@@ -1,19 +1,14 @@
 package session
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
-
-	"coordd/internal/submit"
-	"coordd/store"
 )
 
-// newEarlyRig has a node that knows of a feature version. "me" has the lock l, with the token that it returns.
-func newEarlyRig(t *testing.T, version int) (r *rig, token string) {
+// newEarlyRig is a rig in which "me" has the lock l, with the token that it returns.
+func newEarlyRig(t *testing.T) (r *rig, token string) {
 	r = newRig(t, 1)
-	r.host.Batching, r.host.Version = true, version
 	return r, strings.Trim(r.serve("LOCK l me 1000"), ":|")
 }
 
@@ -29,23 +24,19 @@ func (r *rig) serveDuringStall(pipeline string) (replies string, waited bool) {
 
 func TestOnlyEarlyRenewalsAreAnsweredDuringASlowCommand(t *testing.T) {
 	for _, c := range []struct {
-		version        int
 		pipeline, want string // # is the token
 		waits          bool
 	}{
-		{store.FeatureV6, "LOCK l me 9000 TOKEN # EARLY", "+COMMITTED|", false},
-		{store.FeatureV6, "LOCK l me 5000 TOKEN # early\nLOCK l me 9000 TOKEN # EXCLUSIVE EARLY", "+COMMITTED|+COMMITTED|", false},
-		{store.FeatureV6, "LOCK l me 9000 TOKEN #", ":#|", true},
-		{store.FeatureV6, "SET a 1\nLOCK l me 9000 TOKEN # EARLY", "+OK|:#|", true},
-		{store.FeatureV5, "LOCK l me 9000 TOKEN # EARLY", "+COMMITTED|", false},
-		{store.FeatureV5, "LOCK l me 9000 TOKEN # EXCLUSIVE EARLY", ":#|", true},
-		{store.FeatureV4, "LOCK l me 9000 TOKEN # EARLY", ":#|", true},
+		{"LOCK l me 9000 TOKEN # EARLY", "+COMMITTED|", false},
+		{"LOCK l me 5000 TOKEN # early\nLOCK l me 9000 TOKEN # EXCLUSIVE EARLY", "+COMMITTED|+COMMITTED|", false},
+		{"LOCK l me 9000 TOKEN #", ":#|", true},
+		{"SET a 1\nLOCK l me 9000 TOKEN # EARLY", "+OK|:#|", true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			r, token := newEarlyRig(t, c.version)
+			r, token := newEarlyRig(t)
 			got, waited := r.serveDuringStall(strings.ReplaceAll(c.pipeline, "#", token))
 			if want := strings.ReplaceAll(c.want, "#", token); got != want || waited != c.waits {
-				t.Errorf("version %d, %q: got %s, want %s; it waited: %v", c.version, c.pipeline, got, want, waited)
+				t.Errorf("%q: got %s, want %s; it waited: %v", c.pipeline, got, want, waited)
 			}
 			r.host.Advance(8000)
 			r.expect(t, "LOCK l other 1000", "$-1|")
@@ -55,7 +46,7 @@ func TestOnlyEarlyRenewalsAreAnsweredDuringASlowCommand(t *testing.T) {
 
 func TestAnEarlyRenewalIsRefusedLikeTheLastOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, token := newEarlyRig(t, store.FeatureV6)
+		r, token := newEarlyRig(t)
 		r.expect(t, "UNLOCK l me", ":1|")
 		for _, c := range []struct{ ttl, want string }{{"1000", "+COMMITTED|"}, {"2000", "$-1|"}} {
 			if got, waited := r.serveDuringStall("LOCK l me " + c.ttl + " TOKEN " + token + " EARLY"); got != c.want || waited {
@@ -63,14 +54,4 @@ func TestAnEarlyRenewalIsRefusedLikeTheLastOne(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestAnEarlyRenewalIsRepeatedPlainlyInAGroupThatDoesNotKnowIt(t *testing.T) {
-	r := newRig(t, 1)
-	r.host.Version = store.FeatureV5
-	r.host.Engine.SetFeatureVersion(store.FeatureV4)
-	r.expect(t, "EXTEND queue 1 PX 9000 EARLY", ":0|")
-	if got, want := r.logs[0].Options, []submit.Options{{Renewal: true, Early: true}, {Renewal: true}}; !slices.Equal(got, want) {
-		t.Errorf("proposals with %+v, want %+v", got, want)
-	}
 }

@@ -31,7 +31,7 @@ var enclosedReads = strings.Split("BITCOUNT @s,BITPOS @s 0,DEADSCAN @l 0,DUMP @h
 // addElement adds the element with the number # to each collection.
 var addElement = []string{"HSET @h m# #", "RPUSH @l m#", "SADD @t m#", "ZADD @z # m#", "XADD @x 1-* f #", "PFADD @p #"}
 
-// enclosingRig has the newest feature version, and watches its log.
+// enclosingRig watches its log.
 type enclosingRig struct {
 	*crossingRig
 	tags    []string // of each group
@@ -41,7 +41,6 @@ type enclosingRig struct {
 
 func newEnclosingRig(t *testing.T, groups int) *enclosingRig {
 	r := &enclosingRig{crossingRig: newCrossingRig(t, groups)}
-	r.host.Version = store.LatestFeatureVersion
 	for group := range groups {
 		r.tags = append(r.tags, "{"+keyIn(r.rig, group, 0)+"}")
 		r.cluster.OnEntry(group, func(_ uint64, _ int64, _, replies [][]byte) {
@@ -98,9 +97,11 @@ func eachLayout(t *testing.T, test func(*testing.T, *enclosingRig)) {
 // must not change. It leaves the counters of the first run.
 func (r *enclosingRig) expectAsBefore(t *testing.T, n int, lines string) {
 	t.Helper()
-	r.host.Version = store.FeatureV6
+	r.client.Change(func(s *commands.ClientState) { s.NoTouch = true }) // which encloses no reads
+	r.refresh()
 	want := r.repeat(n, lines)
-	r.host.Version = store.LatestFeatureVersion
+	r.client.Change(func(s *commands.ClientState) { s.NoTouch = false })
+	r.refresh()
 	if got := r.repeat(n, lines); got != want {
 		t.Errorf("%.60q:\n got %.200q\nwant %.200q", lines, got, want)
 	}
@@ -274,7 +275,6 @@ func TestReadsThatAreNotEnclosed(t *testing.T) {
 		"no write after":   {"SET @w 1\nHGETALL @h", func(*enclosingRig) {}},
 		"between renewals": {"LOCK @k me 9000\nHGETALL @h\nUNLOCK @k me", func(*enclosingRig) {}},
 		"a script":         {"SET @w 1\nEVAL_RO return'GET' 1 @h\nSET @w 1", func(*enclosingRig) {}},
-		"older releases":   {enclosing, func(r *enclosingRig) { r.host.Version = store.FeatureV6 }},
 		"CLIENT NO-TOUCH":  {enclosing, func(r *enclosingRig) { r.state.NoTouch = true }},
 		"keymiss events":   {"SET @w 1\nMGET @s @none\nSET @w 1", func(r *enclosingRig) { r.node.PubSub = withEvents{r.node.PubSub} }},
 	} {
@@ -297,7 +297,7 @@ func (withEvents) EventsEnabled() bool { return true }
 
 func TestALargeEnclosedReadIsTimedAlone(t *testing.T) {
 	r, w := newBatchRig(t), &watcher{slow: true}
-	r.host.Version, r.node.Observer = store.LatestFeatureVersion, w
+	r.node.Observer = w
 	r.serve("INCR n\nMGET n\nINCR n\nMGET big\nDECR n")
 	if got, want := strings.Join(w.ran, "; "), "incr*2-0 mget*1-0; mget*1-0; decr*1-0"; got != want {
 		t.Errorf("timed %s, want %s", got, want)

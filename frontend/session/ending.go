@@ -27,10 +27,10 @@ func (s *Session) leave(closed bool) {
 // deliverLastMessages unsubscribes a connection that ends, and waits for the messages that were counted for
 // it, as long as its client may read them. passTurn lets publishers go on, which no longer count it.
 func (s *Session) deliverLastMessages(passTurn func()) {
-	if !s.state.Subscribed() || s.node.Unsubscriber == nil {
+	if !s.state.Subscribed() {
 		return
 	}
-	awaitMessages := s.node.Unsubscriber.UnsubscribeAll(s.client)
+	awaitMessages := s.node.PubSub.UnsubscribeAll(s.client)
 	passTurn()
 	ctx, cancel := whileAwaited(context.Background(), s.wire)
 	defer cancel()

@@ -11,11 +11,10 @@ import (
 
 // slowEvictor is behind until a given time.
 type slowEvictor struct {
-	Eviction
+	noEviction
 	until time.Time
 }
 
-func (slowEvictor) Stuck() bool    { return false }
 func (e slowEvictor) Behind() bool { return time.Now().Before(e.until) }
 func (e slowEvictor) Throttle()    { time.Sleep(time.Second) }
 

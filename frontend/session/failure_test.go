@@ -47,6 +47,7 @@ func TestFailures(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := newRig(t, 3)
+			r.keepCrossSlot()
 			for g := range r.logs {
 				r.logs[g].Fail = c.fail[g]
 			}
@@ -144,6 +145,7 @@ func (faultyLog) Read(context.Context) (int64, error) { panic("fault of group 1"
 // asked beside it; there the server ends the connection alone.
 func TestPanicOfAGroup(t *testing.T) {
 	r := newRig(t, 3)
+	r.keepCrossSlot()
 	r.setLog(1, faultyLog{})
 	defer func() {
 		if got := recover(); got != "fault of group 1" {

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"coordd/commands"
 	"coordd/resp"
@@ -12,12 +14,12 @@ import (
 
 func TestNewCommandIsGatedByFeatureVersion(t *testing.T) {
 	r := newRigOf(t, 1, "", commands.Group{Name: "test", Specs: []commands.Spec{{
-		Name: "novel", Arity: 1, Flags: commands.Write, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Is new.",
+		Name: "novel", Arity: 1, Flags: commands.Write, SinceFeature: store.FeatureV9, Since: "coordd", Summary: "Is new.",
 		Data: func(*store.Tx, []string) resp.Reply { return resp.OK },
 	}}})
-	r.logs[0].Replicas[0].SetFeatureVersion(store.FeatureV1)
+	r.logs[0].Replicas[0].SetFeatureVersion(store.FeatureV8)
 	r.host.VersionError = errors.New("requires version")
-	r.expect(t, "NOVEL", "-ERR 'novel' requires version 2|")
+	r.expect(t, "NOVEL", "-ERR 'novel' requires version 9|")
 
 	r.host.VersionError = errUnavailable // a restarted node without a leader
 	r.expect(t, "NOVEL", unavailableLine)
@@ -26,14 +28,42 @@ func TestNewCommandIsGatedByFeatureVersion(t *testing.T) {
 	r.expect(t, "NOVEL a", "-ERR wrong number of arguments for 'novel' command|")
 	r.expect(t, "NOVEL", "-ERR unknown command 'NOVEL', with args beginning with: |")
 
-	r.logs[0].Replicas[0].SetFeatureVersion(store.FeatureV2)
+	r.logs[0].Replicas[0].SetFeatureVersion(store.FeatureV9)
 	r.expect(t, "NOVEL", "+OK|")
 }
 
+// novelCommand is a write that is newer than the oldest version at which a node serves.
+func novelCommand() commands.Group {
+	return commands.Group{Name: "test", Specs: []commands.Spec{{
+		Name: "novel", Arity: 2, Flags: commands.Write | commands.Fast, Keys: commands.Keys{First: 1, Last: 1, Step: 1}, SinceFeature: store.FeatureV9, Since: "coordd", Summary: "Is new.",
+		Data: func(*store.Tx, []string) resp.Reply { return resp.OK },
+	}}}
+}
+
+// The groups of a cluster are raised one by one.
+func TestNewCommandWaitsForItsGroup(t *testing.T) {
+	for group, name := range []string{"A", "B"} { // the node hosts only the first
+		synctest.Test(t, func(t *testing.T) {
+			r := newCrossingRig(t, 3, novelCommand())
+			engine := r.cluster.Engine(group)
+			engine.SetFeatureVersion(store.FeatureV8)
+			time.AfterFunc(time.Second, func() { engine.SetFeatureVersion(store.FeatureV9) })
+			began := time.Now()
+			r.check(t, "SET "+name+" 1", "+OK|")
+			if waited := time.Since(began); waited > 0 {
+				t.Errorf("group %d: an old command waited %v", group, waited)
+			}
+			r.check(t, "NOVEL "+name, "+OK|")
+		})
+	}
+}
+
 func TestListingsDoNotNeedTheRegistry(t *testing.T) {
-	r := newRig(t, 2)
+	novel := *newRig(t, 1).node.Table.Lookup("lockscan")
+	novel.Name, novel.SinceFeature = "novelscan", store.FeatureV9
+	r := newRigOf(t, 2, "", commands.Group{Name: "test", Specs: []commands.Spec{novel}})
 	r.host.VersionError = errUnavailable
-	for _, listing := range []string{"LOCKSCAN 0", "POOLSCAN 0 FULL", "QUEUESCAN 0"} {
+	for _, listing := range []string{"LOCKSCAN 0", "POOLSCAN 0 FULL", "QUEUESCAN 0", "NOVELSCAN 0"} {
 		if got := r.serve(listing); strings.Contains(got, "CLUSTERDOWN") || strings.Contains(got, "ERR") {
 			t.Errorf("%s: %s", listing, got)
 		}

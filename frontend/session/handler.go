@@ -1,7 +1,6 @@
 package session
 
 import (
-	"cmp"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -17,7 +16,6 @@ import (
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/session/internal/stats"
 	"coordd/frontend/session/internal/txn"
-	"coordd/internal/runaway"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -43,7 +41,6 @@ type Handler struct {
 
 // NewHandler returns the Handler of a node, or an error if one of its fields is missing.
 func NewHandler(node Node) (*Handler, error) {
-	node.Runaways = cmp.Or(node.Runaways, runaway.NewGuard())
 	if err := node.validate(); err != nil {
 		return nil, err
 	}
@@ -86,11 +83,11 @@ func (h *Handler) Open(c *resp.Conn) resp.Session {
 	client := commands.ClientConfig{
 		ID: c.ID(), Addr: c.RemoteAddr(), LocalAddr: c.LocalAddr(), TLS: c.Encrypted(), Created: c.CreatedAt(),
 		Buffers: func() (query, output int) { return c.QueryBuffer(), c.OutputBuffer() },
-		Push:    c.PushShared, AwaitPushed: c.AwaitPushed, Kill: c.Kill, FD: c.FD, Stream: streamWriter{c},
+		Push:    c.Push, AwaitPushed: c.AwaitPushed, Kill: c.Kill, FD: c.FD, Stream: streamWriter{c},
 		Origin: h.node.Users.Origin(), Authenticated: h.node.Users.Open(),
 		Disconnect: func() <-chan struct{} { return c.End(disconnectTimeout) },
 	}
-	client.SentinelPort = h.node.Ports != nil && h.node.Ports.IsSentinelPort(c.LocalAddr())
+	client.SentinelPort = h.node.Ports.IsSentinelPort(c.LocalAddr())
 	inProcess := c.LocalAddr() == inProcessAddr
 	if !inProcess && !client.SentinelPort {
 		client.Scope = h.node.Topology.ScopeFor(c.LocalAddr(), c.Encrypted())
@@ -157,7 +154,7 @@ func (h *Handler) CrossSlot() []CrossSlotCount { return h.crossSlot.Counts() }
 // CountUndeclared adds to CrossSlot a script that used keys which a session cannot see.
 func (h *Handler) CountUndeclared(example [2]string) { h.crossSlot.Undeclared(example) }
 
-// NoLeader returns the error text for a request that no leader accepted within the timeout. q may be nil.
+// NoLeader returns the error text for a request that no leader accepted within the timeout.
 func NoLeader(waited time.Duration, q Quorum) string {
 	return failure.Classifier{Timeout: waited, Quorum: q}.NoLeader()
 }

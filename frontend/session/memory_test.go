@@ -82,26 +82,22 @@ func TestShortages(t *testing.T) {
 	const renewals = "LOCK held me 60000\n EXPIRE a 100\n GET a\n FENCE held 1 DEL a\n UNLOCK held me"
 	for _, c := range []struct {
 		short          commands.Shortage
-		version        int
 		pipeline, want string
 	}{
-		{commands.DiskLow, 3, "SET b 1\n FENCE held 1 SET b 1", diskFull + diskFull},
-		{commands.DiskLow, 3, "LOCK new me 60000", ":2|"},
-		{commands.DiskLow, 3, "MULTI\n DEL a\n EXEC", "+OK|+QUEUED|*1|:1|"},
-		{commands.DiskLow, 3, "MULTI\n SET b 1\n EXEC", "+OK|" + diskFull + "-EXECABORT Transaction discarded because of previous errors.|"},
-		{critical, 3, renewals, ":1|:1|$1|1|:1|:1|"},
-		{critical, 3, "LOCK new me 60000", diskFull},
-		{commands.ReserveFull, 3, renewals, ":1|:1|$1|1|:1|:1|"},
-		{commands.ReserveFull, 3, "LOCK new me 60000\n LOCK held other 60000\n SET b 1", reserveFull + reserveFull + "+OK|"},
-		{commands.ReserveFull, 3, "MULTI\n LOCK new me 60000\n LOCK held me 60000\n EXEC", "+OK|+QUEUED|+QUEUED|*2|" + reserveFull + ":1|"},
-		{commands.ReserveFull, 3, "RESERVE q w PX 1000\n PICK p LEAST\n PICK p RR", reserveFull + reserveFull + "$-1|"},
-		// Older nodes could not apply the verdict.
-		{critical, 2, "LOCK new me 60000\n SET b 1", ":2|" + diskFull},
+		{commands.DiskLow, "SET b 1\n FENCE held 1 SET b 1", diskFull + diskFull},
+		{commands.DiskLow, "LOCK new me 60000", ":2|"},
+		{commands.DiskLow, "MULTI\n DEL a\n EXEC", "+OK|+QUEUED|*1|:1|"},
+		{commands.DiskLow, "MULTI\n SET b 1\n EXEC", "+OK|" + diskFull + "-EXECABORT Transaction discarded because of previous errors.|"},
+		{critical, renewals, ":1|:1|$1|1|:1|:1|"},
+		{critical, "LOCK new me 60000", diskFull},
+		{commands.ReserveFull, renewals, ":1|:1|$1|1|:1|:1|"},
+		{commands.ReserveFull, "LOCK new me 60000\n LOCK held other 60000\n SET b 1", reserveFull + reserveFull + "+OK|"},
+		{commands.ReserveFull, "MULTI\n LOCK new me 60000\n LOCK held me 60000\n EXEC", "+OK|+QUEUED|+QUEUED|*2|" + reserveFull + ":1|"},
+		{commands.ReserveFull, "RESERVE q w PX 1000\n PICK p LEAST\n PICK p RR", reserveFull + reserveFull + "$-1|"},
 	} {
 		r := newRig(t, 1)
 		r.serve("SET a 1\n LOCK held me 60000")
 		r.host.Short = c.short
-		r.host.Version = c.version
 		r.expect(t, c.pipeline, c.want)
 	}
 }
@@ -110,13 +106,11 @@ func TestLowDiskAtExec(t *testing.T) {
 	r := newRig(t, 1)
 	r.serve("MULTI\n SET a 1")
 	r.host.Short = commands.DiskLow
-	r.host.Version = store.FeatureV3
 	r.expect(t, "EXEC\n GET a", "-EXECABORT Transaction discarded because of: "+commands.ErrDiskFull.Str+"|$-1|")
 }
 
 func TestDiskSpaceIsCheckedWithinAPipeline(t *testing.T) {
 	r := newBatchRig(t)
 	r.host.OnRefresh = func() { r.host.Short = commands.DiskLow }
-	r.host.Version = store.FeatureV3
 	r.expect(t, "SETRANGE a 2000000 x\nSETRANGE b 2000000 x\nDEL a", ":2000001|-"+commands.ErrDiskFull.Str+"|:1|")
 }

@@ -27,7 +27,7 @@ func TestOnlyPublishersThatChangeGroupsAreTagged(t *testing.T) {
 		Since: "2.0.0", Summary: "Publishes.", Data: func(*store.Tx, []string) resp.Reply { return resp.OK },
 	}}})
 	events, tags := &eventSwitch{}, ""
-	r.node.PubSub, r.host.Batching = events, true
+	r.node.PubSub = events
 	var keys [2]string
 	for i := 0; keys[0] == "" || keys[1] == ""; i++ {
 		keys[r.owner(fmt.Sprint(i))] = fmt.Sprint(i)

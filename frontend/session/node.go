@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"reflect"
-	"slices"
 	"time"
 
 	"coordd/commands"
@@ -12,24 +11,26 @@ import (
 	"coordd/frontend/crossgroup"
 	"coordd/frontend/session/internal/caching"
 	"coordd/frontend/session/internal/failure"
+	"coordd/frontend/session/internal/ordering"
 	"coordd/frontend/session/internal/stats"
 	"coordd/frontend/shard"
 	"coordd/internal/runaway"
 	"coordd/resp"
 )
 
-// Node is the rest of the server as its sessions see it. All fields but Runaways, Quorum, Unsubscriber and
-// Stopped are required, and all methods must be safe for concurrent use. Group indexes refer to Cluster.
+// Node is the rest of the server as its sessions see it. All fields are required, and all methods must be
+// safe for concurrent use. Group indexes refer to Cluster.
 type Node struct {
 	Table    *commands.Table
 	Clients  *Clients
 	Pauses   *Pauses
-	Runaways *runaway.Guard // NewHandler makes one if it is nil
+	Runaways *runaway.Guard
 
 	Cluster     shard.Cluster
 	Replication Replication
 	Quorum      Quorum
 	Topology    Topology
+	Ports       Ports
 	Users       Access
 	Memory      Memory
 
@@ -37,7 +38,6 @@ type Node struct {
 	Transactions Coordinator
 	Evictor      Evictor
 	PubSub       PubSub
-	Unsubscriber Unsubscriber
 	Tracker      Caching
 	Waiters      Waiters
 	Scripts      Scripts
@@ -47,8 +47,6 @@ type Node struct {
 
 	// Redirects sends clients to the node that Topology.Redirect names.
 	Redirects bool
-	// Ports may be nil if the node has no Sentinel port.
-	Ports Ports
 	// Unavailable is the error by which a group reports that nothing was changed.
 	Unavailable error
 	// RequestTimeout bounds how long a request waits for its groups, as during an election.
@@ -62,8 +60,7 @@ type Node struct {
 
 func (n *Node) validate() error {
 	for field, v := range reflect.ValueOf(*n).Fields() {
-		optional := v.Kind() == reflect.Bool || slices.Contains([]string{"Quorum", "Unsubscriber", "Ports", "Stopped"}, field.Name)
-		missing, negative := v.IsZero() && !optional, v.CanInt() && v.Int() < 0
+		missing, negative := v.IsZero() && v.Kind() != reflect.Bool, v.CanInt() && v.Int() < 0
 		if missing || negative {
 			return fmt.Errorf("session: Node.%s is missing or invalid", field.Name)
 		}
@@ -106,9 +103,17 @@ type Ports interface {
 	IsSentinelPort(localAddr string) bool
 }
 
-// Access decides who may connect, and with which permissions.
+// Access authenticates clients and sets their permissions (commands.Client.Judge), which may change
+// at any time.
 type Access interface {
-	Users
+	// Open reports whether clients need no password.
+	Open() bool
+	// Enter assigns a connection, which is in Node.Clients, to the default user.
+	Enter(c *commands.Client)
+	// Denied records that a command was refused, inside MULTI or not.
+	Denied(c *commands.Client, multi bool, user string, why commands.Denial)
+	// Origin returns the name of this process in the log.
+	Origin() string
 	// Confirm returns nil once this node's users are up to date for a write to a group.
 	Confirm(ctx context.Context, group int) error
 	// Protected reports whether protected mode admits only local clients.
@@ -140,7 +145,11 @@ type Coordinator interface {
 
 // PubSub is the node's subscribers. *pubsub.Hub implements it.
 type PubSub interface {
-	Subscriptions
+	ordering.Subscriptions
+	// Defer makes a client's subscription commands return before they commit.
+	Defer(c *commands.Client)
+	// Finish ends Defer and waits for those commands.
+	Finish(c *commands.Client)
 	// Ahead returns the internal command, if any, that starts a queued subscription at its position
 	// in a transaction. author is that of EXEC.
 	Ahead(c *commands.Client, group int, author string, spec *commands.Spec, args []string) []string
@@ -148,24 +157,20 @@ type PubSub interface {
 	Delivered()
 	// LocalReply answers PUBSUB for a connection with a scope.
 	LocalReply(spec *commands.Spec, args []string) resp.Reply
+	// UnsubscribeAll begins to end a client's subscriptions. wait returns when it has been pushed every
+	// message that was counted for it, or when ctx ends.
+	UnsubscribeAll(c *commands.Client) (wait func(ctx context.Context))
 	// Leave ends the subscriptions of a connection that has closed or sent RESET.
 	Leave(c *commands.Client, closed bool)
 }
 
-// Unsubscriber gives a connection that ends its last messages. *pubsub.Hub implements it.
-type Unsubscriber interface {
-	// UnsubscribeAll begins to end a client's subscriptions. wait returns when it has been pushed every
-	// message that was counted for it, or when ctx ends.
-	UnsubscribeAll(c *commands.Client) (wait func(ctx context.Context))
-}
-
 // Caching is client-side caching. *tracking.Tracker implements it.
 type Caching interface {
-	Tracker
-	ScriptTracker
-	Invalidations
-	// AwaitMoves waits for the invalidations from the previous owner of a slot that has moved.
-	AwaitMoves()
+	caching.Tracker
+	// Active reports whether any client tracks.
+	Active() bool
+	// AwaitSent returns when the invalidations of what this node has applied have been sent.
+	AwaitSent()
 	// Leave ends the tracking of a connection that has closed or sent RESET.
 	Leave(c *commands.Client)
 }
@@ -189,47 +194,10 @@ type Scripts interface {
 
 // Recorder observes commands, including the calls of scripts. *observe.Recorder implements it.
 type Recorder interface {
-	Observer
+	stats.Observer
 	// Origin returns the name under which apply reports the calls of this node's scripts, or ""
 	// if it should not.
 	Origin() string
-}
-
-// Users authenticates clients and sets their permissions (commands.Client.Judge), which may change
-// at any time.
-type Users interface {
-	// Open reports whether clients need no password.
-	Open() bool
-	// Enter assigns a connection, which is in Node.Clients, to the default user.
-	Enter(c *commands.Client)
-	// Denied records that a command was refused, inside MULTI or not.
-	Denied(c *commands.Client, multi bool, user string, why commands.Denial)
-	// Origin returns the name of this process in the log.
-	Origin() string
-}
-
-// Tracker notifies clients when keys change that they may have cached.
-type Tracker = caching.Tracker
-
-// ScriptTracker is a Tracker that learns from a script which keys it has read.
-type ScriptTracker = caching.ScriptTracker
-
-// Observer receives what the sessions of a node do, for INFO, SLOWLOG, LATENCY and MONITOR.
-type Observer = stats.Observer
-
-// Subscriptions is what sessions need to order subscription changes with the commands of
-// other connections. *pubsub.Hub implements it.
-type Subscriptions interface {
-	// Defer makes a client's subscription commands return before they commit.
-	Defer(c *commands.Client)
-	// Finish ends Defer and waits for those commands.
-	Finish(c *commands.Client)
-	// Flush queues all changes made so far ahead of later proposals.
-	Flush()
-	// Sync waits until all changes made so far have committed, or ctx ends.
-	Sync(ctx context.Context)
-	// EventsEnabled reports whether writes publish keyspace events.
-	EventsEnabled() bool
 }
 
 // Evictor is the part of key eviction that sessions take part in. *evict.Evictor implements it.
@@ -250,14 +218,6 @@ type Changes interface {
 	// Changes runs CHANGES, which may block, and returns its reply in resp.Wire form. timeout bounds each
 	// request to the groups, and gone is as in block.Request. An error is a group's.
 	Changes(c *commands.Client, db int, spec *commands.Spec, args []string, timeout func() context.Context, gone func() <-chan struct{}) ([]byte, error)
-}
-
-// Invalidations lets a write wait until the node's clients have been sent its invalidations.
-type Invalidations interface {
-	// Active reports whether any client tracks.
-	Active() bool
-	// AwaitSent returns when the invalidations of what this node has applied have been sent.
-	AwaitSent()
 }
 
 func (n *Node) failures() failure.Classifier {

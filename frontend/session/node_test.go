@@ -8,7 +8,7 @@ import (
 func TestNodeIsChecked(t *testing.T) {
 	type feed = Changes
 	good := *newRig(t, 1).node
-	good.Leases, good.Changes, good.Runaways = struct{ Leases }{}, struct{ feed }{}, nil
+	good.Leases, good.Changes, good.Stopped = struct{ Leases }{}, struct{ feed }{}, t.Context().Done()
 	if _, err := NewHandler(good); err != nil {
 		t.Fatal(err)
 	}

@@ -87,6 +87,7 @@ func TestObserverIsToldOfRuns(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r, w := newWatched(t, c.groups)
+			r.keepCrossSlot()
 			r.serve(c.pipeline)
 			if got := strings.Join(w.ran, "; "); got != c.ran {
 				t.Errorf("told of %s, want %s", got, c.ran)

@@ -46,7 +46,6 @@ type extras struct {
 	derived      bool               // its call is a part or an attempt of the command, and is never encoded again
 	acknowledges bool               // see isAcknowledgement
 	spans        bool               // a group has found that its script needs other groups
-	partial      *resp.Reply        // of a group that ran it on some of its keys only
 	blocked      *blocked           // set if it may wait for data
 	options      crossgroup.Request // for a run across groups
 	// finish, if set, makes the reply to the client of the result.

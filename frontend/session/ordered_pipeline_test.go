@@ -7,13 +7,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"coordd/store"
 )
 
 func newStretchRig(t *testing.T) *crossingRig {
 	r := newCrossingRig(t, 3)
-	r.host.Version = store.FeatureV4
 	r.Host(1, true)
 	return r
 }

@@ -53,7 +53,6 @@ const (
 	mustRunAlone               // not together with the ops of other groups
 	unconfirmed                // a read confirmation has failed
 	tooSlow                    // a read that must not go through the log
-	partial                    // its group has run it on some keys only, with that reply
 
 	// The op is planned again after the backoff. The first three have the group's refusal as their reply.
 	moved    // its slot

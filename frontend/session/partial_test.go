@@ -17,7 +17,7 @@ type pagedCluster struct {
 }
 
 func (c *pagedCluster) Group(index int) shard.Group {
-	return pagedGroup{c.movingRig.Group(index).(shard.Group), c}
+	return pagedGroup{c.movingRig.Group(index), c}
 }
 
 type pagedGroup struct {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/frontend/session/internal/fanout"
 	"coordd/frontend/shard"
 	"coordd/internal/logcmd"
 	"coordd/internal/renewal"
@@ -104,13 +103,10 @@ func (x *executor) accept(s *segment, replies [][]byte, err error) (result outco
 
 // stopOf returns nil if a reply of the log is the op's result.
 func (x *executor) stopOf(s *segment, o *op, wire []byte) *stop {
-	const counts = commands.MultiShard | commands.AggSum
-	switch kind := resp.Kind(wire[0]); {
+	switch {
 	case s.early && renewal.IsCommitted(wire) && x.router.Cluster.Map() != x.router.Map: // its slot may have moved
 		return refusedBy(commands.WrongGroup())
-	case kind == resp.ArrayKind && o.call.spec.Flags&counts == counts && !s.queue.parts: // see commands.SlotsName
-		return &stop{reason: partial, reply: parseLogReply(wire)}
-	case kind != resp.ErrorKind:
+	case resp.Kind(wire[0]) != resp.ErrorKind:
 	case commands.IsWrongGroupWire(wire):
 		return refusedBy(parseLogReply(wire))
 	case commands.IsUnconfirmedLeaseWire(wire) && commands.DecodeRequest(o.call.args).LeaseUser != nil:
@@ -149,7 +145,7 @@ func restOfBatch(ops []*op, ran int, batch commands.BatchOutcome) stopped {
 }
 
 // denyOvertaken replaces the stop of each op after which its group ran another on one of the same slots, since a
-// retry would reverse their order. A batch ends at most refusals, but single log commands do not.
+// retry would reverse their order. A batch ends at most refusals, but early renewals do not.
 func denyOvertaken(ops []*op, stops []stopped) {
 	var ran slots.Set // by later ops
 	end := len(ops)
@@ -160,9 +156,6 @@ func denyOvertaken(ops []*op, stops []stopped) {
 		end = s.from
 		o := ops[s.from]
 		switch used := o.slots(); {
-		case s.reason == partial:
-			covered, _ := fanout.Unwrap(s.reply)
-			ran = ran.Union(used.Intersect(covered))
 		case used.Intersect(ran).Len() == 0:
 		case used.Len() > 1 && o.once == nil:
 			stops[i].stop = deniedWith(crossSlot)

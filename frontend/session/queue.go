@@ -61,7 +61,7 @@ func (q *queue) next() *op {
 func (q *queue) step(head *op) {
 	x := q.x
 	switch {
-	case q.outage.covers(head.groups) && head.extra().partial == nil:
+	case q.outage.covers(head.groups):
 		head.fail(q.outage.err)
 	case q.gone && !q.hasWritesLeft():
 		head.fail(x.node.Unavailable)
@@ -111,9 +111,6 @@ func (q *queue) recordStop(o *op, why *stop) {
 	switch why.reason {
 	case tooSlow:
 		o.slow = true
-	case partial:
-		o.extras = &extras{partial: &why.reply}
-		q.x.route(o)
 	case denied:
 		o.answer(why.reply)
 	case rejected:

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/store"
 )
 
 // inRemoteRig runs a test on a node without replicas.
@@ -16,7 +15,6 @@ func inRemoteRig(t *testing.T, name string, test func(*testing.T, *crossingRig))
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r := newCrossingRig(t, 3)
-			r.host.Version = store.FeatureV8
 			r.Host(0, false)
 			r.Host(2, false)
 			test(t, r)
@@ -39,16 +37,6 @@ func TestRemoteReadsTakeOneRoundOnABusyNode(t *testing.T) {
 			if r.rounds != 3*step.rounds {
 				t.Errorf("%s: %d round trips", step.name, r.rounds)
 			}
-		}
-	})
-}
-
-func TestOlderNodesAreNotAskedForMarks(t *testing.T) {
-	inRemoteRig(t, "", func(t *testing.T, r *crossingRig) {
-		r.host.Version = store.FeatureV7
-		r.check(t, strings.Repeat("GET A\nGET B\nGET C\n", 20), strings.Repeat("$-1|", 60))
-		if _, recent := r.exec.backend.remoteMarks.recent(0); recent {
-			t.Error("it has a mark of another node's replica")
 		}
 	})
 }

@@ -9,8 +9,10 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/frontend/block"
+	"coordd/frontend/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/frontend/testnode"
+	"coordd/internal/runaway"
 	"coordd/internal/wait"
 	"coordd/resp"
 )
@@ -21,6 +23,8 @@ var (
 )
 
 const testNow = testnode.Epoch
+
+const requestTimeout = 10 * time.Second
 
 // sinceThen is how many ms a node's own clock is ahead of the last entry.
 const sinceThen = 100
@@ -92,7 +96,16 @@ type rig struct {
 	host    *testnode.Node
 	logs    []*testnode.Log
 	groups  []shard.Group
+
+	coordinator testCoordinator
 }
+
+type testCoordinator struct {
+	*crossgroup.Coordinator
+	ordered bool
+}
+
+func (c *testCoordinator) PipelineOrder() bool { return c.ordered }
 
 func newRig(t testing.TB, groups int) *rig {
 	t.Helper()
@@ -104,23 +117,44 @@ func newRigOf(t testing.TB, groups int, password string, more ...commands.Group)
 	t.Helper()
 	host := &testnode.Node{}
 	host.Password = password
-	host.Start(testnode.Config{Commands: append(more, Transactions(), localCommands), Groups: groups})
-	r := &rig{wire: &memoryWire{gone: make(chan struct{})}, host: host, logs: host.Logs}
+	r := &rig{wire: &memoryWire{gone: make(chan struct{})}, host: host}
+	host.Start(testnode.Config{
+		Commands: append(more, Transactions(), localCommands), Groups: groups,
+		Effects: func(_, _ int, e *commands.Effects) { r.coordinator.Effects(e) },
+	})
+	r.logs = host.Logs
 	for _, log := range r.logs {
 		log.Ahead = sinceThen
 		r.groups = append(r.groups, testnode.Local(log, log.Replicas[0]))
 	}
-	node := new(Config).node() // every feature is off until a test replaces it
-	node.Table, node.Clients, node.Cluster = host.Table, NewClients(), testnode.Fixed(r.groups, host.Owner)
-	node.Replication, node.Topology, node.Users, node.Memory = host, host, host, host
-	node.Unavailable, node.RequestTimeout, node.MaxCommand = errUnavailable, 10*time.Second, 1000
-	r.handler = newHandler(node)
-	r.handler.backend.versionKnown.Store(true)
+	r.handler = newHandler(Node{
+		Table: host.Table, Clients: NewClients(), Pauses: NewPauses(), Runaways: runaway.NewGuard(),
+		Cluster:     testnode.Fixed(r.groups, host.Owner),
+		Replication: host, Quorum: host, Topology: host, Ports: host, Users: host, Memory: host,
+		Transactions: &r.coordinator, Evictor: noEviction{}, PubSub: noSubscribers{}, Tracker: noTracking{},
+		Waiters: testWaiters{}, Scripts: noScripts{}, Observer: unobserved{},
+		Unavailable: errUnavailable, RequestTimeout: requestTimeout, MaxCommand: 1000,
+	})
+	r.setCluster(r.handler.node.Cluster)
 	r.Session = r.handler.open(r.wire, commands.NewClient(commands.ClientConfig{
 		ID: rigID, Created: time.UnixMilli(testNow), Authenticated: password == "",
 		Origin: "start", Push: func(p []byte) { r.wire.out = append(r.wire.out, p...) },
 	}))
 	return r
+}
+
+// setCluster replaces the groups of the sessions and of their coordinator.
+func (r *rig) setCluster(cluster shard.Cluster) {
+	r.handler.routes.Cluster = cluster
+	r.coordinator.Coordinator = crossgroup.New(crossgroup.Config{
+		Cluster: cluster, Table: r.host.CommandTable, HasLeader: r.host.HasLeader, Budget: r.host.Budget, MaxStep: 1 << 30,
+		RequestTimeout: requestTimeout, Unavailable: errUnavailable, FeatureVersion: r.host.FeatureVersion,
+	})
+}
+
+// keepCrossSlot makes the connection that of a Redis Cluster client, which gets no transactions across groups.
+func (r *rig) keepCrossSlot() {
+	r.node.Redirects, r.host.Elsewhere = true, func(uint16) string { return "" }
 }
 
 // setLog replaces the log of a group.
@@ -130,12 +164,8 @@ func (r *rig) setLog(group int, log testnode.GroupLog) {
 
 // setWaiter replaces package block. Every blocking command waits unless its first argument is "now".
 func (r *rig) setWaiter(wait func(block.Request) block.Outcome) {
-	r.node.Waiters, r.handler.backend.wait = testWaiters{r.node.Waiters}, wait
+	r.node.Waiters = testWaiters{wait}
 }
-
-type testWaiters struct{ Waiters }
-
-func (testWaiters) Blocks(_ *commands.Spec, args []string) bool { return args[1] != "now" }
 
 func (r *rig) owner(key string) int { return r.router.GroupOfKey(key) }
 

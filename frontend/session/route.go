@@ -14,7 +14,7 @@ func (x *executor) route(o *op) bool {
 	r, has := x.router, o.extra()
 	group, one := routing.NoGroup, false
 	switch {
-	case has.acknowledges, has.partial != nil:
+	case has.acknowledges:
 		o.route, o.groups = scattered, 0
 		return true
 	case o.spec.Is(trait.ChangeFeed):

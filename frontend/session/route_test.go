@@ -41,6 +41,7 @@ func keyIn(r *rig, group, i int) string {
 
 func TestRouting(t *testing.T) {
 	r := newRig(t, 3)
+	r.keepCrossSlot()
 	a0, a1, b, c := keyIn(r, 0, 0), keyIn(r, 0, 1), keyIn(r, 1, 0), keyIn(r, 2, 0)
 	names := strings.NewReplacer("A0", a0, "A1", a1, " B", " "+b, " C", " "+c)
 	for _, step := range []struct{ pipeline, want string }{

@@ -24,7 +24,7 @@ func (x *executor) scatter(s *segment) outcome {
 	case len(s.ops) > 1:
 		answered = parts.runAll(s.ops)
 	default:
-		o.view = x.fanout.Run(parts, o.spec, o.args, o.extra().partial)
+		o.view = x.fanout.Run(parts, o.spec, o.args)
 	}
 	result := parts.findings()
 	result.answered = answered

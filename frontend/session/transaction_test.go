@@ -29,10 +29,11 @@ func TestTransactionOfReadsIsAView(t *testing.T) {
 	}
 }
 
-// No transaction spans groups, neither by its keys nor by what it watches.
+// For a Redis Cluster client no transaction spans groups, neither by its keys nor by what it watches.
 func TestTransactionOverGroups(t *testing.T) {
 	const cross = "-CROSSSLOT Keys in request don't hash to the same slot|"
 	r := newRig(t, 3)
+	r.keepCrossSlot()
 	names := strings.NewReplacer("A0", keyIn(r, 0, 0), "A1", keyIn(r, 0, 1), "B0", keyIn(r, 1, 0))
 	for _, step := range []struct{ pipeline, want string }{
 		{"MULTI\n SET A0 1\n SET A1 2\n EXEC", "+OK|+QUEUED|+QUEUED|*2|+OK|+OK|"},
@@ -78,6 +79,7 @@ func TestTransactionWithLocalCommands(t *testing.T) {
 func TestFenceInGroups(t *testing.T) {
 	const cross = "-CROSSSLOT Keys in request don't hash to the same slot|"
 	r := newRig(t, 3)
+	r.keepCrossSlot()
 	names := strings.NewReplacer("A0", keyIn(r, 0, 0), "A1", keyIn(r, 0, 1), "B0", keyIn(r, 1, 0))
 	for _, step := range []struct{ pipeline, want string }{
 		{"LOCK A0 me 60000\n FENCE A0 1 DEL A1\n UNLOCK A0 me", ":1|:0|:1|"},
@@ -102,9 +104,7 @@ func TestSubscribingGoesAhead(t *testing.T) {
 			Conn: func(*commands.Client, []string) resp.Reply { return resp.Simple(name) }}
 	}
 	r := newRigOf(t, 1, "", commands.Group{Name: "pubsub", Specs: []commands.Spec{listen("subscribe", trait.Subscribes), listen("unsubscribe", trait.Unsubscribes)}})
-	r.node.PubSub = (&Config{Ahead: func(_ *commands.Client, _ int, _ string, _ *commands.Spec, args []string) []string {
-		return []string{"APPEND", "joined", args[1]}
-	}}).node().PubSub
+	r.node.PubSub = joinRecorder{}
 	r.expect(t, "MULTI\nSUBSCRIBE a\nGET joined\nSET k 1\nSUBSCRIBE b\nEXEC", "+OK|+QUEUED|+QUEUED|+QUEUED|+QUEUED|*4|+subscribe|$1|a|+OK|+subscribe|")
 	r.expect(t, "GET joined\nMULTI\nSUBSCRIBE c\nGET k\nEXEC", "$2|ab|+OK|+QUEUED|+QUEUED|*2|+subscribe|$1|1|")
 	r.expect(t, "MULTI\nSUBSCRIBE c\nSET k 1\nUNSUBSCRIBE c\nEXEC\nGET joined", "+OK|+QUEUED|+QUEUED|+QUEUED|*3|+subscribe|+OK|+unsubscribe|$2|ab|")
@@ -118,4 +118,11 @@ func TestSubscribingGoesAhead(t *testing.T) {
 		r.client.Change(func(s *commands.ClientState) { s.Closing = false })
 		r.refresh()
 	}
+}
+
+// joinRecorder appends the channel of a queued subscription to the key "joined".
+type joinRecorder struct{ noSubscribers }
+
+func (joinRecorder) Ahead(_ *commands.Client, _ int, _ string, _ *commands.Spec, args []string) []string {
+	return []string{"APPEND", "joined", args[1]}
 }

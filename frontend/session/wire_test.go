@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -101,32 +102,39 @@ func TestLimitsBeforeAuthentication(t *testing.T) {
 func TestResetLeavesFirst(t *testing.T) {
 	r := newRig(t, 1)
 	var spoken []resp.Proto
-	r.node.PubSub = (&Config{Leave: func(c *commands.Client, _ bool) { spoken = append(spoken, c.State().Proto) }}).node().PubSub
+	r.node.PubSub = leaveSpy{left: func(c *commands.Client) { spoken = append(spoken, c.State().Proto) }}
 	r.expect(t, "PROTO 3\n RESET", "+OK|+RESET|")
 	if len(spoken) != 1 || spoken[0] != resp.RESP3 {
 		t.Errorf("subscriptions ended in protocol %v", spoken)
 	}
 }
 
-// loadingNode is never ready.
-type loadingNode struct {
+// oldCluster refuses every command of a later feature version.
+type oldCluster struct {
 	Replication
 	asked func()
 }
 
-func (n loadingNode) Ready() bool {
+func (n oldCluster) RequireFeatureVersion(int) error {
 	n.asked()
-	return false
+	return errors.New("is too new for this cluster")
 }
 
 // Refusals are answered as they come, and do not pile up.
 func TestRefusalsAreSentOnTheWay(t *testing.T) {
-	r := newRig(t, 1)
+	r := newRigOf(t, 1, "", novelCommand())
 	answered := 0 // bytes, when the last command was looked at
-	r.node.Replication = loadingNode{r.host, func() { answered = len(r.wire.out) }}
-	const refusal = "-LOADING Redis is loading the dataset in memory|"
-	r.expect(t, strings.Repeat("GET a\n", 3*maxOps), strings.Repeat(refusal, 3*maxOps))
+	r.node.Replication = oldCluster{r.host, func() { answered = len(r.wire.out) }}
+	const refusal = "-ERR 'novel' is too new for this cluster|"
+	r.expect(t, strings.Repeat("NOVEL a\n", 3*maxOps), strings.Repeat(refusal, 3*maxOps))
 	if waited := len(r.wire.out) - answered; waited > maxOps*(len(refusal)+1)+output.SendAt {
 		t.Errorf("%d bytes of refusals waited at once", waited)
 	}
 }
+
+type leaveSpy struct {
+	noSubscribers
+	left func(*commands.Client)
+}
+
+func (s leaveSpy) Leave(c *commands.Client, _ bool) { s.left(c) }

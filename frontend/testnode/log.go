@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"coordd/commands"
+	"coordd/commands/commandtest"
 	"coordd/internal/submit"
 	"coordd/resp"
 )
@@ -24,7 +25,7 @@ type Log struct {
 	Replicas []*commands.Engine
 	Index    uint64           // of the last entry
 	Options  []submit.Options // of each proposal
-	Proposed []int            // the number of commands in each proposal
+	Proposed []int            // the number of commands in each proposal, with those in batches
 	Reads    int              // calls of ReadIndex
 
 	Fail       error // the result of all requests
@@ -109,7 +110,7 @@ func (l *Log) enqueue(ctx context.Context, cmds [][]byte, options submit.Options
 
 // apply appends an entry. l is locked.
 func (l *Log) apply(cmds [][]byte) ([][]byte, error) {
-	l.Proposed = append(l.Proposed, len(cmds))
+	l.Proposed = append(l.Proposed, commandtest.CountCommands(cmds))
 	if err := cmp.Or(l.Fail, l.FailWrites); err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-// Package testnode is the node on which the packages under commands are tested. It runs the whole
+// Package testnode is the node on which the packages under frontend are tested. It runs the whole
 // state machine on a simulated clock, but has no network or Raft: each proposal is applied at once.
 //
 // A test passes the node's methods to the feature under test, and the feature's commands to Start.
@@ -40,7 +40,7 @@ type Config struct {
 	Addr func(conn string) string
 }
 
-// Users is the part of session.Users that Run needs.
+// Users is the part of session.Access that Run needs.
 type Users interface {
 	Open() bool
 	Enter(c *commands.Client)

@@ -9,8 +9,8 @@ import (
 	"coordd/store"
 )
 
-// State implements the Replication, Topology, Access and Memory of package session with values that
-// a test sets. The zero value is a healthy node with one user and no limits.
+// State implements the Replication, Quorum, Topology, Ports, Access and Memory of package session with values
+// that a test sets. The zero value is a healthy node with one user and no limits.
 type State struct {
 	VersionError error                    // for RequireFeatureVersion, which appends the version
 	Elsewhere    func(slot uint16) string // for Redirect
@@ -48,6 +48,12 @@ func (s *State) Readers(ctx context.Context, _ int) context.Context { return ctx
 
 // Redirect implements session.Topology.
 func (s *State) Redirect(slot uint16, _ bool) string { return s.Elsewhere(slot) }
+
+// IsSentinelPort implements session.Ports.
+func (s *State) IsSentinelPort(string) bool { return false }
+
+// LostQuorum implements session.Quorum.
+func (s *State) LostQuorum() string { return "" }
 
 // ScopeFor implements session.Topology.
 func (s *State) ScopeFor(string, bool) commands.Scope { return nil }

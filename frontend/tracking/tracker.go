@@ -122,7 +122,7 @@ func (t *Tracker) forget(id uint64) {
 	t.leaveFeed()
 }
 
-// Reading implements session.Tracker.
+// Reading implements session.Caching.
 func (t *Tracker) Reading(c *commands.Client, number uint64, keys []string, cached bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

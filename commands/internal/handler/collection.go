@@ -24,7 +24,6 @@ type Collection interface {
 	Declare()
 	Marked() bool
 	EachMarked(f func(m string))
-	HasMemberState() bool
 	Encoding() string
 	MemberDeadlines() int
 	// Weight returns the weight of a member, if it exists.

@@ -206,7 +206,7 @@ func TestNestingIsCountedInCoroutines(t *testing.T) {
 	p, err := lua.Compile(`local t = {} for i = 1, 900 do t = {t} end
 		local before = collectgarbage('count')
 		coroutine.wrap(function() cjson.encode(t) coroutine.yield() end)()
-		return collectgarbage('count') - before`, "@x")
+		return collectgarbage('count') - before`, "@x", lua.MaxSizeV1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -181,7 +181,10 @@ func TestEscrow(t *testing.T) {
 func TestEscrowEventsAndVersions(t *testing.T) {
 	s := newScript(t)
 	s.engine.Listen(commands.ListEvents | commands.GenericEvents)
-	version := func() uint64 { return s.engine.Versions(0, []string{"l"})[0] }
+	version := func() (v uint64) {
+		s.engine.Inspect(0, func(tx *store.Tx) { v = tx.WatchVersion("l") })
+		return v
+	}
 	s.run("a wait BRPOPLPUSH k l 0")
 	before := version()
 	s.expect("rpush k; lpush l; rpop k; del k; ask a", "RPUSH k x")

@@ -34,7 +34,7 @@ func (l Limits) Command() []string {
 	return []string{logcmd.ChangesLimits, strconv.FormatInt(l.Retention, 10), strconv.FormatInt(l.MaxBytes, 10)}
 }
 
-// LimitsOf returns the limits of a replica; ok is false at feature version 1.
+// LimitsOf returns the limits of a replica.
 func LimitsOf(e *commands.Engine) (l Limits) {
 	e.Inspect(0, func(tx *store.Tx) { l = limitsOf(tx) })
 	return l

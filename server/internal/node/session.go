@@ -19,7 +19,7 @@ func (n *Node) sessionNode() session.Node {
 		Cluster: n.raft.Cluster, Replication: &sessionReplication{n.raft}, Quorum: n.raft, Topology: n.topology,
 		Users: &sessionAccess{n.users, n}, Memory: sessionMemory{n},
 
-		Transactions: &sessionCoordinator{n.transactions, n}, Evictor: n.evictor, PubSub: n.hub, Unsubscriber: n.hub, Tracker: n.tracker,
+		Transactions: &sessionCoordinator{n.transactions, n}, Evictor: n.evictor, PubSub: n.hub, Tracker: n.tracker,
 		Waiters: n.blocker, Scripts: n.keyspace, Leases: lease.Router{Cluster: n.raft.Cluster}, Changes: n.changes,
 		Observer: guardedRecorder{n.observed, n.shared},
 

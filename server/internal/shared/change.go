@@ -15,7 +15,7 @@ import (
 
 const migrateInterval = 100 * time.Millisecond
 
-// Propose commits acl.PutName or config.SetName, and waits until it is in effect.
+// Propose commits acl.PutName or logcmd.ConfigSet, and waits until it is in effect.
 func (s *State) Propose(args []string) resp.Reply {
 	ctx, cancel := s.raft.RequestContext()
 	defer cancel()
@@ -74,7 +74,7 @@ func (s *State) changeUsers(ctx context.Context, args []string) (resp.Reply, err
 	return decided.ChangedReply(true), nil
 }
 
-// changeSettings is config.SetName in the registry.
+// changeSettings is logcmd.ConfigSet in the registry.
 func (s *State) changeSettings(ctx context.Context, args []string) (err error) {
 	table, set := s.tables.Settings, map[string]string{}
 	values, _ := decided.ParseSettingsChange(args) // encoded by package config

@@ -79,7 +79,7 @@ func (r *Reporter) KeyCounters() map[int]metrics.CountFunc {
 	counters := map[int]metrics.CountFunc{}
 	for replica := range r.Raft.Hosted() {
 		counters[replica.ID] = func(proceed func() bool) (commands.Totals, bool) {
-			t, complete := replica.Engine.TotalsWithPrefix(r.Settings.DNSPrefix, proceed)
+			t, complete := replica.Engine.Totals(r.Settings.DNSPrefix, proceed)
 			replica.Engine.Inspect(0, func(tx *store.Tx) {
 				t.Leases = leasestate.Count(tx)
 				t.Watches, t.HistoryBytes = changesstate.Usage(tx)

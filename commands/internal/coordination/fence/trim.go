@@ -38,7 +38,7 @@ type Status struct {
 	Backlog bool // trimming needs further log entries
 }
 
-// StatusOf reports the state of trimming; ok is false at feature version 1.
+// StatusOf reports the state of trimming.
 func StatusOf(tx *store.Tx) Status {
 	return Status{Limit: fenceLimit(tx), Backlog: fenceRecordsOf(tx).backlog()}
 }

@@ -51,7 +51,7 @@ func fenceCount(l *enginetest.Log) (n int) {
 func drainFences(l *enginetest.Log) {
 	l.T.Helper()
 	for range 100 {
-		if status, _ := l.Engine.FenceStatus(); !status.Backlog {
+		if !l.Engine.FenceStatus().Backlog {
 			return
 		}
 		replica, before := l.Restored(), fenceCount(l)

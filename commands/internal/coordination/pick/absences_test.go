@@ -183,7 +183,7 @@ func TestCachesNeitherDisplaceNorPassForPools(t *testing.T) {
 	c.expectStates("drained", "a=expired b=drained")
 	c.expectStates("checked", "a=failed")
 	var totals pick.Totals
-	c.Engine.Inspect(c.now, func(tx *store.Tx) { totals.AddSelected(tx, Selection{Pattern: "*"}, 0, 10_000) })
+	c.Engine.Inspect(c.now, func(tx *store.Tx) { totals.AddSelected(tx, pick.Selection{Pattern: "*"}, 0, 10_000) })
 	if totals.Unavailable != 3 || totals.Pools != 3 {
 		t.Errorf("%d of %d pools are unavailable", totals.Unavailable, totals.Pools)
 	}

@@ -34,7 +34,7 @@ func TestQueueWhoseWorkerNeverStartedIsWithoutWorkers(t *testing.T) {
 	r.do("SCHEDULE q a DELAY 0")
 	for _, want := range []string{"0", "1"} {
 		r.pass(4 * minute)
-		totals, _ := r.Engine.Totals(func() bool { return true })
+		totals, _ := r.Engine.Totals("", func() bool { return true })
 		expect(t, "queues without workers", totals.Queue.WithoutWorkers, want)
 	}
 }

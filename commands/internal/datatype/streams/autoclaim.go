@@ -63,7 +63,7 @@ func xautoClaim(tx *store.Tx, args []string) resp.Reply {
 	if core.RefusesConsumer(tx, s, args[2], args[3], false) {
 		return errs.OOM
 	}
-	c := claim{consumer: args[3], minIdle: o.minIdle, at: now, retryCount: store.Unknown, justID: o.justID}
+	c := claim{consumer: args[3], at: now, retryCount: store.Unknown, justID: o.justID}
 	c.open(tx, args[1], args[2])
 	gone := handler.NewReply(tx, resp.ArrayKind, 0)
 	p, more := c.g.NextPending(o.from)

@@ -36,7 +36,6 @@ type claim struct {
 	s          *store.Stream
 	g          *store.Group
 	consumer   string
-	minIdle    int64 // ms
 	at         int64 // the log time (ms) of the delivery
 	retryCount int64 // of the delivery; Unknown counts on
 	justID     bool  // nothing is delivered but the id, and that is no delivery
@@ -154,7 +153,7 @@ func xclaim(tx *store.Tx, args []string) resp.Reply {
 	if o.at < 0 || o.at > now { // a client's clock may be ahead of this one
 		o.at = now
 	}
-	c := claim{consumer: args[3], minIdle: minIdle, at: o.at, retryCount: max(o.retryCount, store.Unknown), justID: o.justID}
+	c := claim{consumer: args[3], at: o.at, retryCount: max(o.retryCount, store.Unknown), justID: o.justID}
 	c.open(tx, args[1], args[2])
 	if c.g.Last().Before(o.last) {
 		c.g.SetLast(o.last, c.g.Read())

@@ -23,27 +23,17 @@ type Tracker interface {
 	Sent(c *commands.Client)
 	// Unsent reports that none of them will be sent.
 	Unsent(c *commands.Client)
-}
-
-// ScriptTracker is a Tracker that learns from a script which keys it has read. Other trackers
-// get the keys that it declares.
-type ScriptTracker interface {
 	// Scripting is Reading for a command with scripts.
 	Scripting(c *commands.Client, number uint64, cached bool)
 	// ScriptRead takes the keys of a script that has run outside the log.
 	ScriptRead(commands.ScriptReads)
-}
-
-// NodeTracker is all that Reads needs of the node's tracker.
-type NodeTracker interface {
-	Tracker
-	ScriptTracker
+	// AwaitMoves waits for the invalidations from the previous owner of a slot that has moved.
 	AwaitMoves()
 }
 
 // Reads holds the reads of one connection that are not announced yet.
 type Reads struct {
-	Tracker NodeTracker
+	Tracker Tracker
 	Client  *commands.Client
 	State   *commands.ClientState
 

@@ -9,7 +9,7 @@ import (
 )
 
 type fakeTracker struct {
-	NodeTracker
+	Tracker
 	calls []string
 }
 
@@ -22,7 +22,7 @@ func (f *fakeTracker) Reading(_ *commands.Client, number uint64, keys []string, 
 func TestABlockingReadIsAnnouncedForEachAttempt(t *testing.T) {
 	tracker, state := &fakeTracker{}, &commands.ClientState{Tracking: commands.Tracking{On: true, OptIn: true, Caching: true}}
 	r := &Reads{Tracker: tracker, Client: commands.NewClient(commands.ClientConfig{}), State: state}
-	get := commands.NewTable(commands.Strings).Lookup("get")
+	get := commands.NewTable(commands.DataGroups()...).Lookup("get")
 	r.Add(1, get, []string{"GET", "a"}, nil)
 	r.AnnounceBlocking()()
 	r.Add(2, get, []string{"GET", "b"}, nil)

@@ -35,22 +35,15 @@ type Quorum interface{ LostQuorum() string }
 type Classifier struct {
 	Unavailable error         // the error by which a log reports that nothing was changed
 	Timeout     time.Duration // of a request
-	Quorum      Quorum        // may be nil
+	Quorum      Quorum
 }
 
 // NoLeader returns the error text for a request that no leader accepted within the timeout, with the cause if it is
 // known. Clients match the first three words.
 func (c Classifier) NoLeader() string {
 	seconds := strconv.FormatFloat(c.Timeout.Seconds(), 'f', -1, 64)
-	cause := cmp.Or(c.lostQuorum(), "it is unreachable or overloaded")
+	cause := cmp.Or(c.Quorum.LostQuorum(), "it is unreachable or overloaded")
 	return "CLUSTERDOWN no leader accepted the request within " + seconds + " s: " + cause + "; nothing was changed"
-}
-
-func (c Classifier) lostQuorum() string {
-	if c.Quorum == nil {
-		return ""
-	}
-	return c.Quorum.LostQuorum()
 }
 
 // Unknown reports whether a write that failed with err may have been applied.
@@ -68,7 +61,7 @@ func (c Classifier) Reply(err error, write bool) resp.Reply {
 	case isReply(err):
 		return resp.Error(err.Error())
 	case write && c.Unknown(err):
-		if lost := c.lostQuorum(); lost != "" {
+		if lost := c.Quorum.LostQuorum(); lost != "" {
 			return resp.Error(UnknownOutcome + "; " + lost)
 		}
 		return resp.Error(UnknownOutcome)

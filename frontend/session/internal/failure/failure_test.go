@@ -5,19 +5,21 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"coordd/frontend/testnode"
 )
 
 func TestOnlyAWriteThatMayHaveRunIsUnknown(t *testing.T) {
 	unavailable, lost := errors.New("unavailable"), errors.New("lost")
-	c := Classifier{Unavailable: unavailable, Timeout: time.Second}
+	c := Classifier{Unavailable: unavailable, Timeout: time.Second, Quorum: &testnode.State{}}
 	for _, test := range []struct {
 		err   error
 		write bool
 		want  string
 	}{
 		{lost, true, UnknownOutcome},
-		{lost, false, NoLeader(time.Second)},
-		{fmt.Errorf("group 1: %w", unavailable), true, NoLeader(time.Second)},
+		{lost, false, c.NoLeader()},
+		{fmt.Errorf("group 1: %w", unavailable), true, c.NoLeader()},
 		{ErrMoving, true, ErrMoving.Error()},
 	} {
 		if got := c.Reply(test.err, test.write).Str; got != test.want {

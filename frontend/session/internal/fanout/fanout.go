@@ -65,12 +65,11 @@ func isWide(spec *commands.Spec) bool {
 	return spec.Flags&commands.AllShards != 0 || spec.Is(trait.Scan|trait.Listing|trait.RandomKey)
 }
 
-// Run answers such a command, or else splits it by its keys. partial, if not nil, is the reply of a group
-// that has already run it on some of them.
-func (p *Planner) Run(s Sender, spec *commands.Spec, args []string, partial *resp.Reply) resp.Reply {
+// Run answers such a command, or else splits it by its keys.
+func (p *Planner) Run(s Sender, spec *commands.Spec, args []string) resp.Reply {
 	switch c := (command{p, s, spec, args}); {
 	case !isWide(spec):
-		return c.byKey(partial)
+		return c.byKey()
 	case spec.Is(trait.Listing):
 		return c.list()
 	case spec.Is(trait.Scan):
@@ -112,7 +111,7 @@ func (c command) readSlots(group int) (slots.Set, resp.Reply) {
 		}
 	}
 	spec, args := c.onSlots(c.Texts[group])
-	return Unwrap(c.read(group, spec, args))
+	return unwrap(c.read(group, spec, args))
 }
 
 // onSlots limits the command to a set of slots.
@@ -121,8 +120,8 @@ func (c command) onSlots(set string) (*commands.Spec, []string) {
 	return c.Table.Lookup(args[0]), args
 }
 
-// Unwrap splits the reply to a command on some slots into those that it covers and its own reply.
-func Unwrap(wrapped resp.Reply) (covered slots.Set, reply resp.Reply) {
+// unwrap splits the reply to a command on some slots into those that it covers and its own reply.
+func unwrap(wrapped resp.Reply) (covered slots.Set, reply resp.Reply) {
 	covered, reply, ok := commands.Covered(wrapped)
 	if !ok && !commands.IsWrongGroup(reply) { // another error, which is final
 		covered = allSlots

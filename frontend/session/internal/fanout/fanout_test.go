@@ -9,9 +9,7 @@ import (
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/shard"
 	"coordd/frontend/testnode"
-	"coordd/internal/slots"
 	"coordd/resp"
-	"coordd/ring"
 )
 
 // echoSender answers each key with its name, and refuses the first call.
@@ -40,21 +38,11 @@ func TestOnlyRefusedKeysAreSentAgain(t *testing.T) {
 	cluster := testnode.Fixed(make([]shard.Group, 2), func(slot uint16) int { return int(slot) / 8192 })
 	p, run := &Planner{Router: &routing.Router{Node: &routing.Node{Cluster: cluster, HasLeader: func(int) bool { return true }}}}, &echoSender{}
 	p.Refresh()
-	mget := p.Run(run, &commands.Spec{Flags: commands.Read}, []string{"MGET", "a", "b", "{a}2"}, nil)
+	mget := p.Run(run, &commands.Spec{Flags: commands.Read}, []string{"MGET", "a", "b", "{a}2"})
 	if want := []string{"a {a}2", "b", "a {a}2"}; !slices.Equal(run.calls, want) {
 		t.Errorf("sent %q, want %q", run.calls, want)
 	}
 	if got := string(mget.Append(nil, resp.RESP2)); got != "*3\r\n+a\r\n+b\r\n+{a}2\r\n" {
 		t.Errorf("gathered %q", got)
-	}
-}
-
-// Older nodes continue the same scan, so the order at feature version 1 is fixed.
-func TestScanOrderV1(t *testing.T) {
-	owners := ring.New(1).Assign(slots.Range(10, 19), 3).Assign(slots.Range(30, ring.Slots-1), 2)
-	for slot, want := range map[uint16]uint16{5: 6, 9: 20, 29: 10, 19: 30, ring.Slots - 1: ring.Slots} {
-		if got := nextSlotV1(&shard.Map{Ring: owners, Groups: 3}, slot); got != want {
-			t.Errorf("slot %d is followed by %d, want %d", slot, got, want)
-		}
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"coordd/frontend/session/internal/failure"
 	"coordd/internal/slots"
 	"coordd/resp"
-	"coordd/ring"
 )
 
 // part is what one group has answered of a split command.
@@ -62,7 +61,7 @@ func (c command) await(refused part) error {
 }
 
 // byKey sends each group its keys or channels. It adds counts, or puts each key's elements in the order of the keys.
-func (c command) byKey(partial *resp.Reply) resp.Reply {
+func (c command) byKey() resp.Reply {
 	head := 1 // arguments before the keys
 	if c.spec.Is(trait.PerChannel) {
 		head = 2
@@ -71,22 +70,16 @@ func (c command) byKey(partial *resp.Reply) resp.Reply {
 	for i := head; i < len(c.args); i++ {
 		left = append(left, i)
 	}
-	var sent, done []part
-	if partial != nil {
-		sent = []part{{Result: Result{Reply: *partial}, keys: left}}
-	} else {
-		sent = c.sendKeys(head, left)
-	}
-	for ; ; sent = c.sendKeys(head, left) {
+	var done []part
+	for {
+		sent := c.sendKeys(head, left)
 		var refused part
 		left = nil
 		for _, p := range sent {
-			ran, rest := c.divide(p)
-			if len(ran.keys) > 0 {
-				done = append(done, ran)
-			}
-			if len(rest) > 0 {
-				refused, left = p, append(left, rest...)
+			if commands.IsWrongGroup(p.Reply) {
+				refused, left = p, append(left, p.keys...)
+			} else {
+				done = append(done, p)
 			}
 		}
 		if len(left) == 0 {
@@ -129,26 +122,6 @@ func (c command) sendKeys(head int, keys []int) (sent []part) {
 	return sent
 }
 
-// divide returns what a group has run of a part, and the other keys. A count may be for some slots only.
-func (c command) divide(p part) (ran part, rest []int) {
-	switch {
-	case commands.IsWrongGroup(p.Reply):
-		return ran, p.keys
-	case c.spec.Flags&commands.AggSum == 0 || p.Reply.Kind != resp.ArrayKind:
-		return p, nil
-	}
-	var covered slots.Set
-	covered, ran.Reply = Unwrap(p.Reply)
-	for _, i := range p.keys {
-		if covered.Has(ring.SlotOf(c.args[i])) {
-			ran.keys = append(ran.keys, i)
-		} else {
-			rest = append(rest, i)
-		}
-	}
-	return ran, rest
-}
-
 // bySlot runs a command exactly once for each slot of the connection's scope.
 // Changes to scripts and functions work the same way: a group that gets its first slots
 // inherits them from the previous owner, so groups without slots are never needed.
@@ -189,7 +162,7 @@ func (c command) scope() slots.Set {
 func (c command) partOf(call Call, result Result, sent slots.Set) (p part, covered slots.Set) {
 	p, covered = part{Result: result, group: call.Group}, sent
 	if p.Err == nil && (call.Spec != c.spec || p.Reply.IsError()) {
-		covered, p.Reply = Unwrap(p.Reply)
+		covered, p.Reply = unwrap(p.Reply)
 	}
 	return p, covered
 }
@@ -209,7 +182,7 @@ func (p *Planner) RunAll(s Sender, spec *commands.Spec, all [][]string) (replies
 		sent := scope.Intersect(c.Owned[calls[i].Group])
 		ran, covered := c.partOf(calls[i], result, sent)
 		if sent.Minus(covered).Len() > 0 { // a slot is moving
-			return append(replies, p.Run(s, spec, all[len(replies)], nil))
+			return append(replies, p.Run(s, spec, all[len(replies)]))
 		}
 		done = append(done, ran)
 		if len(done) == groups {

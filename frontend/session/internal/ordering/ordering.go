@@ -32,8 +32,11 @@ const (
 
 // Subscriptions is the part of pub/sub that a Turn waits for.
 type Subscriptions interface {
+	// Flush queues all changes made so far ahead of later proposals.
 	Flush()
+	// Sync waits until all changes made so far have committed, or ctx ends.
 	Sync(ctx context.Context)
+	// EventsEnabled reports whether writes publish keyspace events.
 	EventsEnabled() bool
 }
 

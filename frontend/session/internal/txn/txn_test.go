@@ -14,7 +14,7 @@ type fakeBudget struct{ retained int }
 func (b *fakeBudget) Retain(bytes int) bool { b.retained = bytes; return true }
 
 func TestTakeEncodesTheTransactionAndFreesItsState(t *testing.T) {
-	budget, set := &fakeBudget{}, commands.NewTable(commands.Strings).Lookup("set")
+	budget, set := &fakeBudget{}, commands.NewTable(commands.DataGroups()...).Lookup("set")
 	s := &State{Budget: budget, Watchers: &Watchers{}, Client: commands.NewClient(commands.ClientConfig{}), ClientState: &commands.ClientState{}}
 	s.Watch([]string{"w", "w"}, func(string) resp.Reply { return resp.Int(7) })
 	s.Multi()
