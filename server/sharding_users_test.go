@@ -12,7 +12,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/state/decided"
-	"coordd/frontend/config"
+	"coordd/internal/logcmd"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
@@ -64,7 +64,7 @@ func TestUsersMigrateWhileTheyChange(t *testing.T) {
 	awaitMigration(t, first)
 	writers.Wait()
 
-	late := commands.EncodeCommand(nil, 0, []string{config.SetName, "maxmemory-samples", "1"})
+	late := commands.EncodeCommand(nil, 0, []string{logcmd.ConfigSet, "maxmemory-samples", "1"})
 	if replies, err := first.Node().Raft().Route(1).Propose(ctx, [][]byte{late}); err != nil || !strings.Contains(string(replies[0]), decided.SealedError) {
 		t.Errorf("a late change in group 1: %q, %v", replies, err)
 	}

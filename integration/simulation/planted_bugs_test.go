@@ -41,7 +41,8 @@ var plantedBugs = []plantedBug{
 	}},
 	// Log time follows the leader's wall clock.
 	{"wall-clock-time", byHistories("groups=1 workloads=deadlines,leases actions=clock-step"), []build.Edit{
-		{File: "raftfsm/internal/clock/clock.go", Old: "\tif c.monotonic {\n\t\tc.last = max", New: "if c.monotonic && !PLANTED {\nc.last = max"},
+		{File: "raftfsm/internal/clock/clock.go", Old: "\tc.last = max(c.last, c.microsLocked()/1000)\n",
+			New: "if PLANTED { c.last = max(c.last, c.Source.Wall()) } else { c.last = max(c.last, c.microsLocked()/1000) }\n"},
 	}},
 	// A slot move leaves out the last changes before the switch.
 	{"move-loses-writes", byHistories("groups=2 workloads=keys,across-groups actions=reshard,slow-link"), []build.Edit{
@@ -64,7 +65,7 @@ var plantedBugs = []plantedBug{
 	}},
 	// Recovery drops the holds of a transaction without asking its decider.
 	{"recovery-aborts", byHistories("groups=3 workloads=across-groups actions=aim aim=coordd.txn-decide"), []build.Edit{
-		{File: "frontend/crossgroup/recovery.go", Old: "if r.Phase != txn.Waiting {", New: "if r.Phase != txn.Waiting && !PLANTED {"},
+		{File: "frontend/crossgroup/recovery.go", Old: "if r.Phase != crossgroupstate.Waiting {", New: "if r.Phase != crossgroupstate.Waiting && !PLANTED {"},
 	}},
 	// Commands do not wait for a transaction across groups that holds their keys.
 	{"holds-ignored", byHistories("groups=3 workloads=across-groups actions=slow-route"), []build.Edit{
@@ -114,11 +115,6 @@ var plantedBugs = []plantedBug{
 	{"read-before-apply", byTest("raftfsm/internal/readindex", "TestAReadWaitsForApply"), []build.Edit{
 		{File: "raftfsm/internal/readindex/reader.go", Old: "if r.Applied() >= p.index {",
 			New: "if PLANTED || r.Applied() >= p.index {"},
-	}},
-	// A follower of an older release sees keys after their deadlines.
-	{"older-follower-gets-no-tick", byTest("raftfsm/internal/readindex", "TestOnlyReadsThatAskGetATick"), []build.Edit{
-		{File: "raftfsm/internal/readindex/leader.go", Old: "case olderRelease:",
-			New: "case !PLANTED && olderRelease:"},
 	}},
 	// A read of a queue misses the items that are due to return.
 	{"read-misses-returning-items", byTest("commands", "TestEveryReadAtEveryDeadline"), []build.Edit{

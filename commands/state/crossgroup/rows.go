@@ -53,4 +53,6 @@ type applier struct {
 }
 
 // canApply answers logcmd.TxnReady, which nodes of release 0.8.0 ask.
-func (applier) canApply([]string) resp.Reply { return resp.Bool(true) }
+func (m applier) canApply([]string) resp.Reply {
+	return resp.Bool(m.tx.FeatureVersion() >= store.FeatureV3)
+}

@@ -19,7 +19,7 @@ func generator(t *testing.T) *Generator {
 
 // A command with an argument that nobody can make is refused, not left out.
 func TestUnknownArgumentsAreRefused(t *testing.T) {
-	groups := []commands.Group{{Name: "list", Specs: []commands.Spec{{Name: "lnew", Syntax: "key moon", Data: commands.Lists.Specs[0].Data}}}}
+	groups := []commands.Group{{Name: "list", Specs: []commands.Spec{{Name: "lnew", Syntax: "key moon", Data: commands.DataGroups()[0].Specs[0].Data}}}}
 	if _, err := NewGenerator(groups); err == nil || !strings.Contains(err.Error(), "moon") {
 		t.Errorf("error %v, want one about the argument moon", err)
 	}
