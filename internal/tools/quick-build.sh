@@ -10,12 +10,8 @@ shift
 # Every core is busy throughout, so more threads in a tool would only add overhead.
 export GOGC=off GOMEMLIMIT=1GiB GOMAXPROCS=1
 
-flags=()
-if [[ $tool == */compile ]] && [[ $* == *_test.go* || $TOOLEXEC_IMPORTPATH =~ ^coordd/(integration|internal/testing)/ ]]; then
-	flags+=(-dwarf=false)
-	# Most of these import go-redis, whose inlined methods would double their cost.
-	if [[ $TOOLEXEC_IMPORTPATH =~ ^coordd/(client|cmd|integration|internal/testing|server) ]]; then
-		flags+=(-l)
-	fi
+# A package that is compiled for one test binary has that binary in its name, as in "store [store.test]".
+if [[ $tool == */compile && $TOOLEXEC_IMPORTPATH =~ \.test]?$|^coordd/(integration|internal/testing)/ ]]; then
+	exec "$tool" -dwarf=false -N -l "${@/#-pgoprofile=*/-pgoprofile=}"
 fi
-exec "$tool" "${flags[@]}" "$@"
+exec "$tool" "$@"

@@ -33,18 +33,21 @@ commands)
 		ReadsOfOtherKeys WhichReadsWait ReadsAroundTheDeadlineOfABacklog)
 	;;
 frontend/changes) except=(WatchersRebuildTheState) ;;
-frontend/crossgroup) except=(CrashAtEveryStep) ;;
+frontend/crossgroup) except=(CrashAtEveryStep UndeclaredKeysTakeFewRounds ListingsCountAsCopies LongScriptIsExplored) ;;
 commands/internal/coordination/calendar) except=(RangesAndSteps) ;;
 commands/internal/coordination/pick) except=(UpdatedPoolMatchesRebuiltPool) ;;
 commands/internal/coordination/queue) except=(FailuresAreLimitedInNumber) ;;
 commands/internal/handler) except=(RepeatsAreBounded) ;;
 frontend/move) except=(MovesMatchOneEngine LeasesAndHistorySurviveEveryStep OnlyChangesAreSent) ;;
 commands/script) except=(ScriptOverLimitChangesNothing) ;;
-frontend/session) except=(CrossingPipelinesAgree PipelinesAcrossMovesAgree RandomKeyOverGroups) ;;
+frontend/session) # allocations are counted in optimized code
+	except=(CrossingPipelinesAgree PipelinesAcrossMovesAgree RandomKeyOverGroups LargeEnclosedReads ReplicasStopAtTheSameReads AllocationsOf)
+	;;
 commands/state/block) except=(LocksAgainstModel DeadlocksAgainstModel) ;;
 raftfsm/peer) except=(SecretWithByteOrderMark SecretsRotate) ;;
 resp) except=(WriteFromManyGoroutines LargeBuffersAreGivenBack MoreThanAMillionArguments) ;;
 ring/placement) except=(HundredNodes ConvergesAfterRandomEvents) ;;
+server/internal/dashboard) except=(AttentionIsBounded PrometheusTargets) ;;
 server/internal/node) except=(CostSweep StateSweep GroupsSweep ReloadedStateTakes HiddenStateTakes PipelineAcrossGroupsHasLimits) ;;
 server/internal/reshard) except=(TakeoverAtEveryStep) ;;
 server/servertest) except=(KillEndsCommands FastForwardLasts WriteDuringPartition) ;;
