@@ -93,6 +93,31 @@ func TestSystemdNotifications(t *testing.T) {
 	expect("STOPPING=1")
 }
 
+func TestAServiceManagerThatReadsNothing(t *testing.T) {
+	t.Parallel()
+	dir := socketDir(t)
+	socket, err := net.ListenPacket("unixgram", filepath.Join(dir, "notify"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+	n := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	n.Env = []string{"NOTIFY_SOCKET=" + socket.LocalAddr().String()}
+	n.Start(t)
+	n.WaitReady(t)
+	for isFull := false; !isFull; { // a sender's own buffer may fill first, so the queue is full when a new one blocks
+		conn, err := net.Dial("unixgram", socket.LocalAddr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		conn.SetDeadline(time.Now().Add(time.Second))
+		_, err = conn.Write([]byte("STATUS=filler"))
+		isFull = err != nil
+		conn.Close()
+	}
+	n.Stop(t)
+}
+
 func TestLocalLogsJSON(t *testing.T) {
 	dir := t.TempDir()
 	p := cluster.Spawn(t, cluster.Spec{

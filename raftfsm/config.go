@@ -113,6 +113,8 @@ type Config struct {
 	// entries and replies. The removal waits up to 3 s for it. It may be called several times, also
 	// at once.
 	BeforeRemoval func()
+	// OnUpgradeWait, if not nil, is called when Node.AwaitUpgrade has to wait for a member that is down.
+	OnUpgradeWait func()
 	// Fatal is called at most once, after an unrecoverable error has stopped the node: it
 	// no longer votes, acknowledges, applies or serves anything. Fatal may exit the
 	// process or return, but must not wait for Close. If it is called during Open, Open

@@ -62,9 +62,10 @@ func (n *Node) WaitReady(ctx context.Context) error {
 }
 
 // AwaitUpgrade returns once the data of an old release has been raised to OldestFeatureVersion, which needs every
-// member. It does not wait in any other cluster. A node that has just joined knows after its first read of the meta group.
+// member, or once this node has left. It does not wait in any other cluster. A node that has just joined knows after
+// its first read of the meta group.
 func (n *Node) AwaitUpgrade(ctx context.Context) error {
-	for n.upgrade.Pending() {
+	for n.upgrade.Pending() && !wait.IsClosed(n.Left()) {
 		if n.ctx.Err() != nil || !wait.Sleep(ctx, readyPoll) {
 			return cmp.Or(n.failure(), ctx.Err(), ErrUnavailable)
 		}

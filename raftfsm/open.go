@@ -174,7 +174,7 @@ func (n *Node) wirePeers() {
 		},
 	}, n.server)
 	n.versions.Groups = n.routes
-	n.upgrade = &feature.Upgrade{Groups: n.routes, Ask: n.monitor.Ask, Log: cfg.Log}
+	n.upgrade = &feature.Upgrade{Groups: n.routes, Ask: n.monitor.Ask, Log: cfg.Log, OnWait: cfg.OnUpgradeWait}
 	n.SetMaxFeatureVersion(cfg.MaxFeatureVersion)
 }
 
@@ -249,7 +249,7 @@ func (n *Node) wireMembership() {
 		return meta != nil && meta.Leads()
 	}, n.server)
 	n.joiner = &membership.Joiner{
-		Admin: n.admin, Zone: cfg.Zone, Moved: n.dialer.Link.Moved,
+		Admin: n.admin, Zone: cfg.Zone, Moved: n.dialer.Link.Moved, Upgrading: n.upgrade.Pending,
 		Inviter: &membership.Inviter{
 			View: n.view, BootstrapsAlone: cfg.BootstrapExpect == 1 && cfg.FixedPeerAddr, ClusterID: n.Cluster, Link: n.dialer.Link,
 		},

@@ -26,7 +26,7 @@ func wantsDaemon(cfg *standalone.Config) bool {
 }
 
 // daemonize runs the same command in a new session, with input as its standard input. It
-// acts as the child's service manager until that is ready or has failed.
+// acts as the child's service manager until that is ready, waits for other nodes to be upgraded, or has failed.
 func daemonize(ctx context.Context, cfg *standalone.Config, input string) error {
 	if info, err := os.Stat(cfg.Get("config")); err == nil && !info.Mode().IsRegular() || cfg.Get("config") == os.Stdin.Name() {
 		return usageError{errors.New("daemonize: the config file cannot be read a second time; pipe it to coordd - instead")}

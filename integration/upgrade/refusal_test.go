@@ -1,12 +1,16 @@
 package upgrade
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"coordd/internal/testing/testrig/cluster"
@@ -117,6 +121,15 @@ func (b binaries) testMissingMember(t *testing.T) {
 
 	t.Log("it returns with the new binary")
 	startOthers()
+	joiner := c.Add(t)
+	joiner.Binary = b.new
+	joiner.Start(t)
+	cluster.Poll(t, cluster.ReadyWithin, "a joining node to be told of the upgrade", func() error {
+		if log := joiner.Log(); !strings.Contains(log, "until its upgrade has finished") {
+			return fmt.Errorf("the log has:\n%s", log)
+		}
+		return nil
+	})
 	startAllWith(t, c, b.new)
 	c.WaitUpgraded(t)
 	for _, n := range c.Nodes {
@@ -160,8 +173,63 @@ func (b binaries) testHeldBelowOldest(t *testing.T) {
 	startWith(t, member, b.old)
 	c.RequireFeatureVersion(t, b.FeatureVersion)
 
+	joiner := c.Add(t)
+	joiner.Args[len(joiner.Args)-1] = member.PeerAddr // a node that does not hold the version itself
+	requireRefusal(t, joiner, b.new, "the cluster of "+member.PeerAddr+" is at feature version 7")
+	if status := raftStatus(t, member); len(status.Voters) != 3 || len(status.Nonvoters) != 0 {
+		t.Fatalf("the new binary was admitted: %+v", status)
+	}
+	listPools := cluster.Spec{Path: b.new, Args: []string{"pool", "list"}, Env: []string{"COORDD_ADDR=" + member.Addr}}
+	if _, stderr, code, err := cluster.Run(listPools, "", cluster.ReadyWithin); code == 0 || !strings.Contains(stderr, "has max-feature-version 7") {
+		t.Errorf("the command line: exit code %d (%v): %s", code, err, stderr)
+	}
+
 	releaseVersion(t, holder)
 	restartWith(t, member, b.new)
 	c.RequireFeatureVersion(t, store.OldestFeatureVersion)
+	startWith(t, joiner, b.new)
 	data.verify(t, member)
+	data.verify(t, joiner)
+}
+
+// testRemovedWhileDown starts a node that has missed its removal, and so never learns of the upgrade.
+func (b binaries) testRemovedWhileDown(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Binary: b.old})
+	removed := c.Nodes[2]
+	id := do(t, removed, "CLUSTER MYID").Str
+	removed.Kill(t)
+	c.Nodes = c.Others(removed)
+	do(t, c.Leader(t), "CLUSTER FORGET %s", id)
+	cluster.Poll(t, cluster.ReadyWithin, "the removal", func() error {
+		if info := do(t, c.Nodes[0], "INFO raft").Str; strings.Contains(info, id) {
+			return errors.New(info)
+		}
+		return nil
+	})
+	c.KillAll(t)
+	startAllWith(t, c, b.new)
+
+	removed.Binary = b.new
+	removed.Start(t)
+	if code, err := removed.Process().ExitCode(cluster.ReadyWithin); code != 0 || err != nil || !strings.Contains(removed.Log(), "this node was removed") {
+		t.Errorf("exit code %d (%v):\n%s", code, err, removed.Log())
+	}
+}
+
+// testDaemon starts the nodes one after another, as a script would. The first has no --join.
+func (b binaries) testDaemon(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Binary: b.old})
+	c.KillAll(t)
+	first, pidFile := c.Nodes[0], filepath.Join(t.TempDir(), "pid")
+	t.Cleanup(func() {
+		content, _ := os.ReadFile(pidFile)
+		if pid, err := strconv.Atoi(strings.TrimSpace(string(content))); err == nil {
+			syscall.Kill(pid, syscall.SIGKILL)
+		}
+	})
+	mustRun(t, b.new, "serve", "--addr", first.Addr, "--peer-addr", first.PeerAddr, "--dir", first.Dir, "--daemonize", "yes", "--pidfile", pidFile)
+	c.Nodes = c.Others(first)
+	startAllWith(t, c, b.new)
 }

@@ -50,6 +50,8 @@ func TestUpgrade(t *testing.T) {
 		if release.FeatureVersion < store.OldestFeatureVersion {
 			run("NewNodeRefused", b.testNewNodeRefused)
 			run("MissingMember", b.testMissingMember)
+			run("RemovedWhileDown", b.testRemovedWhileDown)
+			run("Daemon", b.testDaemon)
 			run("RollingThroughLatest", b.testRollingThroughLatest)
 			continue
 		}

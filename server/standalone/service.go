@@ -37,13 +37,29 @@ type service struct {
 	log *slog.Logger // not filtered by log-level
 }
 
+// notifyTimeout keeps a service manager that reads nothing from blocking the node.
+const notifyTimeout = 5 * time.Second
+
 // notify sends a message of the sd_notify protocol if NOTIFY_SOCKET is set.
 func (s service) notify(state string) {
-	_, err := daemon.SdNotify(false, state)
+	sent := make(chan error, 1)
+	go func() {
+		_, err := daemon.SdNotify(false, state)
+		sent <- err
+	}()
+	var err error
+	select {
+	case err = <-sent:
+	case <-time.After(notifyTimeout):
+		err = os.ErrDeadlineExceeded
+	}
 	if err != nil && s.settings.Daemonize == "no" { // a daemon outlives the parent that listened
 		s.log.Warn("cannot notify the service manager", "error", err)
 	}
 }
+
+// waitsForUpgrade lets daemonize return, since its caller may start the other nodes next. systemd ignores the message.
+func (s service) waitsForUpgrade() { s.notify("X_COORDD_UPGRADE=waiting") }
 
 // ready announces that n serves clients.
 func (s service) ready(n *node.Node, stdout io.Writer) {

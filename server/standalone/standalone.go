@@ -115,8 +115,8 @@ func Run(ctx context.Context, c *Config, p Process) (err error) {
 	}
 	svc.log = slog.New(handler)
 	n, err := node.New(c.settings, node.Options{
-		LogHandler: handler,
-		OnFatal:    func(err error) { p.Exit(svc.fatal(err)) }, GC: p.GC, SetMemoryLimit: p.SetMemoryLimit,
+		LogHandler: handler, OnUpgradeWait: svc.waitsForUpgrade,
+		OnFatal: func(err error) { p.Exit(svc.fatal(err)) }, GC: p.GC, SetMemoryLimit: p.SetMemoryLimit,
 	})
 	if err != nil {
 		return err

@@ -24,7 +24,6 @@ import (
 
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
-	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/feature"
 	"coordd/raftfsm/internal/rpc"
 	"coordd/raftfsm/internal/storage"
@@ -302,49 +301,6 @@ func (b *Bootstrap) serveForm(r rpc.Request) error {
 	}
 	if b.cfg.Dir.File().Promise != r.From.Node {
 		return errors.New("not committed to bootstrapping with this node")
-	}
-	return b.adopt(f)
-}
-
-// JoinRequest is the body of rpc.Join.
-type JoinRequest struct {
-	cluster.Member
-	FeatureVersion int    `json:"feature_version"`
-	Zone           string `json:"zone,omitempty"`
-	Replace        bool   `json:"replace,omitempty"` // the member at the same address, if that is safe
-}
-
-// JoinTimeout bounds one request to join, which needs a leader of the meta group.
-const JoinTimeout = 5 * time.Second
-
-// Parts of a refusal.
-const (
-	Refused      = "refused: " // starts an error that a retry cannot fix
-	AddressTaken = "is already the address of node"
-)
-
-// join asks a node of an existing cluster to admit this one. An initial voter that missed the
-// announcement is a member already.
-func (b *Bootstrap) join(addr string, h hello, obstacles map[string]error) error {
-	if cluster.Index(h.Voters, b.cfg.Self.ID) >= 0 {
-		return b.adopt(h.Form)
-	}
-	body, _ := json.Marshal(JoinRequest{b.cfg.Self, entry.LatestFeature, b.cfg.Zone, b.cfg.Repair}) // strings and numbers always marshal
-	reply, err := b.cfg.Peers.Call(cluster.Member{ID: h.ID, PeerAddr: addr}, rpc.Join, body, JoinTimeout)
-	if err != nil {
-		text, refused := strings.CutPrefix(err.Error(), Refused)
-		if strings.Contains(text, AddressTaken) && !b.cfg.Repair {
-			text += "; if its data directory is lost, --self-repair yes replaces it automatically"
-		}
-		if refused {
-			return fmt.Errorf("the cluster of %s refuses this node: %s", addr, text)
-		}
-		obstacles[addr] = err
-		return nil
-	}
-	var f Form
-	if err := json.Unmarshal(reply, &f); err != nil {
-		return err
 	}
 	return b.adopt(f)
 }

@@ -29,6 +29,7 @@ type Upgrade struct {
 	Groups Groups
 	Ask    func(cluster.Member, monitor.Request, time.Duration) (monitor.Report, error) // see monitor.Monitor
 	Log    *slog.Logger
+	OnWait func() // see raftfsm.Config.OnUpgradeWait
 
 	stored int // the version of the meta group's files at the start; 0 if they had no entry
 }
@@ -47,6 +48,16 @@ func (u *Upgrade) CheckPeer(m cluster.Member) error {
 			"INFO shows feature_version:%d before you start this binary", m.PeerAddr, report.Allowed, ErrOldPeer, entry.OldestFeature)
 	}
 	return err
+}
+
+// CheckCluster returns an error if the cluster of the node at addr has a version at which this node cannot join. The
+// member that holds it there may be another one, and a node that found out as a member would leave a dead voter behind.
+func CheckCluster(addr string, version int) error {
+	if version >= entry.OldestFeature {
+		return nil
+	}
+	return fmt.Errorf("the cluster of %s is at feature version %d, so this node has not joined it; every member must be up, run 0.8.0 or later "+
+		"and have no max-feature-version below %d: wait until INFO shows feature_version:%[3]d before you start this binary", addr, version, entry.OldestFeature)
 }
 
 // checkPeers returns ErrOldPeer, or else why each node that has not answered is missing.
@@ -108,6 +119,9 @@ func (u *Upgrade) Run(ctx context.Context) error {
 			logged = reasons
 			u.Log.Warn("the upgrade is waiting for every member to run this binary, and no client is served until then; if one is gone "+
 				"for good, start the others with the old binary and remove it with CLUSTER FORGET", "missing", reasons)
+			if u.OnWait != nil {
+				u.OnWait()
+			}
 		}
 	}
 	return nil

@@ -21,6 +21,7 @@ type Joiner struct {
 	Inviter        *Inviter
 	Zone           string
 	FeatureVersion func() int            // the highest of this node's groups
+	Upgrading      func() bool           // see feature.Upgrade.Pending
 	Form           func() bootstrap.Form // without voters
 	Moved          func(id, addr string) // see peer.Link.Moved
 }
@@ -78,6 +79,9 @@ func (j *Joiner) admitJoin(req bootstrap.JoinRequest, returns bool) error {
 	if !j.Groups.Hosts(meta) {
 		return cluster.ErrStarting
 	}
+	if j.Upgrading() {
+		return errors.New("its cluster admits no node until its upgrade has finished, which needs every member; its log says what to do")
+	}
 	ctx, cancel := context.WithTimeout(j.Context, bootstrap.JoinTimeout)
 	defer cancel()
 	read, cancelRead := context.WithTimeout(ctx, bootstrap.JoinTimeout/2) // the reason must reach the caller in time
@@ -86,8 +90,7 @@ func (j *Joiner) admitJoin(req bootstrap.JoinRequest, returns bool) error {
 		return errors.New("its cluster has no quorum; if a majority of the nodes is lost for good, see coordd help recover")
 	}
 	if v := j.FeatureVersion(); req.FeatureVersion < v {
-		return fmt.Errorf("%sthe cluster is at feature version %d, which this node does not support; upgrade its coordd binary",
-			bootstrap.Refused, v)
+		return fmt.Errorf(bootstrap.Refused+bootstrap.AtVersion+", which this node does not support; upgrade its coordd binary", v)
 	}
 	if old := j.memberAt(req.PeerAddr); req.Replace && old != "" && old != req.ID && !j.Registry.IsRemoved(req.ID) {
 		if err := j.replace(ctx, old, req.Member); err != nil {

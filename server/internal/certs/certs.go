@@ -62,7 +62,7 @@ func (c *Files) Refresh() {
 // reloadIfChanged logs unusable files once, and tries them each time, since their permissions or the
 // time may be all that is wrong.
 func (c *Files) reloadIfChanged() {
-	latest, err := readSource(c.cfg.Setting)
+	latest, err := c.readSource(c.cfg.Setting)
 	if err == nil && latest.equal(c.current.Load().source) {
 		c.rejected.Store(nil)
 		return
@@ -77,7 +77,7 @@ func (c *Files) reloadIfChanged() {
 
 // Load reads all files and uses them from now on.
 func (c *Files) Load() error {
-	latest, err := readSource(c.cfg.Setting)
+	latest, err := c.readSource(c.cfg.Setting)
 	var loaded *credentials
 	if err == nil {
 		loaded, err = c.successor(latest)
@@ -125,7 +125,7 @@ func (c *Files) Prepare(values map[string]string) (done func(), refusal string) 
 	if !affectsTLS || c.current.Load() == nil {
 		return func() {}, ""
 	}
-	latest, err := readSource(func(name string) string {
+	latest, err := c.readSource(func(name string) string {
 		if value, changes := values[name]; changes {
 			return value
 		}

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -188,6 +189,25 @@ func TestOnlyNewContentIsReloaded(t *testing.T) {
 			n.expect(name, "")
 		}
 	})
+}
+
+func TestAPipeIsReadOnce(t *testing.T) {
+	for _, setting := range []string{"tls-cert-file", "tls-key-file", "tls-ca-cert-file"} {
+		withNode(t, true, func(n *node) {
+			r, w, err := os.Pipe()
+			must(0, err)
+			defer r.Close()
+			must(w.Write(must(os.ReadFile(n.settings[setting]))))
+			must(0, w.Close())
+			n.settings[setting] = fmt.Sprint("/dev/fd/", r.Fd())
+			must(0, n.Load())
+			n.expect("first", "")
+			if setting == "tls-ca-cert-file" { // the other files are still watched
+				n.write("tls-cert-file", issue("second", n.root, 0, day))
+				n.expect("second", "")
+			}
+		})
+	}
 }
 
 func TestADirectoryAsTheKubeletMountsIt(t *testing.T) {

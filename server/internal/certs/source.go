@@ -23,17 +23,33 @@ type source struct {
 
 func (s *source) equal(other *source) bool { return reflect.DeepEqual(s, other) }
 
+// reread returns a file's present content. A pipe gives its content only once, so it keeps the one in use.
+func (s *source) reread(path string) (textfile.PEM, error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		for _, file := range []textfile.PEM{s.cert, s.key, s.caFile} {
+			if file.Path == path {
+				return file, nil
+			}
+		}
+	}
+	return textfile.ReadPEM(path)
+}
+
 // readSource also returns what it has read before an error.
-func readSource(setting func(name string) string) (s *source, err error) {
+func (c *Files) readSource(setting func(name string) string) (s *source, err error) {
+	inUse := new(source)
+	if current := c.current.Load(); current != nil {
+		inUse = current.source
+	}
 	s = &source{caDir: setting("tls-ca-cert-dir"), authClients: setting("tls-auth-clients"), protocols: setting("tls-protocols")}
-	if s.cert, err = textfile.ReadPEM(setting("tls-cert-file")); err != nil {
+	if s.cert, err = inUse.reread(setting("tls-cert-file")); err != nil {
 		return s, fmt.Errorf("tls-cert-file: %w", err)
 	}
-	if s.key, err = textfile.ReadPEM(setting("tls-key-file")); err != nil {
+	if s.key, err = inUse.reread(setting("tls-key-file")); err != nil {
 		return s, fmt.Errorf("tls-key-file: %w", err)
 	}
 	if path := setting("tls-ca-cert-file"); path != "" {
-		if s.caFile, err = textfile.ReadPEM(path); err != nil {
+		if s.caFile, err = inUse.reread(path); err != nil {
 			return s, fmt.Errorf("tls-ca-cert-file: %w", err)
 		}
 	}

@@ -25,6 +25,8 @@ type Options struct {
 	// Harness is set for the nodes of servertest.
 	Harness *testmode.Harness
 
+	// OnUpgradeWait is called when Start cannot finish before other nodes have been upgraded too.
+	OnUpgradeWait func()
 	// OnFatal is called after an unrecoverable error, before the node shuts down.
 	OnFatal func(error)
 	// GC and SetMemoryLimit let a node that owns its process keep it near the size of its data.

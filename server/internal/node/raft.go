@@ -43,7 +43,7 @@ func (n *Node) raftConfig() raftfsm.Config {
 		DropMachine: n.dropMachine, OnPlacement: n.raft.SetPlaced, OnMeta: n.metaChanged, GroupCalls: n.groupCalls(),
 		Queries: n.peerQueries(),
 		Idle:    func(group uint32) bool { return n.topology.IsIdle(int(group)) },
-		Fatal:   n.fail, BeforeRemoval: n.drainForRemoval,
+		Fatal:   n.fail, BeforeRemoval: n.drainForRemoval, OnUpgradeWait: n.opts.OnUpgradeWait,
 		Log: n.log,
 	}
 }

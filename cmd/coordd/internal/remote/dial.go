@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"coordd/internal/minserver"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // nextAddrDelay is how long an address may stay silent before the next is tried as well.
@@ -36,12 +38,30 @@ func (c *Conn) checkVersion() error {
 	_, refusal := c.Call(minserver.Probe)
 	err := minserver.Verdict(refusal)
 	switch {
+	case err == nil:
+		return c.checkFeatureVersion()
 	case !errors.Is(err, minserver.ErrTooOld):
 		return err
 	case c.isSentinelPort(): // it knows only Sentinel's commands, and the refusal says so
 		return refusal
 	}
 	return fmt.Errorf("%s: %w", c.Addr, err)
+}
+
+// checkFeatureVersion refuses a cluster that is held below the version of minserver.Probe. INFO also shows a lower
+// version while a node replays its log, so the server decides, by whether it would queue that command.
+func (c *Conn) checkFeatureVersion() error {
+	if version, err := strconv.Atoi(c.Info["feature_version"]); err != nil || version >= store.OldestFeatureVersion {
+		return nil
+	}
+	replies, err := c.exchange([][]string{{"MULTI"}, {minserver.Probe, "coordd:version-check"}, {"DISCARD"}})
+	if err != nil {
+		return err
+	}
+	if _, need, isHeld := strings.Cut(replies[1].Str, "requires cluster feature version"); isHeld {
+		return fmt.Errorf("%s: this command requires cluster feature version%s", c.Addr, Printable(need))
+	}
+	return nil
 }
 
 func (c *Conn) isSentinelPort() bool { return c.Info["redis_mode"] == "sentinel" }
