@@ -221,6 +221,8 @@ func (b binaries) testRemovedWhileDown(t *testing.T) {
 func (b binaries) testDaemon(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: b.old})
+	data := b.writeDataset(t, c.Nodes[0], "{kept}")
+	c.RequireFeatureVersion(t, b.FeatureVersion) // by then group 0 has entries, as in any cluster that is not brand new
 	c.KillAll(t)
 	first, pidFile := c.Nodes[0], filepath.Join(t.TempDir(), "pid")
 	t.Cleanup(func() {
@@ -232,4 +234,5 @@ func (b binaries) testDaemon(t *testing.T) {
 	mustRun(t, b.new, "serve", "--addr", first.Addr, "--peer-addr", first.PeerAddr, "--dir", first.Dir, "--daemonize", "yes", "--pidfile", pidFile)
 	c.Nodes = c.Others(first)
 	startAllWith(t, c, b.new)
+	data.verify(t, c.Nodes[0])
 }
