@@ -1,5 +1,5 @@
 // Package rdb reads and writes Redis's RDB format: whole files, and the payloads of DUMP
-// and FUNCTION DUMP, which store/rdb makes public. A payload is:
+// and FUNCTION DUMP. A payload is:
 //
 //	type (1 byte), value, version of the format (2 bytes), CRC64 of all before (8 bytes)
 //
