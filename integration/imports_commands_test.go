@@ -36,7 +36,7 @@ func commandsInternalImport(from, imported string, test bool) (why string, decid
 		return "", false
 	case !within(imported, module):
 		return outsideImport(from, imported, test), true
-	case a == "" && from != "commands":
+	case a == "" && from != "commands" && from != "commands/commandtest":
 		return "commands/internal is used through package commands", true
 	case !test && b == "enginetest":
 		return b + " is only for tests", true

@@ -11,7 +11,6 @@ import (
 
 	"coordd/internal/testing/testwait"
 	"coordd/server"
-	"coordd/server/servertest"
 	"coordd/server/standalone"
 )
 
@@ -41,11 +40,6 @@ func play(t *testing.T, script string, dbs ...*redis.Client) {
 		command, want, _ := strings.Cut(line, " -> ")
 		expect(t, runLine(dbs[i%len(dbs)], command), want)
 	}
-}
-
-// singleConn returns a client whose commands share one connection.
-func singleConn(t *testing.T, n *servertest.Node) *redis.Client {
-	return connect(t, redis.Options{Addr: n.Addr(), PoolSize: 1, MaxRetries: -1})
 }
 
 func grant(t *testing.T, db *redis.Client, ttl int64) string {

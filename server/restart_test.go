@@ -45,14 +45,16 @@ func TestRevokedPasswordOverHTTPAfterARestart(t *testing.T) {
 func TestLostDirectoryIsAMetric(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
-	srv := start(t, server.Config{Dir: dir, HTTPAddr: anyPort})
-	awaitPage(t, srv, "/metrics", "coordd_data_directory_lost 0")
-	must(t, srv.WaitReady(t.Context()))
-	// The conversion of this file reopens it, which stops a node without a directory.
+	// The first start converts this file and then reopens it, which stops a node without a directory.
+	srv := start(t, server.Config{Dir: dir})
 	testwait.Until(t, "the votes are one record", func() bool {
 		content, _ := os.ReadFile(filepath.Join(dir, "stable", "stable.db"))
 		return bytes.Contains(content, []byte("terms and votes"))
 	})
+	must(t, srv.Close())
+	srv = start(t, server.Config{Dir: dir, HTTPAddr: anyPort})
+	awaitPage(t, srv, "/metrics", "coordd_data_directory_lost 0")
+	must(t, srv.WaitReady(t.Context()))
 	must(t, os.Rename(dir, dir+".old"))
 	awaitPage(t, srv, "/metrics", "coordd_data_directory_lost 1")
 }

@@ -243,8 +243,7 @@ func (h *history) runEpisode(plan episodePlan, atOnce ...func()) {
 		})
 	}
 	running.Wait()
-	if h.settle(); !h.stopped.Load() {
-	}
+	h.settle()
 }
 
 func (h *history) logFailure(report string) { h.sim.Logf("FAILURE: %.300s", report) }

@@ -28,7 +28,14 @@ func IDOf(db int, args []string, ttlPosition int) ID {
 
 // Refusals has apply's replies to the latest early renewals that found nothing to renew. It is local to a
 // node and safe for concurrent use, so it can be read while a slow command has the store.
-type Refusals struct{ replies *lru.Cache[ID, []byte] }
+type Refusals struct{ replies cache }
+
+// cache hides lru.Cache. Go would compile its generic methods again in each package that can reach the type.
+type cache interface {
+	Add(ID, []byte) (evicted bool)
+	Get(ID) (reply []byte, found bool)
+	Remove(ID) (found bool)
+}
 
 // NewRefusals returns an empty set.
 func NewRefusals() Refusals {

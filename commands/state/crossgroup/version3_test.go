@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/internal/enginetest"
 	"coordd/commands/state/crossgroup"
 	"coordd/resp"
+	"coordd/ring"
 	"coordd/store"
 )
 
@@ -22,7 +22,7 @@ type group struct {
 func newGroup(t *testing.T, version int) *group {
 	var table *commands.Table
 	table = commands.NewTable(append(commands.DataGroups(), crossgroup.Commands(func() *commands.Table { return table }))...)
-	g := &group{Engine: commands.NewEngine(table, store.New(enginetest.Slot)), t: t}
+	g := &group{Engine: commands.NewEngine(table, store.New(ring.SlotOf)), t: t}
 	g.SetFeatureVersion(version)
 	return g
 }
