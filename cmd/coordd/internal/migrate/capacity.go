@@ -37,7 +37,7 @@ func ParseCapacity(info map[string]string) Capacity {
 		free:    -1,
 	}
 	if version := number("feature_version"); version > 0 {
-		c.feature = min(c.feature, max(version, store.FeatureV8)) // a node reports less until it has replayed its log
+		c.feature = min(c.feature, max(version, store.OldestFeatureVersion)) // a node reports less until it has replayed its log
 	}
 	if limit := number("maxmemory"); limit > 0 {
 		c.free = max(0, limit-number("used_memory"))
