@@ -23,7 +23,7 @@ func releasesToRun() []build.Release {
 	if cluster.IsReleaseRun() {
 		return all
 	}
-	return append(all[:1:1], all[len(all)-2:]...)
+	return []build.Release{all[0], all[len(all)-1]}
 }
 
 func TestUpgrade(t *testing.T) {
