@@ -50,7 +50,9 @@ func TestUpgrade(t *testing.T) {
 		if release.FeatureVersion < store.OldestFeatureVersion {
 			run("NewNodeRefused", b.testNewNodeRefused)
 			run("MissingMember", b.testMissingMember)
-			run("RemovedWhileDown", b.testRemovedWhileDown)
+			if release.FeatureVersion > store.FeatureV1 { // 0.1.0 does not show when a removal is complete
+				run("RemovedWhileDown", b.testRemovedWhileDown)
+			}
 			run("Daemon", b.testDaemon)
 			run("RollingThroughLatest", b.testRollingThroughLatest)
 			continue
