@@ -1,7 +1,6 @@
 package upgrade
 
 import (
-	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -193,22 +192,19 @@ func (b binaries) testHeldBelowOldest(t *testing.T) {
 }
 
 // testRemovedWhileDown starts a node that has missed its removal, and so never learns of the upgrade.
+// The others stop as soon as the removal is acknowledged. With 0.1.0 the node is then still in their groups.
 func (b binaries) testRemovedWhileDown(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: b.old})
+	c := cluster.Start(t, cluster.Options{Binary: b.old, Args: []string{"--groups", "2"}})
+	data := b.writeDataset(t, c.Nodes[0], "{kept}")
 	removed := c.Nodes[2]
 	id := do(t, removed, "CLUSTER MYID").Str
 	removed.Kill(t)
 	c.Nodes = c.Others(removed)
 	do(t, c.Leader(t), "CLUSTER FORGET %s", id)
-	cluster.Poll(t, cluster.ReadyWithin, "the removal", func() error {
-		if info := do(t, c.Nodes[0], "INFO raft").Str; strings.Contains(info, id) {
-			return errors.New(info)
-		}
-		return nil
-	})
 	c.KillAll(t)
 	startAllWith(t, c, b.new)
+	data.verify(t, c.Nodes[0])
 
 	removed.Binary = b.new
 	removed.Start(t)

@@ -45,7 +45,11 @@ func (b binaries) testStopAll(t *testing.T) {
 // testStopAllInFlight kills nodes that host some of the groups each, while slots move and transactions run.
 func (b binaries) testStopAllInFlight(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: b.old, Nodes: 4, Args: []string{"--groups", "2", "--replicas", "3"}})
+	c := cluster.New(t, cluster.Options{Binary: b.old, Nodes: 4, Args: []string{"--groups", "2", "--replicas", "3"}})
+	for _, n := range c.Nodes {
+		n.Env = []string{b.HoldVersion()}
+	}
+	c.StartAll(t)
 	first, layout := c.Nodes[0], cluster.Layout{Nodes: 4, Groups: 2, Replicas: 3}
 	first.WaitLayout(t, layout)
 	bulk := cluster.Dataset{Prefix: "bulk", Keys: 20_000}
@@ -73,6 +77,9 @@ func (b binaries) testStopAllInFlight(t *testing.T) {
 	c.KillAll(t)
 	writers.Wait()
 
+	for _, n := range c.Nodes {
+		n.Env = nil
+	}
 	startAllWith(t, c, b.new)
 	first.WaitLayout(t, layout)
 	bulk.Verify(t, first.Addr)

@@ -50,13 +50,14 @@ func TestUpgrade(t *testing.T) {
 		if release.FeatureVersion < store.OldestFeatureVersion {
 			run("NewNodeRefused", b.testNewNodeRefused)
 			run("MissingMember", b.testMissingMember)
-			if release.FeatureVersion > store.FeatureV1 { // 0.1.0 does not show when a removal is complete
-				run("RemovedWhileDown", b.testRemovedWhileDown)
-			}
+			run("RemovedWhileDown", b.testRemovedWhileDown)
 			run("Daemon", b.testDaemon)
 			run("RollingThroughLatest", b.testRollingThroughLatest)
 			continue
 		}
+		standIn := b // for the releases that are not built by default
+		standIn.FeatureVersion = store.FeatureV3
+		run("StopAllInFlightAtOldVersion", standIn.testStopAllInFlight)
 		run("RollingUnderLoad", b.testRollingUnderLoad)
 		run("RedisBenchmark", b.testRedisBenchmark)
 		run("Rollback", b.testRollback)

@@ -20,6 +20,7 @@ type Groups interface {
 	Locals() []*route.Local
 	Local(group uint32) *route.Local
 	Nodes() map[string]cluster.Member
+	IsRemoved(id string) bool
 	Placed() bool
 }
 
@@ -67,8 +68,12 @@ func (v *Versions) Next(group uint32, s monitor.Survey) int {
 	if group != cluster.MetaGroup && v.Groups.Placed() {
 		return reached
 	}
+	nodes := v.Groups.Nodes() // includes nodes that joined since the survey
+	if reached < entry.OldestFeature {
+		nodes = neededForUpgrade(v.Groups)
+	}
 	allowed := v.Allowed()
-	for id := range v.Groups.Nodes() { // includes nodes that joined since the survey
+	for id := range nodes {
 		allowed = min(allowed, s[id].Allowed)
 	}
 	return max(allowed, reached)

@@ -34,6 +34,13 @@ type Upgrade struct {
 	stored int // the version of the meta group's files at the start; 0 if they had no entry
 }
 
+// neededForUpgrade leaves out the nodes with a tombstone, since no leader finishes a removal before the raise.
+func neededForUpgrade(groups Groups) map[string]cluster.Member {
+	nodes := groups.Nodes()
+	maps.DeleteFunc(nodes, func(id string, _ cluster.Member) bool { return groups.IsRemoved(id) })
+	return nodes
+}
+
 // CheckPeer returns nil if a node confirms that it allows entry.OldestFeature, and ErrOldPeer if it does not allow it.
 // Any other error means that it has not answered.
 func (u *Upgrade) CheckPeer(m cluster.Member) error {
@@ -108,7 +115,7 @@ func (u *Upgrade) Pending() bool {
 func (u *Upgrade) Run(ctx context.Context) error {
 	var logged string
 	for !u.done() && wait.Sleep(ctx, monitor.SurveyInterval) {
-		missing, err := u.checkPeers(slices.Collect(maps.Values(u.Groups.Nodes())))
+		missing, err := u.checkPeers(slices.Collect(maps.Values(neededForUpgrade(u.Groups))))
 		if u.done() || ctx.Err() != nil {
 			break
 		}

@@ -36,6 +36,8 @@ func (p *pair) Nodes() map[string]cluster.Member {
 	return map[string]cluster.Member{"b": {ID: "b", PeerAddr: "b:1"}}
 }
 
+func (p *pair) IsRemoved(string) bool { return false }
+
 func (p *pair) upgrade(log *bytes.Buffer) *Upgrade {
 	p.meta = fsm.NewOffline(cluster.MetaGroup, registry.New())
 	ask := func(cluster.Member, monitor.Request, time.Duration) (monitor.Report, error) { return p.report, p.err }

@@ -176,6 +176,9 @@ func (t *Table) Nodes() map[string]cluster.Member {
 	return nodes
 }
 
+// IsRemoved reports whether a node has a tombstone. It is among Nodes until the meta group has dropped it.
+func (t *Table) IsRemoved(id string) bool { return t.cfg.Registry.IsRemoved(id) }
+
 // Required returns all groups but the abandoned ones. The meta group is first.
 func (t *Table) Required() (groups []uint32) {
 	for _, r := range t.All() {
