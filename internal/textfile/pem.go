@@ -59,8 +59,9 @@ func (p PEM) Pool() (*x509.CertPool, error) {
 	return pool, err
 }
 
-// beginLine matches a line that begins a block and is not commented out.
-var beginLine = regexp.MustCompile(`(^|[\r\n])[^#\r\n]*-----BEGIN `)
+// beginLine matches a line that begins a block and is not commented out. After other text, a BEGIN
+// marker counts only if base64 follows it, so that prose may name one.
+var beginLine = regexp.MustCompile(`(^|[\r\n])([^#\w\r\n]*-----BEGIN |[^#\r\n]*-----BEGIN [\w ]+-----\s*[\w+/]{32})`)
 
 func (p PEM) text() ([]byte, error) {
 	text, err := Decode(p.Content)

@@ -87,6 +87,7 @@ func TestCABundles(t *testing.T) {
 	for name, c := range map[string]struct{ content, err string }{
 		"no final newline":  {content: strings.TrimSpace(a.cert)},
 		"commented out":     {content: a.cert + "# " + strings.Join(lines, "# ")},
+		"named in prose":    {content: "Copy from -----BEGIN CERTIFICATE----- to the end. It begins with -----BEGIN CERTIFICATE-----\n" + a.cert},
 		"with keys":         {content: encode("EC PARAMETERS", emptySequence) + a.key + a.cert},
 		"with a CRL":        {content: a.cert + encode("X509 CRL", emptySequence)},
 		"empty":             {"", none},
@@ -99,6 +100,9 @@ func TestCABundles(t *testing.T) {
 		"truncated last":    {a.cert + b.cert[:100], oneOfTwo},
 		"truncated first":   {b.cert[:100] + "\n" + a.cert, oneOfTwo},
 		"a line is missing": {a.cert + lines[0] + lines[1] + strings.Join(lines[3:], ""), oneOfTwo},
+		"after a label":     {a.cert + "ca: " + b.cert, oneOfTwo},
+		"without newlines":  {a.cert + strings.ReplaceAll(b.cert, "\n", " "), oneOfTwo},
+		"only a BEGIN line": {a.cert + lines[0], oneOfTwo},
 		"on one line":       {strings.TrimSpace(a.cert) + b.cert, "ca.pem: only 0 of its 2"},
 		"truncated, joined": {b.cert[:100] + a.cert, "ca.pem: only 0 of its 2"},
 	} {
