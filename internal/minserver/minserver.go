@@ -12,8 +12,8 @@ import (
 // no entry in ACL LOG. Nor does it depend on a leader, or on how far a node has replayed its log.
 const Probe = "QUEUERESUME"
 
-// ErrTooOld means that a server does not know Probe.
-var ErrTooOld = errors.New("the server is not coordd 0.8.0 or later; upgrade it")
+// ErrTooOld means that a server does not know Probe. A Sentinel port answers in the same way.
+var ErrTooOld = errors.New("the server is not coordd 0.8.0 or later; upgrade it (or, if this is a Sentinel port, use the ordinary port)")
 
 // Verdict turns the error of Probe into nil or ErrTooOld. An error that tells neither is returned as it is.
 func Verdict(err error) error {

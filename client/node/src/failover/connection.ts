@@ -24,6 +24,9 @@ export async function identify(redis: Redis): Promise<number> {
   return Math.floor(Number(id) / IDS_PER_PROCESS) || 0;
 }
 
+const TOO_OLD =
+  "the server is not coordd 0.8.0 or later; upgrade it (or, if this is a Sentinel port, use the ordinary port)";
+
 /** Asks on each new connection of a client whether the server is recent enough, until one is. */
 export class ServerCheck {
   private passed = false;
@@ -36,7 +39,7 @@ export class ServerCheck {
     if (this.passed) return;
     const refusal = await redis.call("QUEUERESUME").then(String, (error: Error) => error.message);
     if (refusal.startsWith("ERR unknown command")) {
-      throw new ServerTooOldError(`${address}: the server is not coordd 0.8.0 or later; upgrade it`);
+      throw new ServerTooOldError(`${address}: ${TOO_OLD}`);
     }
     this.passed ||= refusal.startsWith("ERR wrong number of arguments");
   }

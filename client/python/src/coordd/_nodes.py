@@ -28,6 +28,7 @@ _PROBES = (("ROLE",), ("LEASE", "INFO", "9007199254740991"), ("DBSIZE",))
 # It came with coordd 0.8.0. Without arguments it runs nothing, and its refusal says whether the server has it.
 # Unlike INFO, that needs no permission, and does not depend on how far the node has replayed its log.
 _VERSION_PROBE = ("QUEUERESUME",)
+_TOO_OLD = "the server is not coordd 0.8.0 or later; upgrade it (or, if this is a Sentinel port, use the ordinary port)"
 _PROBE_EVERY = 0.2
 _SLOW_CALL = 0.05  # a node that answers sooner needs no probe
 _SUSPECT_AFTER = 0.4  # then the other nodes are probed too
@@ -200,7 +201,7 @@ class Nodes:
         finally:
             conn.sent = False  # none of the caller's commands
         if message_of(replies[0]).startswith("ERR unknown command"):
-            raise ServerTooOldError(f"{conn.address}: the server is not coordd 0.8.0 or later; upgrade it")
+            raise ServerTooOldError(f"{conn.address}: {_TOO_OLD}")
         self._server_checked = True
 
     async def _first(self, ask: Callable[[Address], Coroutine[Any, Any, None]], addresses: list[Address]) -> Address:
