@@ -15,6 +15,8 @@
 //   - NewNodeRefused: it stops with advice as a member, as a joining node and at a bootstrap. The old binary opens
 //     its directory.
 //   - MissingMember: upgraded nodes name it and take no clients. They go on or stop, depending on its binary.
+//   - RemovedWhileDown: the upgrade does not wait for a removed node, and that node learns of its removal.
+//   - Daemon: with daemonize, the first node's command returns before the others have started.
 //   - RollingThroughLatest: two rolling upgrades under load.
 //
 // And these are for the latest release:
@@ -26,6 +28,7 @@
 //   - SnapshotsBothWays: each binary installs a snapshot sent by the other.
 //   - StoppedOldNodeHoldsVersion, OldBinaryRefused: the raise waits for every member, and the old binary is
 //     refused after it.
+//   - StopAllInFlightAtOldVersion: StopAllInFlight while the release holds an old version.
 //   - HeldBelowOldest: a new node is refused while the release holds an older version, and starts once it does not.
 //   - Placement: five nodes with three replicas reshard while mixed, roll back and upgrade. New groups and
 //     replicas take the cluster's version.
