@@ -37,6 +37,7 @@ import (
 	"coordd/internal/textfile"
 	"coordd/internal/wait"
 	"coordd/server/internal/listen"
+	"coordd/server/internal/logging"
 	"coordd/server/internal/node"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
@@ -119,9 +120,11 @@ func (s *Server) start(ctx context.Context, cfg *Config) error {
 	if s.settings.NoPorts() {
 		opts.PeerListener = listen.Merge()
 	}
-	if opts.LogHandler, err = cfg.logHandler(&s.settings); err != nil {
+	handler, err := cfg.logHandler(&s.settings)
+	if err != nil {
 		return err
 	}
+	opts.Log = logging.NewQueue(handler)
 	if s.node, err = node.New(s.settings, opts); err != nil {
 		return err
 	}

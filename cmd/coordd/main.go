@@ -9,9 +9,11 @@ import (
 	"os/signal"
 	"strconv"
 	"syscall"
+	"time"
 	_ "time/tzdata" // for SCHEDULE ... TZ on a machine without a database, as in the container image
 
 	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/wait"
 	"coordd/server/standalone"
 )
 
@@ -21,12 +23,16 @@ const (
 	exitStale   = 3 // a listing shows a node's own copy
 )
 
+// lastWordsTimeout is how long a node that has failed waits for a full log, before it lets its supervisor restart it.
+const lastWordsTimeout = 5 * time.Second
+
 func main() {
 	command := withCommand(os.Args[1:])[0]
 	if command == "serve" || command == "local" {
 		// Until onSIGHUP takes over. Unlike a handler, this survives the exec in
 		// bundleTimers and is inherited by child processes.
 		signal.Ignore(syscall.SIGHUP)
+		signal.Ignore(syscall.SIGPIPE) // a node outlives the reader of its log
 	}
 	if command == "serve" {
 		bundleTimers()
@@ -44,7 +50,12 @@ func exit(err error) {
 	if status, ok := errors.AsType[exitStatus](err); ok {
 		os.Exit(int(status))
 	}
-	printError(os.Stderr, os.Args[1:], err)
+	report := func() { printError(os.Stderr, os.Args[1:], err) }
+	if withCommand(os.Args[1:])[0] == "serve" {
+		wait.ReturnsWithin(lastWordsTimeout, report)
+	} else {
+		report()
+	}
 	os.Exit(int(exitStatusOf(err)))
 }
 

@@ -12,6 +12,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
+	"coordd/internal/wait"
+	"coordd/server/internal/logging"
 	"coordd/server/internal/node"
 )
 
@@ -34,27 +36,31 @@ func inFormat(format string, err error) error {
 // service reports a node's state to whatever runs the process.
 type service struct {
 	*Config
-	log *slog.Logger // not filtered by log-level
+	queue *logging.Queue
 }
 
-// notifyTimeout keeps a service manager that reads nothing from blocking the node.
-const notifyTimeout = 5 * time.Second
+// log is not filtered by log-level.
+func (s service) log() *slog.Logger { return slog.New(s.queue.Handler()) }
+
+const (
+	notifyTimeout = 5 * time.Second // for a service manager that reads nothing
+	outputTimeout = time.Second     // for a pipe that is full, or a disk that hangs
+)
 
 // notify sends a message of the sd_notify protocol if NOTIFY_SOCKET is set.
 func (s service) notify(state string) {
-	sent := make(chan error, 1)
-	go func() {
-		_, err := daemon.SdNotify(false, state)
-		sent <- err
-	}()
-	var err error
-	select {
-	case err = <-sent:
-	case <-time.After(notifyTimeout):
-		err = os.ErrDeadlineExceeded
+	failed := func(err error) {
+		if s.settings.Daemonize == "no" { // a daemon outlives the parent that listened
+			s.log().Warn("cannot notify the service manager", "error", err)
+		}
 	}
-	if err != nil && s.settings.Daemonize == "no" { // a daemon outlives the parent that listened
-		s.log.Warn("cannot notify the service manager", "error", err)
+	send := func() {
+		if _, err := daemon.SdNotify(false, state); err != nil {
+			failed(err)
+		}
+	}
+	if !wait.ReturnsWithin(notifyTimeout, send) {
+		failed(os.ErrDeadlineExceeded)
 	}
 }
 
@@ -83,10 +89,10 @@ func (s service) ready(n *node.Node, stdout io.Writer) {
 		if addr := n.DNSAddr(); addr != "" {
 			attrs = append(attrs, "dns_addr", addr)
 		}
-		s.log.Info("Ready to accept connections", attrs...) // test fixtures for Redis wait for these words
+		s.log().Info("Ready to accept connections", attrs...) // test fixtures for Redis wait for these words
 	}
 	if !isJSON {
-		n.PrintBanner(stdout)
+		wait.ReturnsWithin(outputTimeout, func() { n.PrintBanner(stdout) })
 	}
 	s.notify("READY=1")
 }
@@ -94,26 +100,15 @@ func (s service) ready(n *node.Node, stdout io.Writer) {
 // ended cleans up before the process exits with err, which may be nil, and returns the
 // error for main to print.
 func (s service) ended(err error) error {
-	s.removePIDFile()
+	wait.ReturnsWithin(outputTimeout, s.removePIDFile)
 	if err != nil {
+		wait.ReturnsWithin(outputTimeout, func() { s.notify("STATUS=" + strings.ReplaceAll(err.Error(), "\n", "; ")) })
 		if s.settings.LogFile != "" {
-			s.log.Error(err.Error())
+			s.log().Error(err.Error())
 		}
-		s.notify("STATUS=" + strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
+	s.queue.Flush()
 	return s.FormatError(err)
-}
-
-// fatal is ended with a time limit, because logfile and pidfile may be on a disk that hangs.
-func (s service) fatal(err error) error {
-	done := make(chan error, 1)
-	go func() { done <- s.ended(err) }()
-	select {
-	case err := <-done:
-		return err
-	case <-time.After(time.Second):
-		return s.FormatError(err)
-	}
 }
 
 func pidLine() string { return strconv.Itoa(os.Getpid()) + "\n" }

@@ -107,16 +107,16 @@ type Process struct {
 // Run runs a node until ctx ends or the node stops. SHUTDOWN and removal from the cluster
 // are not errors, or a supervisor would restart the node.
 func Run(ctx context.Context, c *Config, p Process) (err error) {
-	svc := service{c, slog.New(slog.DiscardHandler)}
+	svc := service{c, logging.NewQueue(slog.DiscardHandler)}
 	defer func() { err = svc.ended(err) }()
 	handler, err := logging.NewHandler(&c.settings, p.Stderr)
 	if err != nil {
 		return err
 	}
-	svc.log = slog.New(handler)
+	svc.queue = logging.NewQueue(handler)
 	n, err := node.New(c.settings, node.Options{
-		LogHandler: handler, OnUpgradeWait: svc.waitsForUpgrade,
-		OnFatal: func(err error) { p.Exit(svc.fatal(err)) }, GC: p.GC, SetMemoryLimit: p.SetMemoryLimit,
+		Log: svc.queue, OnUpgradeWait: svc.waitsForUpgrade,
+		OnFatal: func(err error) { p.Exit(svc.ended(err)) }, GC: p.GC, SetMemoryLimit: p.SetMemoryLimit,
 	})
 	if err != nil {
 		return err

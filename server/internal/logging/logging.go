@@ -1,4 +1,5 @@
-// Package logging builds the log handler that the log-format and logfile settings describe.
+// Package logging builds the log handler that the log-format and logfile settings describe, and the
+// queue that keeps it from holding up the node.
 package logging
 
 import (

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"coordd/resp"
+	"coordd/server/internal/logging"
 )
 
 // startInContainer starts a node that believes in a memory limit, and returns the path of its log.
@@ -18,7 +19,7 @@ func startInContainer(t *testing.T, limit int64) (*Node, string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { log.Close() })
-	opts := Options{LogHandler: slog.NewTextHandler(log, nil)}
+	opts := Options{Log: logging.NewQueue(slog.NewTextHandler(log, nil))}
 	for _, ln := range []*net.Listener{&opts.Listener, &opts.PeerListener} {
 		if *ln, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 			t.Fatal(err)

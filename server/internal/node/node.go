@@ -42,6 +42,7 @@ import (
 	"coordd/server/internal/keyspace"
 	"coordd/server/internal/listen"
 	"coordd/server/internal/logged"
+	"coordd/server/internal/logging"
 	"coordd/server/internal/memory"
 	"coordd/server/internal/peerstatus"
 	"coordd/server/internal/pressure"
@@ -61,6 +62,7 @@ type Node struct {
 	live     *config.Settings // what CONFIG shows and changes
 	opts     Options
 	log      *slog.Logger
+	logQueue *logging.Queue
 	level    slog.LevelVar
 	started  time.Time
 	runID    string
@@ -133,7 +135,8 @@ func New(s settings.Settings, opts Options) (n *Node, err error) {
 		applied: wait.NewSignal(), planChanged: wait.NewSignal(), releaseMemory: releaseMemory,
 	}
 	n.running, n.stop = context.WithCancelCause(context.Background())
-	n.log = slog.New(levelFilter{cmp.Or(opts.LogHandler, slog.DiscardHandler), &n.level})
+	n.logQueue = cmp.Or(opts.Log, logging.NewQueue(slog.DiscardHandler))
+	n.log = slog.New(levelFilter{n.logQueue.Handler(), &n.level})
 	n.level.Set(s.Level())
 	n.leaver.raft, n.leaver.log = n.raft, n.log
 	n.leaver.wanted.Store(s.LeaveOnShutdown == "yes")

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 
+	"coordd/server/internal/logging"
 	"coordd/server/internal/testmode"
 )
 
@@ -14,7 +15,7 @@ const Version = "0.9.0-dev"
 
 // Options is what a node takes from its host program. Every field is optional.
 type Options struct {
-	LogHandler slog.Handler // filtered by log-level; nil discards
+	Log *logging.Queue // filtered by log-level; nil discards
 
 	// Listeners replace the ports in the settings. If Start fails, the caller closes them.
 	Listener, TLSListener, ClusterListener, SentinelListener, PeerListener net.Listener

@@ -3,6 +3,7 @@ package node
 import (
 	"sync"
 
+	"coordd/server/internal/memory"
 	"coordd/server/internal/status"
 )
 
@@ -66,12 +67,15 @@ func (n *Node) ownStats() []status.Stat {
 			Value: func() uint64 { return n.backups.Stats().Completed }},
 		{Info: "backup_failures", Metric: "backup_failures_total", Section: "Persistence", Help: "Backups that failed on this node.",
 			Value: func() uint64 { return n.backups.Stats().Failed }},
+		{Info: "total_system_memory", Section: "Memory", Gauge: true, Help: "The machine's memory, in bytes.", Value: memory.SystemTotal},
 		{Info: "request_max_memory", Section: "Memory", Gauge: true, Help: "The value of request-max-memory that is in effect, in bytes.",
 			Value: func() uint64 { return uint64(n.budget.Bytes()) }},
 		{Info: "request_max_steps", Section: "Server", Gauge: true, Help: "The value of request-max-steps.",
 			Value: func() uint64 { return uint64(n.live.Int("request-max-steps")) }},
 		{Info: "paused_repeats", Metric: "schedule_repeats_paused_total", Help: "Runs of repeating SCHEDULE items that were held back because memory or disk space was short.",
 			Value: n.repeats.Count.Load},
+		{Info: "dropped_log_lines", Metric: "log_lines_dropped_total", Help: "Log lines that were lost because the log was full or closed.",
+			Value: n.logQueue.Dropped},
 		{Metric: "cross_group_transactions_total", Help: "Transactions across Raft groups for this node's clients. Several commands can share one.",
 			Value: func() uint64 { return n.transactions.Stats().Committed }},
 		{Metric: "cross_group_aborts_total", Help: "Attempts at them that gave up their keys. Most are repeated.",

@@ -58,7 +58,10 @@ func (n *Node) release() error {
 }
 
 // Wait waits for the commands and background tasks that were running at Close.
-func (n *Node) Wait() { n.tasks.Wait() }
+func (n *Node) Wait() {
+	n.tasks.Wait()
+	n.logQueue.Flush()
+}
 
 // shutDown runs SHUTDOWN. It must not wait, since its caller is one of the running commands.
 func (n *Node) shutDown() {

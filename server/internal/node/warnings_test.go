@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/frontend/acl"
+	"coordd/server/internal/logging"
 )
 
 func TestStartupWarnings(t *testing.T) {
@@ -56,7 +57,7 @@ func TestStartupWarnings(t *testing.T) {
 		handler := slog.NewTextHandler(&log, nil)
 		s.Warn(slog.New(handler), values, environ)
 		s.Secrets = nil // deriving keys is slow
-		n, err := New(s, Options{LogHandler: handler})
+		n, err := New(s, Options{Log: logging.NewQueue(handler)})
 		if err != nil {
 			t.Fatal(err)
 		}
