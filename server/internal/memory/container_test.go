@@ -13,6 +13,9 @@ func TestContainerWarning(t *testing.T) {
 	}{
 		{math.MaxInt64, 0, ""},
 		{256 << 20, 64 << 20, ""},
+		{math.MaxInt64, 1 << 40, ""},
+		{256 << 20, 64<<20 + 1, "too large, so clients can get the node killed at its container's limit of 256 MB; set maxmemory to 64mb"},
+		{64 << 20, 1 << 20, "raise the limit"},
 		{256 << 20, 0, "256 MB; set maxmemory to 64mb"},
 		{4 << 30, 0, "set maxmemory to 1600mb"},
 		{64 << 20, 0, "raise the limit"},

@@ -153,9 +153,11 @@ func (s *startup) startComponents() (err error) {
 		IsMember:       s.raft.IsMember,
 	})
 	s.startEviction()
-	if warning := s.status.Warning(); warning != "" {
-		s.log.Warn(warning)
-	}
+	s.live.Watch("maxmemory", func(string) {
+		if warning := s.status.Warning(); warning != "" {
+			s.log.Warn(warning)
+		}
+	})
 	if s.handler, err = session.NewHandler(s.sessionNode()); err != nil {
 		return err
 	}
