@@ -231,7 +231,7 @@ func TestALeaderThatCannotBeDialedResigns(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader, followers := s.roles()
 		leader.refuseInbound()
-		followers[0].mustWrite("k v", 2*monitor.UnpolledAfter)
+		followers[0].mustWrite("k v", 10*monitor.SurveyInterval)
 	})
 }
 

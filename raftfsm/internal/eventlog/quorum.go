@@ -21,16 +21,18 @@ const (
 func (w Watcher) WatchQuorum(ctx context.Context) {
 	led, grace := time.Now(), startupGrace
 	var lost, stuck bool
+	var observed time.Duration // of the outage; counted in checks, so that a pause of this process adds nothing
 	wait.EveryTick(ctx, quorumInterval, func() {
-		outage := time.Since(led).Round(time.Millisecond)
+		observed += quorumInterval
 		group, leaderless := w.leaderless()
 		if !leaderless {
 			if lost || stuck {
-				w.Log.Info("quorum restored", "outage", outage.String())
+				w.Log.Info("quorum restored", "outage", time.Since(led).Round(time.Millisecond).String())
 			}
-			led, grace, lost, stuck = time.Now(), quorumInterval*3/2, false, false
+			led, observed, grace = time.Now(), 0, quorumInterval*3/2
+			lost, stuck = false, false
 		}
-		if !leaderless || lost || outage < grace {
+		if !leaderless || lost || observed < grace {
 			return
 		}
 		missing := w.missingMajority(group)
@@ -39,7 +41,7 @@ func (w Watcher) WatchQuorum(ctx context.Context) {
 		case missing != "":
 			w.Log.Warn("quorum lost, " + missing)
 			lost = true
-		case !stuck && outage > stuckElections*w.ElectionTime:
+		case !stuck && observed > stuckElections*w.ElectionTime:
 			w.Log.Warn("no leader is known; check that the other nodes can reach this one, and their disk and network latency")
 			stuck = true
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"coordd/internal/wait"
+	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/monitor"
 )
 
@@ -14,8 +15,8 @@ type Balancer struct {
 	inbound *monitor.Inbound
 	spreads func() bool
 
-	term    uint64    // in which this node was last seen to serve
-	serving time.Time // since when
+	term      uint64        // in which this node was last seen to serve
+	unreached time.Duration // in that term; counted in checks, so that a pause of this process adds nothing
 
 	attempt  time.Time // the last attempt to transfer, or the start
 	failures int       // in a row; each pauses writes, so they back off
@@ -24,6 +25,8 @@ type Balancer struct {
 const (
 	transferPause    = 3 * time.Second // between two transfers of a leader that serves
 	maxTransferShift = 4               // doublings of that
+
+	yieldAfter = 3 * monitor.SurveyInterval // without being reached by a majority
 
 	replayGrace = 100 * time.Millisecond // for a new leader to apply what is committed
 )
@@ -89,13 +92,15 @@ func (b *Balancer) caughtUp() bool {
 }
 
 // YieldIfUnreachable resigns if most voters cannot connect to this node. Its own connections may
-// keep it the leader, while they cannot forward a command.
+// keep it the leader, while they cannot forward a command. It must be called every cluster.MembershipInterval.
 func (b *Balancer) YieldIfUnreachable() {
 	g := b.group
-	if term := g.ServingTerm(); term != b.term {
-		b.term, b.serving = term, time.Now()
+	if term := g.ServingTerm(); term != b.term || b.inbound.ReachedByMajority(g.Voters(), g.Env.NodeID) {
+		b.term, b.unreached = term, 0
+		return
 	}
-	if time.Since(b.serving) > monitor.UnpolledAfter && b.due() && !b.inbound.ReachedByMajority(g.Voters(), g.Env.NodeID) {
+	b.unreached += cluster.MembershipInterval
+	if b.unreached >= yieldAfter && b.due() {
 		g.Env.Log.Warn("giving up leadership because the other voters cannot connect to this node's peer port", "group", g.ID)
 		b.record(g.Resign())
 	}

@@ -80,10 +80,10 @@ func (in *Inbound) Probe(id string, dial func() (net.Conn, error)) bool {
 	return false
 }
 
-// UnpolledAfter is how long a node that can reach this one may go without asking for its status.
-const UnpolledAfter = 5 * SurveyInterval
+// unpolledAfter is how long a node that can reach this one may go without asking for its status.
+const unpolledAfter = 2 * SurveyInterval
 
 // ReachedByMajority reports whether a majority of voters, which include self, can call this node.
 func (in *Inbound) ReachedByMajority(voters []cluster.Member, self string) bool {
-	return majority(voters, func(id string) bool { return id == self || time.Since(in.get(id).polled) < UnpolledAfter })
+	return majority(voters, func(id string) bool { return id == self || time.Since(in.get(id).polled) < unpolledAfter })
 }
