@@ -59,9 +59,24 @@ func (p PEM) Pool() (*x509.CertPool, error) {
 	return pool, err
 }
 
-// beginLine matches a line that begins a block and is not commented out. After other text, a BEGIN
-// marker counts only if base64 follows it, so that prose may name one.
-var beginLine = regexp.MustCompile(`(^|[\r\n])([^#\w\r\n]*-----BEGIN |[^#\r\n]*-----BEGIN [\w ]+-----\s*[\w+/]{32})`)
+var (
+	commentLine = regexp.MustCompile(`(^|[\r\n])[ \t]*#[^\r\n]*`)
+	beginMarker = regexp.MustCompile(`-+BEGIN `)
+	atLineStart = regexp.MustCompile(`(^|[\r\n])[ \t]*$`)
+	base64Run   = regexp.MustCompile(`[A-Za-z0-9+/]{32}`)
+)
+
+// countBegun counts the BEGIN markers outside comments that start a line, or have base64 after them. Any other is prose.
+func (p PEM) countBegun() (begun int) {
+	content := bytes.ReplaceAll(p.Content, []byte{0}, nil) // a marker also counts in a part of the file that has another encoding
+	parts := beginMarker.Split(string(commentLine.ReplaceAll(content, nil)), -1)
+	for i := 1; i < len(parts); i++ {
+		if atLineStart.MatchString(parts[i-1]) || base64Run.MatchString(parts[i]) {
+			begun++
+		}
+	}
+	return begun
+}
 
 func (p PEM) text() ([]byte, error) {
 	text, err := Decode(p.Content)
@@ -76,9 +91,7 @@ func (p PEM) text() ([]byte, error) {
 			read++
 		}
 	}
-	// Without zero bytes, a BEGIN line also counts in a part of the file that has another encoding.
-	begun := len(beginLine.FindAllIndex(bytes.ReplaceAll(p.Content, []byte{0}, nil), -1))
-	if read < begun {
+	if begun := p.countBegun(); read < begun {
 		return nil, fmt.Errorf("%s: only %d of its %d PEM blocks can be read: "+
 			"look for one that is truncated, indented, joined without a newline, in another encoding, or not a plain X.509 certificate", p.Path, read, begun)
 	}

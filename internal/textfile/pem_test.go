@@ -88,6 +88,7 @@ func TestCABundles(t *testing.T) {
 		"no final newline":  {content: strings.TrimSpace(a.cert)},
 		"commented out":     {content: a.cert + "# " + strings.Join(lines, "# ")},
 		"named in prose":    {content: "Copy from -----BEGIN CERTIFICATE----- to the end. It begins with -----BEGIN CERTIFICATE-----\n" + a.cert},
+		"quoted marker":     {content: "* \"-----BEGIN CERTIFICATE-----\"\nСтрока -----BEGIN CERTIFICATE-----\n" + a.cert},
 		"with keys":         {content: encode("EC PARAMETERS", emptySequence) + a.key + a.cert},
 		"with a CRL":        {content: a.cert + encode("X509 CRL", emptySequence)},
 		"empty":             {"", none},
@@ -103,6 +104,10 @@ func TestCABundles(t *testing.T) {
 		"after a label":     {a.cert + "ca: " + b.cert, oneOfTwo},
 		"without newlines":  {a.cert + strings.ReplaceAll(b.cert, "\n", " "), oneOfTwo},
 		"only a BEGIN line": {a.cert + lines[0], oneOfTwo},
+		"after a number":    {a.cert + "CA #2: " + b.cert, oneOfTwo},
+		"a dash is missing": {a.cert + b.cert[1:], oneOfTwo},
+		"escaped newlines":  {a.cert + fmt.Sprintf("CA=%q", b.cert), oneOfTwo},
+		"from a log":        {a.cert + "app | " + strings.Join(lines, "app | "), oneOfTwo},
 		"on one line":       {strings.TrimSpace(a.cert) + b.cert, "ca.pem: only 0 of its 2"},
 		"truncated, joined": {b.cert[:100] + a.cert, "ca.pem: only 0 of its 2"},
 	} {
