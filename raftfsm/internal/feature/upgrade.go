@@ -35,9 +35,10 @@ type Upgrade struct {
 }
 
 // neededForUpgrade leaves out the nodes with a tombstone, since no leader finishes a removal before the raise.
+// With a placement they count, because one may still have the only copy of a group.
 func neededForUpgrade(groups Groups) map[string]cluster.Member {
 	nodes := groups.Nodes()
-	maps.DeleteFunc(nodes, func(id string, _ cluster.Member) bool { return groups.IsRemoved(id) })
+	maps.DeleteFunc(nodes, func(id string, _ cluster.Member) bool { return groups.IsRemoved(id) && !groups.Placed() })
 	return nodes
 }
 

@@ -26,6 +26,8 @@ type pair struct {
 	meta   *fsm.FSM
 	report monitor.Report
 	err    error
+
+	removed, placed bool
 }
 
 func (p *pair) Local(uint32) *route.Local {
@@ -36,7 +38,8 @@ func (p *pair) Nodes() map[string]cluster.Member {
 	return map[string]cluster.Member{"b": {ID: "b", PeerAddr: "b:1"}}
 }
 
-func (p *pair) IsRemoved(string) bool { return false }
+func (p *pair) IsRemoved(string) bool { return p.removed }
+func (p *pair) Placed() bool          { return p.placed }
 
 func (p *pair) upgrade(log *bytes.Buffer) *Upgrade {
 	p.meta = fsm.NewOffline(cluster.MetaGroup, registry.New())
@@ -113,4 +116,12 @@ func TestAMissingMemberIsNamedOnceUntilItReturnsOld(t *testing.T) {
 			t.Errorf("after its return: %v", err)
 		}
 	})
+}
+
+func TestARemovedNodeIsNeededOnlyWithAPlacement(t *testing.T) {
+	for _, p := range []pair{{}, {placed: true}, {removed: true}, {removed: true, placed: true}} {
+		if _, needed := neededForUpgrade(&p)["b"]; needed != (p.placed || !p.removed) {
+			t.Errorf("removed %v, placed %v: needed is %v", p.removed, p.placed, needed)
+		}
+	}
 }
