@@ -61,6 +61,10 @@ func (c *Conn) checkFeatureVersion() error {
 	if _, need, isHeld := strings.Cut(replies[1].Str, "requires cluster feature version"); isHeld {
 		return fmt.Errorf("%s: this command requires cluster feature version%s", c.Addr, Printable(need))
 	}
+	if strings.HasPrefix(replies[1].Str, "CLUSTERDOWN") {
+		return fmt.Errorf("%s reports feature version %s, and has no leader to raise it; this command requires version %d",
+			c.Addr, c.Info["feature_version"], store.OldestFeatureVersion)
+	}
 	return nil
 }
 
