@@ -39,6 +39,7 @@ type Config struct {
 	Expect  int
 	Join    []string
 	Repair  bool
+	Listen  bool // for an existing cluster before bootstrapping, also without Repair
 	Peers   rpc.Client
 	Connect peer.DialFunc                     // for the probes of a portCheck
 	Applied func(id string) map[uint32]uint64 // what another node is known to have applied
@@ -61,7 +62,7 @@ type Bootstrap struct {
 	warnOfInvitation sync.Once
 
 	mu         sync.Mutex // guards all below
-	existing   string     // a cluster that a self-repairing node has heard of
+	existing   string     // a cluster that a listening node has heard of
 	introduced []string   // addresses of its members
 	held       string     // the latest result of hold
 }
@@ -152,7 +153,7 @@ func (b *Bootstrap) Enter(ctx context.Context) error {
 	if b.cfg.Expect == 1 {
 		b.duplicate.bootstrappingAlone()
 	}
-	if b.cfg.Expect == 1 && !b.cfg.Repair {
+	if b.cfg.Expect == 1 && !b.listens() {
 		return b.adopt(Form{Cluster: storage.NewID(), Groups: b.cfg.Groups, Voters: []cluster.Member{b.cfg.Self}})
 	}
 	defer context.AfterFunc(ctx, b.cfg.Peers.Redial)() // interrupts a request to join
@@ -160,7 +161,10 @@ func (b *Bootstrap) Enter(ctx context.Context) error {
 	ports := newPortCheck(ctx, b.cfg.Connect, b.cfg.Log)
 	defer ports.stop()
 	for round := 0; ctx.Err() == nil; round++ {
-		_, addrs := b.discovered()
+		existing, addrs := b.discovered()
+		if existing != "" && !b.cfg.Repair && len(addrs) > 0 {
+			return errExistingCluster(addrs[len(addrs)-1])
+		}
 		hellos, obstacles := b.greet(addrs)
 		for _, h := range hellos {
 			b.NoteCluster(h.Cluster, "")

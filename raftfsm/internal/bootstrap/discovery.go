@@ -10,15 +10,22 @@ import (
 	"coordd/raftfsm/internal/rpc"
 )
 
-// A node that has lost its data directory must not create a second cluster. With self-repair it
-// first listens for an existing one, whose members keep dialing its address.
+// A node that has lost its data directory must not create a second cluster. So it first listens
+// for an existing one, whose members keep dialing its address. With self-repair it then rejoins, and otherwise it stops.
 
 // discoveryRounds is how many rounds of hellos it waits. The members dial it several times meanwhile.
 const discoveryRounds = 20
 
+func (b *Bootstrap) listens() bool { return b.cfg.Repair || b.cfg.Listen }
+
+func errExistingCluster(member string) error {
+	return fmt.Errorf("the cluster of %s has or had a member at this node's peer address, so this node has not created a second one; "+
+		"to rejoin, start it with --join %[1]s --self-repair yes; for a separate cluster, use another peer address or cluster secret", member)
+}
+
 // NoteCluster records that a cluster exists, with the address of a member unless that is "".
 func (b *Bootstrap) NoteCluster(id, addr string) {
-	if !b.cfg.Repair || id == "" || b.clusterID() != "" {
+	if !b.listens() || id == "" || b.clusterID() != "" {
 		return
 	}
 	b.mu.Lock()
@@ -43,10 +50,10 @@ func (b *Bootstrap) Introduce(addr string) {
 
 const listening = "listening for an existing cluster before bootstrapping a new one"
 
-// hold says why a self-repairing node must not bootstrap in this round, or returns "". A silent
+// hold says why a listening node must not bootstrap in this round, or returns "". A silent
 // node may hold the only copy of the data.
 func (b *Bootstrap) hold(round int, silent map[string]error) string {
-	if !b.cfg.Repair {
+	if !b.listens() {
 		return ""
 	}
 	if existing, _ := b.discovered(); existing != "" {

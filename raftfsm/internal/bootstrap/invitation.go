@@ -28,7 +28,7 @@ func Invite(caller rpc.Client, addr string, invitation Invitation) (peer.Identit
 	return peer.Identity{Cluster: h.Cluster, Node: h.ID}, err
 }
 
-// serveInvite makes a node with self-repair rejoin instead of bootstrapping alone. Any other node may
+// serveInvite keeps a listening node from bootstrapping alone. One that has a cluster already may
 // be reusing the address on purpose, since its predecessor was removed.
 func (b *Bootstrap) serveInvite(body []byte) error {
 	var invitation Invitation
