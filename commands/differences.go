@@ -25,7 +25,7 @@ var Differences = []Difference{
 	{"client|list", "lists only this node's connections unless client-list-scope is cluster; memory figures count only their buffers", "connections are local to a node", ""},
 	{"client|no-evict", "sets the flag but has no effect", "connections are never evicted", ""},
 	{"client|no-touch", "does not apply to blocking commands", "they are served from a replicated wait queue", ""},
-	{"client|pause", "pauses only this node's clients, and does not pause expiry", "every node accepts commands; send it to each to stop all writes", ""},
+	{"client|pause", "does not pause expiry, or stop writes that are already being committed", "the pause is not in the Raft log", ""},
 	{"client|tracking", "the invalidation of a key that a woken BLMOVE changes may precede the reply to the push that woke it", "it is sent before either client is answered", ""},
 	{"client|tracking", "with BCAST, invalidations for a client's own writes follow each reply; Redis batches them until the end of the pipeline", "the cache would be stale until then", ""},
 	{"client|tracking", "with several Raft groups, BCAST may split the keys of one command over several invalidations, and FLUSHDB and FLUSHALL send a null invalidation for each group", "each group invalidates its own keys as it changes them", ""},

@@ -34,6 +34,7 @@ type Config struct {
 
 	// FixedPeerAddr says that the operator chose the peer port, and not the system. If the node has
 	// just bootstrapped alone and another cluster has a member there, that is then a fatal error.
+	// With Proof, the node listens for such a cluster before it bootstraps alone.
 	FixedPeerAddr bool
 	// OwnsProcess says that all CPU time of the process is the node's own.
 	OwnsProcess bool
@@ -51,6 +52,8 @@ type Config struct {
 
 	// Proof authenticates peers with mutual TLS. If it is nil, any client of the peer port is trusted.
 	Proof *peer.Proof
+	// CheckPeerAccess, if not nil, is called for each connection to the peer port. An error refuses it, and is told to the peer.
+	CheckPeerAccess func() error
 
 	RaftLog string // "wal" or "bolt"
 	Reads   ReadLevel

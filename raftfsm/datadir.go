@@ -24,6 +24,12 @@ type (
 // and write coordd's files in it. A directory that does not exist yet is accessible.
 func Accessible(dir string) error { return storage.Accessible(dir) }
 
+// HasCluster reports whether a data directory belongs to a cluster, or Open will say why it cannot tell.
+func HasCluster(dir string) bool {
+	groups, err := Founded(dir)
+	return groups > 0 || err != nil
+}
+
 // Founded returns the number of data groups of the cluster that a data directory belongs
 // to, or 0 if it belongs to none or does not exist. A directory in use is an error.
 func Founded(dir string) (groups int, err error) {

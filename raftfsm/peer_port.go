@@ -9,6 +9,11 @@ import (
 
 // accept takes a connection on the peer port.
 func (n *Node) accept(conn net.Conn, p peer.Preamble) error {
+	if n.cfg.CheckPeerAccess != nil {
+		if err := n.cfg.CheckPeerAccess(); err != nil {
+			return err
+		}
+	}
 	n.bootstrap.NoteCluster(p.From.Cluster, "")
 	switch l := n.routes.Local(p.Group); {
 	case p.Kind != peer.Calls && !n.server.IsMember(p.From):

@@ -1,10 +1,11 @@
 package server_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
-	"strings"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -16,16 +17,17 @@ import (
 	"coordd/server/servertest"
 )
 
-// logHook is a log handler that passes each record to a function.
-type logHook func(slog.Record)
+// scriptLogHook is a log handler that calls a function when a script is about to log. Only Enabled runs on the script's goroutine.
+type scriptLogHook struct {
+	slog.Handler
+	call func()
+}
 
-func (h logHook) Enabled(context.Context, slog.Level) bool { return true }
-func (h logHook) WithAttrs([]slog.Attr) slog.Handler       { return h }
-func (h logHook) WithGroup(string) slog.Handler            { return h }
-
-func (h logHook) Handle(_ context.Context, r slog.Record) error {
-	h(r)
-	return nil
+func (h scriptLogHook) Enabled(context.Context, slog.Level) bool {
+	if bytes.Contains(debug.Stack(), []byte("coordd/commands/script")) {
+		h.call()
+	}
+	return false
 }
 
 // The replay is held inside a script, by a logger that blocks on the script's message.
@@ -36,13 +38,11 @@ func TestInfoShowsLoadingDuringReplay(t *testing.T) {
 	resumed := make(chan struct{})
 	resume := sync.OnceFunc(func() { close(resumed) })
 	defer resume()
-	hook := logHook(func(r slog.Record) {
-		text := r.Message
-		r.Attrs(func(a slog.Attr) bool { text += a.String(); return true })
-		if strings.Contains(text, message) && runs.Add(1) > 1 {
+	hook := scriptLogHook{slog.DiscardHandler, func() {
+		if runs.Add(1) > 1 {
 			<-resumed
 		}
-	})
+	}}
 	node := servertest.Start(t, servertest.WithSetting("maxmemory", "1gb"), func(cfg *server.Config) { cfg.Logger = slog.New(hook) })
 	db := connect(t, redis.Options{Addr: node.Addr()})
 	loading := func() string {

@@ -193,3 +193,12 @@ func TestSentinelPortsForPlainAndTLSClients(t *testing.T) {
 		return slices.Equal(plain, []string{c.Nodes[1].Server().SentinelAddr()}) && slices.Equal(encrypted, secure[1:])
 	})
 }
+
+func TestAPauseSparesTheSentinelPort(t *testing.T) {
+	srv := servertest.Start(t, withSentinelPort(t)).Server()
+	sentinel := dialRESP(t, srv.SentinelAddr())
+	dialRESP(t, srv.Addr(), "CLIENT PAUSE 3600000 ALL")
+	if got := flatten(sendEach(t, sentinel, "PING")); got != "PONG" {
+		t.Errorf("received %q", got)
+	}
+}

@@ -3,9 +3,6 @@ package server_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,7 +13,6 @@ import (
 	"coordd/internal/health"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm"
-	"coordd/server"
 	"coordd/server/servertest"
 	"coordd/store"
 )
@@ -150,24 +146,4 @@ func TestNothingDependsOnAnIdleGroup(t *testing.T) {
 	c.awaitReport(survivor, "the removed node to be forgotten", func(r health.Report) bool { return len(r.Nodes) == 2 })
 	runAll(t, db, "", "CLUSTER DRAIN "+c.Nodes[survivor].Addr(), "CLUSTER REMOVE "+c.Nodes[survivor].Addr())
 	must(t, db.Set(ctx, key, "v", 0).Err())
-}
-
-// The start is held at a warning that follows the opening of Raft.
-func TestStartingLeaderRecordsKeyspaceEvents(t *testing.T) {
-	t.Parallel()
-	var db *redis.Client
-	hook := logHook(func(r slog.Record) {
-		if strings.Contains(r.Message, "Redis RDB file") {
-			must(t, db.Set(t.Context(), "during", 1, 0).Err())
-		}
-	})
-	c := startPlaced(t, 3, [][]int{{0}}, servertest.WithSetting("notify-keyspace-events", "E$"), func(cfg *server.Config) { cfg.Logger = slog.New(hook) })
-	db = c.client(1)
-	events := dialRESP(t, c.Nodes[1].Addr(), "PSUBSCRIBE __keyevent*")
-	must(t, os.WriteFile(filepath.Join(c.Nodes[0].Dir(), "dump.rdb"), nil, 0o600))
-	c.Nodes[0].Kill()
-	c.Nodes[0].Restart()
-	must(t, db.Set(t.Context(), "after", 1, 0).Err())
-	expectPush(t, events, "__keyevent@0__:set during")
-	expectPush(t, events, "__keyevent@0__:set after")
 }

@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"coordd/commands/state/decided"
 	"coordd/internal/logcmd"
 	"coordd/internal/testing/testwait"
+	"coordd/raftfsm"
 	"coordd/server"
 	"coordd/server/servertest"
 	"coordd/server/standalone"
@@ -85,23 +87,30 @@ func TestUsersMigrateWhileTheyChange(t *testing.T) {
 	}
 }
 
+// In a backup of feature version 1, the users are still in the first group.
 func TestMigrationResumesAfterTheSeal(t *testing.T) {
 	t.Parallel()
-	n := servertest.Start(t, servertest.WithSetting("request-timeout", "30s"))
-	db := dial(t, n.Server())
-	must(t, runLine(db, "ACL SETUSER early on >secret +@all").Err())
-	awaitMigration(t, n.Server())
+	backup, err := os.Open("../cmd/coordd/testdata/feature-1.backup")
+	must(t, err)
+	defer backup.Close()
+	cfg := server.Config{Dir: t.TempDir()}
+	_, err = standalone.Restore(cfg.Dir, "wal", backup)
+	must(t, err)
+	srv := start(t, cfg)
+	awaitMigration(t, srv)
 	// An empty registry in a snapshot is what a crash between the two steps leaves.
-	raft := n.Server().Node().Raft()
+	raft := srv.Node().Raft()
+	want := raft.MetaList("users/")
 	for name, value := range raft.MetaList("") {
 		_, err := raft.SwapMeta(t.Context(), name, value, "")
 		must(t, err)
 	}
-	must(t, db.Save(t.Context()).Err())
-	n.Restart()
-	awaitMigration(t, n.Server())
-	if users := n.Server().Node().Raft().MetaList("users/"); users[`"early"`] == "" {
-		t.Errorf("the registry has %v", users)
+	must(t, raft.Group(raftfsm.MetaGroup).Snapshot())
+	must(t, srv.Close())
+	srv = start(t, cfg)
+	awaitMigration(t, srv)
+	if users := srv.Node().Raft().MetaList("users/"); len(want) == 0 || !maps.Equal(users, want) {
+		t.Errorf("the registry has %v, want %v", users, want)
 	}
 }
 

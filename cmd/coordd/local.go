@@ -236,6 +236,13 @@ func (o localOptions) supervise(ctx context.Context, cfg *standalone.Config, nod
 	if err := o.preflight(nodes); err != nil {
 		return err
 	}
+	if len(nodes) > 1 && !cfg.AuthenticatesPeers() {
+		cleanUp, err := o.makeSecret()
+		if err != nil {
+			return err
+		}
+		defer cleanUp()
+	}
 	watch := clusterWatch{nodes: nodes, groups: o.groups, password: cfg.Get("requirepass"), dial: resp.Dial}
 	if o.tls {
 		if err := o.certificate().renew(); err != nil {

@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,6 +35,11 @@ func (u *Users) change(c *commands.Client, args []string, f func(known map[strin
 		rules, refusal := f(known)
 		if refusal.IsError() || len(rules) == 0 {
 			return refusal
+		}
+		if user := (defaultuser.Result{Rules: rules[commands.DefaultUser]}); user.Rules != "" && !user.Open() {
+			if err := u.cfg.CheckPassword(); err != nil {
+				return resp.Error("ERR " + err.Error())
+			}
 		}
 		declared := u.settings.HasACLFile || len(u.settings.Users) > 0
 		if !stored && declared { // from now on the cluster decides about all of them
@@ -141,8 +147,10 @@ const noFile = "ERR This Redis instance is not configured to use an ACL file. Yo
 
 func (u *Users) save(*commands.Client, []string) resp.Reply {
 	var content strings.Builder
+	rules := map[string]string{}
 	for _, user := range u.sorted() {
 		content.WriteString(lineOf(user) + "\n")
+		rules[user.Name()] = user.String()
 	}
 	switch err := u.cfg.Save(content.String()); {
 	case err == ErrNoFile:
@@ -150,6 +158,7 @@ func (u *Users) save(*commands.Client, []string) resp.Reply {
 	case err != nil:
 		return resp.Error("ERR There was an error trying to save the ACLs: " + resputil.OneLine(err.Error()))
 	}
+	u.cfg.Filed(rules)
 	return resp.OK
 }
 
@@ -168,11 +177,9 @@ func (u *Users) load(c *commands.Client, args []string) resp.Reply {
 	if wrong != "" {
 		return resp.Error("ERR " + resputil.OneLine(wrong) + "WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
 	}
-	if loaded[commands.DefaultUser] == "" {
-		loaded[commands.DefaultUser] = defaultuser.OpenRules
-	}
 	reply := u.change(c, args, func(known map[string]*aclstate.User) (map[string]string, resp.Reply) {
 		rules := maps.Clone(loaded)
+		rules[commands.DefaultUser] = cmp.Or(loaded[commands.DefaultUser], defaultuser.OpenRules)
 		for name := range known {
 			if _, stays := rules[name]; !stays {
 				rules[name] = ""
@@ -183,6 +190,7 @@ func (u *Users) load(c *commands.Client, args []string) resp.Reply {
 	if reply.IsError() {
 		return reply
 	}
+	u.cfg.Filed(loaded)
 	return resp.OK
 }
 

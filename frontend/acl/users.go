@@ -43,6 +43,10 @@ type Config struct {
 	Confirmed func(at time.Time) bool
 	// AwaitConfirmed is called before a login, and may wait briefly for that. It may be nil.
 	AwaitConfirmed func()
+	// CheckPassword returns why clients must not be made to need a password, or nil. Nil means that they may.
+	CheckPassword func() error
+	// Filed is told the rules in the file of users, after ACL SAVE has written or ACL LOAD has applied it. It may be nil.
+	Filed func(rules map[string]string)
 	// Changed is called after users have changed, and must not wait.
 	Changed func()
 	// Origin names this start of this node; unique among all nodes.
@@ -98,13 +102,19 @@ type Users struct {
 func New(cfg Config) (*Users, error) {
 	if cfg.Table == nil || cfg.Clients == nil || cfg.Find == nil || cfg.Topics == nil || cfg.Reconsider == nil || cfg.Decide == nil || cfg.Refresh == nil || cfg.Changed == nil ||
 		cfg.Origin == "" || cfg.AllChannels == nil || cfg.LogLength == nil || cfg.Load == nil || cfg.Save == nil || cfg.Now == nil {
-		return nil, errors.New("acl: every field of Config but Password, RegularFile, Confirmed and AwaitConfirmed must be set")
+		return nil, errors.New("acl: a required field of Config is not set")
 	}
 	if cfg.Confirmed == nil {
 		cfg.Confirmed = func(time.Time) bool { return true }
 	}
 	if cfg.AwaitConfirmed == nil {
 		cfg.AwaitConfirmed = func() {}
+	}
+	if cfg.CheckPassword == nil {
+		cfg.CheckPassword = func() error { return nil }
+	}
+	if cfg.Filed == nil {
+		cfg.Filed = func(map[string]string) {}
 	}
 	u := &Users{cfg: cfg, provisional: provisionalLogins{confirmed: cfg.Confirmed}}
 	u.commandIndex = sync.OnceValue(func() *aclstate.CommandIndex { return aclstate.NewCommandIndex(cfg.Table()) })

@@ -39,8 +39,8 @@ type Config struct {
 	// Read carries out a read of data as if the client of a connection on that
 	// database had sent it. It may wait for a leader.
 	Read func(db int, args []string) resp.Reply
-	// Pauses is CLIENT PAUSE.
-	Pauses Pauses
+	// Control runs CLIENT KILL and PAUSE.
+	Control *ClientControl
 	// Statistics are those of commands.
 	Statistics Statistics
 	// Save takes a snapshot of every group on this node and returns when all are
@@ -120,7 +120,7 @@ type admin struct {
 func Groups(cfg Config) ([]commands.Group, error) {
 	if cfg.Table == nil || cfg.Clients == nil || cfg.Unblock == nil || cfg.Users == nil ||
 		cfg.Cluster == nil || cfg.Node == nil || cfg.Keys == nil || cfg.Keyspace == nil || cfg.Read == nil ||
-		cfg.Pauses == nil || cfg.Statistics == nil ||
+		cfg.Control == nil || cfg.Statistics == nil ||
 		cfg.Save == nil || cfg.Stop == nil || cfg.DebugCommand == nil || cfg.Now == nil || cfg.Stats == nil {
 		return nil, errors.New("admin: every field of Config must be set")
 	}

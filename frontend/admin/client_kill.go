@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -23,51 +24,107 @@ type Pauses interface {
 // or its own replies.
 func (a *admin) clientControl() []commands.Spec {
 	return []commands.Spec{
-		{Name: "client|kill", Arity: -3, Flags: hidden, Since: "2.4.0", Syntax: "<ip:port | [ID client-id] [TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB>] [USER username] [ADDR ip:port] [LADDR ip:port] [SKIPME <YES | NO>] [MAXAGE seconds]>", Summary: "Closes connections to this node.", Conn: a.clientKill},
-		{Name: "client|pause", Arity: -3, Flags: hidden, Since: "2.9.50", Syntax: "timeout [WRITE | ALL]", Summary: "Suspends the commands of this node's clients.", Conn: a.clientPause},
+		{Name: "client|kill", Arity: -3, Flags: hidden, Since: "2.4.0", Syntax: "<ip:port | [ID client-id] [TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB>] [USER username] [ADDR ip:port] [LADDR ip:port] [SKIPME <YES | NO>] [MAXAGE seconds]>", Summary: "Closes connections to any node.", Conn: a.Control.kill},
+		{Name: "client|pause", Arity: -3, Flags: hidden, Since: "2.9.50", Syntax: "timeout [WRITE | ALL]", Summary: "Suspends the commands of the clients of all nodes.", Conn: a.Control.pause},
 		{Name: "client|reply", Arity: 3, Flags: local, Since: "3.2.0", Syntax: "<ON | OFF | SKIP>", Summary: "Chooses whether this connection gets replies.", Conn: clientReply},
-		{Name: "client|unpause", Arity: 2, Flags: hidden, Since: "6.2.0", Summary: "Ends CLIENT PAUSE.", Conn: a.clientUnpause},
+		{Name: "client|unpause", Arity: 2, Flags: hidden, Since: "6.2.0", Summary: "Ends CLIENT PAUSE.", Conn: a.Control.pause},
 	}
 }
 
-// clientKill has an old form with an address, which finds one or fails, and one
-// with filters, which counts.
-func (a *admin) clientKill(self *commands.Client, args []string) resp.Reply {
-	if len(args) == 3 {
-		if a.disconnect(self, func(c *commands.Client) bool { return c.Addr() == args[2] }, 1) == 0 {
-			return resp.Error("ERR No such client")
-		}
-		return resp.OK
+// ClientControl runs CLIENT KILL, PAUSE and UNPAUSE. In Redis they reach every writer, because only the master
+// has any. Here every node takes writes, so they run on all. Every field is required.
+type ClientControl struct {
+	Clients func() []*commands.Client
+	Users   Users
+	Pauses  Pauses
+	Now     func() time.Time
+	// AtPeers has the other nodes call Serve, and returns the sum of their results. It fails if a node may be up
+	// and has not done so.
+	AtPeers func(args []string) (killed int, err error)
+}
+
+// Serve runs a command that another node has accepted, and returns how many connections it has closed.
+func (c *ClientControl) Serve(args []string) (killed int, err error) {
+	var refusal resp.Reply
+	if strings.EqualFold(args[1], "kill") {
+		killed, refusal = c.killHere(nil, args)
+	} else {
+		refusal = c.pauseHere(args)
 	}
-	wanted, refusal := a.killFilter(self, args[2:])
+	if refusal.IsError() {
+		return 0, errors.New(refusal.Str)
+	}
+	return killed, nil
+}
+
+func notEverywhere(err error) resp.Reply {
+	return resp.Error("ERR the command has not reached every node, and has taken effect on the others: " + resputil.OneLine(err.Error()))
+}
+
+// kill has an old form with an address, which finds one or fails, and one with filters, which counts.
+func (c *ClientControl) kill(self *commands.Client, args []string) resp.Reply {
+	killed, refusal := c.killHere(self, args)
 	if refusal.IsError() {
 		return refusal
 	}
-	return resp.Int(int64(a.disconnect(self, wanted, math.MaxInt)))
+	if killed == 0 || !namesOneConnection(args) {
+		more, err := c.AtPeers(args)
+		if killed += more; err != nil && (killed == 0 || !namesOneConnection(args)) {
+			return notEverywhere(err)
+		}
+	}
+	switch {
+	case len(args) > 3:
+		return resp.Int(int64(killed))
+	case killed == 0:
+		return resp.Error("ERR No such client")
+	}
+	return resp.OK
 }
 
-// killTimeout bounds the wait of CLIENT KILL for connections whose commands are slow or lack a quorum.
-const killTimeout = 1200 * time.Millisecond
+func namesOneConnection(args []string) bool {
+	for i := 2; i+1 < len(args); i += 2 {
+		if strings.EqualFold(args[i], "ID") || strings.EqualFold(args[i], "ADDR") {
+			return true
+		}
+	}
+	return len(args) == 3
+}
+
+// killHere is for this node's connections. self is nil if the caller is at another node.
+func (c *ClientControl) killHere(self *commands.Client, args []string) (killed int, refusal resp.Reply) {
+	if len(args) == 3 {
+		return c.disconnect(self, func(client *commands.Client) bool { return client.Addr() == args[2] }, 1), resp.Reply{}
+	}
+	wanted, refusal := c.killFilter(self, args[2:])
+	if refusal.IsError() {
+		return 0, refusal
+	}
+	return c.disconnect(self, wanted, math.MaxInt), resp.Reply{}
+}
+
+// KillTimeout bounds a node's wait in CLIENT KILL for connections whose commands are slow or lack a quorum.
+const KillTimeout = 1200 * time.Millisecond
 
 // disconnect ends at most so many of the wanted connections, waits for them, and returns how many
 // those were. The caller's own gets its reply first.
-func (a *admin) disconnect(self *commands.Client, wanted func(*commands.Client) bool, most int) (count int) {
+func (c *ClientControl) disconnect(self *commands.Client, wanted func(*commands.Client) bool, most int) (count int) {
 	var ending []<-chan struct{}
-	for _, c := range a.Clients() {
-		if count == most || !wanted(c) {
+	for _, client := range c.Clients() {
+		if count == most || !wanted(client) {
 			continue
 		}
 		count++
-		if c == self {
-			c.Change(func(s *commands.ClientState) { s.Closing = true })
+		if client == self {
+			client.Change(func(s *commands.ClientState) { s.Closing = true })
 		} else {
-			ending = append(ending, c.Disconnect())
+			ending = append(ending, client.Disconnect())
 		}
 	}
-	if self.Leaving() { // one of them may be waiting for this connection
+	if self != nil && self.Leaving() { // one of them may be waiting for this connection
 		return count
 	}
-	timeout := time.After(killTimeout)
+	timeout := time.After(KillTimeout)
 	for _, ended := range ending {
 		select {
 		case <-ended:
@@ -79,7 +136,7 @@ func (a *admin) disconnect(self *commands.Client, wanted func(*commands.Client) 
 }
 
 // killFilter reads the filters, all of which must fit.
-func (a *admin) killFilter(self *commands.Client, words []string) (wanted func(*commands.Client) bool, refusal resp.Reply) {
+func (c *ClientControl) killFilter(self *commands.Client, words []string) (wanted func(*commands.Client) bool, refusal resp.Reply) {
 	if len(words)%2 != 0 {
 		return nil, resputil.ErrSyntax
 	}
@@ -92,11 +149,11 @@ func (a *admin) killFilter(self *commands.Client, words []string) (wanted func(*
 		case "ID":
 			filter, refusal = byID(value)
 		case "MAXAGE":
-			filter, refusal = a.byAge(value)
+			filter, refusal = c.byAge(value)
 		case "TYPE":
 			filter, refusal = byType(value)
 		case "USER":
-			filter, refusal = a.byUser(value)
+			filter, refusal = c.byUser(value)
 		case "ADDR":
 			filter = func(c *commands.Client) bool { return c.Addr() == value }
 		case "LADDR":
@@ -130,7 +187,7 @@ func byID(text string) (func(*commands.Client) bool, resp.Reply) {
 	return func(c *commands.Client) bool { return c.ID() == uint64(id) }, resp.Reply{}
 }
 
-func (a *admin) byAge(text string) (func(*commands.Client) bool, resp.Reply) {
+func (c *ClientControl) byAge(text string) (func(*commands.Client) bool, resp.Reply) {
 	seconds, ok := commands.ParseInt(text)
 	switch {
 	case !ok:
@@ -138,13 +195,13 @@ func (a *admin) byAge(text string) (func(*commands.Client) bool, resp.Reply) {
 	case seconds < 1:
 		return nil, resp.Error("ERR maxage should be greater than 0")
 	}
-	now := a.Now()
+	now := c.Now()
 	return func(c *commands.Client) bool { return int64(now.Sub(c.Created()).Seconds()) >= seconds }, resp.Reply{}
 }
 
 // byUser refuses a user that does not exist.
-func (a *admin) byUser(name string) (func(*commands.Client) bool, resp.Reply) {
-	if !a.Users.Has(name) {
+func (c *ClientControl) byUser(name string) (func(*commands.Client) bool, resp.Reply) {
+	if !c.Users.Has(name) {
 		return nil, resp.Error("ERR No such user '" + resputil.OneLine(name) + "'")
 	}
 	return func(c *commands.Client) bool {
@@ -168,7 +225,22 @@ func byType(word string) (func(*commands.Client) bool, resp.Reply) {
 	return nil, resp.Error("ERR Unknown client type '" + resputil.OneLine(word) + "'")
 }
 
-func (a *admin) clientPause(_ *commands.Client, args []string) resp.Reply {
+// pause runs PAUSE and UNPAUSE.
+func (c *ClientControl) pause(_ *commands.Client, args []string) resp.Reply {
+	if refusal := c.pauseHere(args); refusal.IsError() {
+		return refusal
+	}
+	if _, err := c.AtPeers(args); err != nil {
+		return notEverywhere(err)
+	}
+	return resp.OK
+}
+
+func (c *ClientControl) pauseHere(args []string) resp.Reply {
+	if strings.EqualFold(args[1], "unpause") {
+		c.Pauses.Unpause()
+		return resp.OK
+	}
 	all := true
 	if len(args) > 4 {
 		return resputil.ErrSyntax
@@ -187,12 +259,7 @@ func (a *admin) clientPause(_ *commands.Client, args []string) resp.Reply {
 	}
 	const longest = int64(1 << 40) // milliseconds: more years than anybody waits
 	millis, _ := commands.ParseInt(args[2])
-	a.Pauses.Pause(time.Duration(min(millis, longest))*time.Millisecond, all)
-	return resp.OK
-}
-
-func (a *admin) clientUnpause(*commands.Client, []string) resp.Reply {
-	a.Pauses.Unpause()
+	c.Pauses.Pause(time.Duration(min(millis, longest))*time.Millisecond, all)
 	return resp.OK
 }
 

@@ -28,8 +28,8 @@ const (
 	fixed                   // accepted only with its current value
 )
 
-// shared reports whether the value is stored with the cluster's settings.
-func (s Scope) shared() bool { return s == Replicated || s == Logged }
+// Shared reports whether CONFIG SET stores a setting in the cluster.
+func (s Scope) Shared() bool { return s == Replicated || s == Logged }
 
 // Lookup returns the declaration of a setting. An undeclared one is immutable and has no kind.
 func Lookup(name string) Setting {

@@ -39,7 +39,7 @@ func (w *words) set(client *commands.Client, args []string) resp.Reply {
 			return failed(c.asked, "it is always '"+now+"' in coordd: "+c.Doc)
 		case c.Scope == Password:
 			secret = &value
-		case c.Scope.shared():
+		case c.Scope.Shared():
 			everywhere[c.Name] = value
 		default:
 			here[c.Name] = value
@@ -65,7 +65,7 @@ func (w *words) set(client *commands.Client, args []string) resp.Reply {
 	w.Settings.setHere(here)
 	done()
 	for _, c := range changes {
-		if c.Scope.shared() && w.SharedSet != nil {
+		if c.Scope.Shared() && w.SharedSet != nil {
 			w.SharedSet(c.Name)
 		}
 	}

@@ -113,7 +113,7 @@ func (s *Settings) SetShared(d Decided) {
 	s.decided = d.Index
 	changed := map[string]string{}
 	for name, p := range s.params {
-		if !p.Scope.shared() {
+		if !p.Scope.Shared() {
 			continue
 		}
 		value, ok := d.Values[name]

@@ -91,6 +91,9 @@ func (p *Pauses) wait(c *commands.Client, writes bool, gone <-chan struct{}) boo
 
 // pause waits while the node is paused for a command, and reports whether it was.
 func (s *Session) pause(p *pipeline, spec *commands.Spec, args []string) (waited bool) {
+	if s.client.OnSentinelPort() { // as a Sentinel is another process, its clients must still find the master
+		return false
+	}
 	writes := s.node.pausesAsWrite(txn.Command{Spec: spec, Args: args}) || spec.Is(trait.Exec) && slices.ContainsFunc(s.tx.Queue, s.node.pausesAsWrite)
 	if left, _ := s.node.Pauses.left(writes); left <= 0 {
 		return false

@@ -59,9 +59,14 @@ type startCase struct {
 	source passwordSource
 }
 
+// isEdit reports whether the node has run with other settings before.
+func (c startCase) isEdit() bool {
+	return strings.HasPrefix(c.start, "restart") || c.start == "recover"
+}
+
 func (c startCase) password() string {
 	switch {
-	case c.stored == "default":
+	case c.stored == "default" && !(c.isEdit() && c.source.decides):
 		return "stored"
 	case c.source.decides:
 		return c.source.password
@@ -118,6 +123,7 @@ func (c startCase) run(t *testing.T, sc *sim.Cluster) {
 		t.Errorf("the status has %+v", status.Password)
 	}
 	replaced := c.stored == "default" && c.source.flag != "" || c.stored != "" && c.source.flag == "aclfile"
+	replaced = replaced && !(c.isEdit() && c.stored == "default")
 	for text, expected := range map[string]bool{"requires the password": want == "old", "no effect": replaced} {
 		if strings.Contains(log, text) != expected || strings.Contains(status.Warning, text) != expected {
 			t.Errorf("%q is expected: %v; the status has %q", text, expected, status.Warning)

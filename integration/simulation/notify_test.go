@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/testrig/cluster"
 )
 
 // CONFIG SET on one node switches on the events of all nodes. That includes misses, of reads and of
@@ -35,5 +36,29 @@ func TestKeyspaceEventsOfAllNodes(t *testing.T) {
 			s.receive("[pmessage __key* __keyspace@0__:watched set]")
 		}
 		c.RequireEqual(t, 1)
+	})
+}
+
+// A silent peer holds up the start of the only host of a group, which leads it meanwhile.
+func TestStartingLeaderRecordsKeyspaceEvents(t *testing.T) {
+	simulate(t, 5, "--replicas 1 --notify-keyspace-events E$ --heartbeat-timeout 100ms", func(t *testing.T, c *sim.Cluster) {
+		var host *cluster.Node
+		for _, n := range c.Nodes {
+			if r, err := n.Raft(1); err == nil && r.Role == "leader" {
+				host = n
+			}
+		}
+		other, silent := c.Others(host)[0], c.Others(host)[1]
+		events := subscribe(t, other, "__keyevent@0__:set")
+		silent.Pause(t)
+		host.Kill(t)
+		host.Start(t)
+		expect(t, other, "SET during 1", "OK")
+		if sim.MachineOf(host).Ready() {
+			t.Fatal("the node has finished its start, so the test shows nothing")
+		}
+		awaitReady(t, host)
+		expect(t, other, "SET after 1", "OK")
+		events.receive("...during...", "...after...")
 	})
 }

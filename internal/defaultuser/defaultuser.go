@@ -71,7 +71,7 @@ type Result struct {
 
 // Decide returns a node's default user.
 func Decide(s Settings, c Cluster) Result {
-	own, ownSource := s.defaultUser()
+	own, ownSource := s.DefaultUser()
 	remembered := c.Users[RememberedName]
 	// As when Redis restarts without requirepass, nothing else relies on the password.
 	mayForget := remembered != "" && c.StartsAlone && len(c.StoredUsers()) == 0
@@ -96,9 +96,9 @@ func Decide(s Settings, c Cluster) Result {
 	return r
 }
 
-// defaultUser returns what the settings say about the default user. As in Redis, an aclfile
+// DefaultUser returns what the settings say about the default user. As in Redis, an aclfile
 // overrides requirepass even if it does not mention that user.
-func (s Settings) defaultUser() (rules string, source Source) {
+func (s Settings) DefaultUser() (rules string, source Source) {
 	switch rules = s.Users[Name]; {
 	case rules != "" && s.HasACLFile:
 		return rules, ACLFile

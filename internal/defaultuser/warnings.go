@@ -17,7 +17,7 @@ func ignoredPassword(s Settings, r Result) string {
 		return ""
 	case r.Source == Stored:
 		return "requirepass has no effect: the default user stored in the cluster takes precedence, as after CONFIG SET requirepass; " +
-			"update or remove the setting"
+			"an edit of the setting takes effect at the next start"
 	case s.HasACLFile:
 		return "requirepass has no effect: aclfile takes precedence; set the password in a 'user default' line there"
 	}
@@ -45,7 +45,7 @@ func ignoredUsers(s Settings, c Cluster) string {
 		return "aclfile has no effect" + except + ": the users stored in the cluster differ and take precedence; " +
 			"ACL LOAD applies the file, and ACL SAVE overwrites it"
 	}
-	return "user directives have no effect" + except + ": the users stored in the cluster take precedence; use ACL SETUSER"
+	return "user directives have no effect" + except + ": the users stored in the cluster take precedence; an edited directive takes effect at the next start"
 }
 
 func unexpectedAccess(s Settings, c Cluster, r Result) string {

@@ -10,7 +10,7 @@ import (
 
 // Hooks belong to one start of a node. Every field may be nil.
 type Hooks struct {
-	// Dial opens the connections to other nodes.
+	// Dial opens the connections to other nodes. They are the test's own, and need not authenticate.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Clock is the source of log time.
 	Clock interface {

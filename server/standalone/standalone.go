@@ -91,6 +91,11 @@ func (c *Config) Get(name string) string { return c.settings.RedisConfig()[name]
 // CONFIG GET always shows cluster-enabled as no.
 func (c *Config) HidesCluster() bool { return c.settings.Standalone() }
 
+// AuthenticatesPeers reports whether there is a cluster secret or tls-cluster.
+func (c *Config) AuthenticatesPeers() bool {
+	return len(c.settings.Secrets) > 0 || c.settings.TLSCluster == "yes"
+}
+
 // FormatError wraps a non-nil err in JSONError if log-format is json.
 func (c *Config) FormatError(err error) error { return inFormat(c.settings.LogFormat, err) }
 

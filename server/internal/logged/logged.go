@@ -45,6 +45,7 @@ type Raft interface {
 type Syncer struct {
 	Raft           Raft
 	Value          func(name string) int64     // returns a setting
+	IsDefault      func(name string) bool      // nobody has given the setting a value
 	Sync           func(context.Context) error // waits until Value reflects all committed changes
 	Budget         func() int                  // the memory that one request may use
 	Sizing         func() memory.Sizing
@@ -121,7 +122,7 @@ func (s *Syncer) fenceShare(group int) int {
 
 func (s *Syncer) scriptLimits() lua.Limits {
 	l := lua.Limits{Steps: int(s.Value("script-max-steps")), Bytes: int(s.Value("script-max-memory"))}
-	if l.Bytes == script.DefaultMaxMemory {
+	if s.IsDefault("script-max-memory") {
 		l.Bytes = min(l.Bytes, s.Budget())
 	}
 	return l
@@ -136,7 +137,7 @@ func (s *Syncer) changesLimits() changesstate.Limits {
 
 func (s *Syncer) onceLimits() commands.OnceLimits {
 	l := commands.OnceLimits{Retention: s.Value("once-retention"), MaxBytes: s.Value("once-max-memory")}
-	if l.MaxBytes == commands.DefaultOnceMaxBytes {
+	if s.IsDefault("once-max-memory") {
 		l.MaxBytes = min(l.MaxBytes, int64(s.Budget()))
 	}
 	return l

@@ -44,7 +44,7 @@ func TestConfigSetReachesEveryGroup(t *testing.T) {
 		{name: "maxmemory"},
 	} {
 		raft := new(fakeRaft)
-		s := Syncer{Raft: raft, Value: func(string) int64 { return 100 }, Sync: func(context.Context) error { return c.syncErr }}
+		s := Syncer{Raft: raft, IsDefault: func(string) bool { return false }, Value: func(string) int64 { return 100 }, Sync: func(context.Context) error { return c.syncErr }}
 		s.Propose(c.name)
 		slices.Sort(raft.proposed)
 		if got := strings.Join(raft.proposed, " "); got != c.want {

@@ -4,10 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
-	"path/filepath"
 
-	"coordd/raftfsm"
 	"coordd/server/internal/settings"
 )
 
@@ -62,28 +59,4 @@ func (n *Node) nextStep() string {
 		flags += " --askpass"
 	}
 	return fmt.Sprintf("redis-cli%s -h %s -p %s SET greeting hello", flags, host, port)
-}
-
-// warnAboutUnloadedData points out the data of Redis or of coordd local in the data directory,
-// which an operator expects to be loaded.
-func (n *Node) warnAboutUnloadedData() {
-	s := n.settings
-	if !s.Durable() {
-		return
-	}
-	command := "coordd import --addr " + s.Advertise
-	if s.PlainPort() == 0 {
-		command += " --tls"
-	}
-	entries, _ := os.ReadDir(s.Dir) // Raft has opened the directory
-	for _, entry := range entries {
-		switch path := filepath.Join(s.Dir, entry.Name()); {
-		case filepath.Ext(path) == ".rdb":
-			n.log.Warn(fmt.Sprintf("found a Redis RDB file, which is not loaded at startup; to import it, run: %s %s", command, path))
-		case filepath.Ext(path) == ".aof" || entry.Name() == "appendonlydir":
-			n.log.Warn(fmt.Sprintf("found Redis append-only data, which is not loaded; start Redis on it, send SAVE, then run: %s dump.rdb", command), "path", path)
-		case entry.Name() == "node-1" && raftfsm.Founders(path) > 0:
-			n.log.Warn("found the nodes of coordd local, whose data is not loaded; to resume them, stop this node and run: coordd local --dir " + s.Dir)
-		}
-	}
 }

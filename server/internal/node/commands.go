@@ -54,7 +54,7 @@ func (n *Node) buildMachine() error {
 
 func (n *Node) adminConfig() admin.Config {
 	cfg := admin.Config{
-		Table: n.commandTable, Users: n.users, Pauses: n.pauses, Statistics: n.observed, Now: time.Now, WallTime: n.wallTime,
+		Table: n.commandTable, Users: n.users, Control: &n.control.ClientControl, Statistics: n.observed, Now: time.Now, WallTime: n.wallTime,
 		AwaitUsers: n.shared.RefreshIfBehind,
 		Clients:    n.clients.Listed, RemoteClients: n.remoteClients, Unblock: n.blocker.Unblock, BlockingKeys: n.blocker.BlockingKeys,
 		Cluster: n.status, Scoped: status.Scoped{Reporter: n.status}, Standalone: topology.StandaloneClients(&n.settings),

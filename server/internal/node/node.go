@@ -92,6 +92,7 @@ type Node struct {
 	users    *acl.Users
 	clients  *session.Clients
 	pauses   *session.Pauses
+	control  *clientControl
 	blocker  *block.Blocker
 	runaways *runaway.Guard
 	observed *observe.Recorder
@@ -114,6 +115,7 @@ type Node struct {
 
 	certs       *certs.Files
 	peerAuth    *peer.Proof // nil: peers are not authenticated
+	peerAccess  peerAccess
 	clientLimit *listen.ClientLimit
 	handler     *session.Handler
 	wire        *resp.Server
@@ -182,13 +184,16 @@ func (n *Node) buildCluster() (err error) {
 		Raft: n.raft, Settings: s, Live: n.live, AwaitDenied: n.blocker.AwaitDenied, Running: n.running, Started: n.wired.Load, Log: n.log,
 		ACL: acl.Config{
 			Table: n.commandTable, Clients: n.clients.All, Find: n.clients.Find, Topics: n.hub.Topics, Reconsider: n.blocker.Reconsider, Origin: n.runID,
+			CheckPassword: n.peerAccess.checkPassword,
 		},
 	}); err != nil {
 		return err
 	}
 	n.users = n.shared.Users
+	n.control = n.newClientControl()
+	n.peerAccess = peerAccess{users: n.users, raft: n.raft}
 	n.logged = &logged.Syncer{
-		Raft: n.raft, Value: n.live.Int, Sync: n.shared.Sync, RequestTimeout: s.RequestTimeout,
+		Raft: n.raft, Value: n.live.Int, IsDefault: n.shared.IsDefault, Sync: n.shared.Sync, RequestTimeout: s.RequestTimeout,
 		Budget: n.budget.Bytes, Sizing: n.shares.sizing, Full: n.pressure.RefusesGrowth,
 	}
 	n.topology = &topology.View{Raft: n.raft, Settings: s, Started: n.started, Running: n.running, Log: n.log}
@@ -232,7 +237,7 @@ func (n *Node) buildCluster() (err error) {
 	n.status = &status.Reporter{
 		Raft: n.raft, Topology: n.topology, Rebalancer: n.rebalancer, Settings: s, Live: n.live, Version: Version, Started: n.started,
 		HasStarted: n.wired.Load, Backups: n.backups.Stats, LeaseHeld: n.shared.Lease.Held, Go: n.tasks.Go, ContainerLimit: math.MaxInt64,
-		DefaultUser: n.shared.DefaultUser.Result, Certificate: n.certs.Health, Traffic: &status.RecentTraffic{Totals: n.traffic},
+		DefaultUser: n.shared.DefaultUser.Result, Overridden: n.shared.Edits.Overridden, Certificate: n.certs.Health, Traffic: &status.RecentTraffic{Totals: n.traffic},
 	}
 	if n.opts.GC != nil {
 		n.status.ContainerLimit = memory.ContainerLimit()

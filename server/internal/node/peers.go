@@ -35,6 +35,7 @@ func (n *Node) peerQueries() map[string]raftfsm.QueryHandler {
 		shared.SyncQuery:           n.shared.ServeSync,
 		shared.PendingDefaultQuery: n.shared.DefaultUser.ServePending,
 		clientListQuery:            n.serveClientList,
+		clientControlQuery:         n.control.serve,
 		scriptKillQuery:            n.serveScriptKill,
 		testmode.SyncQuery:         n.serveTestSync,
 	}
@@ -86,7 +87,7 @@ func (n *Node) remoteClients(filter []string) string {
 			continue
 		}
 		for line := range strings.Lines(string(r.Reply)) {
-			// A negative ID marks a connection that CLIENT KILL cannot reach from here.
+			// A negative ID marks a connection of another node.
 			list.WriteString("id=-" + strings.TrimPrefix(strings.TrimSuffix(line, "\n"), "id=") + " node=" + r.Node.ID + "\n")
 		}
 	}

@@ -30,7 +30,7 @@ func (n *Node) raftConfig() raftfsm.Config {
 	return raftfsm.Config{
 		Dir: s.Dir, Ephemeral: !s.Durable(), PeerAddr: s.PeerAddr, PeerAdvertise: s.PeerAdvertise, ClientAddr: s.Advertise,
 		Groups: s.Groups, BootstrapExpect: s.BootstrapExpect, Join: s.Join, MaxFeatureVersion: int(n.live.Int("max-feature-version")),
-		TLSPort: s.AnnouncedTLSPort(), Proof: n.peerAuth, PeerListener: n.opts.PeerListener,
+		TLSPort: s.AnnouncedTLSPort(), Proof: n.peerAuth, CheckPeerAccess: n.peerAccess.admit, PeerListener: n.opts.PeerListener,
 		RaftLog: s.RaftLog, Reads: reads, SelfRepair: replaced || s.SelfRepair == "yes", RemoveDeadAfter: s.RemoveDeadAfter, Zone: s.Zone,
 		FixedPeerAddr: !hasEphemeralPort(n.opts.PeerListener), OwnsProcess: n.opts.GC != nil,
 		HeartbeatTimeout: s.HeartbeatTimeout, ElectionTimeout: s.ElectionTimeout,

@@ -20,6 +20,7 @@ import (
 	"coordd/server/internal/listen"
 	"coordd/server/internal/reshard"
 	"coordd/server/internal/shards"
+	"coordd/server/internal/unloaded"
 )
 
 // Start opens the data directory, bootstraps or joins a cluster, and starts serving.
@@ -42,6 +43,8 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	hooks, _ := testhook.From(ctx)
 	s := &startup{Node: n, hooks: hooks}
 	for _, step := range []func() error{
+		s.checkRedisData,
+		s.checkPeerAccess,
 		s.listenHTTP, // probes get answers during the slow steps
 		s.checkPorts, // a node that could not serve must not join
 		s.openRaft,
@@ -65,6 +68,21 @@ type startup struct {
 	*Node
 	hooks testhook.Hooks
 	ports listen.Ports
+}
+
+// checkRedisData refuses a first start beside data that an operator expects to be loaded. A later start only warns.
+func (s *startup) checkRedisData() error {
+	err := unloaded.Find(&s.settings, s.opts.embedded())
+	if err != nil && raftfsm.HasCluster(s.settings.Dir) {
+		s.log.Warn(err.Error())
+		return nil
+	}
+	return err
+}
+
+func (s *startup) checkPeerAccess() error {
+	s.peerAccess.isProtected = s.peerAuth != nil || s.hooks.Dial != nil
+	return s.peerAccess.checkStart(s.settings.BootstrapExpect != 1)
 }
 
 // checkPorts first waits for the names of the ports that the node opens itself. Advertised
@@ -97,8 +115,7 @@ func (s *startup) openRaft() (err error) {
 	}
 	s.raft.Attach(s.raft.Node)
 	s.background(s.shared.KeepSaved)
-	s.warnAboutUnloadedData()
-	return nil
+	return s.peerAccess.checkStart(s.peerAccess.hasOtherMembers())
 }
 
 // awaitCluster has a joining node catch up with the registry, and any node wait for the upgrade of old data.
@@ -217,8 +234,9 @@ func (s *startup) startTasks() error {
 	return nil
 }
 
-// acceptClients settles the default user, and then serves RESP and all HTTP routes.
+// acceptClients settles the users and settings, and then serves RESP and all HTTP routes.
 func (s *startup) acceptClients() error {
+	s.shared.Edits.Await(s.running)
 	defaultUser := s.shared.DefaultUser
 	defaultUser.ForgetIfAlone()
 	s.background(defaultUser.Remember, defaultUser.Report)

@@ -88,3 +88,14 @@ func (s *Settings) runtimeField(name string, syntax field) field {
 		show: func() string { return s.Runtime[name] },
 	}
 }
+
+// replicatedAmong returns Settings.Replicated for the values that were given.
+func (s *Settings) replicatedAmong(given Values) map[string]string {
+	replicated := map[string]string{}
+	for name, value := range s.Runtime {
+		if _, isGiven := given[name]; isGiven && config.Lookup(name).Scope.Shared() {
+			replicated[name] = value
+		}
+	}
+	return replicated
+}

@@ -78,6 +78,9 @@ type Settings struct {
 	Process
 
 	Runtime map[string]string // initial values of the settings that package config declares
+
+	Redis      RedisFiles
+	Replicated map[string]string // the part of Runtime that the operator gave, and that CONFIG SET changes on all nodes
 }
 
 // setting is one row of the table from which flags, variables, config-file

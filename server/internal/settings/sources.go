@@ -166,6 +166,7 @@ func (v Values) Parse(external ExternalTLS) (Settings, error) {
 		return Settings{}, err
 	}
 	s.DefaultSnapshotEntries, s.DefaultSnapshotBytes = v["snapshot-entries"].Text == "", v["snapshot-bytes"].Text == ""
+	s.Redis, s.Replicated = v.redisFiles(), s.replicatedAmong(v)
 	s.defaultRedisPeerAddr(values)
 	if err := cmp.Or(s.complete(values), s.completeUsers(values)); err != nil {
 		return Settings{}, err

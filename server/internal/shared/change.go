@@ -59,19 +59,29 @@ func (s *State) change(ctx context.Context, args []string) (resp.Reply, error) {
 // changeUsers is acl.PutName in the registry.
 func (s *State) changeUsers(ctx context.Context, args []string) (resp.Reply, error) {
 	change, _ := decided.ParseUsersChange(args) // encoded by package acl
-	set, remove := map[string]string{}, []string{}
+	rules := map[string]string{}
 	for _, user := range change.Rules {
-		if user.Value == "" {
-			remove = append(remove, user.Name)
-		} else {
-			set[user.Name] = user.Value
-		}
+		rules[user.Name] = user.Value
 	}
+	set, remove := splitRules(rules)
 	if changed, err := s.tables.Users.Change(ctx, s.raft, change.Index(), set, remove); !changed {
 		return decided.ChangedReply(false), err
 	}
 	s.syncPeers(true)
 	return decided.ChangedReply(true), nil
+}
+
+// splitRules separates the users to delete, whose rules are "".
+func splitRules(rules map[string]string) (set map[string]string, remove []string) {
+	set = map[string]string{}
+	for name, text := range rules {
+		if text == "" {
+			remove = append(remove, name)
+		} else {
+			set[name] = text
+		}
+	}
+	return set, remove
 }
 
 // changeSettings is logcmd.ConfigSet in the registry.

@@ -69,9 +69,12 @@ func ReadCache(dir string) (Copy, error) {
 	return Copy{s, u}, cmp.Or(errSettings, errUsers)
 }
 
-// CheckCache verifies the files that ReadCache reads.
+// CheckCache verifies the files of this package.
 func CheckCache(dir string) []raftfsm.Finding {
-	return append(checkCached[config.Decided](dir, settingsFile, "cached cluster settings"), checkCached[acl.Decided](dir, usersFile, "cached ACL users")...)
+	return slices.Concat(
+		checkCached[config.Decided](dir, settingsFile, "cached cluster settings"), checkCached[acl.Decided](dir, usersFile, "cached ACL users"),
+		checkCached[configured](dir, configuredFile, "the configuration of the last start"),
+	)
 }
 
 func checkCached[T any](dir, file, what string) []raftfsm.Finding {

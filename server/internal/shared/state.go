@@ -49,6 +49,7 @@ type State struct {
 	Users       *acl.Users
 	DefaultUser *DefaultUser
 	Lease       *Lease
+	Edits       *Edits
 
 	cfg      Config
 	raft     *shards.Raft
@@ -76,6 +77,7 @@ func New(cfg Config) (s *State, err error) {
 	})
 	s.logins.lease, s.deliveries.lease = s.Lease, s.Lease
 	s.DefaultUser = &DefaultUser{state: s, changed: wait.NewSignal()}
+	s.Edits = &Edits{state: s, applied: make(chan struct{})}
 	s.Users, err = acl.New(s.aclConfig())
 	return s, err
 }
@@ -96,13 +98,14 @@ func (s *State) Load() (err error) {
 		return settings.Invalidf("%w", err)
 	}
 	s.Users.Adopt(s.current.Users)
-	return nil
+	return s.Edits.load()
 }
 
-// Run renews the lease, and migrates to the registry when it can, until ctx ends.
+// Run applies the edits, renews the lease, and migrates to the registry when it can, until ctx ends.
 func (s *State) Run(ctx context.Context) {
 	var renewals sync.WaitGroup
 	defer renewals.Wait()
+	s.Edits.apply(ctx)
 	renewals.Go(func() { s.Lease.Run(ctx) })
 	for running := true; running && !s.tables.Exist(); running = wait.Sleep(ctx, migrateInterval) {
 		if s.raft.Leads(shards.First) {
@@ -175,6 +178,13 @@ func (s *State) applyUsers(d acl.Decided) {
 		s.current.Users = d
 	}
 	s.Users.Adopt(d)
+}
+
+// IsDefault reports whether nobody has given a replicated setting a value, not even its default one.
+func (s *State) IsDefault(name string) bool {
+	_, isOwn := s.cfg.Settings.Replicated[name]
+	_, isStored := s.snapshot().Settings.Values[name]
+	return !isOwn && !isStored
 }
 
 func (s *State) snapshot() Copy {

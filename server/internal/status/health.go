@@ -49,6 +49,7 @@ type Reporter struct {
 	LeaseHeld   func(group int) bool // whether the users are recent enough to serve a group
 	Go          func(func())         // starts a goroutine that the node waits for when it stops
 	DefaultUser func() (_ defaultuser.Result, known bool)
+	Overridden  func() []string // describes the settings for which the cluster has another value
 	Certificate func() certs.Health
 	Traffic     *RecentTraffic
 	// ContainerLimit is memory.ContainerLimit, or math.MaxInt64 if the node shares its process.
@@ -177,7 +178,7 @@ func (r *Reporter) addFindings(h *nodeHealth) {
 	}
 	if user, known := r.DefaultUser(); known {
 		h.Password = &health.Password{Required: !user.Open(), Source: string(user.Source)}
-		warnings = append(warnings, user.Warnings...)
+		warnings = slices.Concat(warnings, user.Warnings, r.Overridden())
 	}
 	h.Warning = strings.Join(warnings, "; ")
 	if err := r.Raft.DirectoryLost(); err != nil {

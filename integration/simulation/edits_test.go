@@ -1,0 +1,182 @@
+package simulation
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"coordd/frontend/config"
+	"coordd/integration/internal/sim"
+	"coordd/internal/testing/testrig/cluster"
+	"coordd/server/standalone"
+)
+
+// restartWithFlags gives a node other flags than it has had, besides those of the cluster.
+func restartWithFlags(t *testing.T, n *cluster.Node, common []string, flags ...string) {
+	t.Helper()
+	n.Stop(t)
+	n.Args = slices.Concat(common, flags)
+	n.Start(t)
+}
+
+// otherValues returns two values of a setting that are not its default.
+func otherValues(name string) (first, second string) {
+	switch name {
+	case "maxmemory-policy":
+		return "allkeys-lru", "volatile-ttl"
+	case "notify-keyspace-events":
+		return "lK", "lE"
+	case "client-output-buffer-limit":
+		const classes = "normal 0 0 0 slave 0 0 0 pubsub 0 0 "
+		return classes + "1", classes + "2"
+	}
+	if config.Lookup(name).Kind.Max < 1<<20 {
+		return "1001", "1002"
+	}
+	return "900000001", "900000002"
+}
+
+func TestAnEditOfAnyReplicatedSettingTakesEffect(t *testing.T) {
+	var names []string
+	for _, s := range standalone.Settings() {
+		if config.Lookup(s.Name).Scope.Shared() {
+			names = append(names, s.Name)
+		}
+	}
+	stored := func(name string) string { value, _ := otherValues(name); return value }
+	edited := func(name string) string { _, value := otherValues(name); return value }
+	byDefault := func(name string) string { return config.Lookup(name).Default }
+	flagsFor := func(value func(name string) string) (flags []string) {
+		for _, name := range names {
+			flags = append(flags, "--"+name, value(name))
+		}
+		return flags
+	}
+	simulate(t, 3, "--groups 3 --replicas 1", func(t *testing.T, c *sim.Cluster) {
+		n, other := c.Nodes[0], c.Nodes[1]
+		common := slices.Clone(n.Args)
+		store := func() {
+			for _, name := range names {
+				other.Do(t, "CONFIG", "SET", name, stored(name))
+			}
+		}
+		restart := func(step string, flags []string, want func(name string) string) {
+			restartWithFlags(t, n, common, flags...)
+			conn := connectAtOnce(t, n)
+			for _, name := range names {
+				here, there := conn.expect("CONFIG GET "+name, "...").Elems[1].Str, other.Do(t, "CONFIG", "GET", name).Elems[1].Str
+				if here != want(name) || there != want(name) {
+					t.Errorf("%s: %s is %q, and %q at another node; want %q", step, name, here, there, want(name))
+				}
+			}
+		}
+		store()
+		restart("the default value is added", flagsFor(byDefault), byDefault)
+		restart("the value is changed", flagsFor(edited), edited)
+		store()
+		restart("nothing is edited", flagsFor(edited), stored)
+		settle()
+		status := other.Do(t, "CLUSTER", "STATUS").Str
+		for _, name := range names {
+			if !strings.Contains(status, name+" is ") {
+				t.Errorf("the status does not say that %s differs", name)
+			}
+		}
+		restart("the value is removed", nil, byDefault)
+	})
+}
+
+func TestAnEditThatNothingOverridesStaysOnItsNode(t *testing.T) {
+	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
+		n := c.Nodes[0]
+		restartWithFlags(t, n, n.Args, "--maxmemory-samples", "7")
+		connectAtOnce(t, n).expect("GET k", "nil")
+		expect(t, n, "CONFIG GET maxmemory-samples", "...7...")
+		expect(t, c.Nodes[1], "CONFIG GET maxmemory-samples", "...5...")
+	})
+}
+
+func TestAnEditedACLFileRevokes(t *testing.T) {
+	const admin, leaver, kept = "user default on nopass ~* &* +@all\n", "user leaver on >leaked ~* +@all\n", "ACL SETUSER kept on >k"
+	for name, c := range map[string]struct {
+		before   string
+		commands []string // WRITE writes the file with the user
+		after    string
+	}{
+		"deleted":            {admin + leaver, []string{kept}, admin},
+		"another password":   {admin + leaver, []string{kept}, admin + "user leaver on >new"},
+		"turned off":         {admin + leaver, []string{kept}, admin + "user leaver off >leaked"},
+		"saved and deleted":  {admin, []string{"ACL SETUSER leaver on >leaked", "ACL SAVE", kept}, admin},
+		"loaded and deleted": {admin, []string{"WRITE", "ACL LOAD", kept}, admin},
+	} {
+		t.Run(name, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "users")
+			write := func(content string) {
+				if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			write(c.before)
+			simulate(t, 3, "--aclfile "+path, func(t *testing.T, sc *sim.Cluster) {
+				n := sc.Nodes[0]
+				for _, line := range c.commands {
+					if line == "WRITE" {
+						write(admin + leaver)
+					} else {
+						expect(t, n, line, "OK")
+					}
+				}
+				expect(t, n, "AUTH leaver leaked", "OK")
+				write(c.after)
+				restartWithFlags(t, n, n.Args)
+				for _, at := range sc.Nodes {
+					conn := connectAtOnce(t, at)
+					conn.expect("AUTH leaver leaked", wrongPassword)
+					conn.expect("AUTH kept k", "OK")
+				}
+			})
+		})
+	}
+}
+
+func TestAnEditedPasswordWaitsForAMajority(t *testing.T) {
+	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
+		n := c.Nodes[0]
+		expect(t, n, "ACL SETUSER default >leaked -flushall", "OK")
+		for _, other := range c.Others(n) {
+			other.Kill(t)
+		}
+		restartWithFlags(t, n, n.Args, "--requirepass", "new")
+		time.Sleep(2 * requestTimeout)
+		intruder := connectAtOnce(t, n)
+		intruder.expect("AUTH leaked", "OK") // provisional
+		for _, key := range keysOfGroups(3) {
+			intruder.expect("GET "+key, "-CLUSTERDOWN ...")
+		}
+		for _, other := range c.Others(n) {
+			other.Start(t)
+		}
+		time.Sleep(2 * failoverTime)
+		intruder.requireClosed()
+		for _, at := range c.Nodes {
+			conn := connectAtOnce(t, at)
+			conn.send("AUTH leaked", "AUTH new", "GET k", "FLUSHALL").receive(wrongPassword, "OK", "nil", "-NOPERM ...")
+		}
+	})
+}
+
+func TestAGivenLimitIsNotLoweredLikeTheDefault(t *testing.T) {
+	const script = "EVAL return#string.rep('x',2e7) 0"
+	value := config.Lookup("script-max-memory").Default
+	simulate(t, 1, "--request-max-memory 16mb", func(t *testing.T, c *sim.Cluster) {
+		n := c.Nodes[0]
+		time.Sleep(time.Second)
+		expect(t, n, script, "-ERR ...")
+		restartWithFlags(t, n, n.Args, "--script-max-memory", value)
+		time.Sleep(failoverTime)
+		expect(t, n, script, ":20000000")
+	})
+}

@@ -1,0 +1,158 @@
+package shared
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"sync"
+
+	"coordd/frontend/acl"
+	"coordd/internal/defaultuser"
+	"coordd/internal/wait"
+	"coordd/server/internal/shards"
+)
+
+// configuredFile is in the data directory, and holds a configured.
+const configuredFile = "configured.json"
+
+// configured is what a node's flags, environment and files say about the things that the cluster can store.
+type configured struct {
+	Settings map[string]string
+	Users    defaultuser.Settings // passwords are hashed
+}
+
+// Edits lets the later explicit change win, as in Redis. A node records what it was configured with. What differs at
+// its next start was edited by an operator, and replaces what commands have stored in the cluster. The node serves no
+// data before that. Without a record there is no edit.
+type Edits struct {
+	state   *State
+	before  *configured   // nil without a record
+	applied chan struct{} // closed when the cluster has the edits
+
+	mu  sync.Mutex // guards now and the file
+	now configured
+}
+
+// load follows the users' Start and Declare.
+func (e *Edits) load() error {
+	s := e.state
+	e.now = configured{s.cfg.Settings.Replicated, s.Users.Own()}
+	if !s.cfg.Settings.Durable() {
+		return nil
+	}
+	before, found, err := readCached[configured](s.cfg.Settings.Dir, configuredFile)
+	if found {
+		e.before = &before
+	}
+	return err
+}
+
+// Await waits for edits that the cached users and settings contradict, so that the first client meets the result.
+// Without a quorum it gives up after request-timeout, since an operator must be able to log in.
+func (e *Edits) Await(ctx context.Context) {
+	cached := e.state.snapshot()
+	if set, remove := e.settings(cached.Settings.Values); len(set)+len(remove)+len(e.users(cached.Users)) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, e.state.raft.RequestTimeout)
+	defer cancel()
+	select {
+	case <-e.applied:
+	case <-ctx.Done():
+		e.state.cfg.Log.Warn("edited users or settings wait for a majority of the nodes, and this node serves no data until then")
+	}
+}
+
+// apply returns when the cluster has the edits, or ctx has ended.
+func (e *Edits) apply(ctx context.Context) {
+	isUnchanged := e.before != nil && reflect.DeepEqual(*e.before, configured{e.state.cfg.Settings.Replicated, e.state.Users.Own()})
+	for e.before != nil && !isUnchanged && !e.attempt(ctx) {
+		if !wait.Sleep(ctx, migrateInterval) {
+			return
+		}
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !isUnchanged {
+		e.state.save(configuredFile, e.now)
+	}
+	close(e.applied)
+}
+
+// attempt fails without a quorum, or if another change comes first.
+func (e *Edits) attempt(ctx context.Context) (done bool) {
+	s := e.state
+	ctx, cancel := context.WithTimeout(ctx, s.raft.RequestTimeout)
+	defer cancel()
+	if s.Migrate(ctx) != nil || s.raft.ReadIndex(ctx, shards.Registry) != nil {
+		return false
+	}
+	settings, users := s.tables.Settings.Content(), s.tables.Users.Content()
+	set, remove := e.settings(settings.Values)
+	if !e.commit(ctx, s.tables.Settings, settings.Version, set, remove) {
+		return false
+	}
+	set, remove = splitRules(e.users(acl.Decided{Users: users.Values}))
+	return e.commit(ctx, s.tables.Users, users.Version, set, remove)
+}
+
+func (e *Edits) commit(ctx context.Context, t *Table, version uint64, set map[string]string, remove []string) bool {
+	if len(set)+len(remove) == 0 {
+		return true
+	}
+	s := e.state
+	if changed, _ := t.Change(ctx, s.raft, version, set, remove); !changed { // after an error, the next attempt finds out
+		return false
+	}
+	s.cfg.Log.Info("this node's edited configuration replaces what the cluster had stored", t.name, slices.Concat(slices.Sorted(maps.Keys(set)), remove))
+	s.syncPeers(t == s.tables.Users)
+	return true
+}
+
+// settings returns the edits that differ from stored values. Once a value is removed, each node has its own again.
+func (e *Edits) settings(stored map[string]string) (set map[string]string, remove []string) {
+	if e.before == nil {
+		return nil, nil
+	}
+	set = map[string]string{}
+	for name, current := range stored {
+		earlier, wasGiven := e.before.Settings[name]
+		switch value, isGiven := e.state.cfg.Settings.Replicated[name]; {
+		case wasGiven && !isGiven:
+			remove = append(remove, name)
+		case isGiven && (!wasGiven || value != earlier) && value != current:
+			set[name] = value
+		}
+	}
+	return set, remove
+}
+
+func (e *Edits) users(stored acl.Decided) map[string]string {
+	if e.before == nil {
+		return nil
+	}
+	return e.state.Users.EditsSince(e.before.Users, stored)
+}
+
+// filed takes the users that the aclfile and the cluster now have in common. A later edit counts from those.
+func (e *Edits) filed(rules map[string]string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.now.Users.Users = rules
+	if wait.IsClosed(e.applied) {
+		e.state.save(configuredFile, e.now)
+	}
+}
+
+// Overridden describes each of this node's settings for which the cluster has stored another value.
+func (e *Edits) Overridden() (warnings []string) {
+	stored, own := e.state.snapshot().Settings.Values, e.state.cfg.Settings.Replicated
+	for _, name := range slices.Sorted(maps.Keys(own)) {
+		if value, isStored := stored[name]; isStored && value != own[name] {
+			warnings = append(warnings, fmt.Sprintf("%s is %q in this node's configuration, but the cluster has changed it to %q", name, own[name], value))
+		}
+	}
+	return warnings
+}
