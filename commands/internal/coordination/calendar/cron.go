@@ -78,13 +78,42 @@ func Read(r *varint.Reader) Cron {
 	return Cron{r.Uint(), r.Uint(), r.Uint(), r.Uint(), r.Uint(), r.Uint()}
 }
 
+// HasWildcardTime reports whether the minute or the hour of a valid expression begins with a wildcard.
+// As in Debian's cron, such a job follows the clock (NextOnClock), and any other has fixed times (Next).
+func HasWildcardTime(text string) bool {
+	fields := strings.Fields(text)
+	if len(fields) == 1 {
+		return fields[0] == "@hourly"
+	}
+	return strings.ContainsAny(fields[0][:1]+fields[1][:1], "*?")
+}
+
 // Next returns the first firing after t. A local time that the zone skips fires when the gap
 // ends, and one that it repeats fires the first time.
 func (c Cron) Next(z Zone, t int64) int64 { return z.reaches(c.nextLocal(z.highestLocal(t))) }
 
+// NextOnClock returns the first time after t at which the zone's clock shows a match. A local time
+// that the zone skips does not fire, and one that it repeats fires each time.
+func (c Cron) NextOnClock(z Zone, t int64) int64 {
+	horizon := t + searchDays*day // bounds the work: the offset at that time applies from then on
+	var end int64
+	for ; len(z) > 1 && end+z[0].length < horizon; z = z[1:] {
+		end += z[0].length
+		offset := z[0].offset
+		if local := c.firstBetween(t+offset, end+offset); local != 0 {
+			return local - offset
+		}
+		t = max(t, end-1)
+	}
+	return c.nextLocal(t+z[0].offset) - z[0].offset
+}
+
 // nextLocal returns the first match after a local time, or 0.
-func (c Cron) nextLocal(after int64) int64 {
-	for t := after - after%60 + 60; t < after+searchDays*day; {
+func (c Cron) nextLocal(after int64) int64 { return c.firstBetween(after, after+searchDays*day) }
+
+// firstBetween returns the first match strictly between two local times, or 0.
+func (c Cron) firstBetween(after, before int64) int64 {
+	for t := after - after%60 + 60; t < before; {
 		switch date := time.Unix(t, 0).UTC(); {
 		case !has(c.months, int(date.Month())):
 			t = time.Date(date.Year(), date.Month()+1, 1, 0, 0, 0, 0, time.UTC).Unix()

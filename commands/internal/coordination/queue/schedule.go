@@ -92,7 +92,7 @@ func (o *scheduling) succeed(old scheduled, clock store.Clock, left int64) {
 	case o.clock == store.PacedLogClock:
 		o.delay = max(o.delay, min(left, o.every))
 	case o.delay <= 0 && left > 0:
-		o.delay = o.untilNext(0, -o.delay)
+		o.delay = o.untilNext(o.version, 0, -o.delay)
 	}
 }
 
@@ -123,7 +123,7 @@ func (s scheduled) push(tx *store.Tx, list, id string, clock store.Clock, late i
 	case pending: // a short period must not keep the group searching a long queue
 		next.runs.noteSkip(tx)
 		rest := int64(searched / searchedPerMilli)
-		wait = rest + s.untilNext(tx.Now()+rest, late+rest)
+		wait = rest + s.untilNext(tx.FeatureVersion(), tx.Now()+rest, late+rest)
 	case s.repeats() && core.IsGroupFull(tx):
 		tx.Emit(RepeatPostponed{strings.Clone(list[:min(len(list), 128)]), ready.Len(), s.postponed == 0})
 		fallthrough
@@ -142,7 +142,7 @@ func (s scheduled) push(tx *store.Tx, list, id string, clock store.Clock, late i
 		if s.skipIfPending {
 			next.pushed = hashItem(s.value)
 		}
-		wait = s.untilNext(tx.Now(), late)
+		wait = s.untilNext(tx.FeatureVersion(), tx.Now(), late)
 	}
 	if next != s {
 		items.Put(id, next.encode())

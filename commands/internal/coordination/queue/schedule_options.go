@@ -128,7 +128,7 @@ func (o *scheduling) complete(now int64) (refusal resp.Reply) {
 		return errRepeatedSize
 	case cron:
 		o.zone = cmp.Or(o.zone, "UTC")
-		o.clock, o.delay = store.PacedWallClock, o.untilNext(now, 0)
+		o.clock, o.delay = store.PacedWallClock, o.untilNext(o.version, now, 0)
 	}
 	return refusal
 }

@@ -93,12 +93,16 @@ func parseScheduled(text string) scheduled {
 func (s scheduled) repeats() bool { return s.every != 0 || s.expression != "" }
 
 // untilNext returns the ms from wall time now to the next repeat of an item that was due late ms ago.
-func (s scheduled) untilNext(now, late int64) int64 {
+func (s scheduled) untilNext(version int, now, late int64) int64 {
 	if s.every != 0 {
 		return s.every - late%s.every
 	}
 	zone, _ := calendar.ParseZone(s.zone) // SCHEDULE has checked it
-	return max(s.cron.Next(zone, now/1000)*1000-now, 1)
+	next := s.cron.Next
+	if version >= store.FeatureV9 && calendar.HasWildcardTime(s.expression) {
+		next = s.cron.NextOnClock
+	}
+	return max(next(zone, now/1000)*1000-now, 1)
 }
 
 func hashItem(value string) uint64 { return xxh3.HashString(value) | 1 }

@@ -171,6 +171,33 @@ func TestItemThatComesDueDuringAMove(t *testing.T) {
 	})
 }
 
+// The items are stored at feature version 8. The three hours include both passes of 02:00 to 03:00.
+func TestCronInARepeatedHour(t *testing.T) {
+	start := time.Date(2024, 10, 26, 23, 1, 0, 0, time.UTC)
+	for _, c := range []struct {
+		expression    string
+		feature, runs int
+	}{
+		{"*/5 * * * *", store.FeatureV8, 24},
+		{"*/5 * * * *", store.FeatureV9, 36},
+		{"30 2 * * *", store.FeatureV9, 1},
+	} {
+		l := enginetest.NewLog(t)
+		l.Engine.SetFeatureVersion(store.FeatureV8)
+		args := []string{"SCHEDULE", "q", "a", "CRON", c.expression, "TZ", "Europe/Berlin"}
+		l.Do(start.UnixMilli(), commands.ResolveZone(args, func() time.Time { return start })...)
+		l = l.Restored()
+		l.Engine.SetFeatureVersion(c.feature)
+		runs := 0
+		for minute := range time.Duration(180) {
+			runs += len(popAll(l, start.Add(minute*time.Minute).UnixMilli(), "q"))
+		}
+		if runs != c.runs {
+			t.Errorf("%s at feature version %d: %d runs, want %d", c.expression, c.feature, runs, c.runs)
+		}
+	}
+}
+
 // The node that received the command knew a zone that this replica does not.
 func TestApplyUsesOnlyTheLoggedZone(t *testing.T) {
 	l := enginetest.NewLog(t)
