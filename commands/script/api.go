@@ -83,7 +83,7 @@ func apiErrorReply(c *lua.Call) {
 		c.Return(errorTable(c.M, "ERR "+textOneString))
 		return
 	}
-	text = strings.TrimPrefix(text, "-")
+	text = strings.TrimPrefix(c.M.CString(text), "-")
 	code, message, found := strings.Cut(text, " ")
 	if !found {
 		code, message = "ERR", text
@@ -106,7 +106,7 @@ func apiSHA1(c *lua.Call) {
 	if len(c.Args) != 1 {
 		raise(c, "wrong number of arguments")
 	}
-	s, _ := lua.ToString(c.Args[0])
+	s, _ := c.M.ToString(c.Args[0])
 	c.M.Step(len(s) / 16)
 	c.M.Surcharge(stepsPerDigest + len(s))
 	c.Return(digest(s))

@@ -62,7 +62,7 @@ func words(c *lua.Call) (args []string, why string) {
 		case string:
 			args[i] = v
 		case float64:
-			args[i] = numberArg(v)
+			args[i] = numberArg(c.M, v)
 		default:
 			return nil, textArguments
 		}
@@ -72,13 +72,13 @@ func words(c *lua.Call) (args []string, why string) {
 
 // numberArg writes a number so that none of it is lost, and whole ones without an
 // exponent, which commands on integers would not take. A NaN is as Lua shows it.
-func numberArg(f float64) string {
+func numberArg(m *lua.Machine, f float64) string {
 	const most = 1 << 62
 	if i := int64(f); -most <= f && f <= most && float64(i) == f {
 		return strconv.FormatInt(i, 10)
 	}
 	if math.IsNaN(f) {
-		return lua.FormatNumber(f)
+		return m.FormatNumber(f)
 	}
 	return resp.FormatDouble(f)
 }

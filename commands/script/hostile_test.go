@@ -38,7 +38,7 @@ var hostile = []struct{ name, script, want string }{
 	{"loop of __newindex", "local t = setmetatable({}, {}) getmetatable(t).__newindex = t t.x = 1", "loop in settable"},
 	{"string that doubles", "local s = 'x' while true do s = s .. s end", "more memory"},
 	{"string repeated", "return string.rep('x', 1e9)", "more memory"},
-	{"string repeated, huge", "return string.rep(string.rep('x', 1e6), 2^31)", "more memory"},
+	{"string repeated, huge", "return string.rep(string.rep('x', 1e6), 2^31 - 1)", "more memory"},
 	{"string repeated, negative", "return #string.rep('x', -1)", "0"},
 	{"strings kept", "local t = {} for i = 1, 1e9 do t[i] = string.rep('x', 1e6) end", "more memory"},
 	{"gsub that grows", "local s = string.rep('x', 1e4) while true do s = s:gsub('x', 'xx') end", "more"},

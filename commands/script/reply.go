@@ -61,8 +61,13 @@ func wrapped(m *lua.Machine, field, v lua.Value) *lua.Table {
 
 // fromElements makes a table of a reply that has elements.
 func (r *run) fromElements(m *lua.Machine, reply resp.Reply) lua.Value {
-	t := m.NewTable(len(reply.Elems))
 	inTwos := reply.Kind == resp.PairsKind && r.resp3 || reply.Kind == resp.ItemsKind && !r.resp3
+	var t *lua.Table
+	if r.resp3 || inTwos { // with holes, or with fewer elements than the reply
+		t = m.NewTable(len(reply.Elems))
+	} else {
+		t = m.NewList(len(reply.Elems))
+	}
 	switch {
 	case (reply.Kind == resp.MapKind || reply.Kind == resp.ItemsKind) && r.resp3:
 		for k, v := range keysAndValues(reply.Elems) {

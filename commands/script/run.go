@@ -234,6 +234,7 @@ func (r *run) survive(m *lua.Machine, err **lua.Error) {
 
 func (r *run) begin(m *lua.Machine) {
 	m.V2 = atLeastV2(r.tx)
+	m.V9 = r.tx.FeatureVersion() >= store.FeatureV9
 	m.Reset(r.limits)
 	if monitor := r.tx.Account().Monitor; monitor != nil && !r.tx.IsWriter() {
 		m.After(budget.SlowSteps, monitor.Slow)
@@ -277,7 +278,7 @@ func errorText(v lua.Value) string {
 }
 
 func array(m *lua.Machine, values []string) *lua.Table {
-	t := m.NewTable(len(values))
+	t := m.NewList(len(values))
 	for i, v := range values {
 		m.SetInt(t, i+1, v)
 	}

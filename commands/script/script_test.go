@@ -76,7 +76,7 @@ func TestWhatCouldDifferDoesNot(t *testing.T) {
 	r.expect("return {tostring({}), tostring({}), tostring(print == nil), tostring(function() end), tostring(string.rep)}",
 		"(error) ERR user_script:1: Script attempted to access nonexistent global variable 'print' script: "+Digest("return {tostring({}), tostring({}), tostring(print == nil), tostring(function() end), tostring(string.rep)}")+", on @user_script:1.")
 	r.expect("return {tostring({}), tostring({}), tostring(function() end), tostring(string.rep)}",
-		"1) \"table: 0x00000001\"\n2) \"table: 0x00000002\"\n3) \"function: 0x00000003\"\n4) \"builtin: 0x00000000\"")
+		"1) \"table: 0x00000001\"\n2) \"table: 0x00000002\"\n3) \"function: 0x00000003\"\n4) \"function: 0x00000004\"")
 }
 
 // Nothing of a program is left for the next one.

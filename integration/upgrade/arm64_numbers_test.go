@@ -35,7 +35,7 @@ var numericExpressions = strings.Split(`a+b; a-b; a*b; a*b+a; a/b; a%b; a^b; -a;
 
 // numericScript evaluates an expression for each pair of its arguments and of more NaNs: those that the processor
 // makes, and a quiet and a signaling one with a payload. It stores a digest of the results as text and as bits.
-// Only the bit library shows the payload of a NaN, and only with math.log its sign.
+// Up to feature version 8, only the bit library shows the payload of a NaN, and only with math.log its sign.
 const numericScript = `local function f(a, b) return %s end
 	local numbers = {0/0, -(0/0), (struct.unpack('>d', '\127\248\0\0\0\0\0\5')), (struct.unpack('>d', '\255\240\0\0\0\0\0\9'))}
 	for _, text in ipairs(ARGV) do numbers[#numbers+1] = tonumber(text) end

@@ -10,6 +10,7 @@ import (
 // gateLogs reach the gates that random logs miss. TestEveryGateIsNoticed says which those are.
 func gateLogs() []replayLog {
 	return []replayLog{
+		repeatedHourLog(), tableOrderLog(),
 		// An item times out, and stays hidden because its list has another type.
 		{Entries: entriesOf("LPUSH q a; RESERVE q w PX 100; SET q text; +200 QUEUEINFO q; DEL q; +60000 RESERVE q w PX 100")},
 		// A queue's registration is reviewed, with items and then without.

@@ -108,8 +108,7 @@ func jsonFunctions(own *jsonSettings) map[string]func(c *lua.Call) {
 
 // jsonNew makes a library with settings of its own.
 func jsonNew(c *lua.Call) {
-	const size = 4 << 10
-	c.M.Alloc(size)
+	c.M.Alloc(lua.SizeLibrary)
 	c.Return(lua.Library(jsonFunctions(newJSONSettings()), jsonValues))
 }
 

@@ -100,7 +100,7 @@ func (p *packer) number(f float64) {
 		p.b = binary.BigEndian.AppendUint32(append(p.b, 0xca), math.Float32bits(float32(f)))
 		return
 	}
-	p.b = binary.BigEndian.AppendUint64(append(p.b, 0xcb), doubleBits(f))
+	p.b = binary.BigEndian.AppendUint64(append(p.b, 0xcb), math.Float64bits(p.c.M.Shown(f)))
 }
 
 func (p *packer) integer(n int64) {
@@ -171,17 +171,17 @@ func msgUnpackAll(c *lua.Call) {
 }
 
 func msgUnpackOne(c *lua.Call) {
-	values, next := unpack(c, 1, c.OptInt(2, 0))
+	values, next := unpack(c, 1, c.OptOffset(2, 0))
 	c.Return(append([]lua.Value{next}, values...)...)
 }
 
 // msgUnpackLimit is unpack where there is neither a limit nor an offset.
 func msgUnpackLimit(c *lua.Call) {
-	if c.Int(2) == 0 && c.OptInt(3, 0) == 0 {
+	if c.Offset(2) == 0 && c.OptOffset(3, 0) == 0 {
 		msgUnpackAll(c)
 		return
 	}
-	values, next := unpack(c, c.Int(2), c.OptInt(3, 0))
+	values, next := unpack(c, c.Offset(2), c.OptOffset(3, 0))
 	c.Return(append([]lua.Value{next}, values...)...)
 }
 

@@ -27,7 +27,7 @@ type layout struct {
 	align int
 }
 
-func newLayout(c *lua.Call) *layout { return &layout{c: c, rest: c.Str(1), align: 1} }
+func newLayout(c *lua.Call) *layout { return &layout{c: c, rest: c.M.CString(c.Str(1)), align: 1} }
 
 // next is the next option and its size.
 func (l *layout) next() (option byte, size int) {
@@ -127,6 +127,9 @@ func (l *layout) take(b string, signed bool) float64 {
 	if unused := 64 - 8*len(b); unused > 0 {
 		return float64(int64(v<<unused) >> unused)
 	}
+	if sign := ^uint64(0) << ((8*len(b) - 1) % 64); l.c.M.V9 && len(b) > 8 && v&sign != 0 {
+		v |= sign // Redis's shift wraps around
+	}
 	return float64(int64(v))
 }
 
@@ -141,15 +144,15 @@ func structPack(c *lua.Call) {
 		switch option {
 		case 'b', 'B', 'h', 'H', 'l', 'L', 'T', 'i', 'I':
 			arg++
-			b = l.put(b, toBits(c.Num(arg)), size)
+			b = l.put(b, c.M.ToUint64(c.Num(arg)), size)
 		case 'x':
 			b = append(b, 0)
 		case 'f':
 			arg++
-			b = l.put(b, floatBits(c.Num(arg)), size)
+			b = l.put(b, floatBits(c.M.Shown(c.Num(arg))), size)
 		case 'd':
 			arg++
-			b = l.put(b, doubleBits(c.Num(arg)), size)
+			b = l.put(b, math.Float64bits(c.M.Shown(c.Num(arg))), size)
 		case 'c', 's':
 			arg++
 			s := c.Str(arg)
@@ -171,35 +174,21 @@ func structPack(c *lua.Call) {
 	c.Return(string(b))
 }
 
-// toBits converts as C does on amd64: towards zero, large ones without a sign.
-func toBits(f float64) uint64 {
-	if f >= 1<<63 && f < 1<<64 {
-		return uint64(f-1<<63) + 1<<63
-	}
-	return uint64(lua.ToInt64(f))
-}
-
-// floatBits is the form in memory of a double that is cut to 32 bits. Every NaN
-// has the same.
+// floatBits is the form in memory of a double that is cut to 32 bits. A NaN
+// keeps its sign and the start of its payload.
 func floatBits(f float64) uint64 {
 	if math.IsNaN(f) {
-		return 0xffc0 << 16
+		const sign, quiet, payload = 1 << 31, 0x7fc0 << 16, 1<<22 - 1
+		bits := math.Float64bits(f)
+		return bits>>32&sign | quiet | bits>>29&payload
 	}
 	return uint64(math.Float32bits(float32(f)))
-}
-
-// doubleBits is a double's form in memory. Every NaN has the same.
-func doubleBits(f float64) uint64 {
-	if math.IsNaN(f) {
-		return 0xfff8 << 48
-	}
-	return math.Float64bits(f)
 }
 
 func structUnpack(c *lua.Call) {
 	l := newLayout(c)
 	data := c.Str(2)
-	at := c.OptInt(3, 1)
+	at := c.OptOffset(3, 1)
 	switch {
 	case at == 0:
 		c.ArgError(3, "offset must be 1 or greater")

@@ -1,12 +1,24 @@
 package lua
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // Return gives a library function's results; the last call of it counts.
 func (c *Call) Return(values ...Value) {
 	c.done = true
 	c.M.copied(len(values))
 	c.M.rets = append(c.M.rets[:0], values...)
+}
+
+// exhausted gives the results of an iterator that is at its end.
+func (c *Call) exhausted() {
+	if c.M.V9 {
+		c.Return()
+	} else {
+		c.Return(nil)
+	}
 }
 
 // Errorf stops the program with a text that says which line has called.
@@ -58,7 +70,7 @@ func (c *Call) Any(i int) Value {
 
 // Str demands a string, or a number, which becomes one.
 func (c *Call) Str(i int) string {
-	s, ok := toString(c.Arg(i))
+	s, ok := c.M.ToString(c.Arg(i))
 	if !ok {
 		c.typeError(i, "string")
 	}
@@ -74,8 +86,25 @@ func (c *Call) Num(i int) float64 {
 	return n
 }
 
-// Int demands a number, and cuts it to 32 bits.
-func (c *Call) Int(i int) int { return toInt(c.Num(i)) }
+// Int demands a number, and keeps its lowest 32 bits, as C's int does.
+func (c *Call) Int(i int) int {
+	if !c.M.V9 {
+		return c.Offset(i)
+	}
+	return int(int32(ToInt64(c.Num(i))))
+}
+
+// Offset demands a position in a string, for which Lua has 64 bits. One beyond 32 bits
+// becomes the nearest within them, which is outside any string too.
+func (c *Call) Offset(i int) int { return toInt(c.Num(i)) }
+
+// OptOffset is Offset for an argument that may be missing.
+func (c *Call) OptOffset(i, missing int) int {
+	if c.Arg(i) == nil {
+		return missing
+	}
+	return c.Offset(i)
+}
 
 // OptInt is Int for an argument that may be missing.
 func (c *Call) OptInt(i, missing int) int {
@@ -109,6 +138,16 @@ func (c *Call) Func(i int) *Function {
 		c.typeError(i, "function")
 	}
 	return f
+}
+
+// CString returns s up to its first zero byte, for a text that Redis reads as a string of C.
+func (m *Machine) CString(s string) string {
+	if m.V9 {
+		const bytesPerStep = 64
+		s, _, _ = strings.Cut(s, "\x00")
+		m.Spend(len(s) / bytesPerStep)
+	}
+	return s
 }
 
 // ToString reads a string out of a value, or makes one of a number.

@@ -197,7 +197,12 @@ func (m *Machine) arrive(c *Call, p *proto, base int) {
 
 // argTable is what vararg functions of Lua 5.0 found in "arg".
 func (c *Call) argTable() *Table {
-	t := c.M.NewTable(len(c.Args))
+	var t *Table
+	if c.M.V9 {
+		t = c.M.newHashedTable(len(c.Args), 1)
+	} else {
+		t = c.M.NewTable(len(c.Args))
+	}
 	for i, v := range c.Args {
 		c.M.SetInt(t, i+1, v)
 	}

@@ -43,13 +43,13 @@ func (m *matcher) replacement(by Value, from, end int) string {
 		v = first(m.c.Call(by, m.captures(&whole)...))
 		m.level = level
 	default:
-		s, _ := toString(by)
+		s, _ := m.c.M.ToString(by)
 		return m.expand(s, whole)
 	}
 	if !Truth(v) {
 		return whole
 	}
-	s, ok := toString(v)
+	s, ok := m.c.M.ToString(v)
 	if !ok {
 		m.c.Errorf("invalid replacement value (a %s)", TypeName(v))
 	}
@@ -89,7 +89,7 @@ func (m *matcher) expand(s, whole string) string {
 			if l >= m.level {
 				m.c.Errorf("invalid capture index")
 			}
-			text, _ := toString(m.captured(l))
+			text, _ := m.c.M.ToString(m.captured(l))
 			m.c.M.Alloc(len(text))
 			b.WriteString(text)
 		}

@@ -22,7 +22,7 @@ type Thread struct {
 	top     *Call
 	own     depths // of what it has under way, while it does not run
 	deepest int    // how deep it has been, as far as that is counted
-	serial  int
+	serial  uint32
 }
 
 // killed unwinds a coroutine that is given up.
@@ -181,21 +181,22 @@ func coroutineResume(c *Call) {
 
 func coroutineWrap(c *Call) {
 	t := c.newThread()
-	c.Return(Native(func(c *Call) {
+	c.Return(&Function{native: func(c *Call) {
 		results, err := c.M.switchTo(t, slices.Clone(c.Args))
 		if err != nil {
-			if s, ok := toString(err.Value); ok {
+			if s, ok := c.M.ToString(err.Value); ok {
 				err.Value = c.M.located(1, s)
 			}
 			c.Throw(err.Value)
 		}
 		c.Return(results...)
-	}))
+	}})
 }
 
 func coroutineYield(c *Call) {
 	t := c.M.thread
-	if t == nil {
+	calledFromGo := c.M.natives > 1 // the first is the coroutine's own function
+	if t == nil || calledFromGo && c.M.V9 {
 		c.M.raisef("attempt to yield across metamethod/C-call boundary")
 	}
 	t.out = slices.Clone(c.Args)

@@ -111,6 +111,33 @@ func TestWorkIsCounted(t *testing.T) {
 	}
 }
 
+// What only a hashed table does is counted too.
+func TestHashedTableWorkIsCounted(t *testing.T) {
+	m := newTestMachine()
+	m.V2, m.V9 = true, true
+	const list = "local t = {} for i = 1, 2^16 do t[i] = i end "
+	const doubling = "local t = loadstring('return {' .. ('x = 1, '):rep(8000) .. '}')() for i = 1, 4096 do t[i] = 1 end for i = 13, 31 do t[2^i] = 1 end "
+	for name, c := range map[string]struct {
+		before, work string
+		leastSteps   int
+	}{
+		"hashing a key":         {"local s, t = ('x'):rep(2^20), {a = 1, b = 2} t.a, t.b = nil ", "t[s] = 1", 1 << 19},
+		"hashing an occupant":   {"local t = {[('x'):rep(2^20)] = 1} ", "t.a = 1", 1 << 19},
+		"counting a list":       {list, "t.a = nil", 1 << 16},
+		"searching for the end": {doubling, "local n = #t", 4096},
+	} {
+		limits := Limits{Steps: 1 << 30, Bytes: roomy.Bytes}
+		runWithin(t, m, limits, c.before)
+		before := m.Used().Steps
+		if got := runWithin(t, m, limits, c.before+c.work); got != "" {
+			t.Errorf("%s: %s", name, got)
+		}
+		if steps := m.Used().Steps - before; steps < c.leastSteps {
+			t.Errorf("%s takes %d steps, want at least %d", name, steps, c.leastSteps)
+		}
+	}
+}
+
 // Go ends the process when a stack gets longer than a gigabyte. The deepest
 // calls that programs may make stay far from that.
 func TestStacksStayShort(t *testing.T) {

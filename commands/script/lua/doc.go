@@ -8,13 +8,13 @@
 //     inside of library functions: in a pattern that backtracks, a table that
 //     grows, a string that doubles. The same program stops at the same point
 //     on every node, and nothing that it does takes long between two counts.
-//   - Tables are walked in an order that depends on nothing but the program.
+//   - Tables are walked in Redis's order, which depends on nothing but the program.
 //     Nothing shows an address, a clock or a random number of the machine, and
 //     numbers are the same to their last bit on processors of all kinds.
 //   - Errors, limits and corner cases are Lua 5.1's, as clients know them from
 //     Redis: texts name variables ("attempt to index local 'x' (a nil value)").
 //
-// Reading order: value.go and number.go (what a program handles), table.go,
+// Reading order: value.go and number.go (what a program handles), table*.go,
 // scan.go (tokens), parser.go with parse_*.go (a program becomes a tree of Go
 // functions at once, without a syntax tree between), machine.go, call.go and
 // operate.go (how it runs), error.go, coroutine.go, then the libraries lib_*.go.

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// nextFunction is next(), which generic for knows.
-var nextFunction = Native(baseNext)
+// nextFunction is next(), and pairsStep the copy of it that pairs() returns. Generic for knows both.
+var nextFunction, pairsStep = Native(baseNext), Native(baseNext)
 
 var ipairsStep = Native(baseIpairsStep)
 
@@ -15,12 +15,15 @@ var stringMeta = &Table{entries: []entry{{"__index", stringLibrary}}, readonly: 
 
 // globalsMeta makes a name that nobody has defined an error, as in Redis.
 var globalsMeta = &Table{readonly: true, entries: []entry{{"__index", Native(func(c *Call) {
-	name, ok := toString(c.Arg(2))
+	name, ok := c.M.ToString(c.Arg(2))
 	if !ok {
 		c.Errorf("Second argument to luaProtectedTableError must be a string or number")
 	}
 	c.Errorf("Script attempted to access nonexistent global variable '%s'", name)
 })}}}
+
+// SizeLibrary is what a table of Library takes with its functions.
+const SizeLibrary = 4 << 10
 
 // Library makes a table that programs cannot change.
 func Library(functions map[string]func(c *Call), values map[string]Value) *Table {
@@ -60,7 +63,7 @@ func (m *Machine) openBase() {
 
 func baseAssert(c *Call) {
 	if !Truth(c.Any(1)) {
-		c.Errorf("%s", c.OptStr(2, "assertion failed!"))
+		c.Errorf("%s", c.M.CString(c.OptStr(2, "assertion failed!")))
 	}
 	c.Return(c.Args...)
 }
@@ -81,7 +84,7 @@ func baseGCInfo(c *Call) { c.Return(float64(c.M.Used().Bytes / 1024)) }
 func baseError(c *Call) {
 	level := c.OptInt(2, 1)
 	v := c.Arg(1)
-	if s, ok := toString(v); ok && level > 0 {
+	if s, ok := c.M.ToString(v); ok && level > 0 {
 		v = c.M.located(level, s)
 	}
 	c.Throw(v)
@@ -116,7 +119,13 @@ func baseSetMetatable(c *Call) {
 	c.Return(t)
 }
 
-func basePairs(c *Call) { c.Return(nextFunction, c.Table(1), nil) }
+func basePairs(c *Call) {
+	step := nextFunction
+	if c.M.V9 {
+		step = pairsStep
+	}
+	c.Return(step, c.Table(1), nil)
+}
 
 func baseNext(c *Call) {
 	k, v, ok := c.M.Next(c.Table(1), c.Arg(2))
@@ -140,7 +149,7 @@ func baseIpairsStep(c *Call) {
 		c.Return(number(float64(i)), v)
 		return
 	}
-	c.Return(nil)
+	c.exhausted()
 }
 
 func baseRawEqual(c *Call) {
@@ -185,7 +194,7 @@ func baseToNumber(c *Call) {
 		if base < 2 || base > 36 {
 			c.ArgError(2, "base out of range")
 		}
-		n, ok = parseInBase(c.M.digits(s), base)
+		n, ok = c.M.parseInBase(c.M.digits(s), base)
 	}
 	if !ok {
 		c.Return(nil)
@@ -194,14 +203,21 @@ func baseToNumber(c *Call) {
 	c.Return(number(n))
 }
 
-func baseToString(c *Call) { c.Return(c.M.Tostring(c.Any(1))) }
+func baseToString(c *Call) {
+	v := c.Any(1)
+	if h := c.M.metamethod(v, "__tostring"); h != nil && c.M.V9 {
+		c.Return(first(c.Call(h, v))) // which need not be a string
+		return
+	}
+	c.Return(c.M.Tostring(v))
+}
 
 func baseType(c *Call) { c.Return(TypeName(c.Any(1))) }
 
 func baseUnpack(c *Call) {
 	t := c.Table(1)
 	i := c.OptInt(2, 1)
-	j := t.Len()
+	j := c.M.Len(t)
 	if c.Arg(3) != nil {
 		j = c.Int(3)
 	}
@@ -237,7 +253,7 @@ func basePcall(c *Call) {
 	}
 	v := err.Value
 	if t, ok := v.(*Table); ok {
-		if s, ok := toString(t.Get("err")); ok {
+		if s, ok := c.M.ToString(t.Get("err")); ok {
 			v = s
 		}
 	}
@@ -280,7 +296,7 @@ func baseLoad(c *Call) {
 	var b strings.Builder
 	for {
 		piece := first(c.Call(reader))
-		s, ok := toString(piece)
+		s, ok := c.M.ToString(piece)
 		if piece != nil && !ok {
 			c.Return(nil, "reader function must return a string")
 			return

@@ -86,17 +86,17 @@ func (c *Call) verb(format string, at int) (v verb, i int) {
 func (c *Call) formatted(v verb, arg int) string {
 	switch v.letter {
 	case 'c':
-		s, _, _ := strings.Cut(v.pad(string([]byte{byte(c.Int(arg))})), "\x00") // as C ends it
+		s, _, _ := strings.Cut(v.pad(string([]byte{c.character(arg)})), "\x00") // as C ends it
 		return s
 	case 'd', 'i':
 		return v.signed(ToInt64(c.Num(arg)))
 	case 'o', 'u', 'x', 'X':
-		return v.unsigned(toUint64(c.Num(arg)))
+		return v.unsigned(c.M.ToUint64(c.Num(arg)))
 	case 'e', 'E', 'f', 'g', 'G':
 		f := c.Num(arg)
 		_, exponent := math.Frexp(f)
 		c.M.Step(max(exponent, -exponent) / 8) // many digits take Go long then
-		return v.float(f)
+		return v.float(c.M.Shown(f))
 	case 'q':
 		return quoted(c.Str(arg))
 	case 's':
@@ -119,12 +119,13 @@ func (c *Call) formatted(v verb, arg int) string {
 	return ""
 }
 
-// toUint64 converts as C on amd64 does.
-func toUint64(f float64) uint64 {
-	if f >= 1<<63 && f < 1<<64 {
-		return uint64(f-1<<63) + 1<<63
+// character converts the argument of "%c" as C on amd64 does: what does not fit 32 bits is zero.
+func (c *Call) character(arg int) byte {
+	f := c.Num(arg)
+	if c.M.V9 && f >= 1<<31 {
+		return 0
 	}
-	return uint64(ToInt64(f))
+	return byte(toInt(f))
 }
 
 // pad fills a text to its width with blanks.
@@ -199,8 +200,8 @@ func (v verb) unsigned(n uint64) string {
 
 func (v verb) float(f float64) string {
 	prefix := v.plusSign()
-	if math.Signbit(f) && !math.IsNaN(f) || math.IsNaN(f) {
-		prefix, f = "-", math.Abs(f) // a NaN's sign is that of FormatNumber
+	if math.Signbit(f) {
+		prefix, f = "-", math.Abs(f)
 	}
 	upper := v.letter < 'a'
 	var s string

@@ -9,10 +9,10 @@ import (
 // mathLibrary is C's, with the same bits on every machine, and random numbers
 // from the host.
 var mathLibrary = Library(map[string]func(c *Call){
-	"abs": unaryMath(math.Abs), "acos": costly(unaryMath(elementary.Acos)), "asin": costly(unaryMath(elementary.Asin)), "atan": costly(unaryMath(elementary.Atan)),
-	"ceil": unaryMath(math.Ceil), "cos": costly(trigonometry(elementary.Cos)), "cosh": costly(unaryMath(elementary.Cosh)), "exp": costly(unaryMath(elementary.Exp)),
-	"floor": unaryMath(math.Floor), "log": costly(unaryMath(elementary.Log)), "log10": costly(unaryMath(elementary.Log10)), "sin": costly(trigonometry(elementary.Sin)),
-	"sinh": costly(unaryMath(elementary.Sinh)), "sqrt": unaryMath(squareRoot), "tan": costly(trigonometry(elementary.Tan)), "tanh": costly(unaryMath(elementary.Tanh)),
+	"abs": unaryMath(math.Abs), "acos": costly(transcendental(elementary.Acos)), "asin": costly(transcendental(elementary.Asin)), "atan": costly(transcendental(elementary.Atan)),
+	"ceil": unaryMath(math.Ceil), "cos": costly(trigonometry(elementary.Cos)), "cosh": costly(transcendental(elementary.Cosh)), "exp": costly(transcendental(elementary.Exp)),
+	"floor": unaryMath(math.Floor), "log": costly(transcendental(elementary.Log)), "log10": costly(transcendental(elementary.Log10)), "sin": costly(trigonometry(elementary.Sin)),
+	"sinh": costly(transcendental(elementary.Sinh)), "sqrt": unaryMath(squareRoot), "tan": costly(trigonometry(elementary.Tan)), "tanh": costly(transcendental(elementary.Tanh)),
 	"deg":   unaryMath(func(x float64) float64 { return x / (math.Pi / 180) }),
 	"rad":   unaryMath(func(x float64) float64 { return x * (math.Pi / 180) }),
 	"atan2": costly(binaryMath(elementary.Atan2)), "fmod": mathFmod, "mod": mathFmod, "pow": costly(binaryMath(elementary.Pow)),
@@ -35,7 +35,15 @@ func trigonometry(f func(float64) float64) func(c *Call) {
 		if math.Abs(x) >= 1<<20 {
 			c.M.Step(slowNumber)
 		}
-		c.Return(number(f(x)))
+		c.Return(number(c.M.asInC(f(x), x, x)))
+	}
+}
+
+// transcendental is a function for which C's library returns the positive NaN outside its domain.
+func transcendental(f func(float64) float64) func(c *Call) {
+	return func(c *Call) {
+		x := c.Num(1)
+		c.Return(number(c.M.asInC(f(x), x, positiveNaN)))
 	}
 }
 
@@ -45,7 +53,7 @@ func mathFmod(c *Call) {
 	_, a := math.Frexp(x)
 	_, b := math.Frexp(y)
 	c.M.Step(max(a-b, 0) / 8)
-	c.Return(number(math.Mod(x, y)))
+	c.Return(number(c.M.asInC(math.Mod(x, y), x, y)))
 }
 
 func unaryMath(f func(float64) float64) func(c *Call) {
@@ -54,8 +62,8 @@ func unaryMath(f func(float64) float64) func(c *Call) {
 
 func binaryMath(f func(a, b float64) float64) func(c *Call) {
 	return func(c *Call) {
-		a := c.Num(1)
-		c.Return(number(f(a, c.Num(2))))
+		x, y := c.Num(1), c.Num(2)
+		c.Return(number(c.M.asInC(f(x, y), x, y)))
 	}
 }
 
@@ -72,7 +80,11 @@ func mathLdexp(c *Call) {
 func mathModf(c *Call) {
 	x := c.Num(1)
 	if math.IsInf(x, 0) {
-		c.Return(x, 0.0)
+		fraction := 0.0
+		if c.M.V9 {
+			fraction = math.Copysign(0, x)
+		}
+		c.Return(x, fraction)
 		return
 	}
 	whole, frac := math.Modf(x)
@@ -97,50 +109,6 @@ func mathMin(c *Call) {
 		}
 	}
 	c.Return(number(least))
-}
-
-// randoms is how many different numbers math.random starts from.
-const randoms = 1 << 31
-
-func mathRandom(c *Call) {
-	r := float64(c.M.random()) / randoms
-	switch len(c.Args) {
-	case 0:
-		c.Return(r)
-	case 1:
-		u := c.Int(1)
-		if u < 1 {
-			c.ArgError(1, "interval is empty")
-		}
-		c.Return(number(math.Floor(r*float64(u)) + 1))
-	case 2:
-		l, u := c.Int(1), c.Int(2)
-		if l > u {
-			c.ArgError(2, "interval is empty")
-		}
-		c.Return(number(math.Floor(r*float64(u-l+1)) + float64(l)))
-	default:
-		c.Errorf("wrong number of arguments")
-	}
-}
-
-// random draws from the program's own sequence once it has asked for one, else
-// from the host's.
-func (m *Machine) random() int {
-	if m.seed == nil {
-		return m.Rand()
-	}
-	*m.seed += 0x9e3779b97f4a7c15 // splitmix64 (Steele, Lea, Flood 2014)
-	z := *m.seed
-	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
-	z = (z ^ z>>27) * 0x94d049bb133111eb
-	return int((z ^ z>>31) >> 33)
-}
-
-func mathRandomSeed(c *Call) {
-	seed := uint64(c.Int(1))
-	c.M.seed = &seed
-	c.Return()
 }
 
 // osLibrary has the one harmless function. Time passes with steps, since a

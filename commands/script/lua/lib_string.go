@@ -26,8 +26,8 @@ func stringLen(c *Call) { c.Return(number(float64(len(c.Str(1))))) }
 
 func stringSub(c *Call) {
 	s := c.Str(1)
-	i := max(position(c.Int(2), len(s)), 1)
-	j := min(position(c.OptInt(3, -1), len(s)), len(s))
+	i := max(position(c.Offset(2), len(s)), 1)
+	j := min(position(c.OptOffset(3, -1), len(s)), len(s))
 	if i > j {
 		c.Return("")
 		return
@@ -37,9 +37,9 @@ func stringSub(c *Call) {
 
 func stringByte(c *Call) {
 	s := c.Str(1)
-	from := c.OptInt(2, 1)
+	from := c.OptOffset(2, 1)
 	i := position(from, len(s))
-	j := min(position(c.OptInt(3, i), len(s)), len(s))
+	j := min(position(c.OptOffset(3, i), len(s)), len(s))
 	i = max(i, 1)
 	if i > j {
 		c.Return()
@@ -119,9 +119,9 @@ func stringMatch(c *Call) { c.search(false) }
 // search is find and match.
 func (c *Call) search(find bool) {
 	s, pattern := c.Str(1), c.Str(2)
-	init := min(max(position(c.OptInt(3, 1), len(s)), 1)-1, len(s))
+	init := min(max(position(c.OptOffset(3, 1), len(s)), 1)-1, len(s))
 	c.M.Step(len(pattern) / 16)
-	if find && (Truth(c.Arg(4)) || !strings.ContainsAny(pattern, "^$*+?.([%-")) {
+	if find && (Truth(c.Arg(4)) || !strings.ContainsAny(c.M.CString(pattern), "^$*+?.([%-")) {
 		if at := c.M.findPlain(s[init:], pattern); at >= 0 {
 			c.Return(number(float64(init+at+1)), number(float64(init+at+len(pattern))))
 			return
@@ -129,6 +129,7 @@ func (c *Call) search(find bool) {
 		c.Return(nil)
 		return
 	}
+	pattern = c.M.CString(pattern)
 	m := matcher{c: c, src: s}
 	anchored := strings.HasPrefix(pattern, "^")
 	m.pattern = strings.TrimPrefix(pattern, "^")
@@ -170,15 +171,19 @@ func (m *Machine) findPlain(s, text string) int {
 }
 
 func stringGfind(c *Call) {
-	c.Errorf("'string.gfind' was renamed to 'string.gmatch'")
+	if !c.M.V9 {
+		c.Errorf("'string.gfind' was renamed to 'string.gmatch'")
+	}
+	stringGmatch(c)
 }
 
 func stringGmatch(c *Call) {
 	s, pattern := c.Str(1), c.Str(2)
+	used := c.M.CString(pattern)
 	c.M.Alloc(sizeTable)
 	from := 0
-	next := Native(func(c *Call) {
-		m := matcher{c: c, src: s, pattern: pattern}
+	next := &Function{native: func(c *Call) {
+		m := matcher{c: c, src: s, pattern: used}
 		for ; from <= len(s); from++ {
 			m.level = 0
 			end := m.match(from, 0)
@@ -192,14 +197,14 @@ func stringGmatch(c *Call) {
 			c.Return(m.captures(&whole)...)
 			return
 		}
-		c.Return(nil)
-	})
+		c.exhausted()
+	}}
 	next.up = []*cell{{v: s}, {v: pattern}} // for the memory account
 	c.Return(next)
 }
 
 func stringGsub(c *Call) {
-	s, pattern := c.Str(1), c.Str(2)
+	s, pattern := c.Str(1), c.M.CString(c.Str(2))
 	by := c.Arg(3)
 	switch by.(type) {
 	case string, float64, *Table, *Function:

@@ -20,13 +20,13 @@ func tableConcat(c *Call) {
 	t := c.Table(1)
 	sep := c.OptStr(2, "")
 	i := c.OptInt(3, 1)
-	last := t.Len()
+	last := c.M.Len(t)
 	if c.Arg(4) != nil {
 		last = c.Int(4)
 	}
 	size := 0
 	for k := i; k <= last; k++ {
-		s, ok := toString(t.GetInt(k))
+		s, ok := c.M.ToString(t.GetInt(k))
 		if !ok {
 			c.Errorf("invalid value (%s) at index %d in table for 'concat'", TypeName(t.GetInt(k)), k)
 		}
@@ -38,7 +38,7 @@ func tableConcat(c *Call) {
 	var b strings.Builder
 	b.Grow(size)
 	for ; i <= last; i++ {
-		s, _ := toString(t.GetInt(i))
+		s, _ := c.M.ToString(t.GetInt(i))
 		b.WriteString(s)
 		if i < last {
 			b.WriteString(sep)
@@ -69,7 +69,7 @@ func tableForeach(c *Call) {
 
 func tableForeachi(c *Call) {
 	t, f := c.Table(1), c.Func(2)
-	n := t.Len()
+	n := c.M.Len(t)
 	for i := 1; i <= n; i++ {
 		if r := first(c.Call(f, number(float64(i)), t.GetInt(i))); r != nil {
 			c.Return(r)
@@ -79,7 +79,7 @@ func tableForeachi(c *Call) {
 	c.Return()
 }
 
-func tableGetn(c *Call) { c.Return(number(float64(c.Table(1).Len()))) }
+func tableGetn(c *Call) { c.Return(number(float64(c.M.Len(c.Table(1))))) }
 
 func tableSetn(c *Call) {
 	c.Table(1)
@@ -101,7 +101,7 @@ func tableMaxn(c *Call) {
 
 func tableInsert(c *Call) {
 	t := c.changed(1)
-	n := t.Len() + 1
+	n := c.M.Len(t) + 1
 	at := n
 	switch len(c.Args) {
 	case 2:
@@ -118,13 +118,18 @@ func tableInsert(c *Call) {
 
 // shift moves t[at..n-1] up by one.
 func (m *Machine) shift(t *Table, at, n int) {
-	if at >= 1 && n == len(t.list)+1 && at < n && t.list[n-2] != nil {
+	if !t.hashed && at >= 1 && n == len(t.list)+1 && at < n && t.list[n-2] != nil {
 		m.Step((n - at) / 16)
 		m.SetInt(t, n, t.list[n-2])
 		copy(t.list[at:n-1], t.list[at-1:n-2])
 		return
 	}
 	for i := n; i > at; i-- {
+		if t.hashed && at >= 1 && i <= len(t.list) {
+			m.Step((i - at) / 16)
+			copy(t.list[at:i], t.list[at-1:])
+			return
+		}
 		m.Step(1)
 		m.SetInt(t, i, t.GetInt(i-1))
 	}
@@ -132,21 +137,21 @@ func (m *Machine) shift(t *Table, at, n int) {
 
 func tableRemove(c *Call) {
 	t := c.changed(1)
-	n := t.Len()
+	n := c.M.Len(t)
 	at := c.OptInt(2, n)
 	if at < 1 || at > n {
 		c.Return()
 		return
 	}
 	removed := t.GetInt(at)
-	if n <= len(t.list) {
-		c.M.Step((n - at) / 16)
-		copy(t.list[at-1:n], t.list[at:n])
-	} else {
-		for i := at; i < n; i++ {
-			c.M.Step(1)
-			c.M.SetInt(t, i, t.GetInt(i+1))
-		}
+	if inList := min(n, len(t.list)); at <= inList && (t.hashed || inList == n) {
+		c.M.Step((inList - at) / 16)
+		copy(t.list[at-1:inList], t.list[at:inList])
+		at = inList
+	}
+	for i := at; i < n; i++ {
+		c.M.Step(1)
+		c.M.SetInt(t, i, t.GetInt(i+1))
 	}
 	c.M.SetInt(t, n, nil)
 	c.Return(removed)
@@ -166,7 +171,7 @@ func tableSort(c *Call) {
 	if c.Arg(2) != nil {
 		s.less = c.Func(2)
 	}
-	s.sort(1, t.Len())
+	s.sort(1, c.M.Len(t))
 	c.Return()
 }
 

@@ -246,10 +246,11 @@ func TestNumbersRoundTrip(t *testing.T) {
 	})
 }
 
-// A table is a map that remembers in which order its keys came.
+// A table is a map, in either layout.
 func TestTableIsAMap(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m := newTestMachine()
+		m.V2, m.V9 = true, rapid.Bool().Draw(rt, "hashed")
 		m.Reset(roomy)
 		table, model := m.NewTable(rapid.IntRange(0, 4).Draw(rt, "room")), map[Value]Value{}
 		key := rapid.Custom(func(rt *rapid.T) Value {
@@ -288,7 +289,7 @@ func TestTableIsAMap(t *testing.T) {
 		if len(seen) != len(model) {
 			rt.Fatalf("the walk shows %d keys of %d", len(seen), len(model))
 		}
-		if n := float64(table.Len()); n > 0 && model[n] == nil || model[n+1] != nil {
+		if n := float64(m.Len(table)); n > 0 && model[n] == nil || model[n+1] != nil {
 			rt.Fatalf("%v is no border of %v", n, model)
 		}
 	})
@@ -302,12 +303,17 @@ func BenchmarkTables(b *testing.B) {
 	benchmark(b, "local t = {} for i = 1, 10000 do t[i] = {id = i} end local s = 0 for _, v in ipairs(t) do s = s + v.id end return s")
 }
 
+func BenchmarkFields(b *testing.B) {
+	benchmark(b, "local t = {} for i = 1, 10000 do t['k' .. i] = i end local s = 0 for _, v in pairs(t) do s = s + v end return s")
+}
+
 func benchmark(b *testing.B, src string) {
 	p, err := Compile(src, "@x", MaxSizeV1)
 	if err != nil {
 		b.Fatal(err)
 	}
 	m := newTestMachine()
+	m.V2, m.V9 = true, true
 	b.ReportAllocs()
 	for b.Loop() {
 		m.Reset(roomy)

@@ -33,6 +33,8 @@ type Machine struct {
 	Kept map[string]any
 	// V2 selects the rules of feature version 2 from the next Reset on.
 	V2 bool
+	// V9 selects the results of feature version 9, which are Redis's where earlier ones differ. It requires V2.
+	V9 bool
 
 	rules
 	heap
@@ -43,8 +45,10 @@ type Machine struct {
 	alarm    func()
 	bytes    int
 	limits   Limits
-	serials  int
 	seed     *uint64 // of math.random, once the program has set it
+
+	serials       uint32 // how many objects tostring has numbered
+	sharedSerials map[Value]*uint32
 
 	stack []Value // arguments and variables of the calls under way
 	rets  []Value // results of the last call, until the next one
@@ -86,7 +90,8 @@ func (m *Machine) Reset(limits Limits) {
 	if len(m.Kept) > 0 {
 		clear(m.Kept)
 	}
-	m.depths, m.below, m.serials = depths{}, depths{}, 0
+	m.depths, m.below = depths{}, depths{}
+	m.serials, m.sharedSerials = 0, nil
 	m.rules, m.heap = rulesV1, heap{}
 	if m.V2 {
 		m.rules = rulesV2

@@ -14,8 +14,7 @@ func FormatNumber(f float64) string {
 	return FormatG(f, 14)
 }
 
-// FormatG is C's "%.<precision>g". A NaN has one text: its sign depends on the
-// processor, and Redis's machines nearly always show this one.
+// FormatG is C's "%.<precision>g". A NaN has one text, that of the negative one.
 func FormatG(f float64, precision int) string {
 	switch {
 	case math.IsNaN(f):
@@ -106,8 +105,11 @@ const blanks = " \t\n\v\f\r"
 
 // parseInBase reads a whole number as strtoul does. A negative one wraps, as
 // there.
-func parseInBase(s string, base int) (float64, bool) {
+func (m *Machine) parseInBase(s string, base int) (float64, bool) {
 	s = strings.Trim(s, blanks)
+	if m.V9 && strings.HasPrefix(s, "-+") {
+		return 0, false
+	}
 	negative := strings.HasPrefix(s, "-")
 	s = strings.TrimPrefix(strings.TrimPrefix(s, "-"), "+")
 	if base == 16 && len(s) > 2 && s[0] == '0' && s[1]|0x20 == 'x' {
@@ -156,6 +158,17 @@ func ToInt64(f float64) int64 {
 	return math.MinInt64
 }
 
+// ToUint64 converts as C on amd64 does: towards zero, and what is too large is zero.
+func (m *Machine) ToUint64(f float64) uint64 {
+	switch {
+	case f >= 1<<63 && f < 1<<64:
+		return uint64(f-1<<63) + 1<<63
+	case f >= 1<<64 && m.V9:
+		return 0
+	}
+	return uint64(ToInt64(f))
+}
+
 // toInt is ToInt64, cut to what positions and counts need.
 func toInt(f float64) int {
 	return int(min(max(ToInt64(f), math.MinInt32), math.MaxInt32))
@@ -165,20 +178,6 @@ func toInt(f float64) int {
 // product rounded by itself, which Go else leaves to the processor.
 func modulo(a, b float64) float64 {
 	return a - float64(math.Floor(a/b)*b)
-}
-
-// nanFrom returns the NaN that an operation on x and y gives on amd64: the first operand that is one,
-// or else the negative NaN without a payload. Other processors choose differently, and a script can
-// tell: the bit library shows the payload, and that of math.log's result depends on the sign.
-func nanFrom(x, y float64) float64 {
-	const quiet = 1 << 51
-	switch {
-	case math.IsNaN(x):
-		return math.Float64frombits(math.Float64bits(x) | quiet)
-	case math.IsNaN(y):
-		return math.Float64frombits(math.Float64bits(y) | quiet)
-	}
-	return math.Float64frombits(0xfff8 << 48)
 }
 
 // squareRoot is math.Sqrt with the same NaN on every processor.

@@ -75,7 +75,7 @@ func (c *Call) write(target *expr, obj, key, value Value) {
 	default:
 		if t, ok := obj.(*Table); ok && t.meta == nil && !t.readonly {
 			if i, ok := key.(float64); ok && i == math.Trunc(i) && math.Abs(i) < 1<<31 {
-				c.M.SetInt(t, int(i), value)
+				c.M.Set(t, key, value)
 				return
 			}
 		}
@@ -100,6 +100,8 @@ func (c *Call) setField(obj, key, value Value, from *expr, line int) {
 			return
 		case h == nil:
 			m.raisef("attempt to index %s", describe(from, obj))
+		case isTable && t.hashed: // Lua makes room for the key before it looks for the metamethod
+			m.SetRaw(t, key, nil)
 		}
 		if f, ok := h.(*Function); ok {
 			m.call(f, []Value{obj, key, value}, &site{})
@@ -129,46 +131,6 @@ func (m *Machine) SetRaw(t *Table, key, value Value) {
 	m.Set(t, key, value)
 }
 
-// construct makes the table of a constructor. What has no key is kept until the
-// end, as Lua does: it wins over a key that says the same.
-func (c *Call) construct(items []item, line int) Value {
-	m := c.M
-	t := m.NewTable(0)
-	c.pin(t)
-	base := len(m.stack)
-	for i, it := range items {
-		switch {
-		case it.key != nil:
-			key := it.key.get(c)
-			value := c.getAfter(key, it.key.computed(), it.value.get)
-			c.line = line
-			m.SetRaw(t, key, value)
-		case i == len(items)-1 && it.value.all != nil:
-			it.value.all(c)
-		default:
-			v := it.value.get(c)
-			m.stack = append(m.stack, v)
-		}
-	}
-	if list := m.stack[base:]; len(list) > 0 {
-		m.Alloc(sizeValue * len(list))
-		entries, before := t.entries, t.list
-		t.list = append(m.recycler.list(max(len(list), len(before))), list...)
-		if len(before) > len(list) {
-			t.list = append(t.list, before[len(list):]...)
-		}
-		t.entries, t.index = nil, nil
-		for _, e := range entries {
-			if e.value != nil && t.Get(e.key) == nil {
-				m.Set(t, e.key, e.value)
-			}
-		}
-	}
-	m.stack = m.stack[:base]
-	c.unpin()
-	return t
-}
-
 // arithmetic computes what is not two numbers.
 func (c *Call) arithmetic(op token, a, b Value, left, right *expr, line int) Value {
 	m := c.M
@@ -176,7 +138,7 @@ func (c *Call) arithmetic(op token, a, b Value, left, right *expr, line int) Val
 	x, ok := m.ToNumber(a)
 	y, ok2 := m.ToNumber(b)
 	if ok && ok2 {
-		return number(compute(op, x, y))
+		return number(m.compute(op, x, y))
 	}
 	event := arithmeticEvents[op]
 	h := m.metamethod(a, event)
@@ -195,7 +157,7 @@ func (c *Call) arithmetic(op token, a, b Value, left, right *expr, line int) Val
 
 var arithmeticEvents = map[token]string{'+': "__add", '-': "__sub", '*': "__mul", '/': "__div", '%': "__mod", '^': "__pow"}
 
-func compute(op token, x, y float64) float64 {
+func (m *Machine) compute(op token, x, y float64) float64 {
 	var result float64
 	switch op {
 	case '+':
@@ -209,7 +171,7 @@ func compute(op token, x, y float64) float64 {
 	case '%':
 		result = modulo(x, y)
 	default:
-		return elementary.Pow(x, y)
+		return m.asInC(elementary.Pow(x, y), x, y)
 	}
 	if math.IsNaN(result) {
 		return nanFrom(x, y)
@@ -236,7 +198,7 @@ func (c *Call) length(v Value, e *expr, line int) Value {
 	case string:
 		return number(float64(len(v)))
 	case *Table:
-		return number(float64(v.Len()))
+		return number(float64(c.M.Len(v)))
 	}
 	c.line = line
 	c.M.raisef("attempt to get length of %s", e.describe(v))

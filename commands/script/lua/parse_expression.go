@@ -22,7 +22,7 @@ type expr struct {
 	depth   int
 	line    int
 
-	local    *local  // isLocal
+	local    *local  // isLocal, also in brackets
 	up       int     // isUpvalue
 	name     string  // of a variable or a field whose name is known
 	constant Value   // isConstant
@@ -182,7 +182,7 @@ func (p *parser) primary() *expr {
 		p.next()
 		inner := p.expression()
 		p.expectMatch(')', '(', line)
-		return p.node(&expr{get: inner.get, unboxed: inner.unboxed}, inner) // one value, and no variable
+		return p.node(&expr{get: inner.get, unboxed: inner.unboxed, local: inner.local}, inner) // one value, and no variable
 	}
 	p.failHere("unexpected symbol")
 	return nil
@@ -255,6 +255,7 @@ func (e *expr) byKey() func(c *Call) Value {
 	return func(c *Call) Value {
 		value := obj(c)
 		key := c.getAfter(value, pin, k)
+		value = c.current(e.obj, value)
 		if t, ok := value.(*Table); ok {
 			if v := c.M.get(t, key); v != nil || t.meta == nil {
 				return v
@@ -263,9 +264,6 @@ func (e *expr) byKey() func(c *Call) Value {
 		return c.index(value, key, e.obj, e.line)
 	}
 }
-
-// item is a part of a constructor; those of the list have no key.
-type item struct{ key, value *expr }
 
 // table reads a constructor.
 func (p *parser) table() *expr {
@@ -294,8 +292,8 @@ func (p *parser) table() *expr {
 		}
 	}
 	p.expectMatch('}', '{', line)
-	e := &expr{}
-	e.get = func(c *Call) Value { return c.construct(items, e.line) }
+	e, k := &expr{}, newConstructor(items)
+	e.get = func(c *Call) Value { return c.construct(k, e.line) }
 	return p.node(e, parts...)
 }
 

@@ -111,6 +111,9 @@ func (c *Call) forBounds(from, to, by Value, line int) (i, limit, step float64) 
 	if step, ok = c.M.ToNumber(by); !ok {
 		c.M.raisef("'for' step must be a number")
 	}
+	if c.M.V9 { // Lua starts one step back, which rounds
+		i = (i - step) + step
+	}
 	return i, limit, step
 }
 
@@ -175,7 +178,7 @@ type walk struct {
 
 // next calls the iterator; the one of pairs() needs no call.
 func (w *walk) next(c *Call) []Value {
-	if t, ok := w.over.(*Table); ok && w.fn == Value(nextFunction) {
+	if t, ok := w.over.(*Table); ok && (w.fn == Value(pairsStep) || w.fn == Value(nextFunction)) {
 		k, v, ok := c.M.Next(t, w.key)
 		if !ok {
 			c.M.raisef("invalid key to 'next'")
@@ -184,6 +187,9 @@ func (w *walk) next(c *Call) []Value {
 		return w.pair[:]
 	}
 	m := c.M
+	if m.V9 { // as in Lua, the iterator cannot yield
+		return m.call(w.fn, []Value{w.over, w.key}, &site{})
+	}
 	base := len(m.stack)
 	m.stack = append(m.stack, w.over, w.key)
 	return m.callAt(w.fn, base, &site{})

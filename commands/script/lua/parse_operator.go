@@ -50,6 +50,7 @@ func (p *parser) binary(op token, l, r *expr) *expr {
 		e.get = func(c *Call) Value {
 			a := left(c)
 			b := c.getAfter(a, pin, right)
+			a = c.current(l, a)
 			if s, ok := a.(string); ok {
 				c.M.steps -= len(s) / 64
 			}
@@ -87,6 +88,7 @@ func (p *parser) comparison(op token, e, l, r *expr) func(c *Call) Value {
 	return func(c *Call) Value {
 		a := left(c)
 		b := c.getAfter(a, pin, right)
+		a = c.current(l, a)
 		if swapped {
 			a, b = b, a
 		}
@@ -132,16 +134,20 @@ func (p *parser) arithmetic(op token, e, l, r *expr) func(c *Call) Value {
 	e.unboxed = func(c *Call) (float64, Value, bool) {
 		x, a, xOK := left(c)
 		if !xOK {
-			return unbox(c.arithmetic(op, a, c.getAfter(a, true, r.get), l, r, e.line))
+			b := c.getAfter(a, true, r.get)
+			return unbox(c.arithmetic(op, c.current(l, a), b, l, r, e.line))
 		}
 		y, b, yOK := right(c)
-		if !yOK {
-			return unbox(c.arithmetic(op, number(x), b, l, r, e.line))
+		if c.readsLate(l) {
+			x, a, xOK = left(c)
+		}
+		if !xOK || !yOK {
+			return unbox(c.arithmetic(op, box(x, a, xOK), box(y, b, yOK), l, r, e.line))
 		}
 		if op == '^' {
 			c.M.Surcharge(elementarySteps)
 		}
-		return compute(op, x, y), nil, true
+		return c.M.compute(op, x, y), nil, true
 	}
 	return func(c *Call) Value { return box(e.unboxed(c)) }
 }
@@ -161,10 +167,10 @@ func (c *Call) concat(parts []*expr, line int) Value {
 	for i := len(values) - 2; i >= 0; {
 		from := i + 1
 		size := 0
-		if s, ok := toString(right); ok {
+		if s, ok := m.ToString(right); ok {
 			size = len(s)
 			for from > 0 {
-				left, ok := toString(values[from-1])
+				left, ok := m.ToString(values[from-1])
 				if !ok {
 					break
 				}
@@ -189,10 +195,10 @@ func (m *Machine) join(values []Value, last Value, size int) Value {
 	var b strings.Builder
 	b.Grow(size)
 	for _, v := range values {
-		s, _ := toString(v)
+		s, _ := m.ToString(v)
 		b.WriteString(s)
 	}
-	s, _ := toString(last)
+	s, _ := m.ToString(last)
 	b.WriteString(s)
 	return b.String()
 }
@@ -207,7 +213,7 @@ func (c *Call) concatObjects(a, b Value, left, right *expr) Value {
 	if h != nil {
 		return first(m.call(h, []Value{a, b}, &site{}))
 	}
-	if _, ok := toString(a); ok {
+	if _, ok := m.ToString(a); ok {
 		a, left = b, right
 	}
 	m.raisef("attempt to concatenate %s", left.describe(a))

@@ -209,7 +209,8 @@ func (p *parser) assign(target *expr, value func(c *Call) Value) func(c *Call) s
 			o := obj(c)
 			c.pin(o)
 			k := key(c)
-			c.write(target, o, k, c.getAfter(k, true, value))
+			v := c.getAfter(k, true, value)
+			c.write(target, c.current(target.obj, o), c.current(target.key, k), v)
 			c.unpin()
 			return normal
 		}
@@ -217,7 +218,8 @@ func (p *parser) assign(target *expr, value func(c *Call) Value) func(c *Call) s
 	return func(c *Call) signal {
 		o := obj(c)
 		k := key(c)
-		c.write(target, o, k, value(c))
+		v := value(c)
+		c.write(target, c.current(target.obj, o), c.current(target.key, k), v)
 		return normal
 	}
 }
@@ -238,8 +240,12 @@ func (p *parser) assignAll(targets, list []*expr) func(c *Call) signal {
 		values := len(m.stack)
 		c.evaluate(list, len(targets))
 		for i := len(targets) - 1; i >= 0; i-- {
-			at := base + 2*i
-			c.write(targets[i], m.stack[at], m.stack[at+1], m.stack[values+i])
+			t, o, k := targets[i], m.stack[base+2*i], m.stack[base+2*i+1]
+			if t.kind == isField {
+				o = c.currentUnlessAssigned(t.obj, o, targets[i+1:])
+				k = c.currentUnlessAssigned(t.key, k, targets[i+1:])
+			}
+			c.write(t, o, k, m.stack[values+i])
 		}
 		m.stack = m.stack[:base]
 		return normal

@@ -15,14 +15,17 @@ func TestRecyclingIsInvisible(t *testing.T) {
 		"local n = 0 local function f() n = n + 1 return n end f() return f(), tostring(f)",
 		"local n local function g() return n end return g(), tostring(function() end), tostring(g)",
 		"local t = {1} for i = 2, 9 do t[i], t['k' .. i] = {i}, i end return #t, t[9][1], t.k5",
+		"local t = {1, 2, 3, a = 1} t[2], t[3], t.a = nil t.b, t.c, t[2] = 1, 2, 3 return t[3], t.a, #t, next(t, 2)",
+		"return tostring(type), tostring(string), tostring({}), tostring(type)",
 		"local all = {} for i = 1, 200 do all[i] = {i, x = i} end return all[1][1], all[200].x",
 		"local t = {'kept'} local s = string.rep('x', 100000) return t[1], #{#s}",
 	}
 	recycling := newTestMachine()
-	for range 2 {
+	for _, v9 := range []bool{false, true, false, true} {
 		for _, src := range programs {
 			fresh := newTestMachine()
 			fresh.V2, recycling.V2 = true, true
+			fresh.V9, recycling.V9 = v9, v9
 			recycling.Recycle()
 			got, want := runProgram(t, recycling, src), runProgram(t, fresh, src)
 			if got != want || recycling.Used() != fresh.Used() {

@@ -2,9 +2,10 @@ package lua
 
 import "math"
 
-// Table is Lua's one structure. Numbers from 1 on that follow one another lie
-// in list, everything else in entries, in the order in which it came: pairs()
-// walks a table in an order that depends on nothing but the program.
+// Table is Lua's one structure. Numbers from 1 on lie in list, and everything else in entries.
+// A walk visits them in that order, which depends on nothing but the program. From feature
+// version 9, the tables of a program are hashed: see table_hashed.go. Libraries, and all tables
+// of earlier versions, have their entries in the order in which they came.
 //
 // What was removed stays as an entry without a value until the table grows, so
 // that a walk may remove what it visits.
@@ -14,8 +15,10 @@ type Table struct {
 	index    map[Value]int32 // into entries; nil while they are few
 	meta     *Table
 	readonly bool
+	hashed   bool
+	unused   int32  // if hashed: the entries from here on have all been used
 	mark     uint32 // see heapWalk
-	serial   int
+	serial   uint32
 }
 
 type entry struct{ key, value Value }
@@ -43,9 +46,24 @@ func (m *Machine) NewTable(room int) *Table {
 	}
 	m.Alloc(size + sizeValue*room)
 	t := m.recycler.table()
+	t.hashed = m.V9
 	if room > 0 {
 		t.list = m.recycler.list(room)
 	}
+	return t
+}
+
+// NewList is NewTable for a caller that sets the elements 1 to n, none of them to nil.
+func (m *Machine) NewList(n int) *Table {
+	if !m.V9 || n == 0 {
+		return m.NewTable(n)
+	}
+	length := ceilPowerOfTwo(n) // which appending them would lead to
+	m.Alloc(sizeBareTable + sizeValue*n)
+	m.reserve(sizeValue * (length - n)) // never written, so it takes no steps
+	t := m.recycler.table()
+	t.hashed = true
+	t.list = m.recycler.list(length)[:length]
 	return t
 }
 
@@ -102,6 +120,13 @@ func (t *Table) GetInt(i int) Value {
 	return t.Get(float64(i))
 }
 
+// listIndex reports whether a key is one of the list's.
+func (t *Table) listIndex(key Value) (int, bool) {
+	k, ok := key.(float64)
+	i := int(k)
+	return i, ok && i >= 1 && i <= len(t.list) && float64(i) == k
+}
+
 // find is the place of a key among the entries, or -1.
 func (t *Table) find(key Value) int {
 	if t.index != nil {
@@ -143,6 +168,8 @@ func (m *Machine) SetInt(t *Table, i int, value Value) {
 	switch {
 	case i >= 1 && i <= len(t.list):
 		t.list[i-1] = value
+	case t.hashed:
+		m.setEntry(t, number(float64(i)), value)
 	case i == len(t.list)+1:
 		if value == nil {
 			if len(t.entries) > 0 {
@@ -189,6 +216,10 @@ func (m *Machine) adopt(t *Table) {
 func (m *Machine) setEntry(t *Table, key, value Value) {
 	if i := t.find(key); i >= 0 {
 		t.entries[i].value = value
+		return
+	}
+	if t.hashed {
+		m.insert(t, entry{key, value})
 		return
 	}
 	if value == nil {
@@ -244,13 +275,15 @@ func (m *Machine) growEntries(t *Table) {
 func (t *Table) reindex() {
 	t.index = make(map[Value]int32, cap(t.entries))
 	for i, e := range t.entries {
-		t.index[e.key] = int32(i)
+		if e.key != nil {
+			t.index[e.key] = int32(i)
+		}
 	}
 }
 
 // Len is a border of the table: t[n] is there and t[n+1] is not. Which one, of
 // a table with holes, follows Lua's way of looking for it.
-func (t *Table) Len() int {
+func (m *Machine) Len(t *Table) int {
 	n := len(t.list)
 	if n > 0 && t.list[n-1] == nil {
 		i, j := 0, n
@@ -265,6 +298,9 @@ func (t *Table) Len() int {
 	}
 	if len(t.entries) == 0 {
 		return n
+	}
+	if t.hashed {
+		return m.borderInSlots(t)
 	}
 	for t.GetInt(n+1) != nil && n < math.MaxInt32 {
 		n++
@@ -305,10 +341,8 @@ func (t *Table) place(key Value) (int, bool) {
 	if key == nil {
 		return 0, true
 	}
-	if k, ok := key.(float64); ok {
-		if i := int(k); i >= 1 && i <= len(t.list) && float64(i) == k {
-			return i, true
-		}
+	if i, ok := t.listIndex(key); ok {
+		return i, true
 	}
 	i := t.find(key)
 	return len(t.list) + i + 1, i >= 0

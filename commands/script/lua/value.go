@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"math"
 	"strconv"
 	"strings"
 )
@@ -23,12 +24,13 @@ type Function struct {
 	proto  *proto
 	up     []*cell
 	native func(c *Call)
-	serial int    // what tostring shows, 0 until it does
+	serial uint32 // what tostring shows, 0 until it does
 	mark   uint32 // see heapWalk
+	shared bool   // by all machines, so it is never written
 }
 
-// Native makes a function of the host's.
-func Native(f func(c *Call)) *Function { return &Function{native: f} }
+// Native makes a function of the host's, which machines may share.
+func Native(f func(c *Call)) *Function { return &Function{native: f, shared: true} }
 
 // TypeName is what Lua's type() says of a value.
 func TypeName(v Value) string {
@@ -92,7 +94,11 @@ func (m *Machine) ParseNumber(s string) (float64, bool) {
 	s = m.digits(s)
 	m.Step(effort(s))
 	m.Surcharge(parseSteps)
-	return ParseNumber(s)
+	f, ok := ParseNumber(s)
+	if m.V9 && (!ok || math.IsNaN(f)) {
+		return m.parseNaN(s)
+	}
+	return f, ok
 }
 
 // digits is a text that is about to be read as a number: up to its first zero
@@ -114,11 +120,28 @@ func toString(v Value) (string, bool) {
 	return "", false
 }
 
+// ToString is a string, or a number's text, in which a NaN has its sign.
+func (m *Machine) ToString(v Value) (string, bool) {
+	if f, ok := v.(float64); ok {
+		return m.FormatNumber(f), true
+	}
+	s, ok := v.(string)
+	return s, ok
+}
+
+// FormatNumber is the function of that name for a program, which shows the sign of a NaN.
+func (m *Machine) FormatNumber(f float64) string {
+	if math.IsNaN(f) && !math.Signbit(m.Shown(f)) {
+		return "nan"
+	}
+	return FormatNumber(f)
+}
+
 // Tostring is Lua's tostring(). Addresses would differ between nodes: what has
 // no text of its own is numbered in the order in which it is shown.
 func (m *Machine) Tostring(v Value) string {
 	if h := m.metamethod(v, "__tostring"); h != nil {
-		s, ok := toString(first(m.call(h, []Value{v}, nil)))
+		s, ok := m.ToString(first(m.call(h, []Value{v}, nil)))
 		if !ok {
 			m.raisef("'tostring' must return a string to 'print'")
 		}
@@ -131,19 +154,22 @@ func (m *Machine) Tostring(v Value) string {
 	case bool:
 		return strconv.FormatBool(v)
 	case float64:
-		return FormatNumber(v)
+		return m.FormatNumber(v)
 	case string:
 		return v
 	case *Light:
 		return "userdata: " + v.Name
 	case *Table:
-		if v.readonly { // shared by all programs: it cannot bear a number
-			return "table: 0x00000000"
+		if v.readonly {
+			return "table: " + m.sharedSerial(v)
 		}
 		return "table: " + m.serial(&v.serial)
 	case *Function:
-		if v.native != nil { // so are these
+		switch {
+		case v.native != nil && !m.V9:
 			return "builtin: 0x00000000"
+		case v.shared:
+			return "function: " + m.sharedSerial(v)
 		}
 		return "function: " + m.serial(&v.serial)
 	case *Thread:
@@ -152,8 +178,23 @@ func (m *Machine) Tostring(v Value) string {
 	return TypeName(v)
 }
 
+// sharedSerial is serial for an object of a library, whose number the machine must keep.
+func (m *Machine) sharedSerial(v Value) string {
+	if !m.V9 {
+		return "0x00000000"
+	}
+	if m.sharedSerials == nil {
+		m.sharedSerials = map[Value]*uint32{}
+	}
+	if m.sharedSerials[v] == nil {
+		m.Hold(SizeLibrary) // the map keeps it in memory
+		m.sharedSerials[v] = new(uint32)
+	}
+	return m.serial(m.sharedSerials[v])
+}
+
 // serial numbers an object when it is first shown.
-func (m *Machine) serial(n *int) string {
+func (m *Machine) serial(n *uint32) string {
 	if *n == 0 {
 		m.serials++
 		*n = m.serials
