@@ -54,11 +54,14 @@ func (m *Machine) parseNaN(s string) (float64, bool) {
 	return positiveNaN, true
 }
 
-// Shown returns a number as a script gets to see it in text or bytes. Up to feature
-// version 8, every NaN is shown as the negative one.
+// Shown returns a number as a script gets to see it in text or bytes. A NaN is shown as a quiet
+// one, since processors differ in what makes it so. Up to feature version 8, it is the negative one.
 func (m *Machine) Shown(f float64) float64 {
-	if math.IsNaN(f) && !m.V9 {
-		return negativeNaN
+	switch {
+	case !math.IsNaN(f):
+		return f
+	case m.V9:
+		return nanFrom(f, f)
 	}
-	return f
+	return negativeNaN
 }
