@@ -23,7 +23,9 @@ func requirePrefix(t *testing.T, c *cluster.Client, want string, args ...string)
 // A password appears in no reply, log or file of a node.
 func TestPasswordsAreKeptNowhere(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--log-level", "debug", "--slowlog-log-slower-than", "0"}})
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{
+		"--log-level", "debug", "--slowlog-log-slower-than", "0", "--cluster-secret-file", writeSecret(t, firstSecret),
+	}})
 	const secret = "open-sesame"
 	n := c.Nodes[0]
 	monitor := n.Dial(t)

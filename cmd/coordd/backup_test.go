@@ -41,8 +41,9 @@ func TestBackupOfAFollowerRestoresACluster(t *testing.T) {
 	if got := output(t, "check", "--json", dir); !strings.Contains(got, `"startable": true`) {
 		t.Error(got)
 	}
-	first, _ := startOnDir(t, server.Config{Dir: dir})
-	joined, _ := startOnDir(t, server.Config{Dir: t.TempDir(), Join: []string{first.PeerAddr()}})
+	const peerSecret = "since the restored cluster has a password"
+	first, _ := startOnDir(t, server.Config{Dir: dir, ClusterSecret: peerSecret})
+	joined, _ := startOnDir(t, server.Config{Dir: t.TempDir(), ClusterSecret: peerSecret, Join: []string{first.PeerAddr()}})
 	if err := joined.WaitReady(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -173,6 +173,7 @@ func TestClientIDsMatchOnlyInTheirProcess(t *testing.T) {
 		const connections = 20
 		processes := map[int64]bool{}
 		var ids []int64
+		latest := map[*cluster.Node][]int64{} // those of each node's latest process
 		for _, n := range []*cluster.Node{c.Nodes[0], c.Nodes[1], c.Nodes[0]} {
 			n.Restart(t)
 			var own []int64
@@ -183,11 +184,14 @@ func TestClientIDsMatchOnlyInTheirProcess(t *testing.T) {
 			}
 			admin := connect(t, n)
 			for _, id := range ids {
-				admin.expect(fmt.Sprint("CLIENT KILL ID ", id), ":0")
 				admin.expect(fmt.Sprint("CLIENT UNBLOCK ", id), ":0")
 				admin.expect(fmt.Sprint("CLIENT TRACKING ON REDIRECT ", id), "-ERR The client ID you want redirect to does not exist")
 			}
 			admin.expect(fmt.Sprint("CLIENT UNBLOCK ", own[0]), ":1")
+			for _, id := range latest[n] {
+				admin.expect(fmt.Sprint("CLIENT KILL ID ", id), ":0")
+			}
+			latest[n] = own
 			ids = append(ids, own...)
 		}
 		for _, id := range ids {

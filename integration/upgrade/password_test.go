@@ -1,7 +1,9 @@
 package upgrade
 
 import (
+	"crypto/rand"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -11,7 +13,8 @@ import (
 // A node without requirepass keeps requiring the password that the release has stored for it.
 func (b binaries) testRememberedPassword(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: b.old})
+	dir := writeFiles(t, map[string]string{"secret": rand.Text()})
+	c := cluster.Start(t, cluster.Options{Binary: b.old, Args: []string{"--cluster-secret-file", filepath.Join(dir, "secret")}})
 	configured, upgraded := c.Nodes[0], c.Nodes[1]
 	awaitPassword := func() {
 		t.Helper()

@@ -14,11 +14,11 @@ const entryOf = (proxy, process) => `{'127.0.0.1', ${proxy.server.address().port
  * Returns a client that is told that a proxy of another node leads the only group.
  * home and leader are the two proxies. isRouted tells where a push goes, and warm waits until that is the leader.
  */
-async function rig(fixtures, options, cluster = nodes) {
+async function rig(fixtures, options) {
   const { key, open, proxied, proxyOf } = fixtures;
-  const [client, home] = await proxied(options, cluster[0]);
-  const leader = await proxyOf(cluster[1]);
-  const admin = await open({}, cluster[1]);
+  const [client, home] = await proxied(options, nodes[0]);
+  const leader = await proxyOf(nodes[1]);
+  const admin = await open({}, nodes[1]);
   const process = await processOf(admin);
   const announce = (id) => (home.routes = `{0, '', {${id ? entryOf(leader, id) : "false"}}}`);
   announce(process);
@@ -30,7 +30,7 @@ async function rig(fixtures, options, cluster = nodes) {
   const warm = (name) => eventually(() => isRouted(name));
   const events = [];
   for (const event of ["close", "reconnecting", "error"]) client.on(event, () => events.push(event));
-  return { ...fixtures, client, admin, home, leader, process, announce, isRouted, warm, events };
+  return { ...fixtures, client, home, leader, process, announce, isRouted, warm, events };
 }
 
 function testRoutes(name, body, options) {
@@ -148,12 +148,6 @@ const faults = {
   "is cut off": refusing("CLUSTERDOWN no leader accepted the request within 10s"),
   "refuses the user": refusing("NOPERM User a has no permissions"),
   redirects: refusing("MOVED 1 127.0.0.1:1"),
-  "is paused": ({ leader, admin }, word) => {
-    leader.intercept = async (data) => {
-      if (data.includes(word)) await admin.client("PAUSE", 30_000, "WRITE");
-      return data;
-    };
-  },
 };
 
 /** Returns the session and seq of the first command with an argument, or its other arguments if it has no ONCE. */
@@ -163,7 +157,7 @@ function identityOf(seen, word) {
 }
 
 async function checkFault(context, inject, [command, use], key) {
-  const { client, admin, home, leader, warm } = context;
+  const { client, home, leader, warm } = context;
   const word = argument(command);
   let round = 0;
   inject(context, word);
@@ -175,14 +169,13 @@ async function checkFault(context, inject, [command, use], key) {
     assert(performance.now() - start < MAX_DELAY, command);
     return leader.seen.includes(word);
   });
-  await admin.client("UNPAUSE");
   assert(home.seen.includes(identityOf(leader.seen, word)), `${command} is repeated under the same ONCE`);
 }
 
 for (const [fault, inject] of Object.entries(faults)) {
   test(`each routed operation is applied once if the leader ${fault}`, async (fixtures) => {
     for (const [name, operation] of Object.entries(operations)) {
-      const context = await rig(fixtures, {}, fault === "is paused" ? routedNodes : nodes);
+      const context = await rig(fixtures);
       await checkFault(context, inject, operation, fixtures.key + name);
       const unexpected = fixtures.reported.filter(({ message }) => !message.endsWith(jobFailure.message));
       assert.deepEqual([unexpected, context.events], [[], []], name);

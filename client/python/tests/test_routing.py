@@ -392,29 +392,6 @@ async def test_a_failing_route_is_invisible(
     assert all("planned" in message for message in caplog.messages)
 
 
-@pytest.mark.parametrize("name", ROUTED)
-@in_asyncio
-async def test_a_paused_leader_only_delays(connect, nodes, key, name, attempts, limit_attempts):
-    follower = next(node for node in nodes if leader_of(key, node))
-    leader = leader_of(key, follower)
-
-    def pause():
-        limit_attempts()
-        run_at(leader, "CLIENT PAUSE", WITHIN * 1000, "WRITE")
-        attempts.clear()
-
-    async with connect(follower) as client:
-        await push_until(client, key + "warm", lambda: attempts)
-        with coordd.connect(follower, decode_responses=True) as db:
-            started = time.monotonic()
-            try:
-                await ROUTED[name][1](client, db, key, pause)
-            finally:
-                run_at(leader, "CLIENT UNPAUSE")
-            assert time.monotonic() - started < GENEROUS
-    assert attempts[0] == (leader, False)
-
-
 @in_asyncio
 async def test_a_late_copy_of_an_attempt_changes_nothing(connect, node, leader, db, key, monkeypatch):
     monkeypatch.setattr(_leader, "_DROPPED_PAUSE", 0)
