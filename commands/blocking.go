@@ -84,6 +84,11 @@ func Unreserve(tx *store.Tx, list string, tickets []string) bool {
 	return queue.Unreserve(tx, list, tickets)
 }
 
+// DiscardReserved drops the items of a RESERVE whose reply was never sent, and reports whether there were any.
+func DiscardReserved(tx *store.Tx, list string, tickets []string) bool {
+	return queue.DiscardReserved(tx, list, tickets)
+}
+
 // ClaimProbe returns a read-only check of whether an XREADGROUP with CLAIM would claim
 // an entry, or nil for any other command.
 func ClaimProbe(spec *Spec, args []string) func(*store.Tx) bool {

@@ -37,6 +37,7 @@ var hiddenKinds = []hiddenKind{
 	{prefix: AbsencesPrefix, owner: ownedByKey, traits: countsAsData, since: FeatureV7},
 	{prefix: AbsenceIndex, owner: ownedByGroup, traits: countsAsData}, // and the indexes that begin with it
 	{prefix: hiddenkey.FailureIndex, owner: ownedByGroup, traits: countsAsData},
+	{prefix: permitsPrefix, owner: ownedByKey, since: FeatureV9},
 }
 
 // hiddenKind describes the keys of a Reserved database that begin with a prefix.

@@ -12,6 +12,7 @@ import (
 
 // DeleteKey deletes a key and reports whether it was there.
 func DeleteKey(tx *store.Tx, key string) bool {
+	tx.RevokeReturns(key)
 	if !tx.Delete(key) {
 		return false
 	}

@@ -2,8 +2,8 @@
 // are kept for them. Package frontend/block has the node's side, and follows one BLPOP through both.
 //
 // Start with requests.go, which has the log commands and their replies, and handlers.go. The records are in
-// waiter.go and queue.go, and serving is in serve.go, escrow.go and undo.go. See once.go for ONCE, move.go
-// for slot moves, and serve_v1.go for feature version 1.
+// waiter.go and queue.go, and serving is in serve.go, escrow.go and undo.go. See undo_state.go for keys that are
+// removed meanwhile, once.go for ONCE, move.go for slot moves, and serve_v1.go for feature version 1.
 //
 // Commands that cannot get the same data, such as BLPOP and BZPOPMIN, wait in different queues of a key: their
 // classes. So if the first client of a queue gets nothing, neither would the others.

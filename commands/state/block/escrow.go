@@ -1,6 +1,7 @@
 package block
 
 import (
+	"cmp"
 	"slices"
 
 	"coordd/commands"
@@ -63,8 +64,12 @@ func (s *serving) runWaiter(w *waiter) bool {
 	if u.kind == undoReserve {
 		commands.RenewReserved(tx, args, u.data, escrowLease)
 	}
-	tx.Reserved().Set(undoPrefix+w.place, u.encode())
 	e := &escrow{place: w.place, sequence: encodeUint(tx.NextToken()), index: tx.Index(), confirmed: w.place == s.self}
+	if tx.FeatureVersion() >= store.FeatureV9 {
+		u.takePermits(tx, e.sequence)
+		u.noteLeases(tx)
+	}
+	putUndo(tx, w.place, u)
 	for _, key := range u.keys {
 		e.queues = append(e.queues, Queue{w.db, key, qs[0].Class})
 	}
@@ -111,8 +116,8 @@ func (s *serving) releaseConfirmed(q Queue) {
 func (s *serving) release(e *escrow) {
 	w := s.waiting(e.place)
 	if args := commands.DecodeRequest(w.args).Leased; s.table.Lookup(args[0]).Name == "reserve" {
-		if tx, text := findUndo(s.root, e.place); tx != nil {
-			commands.RenewReserved(tx, args, parseUndo(text).data, 0)
+		if tx, u := findUndo(s.root, e.place); u != nil {
+			commands.RenewReserved(cmp.Or(tx, s.root.On(w.db)), args, u.data, 0)
 		}
 	}
 	wire := s.escrows.remove(e)
@@ -137,10 +142,10 @@ func (s *serving) revoke(places []string) {
 	}
 	for _, e := range s.escrows.withDependents(roots) {
 		w := s.waiting(e.place)
-		tx, text := findUndo(s.root, e.place)
+		tx, u := findUndo(s.root, e.place)
 		// After SWAPDB, a waiter that stays would not find the element again.
-		revertible := tx != nil && (departing[e.place] || tx.DB() == w.db)
-		if revertible && s.revert(tx, e.place, parseUndo(text)) {
+		revertible := u != nil && (departing[e.place] || tx != nil && tx.DB() == w.db)
+		if revertible && s.revert(tx, e.place, u) {
 			s.escrows.remove(e)
 			s.schedule(e.queues...)
 			for _, q := range QueuesOf(s.table, w.db, w.args) {
@@ -156,27 +161,33 @@ func (s *serving) revoke(places []string) {
 // takeBack reverts the command of a client that left while its reply was on the way to
 // its node.
 func (s *serving) takeBack(id ID, place string) {
-	tx, text := findUndo(s.root, place)
-	if tx == nil {
+	tx, u := findUndo(s.root, place)
+	if u == nil {
 		return
 	}
-	tx.Reserved().Delete(undoPrefix + place) // a repeated unwait must have the same outcome
-	if s.revert(tx, place, parseUndo(text)) {
+	if s.revert(tx, place, u) {
 		s.drop(id, place)
+	} else {
+		dropUndo(s.root, place) // a repeated unwait must have the same outcome
 	}
 }
 
-// revert applies an undo and, if that succeeds, deletes it.
+// revert applies an undo and, if that succeeds, deletes it. tx is nil if one of its keys was removed.
 func (s *serving) revert(tx *store.Tx, place string, u *undo) bool {
+	if tx == nil {
+		return u.kind == undoReserve && s.discardItems(place, u)
+	}
 	if deferUndo(tx, u) {
-		tx.Reserved().Delete(undoPrefix + place)
+		deleteUndo(tx, place, u)
 		return true
 	}
+	u.dropEndedMembers(tx)
 	recreates := tx.Type(u.keys[0]) == store.NoneType
 	if !u.apply(tx) {
 		return false
 	}
-	tx.Reserved().Delete(undoPrefix + place)
+	deleteUndo(tx, place, u)
+	u.endPermits(tx)
 	for _, key := range u.keys {
 		s.schedule(s.at(tx.DB(), key)...)
 	}
@@ -191,8 +202,25 @@ func (s *serving) revert(tx *store.Tx, place string, u *undo) bool {
 	return true
 }
 
-// restoreDeadlines gives recreated keys their TTLs back. It runs after the waiters,
-// which are entitled to an element even if its key would have expired by now.
+// discardItems reverts a RESERVE whose list was removed. Its items would otherwise return at their timeout.
+func (s *serving) discardItems(place string, u *undo) (reverted bool) {
+	if deferUndo(s.root.On(0), u) {
+		deleteUndo(s.root, place, u)
+		return true
+	}
+	for tx := range withHiddenState(s.root) {
+		reverted = commands.DiscardReserved(tx, u.keys[0], u.data) || reverted
+	}
+	s.root.Done()
+	if reverted {
+		deleteUndo(s.root, place, u)
+		u.endPermits(s.root)
+	}
+	return reverted
+}
+
+// restoreDeadlines gives recreated keys their TTLs back. It runs after the waiters, which
+// before feature version 9 get an element even if its key would have expired by now.
 func (s *serving) restoreDeadlines() {
 	for _, ref := range s.recreated {
 		s.root.On(ref.DB).SetDeadline(ref.Key, s.deadlines[ref])

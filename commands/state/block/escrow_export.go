@@ -40,18 +40,20 @@ func RevertEscrows(view, scratch *store.Tx) (changed map[string]bool, failed []s
 // undeliveredUndos returns the undos of a database's escrows, newest first.
 func undeliveredUndos(view *store.Tx) (undos []*undo) {
 	var escrowed []*escrow
-	view.Reserved().Each(func(key string, _ store.Type) bool {
+	collect := func(key string, _ store.Type) bool {
 		if place, ok := strings.CutPrefix(key, undoPrefix); ok {
 			if e := (escrows{view.On(store.Waiting)}).get(place); e != nil {
 				escrowed = append(escrowed, e)
 			}
 		}
 		return true
-	})
+	}
+	view.Reserved().Each(collect)
+	view.On(store.Waiting).Each(collect)
 	slices.SortFunc(escrowed, func(a, b *escrow) int { return strings.Compare(b.sequence, a.sequence) })
 	for _, e := range escrowed {
-		text, _, _ := view.Reserved().Get(undoPrefix + e.place)
-		if u := parseUndo(text); u.kind != undoReserve {
+		if tx, u := findUndo(view, e.place); tx != nil && tx.DB() == view.DB() && u.kind != undoReserve {
+			u.dropEndedMembers(view)
 			undos = append(undos, u)
 		}
 	}

@@ -27,8 +27,7 @@ type escrow struct {
 //	h<db><class>0<key>    sorted set of sequence, place: the escrows of a queue
 //	b<place>              its undo, kept until the node has handed the reply over
 //
-// The undo is in the companion database (store.Tx.Reserved), so that FLUSHDB discards
-// it and SWAPDB moves it. The others are in store.Waiting.
+// They are in store.Waiting, except for an undo from before feature version 9 (undo_state.go).
 const (
 	escrowPrefix      = "e"
 	escrowReplyPrefix = "u"
@@ -135,22 +134,4 @@ func (es escrows) withDependents(roots []*escrow) []*escrow {
 	}
 	slices.SortFunc(all, func(a, b *escrow) int { return strings.Compare(b.sequence, a.sequence) })
 	return all
-}
-
-// findUndo returns the database that has a waiter's undo, or nil.
-func findUndo(root *store.Tx, place string) (tx *store.Tx, text string) {
-	for db := range store.Databases {
-		if companion := root.On(db).Reserved(); companion.Len() > 0 {
-			if text, ok, _ := companion.Get(undoPrefix + place); ok {
-				return root.On(db), text
-			}
-		}
-	}
-	return nil, ""
-}
-
-func dropUndo(root *store.Tx, place string) {
-	if tx, _ := findUndo(root, place); tx != nil {
-		tx.Reserved().Delete(undoPrefix + place)
-	}
 }

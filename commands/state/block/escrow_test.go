@@ -132,9 +132,13 @@ var escrowCases = map[string][][2]string{
 		{"RPUSH k x", "a gets -WRONGTYPE Operation against a key holding the wrong kind of value; ask b"},
 		{"c wait BLMPOP 0 1 k UP COUNT 1", "c -ERR syntax error"},
 	},
-	"an expired element reaches waiters only": {
+	"an expired element does not return": {
 		{"a wait BLPOP k 0|b wait BLPOP k 0|RPUSH l x|PEXPIRE l 50|RENAME l k", "a waits; b waits; ask a"},
-		{"+99|a unwait|b unwait|?EXISTS k", "ask b; a *1 nil; b *1 nil; [0]"},
+		{"+99|a unwait|b unwait|?EXISTS k", "a gets *2 $1 k $1 x; a *1 $18 *2 $1 k $1 x; b *1 nil; [0]"},
+	},
+	"a later waiter gets what was pushed after DEL": {
+		{"a wait BLPOP k 0|b wait BLPOP k 0|RPUSH k x|DEL k|RPUSH k y", "a waits; b waits; ask a; ask b"},
+		{"coordd.forget n1 2|?LRANGE k 0 -1", "a gets *2 $1 k $1 x; [y]"},
 	},
 	"deadlines return": {
 		{"a wait BZPOPMIN k 0|ZADD l 1 m|PEXPIREMEMBER l m 50|PEXPIRE l 500|RENAME l k", "a waits; ask a"},
@@ -176,6 +180,17 @@ func TestEscrow(t *testing.T) {
 	for name, steps := range escrowCases {
 		t.Run(name, func(t *testing.T) { newScript(t).play(steps) })
 	}
+}
+
+// An undo from before the raise has no permit.
+func TestEscrowAcrossTheRaiseToVersion9(t *testing.T) {
+	s := newScript(t)
+	s.engine.SetFeatureVersion(store.FeatureV8)
+	s.run("a wait BLPOP k 0", "b wait BLPOP k 0", "RPUSH k x")
+	s.engine.SetFeatureVersion(store.FeatureV9)
+	s.run("RPUSH k y", "coordd.forget n1 2")
+	s.expect("[x y]", "?LRANGE k 0 -1")
+	s.checkEmpty()
 }
 
 func TestEscrowEventsAndVersions(t *testing.T) {

@@ -14,13 +14,22 @@ import (
 const (
 	scheduleStep = "look" // key
 	undoStep     = "undo" // record
+
+	endPermitStep = "end-permit" // record of the key and the permit
 )
 
 func (h *Handlers) afterHold(tx *store.Tx, args []string) resp.Reply {
 	s := newServing(h.table(), tx)
-	if args[1] == undoStep {
-		s.revert(tx, "", parseUndo(args[2]))
-	} else {
+	switch args[1] {
+	case undoStep:
+		db, u := resolveUndo(tx, args[2])
+		if !s.revert(db, "", u) {
+			u.endPermits(tx)
+		}
+	case endPermitStep:
+		f := parseRecord(args[2])
+		endPermit(tx, f[0], f[1])
+	default:
 		s.schedule(s.at(tx.DB(), args[2])...)
 	}
 	s.run()

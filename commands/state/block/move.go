@@ -118,6 +118,7 @@ func (h *Handlers) releaseSlots(tx *store.Tx, moving *slots.Set) {
 		} else if r.waiter != nil {
 			s.leave(r.waiter)
 		}
+		s.places.tx.Delete(undoPrefix + r.place) // so that its permits stay, and move with their keys
 		s.drop(r.id, r.place)
 		outbox = append(outbox, r.encode())
 	}
@@ -155,18 +156,20 @@ func (s *serving) displaceSeparated(all []*record, moving *slots.Set) bool {
 // loadUndo adds its undo to a record. If the move separates the two, it drops the undo,
 // which makes a delivery final.
 func (s *serving) loadUndo(r *record, moving *slots.Set) {
-	tx, text := findUndo(s.root, r.place)
-	if tx == nil {
+	tx, u := findUndo(s.root, r.place)
+	if u == nil {
 		return
 	}
 	separated := func(key string) bool { return moving.Has(ring.SlotOf(key)) != moving.Has(r.slot) }
-	u := parseUndo(text)
 	if slices.ContainsFunc(u.keys, separated) {
 		dropUndo(s.root, r.place)
 		return
 	}
-	u.convertExpiries(tx.WallTime) // the other clocks differ between groups
-	r.undoDB, r.undo = tx.DB(), u.encode()
+	u.convertExpiries(s.root.WallTime) // the other clocks differ between groups
+	r.undo = u.encode()
+	if tx != nil {
+		r.undoDB = tx.DB()
+	}
 }
 
 // importSlots adds the records of an outbox. Places and escrow sequences are unique only
@@ -214,6 +217,6 @@ func (s *serving) importRecord(r *record) {
 	if r.undo != "" {
 		u := parseUndo(r.undo)
 		u.convertExpiries(func(e store.Expiry) int64 { return max(1, e.At-(s.root.WallTime(e)-e.At)) })
-		s.root.On(r.undoDB).Reserved().Set(undoPrefix+r.place, u.encode())
+		putUndo(s.root.On(r.undoDB), r.place, u)
 	}
 }

@@ -17,6 +17,10 @@ type undo struct {
 	keys     []string // that the command changed; the source comes first
 	deadline int64    // of the source, in Unix ms; 0: none
 	data     []string
+
+	// From feature version 9.
+	permit string   // see undo_state.go
+	leases []string // of popped members, if this group had their records
 }
 
 // The kinds of undo and their data. They are part of the snapshot format.
@@ -27,6 +31,8 @@ const (
 	undoReserve = "reserve" // ticket...
 	undoRead    = "read"    // see prepareGroupRead
 
+	permitHead = "permit" // followed by the permit, the leases and an undo of one of those kinds
+
 	leftEnd, rightEnd = "left", "right"
 
 	zPopFields = 5   // per member
@@ -35,13 +41,22 @@ const (
 
 func (u *undo) encode() string {
 	head := []string{u.kind, decimal(uint64(u.deadline)), strconv.Itoa(len(u.keys))}
+	if u.permit != "" {
+		head = append([]string{permitHead, u.permit, strings.Join(u.leases, " ")}, head...)
+	}
 	return encodeRecord(slices.Concat(head, u.keys, u.data))
 }
 
 func parseUndo(text string) *undo {
-	f := parseRecord(text)
+	f, u := parseRecord(text), &undo{}
+	if f[0] == permitHead {
+		u.permit, u.leases = f[1], strings.Fields(f[2])
+		f = f[3:]
+	}
 	data := 3 + parseDecimal(f[2])
-	return &undo{kind: f[0], deadline: int64(parseDecimal(f[1])), keys: f[3:data], data: f[data:]}
+	u.kind, u.deadline = f[0], int64(parseDecimal(f[1]))
+	u.keys, u.data = f[3:data], f[data:]
+	return u
 }
 
 // prepareUndo notes the state that a command is about to change. Its options need not
@@ -128,6 +143,37 @@ func peekMembers(tx *store.Tx, key string, highest bool, count uint64) (data []s
 			tx.Attachments().LeaseOf(store.Attachment{Kind: store.AttachedMember, DB: tx.DB(), Key: key, Name: member}))
 	}
 	return data
+}
+
+// noteLeases records which leases of popped members are this group's own.
+func (u *undo) noteLeases(tx *store.Tx) {
+	if u.kind != undoZPop {
+		return
+	}
+	for f := range slices.Chunk(u.data, zPopFields) {
+		if lease := f[4]; lease != "" && hasLease(tx, lease) {
+			u.leases = append(u.leases, lease)
+		}
+	}
+	slices.Sort(u.leases)
+	u.leases = slices.Compact(u.leases)
+}
+
+func hasLease(tx *store.Tx, id string) bool { return tx.On(store.Leases).Type(id) != store.NoneType }
+
+// dropEndedMembers forgets the popped members whose lease this group has ended.
+func (u *undo) dropEndedMembers(tx *store.Tx) {
+	if len(u.leases) == 0 {
+		return
+	}
+	var kept []string
+	for f := range slices.Chunk(u.data, zPopFields) {
+		_, wasOwn := slices.BinarySearch(u.leases, f[4])
+		if ended := wasOwn && tx.Serves(f[4]) && !hasLease(tx, f[4]); !ended {
+			kept = append(kept, f...)
+		}
+	}
+	u.data = kept
 }
 
 // convertExpiries replaces the times at which popped members expire.
@@ -218,7 +264,7 @@ func restoreMembers(tx *store.Tx, key string, data []string) bool {
 		if at := int64(parseDecimal(f[3])); at != 0 {
 			z.SetMemberExpiry(f[0], store.Expiry{Clock: store.Clock(parseDecimal(f[2])), At: at})
 		}
-		if f[4] != "" { // if the lease has ended meanwhile, the group's leader finds out
+		if f[4] != "" { // if another group has ended the lease meanwhile, the group's leader finds out
 			tx.Attachments().Set(store.Attachment{Kind: store.AttachedMember, DB: tx.DB(), Key: key, Name: f[0]}, f[4])
 		}
 	}

@@ -165,7 +165,7 @@ func (r *hiddenRig) checkCopies() {
 		before := r.state(s, 0).elements
 		script := []string{"EVAL", callAll, "2", s.key, awayKey, strconv.Itoa(len(s.change))}
 		r.run(append(script, r.resolve(s.change)...)...)
-		followsKey := !s.is("group") || s.is("carried")
+		followsKey := !s.is("group") || s.is("carried") && !s.is("version-6") // no command changes an old undo
 		if after := r.state(s, 0).elements; (after != before) != followsKey {
 			r.Errorf("%q: %d elements before the script, and %d after it", s.prefix, before, after)
 		}

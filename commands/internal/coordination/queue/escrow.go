@@ -44,3 +44,14 @@ func Unreserve(tx *store.Tx, list string, tickets []string) (returned bool) {
 	}
 	return returned
 }
+
+// DiscardReserved drops the items of a RESERVE whose reply was never sent, and reports whether there were any.
+func DiscardReserved(tx *store.Tx, list string, tickets []string) (dropped bool) {
+	for _, ticket := range tickets {
+		if items, _, ok := reservedItem(tx, list, ticket); ok {
+			items.Remove(ticket)
+			dropped = true
+		}
+	}
+	return dropped
+}

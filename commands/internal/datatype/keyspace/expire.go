@@ -36,6 +36,9 @@ func setDeadline(tx *store.Tx, args []string, base, unit int64) resp.Reply {
 	}
 	key := args[1]
 	old, exists := tx.Deadline(key)
+	if !exists && o.allow(0, at) {
+		tx.LimitReturns(key, at)
+	}
 	if !exists || !o.allow(old, at) {
 		return resp.Int(0)
 	}

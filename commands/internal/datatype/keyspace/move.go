@@ -18,6 +18,7 @@ func rename(tx *store.Tx, args []string) resp.Reply {
 		return errs.OOM
 	}
 	if from != to {
+		tx.RevokeReturns(to)
 		renameKey(tx, from, to)
 	}
 	return resp.OK
@@ -116,6 +117,9 @@ func copyTo(tx, dst *store.Tx, from, to string, replace bool) resp.Reply {
 	}
 	if refusal := refuseMove(t, over); refusal.IsError() {
 		return refusal
+	}
+	if replace {
+		dst.RevokeReturns(to)
 	}
 	tx.CopyTo(dst, from, to)
 	if user, restricted := tx.Caller().(core.Judge); restricted && tx.FeatureVersion() >= store.FeatureV5 {

@@ -85,6 +85,9 @@ func restore(tx *store.Tx, args []string) resp.Reply {
 	if err != nil || !v.Valid() {
 		return errs.DumpFormat
 	}
+	if o.replace {
+		tx.RevokeReturns(key)
+	}
 	deleted := tx.Delete(key)
 	if at != 0 && !o.absolute {
 		at += min(tx.Now(), math.MaxInt64-at)

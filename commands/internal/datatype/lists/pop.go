@@ -112,6 +112,9 @@ func ltrim(tx *store.Tx, args []string) resp.Reply {
 	if err != nil {
 		return errs.FromStore(err)
 	}
+	if trimsAll(start, stop, l.Len()) {
+		tx.RevokeReturns(args[1])
+	}
 	if l != nil {
 		l, _ = tx.MakeList(args[1]) // it is a list
 		l.Trim(handler.ClampRange(start, stop, l.Len()))
@@ -119,6 +122,15 @@ func ltrim(tx *store.Tx, args []string) resp.Reply {
 		core.NotifyIfEmpty(tx, args[1], l.Len())
 	}
 	return resp.OK
+}
+
+// trimsAll reports whether LTRIM empties a list of n elements or, if there are none, any list.
+func trimsAll(start, stop int64, n int) bool {
+	if n == 0 {
+		return start > stop && (start < 0) == (stop < 0)
+	}
+	from, to := handler.ClampRange(start, stop, n)
+	return from == to
 }
 
 var errCountRange = resp.Error("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")

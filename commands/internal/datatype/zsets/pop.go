@@ -66,6 +66,9 @@ func removeSpan(tx *store.Tx, args []string, event string, o zrangeOptions) resp
 		return errs.FromStore(err)
 	}
 	from, to := span(z)
+	if to-from == z.Len() && (z.Len() > 0 || o.spansAll(args[2], args[3])) {
+		tx.RevokeReturns(args[1])
+	}
 	if from == to {
 		return resp.Int(0)
 	}
@@ -78,6 +81,18 @@ func removeSpan(tx *store.Tx, args []string, event string, o zrangeOptions) resp
 	core.Notify(tx, core.ZSetEvents, event, args[1])
 	core.NotifyIfEmpty(tx, args[1], left)
 	return resp.Int(int64(to - from))
+}
+
+// spansAll reports whether a valid range covers every sorted set.
+func (o zrangeOptions) spansAll(first, second string) bool {
+	switch o.kind {
+	case byRank:
+		return first == "0" && second == "-1"
+	case byScore:
+		r, _ := parseScoreRange(first, second)
+		return math.IsInf(r.min, -1) && math.IsInf(r.max, 1)
+	}
+	return first == "-" && second == "+"
 }
 
 // removeRanksV4 has the charges of feature version 4.

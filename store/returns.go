@@ -1,0 +1,74 @@
+package store
+
+import (
+	"strconv"
+
+	"coordd/store/internal/trie"
+)
+
+// A blocking command takes its elements before its client is known to be connected, so they may have to
+// return. A permit says that they still can. It is a field of a hash that belongs to the key, and so
+// outlasts the key's last element, and is moved, copied, flushed and swapped with the key.
+//
+// Whatever removes or replaces the key as a whole revokes its permits. Taking its last element does not.
+// The value of a permit is the deadline (Unix ms) that the key had when it was emptied, or 0.
+
+// permitsPrefix is followed by a client's key.
+const permitsPrefix = "u"
+
+// PermitReturn adds a permit to a key, which need not exist.
+func (tx *Tx) PermitReturn(key, id string) {
+	permits, _ := tx.Reserved().MakeHash(permitsPrefix + key)
+	permits.Put(id, "0")
+}
+
+// ReturnPermit returns the deadline of a permit, which may have passed, or false if the key has no such permit.
+func (tx *Tx) ReturnPermit(key, id string) (deadline int64, ok bool) {
+	text, ok := tx.Reserved().PeekField(permitsPrefix+key, id)
+	deadline, _ = strconv.ParseInt(text, 10, 64)
+	return deadline, ok
+}
+
+// EndReturnPermit removes one permit.
+func (tx *Tx) EndReturnPermit(key, id string) {
+	if _, ok := tx.ReturnPermit(key, id); ok {
+		permits, _ := tx.Reserved().MakeHash(permitsPrefix + key)
+		permits.Remove(id)
+	}
+}
+
+// RevokeReturns removes all permits of a key. The store does so when it removes a key that exists. A command
+// that would have removed an absent one must call it, because a blocking command may have emptied that.
+func (tx *Tx) RevokeReturns(key string) {
+	if tx.hasPermits(key) {
+		defer tx.Account().SetCounting(tx.Account().SetCounting(false))
+		tx.Reserved().Delete(permitsPrefix + key)
+	}
+}
+
+// LimitReturns gives a deadline (Unix ms) to the permits of an empty key, except those whose deadline has passed.
+func (tx *Tx) LimitReturns(key string, deadline int64) {
+	if !tx.hasPermits(key) {
+		return
+	}
+	defer tx.Account().SetCounting(tx.Account().SetCounting(false))
+	permits, _ := tx.Reserved().MakeHash(permitsPrefix + key)
+	var valid []string
+	permits.Each(func(id, text string) bool {
+		if old, _ := strconv.ParseInt(text, 10, 64); old == 0 || old > tx.Now() {
+			valid = append(valid, id)
+		}
+		return true
+	})
+	for _, id := range valid {
+		permits.Put(id, strconv.FormatInt(max(deadline, 1), 10))
+	}
+}
+
+func (tx *Tx) hasPermits(key string) bool {
+	if tx.db.number >= Databases {
+		return false
+	}
+	hidden := tx.Reserved()
+	return trie.Len(&hidden.db.keys) > 0 && hidden.stored(permitsPrefix+key) != nil
+}
