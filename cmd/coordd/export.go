@@ -18,11 +18,12 @@ import (
 const exportHelp = `Write the keys and functions of a running cluster to an RDB file that Redis loads.
 FILE may be - for standard output.
 
-Reserved and delayed items go back into their lists. What Redis cannot hold, such as
-locks, is left out and reported; coordd backup keeps everything.
+Reserved and delayed items go back into their lists. If the cluster has data that Redis
+cannot hold, such as scheduled items, locks or leases, the export fails and lists it.
+--skip-unsupported accepts that loss; coordd backup keeps everything.
 
-The file has the oldest RDB version that holds the data. With --target it also leaves
-out what that server lacks, such as hash field TTLs before Redis 7.4.`
+The file has the oldest RDB version that holds the data. With --target, what that server
+lacks is unsupported too, such as hash field TTLs before Redis 7.4.`
 
 func exportCommand() *cobra.Command {
 	var cluster remote.Options
@@ -31,17 +32,19 @@ func exportCommand() *cobra.Command {
 		Example: "  coordd export --addr 127.0.0.1:7001 --target redis-7.2 dump.rdb", Args: oneRDBFile,
 	}
 	cluster.AddFlags(cmd.Flags())
-	target := cmd.Flags().String("target", "", "the `SERVER` that must load the file: "+strings.Join(rdb.TargetNames(), ", "))
+	var options migrate.ExportOptions
+	cmd.Flags().BoolVar(&options.SkipUnsupported, "skip-unsupported", false, "leave out what Redis cannot hold, such as scheduled items, locks and member TTLs")
+	cmd.Flags().StringVar(&options.Target, "target", "", "the `SERVER` that must load the file: "+strings.Join(rdb.TargetNames(), ", "))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if _, err := rdb.ParseTarget(*target); err != nil {
+		if _, err := rdb.ParseTarget(options.Target); err != nil {
 			return usagef(cmd, "%v", err)
 		}
-		return runExport(cmd, &cluster, *target, args[0])
+		return runExport(cmd, &cluster, options, args[0])
 	}
 	return cmd
 }
 
-func runExport(cmd *cobra.Command, cluster *remote.Options, target, path string) error {
+func runExport(cmd *cobra.Command, cluster *remote.Options, options migrate.ExportOptions, path string) error {
 	conn, err := cluster.Dial(cmd.Context())
 	if err != nil {
 		return err
@@ -52,7 +55,7 @@ func runExport(cmd *cobra.Command, cluster *remote.Options, target, path string)
 	meter := &transferMeter{show: func(done int64) { progress.Update("exporting: %s", remote.Bytes(done)) }}
 	var summary *rdb.Summary
 	write := func(w io.Writer) (err error) {
-		summary, err = migrate.Export(conn, target, io.MultiWriter(w, meter))
+		summary, err = migrate.Export(conn, options, io.MultiWriter(w, meter))
 		return err
 	}
 	out := cmd.OutOrStdout()
@@ -72,6 +75,6 @@ func runExport(cmd *cobra.Command, cluster *remote.Options, target, path string)
 		fmt.Fprintln(out, "not exported:", remote.Printable(omitted.String()))
 	}
 	_, err = fmt.Fprintf(out, "exported %d keys and %d function libraries (%d items returned to their queues)\n%s: %s, RDB version %d, for %s\n",
-		summary.Keys, summary.Functions, summary.Requeued, path, remote.Bytes(meter.done), summary.Version, cmp.Or(target, rdb.LoadedBy(summary.Version)))
+		summary.Keys, summary.Functions, summary.Requeued, path, remote.Bytes(meter.done), summary.Version, cmp.Or(options.Target, rdb.LoadedBy(summary.Version)))
 	return err
 }

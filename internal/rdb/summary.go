@@ -19,6 +19,30 @@ type Summary struct {
 	Omitted   Findings `json:"omitted,omitempty"`
 }
 
+// What an RDB file of Redis does not have either. An export reports them, but they are no Losses.
+const (
+	OmittedUsers   = "ACL users and passwords"
+	OmittedScripts = "scripts cached by SCRIPT LOAD"
+)
+
+// AcceptLossesOption is the option of REPLCONF with which a client accepts the Losses of an export.
+const AcceptLossesOption = "rdb-skip-unsupported"
+
+// Losses returns an error that lists the data which the file lacks or has changed, or nil if there is none.
+func (s *Summary) Losses() error {
+	var lost []string
+	for _, f := range s.Omitted {
+		if f.Reason != OmittedUsers && f.Reason != OmittedScripts {
+			lost = append(lost, f.String())
+		}
+	}
+	if lost == nil {
+		return nil
+	}
+	return fmt.Errorf("an RDB file would lose data; use coordd backup, which keeps everything, "+
+		"or accept the loss with coordd export --skip-unsupported. It cannot hold: %s", strings.Join(lost, "; "))
+}
+
 // Merge adds the summary of a part of the file.
 func (s *Summary) Merge(part Summary) {
 	s.Version = max(s.Version, part.Version)

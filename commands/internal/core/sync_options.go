@@ -4,5 +4,6 @@ package core
 type SyncOptions struct {
 	Replica       bool // it introduced itself as a replica, so SYNC is refused
 	FunctionsOnly bool
+	AcceptsLosses bool   // the file may lack what Redis cannot hold
 	Target        string // the server that the RDB file is for
 }

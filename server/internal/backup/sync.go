@@ -34,6 +34,11 @@ func replconf(c *commands.Client, args []string) resp.Reply {
 				return resp.Error(fmt.Sprintf("ERR Unsupported rdb-filter-only option: %.100s", value))
 			}
 			c.Change(func(s *commands.ClientState) { s.Sync.FunctionsOnly = true })
+		case rdb.AcceptLossesOption:
+			if value != "0" && value != "1" {
+				return resputil.ErrSyntax
+			}
+			c.Change(func(s *commands.ClientState) { s.Sync.AcceptsLosses = value == "1" })
 		case "rdb-target":
 			if _, err := rdb.ParseTarget(value); err != nil {
 				return resp.Error("ERR " + err.Error())
@@ -71,6 +76,10 @@ func (s *Service) sendRDB(c *commands.Client, args []string) resp.Reply {
 	if err != nil {
 		s.Log.Info("RDB export interrupted", "client", c.Addr(), "error", err)
 		return resp.Error("ERR " + err.Error())
+	}
+	if losses := summary.Losses(); losses != nil && !options.AcceptsLosses {
+		s.Log.Warn("RDB export refused", "client", c.Addr(), "error", losses)
+		return resp.Error("ERR " + losses.Error())
 	}
 	if _, err = fmt.Fprintf(client, "$%d\r\n", sizer.size); err == nil {
 		_, err = source.Write(s.paced(client), summary.Version)

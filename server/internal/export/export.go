@@ -40,7 +40,7 @@ func (s *Source) Write(w io.Writer, version int) (*rdb.Summary, error) {
 	}
 	if !s.FunctionsOnly {
 		for _, name := range s.Users {
-			total.Omitted.Add("ACL users and passwords", rdb.KeyLabel(0, name))
+			total.Omitted.Add(rdb.OmittedUsers, rdb.KeyLabel(0, name))
 		}
 	}
 	text, err := json.Marshal(total)
@@ -79,7 +79,7 @@ func (p Part) Write(w io.Writer, group *store.Frozen) (rdb.Summary, error) {
 			e.Omitted.Add("fence records", "")
 		}
 		for range scripts {
-			e.Omitted.Add("scripts cached by SCRIPT LOAD", "")
+			e.Omitted.Add(rdb.OmittedScripts, "")
 		}
 	}
 	e.Version = e.file.Version()

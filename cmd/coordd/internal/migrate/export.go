@@ -13,10 +13,16 @@ import (
 	"coordd/resp"
 )
 
+// ExportOptions are the choices of an export.
+type ExportOptions struct {
+	Target          string // a name that rdb.ParseTarget accepts
+	SkipUnsupported bool   // leave out or change what the target cannot hold
+}
+
 // Export copies the cluster's data to out as an RDB file, which it verifies on the way.
-// target is a name that rdb.ParseTarget accepts. The connection cannot be used afterwards.
-func Export(conn *remote.Conn, target string, out io.Writer) (*rdb.Summary, error) {
-	body, err := requestRDB(conn, target)
+// The connection cannot be used afterwards.
+func Export(conn *remote.Conn, options ExportOptions, out io.Writer) (*rdb.Summary, error) {
+	body, err := requestRDB(conn, options)
 	if err != nil {
 		return nil, err
 	}
@@ -31,12 +37,19 @@ func Export(conn *remote.Conn, target string, out io.Writer) (*rdb.Summary, erro
 	if err != io.EOF {
 		return nil, fmt.Errorf("export from %s: %w", conn.Addr, err)
 	}
+	if losses := summary.Losses(); losses != nil && !options.SkipUnsupported { // a node of release 0.8.0 does not refuse
+		return nil, losses
+	}
 	return summary, nil
 }
 
-func requestRDB(conn *remote.Conn, target string) (io.Reader, error) {
-	if _, err := conn.Call("REPLCONF", "rdb-only", "1", "rdb-target", target); err != nil {
+func requestRDB(conn *remote.Conn, options ExportOptions) (io.Reader, error) {
+	if _, err := conn.Call("REPLCONF", "rdb-only", "1", "rdb-target", options.Target); err != nil {
 		return nil, err
+	}
+	if options.SkipUnsupported {
+		// A node of release 0.8.0 neither knows the option nor needs it. Any other failure shows in SYNC.
+		_, _ = conn.Call("REPLCONF", rdb.AcceptLossesOption, "1")
 	}
 	err := conn.Send("SYNC")
 	if err == nil {

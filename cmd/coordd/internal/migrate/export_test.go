@@ -49,6 +49,46 @@ func TestExportReturnsItemsAndReportsLosses(t *testing.T) {
 	cluster.expect("LLEN jobs", "1")
 }
 
+func TestExportRefusesEachLossUntilAccepted(t *testing.T) {
+	cluster := connect(t, servertest.Start(t, servertest.Ephemeral(), servertest.WithSetting("groups", "3")).Addr())
+	export := func(options ExportOptions) (size int, err error) {
+		var file strings.Builder
+		_, err = Export(must(cluster.Dial(t.Context())), options, &file)
+		return file.Len(), err
+	}
+	cluster.run("ACL SETUSER alice", "SCRIPT LOAD return")
+	for _, c := range []struct{ loss, target, commands string }{
+		{"scheduled items", "", "SCHEDULE q a DELAY 600000"},
+		{"leases", "", "LEASE DO " + cluster.run("LEASE GRANT 600000") + " SET k v"},
+		{"member TTLs", "", "SADD p a;EXPIREMEMBER p a 600"},
+		{"DOWN marks", "", "SADD p a;PICKMARK p a DOWN"},
+		{"drains", "", "SADD p a;POOLDRAIN p a"},
+		{"another type", "", "LPUSH q a;RESERVE q me PX 600000;SET q v"},
+		{"active times", "", "XADD s 1 f v;XGROUP CREATE s g 0;XGROUP CREATECONSUMER s g idle"},
+		{"field TTLs", "redis-7.2", "HSET h f v;HEXPIRE h 600 FIELDS 1 f"},
+		{"locks", "", "LOCK l me 600000"},
+	} {
+		cluster.run("FLUSHALL", "LPUSH jobs a b", "RESERVE jobs me PX 600000")
+		if _, err := export(ExportOptions{Target: c.target}); err != nil {
+			t.Fatalf("before %s: %v", c.commands, err)
+		}
+		cluster.run(strings.Split(c.commands, ";")...)
+		size, err := export(ExportOptions{Target: c.target})
+		expectText(t, err, c.loss, "coordd backup", "--skip-unsupported")
+		if size > 0 {
+			t.Errorf("%s: the node sent %d bytes", c.commands, size)
+		}
+		if _, err := export(ExportOptions{Target: c.target, SkipUnsupported: true}); err != nil {
+			t.Errorf("%s: %v", c.commands, err)
+		}
+	}
+	out, err := exec.Command(onPath(t, "redis-cli"), "-u", "redis://"+cluster.Addr, "--rdb", filepath.Join(t.TempDir(), "out.rdb")).CombinedOutput()
+	expectText(t, string(out), "coordd backup")
+	if err == nil {
+		t.Error("redis-cli succeeds")
+	}
+}
+
 func TestRedisCLIDownloadsRDB(t *testing.T) {
 	redis, cluster := startRedis(t, ""), startCoordd(t, "")
 	must(cluster.conn.Call("FUNCTION", "LOAD", library(7)))
@@ -68,7 +108,7 @@ func TestSyncRefusals(t *testing.T) {
 	cluster := connect(t, servertest.Start(t).Addr())
 	for _, rules := range []string{"+@all ~app:*", "+@all -@admin ~*", "+@all -sync ~*"} {
 		cluster.run("ACL SETUSER u reset on >pw " + rules)
-		_, err := Export(connect(t, "redis://u:pw@"+cluster.Addr).conn, "", io.Discard)
+		_, err := Export(connect(t, "redis://u:pw@"+cluster.Addr).conn, ExportOptions{}, io.Discard)
 		expectText(t, err, "NOPERM")
 	}
 	log := filepath.Join(t.TempDir(), "redis.log")

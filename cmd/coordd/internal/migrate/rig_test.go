@@ -76,7 +76,7 @@ func (p *peer) importFile(file []byte, opts Options) (*Report, error) {
 
 func (p *peer) export(target string) ([]byte, *rdb.Summary) {
 	var file bytes.Buffer
-	summary := must(Export(must(p.Dial(p.t.Context())), target, &file))
+	summary := must(Export(must(p.Dial(p.t.Context())), ExportOptions{Target: target, SkipUnsupported: true}, &file))
 	return file.Bytes(), summary
 }
 
