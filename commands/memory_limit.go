@@ -59,10 +59,22 @@ const FullName = logcmd.Full
 
 // Grows reports whether a command, or the command inside FENCE or LEASE DO, is DenyOOM.
 func (t *Table) Grows(spec *Spec, args []string) bool {
-	if spec.Is(trait.Fence | trait.LeaseDo) {
-		spec = t.ResolveFenced(spec, DecodeRequest(args).Inner)
-	}
+	spec = t.unwrapped(spec, args)
 	return spec != nil && spec.Flags&DenyOOM != 0 // the wrapper reports an unknown command
+}
+
+// OnlyMoves reports whether a command that Grows only moves an element to another key. From feature version 9,
+// a full node accepts it, and its handler refuses a new key once the headroom is used up.
+func (t *Table) OnlyMoves(spec *Spec, args []string) bool {
+	spec = t.unwrapped(spec, args)
+	return spec != nil && spec.Is(trait.OnlyMoves)
+}
+
+func (t *Table) unwrapped(spec *Spec, args []string) *Spec {
+	if spec.Is(trait.Fence | trait.LeaseDo) {
+		return t.ResolveFenced(spec, DecodeRequest(args).Inner)
+	}
+	return spec
 }
 
 // Overgrown reports whether a command must be refused because its entry has reached

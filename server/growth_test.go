@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -43,4 +44,63 @@ func TestDeliveriesOnAFullNode(t *testing.T) {
 			testwait.Until(t, "deliveries", func() bool { return !refused(read + "BLOCK 1 STREAMS s >") })
 		})
 	}
+}
+
+func TestMovesOnAFullNode(t *testing.T) {
+	t.Parallel()
+	c := startPlaced(t, 1, [][]int{nil, nil})
+	testwait.Until(t, "feature version 9", func() bool { return c.raft(0).FeatureVersion() >= store.FeatureV9 })
+	db, from := c.client(0), keyIn(1, 2, "from")
+	const call = "EVAL return(redis.call(unpack(ARGV))) 0 "
+	// moveInAllWays returns the error of every move, alone, in a script and in a transaction.
+	moveInAllWays := func(to string) map[string]error {
+		replies := map[string]error{}
+		for _, move := range []string{"RPOPLPUSH %s %s", "BRPOPLPUSH %s %s 0", "LMOVE %s %s LEFT RIGHT", "BLMOVE %s %s LEFT RIGHT 0"} {
+			line := fmt.Sprintf(move, from, to)
+			replies[line], replies[call+line] = runLine(db, line).Err(), runLine(db, call+line).Err()
+			play(t, "MULTI -> OK\nDEL absent -> QUEUED\n"+line+" -> QUEUED", db)
+			results, err := runLine(db, "EXEC").Slice()
+			if err == nil { // go-redis takes an OOM error in the array for that of EXEC
+				err, _ = results[1].(error)
+			}
+			replies["MULTI "+line] = err
+		}
+		return replies
+	}
+	isOOM := func(err error) bool { return redis.HasErrorPrefix(err, "OOM") }
+	expectMoves := func(name string, refused bool) {
+		t.Helper()
+		for group := 1; group <= 2; group++ {
+			for line, err := range moveInAllWays(keyIn(group, 2, name)) {
+				if isOOM(err) != refused || err != nil && !refused {
+					t.Errorf("%s: %v", line, err)
+				}
+			}
+		}
+	}
+	must(t, runLine(db, "RPUSH "+from+strings.Repeat(" job", 200)).Err())
+	must(t, runLine(db, "SADD "+keyIn(1, 2, "set")+" m").Err())
+	must(t, runLine(db, "CONFIG SET maxmemory 1").Err())
+	testwait.Until(t, "a full node", func() bool { return isOOM(runLine(db, "LPUSHX absent v").Err()) })
+	expectMoves("to", false)
+	play(t, "LPUSH q job -> OOM\n"+call+"LPUSH q job -> OOM\nMULTI -> OK\nLPUSH q job -> OOM\nEXEC -> EXECABORT", db)
+
+	// Moves to new keys end with the headroom.
+	long, moved := strings.Repeat("k", 100_000), 0
+	testwait.Until(t, "the end of the headroom", func() bool {
+		moved++
+		return isOOM(runLine(db, fmt.Sprint("RPOPLPUSH ", from, " ", keyIn(1, 2, long), moved)).Err())
+	})
+	expectMoves("new", true)
+	expectMoves("to", false)
+	play(t, strings.NewReplacer("FROM", from, "SET", keyIn(1, 2, "set"), "NEW", keyIn(2, 2, "new")).Replace(`
+		SMOVE SET NEW m -> OOM
+		EVAL redis.call('DEL',KEYS[1])redis.call('RPOPLPUSH',KEYS[2],KEYS[1]) 2 SET FROM -> OOM
+		SCARD SET -> 1
+		BLMOVE absent NEW LEFT LEFT 0.01 -> redis: nil`), db)
+
+	for i := range moved {
+		must(t, runLine(db, fmt.Sprint("DEL ", keyIn(1, 2, long), i)).Err())
+	}
+	testwait.Until(t, "headroom", func() bool { return runLine(db, "RPOPLPUSH "+from+" new").Err() == nil })
 }

@@ -12,6 +12,7 @@ import (
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/ring"
+	"coordd/store"
 )
 
 // command is redis.call() and redis.pcall(): the one raises errors, the other
@@ -149,11 +150,12 @@ func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (repl
 	}
 	r.noteUndeclared(spec, args)
 	r.noteReads(spec, args)
+	moves := r.Table().OnlyMoves(spec, args) && r.tx.FeatureVersion() >= store.FeatureV9
 	// A full disk stops the node, so its last reserve also binds scripts that have begun to write.
-	if (r.full || commands.ShortageOf(r.tx)&commands.DiskCritical != 0) && r.Table().Grows(spec, args) {
+	if (r.full || commands.ShortageOf(r.tx)&commands.DiskCritical != 0) && !moves && r.Table().Grows(spec, args) {
 		return commands.FullError(r.tx), ""
 	}
-	if commands.OutOfHeadroom(r.tx) && r.Table().Grows(spec, args) {
+	if commands.OutOfHeadroom(r.tx) && !moves && r.Table().Grows(spec, args) {
 		r.refuse(m, commands.ErrOOM) // which undoes the script
 	}
 	if r.Table().Overgrown(r.tx, spec, args) {
@@ -165,7 +167,11 @@ func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (repl
 	if !m.V2 {
 		return r.meteredV1(m, spec, args), ""
 	}
-	return r.metered(m, spec, args), ""
+	reply = r.metered(m, spec, args)
+	if moves && reply.IsError() && isFullError(reply) {
+		r.refuse(m, reply)
+	}
+	return reply, ""
 }
 
 // maxRefund ends a script even if the store should take what it has added for older data.

@@ -9,11 +9,10 @@ type Set uint64
 // The traits.
 const (
 	// Transactions and connection state.
-	NotQueued       Set = 1 << iota // runs at once between MULTI and EXEC
-	EndsTransaction                 // allowed in a transaction above maxmemory
-	Exec                            // runs the queued commands
-	SelectsDB                       // its argument is the database of later commands
-	Resets                          // ends the transaction and all subscriptions
+	NotQueued Set = 1 << iota // runs at once between MULTI and EXEC
+	Exec                      // runs the queued commands
+	SelectsDB                 // its argument is the database of later commands
+	Resets                    // ends the transaction and all subscriptions
 
 	// Order across connections.
 	Quits // closes the connection, which drops its subscriptions
@@ -68,6 +67,7 @@ const (
 
 	// Memory.
 	Delivers  // may wait, and then add pending entries or a consumer
+	OnlyMoves // DenyOOM as in Redis, but adds at most a key; see Table.OnlyMoves
 	Streaming // keeps the elements that it reads only in a reply builder, or charges for them itself
 
 	NamesZone // may name a time zone, which is resolved before it is logged

@@ -17,7 +17,8 @@ type plan struct {
 	slots *shard.Map
 	home  int // runs the calls without keys
 
-	groupPerSlot bool // overrides slots, for MayRefuse
+	groupPerSlot bool              // overrides slots, for MayRefuse
+	shortage     commands.Shortage // of the whole transaction
 
 	shares  []*share        // in ascending order of their groups
 	claimed map[string]bool // by key: whether an earlier call may write it

@@ -213,6 +213,8 @@ func (p *plan) listMove(c command, from, to string) pendingCall {
 			return crossgroupstate.ConstantMerge(e), true
 		case probed.At(length).IsError():
 			return crossgroupstate.ConstantMerge(probed.At(length)), true
+		case probed.At(length).Int == 0 && p.outOfHeadroom(c):
+			return crossgroupstate.ConstantMerge(commands.ErrOOM), true
 		default:
 			p.call(c.DB, to[:1]+"PUSH", destination, e.Str)
 			p.call(c.DB, from[:1]+"POP", source)
@@ -228,12 +230,20 @@ func (p *plan) setMove(c command) pendingCall {
 		if probed.At(from).Int > 0 && probed.At(to).IsError() {
 			return crossgroupstate.ConstantMerge(probed.At(to)), true
 		}
+		if probed.At(has).Int == 1 && probed.At(to).Int == 0 && p.outOfHeadroom(c) {
+			return crossgroupstate.ConstantMerge(commands.ErrOOM), true
+		}
 		if probed.At(has).Int == 1 {
 			p.call(c.DB, "srem", source, member)
 			p.call(c.DB, "sadd", destination, member)
 		}
 		return crossgroupstate.ConstantMerge(probed.At(has)), true
 	}
+}
+
+// outOfHeadroom reports whether a move must not create its destination. Its parts cannot tell.
+func (p *plan) outOfHeadroom(c command) bool {
+	return (p.shortage|commands.DecodeRequest(c.Args).Shortage)&commands.HeadroomFull != 0
 }
 
 // popFirst runs the command on the first key that exists, or else on the first of all.

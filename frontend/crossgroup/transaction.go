@@ -202,7 +202,7 @@ func (t *transaction) writes(call commands.Call) bool {
 
 // newPlan returns a plan with the watched keys.
 func (t *transaction) newPlan() *plan {
-	p := &plan{table: t.table, slots: t.cfg.Cluster.Map(), home: t.Home, claimed: map[string]bool{}}
+	p := &plan{table: t.table, slots: t.cfg.Cluster.Map(), home: t.Home, shortage: t.meta.Shortage, claimed: map[string]bool{}}
 	for _, w := range t.work.Watched {
 		s := p.hold(w.DB, w.Key)
 		s.Watched = append(s.Watched, w)

@@ -118,10 +118,10 @@ func (a *admission) inTransaction(spec *commands.Spec, _ []string) string {
 	return ""
 }
 
-// withinMemory refuses what may use more memory above maxmemory. That includes queueing any
-// command in a transaction.
+// withinMemory refuses what may use more memory above maxmemory. Unlike Redis it lets a transaction
+// queue other commands, which consumers need to drain the node.
 func (a *admission) withinMemory(spec *commands.Spec, args []string) string {
-	if grows := a.tx.Open && !spec.Is(trait.EndsTransaction) || a.grows(spec, args); !grows || !a.node.Memory.Full(a.growingGroup(spec, args)) {
+	if !a.grows(spec, args) || !a.node.Memory.Full(a.growingGroup(spec, args)) {
 		return ""
 	}
 	if spec.Is(trait.LeaseDo) && !a.tx.Open {
@@ -153,8 +153,8 @@ func (a *admission) withinReserves(spec *commands.Spec, args []string) string {
 
 // grows reports whether a command, or for EXEC its transaction, may add data.
 func (a *admission) grows(spec *commands.Spec, args []string) bool {
-	return a.node.Table.Grows(spec, args) ||
-		spec.Is(trait.Exec) && slices.ContainsFunc(a.tx.Queue, func(q txn.Command) bool { return a.node.Table.Grows(q.Spec, q.Args) })
+	return a.node.addsData(spec, args) ||
+		spec.Is(trait.Exec) && slices.ContainsFunc(a.tx.Queue, func(q txn.Command) bool { return a.node.addsData(q.Spec, q.Args) })
 }
 
 // growingGroup returns the group of a command's first key, or routing.NoGroup.

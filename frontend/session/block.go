@@ -130,8 +130,9 @@ func (b *blocked) write(r *block.Request) block.Outcome {
 	switch short := b.node.Memory.Shortage(b.group()); {
 	case short.RefuseNewState().IsError() && r.Spec.Is(trait.Acquires):
 		return blockOutcome(b.tryDuring(short)) // it either renews a lock or fails
-	case short&commands.HeadroomFull != 0 && r.Spec.Is(trait.Delivers):
-		if o := blockOutcome(b.tryDuring(short)); o.State != block.Empty {
+	case short&commands.HeadroomFull != 0 && r.Spec.Is(trait.Delivers|trait.OnlyMoves):
+		o := blockOutcome(b.tryDuring(short))
+		if nothingToMove := o.State == block.Served && o.Reply.Kind == resp.NullKind; o.State != block.Empty && !nothingToMove {
 			return o
 		}
 	}

@@ -189,11 +189,11 @@ func (c checks) memory() verdict {
 
 // grows reports whether an op may add data. A command with a wrapper is left to apply.
 func (c checks) grows(o *op) bool {
-	if c.node.Table.Grows(o.call.spec, o.call.args) {
+	if c.node.addsData(o.call.spec, o.call.args) {
 		return true
 	}
 	return o.call.spec.Name == commands.ExecName && o.any(func(spec *commands.Spec, args []string) bool {
-		return !spec.Is(trait.Lease) && c.node.Table.Grows(spec, args)
+		return !spec.Is(trait.Lease) && c.node.addsData(spec, args)
 	})
 }
 

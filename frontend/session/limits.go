@@ -4,7 +4,16 @@ import (
 	"math/bits"
 
 	"coordd/commands"
+	"coordd/store"
 )
+
+// addsData reports whether a full node refuses a command.
+func (n *Node) addsData(spec *commands.Spec, args []string) bool {
+	if !n.Table.Grows(spec, args) {
+		return false
+	}
+	return !n.Table.OnlyMoves(spec, args) || n.Replication.FeatureVersion() < store.FeatureV9
+}
 
 // growthRefusal returns the error of a growing write to a group, or "" if it may run.
 func (n *Node) growthRefusal(group int) string {

@@ -21,8 +21,10 @@ func TestShortMemory(t *testing.T) {
 		{"EXPIRE a 100\n PERSIST a", ":1|:1|"},
 		{"SET b", "-ERR wrong number of arguments for 'set' command|"},
 		{"PING", "+PONG|"},
-		// Of transactions no part may even be queued.
-		{"MULTI\n DEL a\n EXEC", "+OK|" + oom + "-EXECABORT Transaction discarded because of previous errors.|"},
+		{"RPOPLPUSH k l", oom}, // at feature version 8, apply would not limit it
+		// Unlike in Redis, a transaction that adds nothing runs.
+		{"MULTI\n DEL a\n EXEC", "+OK|+QUEUED|*1|:1|"},
+		{"MULTI\n DEL a\n SET b 1\n EXEC", "+OK|+QUEUED|" + oom + "-EXECABORT Transaction discarded because of previous errors.|"},
 		{"MULTI\n DISCARD", "+OK|+OK|"},
 		{"MULTI\n EXEC", "+OK|*0|"},
 		// A lease that could not be kept or given back would be worse than full.

@@ -5,6 +5,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/shard"
 )
 
@@ -20,12 +21,24 @@ func (x *executor) withMetadata(logged [][]string, group int, ops []*op) [][]str
 		if x.state.NoTouch || x.runsOthers(o) {
 			args = x.node.Evictor.Annotate(x.router.Cluster.Group(group).Engine(), x.state.DB, x.state.NoTouch, args)
 		}
+		short := short
+		if o.route == acrossGroups {
+			short |= x.headroomOf(o.groups)
+		}
 		if (full || short != 0) && o.writes() {
 			args = commands.Request{Shortage: short, Full: full, Command: args}.Encode()
 		}
 		logged = append(logged, args)
 	}
 	return logged
+}
+
+// headroomOf returns HeadroomFull if one of the groups has used up its headroom.
+func (x *executor) headroomOf(groups commands.GroupSet) (short commands.Shortage) {
+	for ; groups != 0; groups &= groups - 1 {
+		short |= x.node.Memory.Shortage(routing.Lowest(groups))
+	}
+	return short & commands.HeadroomFull
 }
 
 // isFullFor is Memory.Full, but spares ops with a renewal its wait for the local replica.

@@ -71,8 +71,8 @@ var localCommands = commands.Group{Name: "connection", Specs: []commands.Spec{
 	{Name: "proto", Arity: 2, Flags: commands.Fast, Since: "1.0.0", Summary: "Chooses the protocol.", Conn: change(func(s *commands.ClientState, arg string) { s.Proto = resp.Proto(arg[0] - '0') })},
 	{Name: "auth", Arity: 2, Flags: commands.NoAuth | commands.Loading, Since: "1.0.0", Summary: "Lets anybody in.", Conn: change(func(s *commands.ClientState, _ string) { s.Authenticated = true })},
 	{Name: "readonly", Arity: 2, Flags: commands.Fast, Since: "3.0.0", Summary: "Lets reads be stale.", Conn: change(func(s *commands.ClientState, _ string) { s.ReadOnly = true })},
-	{Name: "quit", Arity: 2, Flags: commands.NoAuth, Traits: trait.NotQueued | trait.EndsTransaction, Since: "1.0.0", Summary: "Closes the connection.", Conn: change(func(s *commands.ClientState, _ string) { s.Closing = true })},
-	{Name: "reset", Arity: 1, Traits: trait.NotQueued | trait.EndsTransaction | trait.Resets, Since: "6.2.0", Summary: "Begins anew.", Conn: func(c *commands.Client, _ []string) resp.Reply {
+	{Name: "quit", Arity: 2, Flags: commands.NoAuth, Traits: trait.NotQueued, Since: "1.0.0", Summary: "Closes the connection.", Conn: change(func(s *commands.ClientState, _ string) { s.Closing = true })},
+	{Name: "reset", Arity: 1, Traits: trait.NotQueued | trait.Resets, Since: "6.2.0", Summary: "Begins anew.", Conn: func(c *commands.Client, _ []string) resp.Reply {
 		c.Change(func(s *commands.ClientState) { s.Proto = resp.RESP2 })
 		return resp.Simple("RESET")
 	}},

@@ -12,15 +12,12 @@ import (
 
 // Transactions returns the commands that a session runs itself.
 func Transactions() commands.Group {
-	const (
-		flags = commands.InSession | commands.NoScript | commands.Loading | commands.Stale | commands.Fast
-		ends  = trait.NotQueued | trait.EndsTransaction
-	)
+	const flags = commands.InSession | commands.NoScript | commands.Loading | commands.Stale | commands.Fast
 	keys := commands.Keys{First: 1, Last: -1, Step: 1}
 	return commands.Group{Name: "transactions", Specs: []commands.Spec{
 		{Name: "multi", Arity: 1, Flags: flags, Traits: trait.NotQueued | trait.KeepsCaching, Since: "1.2.0", Summary: "Starts a transaction; commands are queued until EXEC."},
-		{Name: "exec", Arity: 1, Flags: flags &^ commands.Fast, Traits: ends | trait.Exec, Since: "1.2.0", Summary: "Runs the queued commands atomically."},
-		{Name: "discard", Arity: 1, Flags: flags, Traits: ends, Since: "2.0.0", Summary: "Cancels a transaction and drops its queued commands."},
+		{Name: "exec", Arity: 1, Flags: flags &^ commands.Fast, Traits: trait.NotQueued | trait.Exec, Since: "1.2.0", Summary: "Runs the queued commands atomically."},
+		{Name: "discard", Arity: 1, Flags: flags, Traits: trait.NotQueued, Since: "2.0.0", Summary: "Cancels a transaction and drops its queued commands."},
 		{Name: "watch", Arity: -2, Flags: flags, Traits: trait.NotQueued, Keys: keys, KeyMode: "RO", Since: "2.2.0", Syntax: "key [key ...]", Summary: "Makes the next EXEC abort if one of the keys changes first."},
 		{Name: "unwatch", Arity: 1, Flags: flags, Since: "2.2.0", Summary: "Stops watching all keys."},
 	}}

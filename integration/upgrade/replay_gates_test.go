@@ -39,6 +39,11 @@ func gateLogs() []replayLog {
 		{Entries: entriesOf("SADD p a; @view PICKINFO p FULL")},
 		// A script across groups has run at a higher version, and changed the parts of a key that are new in it.
 		{Entries: []logEntry{{Args: []string{"coordd.txn-import", pack(int('k'), 0, "h", patchOfV7Parts, 0), "0"}}}},
+		{Entries: []logEntry{{Args: []string{"coordd.txn-import", pack(int('k'), 0, "h", patchOfV9Parts, 0), "0"}}}},
+		// From feature version 9, nothing returns to a key that was removed.
+		{Entries: entriesOf("coordd.wait n 1 1 BLPOP k 0; RPUSH k a; DEL k; coordd.unwait n 1 1; LLEN k")},
+		// From feature version 9, a move runs on a full node, but creates no key beyond the headroom.
+		{Entries: entriesOf("RPUSH k a b; coordd.full EVAL return(redis.call('rpoplpush','k','l')) 0; coordd.short 8 RPOPLPUSH k m")},
 		// Each half has six entries.
 		{Ahead: store.FeatureV7, Entries: entriesOf(`LPUSH q a b c; RESERVE q w PX 900; NACK q 1; SADD p a b; POOLDRAIN p a; PICK p;
 			RESERVE q w PX 900; RESERVE q w PX 900; DEL q; PICK p; PICK p; PICKINFO p`)},
@@ -57,6 +62,9 @@ func numbers(count int) (arguments string) {
 const patchOfV7Parts = "\x00\x00\x80\x1f" +
 	"\x05\x12\x00\x00\x00\x01\x02rh\x00" + "\x05\x12\x00\x00\x00\x02\x02dh\x00" + "\x05\x12\x00\x00\x00\x03\x02fh\x00" +
 	"\x05\x12\x00\x00\x00\x04\x02oh\x00" + "\x05\x12\x00\x00\x00\x05\x02ah\x00" + "\x00"
+
+// patchOfV9Parts does so with uh.
+const patchOfV9Parts = "\x00\x00\x80\x20" + "\x05\x12\x00\x00\x00\x01\x02uh\x00" + "\x00"
 
 // entriesOf splits commands at semicolons. One that begins with "+N" comes N ms after the previous.
 func entriesOf(commands string) (entries []logEntry) {

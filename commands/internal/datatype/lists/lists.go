@@ -12,7 +12,7 @@ import (
 // Group holds the commands on lists.
 var Group = core.Group{Name: "list", Specs: []core.Spec{
 	{
-		Name: "blmove", Arity: 6, Flags: core.Write | core.DenyOOM | core.Blocking, Traits: trait.CheapWrite | trait.AwaitsData | trait.MovesElement, Keys: core.TwoKeys, Since: "6.2.0", Data: blmove,
+		Name: "blmove", Arity: 6, Flags: core.Write | core.DenyOOM | core.Blocking, Traits: trait.CheapWrite | trait.AwaitsData | trait.MovesElement | trait.OnlyMoves, Keys: core.TwoKeys, Since: "6.2.0", Data: blmove,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyPop), core.KeyAt(2, core.KeyInsert)},
 		Syntax:    "source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout",
 		Summary:   "Moves an element between lists; blocks while the source is empty.",
@@ -34,7 +34,7 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 		Summary: "Pops the tail of the first non-empty list; blocks while all are empty.",
 	},
 	{
-		Name: "brpoplpush", Arity: 4, Flags: core.Write | core.DenyOOM | core.Blocking, Traits: trait.CheapWrite | trait.AwaitsData | trait.MovesElement, Keys: core.TwoKeys, Since: "2.2.0", Data: brpoplpush,
+		Name: "brpoplpush", Arity: 4, Flags: core.Write | core.DenyOOM | core.Blocking, Traits: trait.CheapWrite | trait.AwaitsData | trait.MovesElement | trait.OnlyMoves, Keys: core.TwoKeys, Since: "2.2.0", Data: brpoplpush,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyPop), core.KeyAt(2, core.KeyInsert)},
 		Syntax:    "source destination timeout",
 		Summary:   "Moves the tail of one list to the head of another; blocks while the source is empty.",
@@ -55,7 +55,7 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 		Summary: "Returns the length of a list.",
 	},
 	{
-		Name: "lmove", Arity: 5, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite | trait.AddsData, Keys: core.TwoKeys, Since: "6.2.0", Data: lmove,
+		Name: "lmove", Arity: 5, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite | trait.AddsData | trait.OnlyMoves, Keys: core.TwoKeys, Since: "6.2.0", Data: lmove,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyPop), core.KeyAt(2, core.KeyInsert)},
 		Syntax:    "source destination <LEFT | RIGHT> <LEFT | RIGHT>",
 		Summary:   "Moves an element from an end of one list to an end of another.",
@@ -112,7 +112,7 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 		Summary: "Pops elements from the tail of a list.",
 	},
 	{
-		Name: "rpoplpush", Arity: 3, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite | trait.AddsData, Keys: core.TwoKeys, Since: "1.2.0", Data: rpoplpush,
+		Name: "rpoplpush", Arity: 3, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite | trait.AddsData | trait.OnlyMoves, Keys: core.TwoKeys, Since: "1.2.0", Data: rpoplpush,
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyPop), core.KeyAt(2, core.KeyInsert)},
 		Syntax:    "source destination",
 		Summary:   "Moves the tail of one list to the head of another.",

@@ -113,12 +113,16 @@ func move(tx *store.Tx, source, destination string, from, to listEnd) resp.Reply
 	if l == nil {
 		return resp.Null
 	}
-	if _, err := tx.List(destination); err != nil {
+	into, err := tx.List(destination)
+	if err != nil {
 		return errs.FromStore(err)
+	}
+	if into == nil && core.OutOfHeadroom(tx) && tx.FeatureVersion() >= store.FeatureV9 {
+		return errs.OOM
 	}
 	l, _ = tx.MakeList(source) // both are lists, or absent
 	v := from.pop(l)
-	into, _ := tx.MakeList(destination)
+	into, _ = tx.MakeList(destination)
 	to.push(into, v)
 	notifyListPush(tx, destination, to)
 	notifyListPop(tx, source, l, from)
