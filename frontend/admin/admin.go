@@ -32,6 +32,9 @@ type Config struct {
 	AwaitUsers func()
 	// Cluster tells where this node stands among the others.
 	Cluster Cluster
+	// Replicas counts the copies of a client's writes besides one. It may wait for the wanted number, for at
+	// most a timeout other than 0.
+	Replicas func(c *commands.Client, wanted int64, timeout time.Duration) (replicas int64, refusal resp.Reply)
 	// Node tells what INFO shows of this process.
 	Node func() Node
 	// Keys counts the keys of a database, and those of them with a deadline.
@@ -119,7 +122,7 @@ type admin struct {
 // field of the Config empty.
 func Groups(cfg Config) ([]commands.Group, error) {
 	if cfg.Table == nil || cfg.Clients == nil || cfg.Unblock == nil || cfg.Users == nil ||
-		cfg.Cluster == nil || cfg.Node == nil || cfg.Keys == nil || cfg.Keyspace == nil || cfg.Read == nil ||
+		cfg.Cluster == nil || cfg.Replicas == nil || cfg.Node == nil || cfg.Keys == nil || cfg.Keyspace == nil || cfg.Read == nil ||
 		cfg.Pauses == nil || cfg.Statistics == nil ||
 		cfg.Save == nil || cfg.Stop == nil || cfg.DebugCommand == nil || cfg.Now == nil || cfg.Stats == nil {
 		return nil, errors.New("admin: every field of Config must be set")

@@ -26,7 +26,7 @@ var differences = []difference{
 	{"swapdb", "+tip response_policy:all_succeeded", "the same"},
 	{"hexpire hexpireat hpexpire hpexpireat", "-denyoom", "as in Redis 8, a TTL can be set when memory is full"},
 	{"hpttl httl", "+tip nondeterministic_output", "as in Redis 8"},
-	{"wait waitaof", "-blocking", "they never wait"},
+	{"wait waitaof", "-blocking", "they wait only briefly, and cannot be unblocked"},
 	{"wait waitaof", "-@blocking", "the same"},
 	{"waitaof", "+noscript", "nodes differ in what they know of each other"},
 }

@@ -196,17 +196,6 @@ func TestRoleReportedAsMaster(t *testing.T) {
 	}
 }
 
-// WAIT counts the other voters, whatever is asked for.
-func TestWait(t *testing.T) {
-	r := newRig(t)
-	for voters, want := range map[int]string{0: "0", 1: "0", 3: "2", 5: "4"} {
-		r.status.Voters = voters
-		if got := r.ask(t, "", "WAIT 100 0"); got != want {
-			t.Errorf("%d voters: WAIT answers %s, want %s", voters, got, want)
-		}
-	}
-}
-
 // A Config with a hole in it is refused.
 func TestConfigIsChecked(t *testing.T) {
 	if _, err := Groups(Config{Table: func() *commands.Table { return nil }}); err == nil {

@@ -48,15 +48,6 @@ func TestMallocStats(t *testing.T) {
 	}
 }
 
-// WAITAOF tells of this node and of the other voters.
-func TestWaitAOF(t *testing.T) {
-	r := newRig(t)
-	r.status.Voters = 5
-	if got := r.ask(t, "", "WAITAOF 1 2 0"); got != "[1 4]" {
-		t.Error(got)
-	}
-}
-
 func TestMemoryDoctorTellsGapsFromFreeMemory(t *testing.T) {
 	const mb = 1 << 20
 	for m, want := range map[memory]string{

@@ -39,7 +39,7 @@ func newRig(t testing.TB) *rig {
 	r := &rig{
 		save: func() error { return nil }, debug: "no",
 		node:   Node{Version: "0.1", RunID: "0123456789abcdef0123456789abcdef01234567", Started: testStart, Port: 6379, Ready: true, MaxClients: 10000},
-		status: Status{NodeID: "n1", Leads: true, LeaderAddr: "10.0.0.1:6379", Voters: 1, Offset: 42},
+		status: Status{NodeID: "n1", Leads: true, LeaderAddr: "10.0.0.1:6379", Offset: 42},
 	}
 	groups, err := Groups(Config{
 		Table:        r.CommandTable,
@@ -47,6 +47,7 @@ func newRig(t testing.TB) *rig {
 		Unblock:      func(client uint64, withError bool) bool { return r.blocked[client] },
 		Users:        rigUsers{r},
 		Cluster:      r,
+		Replicas:     func(*commands.Client, int64, time.Duration) (int64, resp.Reply) { return 0, resp.Reply{} },
 		Node:         func() Node { return r.node },
 		Keys:         func(db int) (keys, expires int) { return r.Engine.Keys(db) },
 		Keyspace:     r.keyspace,

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -24,8 +25,8 @@ func (a *admin) server() []commands.Spec {
 
 func (a *admin) generic() []commands.Spec {
 	return []commands.Spec{
-		{Name: "wait", Arity: 3, Flags: commands.AllShards, Categories: []string{"connection"}, Since: "3.0.0", Syntax: "numreplicas timeout", Summary: "Returns the number of other nodes that replicate this connection's writes; never waits, because a majority has each write before it is acknowledged.", Conn: a.wait},
-		{Name: "waitaof", Arity: 4, Flags: commands.NoScript | commands.AllShards, Categories: []string{"connection"}, Since: "7.2.0", Syntax: "numlocal numreplicas timeout", Summary: "Like WAIT, but also reports that the writes are on this node's disk.", Conn: a.waitAOF},
+		{Name: "wait", Arity: 3, Flags: commands.AllShards, Traits: trait.NeedsQuorum, Categories: []string{"connection"}, Since: "3.0.0", Syntax: "numreplicas timeout", Summary: "Waits for copies of this connection's writes on nodes that are up, and returns their number less one.", Conn: a.wait},
+		{Name: "waitaof", Arity: 4, Flags: commands.NoScript | commands.AllShards, Traits: trait.NeedsQuorum, Categories: []string{"connection"}, Since: "7.2.0", Syntax: "numlocal numreplicas timeout", Summary: "Like WAIT, but also reports that the writes are on disk.", Conn: a.waitAOF},
 	}
 }
 
@@ -79,20 +80,16 @@ func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
 // packages of all releases would otherwise stay with a node that is cut off.
 var errNoRole = resp.Error("CLUSTERDOWN no leader is in contact with this node, or it is still catching up")
 
-// wait answers at once. A write is answered when a majority of the voters has
-// it on disk; the others get it from the leader, and from any leader to come, as
-// long as they live. So all voters but the one that answers are counted.
-func (a *admin) wait(_ *commands.Client, args []string) resp.Reply {
-	if _, ok := commands.ParseInt(args[1]); !ok {
+func (a *admin) wait(c *commands.Client, args []string) resp.Reply {
+	wanted, ok := commands.ParseInt(args[1])
+	if !ok {
 		return resputil.ErrNotInteger
 	}
-	if refusal := checkTimeout(args[2]); refusal.IsError() {
-		return refusal
-	}
-	return resp.Int(a.otherVoters())
+	return a.awaitReplicas(c, wanted, args[2])
 }
 
-func (a *admin) waitAOF(_ *commands.Client, args []string) resp.Reply {
+// waitAOF counts one copy as the local one, at any node. A node acknowledges only what is on its disk.
+func (a *admin) waitAOF(c *commands.Client, args []string) resp.Reply {
 	local, ok := commands.ParseInt(args[1])
 	switch {
 	case !ok:
@@ -100,16 +97,29 @@ func (a *admin) waitAOF(_ *commands.Client, args []string) resp.Reply {
 	case local < 0 || local > 1:
 		return errZeroOrOne
 	}
-	if replicas, ok := commands.ParseInt(args[2]); !ok || replicas < 0 {
+	wanted, ok := commands.ParseInt(args[2])
+	if !ok || wanted < 0 {
 		return errNotPositive
 	}
-	if refusal := checkTimeout(args[3]); refusal.IsError() {
-		return refusal
+	replicas := a.awaitReplicas(c, wanted, args[3])
+	if replicas.IsError() {
+		return replicas
 	}
-	return resp.Array(resp.Int(1), resp.Int(a.otherVoters()))
+	return resp.Array(resp.Int(1), replicas)
 }
 
-func (a *admin) otherVoters() int64 { return int64(max(a.Cluster.Status(false).Voters-1, 0)) }
+func (a *admin) awaitReplicas(c *commands.Client, wanted int64, timeoutArg string) resp.Reply {
+	const longest = int64(math.MaxInt64 / time.Millisecond)
+	if refusal := checkTimeout(timeoutArg); refusal.IsError() {
+		return refusal
+	}
+	timeout, _ := commands.ParseInt(timeoutArg)
+	replicas, refusal := a.Replicas(c, wanted, time.Duration(min(timeout, longest))*time.Millisecond)
+	if refusal.IsError() {
+		return refusal
+	}
+	return resp.Int(replicas)
+}
 
 func checkTimeout(arg string) resp.Reply {
 	timeout, ok := commands.ParseInt(arg)

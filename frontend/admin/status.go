@@ -26,8 +26,6 @@ type Status struct {
 	// Replicas are the other nodes of that group that answer, as Redis lists those
 	// that are connected.
 	Replicas []Replica
-	// Voters counts the voting nodes of that group, this one among them.
-	Voters int
 	// Offset is the index of the last entry of that group applied here.
 	Offset uint64
 	// Groups are the data groups in use.

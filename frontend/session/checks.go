@@ -373,6 +373,9 @@ func (c checks) after(result *outcome) effects {
 	if len(succeeded) == 0 || plainRead {
 		return effects{}
 	}
+	if c.writes {
+		c.client.Written().Add(cmp.Or(result.groups, c.groups), c.router.Epoch)
+	}
 	// The MONITOR lines of a script's calls must precede those of the connection's next request.
 	monitored := c.scripts && c.node.Observer.Monitor() != nil
 	return effects{

@@ -36,6 +36,7 @@ type Client struct {
 	sentinelPort bool
 	scope        Scope
 	usedGroups   atomic.Uint64 // a GroupSet
+	written      WrittenGroups
 
 	seen    atomic.Int64 // when it last sent something, in ms since 1970
 	running atomic.Pointer[Spec]

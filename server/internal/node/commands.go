@@ -62,6 +62,7 @@ func (n *Node) adminConfig() admin.Config {
 		Node: n.nodeInfo, Stats: n.counters.Info, SharedProcess: n.opts.GC == nil, Save: n.saveAll, Stop: n.shutDown,
 		CachedBytes:   func() (uint64, bool) { return uint64(n.usedMemory()), true },
 		MeasureData:   n.measureNow,
+		Replicas:      shards.Copies{Raft: n.raft}.Replicas,
 		SetSampler:    func(sample func(admin.Node)) { n.sampleInfo = sample },
 		ReportsMaster: func() bool { return n.live.Get("report-role") == "master" },
 		DebugCommand:  func() string { return n.live.Get("enable-debug-command") },

@@ -19,6 +19,7 @@ const (
 	chunkCall     = "shards.chunk"
 
 	earlyRepliesCall = "shards.early-replies"
+	replicasCall     = "shards.replicas"
 )
 
 // A large reply travels in chunks, because it shares its connection with other calls. Each
@@ -50,6 +51,7 @@ func (c *Cluster) Calls() map[string]raftfsm.GroupCall {
 			return nil, nil
 		},
 		earlyRepliesCall: c.serveEarlyReplies,
+		replicasCall:     c.serveReplicas,
 	}
 }
 

@@ -28,11 +28,6 @@ func (r *Reporter) Status(tls bool) admin.Status {
 	out.HasLeader = leader != ""
 	out.LeaderAddr, out.StandInAddr = addrs[leader], standInAddr(t, master)
 	out.Offset = r.NodeOffset(out.NodeID)
-	for _, s := range first.Servers {
-		if s.Voter {
-			out.Voters++
-		}
-	}
 	out.Ineligible = first.Role == "nonvoter" || first.Role == noReplica || r.Raft.IsDrained(out.NodeID)
 	out.LeaderLink = admin.Link{Idle: min(time.Since(first.LastContact), time.Since(r.Started)), Syncing: first.Installing}
 	r.setReplicas(&out, master, t.Nodes)
