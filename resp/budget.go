@@ -59,9 +59,10 @@ type claim struct {
 	wanted  int           // while it waits
 	granted chan struct{} // nil unless it waits
 
-	// These two belong to the connection's owner.
+	// These belong to the connection's owner.
 	retained int // see Conn.Retain
 	admitted int // how many of bytes it has waited for
+	commands int // its part of Server.crowding
 
 	progress atomic.Uint64 // counts what the client has sent and taken
 	seen     uint64        // by the last sweep
@@ -206,7 +207,10 @@ func (c *Conn) Retain(bytes int) bool {
 
 // ReleaseInput takes the pipeline that is being served out of the budget. The Session calls it
 // before a command waits for other clients.
-func (c *Conn) ReleaseInput() { c.server.budget.set(&c.claim, c.claim.retained) }
+func (c *Conn) ReleaseInput() {
+	c.server.budget.set(&c.claim, c.claim.retained)
+	c.server.crowding.set(&c.claim.commands, 0)
+}
 
 // reserve waits until the connection may hold so many bytes of input. Every holder either
 // finishes or is disconnected, so the wait ends.
@@ -230,11 +234,18 @@ func (c *Conn) reserve(bytes int) {
 // readLimit is how much one read may take. Under contention that is just enough to tell a
 // large request from a small one.
 func (c *Conn) readLimit() int {
-	if c.server.budget.contended.Load() && c.claim.size() == 0 {
+	switch {
+	case c.claim.size() > 0:
+	case c.server.isCrowded():
+		return crowdedRead
+	case c.server.budget.contended.Load():
 		return smallRequest + 1
 	}
 	return readSize
 }
+
+// mustSplit reports whether a read of so many bytes is too much for one pipeline now; see crowding.go.
+func (c *Conn) mustSplit(bytes int) bool { return bytes > crowdedPiece && c.server.isCrowded() }
 
 // serveDiscarded answers a command that was too large.
 func (c *Conn) serveDiscarded() {

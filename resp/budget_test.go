@@ -37,6 +37,9 @@ func withBudget(t *testing.T, test func(r *budgetRig)) {
 			if b := &r.server.budget; b.pooled != 0 || b.exclusive != nil || b.ahead.Load() != 0 {
 				t.Errorf("left in the budget: %d, %v, %d", b.pooled, b.exclusive, b.ahead.Load())
 			}
+			if n := r.server.crowding.commands.Load(); n != 0 {
+				t.Errorf("%d commands are still counted", n)
+			}
 		})
 		runServer(t, r.server)
 		defer close(r.resume)

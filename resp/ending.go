@@ -78,6 +78,7 @@ func (c *Conn) finish(why error) {
 		idle = 0
 	}
 	c.server.budget.set(&c.claim, 0)
+	c.server.crowding.set(&c.claim.commands, 0)
 	c.shutDown(idle)
 	for !c.dead.Load() && c.guard.skipRead() == nil {
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -50,10 +51,10 @@ func (g *guard) next() error {
 		case g.recheck:
 			b := g.rest
 			g.recheck, g.rest = false, nil
-			g.accept(b, nil)
+			g.acceptPiece(b, nil)
 		default:
 			g.prepare()
-			g.accept(g.receive())
+			g.acceptPiece(g.receive())
 		}
 	}
 	return nil
@@ -78,6 +79,25 @@ func (g *guard) prepare() {
 	if g.held.size > smallRequest && g.held.size+g.scan.body <= g.scan.limits.MaxQuery {
 		g.held.expect(g.scan.body)
 	}
+}
+
+// acceptPiece is accept, but postpones the rest of a read that must be split. An error then comes again with
+// the next read.
+func (g *guard) acceptPiece(b []byte, err error) {
+	inLargeCommand := g.held.size > smallRequest || g.scan.discarding
+	if inLargeCommand || !g.conn.mustSplit(len(b)) {
+		g.accept(b, err)
+		return
+	}
+	rest := b[crowdedPiece:]
+	if g.lent {
+		rest = bytes.Clone(rest)
+	}
+	g.accept(b[:crowdedPiece], nil)
+	if len(g.rest) > 0 {
+		rest = slices.Concat(g.rest, rest)
+	}
+	g.postpone(rest)
 }
 
 // accept takes the result of a read.
@@ -110,8 +130,9 @@ func (g *guard) take() *pipeline {
 			g.scan.out.sizes = append(g.scan.out.sizes, rest...)
 		}
 	}
-	g.released, g.discarded = 0, false
 	c := g.conn
+	c.server.crowding.set(&c.claim.commands, g.released)
+	g.released, g.discarded = 0, false
 	c.server.budget.set(&c.claim, max(c.claim.size(), c.claim.retained+len(frames)))
 	return p
 }

@@ -151,7 +151,7 @@ func (c *Conn) readInto(batch Batch) {
 	case len(b) == 0 && err == nil:
 		c.release()
 		return
-	case len(b) > maxBatchedRead:
+	case len(b) > maxBatchedRead || c.mustSplit(len(b)):
 		g.postpone(b)
 	default:
 		if g.accept(b, err); g.released > 0 && g.whole() && !c.over() {

@@ -40,7 +40,12 @@ const keepArgs = 16 << 10
 // recycle returns a pipeline to the pool and clears the reference to it.
 func (c *Conn) recycle(ref **pipeline) {
 	p := *ref
-	if *ref = nil; cap(p.args) > keepArgs || cap(p.cmds) > keepArgs || cap(p.sizes) > 2*keepArgs {
+	*ref = nil
+	keep := keepArgs
+	if cap(p.sizes) > crowdedPiece && c.server.isCrowded() { // or else each small piece would come to hold a large one
+		keep = crowdedPiece / 2
+	}
+	if cap(p.args) > keep || cap(p.cmds) > keep || cap(p.sizes) > 2*keep {
 		return
 	}
 	clear(p.args)

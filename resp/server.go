@@ -67,6 +67,7 @@ type Server struct {
 	stat      counters
 	strangers strangers
 	budget    budget
+	crowding  crowding
 	backlog   backlog
 
 	slowCheckDue atomic.Bool // see watchSlowPipelines

@@ -1,0 +1,38 @@
+package resp
+
+import "sync/atomic"
+
+// A small command takes far more memory while it is served than as input, so the input budget does not bound
+// the pipelines of many connections. While those have too many commands together, each connection's input is
+// served in small pieces. Nobody waits for that, and no connection is closed.
+
+const (
+	// commandCost is the memory that a command takes while it is served, in bytes.
+	commandCost = 512
+	// crowdedPiece is how many bytes of input make a pipeline while the server is crowded.
+	crowdedPiece = 1 << 10
+	// crowdedRead is how many bytes are then read at a time. The rest waits in the socket.
+	crowdedRead = 4 * crowdedPiece
+	// shortPipeline is the number of commands up to which a pipeline is not counted.
+	shortPipeline = 16
+)
+
+// crowding counts the commands that the connections of a Server are serving.
+type crowding struct{ commands atomic.Int64 }
+
+// set replaces a connection's part of the count.
+func (cr *crowding) set(counted *int, commands int) {
+	if commands <= shortPipeline {
+		commands = 0
+	}
+	if commands != *counted {
+		cr.commands.Add(int64(commands - *counted))
+		*counted = commands
+	}
+}
+
+// isCrowded reports whether the commands take more memory than the pool of the input budget has.
+func (s *Server) isCrowded() bool {
+	commands := s.crowding.commands.Load()
+	return commands > 0 && commands*commandCost > int64(s.budget.poolSize())
+}
