@@ -48,7 +48,7 @@ func TestDeliveriesOnAFullNode(t *testing.T) {
 
 func TestMovesOnAFullNode(t *testing.T) {
 	t.Parallel()
-	c := startPlaced(t, 1, [][]int{nil, nil})
+	c := startPlaced(t, 2, [][]int{{0}, {1}})
 	testwait.Until(t, "feature version 9", func() bool { return c.raft(0).FeatureVersion() >= store.FeatureV9 })
 	db, from := c.client(0), keyIn(1, 2, "from")
 	const call = "EVAL return(redis.call(unpack(ARGV))) 0 "

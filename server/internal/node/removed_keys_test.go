@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	crossgroupstate "coordd/commands/state/crossgroup"
+	evictstate "coordd/commands/state/evict"
 	"coordd/frontend/shard/shardtest"
 	"coordd/resp"
 	"coordd/store"
@@ -148,6 +150,46 @@ func TestDeadlinesAndLeasesOfHeldElements(t *testing.T) {
 	}
 }
 
+func TestNothingReturnsToAnEvictedKey(t *testing.T) {
+	inEscrowRig(t, "BLPOP", func(r *escrowRig) {
+		r.hold("list", "BLPOP KEY 0", 2)
+		r.cluster.Do(0, evictstate.Request{Keys: []store.DBKey{{Key: r.key}}}.Encode()...)
+		if got := r.depart(); got != 0 {
+			r.Errorf("%d elements returned", got)
+		}
+	})
+}
+
+// The key is held by a transaction across groups when its client leaves, or gets its reply.
+func TestEscrowEndsDuringAHold(t *testing.T) {
+	for _, c := range []struct {
+		change, end string
+		returned    int
+	}{{"PING", "coordd.unwait", 1}, {"DEL KEY", "coordd.unwait", 0}, {"PING", "coordd.claim 999999", 0}} {
+		inEscrowRig(t, c.change+"/"+c.end, func(r *escrowRig) {
+			for _, pop := range blockingPops {
+				r.hold(pop.kind, pop.command, 1)
+				r.ask(r.calls(c.change)...)
+				claim := &crossgroupstate.Claim{Terms: crossgroupstate.Terms{ID: r.key, Decider: 1, V4: true}}
+				claim.Keys = []string{r.key}
+				r.cluster.Do(0, crossgroupstate.Hold(claim)...)
+				end := strings.Fields(c.end)
+				r.send(end[0], end[1:]...)
+				r.send("coordd.heard")
+				if visible, _ := r.elements(); visible != 0 {
+					r.Errorf("%s: an element has returned to a held key", pop.command)
+				}
+				r.cluster.Do(0, crossgroupstate.Drop(claim.ID)...)
+				visible, reserved := r.elements()
+				if delivered := end[0] == "coordd.claim"; visible != c.returned || reserved > 0 && !delivered {
+					r.Errorf("%s: %d elements returned and %d are reserved, want %d", pop.command, visible, reserved, c.returned)
+				}
+				r.requireNoRecords()
+			}
+		})
+	}
+}
+
 func inEscrowRig(t *testing.T, name string, f func(*escrowRig)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) { f(&escrowRig{player: newPlayer(newSimulation(t, 2))}) })
@@ -197,7 +239,12 @@ func (r *escrowRig) depart() (returned int) {
 	before, _ := r.elements()
 	r.send("coordd.unwait")
 	r.send("coordd.heard")
+	r.requireNoRecords()
 	after, reserved := r.elements()
+	return after - before + reserved
+}
+
+func (r *escrowRig) requireNoRecords() {
 	for group := range 2 {
 		r.cluster.Engine(group).Inspect(0, func(tx *store.Tx) {
 			left := tx.On(store.Waiting).Len() > 0 || tx.Reserved().Type("u"+r.key) != store.NoneType
@@ -206,7 +253,6 @@ func (r *escrowRig) depart() (returned int) {
 			}
 		})
 	}
-	return after - before + reserved
 }
 
 func (r *escrowRig) elements() (visible, reserved int) {
