@@ -189,11 +189,11 @@ func (c checks) memory() verdict {
 
 // grows reports whether an op may add data. A command with a wrapper is left to apply.
 func (c checks) grows(o *op) bool {
-	if c.node.Table.Grows(o.call.spec, o.call.args) {
+	if c.node.addsData(o.call.spec, o.call.args) {
 		return true
 	}
 	return o.call.spec.Name == commands.ExecName && o.any(func(spec *commands.Spec, args []string) bool {
-		return !spec.Is(trait.Lease) && c.node.Table.Grows(spec, args)
+		return !spec.Is(trait.Lease) && c.node.addsData(spec, args)
 	})
 }
 
@@ -372,6 +372,9 @@ func (c checks) after(result *outcome) effects {
 	plainRead := !c.writes && c.runner().perGroup() // it has waited for what it saw
 	if len(succeeded) == 0 || plainRead {
 		return effects{}
+	}
+	if c.writes {
+		c.client.Written().Add(cmp.Or(result.groups, c.groups), c.router.Epoch)
 	}
 	// The MONITOR lines of a script's calls must precede those of the connection's next request.
 	monitored := c.scripts && c.node.Observer.Monitor() != nil
