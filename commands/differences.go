@@ -13,7 +13,7 @@ type Difference struct {
 
 // Differences are sorted by command.
 var Differences = []Difference{
-	{"acl|load", "replaces the users of the whole cluster with those in the receiving node's aclfile", "users are replicated; the aclfile applies at startup only while the cluster has no users of its own", ""},
+	{"acl|load", "replaces the users of the whole cluster with those in the receiving node's aclfile", "users are replicated", ""},
 	{"acl|log", "lists only denials for this node's clients, including their scripts", "each node authorizes its own clients", ""},
 	{"acl|setuser", "takes effect at once on the node that replies, and milliseconds later on others; AUTH with a new user or password works everywhere at once. A new rule cannot have spaces in a first argument, or end in ) inside a selector", "nodes use their local copy and ask the leader only before rejecting a login; rules are stored as text and must parse back unchanged", ""},
 	{"bgrewriteaof", "snapshots every Raft group on this node, like BGSAVE", "a snapshot compacts the log, which is the purpose of a rewrite", ""},

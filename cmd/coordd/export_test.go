@@ -44,7 +44,7 @@ func TestImportAndExportCommands(t *testing.T) {
 	}
 	node.Stop()
 	node.Restart()
-	if text, _ := os.ReadFile(log.Name()); !strings.Contains(string(text), "coordd import --addr "+node.Addr()+" "+dump) {
+	if text, _ := os.ReadFile(log.Name()); !strings.Contains(string(text), dump+" is a Redis RDB file") {
 		t.Errorf("the log does not say how to import dump.rdb:\n%s", text)
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"coordd/resp"
 	"coordd/server/internal/listen"
 	"coordd/server/internal/reshard"
+	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/unloaded"
 )
@@ -44,6 +45,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	s := &startup{Node: n, hooks: hooks}
 	for _, step := range []func() error{
 		s.checkRedisData,
+		s.checkPassword,
 		s.checkPeerAccess,
 		s.listenHTTP, // probes get answers during the slow steps
 		s.checkPorts, // a node that could not serve must not join
@@ -78,6 +80,15 @@ func (s *startup) checkRedisData() error {
 		return nil
 	}
 	return err
+}
+
+// checkPassword refuses to be open although an operator has given a password.
+func (s *startup) checkPassword() error {
+	if s.users.Own().PasswordHash != "" && !s.users.HasOwnPassword() && s.users.Open() {
+		return settings.Invalidf("requirepass is set, but clients would need no password, because aclfile or a 'user default' directive " +
+			"overrides it; give the password in a line such as 'user default on >PASSWORD ~* &* +@all' there, or remove requirepass")
+	}
+	return nil
 }
 
 func (s *startup) checkPeerAccess() error {

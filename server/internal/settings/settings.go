@@ -194,8 +194,8 @@ func (s *Settings) clientRows() []setting {
 		{"requirepass-file", "", "FILE", "", text(&s.RequirepassFile),
 			"File with the requirepass password on a single line, read at startup. Default: none."},
 		{"aclfile", "", "FILE", "", text(&s.ACLFile),
-			"File of users in ACL LIST format, for ACL LOAD and ACL SAVE. It also applies at startup unless the cluster has stored " +
-				"users. Default: none."},
+			"File of users in ACL LIST format, for ACL LOAD and ACL SAVE. It is read at startup; if the cluster has stored users, only " +
+				"the lines edited since the last start apply. Default: none."},
 	}, s.runtimeRows(config.Connections), []setting{
 		{"request-timeout", "", "DURATION", "10s", duration(&s.RequestTimeout, 100*time.Millisecond, 10*time.Minute),
 			"How long a command waits for a leader or quorum before it fails, 100ms to 10m. If it is shorter than an election, " +
