@@ -97,6 +97,26 @@ func TestOnlyImportedDataIsRemoved(t *testing.T) {
 	}
 }
 
+// Redis does this if it takes a diskless transfer for failed, although all of it has arrived.
+func TestKeepaliveAfterTheSnapshotIsNoPartOfTheStream(t *testing.T) {
+	t.Parallel()
+	source, target := startRedis(t), startCoordd(t)
+	var dropped atomic.Bool
+	addr := proxy(t, source.addr, func(data string, client, server net.Conn) bool {
+		if !strings.Contains(data, "ACK") || dropped.Swap(true) {
+			return false
+		}
+		source.do("SET after 1") // Redis holds the stream back until the first ACK
+		fmt.Fprint(client, "\n")
+		client.Close()
+		server.Close()
+		return true
+	})
+	j := start(t, addr, target.addr).following()
+	target.await("GET after", "1")
+	j.wantEqual()
+}
+
 func TestTTLExtendedDuringLag(t *testing.T) {
 	t.Parallel()
 	source, target := node{t, redistest.Start(t, redistest.Redis8, "--repl-diskless-sync", "no")}, startCoordd(t)

@@ -129,7 +129,7 @@ func (l *link) connect(ctx context.Context) error {
 	default:
 		return fmt.Errorf("%w: PSYNC returned %.60q", errProtocol, line)
 	}
-	return l.receive(ctx, c.Client, d.r, h)
+	return l.receive(ctx, c.Client, d, h)
 }
 
 func requestSync(c *resp.Client, h *history) error {
@@ -176,7 +176,7 @@ func (l *link) download(d *decoder, id string, offset int64) (*history, error) {
 }
 
 // receive spools the stream and sends acknowledgements until the connection fails.
-func (l *link) receive(ctx context.Context, c *resp.Client, r io.Reader, h *history) error {
+func (l *link) receive(ctx context.Context, c *resp.Client, d *decoder, h *history) error {
 	l.streaming.Store(c)
 	ctx, cancel := context.WithCancel(ctx)
 	var acks sync.WaitGroup
@@ -189,11 +189,17 @@ func (l *link) receive(ctx context.Context, c *resp.Client, r io.Reader, h *hist
 			}
 		}
 	})
-	_, err := io.Copy(h.stream, r)
+	var err error
+	if h.stream.size() == 0 {
+		err = d.skipKeepalives()
+	}
+	if err == nil {
+		_, err = io.Copy(h.stream, d.r)
+	}
 	l.streaming.Store(nil)
 	cancel()
 	acks.Wait()
-	if err == nil {
+	if err == nil || errors.Is(err, io.EOF) {
 		return errors.New("closed by the source")
 	}
 	return err

@@ -44,6 +44,18 @@ func (d *decoder) line() (string, error) {
 	}
 }
 
+// skipKeepalives drops the newlines before the first command of a stream, which the source does not count
+// in its offset.
+func (d *decoder) skipKeepalives() error {
+	for {
+		next, err := d.r.Peek(1)
+		if err != nil || next[0] != '\n' {
+			return err
+		}
+		d.r.Discard(1)
+	}
+}
+
 func parseLength(line string, kind byte) (int64, error) {
 	n, err := strconv.ParseInt(line[1:], 10, 64)
 	if line[0] != kind || err != nil || n < 0 {
