@@ -46,8 +46,13 @@ func (tx *Tx) RevokeReturns(key string) {
 	}
 }
 
-// LimitReturns gives a deadline (Unix ms) to the permits of an empty key, except those whose deadline has passed.
+// LimitReturns gives a deadline (Unix ms, or 0 for none) to the permits of a key, except those whose deadline has passed.
 func (tx *Tx) LimitReturns(key string, deadline int64) {
+	tx.LimitReturnsIf(key, deadline, func(int64) bool { return true })
+}
+
+// LimitReturnsIf is LimitReturns for the permits whose present deadline allows it.
+func (tx *Tx) LimitReturnsIf(key string, deadline int64, allows func(old int64) bool) {
 	if !tx.hasPermits(key) {
 		return
 	}
@@ -55,13 +60,13 @@ func (tx *Tx) LimitReturns(key string, deadline int64) {
 	permits, _ := tx.Reserved().MakeHash(permitsPrefix + key)
 	var valid []string
 	permits.Each(func(id, text string) bool {
-		if old, _ := strconv.ParseInt(text, 10, 64); old == 0 || old > tx.Now() {
+		if old, _ := strconv.ParseInt(text, 10, 64); (old == 0 || old > tx.Now()) && allows(old) {
 			valid = append(valid, id)
 		}
 		return true
 	})
 	for _, id := range valid {
-		permits.Put(id, strconv.FormatInt(max(deadline, 1), 10))
+		permits.Put(id, strconv.FormatInt(deadline, 10))
 	}
 }
 

@@ -36,12 +36,13 @@ func setDeadline(tx *store.Tx, args []string, base, unit int64) resp.Reply {
 	}
 	key := args[1]
 	old, exists := tx.Deadline(key)
-	if !exists && o.allow(0, at) {
-		tx.LimitReturns(key, at)
+	if !exists { // a blocking command may have emptied it
+		tx.LimitReturnsIf(key, max(at, 1), func(old int64) bool { return o.allow(old, at) })
 	}
 	if !exists || !o.allow(old, at) {
 		return resp.Int(0)
 	}
+	tx.LimitReturns(key, 0) // the new deadline replaces theirs
 	handler.ExpireAt(tx, key, at, base == 0)
 	return resp.Int(1)
 }
@@ -95,6 +96,7 @@ func persist(tx *store.Tx, args []string) resp.Reply {
 	default:
 		return errs.Arity("persist")
 	}
+	tx.LimitReturns(args[1], 0)
 	return handler.OneOrZero(handler.PersistKey(tx, args[1]))
 }
 

@@ -112,7 +112,7 @@ func ltrim(tx *store.Tx, args []string) resp.Reply {
 	if err != nil {
 		return errs.FromStore(err)
 	}
-	if trimsAll(start, stop, l.Len()) {
+	if trimsAll(start, stop) {
 		tx.RevokeReturns(args[1])
 	}
 	if l != nil {
@@ -124,14 +124,8 @@ func ltrim(tx *store.Tx, args []string) resp.Reply {
 	return resp.OK
 }
 
-// trimsAll reports whether LTRIM empties a list of n elements or, if there are none, any list.
-func trimsAll(start, stop int64, n int) bool {
-	if n == 0 {
-		return start > stop && (start < 0) == (stop < 0)
-	}
-	from, to := handler.ClampRange(start, stop, n)
-	return from == to
-}
+// trimsAll reports whether LTRIM empties every list.
+func trimsAll(start, stop int64) bool { return start > stop && (start < 0) == (stop < 0) }
 
 var errCountRange = resp.Error("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
 

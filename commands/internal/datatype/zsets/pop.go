@@ -66,7 +66,7 @@ func removeSpan(tx *store.Tx, args []string, event string, o zrangeOptions) resp
 		return errs.FromStore(err)
 	}
 	from, to := span(z)
-	if to-from == z.Len() && (z.Len() > 0 || o.spansAll(args[2], args[3])) {
+	if o.spansAll(args[2], args[3]) {
 		tx.RevokeReturns(args[1])
 	}
 	if from == to {
@@ -90,7 +90,7 @@ func (o zrangeOptions) spansAll(first, second string) bool {
 		return first == "0" && second == "-1"
 	case byScore:
 		r, _ := parseScoreRange(first, second)
-		return math.IsInf(r.min, -1) && math.IsInf(r.max, 1)
+		return r == scoreRange{min: math.Inf(-1), max: math.Inf(1)}
 	}
 	return first == "-" && second == "+"
 }
