@@ -3,6 +3,7 @@ package commands
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"coordd/commands/internal/core"
 	"coordd/commands/trait"
@@ -143,7 +144,7 @@ func (t *Table) transact(tx *store.Tx, args []string) resp.Reply {
 	switch {
 	case core.MayLimit(tx) && !tx.Cost().PerCommand:
 		return core.RunTransaction(tx, run)
-	case t.mayBeRefusedLater(tx, work.Calls):
+	case t.mayBeRefusedLater(tx, work.Calls), failsWholeIfFull(tx):
 		return RunUndoable(tx, run)
 	}
 	reply, _ := run()
@@ -194,7 +195,14 @@ func (t *Table) runCalls(tx *store.Tx, calls []Call) (reply resp.Reply, undo boo
 // endsTransaction reports whether a call's reply is a refusal that holds for all calls. That of
 // LEASE GRANT in a group without slots does not.
 func endsTransaction(tx *store.Tx, reply resp.Reply) bool {
-	return IsWrongGroup(reply) && reply.Str != wrongGroup && tx.FeatureVersion() >= store.FeatureV3
+	return IsWrongGroup(reply) && reply.Str != wrongGroup && tx.FeatureVersion() >= store.FeatureV3 ||
+		failsWholeIfFull(tx) && reply.IsError() && strings.HasPrefix(reply.Str, FullError(tx).Str)
+}
+
+// failsWholeIfFull reports whether a transaction is undone if a full node refuses one of its calls. Whether a script
+// adds data is known only then, and the calls before it may have removed what it was to store.
+func failsWholeIfFull(tx *store.Tx) bool {
+	return tx.Full() && !tx.Cost().PerCommand && tx.FeatureVersion() >= store.FeatureV9
 }
 
 // TransactionCalls returns the queued commands of an encoded Transaction.

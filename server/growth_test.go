@@ -84,6 +84,10 @@ func TestMovesOnAFullNode(t *testing.T) {
 	testwait.Until(t, "a full node", func() bool { return isOOM(runLine(db, "LPUSHX absent v").Err()) })
 	expectMoves("to", false)
 	play(t, "LPUSH q job -> OOM\n"+call+"LPUSH q job -> OOM\nMULTI -> OK\nLPUSH q job -> OOM\nEXEC -> EXECABORT", db)
+	for group := 1; group <= 2; group++ {
+		play(t, "MULTI -> OK\nDEL "+from+" -> QUEUED\nEVAL redis.call('LPUSH',KEYS[1],1) 1 "+keyIn(group, 2, "q")+" -> QUEUED\nEXEC -> OOM", db)
+		play(t, "EXISTS "+from+" -> 1", db)
+	}
 
 	// Moves to new keys end with the headroom.
 	long, moved := strings.Repeat("k", 100_000), 0

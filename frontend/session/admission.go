@@ -13,6 +13,7 @@ import (
 	"coordd/frontend/session/internal/txn"
 	"coordd/resp"
 	"coordd/ring"
+	"coordd/store"
 )
 
 // admission decides whether a connection's command may run.
@@ -119,9 +120,11 @@ func (a *admission) inTransaction(spec *commands.Spec, _ []string) string {
 }
 
 // withinMemory refuses what may use more memory above maxmemory. Unlike Redis it lets a transaction
-// queue other commands, which consumers need to drain the node.
+// queue other commands, which consumers need to drain the node. Before feature version 9, a script that is
+// refused would not undo those.
 func (a *admission) withinMemory(spec *commands.Spec, args []string) string {
-	if !a.grows(spec, args) || !a.node.Memory.Full(a.growingGroup(spec, args)) {
+	queuesScript := a.tx.Open && spec.Is(trait.Script) && a.node.Replication.FeatureVersion() < store.FeatureV9
+	if !queuesScript && !a.grows(spec, args) || !a.node.Memory.Full(a.growingGroup(spec, args)) {
 		return ""
 	}
 	if spec.Is(trait.LeaseDo) && !a.tx.Open {

@@ -45,6 +45,8 @@ func gateLogs() []replayLog {
 		{Entries: entriesOf("coordd.wait n 1 1 BLPOP k 0; RPUSH k a; DEL k; coordd.unwait n 1 1; LLEN k")},
 		// From feature version 9, a move runs on a full node, but creates no key beyond the headroom.
 		{Entries: entriesOf("RPUSH k a b; coordd.full EVAL return(redis.call('rpoplpush','k','l')) 0; coordd.short 8 RPOPLPUSH k m")},
+		// From feature version 9, a transaction is undone if a full node refuses its script.
+		{Entries: entriesOf("SET k v; coordd.full coordd.exec 0 0 2 DEL k 0 3 EVAL redis.call('set','l',1) 0; GET k")},
 		// Each half has six entries.
 		{Ahead: store.FeatureV7, Entries: entriesOf(`LPUSH q a b c; RESERVE q w PX 900; NACK q 1; SADD p a b; POOLDRAIN p a; PICK p;
 			RESERVE q w PX 900; RESERVE q w PX 900; DEL q; PICK p; PICK p; PICKINFO p`)},
