@@ -19,10 +19,12 @@ type Summary struct {
 	Omitted   Findings `json:"omitted,omitempty"`
 }
 
-// What an RDB file of Redis does not have either. An export reports them, but they are no Losses.
+// An export reports these, but they are no Losses. An RDB file of Redis has no users or scripts either, and
+// an active time is a statistic.
 const (
-	OmittedUsers   = "ACL users and passwords"
-	OmittedScripts = "scripts cached by SCRIPT LOAD"
+	omittedActiveTimes = "active times of stream consumers (targets from redis-7.2 on keep them)"
+	OmittedUsers       = "ACL users and passwords"
+	OmittedScripts     = "scripts cached by SCRIPT LOAD"
 )
 
 // AcceptLossesOption is the option of REPLCONF with which a client accepts the Losses of an export.
@@ -32,7 +34,7 @@ const AcceptLossesOption = "rdb-skip-unsupported"
 func (s *Summary) Losses() error {
 	var lost []string
 	for _, f := range s.Omitted {
-		if f.Reason != OmittedUsers && f.Reason != OmittedScripts {
+		if f.Reason != OmittedUsers && f.Reason != OmittedScripts && f.Reason != omittedActiveTimes {
 			lost = append(lost, f.String())
 		}
 	}

@@ -98,7 +98,7 @@ func (t Target) fit(v *Value) (lost []string) {
 		for j, c := range g.Consumers {
 			if c.Active != c.Seen && t.version < activeVersion {
 				g.Consumers[j].Active = c.Seen
-				lost = append(lost, "active times of stream consumers (targets from redis-7.2 on keep them)")
+				lost = append(lost, omittedActiveTimes)
 			}
 		}
 	}

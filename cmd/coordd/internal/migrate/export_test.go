@@ -64,11 +64,13 @@ func TestExportRefusesEachLossUntilAccepted(t *testing.T) {
 		{"DOWN marks", "", "SADD p a;PICKMARK p a DOWN"},
 		{"drains", "", "SADD p a;POOLDRAIN p a"},
 		{"another type", "", "LPUSH q a;RESERVE q me PX 600000;SET q v"},
-		{"active times", "", "XADD s 1 f v;XGROUP CREATE s g 0;XGROUP CREATECONSUMER s g idle"},
 		{"field TTLs", "redis-7.2", "HSET h f v;HEXPIRE h 600 FIELDS 1 f"},
 		{"locks", "", "LOCK l me 600000"},
 	} {
 		cluster.run("FLUSHALL", "LPUSH jobs a b", "RESERVE jobs me PX 600000")
+		if c.target == "" {
+			cluster.run("XADD s 1 f v", "XGROUP CREATE s g 0", "XGROUP CREATECONSUMER s g idle")
+		}
 		if _, err := export(ExportOptions{Target: c.target}); err != nil {
 			t.Fatalf("before %s: %v", c.commands, err)
 		}
