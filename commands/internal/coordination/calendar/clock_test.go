@@ -10,13 +10,15 @@ import (
 var wildcardTimes = map[string]bool{
 	"* * * * *": true, "*/5 * * * *": true, "15 * * * *": true, "0 */2 * * *": true, "45 ? * * *": true,
 	"*/20 2 * * *": true, "* 0-1 * * sun": true, "10 *,3 * * *": true, " @hourly": true,
-	"30 2 * * *": false, "0 0-23 * * *": false, "0,45 1-3 * * *": false, "15 0-22/2 * * *": false,
+	"0 0-23 * * *": true, "0 0/1 * * *": true,
+	"30 2 * * *": false, "0 0-22 * * *": false, "0,45 1-3 * * *": false, "15 0-22/2 * * *": false,
 	"0-59/5 1,2 * * *": false, "30 23 * * *": false, "@daily": false,
 }
 
 func TestHasWildcardTime(t *testing.T) {
 	for text, want := range wildcardTimes {
-		if got := HasWildcardTime(text); got != want {
+		c, _ := Parse(text)
+		if got := c.HasWildcardTime(text); got != want {
 			t.Errorf("%q: got %v", text, got)
 		}
 	}

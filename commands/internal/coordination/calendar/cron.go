@@ -78,14 +78,12 @@ func Read(r *varint.Reader) Cron {
 	return Cron{r.Uint(), r.Uint(), r.Uint(), r.Uint(), r.Uint(), r.Uint()}
 }
 
-// HasWildcardTime reports whether the minute or the hour of a valid expression begins with a wildcard.
-// As in Debian's cron, such a job follows the clock (NextOnClock), and any other has fixed times (Next).
-func HasWildcardTime(text string) bool {
+// HasWildcardTime reports whether a job runs in every hour, or the minute or the hour of its expression begins with
+// a wildcard. Such a job follows the clock (NextOnClock), and any other has fixed times (Next).
+func (c Cron) HasWildcardTime(text string) bool {
+	const everyHour = 1<<24 - 1
 	fields := strings.Fields(text)
-	if len(fields) == 1 {
-		return fields[0] == "@hourly"
-	}
-	return strings.ContainsAny(fields[0][:1]+fields[1][:1], "*?")
+	return c.hours == everyHour || len(fields) > 1 && strings.ContainsAny(fields[0][:1]+fields[1][:1], "*?")
 }
 
 // Next returns the first firing after t. A local time that the zone skips fires when the gap

@@ -99,7 +99,7 @@ func (s scheduled) untilNext(version int, now, late int64) int64 {
 	}
 	zone, _ := calendar.ParseZone(s.zone) // SCHEDULE has checked it
 	next := s.cron.Next
-	if version >= store.FeatureV9 && calendar.HasWildcardTime(s.expression) {
+	if version >= store.FeatureV9 && s.cron.HasWildcardTime(s.expression) {
 		next = s.cron.NextOnClock
 	}
 	return max(next(zone, now/1000)*1000-now, 1)
