@@ -234,14 +234,17 @@ func (c *Conn) reserve(bytes int) {
 // readLimit is how much one read may take. Under contention that is just enough to tell a
 // large request from a small one.
 func (c *Conn) readLimit() int {
-	switch {
-	case c.claim.size() > 0:
-	case c.server.isCrowded():
-		return crowdedRead
-	case c.server.budget.contended.Load():
-		return smallRequest + 1
+	limit := readSize
+	if c.claim.size() > 0 {
+		return limit
 	}
-	return readSize
+	if c.server.budget.contended.Load() {
+		limit = smallRequest + 1
+	}
+	if c.server.isCrowded() {
+		limit = min(limit, piecesPerRead*max(c.guard.lastPiece, crowdedPiece))
+	}
+	return limit
 }
 
 // mustSplit reports whether a read of so many bytes is too much for one pipeline now; see crowding.go.

@@ -3,13 +3,14 @@ package resp
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 )
 
 var (
 	smallCommand     = sized("GET", 1)
-	commandsPerPiece = crowdedPiece/len(smallCommand) + 1
+	commandsPerPiece = firstPiece(bytes.Repeat(smallCommand, 2000))/len(smallCommand) + 1
 )
 
 // sendPipelines opens connections with long pipelines, which stop at their first command. It returns how many
@@ -39,6 +40,15 @@ func TestBlockedPipelinesDoNotCrowdOthers(t *testing.T) {
 			t.Errorf("only %d commands of a pipeline are being served", got)
 		}
 	})
+}
+
+func TestAPieceHasAsManyLargeCommandsAsSmallOnes(t *testing.T) {
+	for _, size := range []int{10, 1000, 100_000} {
+		command := AppendCommand(nil, "SET", "key", strings.Repeat("v", size))
+		if got := firstPiece(bytes.Repeat(command, 100)) / len(command); got != 36 {
+			t.Errorf("a piece has %d commands with values of %d bytes", got, size)
+		}
+	}
 }
 
 func TestSplitInputKeepsItsCommands(t *testing.T) {

@@ -31,6 +31,8 @@ type guard struct {
 	recheck bool   // rest must be looked at before the next read
 	rest    []byte // a postponed read, or what came behind a line that AUTH may allow
 
+	lastPiece int // the size of the latest piece; see crowding.go
+
 	arrived  int           // bytes that have not counted as progress of the claim
 	progress int           // bytes since the idle deadline was set; negative: set it
 	timeout  time.Duration // the idle timeout when it was set; 0 for none
@@ -89,11 +91,16 @@ func (g *guard) acceptPiece(b []byte, err error) {
 		g.accept(b, err)
 		return
 	}
-	rest := b[crowdedPiece:]
+	g.lastPiece = firstPiece(b)
+	if g.lastPiece == len(b) {
+		g.accept(b, err)
+		return
+	}
+	rest := b[g.lastPiece:]
 	if g.lent {
 		rest = bytes.Clone(rest)
 	}
-	g.accept(b[:crowdedPiece], nil)
+	g.accept(b[:g.lastPiece], nil)
 	if len(g.rest) > 0 {
 		rest = slices.Concat(g.rest, rest)
 	}
