@@ -1,6 +1,7 @@
 package script_test
 
 import (
+	"strconv"
 	"testing"
 
 	"coordd/resp"
@@ -30,5 +31,15 @@ func TestStepCountsDoNotChange(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// With one key less than a power of two, Lua moves all fields of such a table for each new one.
+func TestASlidingWindowFitsTheDefaultLimit(t *testing.T) {
+	const rounds, share = 200, 100 // Redis takes half a second for a hundred times as many
+	const body = "local t = {} for i = 1, 1023 + ARGV[1] do t['k' .. i] = i if i > 1023 then t['k' .. (i - 1023)] = nil end end return os.clock() * 2.5e8"
+	got, err := newRig(t).Do("", resp.RESP2, []string{"EVAL", body, "0", strconv.Itoa(rounds)})
+	if err != nil || got.IsError() || got.Int*share > 1_000_000_000 {
+		t.Errorf("got %+v and error %v", got, err)
 	}
 }

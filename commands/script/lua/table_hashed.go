@@ -3,6 +3,7 @@ package lua
 import (
 	"math"
 	"math/bits"
+	"slices"
 )
 
 // A hashed table keeps each field where Redis's Lua 5.1 does, because scripts can see that: in the
@@ -187,7 +188,12 @@ func (m *Machine) rehash(t *Table, key Value) {
 func (m *Machine) resize(t *Table, length, slots int) {
 	list, entries := t.list, t.entries
 	var small [smallTable]entry
+	keepsIndex := slots == len(entries) && t.index != nil
 	switch {
+	case keepsIndex: // a table that loses a key for each one that it gains can come here every time
+		m.Alloc(2 * sizeValue * slots)
+		entries = slices.Clone(entries)
+		clear(t.entries)
 	case slots == 0:
 		t.entries = nil
 	case slots <= cap(entries) && cap(entries) <= smallTable:
@@ -197,7 +203,9 @@ func (m *Machine) resize(t *Table, length, slots int) {
 	default: // a small table is likely to grow again
 		t.entries = m.newSlots(max(slots, smallTable))[:slots]
 	}
-	t.index, t.unused = nil, int32(slots)
+	if t.unused = int32(slots); !keepsIndex {
+		t.index = nil
+	}
 	m.resizeList(t, length)
 	for i := length; i < len(list); i++ {
 		if list[i] != nil {
@@ -206,16 +214,19 @@ func (m *Machine) resize(t *Table, length, slots int) {
 	}
 	for i := len(entries) - 1; i >= 0; i-- {
 		e := entries[i]
-		if e.value == nil {
+		at, isElement := t.listIndex(e.key)
+		if e.value != nil && !isElement {
+			m.occupy(t, e)
 			continue
 		}
-		if at, ok := t.listIndex(e.key); ok {
+		delete(t.index, e.key)
+		if e.value != nil {
 			t.list[at-1] = e.value
-		} else {
-			m.occupy(t, e)
 		}
 	}
-	t.indexSlots()
+	if !keepsIndex {
+		t.indexSlots()
+	}
 }
 
 // resizeList leaves the elements that it cuts off in the old list.
