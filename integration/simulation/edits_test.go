@@ -142,6 +142,61 @@ func TestAnEditedACLFileRevokes(t *testing.T) {
 	}
 }
 
+// All nodes get the same edit. One applies it, a command changes that, and only then another node restarts.
+func TestAnEditIsAppliedOnce(t *testing.T) {
+	const admin, leaver = "user default on nopass ~* &* +@all\n", "user leaver on >leaked ~* +@all\n"
+	for _, route := range []string{"restart", "ACL LOAD", "ACL SAVE"} {
+		t.Run(route, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "users")
+			write := func(content string) {
+				if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			write(admin)
+			simulate(t, 3, "--aclfile "+path, func(t *testing.T, c *sim.Cluster) {
+				first, second := c.Nodes[0], c.Nodes[1]
+				expect(t, first, "ACL SETUSER leaver on >leaked ~* +@all", "OK")
+				write(admin + leaver)
+				if route == "restart" {
+					restartWithFlags(t, first, first.Args)
+				} else {
+					expect(t, first, route, "OK")
+				}
+				connectAtOnce(t, first).expect("ACL DELUSER leaver", ":1")
+				restartWithFlags(t, second, second.Args)
+				connectAtOnce(t, second).send("GET k", "AUTH leaver leaked").receive("nil", wrongPassword)
+
+				write(admin + "user leaver on >new")
+				restartWithFlags(t, second, second.Args)
+				connectAtOnce(t, second).expect("AUTH leaver new", "OK")
+			})
+		})
+	}
+	t.Run("flags", func(t *testing.T) {
+		simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
+			first, second := c.Nodes[0], c.Nodes[1]
+			edit := []string{"--requirepass", "b", "--maxmemory-samples", "7"}
+			expect(t, first, "CONFIG SET requirepass a", "OK")
+			restartWithFlags(t, first, first.Args, edit...)
+			connectAtOnce(t, first).send("AUTH b", "CONFIG SET maxmemory-samples 8", "CONFIG SET requirepass c").receive("OK", "OK", "OK")
+			restartWithFlags(t, second, second.Args, edit...)
+			connectAtOnce(t, second).send("AUTH c", "GET k", "CONFIG GET maxmemory-samples").receive("OK", "nil", "...8...")
+		})
+	})
+}
+
+func TestAFollowersEditOfALeadersSettingTakesEffect(t *testing.T) {
+	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
+		n := c.Others(c.Leader(t))[0]
+		restartWithFlags(t, n, n.Args, "--script-max-steps", "100000")
+		time.Sleep(failoverTime)
+		if reply, _ := n.Try("EVAL", "for i = 1, 1e6 do end", "0"); !strings.Contains(reply.Str, "script-max-steps") {
+			t.Errorf("the script gives %+v", reply)
+		}
+	})
+}
+
 func TestAnEditedPasswordWaitsForAMajority(t *testing.T) {
 	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
 		n := c.Nodes[0]

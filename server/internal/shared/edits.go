@@ -9,19 +9,10 @@ import (
 	"sync"
 
 	"coordd/frontend/acl"
-	"coordd/internal/defaultuser"
+	"coordd/frontend/config"
 	"coordd/internal/wait"
 	"coordd/server/internal/shards"
 )
-
-// configuredFile is in the data directory, and holds a configured.
-const configuredFile = "configured.json"
-
-// configured is what a node's flags, environment and files say about the things that the cluster can store.
-type configured struct {
-	Settings map[string]string
-	Users    defaultuser.Settings // passwords are hashed
-}
 
 // Edits lets the later explicit change win, as in Redis. A node records what it was configured with. What differs at
 // its next start was edited by an operator, and replaces what commands have stored in the cluster. The node serves no
@@ -38,7 +29,7 @@ type Edits struct {
 // load follows the users' Start and Declare.
 func (e *Edits) load() error {
 	s := e.state
-	e.now = configured{s.cfg.Settings.Replicated, s.Users.Own()}
+	e.now = e.atStart()
 	if !s.cfg.Settings.Durable() {
 		return nil
 	}
@@ -52,8 +43,8 @@ func (e *Edits) load() error {
 // Await waits for edits that the cached users and settings contradict, so that the first client meets the result.
 // Without a quorum it gives up after request-timeout, since an operator must be able to log in.
 func (e *Edits) Await(ctx context.Context) {
-	cached := e.state.snapshot()
-	if set, remove := e.settings(cached.Settings.Values); len(set)+len(remove)+len(e.users(cached.Users)) == 0 {
+	cached, edits := e.state.snapshot(), e.sinceLastStart()
+	if set, remove := e.settings(edits, cached.Settings.Values); len(set)+len(remove)+len(e.users(edits, cached.Users)) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.state.raft.RequestTimeout)
@@ -65,37 +56,49 @@ func (e *Edits) Await(ctx context.Context) {
 	}
 }
 
+// atStart returns the configuration that the node has started with.
+func (e *Edits) atStart() configured {
+	return configured{e.state.cfg.Settings.Replicated, e.state.Users.Own()}
+}
+
+func (e *Edits) sinceLastStart() editSet {
+	if e.before == nil {
+		return nil
+	}
+	return editsBetween(*e.before, e.atStart())
+}
+
 // apply returns when the cluster has the edits, or ctx has ended.
 func (e *Edits) apply(ctx context.Context) {
-	isUnchanged := e.before != nil && reflect.DeepEqual(*e.before, configured{e.state.cfg.Settings.Replicated, e.state.Users.Own()})
-	for e.before != nil && !isUnchanged && !e.attempt(ctx) {
+	for edits := e.sinceLastStart(); len(edits) > 0 && !e.attempt(ctx, edits); {
 		if !wait.Sleep(ctx, migrateInterval) {
 			return
 		}
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if !isUnchanged {
+	if e.before == nil || !reflect.DeepEqual(*e.before, e.now) {
 		e.state.save(configuredFile, e.now)
 	}
 	close(e.applied)
 }
 
 // attempt fails without a quorum, or if another change comes first.
-func (e *Edits) attempt(ctx context.Context) (done bool) {
+func (e *Edits) attempt(ctx context.Context, edits editSet) (done bool) {
 	s := e.state
 	ctx, cancel := context.WithTimeout(ctx, s.raft.RequestTimeout)
 	defer cancel()
 	if s.Migrate(ctx) != nil || s.raft.ReadIndex(ctx, shards.Registry) != nil {
 		return false
 	}
+	edits = edits.unknownTo(s.raft)
 	settings, users := s.tables.Settings.Content(), s.tables.Users.Content()
-	set, remove := e.settings(settings.Values)
+	set, remove := e.settings(edits, settings.Values)
 	if !e.commit(ctx, s.tables.Settings, settings.Version, set, remove) {
 		return false
 	}
-	set, remove = splitRules(e.users(acl.Decided{Users: users.Values}))
-	return e.commit(ctx, s.tables.Users, users.Version, set, remove)
+	set, remove = splitRules(e.users(edits, acl.Decided{Users: users.Values}))
+	return e.commit(ctx, s.tables.Users, users.Version, set, remove) && edits.markApplied(ctx, s.raft)
 }
 
 func (e *Edits) commit(ctx context.Context, t *Table, version uint64, set map[string]string, remove []string) bool {
@@ -111,39 +114,47 @@ func (e *Edits) commit(ctx context.Context, t *Table, version uint64, set map[st
 	return true
 }
 
-// settings returns the edits that differ from stored values. Once a value is removed, each node has its own again.
-func (e *Edits) settings(stored map[string]string) (set map[string]string, remove []string) {
-	if e.before == nil {
-		return nil, nil
+// settings returns the changes of stored values that edits need. Once a value is removed, each node has its own again.
+// An edit of a setting of which only the leader's value counts is always stored, or it would have no effect on a follower.
+func (e *Edits) settings(edits editSet, stored map[string]string) (set map[string]string, remove []string) {
+	own := e.state.cfg.Settings.Replicated
+	for name := range stored {
+		if edits[settingItem(name)] == deletedItem {
+			remove = append(remove, name)
+		}
 	}
 	set = map[string]string{}
-	for name, current := range stored {
-		earlier, wasGiven := e.before.Settings[name]
-		switch value, isGiven := e.state.cfg.Settings.Replicated[name]; {
-		case wasGiven && !isGiven:
-			remove = append(remove, name)
-		case isGiven && (!wasGiven || value != earlier) && value != current:
+	for name, value := range own {
+		current, isStored := stored[name]
+		if edits.has(settingItem(name)) && (isStored && current != value || !isStored && config.Lookup(name).Scope == config.Logged) {
 			set[name] = value
 		}
 	}
 	return set, remove
 }
 
-func (e *Edits) users(stored acl.Decided) map[string]string {
-	if e.before == nil {
+func (e *Edits) users(edits editSet, stored acl.Decided) map[string]string {
+	if len(edits) == 0 {
 		return nil
 	}
-	return e.state.Users.EditsSince(e.before.Users, stored)
+	changes := e.state.Users.EditsSince(e.before.Users, stored)
+	maps.DeleteFunc(changes, func(name, _ string) bool { return !edits.has(userItem(name)) })
+	return changes
 }
 
 // filed takes the users that the aclfile and the cluster now have in common. A later edit counts from those.
 func (e *Edits) filed(rules map[string]string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	before := e.now
 	e.now.Users.Users = rules
 	if wait.IsClosed(e.applied) {
 		e.state.save(configuredFile, e.now)
 	}
+	// ACL SAVE works without a quorum. Another node with that file then takes it for an edit.
+	ctx, cancel := context.WithTimeout(e.state.cfg.Running, refreshTimeout)
+	defer cancel()
+	editsBetween(before, e.now).markApplied(ctx, e.state.raft)
 }
 
 // Overridden describes each of this node's settings for which the cluster has stored another value.
