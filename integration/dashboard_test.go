@@ -23,7 +23,7 @@ func TestDashboardInBrowser(t *testing.T) {
 	if diag := installNodeModules(dashboardWeb); diag != "" {
 		t.Fatal(diag)
 	}
-	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
+	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3", "--cluster-secret-file", writeSecret(t, firstSecret)}})
 	addr := fmt.Sprintf("127.0.0.1:%d", cluster.FreePorts(t, 1))
 	watched := c.Nodes[2]
 	watched.Args = append(watched.Args, "--http-addr", addr, "--dns-addr", "127.0.0.1:0", "--backup-dir", t.TempDir())

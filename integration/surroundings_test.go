@@ -19,10 +19,18 @@ func TestAFirstStartLooksWhereRedisWould(t *testing.T) {
 		t.Fatal(err)
 	}
 	addr := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0].Addr
-	for _, env := range [][]string{nil, {"COORDD_DIR=" + filepath.Join(volume, "node")}} {
-		spec := cluster.Spec{Path: binary(t), Args: []string{"--addr", addr}, Dir: volume, Env: env}
-		if _, stderr, code, err := cluster.Run(spec, "", cluster.ReadyWithin); code != 1 || !strings.Contains(stderr, "coordd import") {
-			t.Errorf("%v: exit code %d (%v): %s", env, code, err, stderr)
+	ownDir := []string{"COORDD_DIR=" + filepath.Join(volume, "node")}
+	for _, c := range []struct {
+		workingDir, config string
+		env                []string
+	}{
+		{workingDir: volume},
+		{workingDir: volume, env: ownDir},
+		{workingDir: t.TempDir(), env: ownDir, config: "dir " + volume},
+	} {
+		spec := cluster.Spec{Path: binary(t), Args: []string{"-", "--addr", addr}, Dir: c.workingDir, Env: c.env}
+		if _, stderr, code, err := cluster.Run(spec, c.config, cluster.ReadyWithin); code != 1 || !strings.Contains(stderr, "coordd import") {
+			t.Errorf("%+v: exit code %d (%v): %s", c, code, err, stderr)
 		}
 	}
 }
@@ -36,7 +44,7 @@ func TestANodeOutlivesTheReaderOfItsLog(t *testing.T) {
 	}
 	reader.Close()
 	defer writer.Close()
-	node := exec.CommandContext(t.Context(), binary(t), "--addr", n.Addr, "--peer-addr", n.PeerAddr, "--dir", n.Dir)
+	node := exec.CommandContext(t.Context(), binary(t), "--addr", n.Addr, "--dir", n.Dir)
 	node.Stdout, node.Stderr = writer, writer
 	if err := node.Start(); err != nil {
 		t.Fatal(err)

@@ -34,8 +34,10 @@ type Config struct {
 
 	// FixedPeerAddr says that the operator chose the peer port, and not the system. If the node has
 	// just bootstrapped alone and another cluster has a member there, that is then a fatal error.
-	// With Proof, the node listens for such a cluster before it bootstraps alone.
 	FixedPeerAddr bool
+	// ExpectsPeers says that the node is set up for peers. With FixedPeerAddr, it then listens for such a
+	// cluster before it bootstraps alone.
+	ExpectsPeers bool
 	// OwnsProcess says that all CPU time of the process is the node's own.
 	OwnsProcess bool
 

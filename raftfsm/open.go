@@ -238,7 +238,7 @@ func (n *Node) wireMembership() {
 		Dir: n.dir, Self: n.self, Zone: cfg.Zone, Groups: cfg.Groups, Expect: cfg.BootstrapExpect, Join: cfg.Join, Repair: cfg.SelfRepair,
 		Peers: n.peers, Connect: n.dialer.Link.Connect, Applied: n.monitor.Witness.Applied, Log: cfg.Log,
 		FixedAddr: cfg.FixedPeerAddr, Alone: func() bool { return len(n.routes.Nodes()) <= 1 }, Fatal: n.fatal,
-		CheckVersion: n.upgrade.CheckPeer, Listen: cfg.BootstrapExpect == 1 && cfg.FixedPeerAddr && cfg.Proof != nil,
+		CheckVersion: n.upgrade.CheckPeer, Listen: cfg.BootstrapExpect == 1 && cfg.FixedPeerAddr && cfg.ExpectsPeers,
 	}, n.server)
 	n.view = &membership.View{
 		Context: n.ctx, Self: n.self, Join: cfg.Join, Registry: n.registry, Groups: n.routes, Health: n.monitor, Peers: n.peers, Log: cfg.Log,

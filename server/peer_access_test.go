@@ -15,7 +15,7 @@ import (
 const peerAdvice = "cluster-secret-file"
 
 // closingCommands each make clients need a password.
-var closingCommands = []string{"CONFIG SET requirepass x", "ACL SETUSER default >x", "ACL SETUSER default off"}
+var closingCommands = []string{"CONFIG SET requirepass x", "ACL SETUSER default >x", "ACL SETUSER default off", "ACL SETUSER default -@all +ping +acl|whoami", "ACL SETUSER default -@admin"}
 
 func joinerOf(t *testing.T, srv *server.Server) server.Config {
 	return server.Config{Dir: t.TempDir(), Addr: anyPort, Join: []string{srv.PeerAddr()}}
@@ -32,6 +32,8 @@ func TestASingleNodeWithAPasswordAdmitsNoPeer(t *testing.T) {
 			}
 			srv := start(t, cfg)
 			admin := connect(t, redis.Options{Addr: srv.Addr(), Password: cfg.Password, PoolSize: 1})
+			must(t, runLine(admin, "ACL SETUSER admin on >y +@all").Err())
+			admin = connect(t, redis.Options{Addr: srv.Addr(), Username: "admin", Password: "y"})
 			if command != "" {
 				must(t, runLine(admin, command).Err())
 			}
@@ -41,7 +43,7 @@ func TestASingleNodeWithAPasswordAdmitsNoPeer(t *testing.T) {
 				joined.Close()
 				t.Fatal("a node without the password has joined")
 			}
-			must(t, runLine(admin, "ACL SETUSER default on nopass").Err())
+			must(t, runLine(admin, "ACL SETUSER default on nopass +@all").Err())
 			start(t, joinerOf(t, srv))
 		})
 	}
@@ -66,6 +68,7 @@ func TestAClusterWithoutPeerAuthenticationGetsNoPassword(t *testing.T) {
 		wantRefusal(t, runLine(db, command).Err(), peerAdvice)
 	}
 	must(t, runLine(db, "ACL SETUSER app on >x").Err())
+	must(t, runLine(db, "ACL SETUSER default -flushall").Err()) // any client can undo this
 	must(t, srv.Close())
 	refuseStart(cfg) // it has no join list, but its directory has a member
 }

@@ -180,9 +180,7 @@ func (o localOptions) serveArgs(node localNode, all []localNode) []string {
 		peers = append(peers, n.peerAddr)
 	}
 	args := slices.Concat([]string{"serve"}, o.clientArgs(node), []string{
-		"--peer-addr", node.peerAddr,
 		"--advertise", node.clientAddr,
-		"--peer-advertise", node.peerAddr,
 		"--dir", node.dir,
 		"--bootstrap-expect", strconv.Itoa(len(all)),
 		"--groups", strconv.Itoa(o.groups),
@@ -191,8 +189,8 @@ func (o localOptions) serveArgs(node localNode, all []localNode) []string {
 		args = append(args, "--cluster-port", strconv.Itoa(node.clusterPort))
 	}
 	args = append(args, "--sentinel-port", strconv.Itoa(node.sentinelPort))
-	if len(all) > 1 {
-		args = append(args, "--join", strings.Join(peers, ","))
+	if len(all) > 1 { // a single node with peer settings would first listen for a cluster
+		args = append(args, "--peer-addr", node.peerAddr, "--peer-advertise", node.peerAddr, "--join", strings.Join(peers, ","))
 	}
 	return slices.Concat(args, o.httpArgs(node), o.extra)
 }

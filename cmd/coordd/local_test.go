@@ -174,8 +174,8 @@ func TestLocalCluster(t *testing.T) {
 	}
 	peers := nodes[0].peerAddr + "," + nodes[1].peerAddr + "," + nodes[2].peerAddr
 	for i, n := range nodes {
-		line := fmt.Sprintf("%s: serving with --addr %s --peer-addr %s --advertise %s --peer-advertise %s --dir %s --bootstrap-expect 3 --groups 1 --sentinel-port %s --join %s --http-addr %s --cluster-secret-file %s --log-level warn\n",
-			n.name, n.clientAddr, n.peerAddr, n.clientAddr, n.peerAddr, n.dir, sentinels[i+1], peers, urls[i][1], filepath.Join(r.options.dir, "secret"))
+		line := fmt.Sprintf("%s: serving with --addr %s --advertise %s --dir %s --bootstrap-expect 3 --groups 1 --sentinel-port %s --peer-addr %s --peer-advertise %s --join %s --http-addr %s --cluster-secret-file %s --log-level warn\n",
+			n.name, n.clientAddr, n.clientAddr, n.dir, sentinels[i+1], n.peerAddr, n.peerAddr, peers, urls[i][1], filepath.Join(r.options.dir, "secret"))
 		if !strings.Contains(r.stderr.String(), line) {
 			t.Errorf("standard error lacks %q", line)
 		}

@@ -36,7 +36,7 @@ func (u *Users) change(c *commands.Client, args []string, f func(known map[strin
 		if refusal.IsError() || len(rules) == 0 {
 			return refusal
 		}
-		if user := (defaultuser.Result{Rules: rules[commands.DefaultUser]}); user.Rules != "" && !user.Open() {
+		if u.Restricts(rules[commands.DefaultUser]) {
 			if err := u.cfg.CheckPassword(); err != nil {
 				return resp.Error("ERR " + err.Error())
 			}

@@ -1,6 +1,7 @@
 package acl
 
 import (
+	aclstate "coordd/commands/state/acl"
 	"coordd/commands/state/decided"
 	"coordd/internal/defaultuser"
 )
@@ -50,4 +51,23 @@ func (u *Users) ForgetDefault() { u.putRemembered(u.Index(), "") }
 func (u *Users) putRemembered(index uint64, rules string) bool {
 	change := decided.ChangeUsers(index, map[string]string{defaultuser.RememberedName: rules})
 	return decided.HasChanged(u.cfg.Decide(change))
+}
+
+// Restricts reports whether rules of the default user keep a client without a password from doing everything.
+// One that may run ACL SETUSER can lift any other limit. The rules "" restrict nothing.
+func (u *Users) Restricts(rules string) bool {
+	if rules == "" {
+		return false
+	}
+	if !(defaultuser.Result{Rules: rules}).Open() {
+		return true
+	}
+	judge := aclstate.Parse(u.commandIndex(), defaultuser.Name, rules).Authorizer()
+	if judge == nil {
+		return false
+	}
+	args := []string{"acl", "setuser", defaultuser.Name}
+	spec, _ := u.cfg.Table().Resolve(args)
+	_, isAllowed := judge.Judge(spec, args)
+	return !isAllowed
 }

@@ -10,12 +10,6 @@ import (
 // Own returns what this node's settings said about users when it started. It must not be changed.
 func (u *Users) Own() defaultuser.Settings { return u.settings }
 
-// HasOwnPassword reports whether those settings make clients log in, even if the cluster overrides them.
-func (u *Users) HasOwnPassword() bool {
-	rules, _ := u.settings.DefaultUser()
-	return rules != "" && !defaultuser.Result{Rules: rules}.Open()
-}
-
 // EditsSince returns the changes that make the cluster's users follow what was edited in this node's settings
 // since they were before: the new rules by name, or "" for a user to delete. Settings that the cluster does not
 // override are in effect already, and need none.

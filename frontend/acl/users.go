@@ -43,7 +43,7 @@ type Config struct {
 	Confirmed func(at time.Time) bool
 	// AwaitConfirmed is called before a login, and may wait briefly for that. It may be nil.
 	AwaitConfirmed func()
-	// CheckPassword returns why clients must not be made to need a password, or nil. Nil means that they may.
+	// CheckPassword returns why the default user must not be restricted (Users.Restricts), or nil. It is optional.
 	CheckPassword func() error
 	// Filed is told the rules in the file of users, after ACL SAVE has written or ACL LOAD has applied it. It may be nil.
 	Filed func(rules map[string]string)

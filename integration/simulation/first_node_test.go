@@ -17,9 +17,16 @@ func TestAWipedFirstNodeCreatesNoSecondCluster(t *testing.T) {
 	if err := os.WriteFile(secret, []byte("0123456789abcdefghij"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	flags := "--cluster-secret-file " + secret
-	for _, removed := range []bool{false, true} {
-		t.Run(fmt.Sprint("removed=", removed), func(t *testing.T) {
+	for name, way := range map[string]struct {
+		flags   string
+		removed bool
+	}{
+		"a secret":            {flags: "--cluster-secret-file " + secret},
+		"removed":             {flags: "--cluster-secret-file " + secret, removed: true},
+		"only a peer address": {}, // which every simulated node is given
+	} {
+		flags, removed := way.flags, way.removed
+		t.Run(name, func(t *testing.T) {
 			skipIfShort(t)
 			sim.Run(t, cluster.Options{Nodes: 3}, func(t *testing.T, c *sim.Cluster) {
 				first, machine := c.Nodes[0], sim.MachineOf(c.Nodes[0])

@@ -32,7 +32,7 @@ func (n *Node) raftConfig() raftfsm.Config {
 		Groups: s.Groups, BootstrapExpect: s.BootstrapExpect, Join: s.Join, MaxFeatureVersion: int(n.live.Int("max-feature-version")),
 		TLSPort: s.AnnouncedTLSPort(), Proof: n.peerAuth, CheckPeerAccess: n.peerAccess.admit, PeerListener: n.opts.PeerListener,
 		RaftLog: s.RaftLog, Reads: reads, SelfRepair: replaced || s.SelfRepair == "yes", RemoveDeadAfter: s.RemoveDeadAfter, Zone: s.Zone,
-		FixedPeerAddr: !hasEphemeralPort(n.opts.PeerListener), OwnsProcess: n.opts.GC != nil,
+		FixedPeerAddr: !hasEphemeralPort(n.opts.PeerListener), ExpectsPeers: s.HasPeerSettings || n.peerAuth != nil, OwnsProcess: n.opts.GC != nil,
 		HeartbeatTimeout: s.HeartbeatTimeout, ElectionTimeout: s.ElectionTimeout,
 		SnapshotEntries: int64(s.SnapshotEntries), SnapshotBytes: s.SnapshotBytes, SnapshotApplyTime: snapshotApplyTime,
 		// An ephemeral node keeps its log in memory.

@@ -13,6 +13,7 @@ import (
 	"coordd/frontend/block"
 	"coordd/frontend/pubsub"
 	"coordd/frontend/session"
+	"coordd/internal/defaultuser"
 	"coordd/internal/testhook"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
@@ -82,9 +83,13 @@ func (s *startup) checkRedisData() error {
 	return err
 }
 
-// checkPassword refuses to be open although an operator has given a password.
+// checkPassword refuses to be open although an operator has given a password. A remembered one does not count,
+// since a node that is alone drops it.
 func (s *startup) checkPassword() error {
-	if s.users.Own().PasswordHash != "" && !s.users.HasOwnPassword() && s.users.Open() {
+	own := s.users.Own()
+	rules, _ := own.DefaultUser()
+	isOverridden := own.PasswordHash != "" && (rules == "" || defaultuser.Result{Rules: rules}.Open())
+	if isOverridden && s.users.DefaultUser(true).Open() {
 		return settings.Invalidf("requirepass is set, but clients would need no password, because aclfile or a 'user default' directive " +
 			"overrides it; give the password in a line such as 'user default on >PASSWORD ~* &* +@all' there, or remove requirepass")
 	}

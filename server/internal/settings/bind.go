@@ -122,8 +122,7 @@ func (v Values) foldAddress() {
 // port that works with any bind and port, and needs no secret.
 func (s *Settings) defaultRedisPeerAddr(values Values) {
 	_, hasPort := values["port"]
-	clustered := s.PeerAddr != "" || s.PeerAdvertise != "" || len(s.Join) > 0 || len(s.Secrets) > 0 || s.SecretFile != "" || s.TLSCluster == "yes"
-	if clustered || !hasPort && s.Bind == "" && !listensEverywhere(s.Addr) {
+	if s.HasPeerSettings || !hasPort && s.Bind == "" && !listensEverywhere(s.Addr) {
 		return
 	}
 	host, port := s.BindHosts()[0].Host, s.MainPort()+PeerPortOffset

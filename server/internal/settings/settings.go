@@ -39,6 +39,7 @@ type Settings struct {
 	ClusterEnabled string // "yes" or "no"; see Standalone
 	SentinelPorts
 
+	HasPeerSettings bool     // an operator has given a peer address, a join list or peer authentication
 	BootstrapExpect int      // voters of a new cluster; 0: join one that exists
 	Join            []string // peer addresses, HOST:PORT
 	Groups          int      // groups that hold keys

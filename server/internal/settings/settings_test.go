@@ -50,7 +50,7 @@ func TestDefaults(t *testing.T) {
 		ElectionTimeout:  500 * time.Millisecond,
 		LogLevel:         "info",
 		Process:          Process{LogFormat: "text", Daemonize: "no"},
-		Redis:            RedisFiles{RDB: "dump.rdb", AOF: "appendonly.aof", AOFDir: "appendonlydir", InWorkingDir: true},
+		Redis:            RedisFiles{RDB: "dump.rdb", AOF: "appendonly.aof", AOFDir: "appendonlydir"},
 		Replicated:       map[string]string{},
 		Runtime: map[string]string{
 			"request-max-steps": "1000000000", "script-max-steps": "1000000000", "script-max-memory": "536870912", "changes-retention": "300", "changes-max-bytes": "33554432",
@@ -250,7 +250,7 @@ func TestEverySettingCanBeGivenInThreePlaces(t *testing.T) {
 
 	byFlag, byEnv, byFile := mustParse(t, args), mustParse(t, nil, env...), mustParse(t, []string{"--config", file})
 	byFile.Config = ""
-	byEnv.Redis.InWorkingDir = false                                // Redis reads no variable
+	byEnv.Redis.Dir = byFlag.Dir                                    // Redis reads no variable
 	byEnv.Bind = mustParse(t, nil, "COORDD_BIND="+byFlag.Bind).Bind // it has no effect beside addr
 	if !reflect.DeepEqual(byFlag, byEnv) {
 		t.Errorf("flags and variables differ:\n%+v\n%+v", byFlag, byEnv)

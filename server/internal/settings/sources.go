@@ -18,6 +18,7 @@ type Value struct {
 
 	unquoted bool   // written in the config file without quotes
 	disabled bool   // see DisableClientPort
+	replaced string // the text that this value has overridden
 	earlier  *Value // the previous occurrence of a directive that accumulates
 }
 
@@ -78,6 +79,8 @@ func (v Values) add(name string, g Value) {
 		delete(v, "port")
 	case repeated && Accumulates(name):
 		g.earlier = &earlier
+	default:
+		g.replaced = earlier.Text
 	}
 	v[name] = g
 }
@@ -167,6 +170,7 @@ func (v Values) Parse(external ExternalTLS) (Settings, error) {
 	}
 	s.DefaultSnapshotEntries, s.DefaultSnapshotBytes = v["snapshot-entries"].Text == "", v["snapshot-bytes"].Text == ""
 	s.Redis, s.Replicated = v.redisFiles(), s.replicatedAmong(v)
+	s.HasPeerSettings = s.PeerAddr != "" || s.PeerAdvertise != "" || len(s.Join) > 0 || len(s.Secrets) > 0 || s.SecretFile != "" || s.TLSCluster == "yes"
 	s.defaultRedisPeerAddr(values)
 	if err := cmp.Or(s.complete(values), s.completeUsers(values)); err != nil {
 		return Settings{}, err

@@ -13,7 +13,7 @@ import (
 )
 
 // Find returns an error that names such data and says how to load it, or nil. It looks in the data directory.
-// If Redis with the same arguments would use the working directory, a node that is not embedded looks there too.
+// A node that is not embedded also looks where Redis would, if it had the same arguments.
 func Find(s *settings.Settings, embedded bool) error {
 	if !s.Durable() {
 		return nil
@@ -29,8 +29,8 @@ func Find(s *settings.Settings, embedded bool) error {
 		}
 	}
 	dirs := []string{s.Dir}
-	if s.Redis.InWorkingDir && !embedded {
-		dirs = append(dirs, ".")
+	if !embedded {
+		dirs = append(dirs, s.Redis.Dir)
 	}
 	var appendOnly []string
 	for _, dir := range dirs {

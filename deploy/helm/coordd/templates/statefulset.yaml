@@ -60,7 +60,6 @@ spec:
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args:
             - serve
-            - --dir=/data/node
             {{- if $tls }}
             - --addr=0.0.0.0:0
             - --tls-port=6379
@@ -108,6 +107,8 @@ spec:
           envFrom:
             - configMapRef: {name: {{ $name }}-bootstrap}
           env:
+            # Unlike a flag, this also has a new node refuse the files that Redis has left in /data.
+            - {name: COORDD_DIR, value: /data/node}
             # For "coordd check" and "coordd import": /tmp is read-only.
             - {name: TMPDIR, value: /data}
             - name: POD_NAME

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -34,7 +35,11 @@ type localMachine struct{ n *Node }
 func (m localMachine) Start(t T, flags []string) {
 	t.Helper()
 	n := m.n
-	args := append([]string{"serve", "--addr", n.Addr, "--peer-addr", n.PeerAddr, "--dir", n.Dir}, flags...)
+	args := []string{"serve", "--addr", n.Addr, "--dir", n.Dir}
+	if slices.Contains(flags, "--addr") { // otherwise it is the default; given one, a single node first listens for a cluster
+		args = append(args, "--peer-addr", n.PeerAddr)
+	}
+	args = append(args, flags...)
 	p, err := spawn(Spec{Name: n.Name, Path: n.Binary, Args: args, Env: n.Env}, n.logFile())
 	if err != nil {
 		t.Fatalf("start %s: %v", n.Name, err)

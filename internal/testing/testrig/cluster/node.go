@@ -19,7 +19,7 @@ type Node struct {
 	PeerAddr string   // host:port of peers
 	Reached  string   // where other nodes reach it: PeerAddr, unless something stands in between
 	Dir      string   // data folder
-	Args     []string // flags beside --addr, --peer-addr and --dir
+	Args     []string // flags beside --addr and --dir
 	Env      []string // variables of the process, beside those of the test
 	Binary   string   // path of coordd; what the next Start runs
 	Machine  Machine  // nil for a real process
