@@ -138,7 +138,7 @@ func TestProtectedMode(t *testing.T) {
 	_, port, _ := net.SplitHostPort(n.Addr)
 	near, far := n.Addr, net.JoinHostPort(host, port)
 	n.Addr = "0.0.0.0:" + port // which to dial is the loopback
-	n.Args = append(n.Args, "--advertise", near, "--peer-advertise", n.PeerAddr)
+	n.Args = append(n.Args, "--advertise", near, "--peer-addr", n.PeerAddr, "--peer-advertise", n.PeerAddr)
 	c.StartAll(t)
 	ping := func(begins string) {
 		t.Helper()

@@ -228,7 +228,7 @@ func TestEndingsAreBounded(t *testing.T) {
 		requireDuration(t, 0, time.Second/2, func() { quitting.expect("QUIT", "OK") })
 		writer.block("INCR n")
 		requireDuration(t, 0, 1500*time.Millisecond, func() {
-			connect(t, n).send("CLIENT KILL TYPE normal", "CLIENT LIST TYPE normal").receive(":...", "id=...cmd=client|list...")
+			connect(t, n).send("CLIENT KILL TYPE normal", "CLIENT LIST TYPE normal").receive("-ERR the command has not reached every node...", "id=...cmd=client|list...")
 		})
 		writer.requireClosed()
 		requireDuration(t, 0, 6*time.Second, func() { n.Stop(t) })

@@ -340,12 +340,20 @@ func TestRebuiltFirstNodeRejoins(t *testing.T) {
 	}
 }
 
+// bootstrapUnheard has a node create a cluster of its own without hearing of another, like one without peer settings.
+func bootstrapUnheard(t *testing.T, c *sim.Cluster, n *cluster.Node) {
+	t.Helper()
+	defer c.Isolate(sim.MachineOf(n))()
+	sim.MachineOf(n).Start(t, nil)
+	awaitReady(t, n)
+}
+
 func TestAddressOfARemovedFirstNodeCanBeReused(t *testing.T) {
 	for _, alone := range []bool{true, false} {
 		afterRemovalOfTheFirstNode(t, "--self-repair yes", func(t *testing.T, c *sim.Cluster) {
 			reused := c.Nodes[0]
 			if alone {
-				sim.MachineOf(reused).Start(t, nil)
+				bootstrapUnheard(t, c, reused)
 			} else {
 				pair := []*cluster.Node{reused, c.Add(t)}
 				for _, n := range pair {
@@ -368,7 +376,7 @@ func TestCallsToARemovedFirstNodeEnd(t *testing.T) {
 	for ran, want := range map[time.Duration]string{10 * time.Second: "nil", 310 * time.Second: ":1"} {
 		afterRemovalOfTheFirstNode(t, "--self-repair yes", func(t *testing.T, c *sim.Cluster) {
 			m := sim.MachineOf(c.Nodes[0])
-			m.Start(t, nil)
+			bootstrapUnheard(t, c, c.Nodes[0])
 			time.Sleep(ran) // as a cluster of its own
 			m.Kill()
 			m.Wipe()

@@ -23,7 +23,7 @@ type threshold struct {
 
 var thresholds = []threshold{
 	// A pipeline takes several reads.
-	{"resp/budget.go", "return readSize", "readSize", "512"},
+	{"resp/budget.go", "limit := readSize", "readSize", "512"},
 	{"resp/lend.go", "len(b) > maxBatchedRead", "maxBatchedRead", "128"},
 	// Expiry takes several entries.
 	{"store/expire.go", "left := MaxExpirePerEntry", "MaxExpirePerEntry", "8"},

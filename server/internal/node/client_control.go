@@ -17,6 +17,9 @@ import (
 
 const clientControlQuery = "client-control"
 
+// minorityWait is how long a node without a majority waits for the others, most of which are likely to be silent.
+const minorityWait = 250 * time.Millisecond
+
 // clientControl passes CLIENT KILL, PAUSE and UNPAUSE between nodes.
 type clientControl struct {
 	admin.ClientControl
@@ -36,8 +39,12 @@ func (n *Node) newClientControl() *clientControl {
 func (c *clientControl) atPeers(args []string) (killed int, err error) {
 	hasMajority := c.lease.Held(shards.Registry)
 	isExcused := func(node string) bool { return hasMajority && c.raft.IsDown(node) }
+	timeout := minorityWait
+	if hasMajority {
+		timeout = admin.KillTimeout + queryTimeout
+	}
 	var missed []string
-	for _, r := range c.raft.Query(c.running, admin.KillTimeout+queryTimeout, clientControlQuery, commands.EncodeCommand(nil, 0, args), isExcused) {
+	for _, r := range c.raft.Query(c.running, timeout, clientControlQuery, commands.EncodeCommand(nil, 0, args), isExcused) {
 		switch {
 		case r.Err == nil:
 			count, _ := strconv.Atoi(string(r.Reply)) // written by serve
