@@ -36,7 +36,7 @@ export GOFLAGS := $(filter-out -trimpath,$(USER_GOFLAGS)) -trimpath
 # cost of that library, and of each package that imports it.
 QUICK_BUILD = -pgo=off -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=-dwarf=false -l' $(LESS_GC)
 LESS_GC = '-toolexec=env GOGC=off GOMEMLIMIT=1GiB $(COMPILER_ENV)'
-check lint platforms docs test-all race race-all simulate vuln fuzz-short can-mount release-planted: export GOFLAGS += $(QUICK_BUILD)
+check lint platforms docs test-all race race-build race-all simulate vuln fuzz-short can-mount release-planted: export GOFLAGS += $(QUICK_BUILD)
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
 MODULES = . bench/etcd bench/miniredis bench/workers internal/tools/apidiff integration/clients/go internal/tools/gosec
@@ -69,7 +69,7 @@ BENCHMARKS = $(addprefix bench-,scale slow failover idle latency scaleout isolat
 INSTALLERS = redis redis-conda etcd deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx qemu
 RELEASE_TESTS = $(addprefix release-,deploy upgrade arm64 processes liveness planted)
 
-.PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-newest-go-redis test-release can-mount race race-all fuzz fuzz-short vuln differ simulate torture soak
+.PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-newest-go-redis test-release can-mount race race-build race-all fuzz fuzz-short vuln differ simulate torture soak
 .PHONY: bench bench-quick bench-costs bench-python bench-micro pgo test-deps dist $(BENCHMARKS) $(INSTALLERS) $(RELEASE_TESTS) arm64-transcripts
 
 ### help        list the targets
@@ -185,6 +185,10 @@ RACE_TEST = $(GO_TEST) -short -race -cpu 1
 race:
 	@$(RACE_TEST) -parallel 2 -skip '^Test($(RACE_SKIP))$$' $(RACE_PACKAGES)
 	@COORDD_RACE=1 GORACE=halt_on_error=1 $(RACE_TEST) -count=1 ./client/...
+
+# Compiles what "make race" needs into Go's cache. CI does so while other tests wait.
+race-build:
+	@go list -race -export -deps -test $(RACE_PACKAGES) ./client/... ./cmd/coordd >/dev/null
 
 ### race-all    the same, with simulated clusters and the quick tests of every concurrent package
 # These packages and tests start no goroutines, or only drive other processes.
