@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -75,6 +76,17 @@ func TestShortMemoryIsInTheLog(t *testing.T) {
 	r.expect(t, "EXEC", "*1|:1|")
 	r.host.OutOfMemory = false
 	r.expect(t, "SEESFULL", ":0|")
+}
+
+// At feature version 8, a script that a full node refuses would not undo the commands before it.
+func TestAFullNodeQueuesNoScriptBeforeVersion9(t *testing.T) {
+	script := commands.Group{Name: "scripting", Specs: []commands.Spec{{
+		Name: "run", Arity: 1, Flags: commands.Write, Traits: trait.Script, Since: "coordd", Summary: "Stands in for a script.",
+		Data: func(*store.Tx, []string) resp.Reply { return resp.OK },
+	}}}
+	r := newRigOf(t, 1, "", script)
+	r.host.OutOfMemory = true
+	r.expect(t, "MULTI\n RUN\n DISCARD", "+OK|-"+commands.ErrOOM.Str+"|+OK|")
 }
 
 func TestShortages(t *testing.T) {
