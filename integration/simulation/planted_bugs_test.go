@@ -132,7 +132,7 @@ var plantedBugs = []plantedBug{
 			New: "w.scanned < r.Raft.CommitIndex() || PLANTED && w.scanned < r.Raft.LastIndex();"},
 	}},
 	// A late renewal with a shorter TTL ends a lock early.
-	{"renewal-shortens-lock", byTest("integration/simulation", "TestTranscriptsOnThreeNodes/data"), []build.Edit{
+	{"renewal-shortens-lock", byTest("integration/simulation", "TestTranscriptsOnThreeNodes/commands"), []build.Edit{
 		{File: "commands/internal/coordination/lock/renew.go", Old: "old != 0 && old < tx.WallTime(end)",
 			New: "old != 0 && (PLANTED || old < tx.WallTime(end))"},
 	}},
