@@ -196,7 +196,7 @@ func (t *Table) runCalls(tx *store.Tx, calls []Call) (reply resp.Reply, undo boo
 // LEASE GRANT in a group without slots does not.
 func endsTransaction(tx *store.Tx, reply resp.Reply) bool {
 	return IsWrongGroup(reply) && reply.Str != wrongGroup && tx.FeatureVersion() >= store.FeatureV3 ||
-		failsWholeIfFull(tx) && reply.IsError() && strings.HasPrefix(reply.Str, FullError(tx).Str)
+		failsWholeIfFull(tx) && reply.IsError() && strings.Contains(reply.Str, FullError(tx).Str)
 }
 
 // failsWholeIfFull reports whether a transaction is undone if a full node refuses one of its calls. Whether a script

@@ -86,6 +86,7 @@ func TestMovesOnAFullNode(t *testing.T) {
 	play(t, "LPUSH q job -> OOM\n"+call+"LPUSH q job -> OOM\nMULTI -> OK\nLPUSH q job -> OOM\nEXEC -> EXECABORT", db)
 	for group := 1; group <= 2; group++ {
 		play(t, "MULTI -> OK\nDEL "+from+" -> QUEUED\nEVAL redis.call('LPUSH',KEYS[1],1) 1 "+keyIn(group, 2, "q")+" -> QUEUED\nEXEC -> OOM", db)
+		play(t, "MULTI -> OK\nDEL "+from+" -> QUEUED\nEVAL error(select(2,pcall(redis.call,'LPUSH',KEYS[1],1))) 1 "+keyIn(group, 2, "q")+" -> QUEUED\nEXEC -> ERR", db)
 		play(t, "EXISTS "+from+" -> 1", db)
 	}
 

@@ -134,6 +134,7 @@ func TestDeadlinesAndLeasesOfHeldElements(t *testing.T) {
 		{"it is made again", "BLPOP KEY 0", "RPUSH KEY a; PEXPIRE KEY 50", "RPUSH KEY b", 0},
 		{"it is made again, to stay", "BLPOP KEY 0", "RPUSH KEY a; PEXPIRE KEY 50", "RPUSH KEY b; PERSIST KEY", 1},
 		{"it is made again, for longer", "BLPOP KEY 0", "RPUSH KEY a; PEXPIRE KEY 50", "RPUSH KEY b; PEXPIRE KEY 5000", 1},
+		{"it is made again, and extended", "BLPOP KEY 0", "RPUSH KEY a; PEXPIRE KEY 50", "RPUSH KEY b; PEXPIRE KEY 5000 GT", 1},
 		{"the other members are purged", "BZPOPMAX KEY 0", "ZADD KEY 100 a 1 b", "ZREMRANGEBYSCORE KEY 0 10", 1},
 		{"another client empties it", "BLPOP KEY 0", "RPUSH KEY a b; PEXPIRE KEY 50", "LPOP KEY", 0},
 		{"its TTL is extended", "BLPOP KEY 0", "RPUSH KEY a b; PEXPIRE KEY 50", "PEXPIRE KEY 5000; LPOP KEY", 1},

@@ -36,13 +36,11 @@ func setDeadline(tx *store.Tx, args []string, base, unit int64) resp.Reply {
 	}
 	key := args[1]
 	old, exists := tx.Deadline(key)
-	if !exists { // a blocking command may have emptied it
-		tx.LimitReturnsIf(key, max(at, 1), func(old int64) bool { return o.allow(old, at) })
-	}
+	// A blocking command may have emptied the key. Its permit then has the key's old deadline, if there was one.
+	tx.LimitReturnsIf(key, max(at, 1), func(old int64) bool { return (!exists || old != 0) && o.allow(old, at) })
 	if !exists || !o.allow(old, at) {
 		return resp.Int(0)
 	}
-	tx.LimitReturns(key, 0) // the new deadline replaces theirs
 	handler.ExpireAt(tx, key, at, base == 0)
 	return resp.Int(1)
 }
