@@ -41,12 +41,15 @@ func (u *Users) change(c *commands.Client, args []string, f func(known map[strin
 				return resp.Error("ERR " + err.Error())
 			}
 		}
-		declared := u.settings.HasACLFile || len(u.settings.Users) > 0
-		if !stored && declared { // from now on the cluster decides about all of them
+		storesOwn := !stored && (u.settings.HasACLFile || len(u.settings.Users) > 0)
+		if storesOwn { // from now on the cluster decides about all of them
 			maps.Copy(current, rules)
 			rules = current
 		}
 		reply := u.cfg.Decide(decided.ChangeUsers(index, rules))
+		if storesOwn && decided.HasChanged(reply) {
+			u.cfg.OwnStored()
+		}
 		if reply.IsError() || decided.HasChanged(reply) {
 			return reply
 		}
@@ -158,7 +161,7 @@ func (u *Users) save(*commands.Client, []string) resp.Reply {
 	case err != nil:
 		return resp.Error("ERR There was an error trying to save the ACLs: " + resputil.OneLine(err.Error()))
 	}
-	u.cfg.Filed(rules)
+	u.cfg.Filed(rules, true)
 	return resp.OK
 }
 
@@ -190,7 +193,7 @@ func (u *Users) load(c *commands.Client, args []string) resp.Reply {
 	if reply.IsError() {
 		return reply
 	}
-	u.cfg.Filed(loaded)
+	u.cfg.Filed(loaded, false)
 	return resp.OK
 }
 

@@ -46,7 +46,9 @@ type Config struct {
 	// CheckPassword returns why the default user must not be restricted (Users.Restricts), or nil. It is optional.
 	CheckPassword func() error
 	// Filed is told the rules in the file of users, after ACL SAVE has written or ACL LOAD has applied it. It may be nil.
-	Filed func(rules map[string]string)
+	Filed func(rules map[string]string, saved bool)
+	// OwnStored is called after the first change of users, which stores all that this node declares. It may be nil.
+	OwnStored func()
 	// Changed is called after users have changed, and must not wait.
 	Changed func()
 	// Origin names this start of this node; unique among all nodes.
@@ -114,7 +116,10 @@ func New(cfg Config) (*Users, error) {
 		cfg.CheckPassword = func() error { return nil }
 	}
 	if cfg.Filed == nil {
-		cfg.Filed = func(map[string]string) {}
+		cfg.Filed = func(map[string]string, bool) {}
+	}
+	if cfg.OwnStored == nil {
+		cfg.OwnStored = func() {}
 	}
 	u := &Users{cfg: cfg, provisional: provisionalLogins{confirmed: cfg.Confirmed}}
 	u.commandIndex = sync.OnceValue(func() *aclstate.CommandIndex { return aclstate.NewCommandIndex(cfg.Table()) })

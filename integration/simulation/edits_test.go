@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -186,15 +187,44 @@ func TestAnEditIsAppliedOnce(t *testing.T) {
 	})
 }
 
-func TestAFollowersEditOfALeadersSettingTakesEffect(t *testing.T) {
-	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
-		n := c.Others(c.Leader(t))[0]
-		restartWithFlags(t, n, n.Args, "--script-max-steps", "100000")
-		time.Sleep(failoverTime)
-		if reply, _ := n.Try("EVAL", "for i = 1, 1e6 do end", "0"); !strings.Contains(reply.Str, "script-max-steps") {
-			t.Errorf("the script gives %+v", reply)
-		}
-	})
+// Each node has its own copy of the aclfile. A step is a node's number, and its command, a restart, or "has" and a user.
+func TestCommandsBetweenTheRestartsOfAnEdit(t *testing.T) {
+	for name, c := range map[string]struct{ before, steps, login string }{
+		"a save keeps a revocation":   {"other", "0 has bob; 1 has bob; 0 ACL LOAD; 0 ACL DELUSER bob; 0 ACL SAVE; 1 restart", wrongPassword},
+		"a node repeats its own edit": {"other", "0 has bob; 0 ACL LOAD; 0 ACL DELUSER bob; 0 ACL SAVE; 0 has bob; 0 restart", "OK"},
+		"a node stores its old users": {"bob", "0 has other; 1 has other; 0 restart; 1 ACL SETUSER third; 1 restart", wrongPassword},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			path := func(node int) string { return filepath.Join(dir, strconv.Itoa(node)) }
+			write := func(node int, user string) {
+				if err := os.WriteFile(path(node), []byte("user "+user+" on >pw"), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			simulate(t, 3, "", func(t *testing.T, sc *sim.Cluster) {
+				for i, n := range sc.Nodes {
+					write(i, c.before)
+					restartWithFlags(t, n, n.Args, "--aclfile", path(i))
+					time.Sleep(failoverTime)
+				}
+				for step := range strings.SplitSeq(c.steps, "; ") {
+					i, action := int(step[0]-'0'), step[2:]
+					if user, writes := strings.CutPrefix(action, "has "); writes {
+						write(i, user)
+					} else if action == "restart" {
+						restartWithFlags(t, sc.Nodes[i], sc.Nodes[i].Args)
+						time.Sleep(failoverTime)
+					} else {
+						sc.Nodes[i].Do(t, strings.Fields(action)...)
+					}
+				}
+				for _, n := range sc.Nodes {
+					connectAtOnce(t, n).expect("AUTH bob pw", c.login)
+				}
+			})
+		})
+	}
 }
 
 func TestAnEditedPasswordWaitsForAMajority(t *testing.T) {

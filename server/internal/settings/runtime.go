@@ -15,7 +15,7 @@ const defaultInDoc = " Default: "
 var scopeHelp = map[config.Scope]string{
 	config.Local:      " CONFIG SET changes it on one node only.",
 	config.Replicated: " CONFIG SET overrides it cluster-wide.",
-	config.Logged:     " The leader's value applies until CONFIG SET or an edit gives the cluster another.",
+	config.Logged:     " The leader's value applies until CONFIG SET gives the cluster another.",
 }
 
 func (row setting) help() string {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"coordd/internal/defaultuser"
 	"coordd/server/internal/shards"
@@ -21,8 +22,10 @@ type configured struct {
 	Users    defaultuser.Settings // passwords are hashed
 }
 
-func settingItem(name string) string { return "configured/setting/" + name }
-func userItem(name string) string    { return "configured/user/" + strconv.QuoteToASCII(name) }
+const userItems = "user/"
+
+func settingItem(name string) string { return "setting/" + name }
+func userItem(name string) string    { return userItems + strconv.QuoteToASCII(name) }
 
 // items returns a hash of each setting and user.
 func (c configured) items() map[string]string {
@@ -44,12 +47,16 @@ func (c configured) items() map[string]string {
 }
 
 // An editSet has the new hash of each edited item, or deletedItem.
-//
-// Operators make the same edit on every node, but the nodes read it at different times. So the registry keeps the
-// latest edit of each item that any node has applied. A node that repeated it would undo the commands since then.
 type editSet map[string]string
 
 const deletedItem = "deleted"
+
+// Operators make the same edit on every node, but the nodes read it at different times. One that repeated it would
+// undo the commands since then. So the registry has marks of two kinds for an item, each with a hash and a node's ID.
+const (
+	appliedMark = "edit-applied/" // the latest edit that a start or ACL LOAD has applied
+	savedMark   = "edit-saved/"   // what ACL SAVE has written since, to a file that other nodes may share
+)
 
 func editsBetween(before, after configured) editSet {
 	earlier, edits := before.items(), editSet(after.items())
@@ -66,24 +73,33 @@ func editsBetween(before, after configured) editSet {
 
 func (e editSet) has(item string) bool { return e[item] != "" }
 
-// unknownTo returns the edits that no node has applied yet.
+// unknownTo returns the edits that no other node has marked.
 func (e editSet) unknownTo(raft *shards.Raft) editSet {
 	unknown := maps.Clone(e)
-	maps.DeleteFunc(unknown, func(item, hash string) bool {
-		applied, _ := raft.Meta(item)
-		return applied == hash
-	})
+	for _, kind := range []string{appliedMark, savedMark} {
+		maps.DeleteFunc(unknown, func(item, hash string) bool {
+			mark, _ := raft.Meta(kind + item)
+			marked, node, _ := strings.Cut(mark, " ")
+			return marked == hash && node != raft.ID()
+		})
+	}
 	return unknown
 }
 
-// markApplied fails without a quorum, or if another node comes first.
-func (e editSet) markApplied(ctx context.Context, raft *shards.Raft) (done bool) {
+// publish marks the edits. It fails without a quorum, or if another node comes first.
+func (e editSet) publish(ctx context.Context, raft *shards.Raft, kind string) (done bool) {
 	if len(e) == 0 {
 		return true
 	}
-	first, others := slices.Min(slices.Collect(maps.Keys(e))), maps.Clone(e)
-	delete(others, first)
+	marks := map[string]string{}
+	for item, hash := range e {
+		marks[savedMark+item] = ""
+		marks[kind+item] = hash + " " + raft.ID()
+	}
+	first := kind + slices.Min(slices.Collect(maps.Keys(e)))
 	old, _ := raft.Meta(first)
-	done, _ = raft.SwapMetaWith(ctx, first, old, e[first], others)
+	mark := marks[first]
+	delete(marks, first)
+	done, _ = raft.SwapMetaWith(ctx, first, old, mark, marks)
 	return done
 }

@@ -1,6 +1,7 @@
 package shared
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -9,7 +10,6 @@ import (
 	"sync"
 
 	"coordd/frontend/acl"
-	"coordd/frontend/config"
 	"coordd/internal/wait"
 	"coordd/server/internal/shards"
 )
@@ -98,7 +98,7 @@ func (e *Edits) attempt(ctx context.Context, edits editSet) (done bool) {
 		return false
 	}
 	set, remove = splitRules(e.users(edits, acl.Decided{Users: users.Values}))
-	return e.commit(ctx, s.tables.Users, users.Version, set, remove) && edits.markApplied(ctx, s.raft)
+	return e.commit(ctx, s.tables.Users, users.Version, set, remove) && edits.publish(ctx, s.raft, appliedMark)
 }
 
 func (e *Edits) commit(ctx context.Context, t *Table, version uint64, set map[string]string, remove []string) bool {
@@ -115,18 +115,14 @@ func (e *Edits) commit(ctx context.Context, t *Table, version uint64, set map[st
 }
 
 // settings returns the changes of stored values that edits need. Once a value is removed, each node has its own again.
-// An edit of a setting of which only the leader's value counts is always stored, or it would have no effect on a follower.
 func (e *Edits) settings(edits editSet, stored map[string]string) (set map[string]string, remove []string) {
-	own := e.state.cfg.Settings.Replicated
-	for name := range stored {
-		if edits[settingItem(name)] == deletedItem {
-			remove = append(remove, name)
-		}
-	}
 	set = map[string]string{}
-	for name, value := range own {
-		current, isStored := stored[name]
-		if edits.has(settingItem(name)) && (isStored && current != value || !isStored && config.Lookup(name).Scope == config.Logged) {
+	for name, current := range stored {
+		switch value, isGiven := e.state.cfg.Settings.Replicated[name]; {
+		case !edits.has(settingItem(name)):
+		case !isGiven:
+			remove = append(remove, name)
+		case value != current:
 			set[name] = value
 		}
 	}
@@ -143,7 +139,7 @@ func (e *Edits) users(edits editSet, stored acl.Decided) map[string]string {
 }
 
 // filed takes the users that the aclfile and the cluster now have in common. A later edit counts from those.
-func (e *Edits) filed(rules map[string]string) {
+func (e *Edits) filed(rules map[string]string, saved bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	before := e.now
@@ -151,10 +147,28 @@ func (e *Edits) filed(rules map[string]string) {
 	if wait.IsClosed(e.applied) {
 		e.state.save(configuredFile, e.now)
 	}
-	// ACL SAVE works without a quorum. Another node with that file then takes it for an edit.
+	kind := appliedMark
+	if saved {
+		kind = savedMark
+	}
+	e.tryToPublish(editsBetween(before, e.now), kind)
+}
+
+// ownUsersStored follows the first change of users, which stores all of this node's own. Those replace
+// any edit that only other nodes have read so far, so it must be applied again.
+func (e *Edits) ownUsersStored() {
+	own, replaced := e.atStart().items(), editSet{}
+	for name := range e.state.raft.MetaList(appliedMark + userItems) {
+		replaced[userItems+name] = cmp.Or(own[userItems+name], deletedItem)
+	}
+	e.tryToPublish(replaced, appliedMark)
+}
+
+// tryToPublish does not wait for a quorum, which ACL SAVE does not need.
+func (e *Edits) tryToPublish(edits editSet, kind string) {
 	ctx, cancel := context.WithTimeout(e.state.cfg.Running, refreshTimeout)
 	defer cancel()
-	editsBetween(before, e.now).markApplied(ctx, e.state.raft)
+	edits.publish(ctx, e.state.raft, kind)
 }
 
 // Overridden describes each of this node's settings for which the cluster has stored another value.

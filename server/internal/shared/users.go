@@ -26,7 +26,7 @@ func (s *State) aclConfig() acl.Config {
 		s.showPassword()
 		s.DefaultUser.changed.Notify()
 	}
-	cfg.Confirmed, cfg.Filed = s.Lease.Covers, s.Edits.filed
+	cfg.Confirmed, cfg.Filed, cfg.OwnStored = s.Lease.Covers, s.Edits.filed, s.Edits.ownUsersStored
 	cfg.AwaitConfirmed = func() { s.logins.await(s.cfg.Running, shards.Registry, loginWait) }
 	cfg.Password, cfg.Now = s.cfg.Settings.Requirepass, time.Now
 	cfg.AllChannels = func() bool { return s.cfg.Live.Get("acl-pubsub-default") == "allchannels" }
