@@ -19,7 +19,6 @@ async function quickstart () {
 async function thousandJobs () {
   const prefix = '{bull}' // across groups, so many jobs take minutes
   const queue = new Queue('jobs', { connection, prefix, defaultJobOptions: { attempts: 5, backoff: { type: 'fixed', delay: 20 } } })
-  const completed = new Map()
   let retried = 0
   const handle = async (job) => {
     if (job.data.i % 10 === 0 && job.attemptsMade === 0) {
@@ -28,9 +27,10 @@ async function thousandJobs () {
     }
     return job.data.i
   }
-  const workers = nodes.slice(0, 2).map(({ host, port }) => new Worker('jobs', handle, { connection: { ...connection, host, port }, prefix, concurrency: 20 }))
+  // A reply can die with the node. BullMQ then recovers the job as stalled, which by default takes up to 90 s.
+  const settings = { prefix, concurrency: 20, lockDuration: 10000, stalledInterval: 2000 }
+  const workers = nodes.slice(0, 2).map(({ host, port }) => new Worker('jobs', handle, { connection: { ...connection, host, port }, ...settings }))
   for (const worker of workers) {
-    worker.on('completed', (job, result) => completed.set(result, (completed.get(result) ?? 0) + 1))
     worker.on('error', () => {})
   }
   const options = (i) => ({ delay: i % 7 === 0 ? 50 : undefined, priority: i % 3 === 0 ? (i % 5) + 1 : undefined })
@@ -38,7 +38,9 @@ async function thousandJobs () {
   await queue.addBulk(jobs.slice(0, 500))
   await killLeader()
   await queue.addBulk(jobs.slice(500))
-  await eventually('1,000 jobs', () => completed.size === 1000, 60)
+  await eventually('1,000 jobs', async () => await queue.getCompletedCount() >= 1000, 60)
+  const results = new Set((await queue.getCompleted()).map((job) => job.returnvalue))
+  assert.equal(results.size, 1000)
   assert.ok(retried >= 100, `${retried} retries`)
   assert.deepEqual(await queue.getJobCounts('waiting', 'active', 'delayed', 'failed'), { waiting: 0, active: 0, delayed: 0, failed: 0 })
   await Promise.all(workers.map((worker) => worker.close()))
