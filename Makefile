@@ -67,9 +67,9 @@ test-all: GO_TEST += $(call once,skip)
 BENCHMARKS = $(addprefix bench-,scale slow failover idle latency scaleout isolation backup reshard watch once renewal \
 	crossgroup schedule throttle reads dns miniredis fewclients roundtrips size workers libraries)
 INSTALLERS = redis redis-conda etcd deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx qemu
-RELEASE_TESTS = $(addprefix release-,deploy upgrade arm64 processes liveness planted)
+RELEASE_TESTS = $(addprefix release-,deploy upgrade arm64 processes memory liveness planted)
 
-.PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-newest-go-redis test-release can-mount race race-build race-all fuzz fuzz-short vuln differ simulate torture soak
+.PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-bench-etcd test-newest-go-redis test-release can-mount race race-build race-all fuzz fuzz-short vuln differ simulate torture soak
 .PHONY: bench bench-quick bench-costs bench-python bench-micro pgo test-deps dist $(BENCHMARKS) $(INSTALLERS) $(RELEASE_TESTS) arm64-transcripts
 
 ### help        list the targets
@@ -149,7 +149,7 @@ test:
 	go run -exec true ./cmd/coordd && \
 	$(GO_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -exec "'$(CURDIR)/internal/tools/quick.sh'" $(QUICK_PACKAGES)
 
-### test-all    run every test; installs Redis and client libraries, and needs root for disk faults
+### test-all    run every test but those of test-release; installs Redis and client libraries, and needs root for disk faults
 # Both sets of packages run at once: one mostly computes while the other mostly waits. The server
 # first goes into Go's build cache, where the tests find it; otherwise both sets would compile it.
 # Unit tests make much garbage and keep little.
@@ -159,8 +159,10 @@ test-all: test-deps
 	@GOGC=400 $(GO_TEST) $(LONGEST_PACKAGES) $(UNIT_PACKAGES) & unit=$$!; \
 	$(GO_TEST) -p 2 $(PROCESS_PACKAGES); process=$$?; \
 	wait $$unit && exit $$process
+
+# This and the next target compile for minutes and test for seconds, so they are steps of "make test-release".
+test-bench-etcd:
 	@cd bench/etcd && $(GO_TEST) ./...
-	@$(MAKE) --no-print-directory test-newest-go-redis
 
 # go.mod has the oldest go-redis that works, so that programs need not upgrade. integration/clients/go has the newest.
 test-newest-go-redis:
@@ -176,7 +178,7 @@ can-mount:
 RACE_PACKAGES = ./server ./server/servertest ./server/internal/dns ./resp $(addprefix ./frontend/,block crossgroup pubsub session) \
 	$(addprefix ./raftfsm/internal/,proposal readindex storage transport)
 # These take many inputs through code that shorter tests cover too.
-RACE_SKIP = .*AtEveryStep|.*CrashPoints.*|.*AgreeWithOneGroup|RandomKeyOverGroups|TranscriptsWithoutReplica|CoordinationReserve|$(RACE_SKIP_MOVES)
+RACE_SKIP = .*AtEveryStep|.*LimitsOfOneGroup|.*CrashPoints.*|.*AgreeWithOneGroup|RandomKeyOverGroups|TranscriptsWithoutReplica|CoordinationReserve|$(RACE_SKIP_MOVES)
 RACE_SKIP_MOVES = Recover.*|Discovery.*|.*During(A?Move|AReshard)|.*(Across|Survives|Replica)Moves|NothingDependsOnAnIdleGroup|Groups?(Serve)?Without.*|ScheduledItemsArePushedOnce
 # The timers of a synctest bubble share one race detector context, and the detector crashes when two threads
 # fire timers at once (golang/go#78156). It needs no parallelism to find races, so each test binary gets one CPU.
@@ -200,13 +202,14 @@ race-all: race
 
 ### test-release run the slow checks before a release, and list what was skipped; needs root for containers
 test-release:
-	@COORDD_RELEASE= internal/tools/release.sh test-deps container-tools kubernetes platforms $(RELEASE_TESTS) race-all fuzz-short
+	@COORDD_RELEASE= internal/tools/release.sh test-deps container-tools kubernetes platforms test-bench-etcd test-newest-go-redis $(RELEASE_TESTS) race-all fuzz-short
 
 release-deploy: TESTS = -p 1 -timeout 30m -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd)$$' ./integration/deploy
 release-upgrade: TESTS = -skip '^TestARM64$$' ./integration/upgrade ./integration/expiry
 release-arm64: TESTS = -run '^TestARM64$$' ./integration/upgrade
 release-arm64: arm64-transcripts
 release-processes: TESTS = -run '^Test(PowerLossWhileAFolderIsMade|ClusterSecretIsReplaced|NodePackage|ForbiddenFusion)$$' ./integration
+release-memory: TESTS = -run '^TestShrunkenCollectionsTakeWhatWasAccounted$$' ./server/internal/node
 release-liveness: TESTS = -run '^TestLiveness$$' ./raftfsm
 release-liveness: export COORDD_LIVENESS_SEEDS = 200
 release-planted: TESTS = -run '^TestPlantedBugsAreCaught$$' ./integration/simulation

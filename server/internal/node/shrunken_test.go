@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/testing/testrig/cluster"
 	"coordd/store"
 )
 
@@ -15,9 +16,7 @@ func TestShrunkenCollectionsTakeWhatWasAccounted(t *testing.T) {
 		keys, elements = 400, 140
 		group          = "XGROUP CREATE k g 0 MKSTREAM"
 	)
-	if testing.Short() {
-		t.Skip("slow test; run make test-all")
-	}
+	cluster.ReleaseOnly(t)
 	long := strings.Repeat("x", 300)
 	for kind, c := range map[string]struct{ first, add, remove string }{
 		"sorted set":      {"", "ZADD k # m#", "ZREM k m#"},
