@@ -139,7 +139,7 @@ func (a *applier) runRequest(r *request) (reply []byte) {
 		a.journal.Origin = ""
 	} else {
 		a.appendReply(new(a.run(r.from)))
-		a.endCommand()
+		a.endLogCommand()
 	}
 	if reply = slices.Clip(a.replies[from:]); len(reply) > largeReply {
 		a.replies = nil // later replies must not keep this one in memory
@@ -178,7 +178,7 @@ func (a *applier) runBatch(r *request) {
 		a.appendReply(&reply)
 		size := len(a.replies) - length - 4
 		binary.LittleEndian.PutUint32(a.replies[length:], uint32(size))
-		a.endCommand()
+		a.endLogCommand()
 		generated := max(0, max(cost.Grown, cost.Account.Stored)-a.cmds[i].Size)
 		if used.memory += size + generated; generated > 0 && used.memory >= batchMemory {
 			a.replies[outcome] |= byte(core.GrewData)
@@ -221,6 +221,12 @@ func (a *applier) run(i int) resp.Reply {
 func (a *applier) endCommand() {
 	a.root.Done()
 	a.woken = a.wake(a.root, a.woken)
+}
+
+// endLogCommand is endCommand for one that is not nested in another.
+func (a *applier) endLogCommand() {
+	a.endCommand()
+	a.root.SetPart(nil)
 }
 
 // isRead reports whether a.cmds[i] can run again on the read path.

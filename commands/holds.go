@@ -39,6 +39,8 @@ func RefuseHeld(tx *store.Tx, spec *Spec, args []string) resp.Reply {
 	switch {
 	case !tx.Guarded() || spec.Flags&Internal != 0:
 		return resp.Reply{}
+	case tx.OutOfRoom():
+		return HeldAll() // which a script cannot catch
 	case tx.IsScratch() && spec.Is(trait.Script): // it needs only the keys of its calls
 		return resp.Reply{}
 	case spec.Flags&NotKeys != 0:
@@ -55,12 +57,24 @@ func RefuseHeld(tx *store.Tx, spec *Spec, args []string) resp.Reply {
 		if (tx.Use(args[i]) || reading && tx.Readable(args[i])) && !tx.KeyspaceHeld(reading) {
 			continue
 		}
+		if tx.FeatureVersion() >= store.FeatureV9 && !tx.Held(args[i]) && onlyRenews(tx, spec, args) {
+			continue // past a hold on the whole keyspace
+		}
 		if spec.Is(trait.Renews) && tx.IsWriter() && tx.Held(args[1]) && tx.HasLease(args[1], args[2]) {
 			DeferOnce(tx, args[1], []string{logcmd.Grace, args[1], args[2]})
 		}
 		return Held(args[i])
 	}
 	return resp.Reply{}
+}
+
+// onlyRenews reports whether a command gives a holder more time, and so creates and removes no key.
+func onlyRenews(tx *store.Tx, spec *Spec, args []string) bool {
+	if spec.Renewal == nil || spec.Renewal.TTLAt >= len(args) {
+		return false
+	}
+	ttl, _ := ParseInt(args[spec.Renewal.TTLAt])
+	return ttl > 0 && tx.HasLease(args[1], args[2])
 }
 
 // ReplacesKeyspace reports whether a command writes to all keys, as FLUSHALL and SWAPDB do.

@@ -1,9 +1,13 @@
 package commands
 
 import (
+	"math"
+
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
+	"coordd/commands/internal/rollback"
 	"coordd/commands/trait"
+	"coordd/internal/budget"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -74,5 +78,47 @@ func (t *Table) mayBeUndone(args []string) bool {
 func (t *Table) RunPerCommand(tx *store.Tx, args []string) resp.Reply {
 	tx.Cost().PerCommand = true
 	defer func() { tx.Cost().PerCommand = false }()
+	return t.Run(tx, args)
+}
+
+// MayExceedLimits reports whether a command of a transaction can use much more than its size shows.
+func MayExceedLimits(spec *Spec, args []string) bool {
+	return core.NeedsLimits(spec, args) || !core.OnlyWrites(spec, args) && !spec.Is(trait.Counter)
+}
+
+// Usage is what a request has been charged.
+type Usage struct{ Steps, Bytes int }
+
+// Add adds that of another part of the request.
+func (u *Usage) Add(other Usage) {
+	u.Steps += other.Steps
+	u.Bytes += other.Bytes
+}
+
+// RunTrial calls run, in apply, for a request that has had some usage before. It returns the total, and undoes
+// everything but the work, by which other clients get their turn.
+func RunTrial(tx *store.Tx, before Usage, run func()) (total Usage) {
+	rollback.Of(tx).Try(tx, func() {
+		cost := tx.Cost()
+		*cost = store.Cost{Budget: cost.Budget, Account: budget.Account{Steps: before.Steps, Effects: before.Bytes}}
+		run()
+		total = Usage{cost.Account.Steps, cost.Account.Bytes()}
+	})
+	tx.Cost().Work += max(0, total.Steps-before.Steps)
+	return total
+}
+
+// RunAdmitted is Run for a transaction that has passed RunTrial. Within RunPerCommand it has no limits.
+func (t *Table) RunAdmitted(tx *store.Tx, args []string) resp.Reply {
+	const unlimited = math.MaxInt / (2 * budget.Shares)
+	if cost := tx.Cost(); cost.PerCommand {
+		limited := cost.Budget
+		cost.Budget = unlimited
+		cost.Account.Open(budget.Limits{Steps: unlimited, Bytes: unlimited})
+		defer func() {
+			cost.Account.Close()
+			cost.Budget = limited
+		}()
+	}
 	return t.Run(tx, args)
 }

@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/zeebo/xxh3"
+
+	"coordd/commands/internal/core"
 )
 
 const writeBuckets = 1 << 13
@@ -20,6 +22,9 @@ type recentWrites struct {
 
 func writeBucket(key string) uint64 { return xxh3.HashString(key) % writeBuckets }
 
+// hiddenName is the name under which changes to the hidden state of a key are noted. Plain reads do not depend on those.
+func hiddenName(key string) string { return "\x00" + key }
+
 // wroteAfter must follow a ReadMark.
 func (w *recentWrites) wroteAfter(entry uint64, key string) bool {
 	return w.byKey.Load()[writeBucket(key)].Load() > entry
@@ -27,7 +32,7 @@ func (w *recentWrites) wroteAfter(entry uint64, key string) bool {
 
 func (w *recentWrites) noteAll() { w.all.Store(w.entries.Add(1)) }
 
-func (w *recentWrites) note(done *Effects) {
+func (w *recentWrites) note(done *Effects, hidden []string) {
 	byKey := w.byKey.Load()
 	if byKey == nil {
 		return
@@ -37,6 +42,9 @@ func (w *recentWrites) note(done *Effects) {
 	for i := range done.Touched {
 		all = all || done.Touched[i].All
 		byKey[writeBucket(done.Touched[i].Key)].Store(entry)
+	}
+	for _, key := range hidden {
+		byKey[writeBucket(hiddenName(key))].Store(entry)
 	}
 	if all {
 		w.all.Store(entry)
@@ -57,25 +65,36 @@ func (e *Engine) ReadMark() ReadMark {
 	return ReadMark{e, e.writes.entries.Load()}
 }
 
-// UnchangedSince reports whether the keys that a read names are as they were at a mark. It can be wrongly false.
+// UnchangedSince reports whether what a read shows is as it was at a mark; see AppendMarkedNames. It can be wrongly false.
 func (e *Engine) UnchangedSince(m ReadMark, spec *Spec, args []string) bool {
 	switch w := &e.writes; {
 	case m.engine != e:
 		return false
 	case w.entries.Load() == m.entry:
 		return true
-	case w.all.Load() > m.entry || e.table.ReadsUnversioned(spec):
+	case w.all.Load() > m.entry:
 		return false
 	}
+	var buffer [4]string
+	names := e.table.AppendMarkedNames(buffer[:0], spec, args)
+	return !slices.ContainsFunc(names, func(name string) bool { return e.writes.wroteAfter(m.entry, name) })
+}
+
+// AppendMarkedNames appends the names under which an engine notes every change to what a read shows. The read
+// must have keys, and be no LEASE command.
+func (t *Table) AppendMarkedNames(names []string, spec *Spec, args []string) []string {
+	unversioned := t.ReadsUnversioned(spec)
 	for i := range spec.Keys.In(args) {
-		if e.writes.wroteAfter(m.entry, args[i]) {
-			return false
+		names = append(names, args[i])
+		if unversioned {
+			deadLetters, _ := core.DeadLetterKey(args[i])
+			names = append(names, hiddenName(args[i]), deadLetters)
 		}
 	}
-	return true
+	return names
 }
 
 // ReadsUnversioned reports whether a read shows state that changes without a new version of its key.
 func (t *Table) ReadsUnversioned(spec *Spec) bool {
-	return spec.Since == "coordd" || spec.Name == "xpending" || spec.Keys.First == 2 && t.GroupOf(spec) == "stream"
+	return spec.Since == "coordd" || spec.Name == "xpending" || spec.Name == "dump" || spec.Keys.First == 2 && t.GroupOf(spec) == "stream"
 }

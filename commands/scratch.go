@@ -41,14 +41,15 @@ type ScratchRun struct {
 	Now    int64 // wall time (ms)
 	AsOf   int64 // unless 0, nothing expires whose deadline is later
 	Seed   uint64
-	Budget int // bytes
+	Budget int  // bytes
+	Events bool // emit keyspace events
 	Call
 }
 
 const everyEvent = ^EventClass(0)
 
 // RunScratch calls load to fill a Scratch, and runs a command in it. It returns the effects
-// with the keyspace events of all classes, and a transaction for reading the result.
+// with the keyspace events, and a transaction for reading the result.
 func (t *Table) RunScratch(s *store.Scratch, r ScratchRun, load func(tx *store.Tx)) (resp.Reply, Effects, *store.Tx) {
 	e := NewEngine(t, s.Store)
 	tx := s.Begin(1, cmp.Or(r.AsOf, r.Now))
@@ -56,7 +57,9 @@ func (t *Table) RunScratch(s *store.Scratch, r ScratchRun, load func(tx *store.T
 	load(tx)
 	tx.Done()
 	s.Mark()
-	e.Listen(everyEvent)
+	if r.Events {
+		e.Listen(everyEvent)
+	}
 	e.listen()
 	return t.runInScratch(s.Begin(2, 0), r)
 }

@@ -105,7 +105,7 @@ func (e *Engine) applyJournaled(index uint64, now int64, cmds [][]byte) (replies
 	e.journal.Apply(rollback.Entry{Index: index, Now: now, Commands: cmds}, e.applier.mayUndo, func(entry rollback.Entry) {
 		replies, done = e.applier.apply(entry.Index, entry.Now, entry.Commands)
 	})
-	e.writes.note(&done)
+	e.writes.note(&done, e.applier.root.HiddenTouched())
 	if e.applier.used.work >= core.EntryWork { // too slow to be applied again
 		e.journal.Reset()
 	}

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -111,6 +112,8 @@ type Views struct {
 	db     int
 	tx     *store.Tx // nil unless the lock is held
 
+	snapshot *store.Tx // unless nil, the next read runs on it; see Snapshot
+
 	brief  bool // see KeepBrief
 	direct bool // see EncodeFor
 	proto  resp.Proto
@@ -136,8 +139,11 @@ func (v *Views) KeepBrief() { v.brief = true }
 
 // Run is Engine.ViewInTurn.
 func (v *Views) Run(seed uint64, spec *Spec, args []string) resp.Reply {
+	onSnapshot := v.snapshot != nil
 	reply, overdue := v.try(seed, spec, args)
-	if overdue {
+	if overdue && onSnapshot {
+		v.err = cmp.Or(v.awaitExpiry(), ErrOverdue)
+	} else if overdue {
 		v.Unlock()
 		return v.runAfterExpiry(seed, spec, args)
 	}
@@ -192,8 +198,12 @@ func (v *Views) runAlone(seed uint64, spec *Spec, args []string, kind attempt) (
 			e.missed(missed)
 		}
 	}()
-	e.mu.RLock()
-	tx := e.beginView(v.now, seed, v.db)
+	tx := v.snapshot
+	v.snapshot = nil
+	if tx == nil {
+		e.mu.RLock()
+		tx = e.beginView(v.now, seed, v.db)
+	}
 	running, cost := &runningView{engine: e, tx: tx}, tx.Cost()
 	defer running.end()
 	if cost.Account.Monitor, cost.Brief, cost.Direct = running, v.brief, v.direct; spec.Name != ViewName { // which may be followed by HELLO

@@ -1,6 +1,10 @@
 package store
 
-import "coordd/store/internal/trie"
+import (
+	"slices"
+
+	"coordd/store/internal/trie"
+)
 
 // A creations has 64 pages of 256 places: 128 kB when all are in use. Of a
 // thousand keys made between WATCH and EXEC, one shares the place of a watched
@@ -32,6 +36,19 @@ func (c *creations) at(place uint64) uint64 {
 	}
 	return 0
 }
+
+// LastCreation returns the number of the last change that has made a key of a client's database.
+func (tx *Tx) LastCreation() (change uint64) {
+	for _, page := range tx.s.made {
+		if page != nil {
+			change = max(change, slices.Max(page[:]))
+		}
+	}
+	return change
+}
+
+// StoredKeys counts the keys of a database, including those that are due.
+func (tx *Tx) StoredKeys(db int) int { return trie.Len(&tx.s.dbs[db].keys) }
 
 // remade notes that a key was made, by a change of the given number.
 func (s *Store) remade(db *database, pos, change uint64) {

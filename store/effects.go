@@ -18,6 +18,24 @@ type Touch struct {
 // and valid until then.
 func (tx *Tx) Touched() []Touch { return tx.turn.touched }
 
+// HiddenTouched returns the names of clients' keys that the entry may have changed without a new version: in
+// their reservations, PICK state, consumer groups or waiters. It is valid until Begin.
+func (tx *Tx) HiddenTouched() []string { return tx.turn.hidden }
+
+// TouchHidden adds a key to HiddenTouched, for state that the store cannot tell belongs to it.
+func (tx *Tx) TouchHidden(key string) { tx.turn.hidden = append(tx.turn.hidden, key) }
+
+// touchHidden is TouchHidden for a client's key, or for the owner of a key in a Reserved database.
+func (t *turn) touchHidden(db *database, key string) {
+	ofClient := db.number < Databases
+	if db.isReserved() {
+		key, ofClient = ownerOf(db.number, key)
+	}
+	if ofClient {
+		t.hidden = append(t.hidden, key)
+	}
+}
+
 // By marks all keys that are touched from now on with an author, until By(""). The
 // name may alias the entry.
 func (tx *Tx) By(author string) { tx.turn.author = author }
@@ -114,6 +132,11 @@ func (t *turn) forgetEffects() {
 	if cap(t.touched) > keepTouched {
 		t.touched = nil
 	}
+	clear(t.hidden)
+	t.hidden = t.hidden[:0]
+	if cap(t.hidden) > keepTouched {
+		t.hidden = nil
+	}
 }
 
 func (t *turn) touch(db *database, key string, expired bool) {
@@ -122,6 +145,8 @@ func (t *turn) touch(db *database, key string, expired bool) {
 			t.touched = append(make([]Touch, 0, 2*len(t.touched)+1), t.touched...)
 		}
 		t.touched = append(t.touched, Touch{DB: db.number, Key: key, Expired: expired, Author: t.author})
+	} else {
+		t.touchHidden(db, key)
 	}
 }
 

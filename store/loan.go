@@ -30,9 +30,10 @@ func (s *Store) Lend(db int, key string, version uint64) (l Loan, ok bool) {
 	return Loan{e.asPaged(0).copyAs(key, 0)}, true
 }
 
-// Borrow adds a Loan, after Import of what ExportHidden has returned for its key.
+// Borrow adds a clone of a Loan, after Import of what ExportHidden has returned for its key. The Loan stays
+// as it is, so each run of a command can borrow it.
 func (s *Scratch) Borrow(db int, l Loan) {
-	tx, e := &s.txs[db], l.entry
+	tx, e := &s.txs[db], l.entry.copyAs(l.entry.Name(), s.epoch)
 	if e.setStamp(0); e.deadline != 0 && !e.absolute() {
 		shifted := head{offsets: [numClocks]int64{WallClock: s.imports[DBKey{db, e.Name()}].shift.log}}
 		e.deadline = shifted.convert(e.expiry(), WallClock)

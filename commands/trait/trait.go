@@ -69,6 +69,7 @@ const (
 	Delivers  // may wait, and then add pending entries or a consumer
 	OnlyMoves // DenyOOM as in Redis, but adds at most a key; see Table.OnlyMoves
 	Streaming // keeps the elements that it reads only in a reply builder, or charges for them itself
+	Counter   // adds to a number, and replies with nothing but the sum
 
 	NamesZone // may name a time zone, which is resolved before it is logged
 

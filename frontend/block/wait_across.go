@@ -81,7 +81,8 @@ func (w *acrossWait) checkOptions() resp.Reply {
 		return resp.Reply{}
 	}
 	run := commands.ScratchRun{Call: commands.Call{Args: w.command()}}
-	reply, _, _ := w.b.table().RunScratch(store.NewScratch(ring.SlotOf, func(store.Need) {}), run, func(*store.Tx) {})
+	empty := store.NewScratch(ring.SlotOf, func(store.Need) bool { return true })
+	reply, _, _ := w.b.table().RunScratch(empty, run, func(*store.Tx) {})
 	return reply
 }
 

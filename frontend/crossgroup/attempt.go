@@ -40,6 +40,7 @@ type attempt struct {
 	turn    wait.Signal
 	timed   bool                    // see crossgroupstate.Claim
 	seen    crossgroupstate.Reading // of its holds
+	newest  *commands.Spec          // unless nil, each of its groups must know this call
 	abandon func()                  // if set, is called while one of its groups has no leader
 
 	mu      sync.Mutex        // guards all below
@@ -108,6 +109,9 @@ func (a *attempt) end() (dropped bool) {
 // enter proposes a step with a share's claim until it is not told to wait. Only errors of the group
 // leave open whether the step was applied.
 func (a *attempt) enter(ctx context.Context, s *share, how crossgroupstate.Entry, step func() (resp.Reply, error)) (resp.Reply, error) {
+	if a.newest != nil && a.raised[s.group].Await(ctx, a.cfg.Cluster.Group(s.group), a.newest) != nil {
+		return resp.Reply{}, a.cfg.Unavailable
+	}
 	s.JoinWith(a.terms)
 	s.Entry, s.Timed, s.Seen = how, a.timed, a.seen
 	s.Age = time.Since(a.since).Milliseconds()
@@ -181,6 +185,14 @@ func (c *Coordinator) changedNothing(err error) bool {
 	return limit || err == ErrHeld || err == ErrBusy || err == errNoLeader || errors.Is(err, c.cfg.Unavailable)
 }
 
+// refusalError returns the error of a transaction whose trial has had an error reply.
+func refusalError(text string) error {
+	if commands.IsWrongGroup(resp.Error(text)) {
+		return errMoved
+	}
+	return limitError(text)
+}
+
 // outcome is a crossgroupstate.Outcome with what only its coordinator knows.
 type outcome struct {
 	crossgroupstate.Outcome
@@ -213,6 +225,8 @@ func (a *attempt) commit(ctx context.Context, decider *share, how crossgroupstat
 		return reply, errAgain
 	case crossgroupstate.Torn:
 		return reply, errExpiring
+	case crossgroupstate.Refused:
+		return reply, refusalError(decision.Refusal)
 	}
 	o.Time = decision.Time
 	defer a.disown()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"log/slog"
 	"math/bits"
 	"math/rand/v2"
 	"runtime"
@@ -41,6 +42,7 @@ type Config struct {
 	// as its commands.Request.Origin.
 	Evaluated    func(*commands.Effects)
 	ScriptOrigin string
+	Log          *slog.Logger
 }
 
 // Errors after which nothing was changed.
@@ -61,10 +63,12 @@ type Coordinator struct {
 	prefix uint64 // of its IDs
 	lastID atomic.Uint64
 	epochs [ring.MaxGroups]atomic.Uint64 // as last seen
+	raised [ring.MaxGroups]shard.GroupVersion
 
 	copyMemory *semaphore.Weighted
 	running    *semaphore.Weighted // evaluations, each of which may use a script's memory
 	exploring  *semaphore.Weighted // those that may also wait; see explorer
+	manyNames  *semaphore.Weighted // admits one evaluation with more than fewNames
 
 	batches, evaluations combiner
 	wide                 wideScripts
@@ -81,7 +85,7 @@ func New(cfg Config) *Coordinator {
 	c := &Coordinator{
 		cfg: cfg, prefix: rand.Uint64(), turns: map[string]wait.Signal{},
 		copyMemory: semaphore.NewWeighted(copyMemory), running: semaphore.NewWeighted(int64(max(2, runtime.GOMAXPROCS(0)))),
-		exploring: semaphore.NewWeighted(maxExplorers),
+		exploring: semaphore.NewWeighted(maxExplorers), manyNames: semaphore.NewWeighted(1),
 	}
 	everyBatch := []string{""}
 	c.batches = combiner{run: c.runBatches, names: func(*member) []string { return everyBatch }, maxCommands: maxBatchCommands, maxWait: maxBatchWait}

@@ -27,11 +27,12 @@
 //
 //   - Split (request.go, rules.go) gives each group calls on its own keys, and says how to merge their replies.
 //     Probes, which are reads in the hold step, let it do so for conditional commands such as LMOVE and FENCE.
+//     The parts of a MULTI that could exceed a limit first run on trial (trial.go), so that it fails as a whole.
 //   - Evaluated (rounds.go) exports the keys, runs commands on the copies in a store.Scratch, and gives each
 //     group patches. A patch also has the key's accesses and its events for CHANGES. If a command reaches further
 //     keys, they are held too and it runs again, with the same time and seed. A large value is not exported
 //     to a node that has a replica, but cloned there (store.Loan). Runs on previews of keys that are not held find
-//     the further keys in few rounds (explore.go, guess.go), and read SCAN, KEYS and DBSIZE (listings.go).
+//     the further keys in few rounds (explore.go, guess.go). A command that calls SCAN, KEYS or DBSIZE holds every group (listings.go).
 //   - Batch (batch.go) gives each group the commands of pipelines that each stay in one group.
 //
 // Scripts and pipelines that wait on a node become the members of one transaction
@@ -47,7 +48,8 @@
 //
 // Reads first try without the log (read.go). They take the versions of their keys, confirm every group's
 // replica, and read. If no key has changed or is held by then, all values were current at one moment.
-// Otherwise they hold their keys, which other reads may pass.
+// Otherwise they hold their keys, which other reads may pass. A listing depends in the same way on the names of all keys,
+// once the transactions that have committed have run (committed.go). Otherwise it holds every group while it takes snapshots (read_keyspace.go).
 //
 // Package commands/state/crossgroup applies the steps.
 package crossgroup

@@ -20,6 +20,14 @@ const (
 	MaxCopyBytes = 16 << 20
 	// MaxRounds is how often a read runs again with further keys before it holds them.
 	MaxRounds = 16
+
+	// Each key or channel of an evaluation is charged for its place in the maps, the scratch store, the steps and
+	// the groups' holds, and for the copies of its name there. All together may take the memory of a request,
+	// up to maxNames, since more would not be held within a request timeout.
+	nameOverhead, nameCopies = 1 << 10, 8
+	maxNames                 = 256 << 20
+	// fewNames is the charge in bytes above which the evaluations of a node take turns.
+	fewNames = 2 * manyKeys * nameOverhead
 )
 
 const useHashTag = "; nothing was changed. Give its keys a common hash tag, as in {order:7}:items"
@@ -30,8 +38,10 @@ type limitError string
 func (e limitError) Error() string { return string(e) }
 
 const (
-	errTooLong       limitError = "ERR this command is too large for a transaction across Raft groups" + useHashTag
-	errOverLimit     limitError = "CROSSSLOT this command would copy more than 16 MB between Raft groups" + useHashTag
+	errTooLong      limitError = "ERR this command is too large for a transaction across Raft groups" + useHashTag
+	errOverLimit    limitError = "CROSSSLOT this command would copy more than 16 MB between Raft groups" + useHashTag
+	errTooManyNames limitError = "CROSSSLOT this command reaches more keys or channels than a transaction across Raft groups has memory for" +
+		useHashTag + ", or use fewer keys for each call"
 	errTooManyRounds limitError = "CROSSSLOT this command still reached new undeclared keys of other Raft groups when its time was up" + useHashTag
 )
 
@@ -49,6 +59,8 @@ type evaluation struct {
 	needs []store.Need // all that are known, in the order in which they were found
 	known map[store.Need]bool
 	homes map[store.Need]int // the groups of scripts and functions
+	// nameRoom is the bytes that further needs may be charged. It is negative once one has been left out.
+	nameRoom int
 
 	// Of the current attempt.
 	copies    []*stateCopy
@@ -85,8 +97,8 @@ type stateCopy struct {
 	patched bool
 }
 
-func newEvaluation(table *commands.Table, version int) *evaluation {
-	e := &evaluation{table: table, version: version, known: map[store.Need]bool{}, used: map[store.Need]bool{}, homes: map[store.Need]int{}}
+func newEvaluation(table *commands.Table, version, nameRoom int) *evaluation {
+	e := &evaluation{table: table, version: version, nameRoom: nameRoom, known: map[store.Need]bool{}, used: map[store.Need]bool{}, homes: map[store.Need]int{}}
 	e.need(store.Need{Kind: store.NeedsSettings})
 	return e
 }
@@ -140,17 +152,24 @@ func sourceOf(table *commands.Table, args []string) store.Need {
 	return store.Need{Kind: store.NeedsScript, Name: hex.EncodeToString(digest[:])}
 }
 
-func (e *evaluation) need(n store.Need) {
+// need notes that the running command uses some state, unless there is no room for that.
+func (e *evaluation) need(n store.Need) (fits bool) {
 	if n.Kind != store.NeedsKey {
 		n.DB = 0
 	}
 	if e.used[n] {
-		return
+		return true
 	}
 	n.Name = strings.Clone(n.Name)
-	if e.used[n] = true; !e.known[n] {
+	if !e.known[n] {
+		e.nameRoom -= nameOverhead + nameCopies*len(n.Name)
+		if e.nameRoom < 0 {
+			return false
+		}
 		e.known[n], e.needs = true, append(e.needs, n)
 	}
+	e.used[n] = true
+	return true
 }
 
 // restart forgets the copies of an earlier attempt.
@@ -163,7 +182,9 @@ func (e *evaluation) restart(keepTime bool) {
 }
 
 // complete reports whether the run has had a copy for every need, and its listings.
-func (e *evaluation) complete() bool { return len(e.copies) == len(e.needs) && !e.unlisted }
+func (e *evaluation) complete() bool {
+	return len(e.copies) == len(e.needs) && !e.unlisted && e.nameRoom >= 0
+}
 
 // missingNames returns the keys and channels that have no copy yet.
 func (e *evaluation) missingNames() []string { return namesOf(e.needs[len(e.copies):]) }
@@ -232,7 +253,7 @@ func (e *evaluation) accept(probes []crossgroupstate.Ref, probed crossgroupstate
 					return err
 				}
 			}
-			e.copies, e.bytes = append(e.copies, s), e.bytes+len(s.Key)
+			e.copies, e.bytes = append(e.copies, s), e.bytes+s.Size()
 			e.copied[s.Need] = true
 		}
 	}

@@ -114,8 +114,7 @@ func (e *evaluator) Preload(tx *store.Tx, args []string, keys iter.Seq[int]) {
 	var wanted, unread []store.Need
 	for at := range keys {
 		n := store.Need{Kind: store.NeedsKey, DB: tx.DB(), Name: args[at]}
-		e.need(n)
-		if e.copied[n] || x.imported[n] {
+		if !e.need(n) || e.copied[n] || x.imported[n] {
 			continue
 		}
 		wanted = append(wanted, n)
@@ -165,7 +164,7 @@ func (x *explorer) preview(keys []store.Need) {
 		}
 		for _, c := range crossgroupstate.ParseExported(reply).Copies {
 			x.previews[c.Need] = x.withLoan(groups[i], c)
-			x.room -= len(c.Key)
+			x.room -= c.Size()
 		}
 	}
 }

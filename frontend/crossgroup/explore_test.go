@@ -206,14 +206,17 @@ func TestListingSeesEarlierCommandsOfItsTransaction(t *testing.T) {
 func TestNewKeysDoNotRepeatAScriptThatListsThem(t *testing.T) {
 	inRig(t, "", func(r *rig) {
 		r.fill(10, "SET k# 1")
-		var steps atomic.Int64
-		r.on(func(_ string, _ int, apply func() ([][]byte, error)) ([][]byte, error) {
+		var steps, holds atomic.Int64
+		r.on(func(step string, group int, apply func() ([][]byte, error)) ([][]byte, error) {
 			r.plain(fmt.Sprint("SET @anew", steps.Add(1), " 1"))
+			if step == logcmd.TxnHold && group == 0 {
+				holds.Add(1)
+			}
 			return apply()
 		})
 		r.check(`EVAL "redis.call('del',unpack(redis.call('keys','*'))) return redis.call('keys','*')" 0`, "[]")
-		if steps.Load() > 10 {
-			r.Errorf("%d steps", steps.Load())
+		if holds.Load() != 3 { // for the script, for all groups, and for the keys that it has listed
+			r.Errorf("%d holds in the first group", holds.Load())
 		}
 	})
 }

@@ -81,8 +81,11 @@ func (e *evaluator) guess(ctx context.Context) error {
 	}
 	e.explorer = x
 	defer func() { e.explorer = nil }()
-	_ = e.runCommands(p, nil) // it writes nothing back, and so cannot fail
+	err := e.runCommands(p, nil)
 	e.ran = 0
+	if err == errTooManyNames {
+		return err
+	}
 	waited := slices.ContainsFunc(slices.Collect(maps.Values(x.previews)), (*stateCopy).hasWaiters)
 	if !waited && e.mayYield() && !e.evaluations.claim(e.commands[0].of, namesOf(e.needs[declared:])) {
 		return errYielded

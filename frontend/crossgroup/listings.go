@@ -13,18 +13,21 @@ import (
 )
 
 // listings has the groups' replies to the SCAN, KEYS and DBSIZE of an evaluation. They are ordinary reads of each
-// group, which hold nothing. Each is read only once, or new keys could give every run further keys to hold.
+// group, made while all are held. Each is read only once in an attempt.
 type listings struct {
 	byCall map[string]store.Listing
 	bytes  int
 }
+
+// holdKeyspace makes the next attempts hold every group, so that listings show one moment.
+func (e *evaluator) holdKeyspace() { e.holdsAll, e.reads = true, 0 }
 
 // List implements store.Originals. Only an explorer may wait for a listing that has not been read.
 func (e *evaluator) List(tx *store.Tx, args []string) store.Listing {
 	const stepsPerKey = 16 // as for a key of the store
 	call := string(commands.EncodeCommand(nil, tx.DB(), args))
 	l, known := e.listings.byCall[call]
-	if !known && e.explorer != nil && !e.explorer.stale && e.listings.bytes <= e.limit {
+	if !known && e.holdsAll && e.explorer != nil && !e.explorer.stale && e.listings.bytes <= e.limit {
 		l, known = e.explorer.list(tx, e.transaction.table.Lookup(args[0]), args)
 		if known {
 			e.listings.add(call, l)

@@ -85,7 +85,7 @@ func TestKeyspaceCommandsAreAtomic(t *testing.T) {
 			reply := r.start(line)
 			r.restart()
 			r.pass(time.Second)
-			for _, plain := range []string{"GET @ak", "SET @bk 1", "INCR @ck ; INCR @ck", "LOCK @alock me 500", "coordd.wait node 1 1 BLPOP @al 0"} {
+			for _, plain := range []string{"GET @ak", "SET @bk 1", "INCR @ck ; INCR @ck", "LOCK @alock rival 500", "coordd.wait node 1 1 BLPOP @al 0"} {
 				r.expect(plain, held)
 			}
 			if keys, _ := r.cluster.Engine(0).Keys(0); keys != 1 {

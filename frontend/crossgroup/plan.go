@@ -23,6 +23,7 @@ type plan struct {
 	shares  []*share        // in ascending order of their groups
 	claimed map[string]bool // by key: whether an earlier call may write it
 	flushed bool            // an earlier call may write every key
+	lists   bool            // a call lists or counts all keys
 	pending []pendingCall
 	calls   []crossgroupstate.Ref // of all shares, in the order of the transaction
 }
@@ -34,7 +35,9 @@ type share struct {
 	used  []store.DBKey // its keys with their databases
 	calls []commands.Call
 
-	flushes uint64 // when its keys' versions were taken
+	// When its keys' versions were taken.
+	flushes uint64
+	names   string // crossgroupstate.NamesVersion, if the plan lists keys
 }
 
 // pendingCall adds the parts of a call once its probes are answered. It returns false if the
@@ -82,6 +85,13 @@ func (p *plan) add(s *share, db int, args ...string) crossgroupstate.Ref {
 	r := crossgroupstate.Ref{Group: s.group, Call: len(s.calls)}
 	s.calls, p.calls = append(s.calls, commands.Call{DB: db, Args: args}), append(p.calls, r)
 	return r
+}
+
+func (p *plan) dropCalls() {
+	p.calls = nil
+	for _, s := range p.shares {
+		s.calls = nil
+	}
 }
 
 // orderMessages tags the calls that may cause messages, which with events is all of them.
@@ -202,9 +212,9 @@ func (p *plan) noteWrites(c command) {
 // mayProbe reports whether a call will find a key as it was held.
 func (p *plan) mayProbe(key string) bool { return !p.flushed && !p.claimed[key] }
 
-// splitBySlots plans a command on the whole keyspace.
-func (p *plan) splitBySlots(c command) pendingCall {
-	texts := map[*share]string{}
+// holdKeyspace makes a plan hold every group that has slots, and returns those.
+func (p *plan) holdKeyspace() (texts map[*share]string) {
+	texts = map[*share]string{}
 	for group := range p.slots.Groups {
 		if set := p.slots.Ring.SlotsOf(group + 1); set.Len() > 0 {
 			s := p.share(group)
@@ -214,6 +224,13 @@ func (p *plan) splitBySlots(c command) pendingCall {
 			}
 		}
 	}
+	return texts
+}
+
+// splitBySlots plans a command on the whole keyspace.
+func (p *plan) splitBySlots(c command) pendingCall {
+	texts := p.holdKeyspace()
+	p.lists = p.lists || c.spec.Is(trait.ListsKeys)
 	m := crossgroupstate.Merge{Kind: crossgroupstate.Concatenation}
 	switch flags := c.spec.Flags; {
 	case flags&commands.AggSum != 0:

@@ -45,7 +45,7 @@ func (r *replicas) read(groups []int, db int, command func(group int) []string) 
 	if !r.haveLeaders(set) || r.ctx.Err() != nil {
 		return nil
 	}
-	ctx, cancel := r.whileLed(set)
+	ctx, cancel := r.whileLed(r.ctx, set) // the caller holds keys in the others
 	defer cancel()
 	replies, errs := inParallel(groups, func(group int) (resp.Reply, error) {
 		return r.readGroup(ctx, group, db, command(group))
@@ -57,12 +57,12 @@ func (r *replicas) read(groups []int, db int, command func(group int) []string) 
 	return replies
 }
 
-// whileLed returns a context that ends when a group loses its leader, since the caller holds keys in others.
-func (r *replicas) whileLed(groups commands.GroupSet) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(r.ctx)
+// whileLed returns a context that ends when a group loses its leader.
+func (c *Coordinator) whileLed(ctx context.Context, groups commands.GroupSet) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		defer cancel()
-		for wait.Sleep(ctx, renewInterval) && r.haveLeaders(groups) {
+		for wait.Sleep(ctx, renewInterval) && c.haveLeaders(groups) {
 		}
 	}()
 	return ctx, cancel
@@ -75,7 +75,7 @@ func (r *replicas) readGroup(ctx context.Context, group int, db int, args []stri
 	cmd := commands.EncodeCommand(nil, db, args)
 	g, local := r.cfg.Cluster.Group(group), &r.confirmed[group]
 	if engine := g.Engine(); engine != nil && engine != local.engine {
-		now, err := g.Read(ctx)
+		now, err := g.ReadIndex(ctx) // whatever the read consistency, since a listing must see its hold
 		if err != nil {
 			return resp.Reply{}, err
 		}

@@ -10,6 +10,7 @@ import (
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/resp"
+	"coordd/ring"
 )
 
 // Request is a command for Coordinator.Run.
@@ -20,6 +21,8 @@ type Request struct {
 	Home int
 	// NoWait returns ErrBusy rather than wait for keys or leaders, or hold keys for a read.
 	NoWait bool
+	// WhileLed ends a read soon after a group with slots has lost its leader.
+	WhileLed bool
 	// ReadBudget, unless 0, lowers the memory budget of a read in each group.
 	ReadBudget int
 	// SkipNull keeps ONCE from recording a null reply, for a blocking command that will try again.
@@ -50,6 +53,11 @@ var errUnsplit = errors.New("crossgroup: the transaction must be evaluated")
 // Run executes a request atomically. After an error other than Config.Unavailable, ErrHeld and ErrBusy
 // it may have taken effect.
 func (c *Coordinator) Run(ctx context.Context, r Request) (Result, error) {
+	if r.WhileLed {
+		var cancel context.CancelFunc
+		ctx, cancel = c.whileLed(ctx, commands.AllGroups>>(ring.MaxGroups-c.cfg.Cluster.Map().Ring.Groups()))
+		defer cancel()
+	}
 	t := c.newRequest(r)
 	if t.mayShare() {
 		return c.runShared(ctx, r)
@@ -67,8 +75,8 @@ func (c *Coordinator) Run(ctx context.Context, r Request) (Result, error) {
 var errSkipped = resp.Error("ERR the request needs more work than 'request-max-steps' allows; " +
 	"this command was skipped, and the rest of the transaction across Raft groups has run")
 
-// withSkippedCommands corrects the errors of commands that were over their limit. A group cannot undo its
-// part of a transaction, because the others apply theirs.
+// withSkippedCommands corrects the errors of commands that were over their limit. Before feature version 9 a
+// transaction has no trial, and a group cannot undo its part, because the others apply theirs.
 func withSkippedCommands(exec resp.Reply) resp.Reply {
 	exec.Elems = slices.Clone(exec.Elems)
 	for i, reply := range exec.Elems {
@@ -150,11 +158,8 @@ func (t *transaction) split(ctx context.Context) (d draft, err error) {
 	case len(p.shares) == 0:
 		p.share(p.home)
 	}
-	if t.reads > 0 { // the only probes of reads check slots, which their calls do too
-		merges, _ := p.merges(nil)
-		parts, err := t.read(ctx, p)
-		d.reply, _ = t.outcome(p, merges).Reply(parts)
-		return d, err
+	if t.reads > 0 || t.onlyLists(p) {
+		return t.splitReads(ctx, p)
 	}
 	p.escalate()
 	switch {
@@ -162,11 +167,57 @@ func (t *transaction) split(ctx context.Context) (d draft, err error) {
 		return t.holdOthers(ctx, p)
 	case t.alone && len(p.shares) == 1 && !p.hasProbes() && t.busy == 0:
 		return t.holdRequest(ctx, p)
+	case p.hasProbes():
+		return t.holdAndProbe(ctx, p)
 	}
-	return t.holdAll(ctx, p, func(probed crossgroupstate.Replies) (*outcome, error) {
+	merges, _ := p.merges(nil)
+	tr := t.newTrial()
+	return t.holdAll(ctx, p, tr, func(probed crossgroupstate.Replies, decider *share) (*outcome, error) {
+		if err := tr.conclude(probed, decider); err != nil {
+			return nil, err
+		}
+		return t.outcome(p, merges), nil
+	})
+}
+
+// onlyLists reports whether a plan lists keys, and neither writes nor records a reply.
+func (t *transaction) onlyLists(p *plan) bool {
+	return p.lists && t.once == "" && !slices.ContainsFunc(t.work.Calls, t.writes)
+}
+
+// splitReads runs a plan that commits nothing. Its only probes check slots, which its calls do too.
+func (t *transaction) splitReads(ctx context.Context, p *plan) (d draft, err error) {
+	merges, _ := p.merges(nil)
+	var parts crossgroupstate.Replies
+	if p.lists && (t.reads == 0 || !t.atVersion9) {
+		parts, err = t.readKeyspace(ctx, p)
+	} else {
+		parts, err = t.read(ctx, p)
+	}
+	var ran bool
+	if d.reply, ran = (&crossgroupstate.Outcome{Merges: merges, Single: t.alone}).Reply(parts); !ran {
+		d.reply = resp.NullArray // a watched key has changed
+	}
+	if at := slices.IndexFunc(d.reply.Elems, commands.ExceededRequestLimit); at >= 0 && t.ReadBudget == 0 {
+		d.reply = d.reply.Elems[at] // a transaction fails as a whole
+	}
+	return d, err
+}
+
+// holdAndProbe is for a plan whose calls depend on what its keys have.
+func (t *transaction) holdAndProbe(ctx context.Context, p *plan) (draft, error) {
+	return t.holdAll(ctx, p, nil, func(probed crossgroupstate.Replies, decider *share) (*outcome, error) {
 		merges, ok := p.merges(probed)
 		if !ok {
 			return nil, errUnsplit
+		}
+		tr := t.newTrial()
+		tried, err := tr.runLate(ctx, p, decider.group)
+		if err == nil {
+			err = tr.conclude(tried, decider)
+		}
+		if err != nil {
+			return nil, err
 		}
 		return t.outcome(p, merges), nil
 	})
@@ -178,10 +229,16 @@ func (t *transaction) holdOthers(ctx context.Context, p *plan) (draft, error) {
 		return draft{}, err
 	}
 	last := len(p.shares) - 1
-	if _, unchanged, err := t.hold(ctx, p.shares[:last]); err != nil || !unchanged {
+	merges, _ := p.merges(nil)
+	tr := t.newTrial()
+	tr.addProbes(p, p.decider())
+	probed, unchanged, err := t.hold(ctx, p.shares[:last])
+	if err != nil || !unchanged {
 		return draft{reply: resp.NullArray}, err
 	}
-	merges, _ := p.merges(nil)
+	if err := tr.conclude(probed, p.shares[last]); err != nil {
+		return draft{}, err
+	}
 	d := draft{outcome: t.outcome(p, merges), decider: p.shares[last], how: crossgroupstate.InTurn}
 	if d.decider.Untorn = t.checksExpiry(); t.NoWait {
 		d.how = crossgroupstate.IfFree

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"regexp"
 	"slices"
 	"strconv"
@@ -230,7 +231,7 @@ func (r *rig) newNode() *node {
 	n := &node{rig: r}
 	n.Coordinator = New(Config{
 		Cluster: n, Table: func() *commands.Table { return r.table }, Budget: func() int { return commands.MaxBudget }, MaxStep: 60 << 20,
-		FeatureVersion: func() int { return r.version },
+		FeatureVersion: func() int { return r.version }, Log: slog.New(slog.DiscardHandler),
 		RequestTimeout: requestTimeout, Unavailable: errUnavailable, Leads: func(int) bool { return true },
 		HasLeader: func(group int) bool {
 			n.mu.Lock()

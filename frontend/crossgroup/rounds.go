@@ -11,6 +11,7 @@ import (
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/commands/trait"
 	"coordd/frontend/shard"
+	"coordd/internal/budget"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -41,6 +42,8 @@ type evaluator struct {
 	limit    int  // of the copies, and its share of copyMemory
 	rounds   int  // of a read
 	noLoans  bool // a store.Loan has failed
+	holdsAll bool // a command lists keys, so every group is held
+	hasMany  bool // it has Coordinator.manyNames
 
 	listings     listings
 	explorer     *explorer // only while it runs the commands
@@ -82,17 +85,21 @@ func (t *transaction) asOneCommand() *evaluatedCommand {
 func (e *evaluator) run(ctx context.Context) (reply resp.Reply, err error) {
 	e.began = time.Now()
 	defer e.reserve(ctx, 0)
+	defer func() {
+		if e.hasMany {
+			e.manyNames.Release(1)
+		}
+	}()
 	for limit := min(smallCopies*len(e.commands), maxSharedBytes); ; {
 		if refusal := e.declare(); refusal.IsError() {
 			return refusal, nil
 		}
-		if err = e.reserve(ctx, limit); err == nil {
-			err = e.guess(ctx)
-		}
-		if err == nil {
-			reply, err = e.transaction.run(ctx, e.build)
-		}
+		reply, err = e.runWithin(ctx, limit)
 		switch _, limited := err.(limitError); {
+		case err == errTooManyNames && !e.hasMany && len(e.commands) == 1:
+			if err := e.awaitManyNames(ctx); err != nil {
+				return reply, err
+			}
 		case err == errOverLimit && limit < MaxCopyBytes:
 			limit = MaxCopyBytes
 		case len(e.commands) > 1 && (limited || err == errNoLeader):
@@ -103,10 +110,38 @@ func (e *evaluator) run(ctx context.Context) (reply resp.Reply, err error) {
 	}
 }
 
+// runWithin runs the commands that have been declared, on copies of up to limit bytes.
+func (e *evaluator) runWithin(ctx context.Context, limit int) (resp.Reply, error) {
+	if e.nameRoom < 0 {
+		return resp.Reply{}, errTooManyNames
+	}
+	if err := e.reserve(ctx, limit); err != nil {
+		return resp.Reply{}, err
+	}
+	if err := e.surviving(func() error { return e.guess(ctx) }); err != nil {
+		return resp.Reply{}, err
+	}
+	return e.transaction.run(ctx, e.build)
+}
+
+// awaitManyNames waits without a share of copyMemory, which the evaluation ahead of it may need.
+func (e *evaluator) awaitManyNames(ctx context.Context) error {
+	_ = e.reserve(ctx, 0) // it only releases
+	if e.manyNames.Acquire(ctx, 1) != nil {
+		return e.cfg.Unavailable
+	}
+	e.hasMany = true
+	return nil
+}
+
 // declare starts the evaluation with the keys that the commands are known to need. It ends before one that
 // cannot run on copies.
 func (e *evaluator) declare() (refusal resp.Reply) {
-	e.evaluation = newEvaluation(e.transaction.table, e.cfg.FeatureVersion())
+	nameRoom := min(budget.Shares*e.cfg.Budget(), maxNames)
+	if !e.hasMany {
+		nameRoom = min(nameRoom, fewNames)
+	}
+	e.evaluation = newEvaluation(e.transaction.table, e.cfg.FeatureVersion(), nameRoom)
 	for i, c := range e.commands {
 		refusal = e.declareCommand(c)
 		if i > 0 && (refusal.IsError() || len(e.needs) > manyKeys) {
@@ -124,6 +159,9 @@ func (e *evaluator) declareCommand(c *evaluatedCommand) (refusal resp.Reply) {
 	for _, inner := range c.inner {
 		if refusal = refusalOf(inner); refusal.IsError() {
 			return refusal
+		}
+		if inner.spec != nil && inner.spec.Is(trait.ListsKeys) {
+			e.holdKeyspace()
 		}
 		script := e.addScript(inner, c.Group)
 		if len(c.inner) == 1 && script.Kind != 0 {
@@ -158,7 +196,11 @@ func (e *evaluator) build(ctx context.Context) (d draft, err error) {
 	}
 	p := e.newPlan()
 	e.restart(e.reads > 0)
+	e.listings = listings{}
 	probes, withKeyless := e.order(p, e.limit, e.mayBorrow), e.probeKeyless(p)
+	if e.holdsAll {
+		p.holdKeyspace()
+	}
 	if e.reads > 0 {
 		copies, err := e.readCopies(ctx, p, probes)
 		if err == nil {
@@ -173,7 +215,7 @@ func (e *evaluator) build(ctx context.Context) (d draft, err error) {
 		}
 	}
 	p.escalate()
-	d, err = e.holdAll(ctx, p, func(probed crossgroupstate.Replies) (*outcome, error) {
+	d, err = e.holdAll(ctx, p, nil, func(probed crossgroupstate.Replies, _ *share) (*outcome, error) {
 		if err := e.runRounds(ctx, p, probes, probed); err != nil {
 			return nil, err
 		}
@@ -243,7 +285,7 @@ func (e *evaluator) runRounds(ctx context.Context, p *plan, probes []crossgroups
 			groups |= 1 << p.groupOf(name)
 		}
 		switch down := !e.haveLeaders(groups); {
-		case e.ran > 0 && (e.complete() || e.unlisted || round >= maxSharedRounds || tooMany || down):
+		case e.ran > 0 && (e.complete() || e.unlisted || e.nameRoom < 0 || round >= maxSharedRounds || tooMany || down):
 			return nil
 		case down:
 			e.groups |= groups
@@ -323,8 +365,16 @@ func (e *evaluator) runCommands(p *plan, first crossgroupstate.Replies) error {
 		} else if err != nil {
 			return nil
 		}
-		if e.complete() {
+		switch {
+		case e.complete():
 			e.ran++
+		case e.nameRoom < 0 && e.ran > 0:
+			return nil
+		case e.nameRoom < 0:
+			return errTooManyNames
+		case e.unlisted && !e.holdsAll && i == 0:
+			e.holdKeyspace()
+			return errAgain
 		}
 		// What blocked clients take is missing in the copies.
 		if bytes += written.bytes + c.reply.Size(); written.wakes || bytes > maxSharedBytes || time.Since(began) > maxSharedTime {
@@ -337,7 +387,7 @@ func (e *evaluator) runCommands(p *plan, first crossgroupstate.Replies) error {
 // runCommand leaves ONCE on a shared command, so that the scratch store finds repeats within the transaction.
 func (e *evaluator) runCommand(c *evaluatedCommand, position int) (written changes, err error) {
 	args := commands.Request{Origin: e.cfg.ScriptOrigin, Command: c.Args}.Encode()
-	r := e.runNext(commands.ScratchRun{Seed: e.seed + uint64(position), Budget: e.cfg.Budget(), Call: commands.Call{DB: c.DB, Args: args}})
+	r := e.runNext(commands.ScratchRun{Seed: e.seed + uint64(position), Budget: e.cfg.Budget(), Events: e.wantsEvents(), Call: commands.Call{DB: c.DB, Args: args}})
 	c.reply, c.effects = r.reply, commands.Effects{Emitted: r.effects.Emitted}
 	failed := r.reply.IsError() || slices.ContainsFunc(r.reply.Elems, resp.Reply.IsError)
 	switch {
@@ -357,6 +407,10 @@ func (e *evaluator) runCommand(c *evaluatedCommand, position int) (written chang
 		c.writes.add(c.writes.shareOfOnce(c.once), 0, crossgroupstate.Remember(c.once, r.reply)...)
 	}
 	return written, err
+}
+
+func (e *evaluator) wantsEvents() bool {
+	return e.Events || slices.ContainsFunc(e.commands, func(c *evaluatedCommand) bool { return c.of != nil && c.of.Events })
 }
 
 // pack makes the outcome of the commands that have run. reply is that of a transaction that is not shared.

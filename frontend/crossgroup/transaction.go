@@ -4,15 +4,19 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math/bits"
 	"math/rand/v2"
+	"runtime/debug"
 	"slices"
 	"time"
 
 	"coordd/commands"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
+	"coordd/internal/logcmd"
 	"coordd/internal/wait"
 	"coordd/resp"
+	"coordd/store"
 )
 
 const leaderPoll = 5 * time.Millisecond
@@ -33,13 +37,15 @@ type transaction struct {
 	shared bool // it has members
 	seed   uint64
 
-	current  *attempt // once a builder has begun it
-	abandon  func()   // ends its context
-	groups   commands.GroupSet
-	expiring int               // attempts that have ended with errExpiring
-	lagging  shard.Group       // of errLagging
-	reads    int               // attempts that are left without holds
-	busy     commands.GroupSet // where it waits for its turn
+	current    *attempt // once a builder has begun it
+	abandon    func()   // ends its context
+	atVersion9 bool     // the cluster, when the attempt began
+	groups     commands.GroupSet
+	expiring   int               // attempts that have ended with errExpiring
+	lagging    shard.Group       // of errLagging
+	reads      int               // attempts that are left without holds
+	listed     bool              // readKeyspace has had its reply
+	busy       commands.GroupSet // where it waits for its turn
 }
 
 // builder takes one attempt as far as its outcome: it plans, holds and reads.
@@ -78,7 +84,7 @@ func (t *transaction) run(ctx context.Context, build builder) (resp.Reply, error
 			}
 		case err == errNoLeader && !t.shared:
 			t.awaitLeaders(ctx, t.groups)
-		case err == nil && t.reads > 0:
+		case err == nil && (t.reads > 0 || t.listed):
 			t.committed.Add(1)
 			return reply, nil
 		case err != errAgain && err != errTaken:
@@ -97,13 +103,14 @@ func (t *transaction) attempt(request context.Context, build builder) (resp.Repl
 	ctx, abandon := context.WithCancel(request)
 	defer abandon()
 	t.current, t.abandon = nil, abandon
-	d, err := build(ctx)
+	t.atVersion9 = t.cfg.FeatureVersion() >= store.FeatureV9
+	var d draft
+	err := t.surviving(func() (err error) {
+		d, err = build(ctx)
+		return err
+	})
 	if err == nil && d.outcome != nil {
-		t.groups = d.outcome.Groups()
-		d.reply, err = t.current.commit(ctx, d.decider, d.how, d.outcome)
-		if err == errTaken {
-			t.busy = commands.AllGroups
-		}
+		d.reply, err = t.commit(ctx, d)
 	}
 	if t.current != nil && t.current.end() {
 		t.aborted.Add(1)
@@ -112,6 +119,36 @@ func (t *transaction) attempt(request context.Context, build builder) (resp.Repl
 		err = errNoLeader
 	}
 	return d.reply, err
+}
+
+func (t *transaction) commit(ctx context.Context, d draft) (reply resp.Reply, err error) {
+	t.groups = d.outcome.Groups()
+	err = t.surviving(func() (err error) {
+		reply, err = t.current.commit(ctx, d.decider, d.how, d.outcome)
+		return err
+	})
+	switch err {
+	case errTaken:
+		t.busy = commands.AllGroups
+	case errPanic: // it may have committed, which recovery finds out
+		t.current.disown()
+		err = errUnknown
+	}
+	return reply, err
+}
+
+// errPanic is the result of a fault in this node.
+const errPanic limitError = "ERR internal error in a transaction across Raft groups; nothing was changed. The node's log has the cause"
+
+// surviving turns a panic into errPanic. Its goroutine may be that of many clients, whose keys are held.
+func (c *Coordinator) surviving(f func() error) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			c.cfg.Log.Error("panic in a transaction across groups", "panic", cause, "stack", string(debug.Stack()))
+			err = errPanic
+		}
+	}()
+	return f()
 }
 
 // begin starts the attempt of a builder that holds keys. A group that is down must not have keys held in the
@@ -123,6 +160,9 @@ func (t *transaction) begin(groups commands.GroupSet, decider int) (*attempt, er
 	a := t.Coordinator.begin(decider, t.since, t.abandon)
 	a.terms.ReadOnly = len(t.work.Calls) > 0 && !slices.ContainsFunc(t.work.Calls, t.writes)
 	a.timed = !t.NoWait
+	if t.atVersion9 { // groups are raised one by one
+		a.newest = t.table.Lookup(logcmd.TxnAdmitted)
+	}
 	t.current = a
 	return a, nil
 }
@@ -158,12 +198,15 @@ func (t *transaction) hold(ctx context.Context, shares []*share) (probed crossgr
 	more, alsoUnchanged, err := t.current.hold(ctx, others, crossgroupstate.IfFree)
 	maps.Copy(probed, more)
 	t.busy |= t.current.taken
+	if t.current.taken != 0 && shares[0].All { // any other transaction can be in its way
+		t.busy = commands.AllGroups
+	}
 	return probed, unchanged && alsoUnchanged, err
 }
 
 // holdAll holds all keys of a plan and its ONCE request. Unless that or WATCH has the reply, decide makes
-// the outcome of the probes.
-func (t *transaction) holdAll(ctx context.Context, p *plan, decide func(crossgroupstate.Replies) (*outcome, error)) (d draft, err error) {
+// the outcome of the probes, which include those of tr.
+func (t *transaction) holdAll(ctx context.Context, p *plan, tr *trial, decide func(_ crossgroupstate.Replies, decider *share) (*outcome, error)) (d draft, err error) {
 	var recorded crossgroupstate.Ref
 	if t.once != "" {
 		s := p.shareOfOnce(t.once)
@@ -176,6 +219,7 @@ func (t *transaction) holdAll(ctx context.Context, p *plan, decide func(crossgro
 	if _, err = t.begin(p.groups(), d.decider.group); err != nil {
 		return d, err
 	}
+	tr.addProbes(p, d.decider.group)
 	switch probed, unchanged, err := t.hold(ctx, p.shares); {
 	case err != nil:
 		return d, err
@@ -184,9 +228,10 @@ func (t *transaction) holdAll(ctx context.Context, p *plan, decide func(crossgro
 	case t.checksExpiry() && t.current.seen.Torn():
 		return d, errExpiring
 	case unchanged:
-		d.outcome, err = decide(probed)
+		d.outcome, err = decide(probed, d.decider)
 		return d, err
 	case t.once != "":
+		p.dropCalls()
 		d.outcome = t.answer(p, resp.NullArray)
 	}
 	return d, nil
@@ -217,19 +262,37 @@ func (t *transaction) outcome(p *plan, merges []crossgroupstate.Merge) *outcome 
 		o.messages = append(o.messages, t.Messages())
 		p.orderMessages(o.messages[0], t.Events)
 	}
+	var withCalls commands.GroupSet
 	for _, s := range p.shares {
-		next := crossgroupstate.Part{Group: s.group}
 		if len(s.calls) > 0 {
-			r := t.meta
-			r.Command = (&commands.Transaction{Calls: s.calls}).Encode(false)
-			next.Command = r.Encode()
+			withCalls |= 1 << s.group
 		}
-		o.Parts = append(o.Parts, next)
+	}
+	severalWrite := bits.OnesCount64(uint64(withCalls)) > 1 && !t.current.terms.ReadOnly
+	for _, s := range p.shares {
+		part := t.partOf(s)
+		if part != nil && t.admitsParts() && !t.shared {
+			part = crossgroupstate.Admitted(part)
+		}
+		if part != nil && severalWrite && t.atVersion9 {
+			part = crossgroupstate.Among(t.current.terms.ID, withCalls, part)
+		}
+		o.Parts = append(o.Parts, crossgroupstate.Part{Group: s.group, Command: part})
 	}
 	if t.once != "" {
 		o.OnceGroup = p.slots.Owner(commands.DecodeOnce(t.once).Slot)
 	}
 	return o
+}
+
+// partOf returns the command that runs the calls of a share, or nil if it has none.
+func (t *transaction) partOf(s *share) []string {
+	if len(s.calls) == 0 {
+		return nil
+	}
+	r := t.meta
+	r.Command = (&commands.Transaction{Calls: s.calls}).Encode(false)
+	return r.Encode()
 }
 
 // answer is an outcome with a reply that is known beforehand.

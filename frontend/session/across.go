@@ -5,6 +5,7 @@ import (
 
 	"coordd/commands"
 	"coordd/frontend/crossgroup"
+	"coordd/resp"
 )
 
 // sharedReplies is the memory in bytes of a group's replies after which remoteReads ends.
@@ -18,14 +19,19 @@ func (x *executor) runAtomically(s *segment) outcome {
 	if x.reads.Active() {
 		request.ScriptReads = x.reads.Tracker.ScriptRead
 	}
+	request.Events = x.node.PubSub.EventsEnabled()
 	if x.mayPublish(o) {
-		request.Events, request.Messages = x.node.PubSub.EventsEnabled(), x.beginMessages
+		request.Messages = x.beginMessages
 	}
+	request.WhileLed = x.acceptsCopies(o.spec)
 	result, err := x.node.Transactions.Run(s.ctx, request)
+	if err != nil && x.readsCopies(o.spec) {
+		return outcome{rerouted: true}
+	}
 	if err != nil {
 		return stopAfter(0, failedWith(err))
 	}
-	o.view = result.Reply
+	x.setResults(s.ops, []resp.Reply{result.Reply})
 	return outcome{answered: 1, groups: result.Groups}
 }
 
@@ -36,8 +42,9 @@ func (x *executor) runPipeline(s *segment, evaluate bool) outcome {
 		s.logged = x.withMetadata(s.logged, o.group(), s.ops[i:i+1])
 		p.Commands[i] = crossgroup.Command{Call: commands.Call{DB: x.state.DB, Args: s.logged[i]}, Group: o.group(), Spans: o.route == acrossGroups}
 	}
+	p.Events = x.node.PubSub.EventsEnabled()
 	if slices.ContainsFunc(s.ops, x.mayPublish) {
-		p.Events, p.Messages = x.node.PubSub.EventsEnabled(), x.beginMessages
+		p.Messages = x.beginMessages
 	}
 	result, err := x.node.Transactions.RunPipeline(s.ctx, p)
 	replies := result.Reply.Elems

@@ -11,6 +11,7 @@ import (
 	"coordd/commands"
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/session/internal/scripts"
+	"coordd/frontend/shard"
 	"coordd/ring"
 )
 
@@ -26,7 +27,7 @@ type backend struct {
 
 	remoteMarks remoteMarks
 
-	raised [ring.MaxGroups]groupVersion
+	raised [ring.MaxGroups]shard.GroupVersion
 
 	acknowledged atomic.Uint64 // successful proposals
 	caughtUp     atomic.Uint64 // how many of them catchUp has waited for

@@ -115,10 +115,10 @@ func (c checks) groupVersions() verdict {
 	for rest := c.groups; rest != 0; rest &= rest - 1 {
 		group := routing.Lowest(rest)
 		g, raised := c.router.Cluster.Group(group), &c.backend.raised[group]
-		if raised.has(g, c.newest) {
+		if raised.Has(g, c.newest) {
 			continue
 		}
-		if v := c.await(func() error { return raised.await(c.ctx, g, c.newest) }); v.action != proceed {
+		if v := c.await(func() error { return raised.Await(c.ctx, g, c.newest) }); v.action != proceed {
 			return v
 		}
 	}

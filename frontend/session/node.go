@@ -51,6 +51,8 @@ type Node struct {
 	Unavailable error
 	// RequestTimeout bounds how long a request waits for its groups, as during an election.
 	RequestTimeout time.Duration
+	// StaleReads says that all clients accept old answers, as after READONLY.
+	StaleReads bool
 	// MaxCommand is the largest command (commands.EncodeCommand) that clients may send. The log
 	// must accept somewhat more, for the wrappers of commands.Request.
 	MaxCommand int

@@ -161,7 +161,7 @@ func (x *executor) readView(g shard.Group, s *segment, ops []*op) ([]resp.Reply,
 	if !s.remote.used {
 		return g.View(ctx, reads)
 	}
-	check := s.checkMark(ops)
+	check := x.checkMark(s, ops)
 	views, err := g.View(ctx, append(reads, check))
 	if err == nil && len(views) <= len(ops) { // the replies were large
 		var checked []resp.Reply

@@ -8,6 +8,7 @@ import (
 	"coordd/commands"
 	"coordd/resp"
 	"coordd/ring"
+	"coordd/store"
 )
 
 // markLifetime is how long the mark of another node's replica is used. An older one would be just as correct, but
@@ -67,14 +68,12 @@ func (x *executor) fetchMarks(segments []*segment) {
 }
 
 // checkMark returns the read that follows the ordered reads of a segment at another node.
-func (s *segment) checkMark(ops []*op) []byte {
-	keys := make([]string, 0, len(ops))
+func (x *executor) checkMark(s *segment, ops []*op) []byte {
+	names := make([]string, 0, len(ops))
 	for _, o := range ops {
-		for at := range o.call.spec.Keys.In(o.call.args) {
-			keys = append(keys, o.call.args[at])
-		}
+		names = x.node.Table.AppendMarkedNames(names, o.call.spec, o.call.args)
 	}
-	return s.remote.mark.Check(keys)
+	return s.remote.mark.Check(names)
 }
 
 // countUnchanged returns how many of the first ops the reply to checkMark shows to be unchanged.
@@ -82,10 +81,11 @@ func (x *executor) countUnchanged(ops []*op, check commands.MarkCheck) int {
 	if check.Idle {
 		return len(ops)
 	}
-	keys := 0
+	notesHiddenState := x.node.Replication.FeatureVersion() >= store.FeatureV9 // release 0.8.0 does not
+	var names []string
 	for n, o := range ops {
-		keys += countKeys(o.call.spec, o.call.args)
-		if keys > check.Unchanged || x.node.Table.ReadsUnversioned(o.call.spec) {
+		names = x.node.Table.AppendMarkedNames(names, o.call.spec, o.call.args)
+		if len(names) > check.Unchanged || !notesHiddenState && x.node.Table.ReadsUnversioned(o.call.spec) {
 			return n
 		}
 	}

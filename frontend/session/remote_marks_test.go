@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/store"
 )
 
 // inRemoteRig runs a test on a node without replicas.
@@ -17,6 +18,7 @@ func inRemoteRig(t *testing.T, name string, test func(*testing.T, *crossingRig))
 			r := newCrossingRig(t, 3)
 			r.Host(0, false)
 			r.Host(2, false)
+			r.host.Version = store.LatestFeatureVersion
 			test(t, r)
 		})
 	})
@@ -37,6 +39,58 @@ func TestRemoteReadsTakeOneRoundOnABusyNode(t *testing.T) {
 			if r.rounds != 3*step.rounds {
 				t.Errorf("%s: %d round trips", step.name, r.rounds)
 			}
+		}
+	})
+}
+
+// Every read that can join a pipeline takes the same round trips while other keys are written.
+func TestWritesToOtherKeysRepeatNoRead(t *testing.T) {
+	inRemoteRig(t, "", func(t *testing.T, r *crossingRig) {
+		roundsOf := func(pipeline string, before func(int, string)) int {
+			time.Sleep(2 * markLifetime)
+			r.before, r.rounds = before, 0
+			r.serve(pipeline)
+			return r.rounds
+		}
+		writeOthers := func(group int, _ string) {
+			other := keyIn(r.rig, group, 1)
+			r.cluster.Do(group, "RPUSH", other, "job")
+			r.cluster.Do(group, "RESERVE", other, "1000")
+		}
+		swept := 0
+		for _, container := range r.node.Table.All() {
+			for _, spec := range append(r.node.Table.Subs(container.Name), container) {
+				line := strings.ReplaceAll(spec.Name, "|", " ") + " KEY"
+				for len(strings.Fields(line)) < max(spec.Arity, -spec.Arity) {
+					line += " 1"
+				}
+				if spec.Data == nil || spec.Flags&commands.Read == 0 || spec.Keys.First == 0 || spec.Keys.Last != spec.Keys.First {
+					continue
+				}
+				var pipeline string
+				for i := range 12 {
+					pipeline += strings.Replace(line, "KEY", keyIn(r.rig, i%3, 0), 1) + "\n"
+				}
+				swept++
+				if quiet, busy := roundsOf(pipeline, nil), roundsOf(pipeline, writeOthers); busy != quiet {
+					t.Errorf("%s: %d round trips instead of %d", line, busy, quiet)
+				}
+			}
+		}
+		if swept < 60 {
+			t.Errorf("only %d reads", swept)
+		}
+	})
+}
+
+// Nodes of release 0.8.0 do not note changes of hidden state.
+func TestHiddenStateCountsAsChangedBeforeVersion9(t *testing.T) {
+	inRemoteRig(t, "", func(t *testing.T, r *crossingRig) {
+		r.host.Version = store.OldestFeatureVersion
+		r.before = func(group int, _ string) { r.cluster.Do(group, "INCR", keyIn(r.rig, group, 1)) }
+		r.serve(r.names.Replace(strings.Repeat("QUEUEINFO A\nQUEUEINFO B\nQUEUEINFO C\n", 4)))
+		if r.rounds <= 6 {
+			t.Errorf("only %d round trips", r.rounds)
 		}
 	})
 }
@@ -82,6 +136,8 @@ func TestRemoteReadsKeepTheirOrder(t *testing.T) {
 		{"SET KEY 0", "INCR KEY", "MGET {KEY}other KEY"},
 		{"SET KEY 0", "coordd.slots 0-16383 FLUSHDB", "GET KEY"},
 		{"SADD KEY m", "PICKMARK KEY m DOWN", "PICKINFO KEY MARKED"},
+		{"RPUSH KEY job", "QUEUEPAUSE KEY", "QUEUEINFO KEY"},
+		{"RPUSH KEY job", "RPUSH {KEY}:dead job", "QUEUEINFO KEY"},
 	} {
 		for _, marked := range []bool{false, true} {
 			inRemoteRig(t, fmt.Sprint(c, marked), func(t *testing.T, r *crossingRig) {

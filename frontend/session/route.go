@@ -32,7 +32,7 @@ func (x *executor) route(o *op) bool {
 		group, one = o.tx.Group(r, routing.NoGroup)
 	case o.once != nil:
 		group, one = o.once.groupOf(r.Layout, o.spec, o.args)
-	case !r.Sole && commands.ReplacesKeyspace(o.spec) && x.mayCross():
+	case !r.Sole && needsOneMoment(o.spec) && x.mayCross() && !x.readsCopies(o.spec):
 	case x.fanout.Covers(o.spec), o.spec.Is(trait.ReadsSubscribers) && x.client.Scope() != nil:
 		o.route, o.groups = scattered, 0
 		return true
@@ -55,10 +55,26 @@ func (x *executor) route(o *op) bool {
 	return true
 }
 
-// splitsByKey reports whether each group runs a command on its own keys, without atomicity. After READONLY
-// that needs no leaders.
+// needsOneMoment reports whether a command on the whole keyspace is atomic even outside a transaction. SCAN and
+// DBSIZE are not, since Redis promises little more of them.
+func needsOneMoment(spec *commands.Spec) bool {
+	return commands.ReplacesKeyspace(spec) || spec.Is(trait.ListsKeys) && !spec.Is(trait.Scan) && spec.Flags&commands.AggSum == 0
+}
+
+// splitsByKey reports whether each group runs a command on its own keys, without atomicity.
 func (x *executor) splitsByKey(spec *commands.Spec) bool {
-	return spec.Is(trait.PerChannel) || spec.Flags&commands.MultiShard != 0 && (x.state.ReadOnly && spec.Flags&commands.Read != 0 || !x.mayCross())
+	return spec.Is(trait.PerChannel) || spec.Flags&commands.MultiShard != 0 && (!x.mayCross() || x.readsCopies(spec))
+}
+
+// acceptsCopies reports whether the client prefers an old answer to none for a command.
+func (x *executor) acceptsCopies(spec *commands.Spec) bool {
+	stale := x.state.ReadOnly || x.node.StaleReads
+	return stale && spec.Flags&commands.Read != 0 && spec.Flags&(commands.MultiShard|commands.AllShards) != 0
+}
+
+// readsCopies reports whether such a command gets each group's local copy, because it cannot be atomic without leaders.
+func (x *executor) readsCopies(spec *commands.Spec) bool {
+	return x.acceptsCopies(spec) && x.router.WithLeader(x.router.Active) != x.router.Active
 }
 
 // declaredGroups returns the groups of the keys that a command or transaction names, or else any group.
@@ -91,9 +107,7 @@ func (x *executor) mayCross() bool { return !x.isStrict() }
 
 func (x *executor) mayCrossWith(o *op) bool { return x.mayCross() && !o.any(iterates) }
 
-// iterates reports whether a command visits one group after another, and so cannot be part of a
-// transaction across groups.
-func iterates(spec *commands.Spec, _ []string) bool { return spec.Is(trait.Listing) }
+func iterates(spec *commands.Spec, _ []string) bool { return routing.VisitsGroups(spec) }
 
 // keepsOrder reports whether the connection's commands on different groups take effect in their order.
 func (x *executor) keepsOrder() bool { return x.node.Transactions.PipelineOrder() && x.mayCross() }

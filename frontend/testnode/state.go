@@ -12,6 +12,7 @@ import (
 // State implements the Replication, Quorum, Topology, Ports, Access and Memory of package session with values
 // that a test sets. The zero value is a healthy node with one user and no limits.
 type State struct {
+	Version      int                      // 0 for the oldest feature version
 	VersionError error                    // for RequireFeatureVersion, which appends the version
 	Elsewhere    func(slot uint16) string // for Redirect
 
@@ -30,7 +31,7 @@ type State struct {
 func (s *State) HasLeader(int) bool { return true }
 
 // FeatureVersion implements session.Replication.
-func (s *State) FeatureVersion() int { return store.OldestFeatureVersion }
+func (s *State) FeatureVersion() int { return cmp.Or(s.Version, store.OldestFeatureVersion) }
 
 // RequireFeatureVersion implements session.Replication.
 func (s *State) RequireFeatureVersion(version int) error {

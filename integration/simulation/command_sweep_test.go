@@ -29,7 +29,7 @@ const (
 var refusedWithSeveralGroups = map[string]string{
 	inScript:     wholeCluster,
 	inWideScript: wholeCluster + " pubsub|numpat",
-	inMulti:      listings,
+	inMulti:      listings + " lease|info",
 	besideScript: wholeCluster + " " + listings + ` pubsub|numsub pubsub|shardnumsub lease|grant lease|info lease|renew lease|revoke
 		script|exists script|flush script|load function|delete function|flush function|load function|restore`,
 }

@@ -96,6 +96,7 @@ const (
 const (
 	ChangesWatch = "coordd.changes-watch" // watch
 	ChangesRead  = "coordd.changes-read"  // watch cursor count whole; a read
+	ChangesParts = "coordd.changes-parts" // watch revision transaction...; a read
 )
 
 // Subscriber counts: package commands/state/pubsub.
@@ -119,12 +120,18 @@ const (
 	TxnExpire  = "coordd.txn-expire"  // id version
 	TxnPause   = "coordd.txn-pause"   // ms
 	TxnReady   = "coordd.txn-ready"   // a read
+
+	TxnCommitted = "coordd.txn-committed" // [id...]; a read
 )
 
 // The calls within a part or a probe of such a transaction, in the same package.
 const (
 	TxnPart      = "coordd.txn-part"      // slots [command]
 	TxnAt        = "coordd.txn-at"        // wall-time part
+	TxnTry       = "coordd.txn-try"       // id part
+	TxnAdmitted  = "coordd.txn-admitted"  // part
+	TxnAmong     = "coordd.txn-among"     // id groups part
+	TxnNames     = "coordd.txn-names"     // [version command]; a read
 	TxnPipelines = "coordd.txn-pipelines" // pipeline...
 	TxnImport    = "coordd.txn-import"    // copy last-token
 	TxnEvent     = "coordd.txn-event"     // class name key [field...]

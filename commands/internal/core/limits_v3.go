@@ -41,7 +41,7 @@ func RunLimited(s *Spec, tx *store.Tx, args []string) resp.Reply {
 		return s.Run(tx, args)
 	}
 	reply := errs.ManyReplies
-	if sum <= MaxEntryReplyBytes || s.onlyWrites(args) {
+	if sum <= MaxEntryReplyBytes || OnlyWrites(s, args) {
 		reply = s.Run(tx, args)
 	}
 	size := reply.Size()
@@ -57,7 +57,7 @@ func RunLimited(s *Spec, tx *store.Tx, args []string) resp.Reply {
 func runWithinBudget(s *Spec, tx *store.Tx, args []string) resp.Reply {
 	cost := tx.Cost()
 	accounted := cost.Account.IsOpen() && !cost.PerCommand
-	if cost.Replies > cost.Budget && !accounted && !s.onlyWrites(args) {
+	if cost.Replies > cost.Budget && !accounted && !OnlyWrites(s, args) {
 		return errs.OverBudget
 	}
 	reply := s.Run(tx, args)
@@ -96,9 +96,9 @@ func (s *Spec) repeatsData(args []string) bool {
 	return len(slices.Compact(named)) < len(named)
 }
 
-// onlyWrites reports whether a command returns no stored data. Writes to all groups
+// OnlyWrites reports whether a command returns no stored data. Writes to all groups
 // always count, because one group must not refuse what another runs.
-func (s *Spec) onlyWrites(args []string) bool {
+func OnlyWrites(s *Spec, args []string) bool {
 	if s.Flags&AllShards != 0 && s.Flags&Write != 0 {
 		return true
 	}

@@ -198,5 +198,16 @@ func (j *Journal) Run(tx *store.Tx, request func() (reply resp.Reply, undo bool)
 	return reply
 }
 
+// Try runs requests and undoes them. Unlike Run it takes a savepoint, since it knows that it will need one.
+func (j *Journal) Try(tx *store.Tx, requests func()) {
+	tx.Done()
+	before := j.store.Savepoint()
+	j.store.SetReplaying(true)
+	requests()
+	tx.Done()
+	j.store.SetReplaying(j.Replaying())
+	j.store.Rollback(before)
+}
+
 // Replaying reports whether the running command has run before.
 func (j *Journal) Replaying() bool { return j.phase != exact && j.phase != optimistic }

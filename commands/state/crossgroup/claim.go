@@ -28,6 +28,10 @@ type Claim struct {
 	// refuses the transaction if Untorn is set and the reading is torn.
 	Seen          Reading
 	Timed, Untorn bool
+
+	// From feature version 9. Try has the decider run its part on trial, after the others have Used so much.
+	Try  bool
+	Used commands.Usage
 }
 
 func (cl *Claim) fields(c *codec) {
@@ -39,6 +43,10 @@ func (cl *Claim) fields(c *codec) {
 	if cl.V4 {
 		number(c, &cl.Seen.Now)
 		number(c, &cl.Seen.Deadline)
-		c.flags(&cl.Timed, &cl.Untorn)
+		c.flags(&cl.Timed, &cl.Untorn, &cl.Try)
+	}
+	if cl.Try {
+		number(c, &cl.Used.Steps)
+		number(c, &cl.Used.Bytes)
 	}
 }

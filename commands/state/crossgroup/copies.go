@@ -49,6 +49,15 @@ type Copy struct {
 	Version uint64 // of a value that Key leaves to a loan, or 0
 }
 
+// Size returns the bytes of its data.
+func (s *Copy) Size() int {
+	size := len(s.Key)
+	for _, h := range s.Hidden {
+		size += len(h.Data)
+	}
+	return size
+}
+
 // HiddenState is the data of a commands.KeyState.
 type HiddenState struct{ Name, Data string }
 

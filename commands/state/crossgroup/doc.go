@@ -3,5 +3,5 @@
 // comment explains the protocol and why it is safe.
 //
 // Each step has its encoder, its handler and the decoder of its reply together. Start with record.go and
-// queue.go, then steps.go. parts.go, batch_steps.go and copies.go have the calls within a group's part.
+// queue.go, then steps.go. parts.go, trial.go, batch_steps.go and copies.go have the calls within a group's part.
 package crossgroup

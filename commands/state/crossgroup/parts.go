@@ -7,6 +7,7 @@ import (
 	"coordd/internal/logcmd"
 	"coordd/internal/slots"
 	"coordd/resp"
+	"coordd/store"
 )
 
 // OnSlots returns the call that runs a command on a set of slots. Without a command it only checks that the
@@ -45,4 +46,21 @@ func Within(bytes int, read []string) []string {
 func (m applier) within(args []string) resp.Reply {
 	m.tx.Cost().Budget, _ = strconv.Atoi(args[0])
 	return m.table.RunPerCommand(m.tx, args[1:])
+}
+
+// Among returns a part whose events in the history of CHANGES name their transaction, and the groups that have a part.
+func Among(id string, groups commands.GroupSet, part []string) []string {
+	return append([]string{logcmd.TxnAmong, id, strconv.FormatUint(uint64(groups), 10)}, part...)
+}
+
+func (m applier) among(args []string) resp.Reply {
+	if m.tx.Watches().Len() > 0 {
+		p := &store.Part{ID: args[0]}
+		p.Groups, _ = strconv.ParseUint(args[1], 10, 64)
+		if r := m.get(p.ID); r != nil && r.HeldRevision != 0 {
+			p.Held, p.HeldRevision = r.Keys, r.HeldRevision
+		}
+		m.tx.SetPart(p)
+	}
+	return m.table.Run(m.tx, args[2:])
 }

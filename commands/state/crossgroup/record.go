@@ -93,6 +93,8 @@ type Record struct {
 	Seq     uint64 // its position in the queues
 	HeldAt  int64  // log time
 	Terms
+
+	HeldRevision uint64 // at which it last got keys; from feature version 9
 }
 
 func (r *Record) fields(c *codec) {
@@ -101,6 +103,9 @@ func (r *Record) fields(c *codec) {
 	number(c, &r.Seq)
 	number(c, &r.HeldAt)
 	r.Terms.fields(c)
+	if c.optional(r.HeldRevision != 0) {
+		number(c, &r.HeldRevision)
+	}
 }
 
 // heldKeys returns what the store holds for a record. A ONCE request counts as a key, which keeps

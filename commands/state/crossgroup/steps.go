@@ -88,6 +88,9 @@ func (m applier) enter(c *Claim) (*Record, resp.Reply) {
 
 // grant holds the keys of a record that enter has returned.
 func (m applier) grant(r *Record, c *Claim) {
+	if m.tx.FeatureVersion() >= store.FeatureV9 {
+		r.HeldRevision = m.tx.NextRevision()
+	}
 	if c.Entry == Extending && r.Version > 0 {
 		r.Keys = append(r.Keys, c.Keys...)
 		if r.V4 && r.Phase == Holding { // the others are in place
@@ -137,12 +140,14 @@ const (
 	WatchChanged         // a watched key of the decider
 	StaleEpoch           // recovery may have aborted it
 	Torn                 // see Claim.Untorn
+	Refused              // see Claim.Try
 )
 
 // Decision is the reply to a Decide whose turn it was.
 type Decision struct {
 	Verdict Verdict
 	Epoch   uint64       // the decider's, with StaleEpoch
+	Refusal string       // the error, with Refused
 	Replies []resp.Reply // to the calls of the decider's part
 	Time    int64        // that the decider has fixed, if the claim is Timed
 }
@@ -156,6 +161,8 @@ func ParseDecision(c *Claim, reply resp.Reply) Decision {
 		return Decision{Verdict: StaleEpoch, Epoch: uint64(reply.Int)}
 	case resp.BoolKind:
 		return Decision{Verdict: Torn}
+	case resp.BulkKind:
+		return Decision{Verdict: Refused, Refusal: reply.Str}
 	}
 	d := Decision{Verdict: Committed, Replies: reply.Elems[0].Elems}
 	if c.Timed {
@@ -180,6 +187,11 @@ func (m applier) decide(args []string) resp.Reply {
 		}
 		if !commands.Unchanged(m.tx, c.Watched) {
 			return resp.NullArray
+		}
+	}
+	if c.Try && len(part) > 0 {
+		if _, refusal := m.runTrial(r, part, c.Used); refusal.IsError() {
+			return resp.Bulk(refusal.Str)
 		}
 	}
 	o, logged := decode[Outcome](args[1]), args[1]

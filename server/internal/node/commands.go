@@ -96,7 +96,7 @@ func (n *Node) wallTime() time.Time {
 
 func (n *Node) clusterConfig() cluster.Config {
 	return cluster.Config{
-		Topology: n.topology.ForCluster, Lost: n.topology.IsLost, OnDiscovery: n.topology.HintClusterPort,
+		Topology: n.topology.ForCluster, Lost: n.topology.IsLost,
 		Standalone: topology.StandaloneClients(&n.settings), PerMaster: n.topology.HasClusterPort() || n.settings.Redirect == "yes",
 		Offset: n.offset, NodeOffset: n.status.NodeOffset, ScanSlot: n.keyspace.ScanSlot, CountSlot: n.keyspace.CountSlot,
 		Forget: n.maintainer.Forget, Maintainer: n.maintainer, Placer: n.rebalancer, Resharder: n.resharder, Started: n.started, Now: time.Now,
@@ -156,7 +156,7 @@ func (n *Node) transactionConfig() crossgroup.Config {
 		Leads:          shards.ByIndex(func(id int) bool { return n.raft.Leads(id) }),
 		RequestTimeout: n.settings.RequestTimeout, Unavailable: raftfsm.ErrUnavailable,
 		FeatureVersion: func() int { return n.raft.RegistryFeatureVersion() },
-		ScriptOrigin:   shard.RelayPrefix + n.observed.Origin(),
+		ScriptOrigin:   shard.RelayPrefix + n.observed.Origin(), Log: n.log,
 		Evaluated: func(e *commands.Effects) {
 			n.users.Effects(e)
 			script.ReportRelayed(n.observed, n.table, e)

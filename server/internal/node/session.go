@@ -24,7 +24,8 @@ func (n *Node) sessionNode() session.Node {
 		Observer: guardedRecorder{n.observed, n.shared},
 
 		Redirects: n.settings.Redirect != "no", Unavailable: raftfsm.ErrUnavailable, RequestTimeout: n.settings.RequestTimeout, MaxCommand: maxCommand,
-		Ports: &n.settings, Stopped: n.running.Done(),
+		StaleReads: n.settings.Reads == "stale",
+		Ports:      &n.settings, Stopped: n.running.Done(),
 	}
 }
 

@@ -168,6 +168,7 @@ func (q waitQueues) first(lock lockID) string {
 // add inserts an owner into a wait queue.
 func (q waitQueues) add(owner string, w waitEntry) {
 	lock := w.lock.text()
+	q.tx.TouchHidden(w.lock.name)
 	q.open(queuePrefix+lock).Put(w.position+owner, 0)
 	q.open(awaitedKey).Put(lock, 0)
 	if w.with > 0 {
@@ -191,6 +192,7 @@ func (q waitQueues) add(owner string, w waitEntry) {
 // remove deletes an owner from a wait queue.
 func (q waitQueues) remove(owner string, w waitEntry) {
 	lock := w.lock.text()
+	q.tx.TouchHidden(w.lock.name)
 	queue := q.open(queuePrefix + lock)
 	queue.Remove(w.position + owner)
 	if queue.Len() == 0 {

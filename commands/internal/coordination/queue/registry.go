@@ -98,6 +98,7 @@ func putRegistration(tx *store.Tx, list string, r registration, ms int64) {
 	names, _ := tx.Reserved().MakeHash(registryKey)
 	names.Put(list, r.encode())
 	names.SetMemberExpiry(list, tx.ExpiryIn(store.LogClock, ms))
+	tx.TouchHidden(list)
 }
 
 // register records a queue for at least half of registryTimeout.

@@ -57,12 +57,12 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Returns the values of fields and changes their TTL.",
 	},
 	{
-		Name: "hincrby", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.0.0", Data: hincrBy,
+		Name: "hincrby", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Traits: trait.Counter, Keys: core.OneKey, Since: "2.0.0", Data: hincrBy,
 		Syntax:  "key field increment",
 		Summary: "Adds a number to the integer in a field.",
 	},
 	{
-		Name: "hincrbyfloat", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.6.0", Data: hincrByFloat,
+		Name: "hincrbyfloat", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Traits: trait.Counter, Keys: core.OneKey, Since: "2.6.0", Data: hincrByFloat,
 		Syntax:  "key field increment",
 		Summary: "Adds a number to the floating-point number in a field.",
 	},

@@ -18,7 +18,7 @@ func dbSizeWithOriginals(tx *store.Tx, args []string) resp.Reply {
 	if others.Failure != "" {
 		return resp.Error(others.Failure)
 	}
-	return resp.Int(int64(max(0, others.Count+tx.Len()))) // the groups may have counted before a copied key was created
+	return resp.Int(int64(others.Count + tx.Len()))
 }
 
 func keysWithOriginals(tx *store.Tx, args []string) resp.Reply {

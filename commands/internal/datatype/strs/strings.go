@@ -22,12 +22,12 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Summary: "Adds a value to the end of a string, creating it if needed.",
 	},
 	{
-		Name: "decr", Arity: 2, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: decr,
+		Name: "decr", Arity: 2, Flags: core.Write | core.DenyOOM | core.Fast, Traits: trait.Counter, Keys: core.OneKey, Since: "1.0.0", Data: decr,
 		Syntax:  "key",
 		Summary: "Subtracts one from an integer.",
 	},
 	{
-		Name: "decrby", Arity: 3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: decrBy,
+		Name: "decrby", Arity: 3, Flags: core.Write | core.DenyOOM | core.Fast, Traits: trait.Counter, Keys: core.OneKey, Since: "1.0.0", Data: decrBy,
 		Syntax:  "key decrement",
 		Summary: "Subtracts a number from an integer.",
 	},
@@ -72,17 +72,17 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Summary: "Sets a string and returns the previous value.",
 	},
 	{
-		Name: "incr", Arity: 2, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: incr,
+		Name: "incr", Arity: 2, Flags: core.Write | core.DenyOOM | core.Fast, Traits: trait.Counter, Keys: core.OneKey, Since: "1.0.0", Data: incr,
 		Syntax:  "key",
 		Summary: "Adds one to an integer.",
 	},
 	{
-		Name: "incrby", Arity: 3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "1.0.0", Data: incrBy,
+		Name: "incrby", Arity: 3, Flags: core.Write | core.DenyOOM | core.Fast, Traits: trait.Counter, Keys: core.OneKey, Since: "1.0.0", Data: incrBy,
 		Syntax:  "key increment",
 		Summary: "Adds a number to an integer.",
 	},
 	{
-		Name: "incrbyfloat", Arity: 3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, Since: "2.6.0", Data: incrByFloat,
+		Name: "incrbyfloat", Arity: 3, Flags: core.Write | core.DenyOOM | core.Fast, Traits: trait.Counter, Keys: core.OneKey, Since: "2.6.0", Data: incrByFloat,
 		Syntax:  "key increment",
 		Summary: "Adds a number to a floating-point number.",
 	},

@@ -56,7 +56,7 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 		Summary:   "Stores the difference between a sorted set and others.",
 	},
 	{
-		Name: "zincrby", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Traits: trait.AddsData, Keys: core.OneKey, Since: "1.2.0", Data: zincrBy,
+		Name: "zincrby", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Traits: trait.AddsData | trait.Counter, Keys: core.OneKey, Since: "1.2.0", Data: zincrBy,
 		Syntax:  "key increment member",
 		Summary: "Adds to the score of a member.",
 	},

@@ -89,5 +89,11 @@ func (l *Layout) GroupOfKeys(group int, spec *commands.Spec, args []string) (_ i
 // SpansGroups reports whether a command can be part of a transaction only while one group
 // owns every slot.
 func SpansGroups(spec *commands.Spec) bool {
-	return spec.Data != nil && (spec.Flags&commands.AllShards != 0 || spec.Is(trait.Scan|trait.Listing|trait.PerChannel))
+	return spec.Data != nil && (spec.Flags&commands.AllShards != 0 || spec.Is(trait.Scan|trait.PerChannel) || VisitsGroups(spec))
+}
+
+// VisitsGroups reports whether a read visits one group after another, and so cannot be part of a
+// transaction across groups.
+func VisitsGroups(spec *commands.Spec) bool {
+	return spec.Is(trait.Listing) || spec.Is(trait.FollowsLease) && spec.Flags&commands.Read != 0
 }

@@ -130,7 +130,7 @@ func (c *CrossSlot) Transaction(t *txn.Transaction, strict bool) {
 func (c *CrossSlot) cannotCross(t *txn.Transaction) bool {
 	var calls []commands.Call
 	for _, q := range t.Queue {
-		if q.Spec.Is(trait.Listing) {
+		if routing.VisitsGroups(q.Spec) {
 			return true
 		}
 		if q.Spec.Data != nil && q.Denied == "" {

@@ -1,4 +1,4 @@
-package session
+package shard
 
 import (
 	"bytes"
@@ -8,16 +8,15 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/frontend/shard"
 	"coordd/internal/wait"
 	"coordd/store"
 )
 
-// groupVersion is a feature version that one group is known to have reached.
-type groupVersion struct{ reached atomic.Int64 }
+// GroupVersion is a feature version that one group is known to have reached. It is safe for concurrent use.
+type GroupVersion struct{ reached atomic.Int64 }
 
-// has reports whether the group knows a command, as far as this node can tell without asking.
-func (v *groupVersion) has(g shard.Group, spec *commands.Spec) bool {
+// Has reports whether the group knows a command, as far as this node can tell without asking.
+func (v *GroupVersion) Has(g Group, spec *commands.Spec) bool {
 	needs := spec.FeatureVersion()
 	if needs <= store.OldestFeatureVersion || int64(needs) <= v.reached.Load() {
 		return true
@@ -26,14 +25,14 @@ func (v *groupVersion) has(g shard.Group, spec *commands.Spec) bool {
 	return e != nil && needs <= e.FeatureVersion()
 }
 
-// await returns once the group knows a command, or ctx ends. Without a replica it proposes the command's
+// Await returns once the group knows a command, or ctx ends. Without a replica it proposes the command's
 // bare name, which it refuses for its missing arguments once it does.
-func (v *groupVersion) await(ctx context.Context, g shard.Group, spec *commands.Spec) error {
+func (v *GroupVersion) Await(ctx context.Context, g Group, spec *commands.Spec) error {
 	const poll = 20 * time.Millisecond
 	name := strings.Split(spec.Name, "|")
-	for !v.has(g, spec) && max(spec.Arity, -spec.Arity) > len(name) {
+	for !v.Has(g, spec) && max(spec.Arity, -spec.Arity) > len(name) {
 		if g.Engine() == nil {
-			replies, err := g.Propose(ctx, encode(0, [][]string{name}))
+			replies, err := g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, name)})
 			if err == nil && !isUnknownToGroup(replies[0]) {
 				v.reached.Store(int64(spec.FeatureVersion())) // a lost update only costs another proposal
 				break
