@@ -75,7 +75,7 @@ func WatchKey(ctx context.Context, db Doer, key string, cfg WatchConfig) iter.Se
 }
 
 // WatchPrefix is WatchKey for all keys that start with prefix. With several Raft
-// groups, events are ordered only within each group.
+// groups, events are ordered only within each group, but a transaction is never split.
 func WatchPrefix(ctx context.Context, db Doer, prefix string, cfg WatchConfig) iter.Seq2[Update, error] {
 	return watch{db, "PREFIX", prefix, cfg}.updates(ctx)
 }

@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/binary"
 	"hash/crc32"
@@ -8,15 +9,38 @@ import (
 	"strings"
 
 	changesstate "coordd/commands/state/changes"
+	"coordd/internal/varint"
 	"coordd/resp"
-	"coordd/ring"
 )
 
 // cursor is a changesstate.Cursor as a client has it.
-type cursor struct{ changesstate.Cursor }
+type cursor struct {
+	changesstate.Cursor
+	ahead []place // the parts of transactions that the client has, although they follow its positions
+}
 
-// cursorVersion begins the text of a cursor. Clients keep cursors across upgrades.
-const cursorVersion = "c"
+// One of these begins the text of a cursor. Clients keep cursors across upgrades.
+const (
+	plainCursor = "c"
+	aheadCursor = "d" // its positions follow the number of places, and the group and revision of each
+)
+
+func comparePlaces(a, b place) int {
+	return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.revision, b.revision))
+}
+
+func (c *cursor) isAhead(at place) bool { return slices.Contains(c.ahead, at) }
+
+// advance sets the position in a group.
+func (c *cursor) advance(group int, to changesstate.Position) {
+	c.Set(group, to)
+	c.ahead = slices.DeleteFunc(c.ahead, func(at place) bool { return at.group == group && at.revision <= to.Revision })
+}
+
+func (c cursor) clone() cursor {
+	c.Groups, c.ahead = slices.Clone(c.Groups), slices.Clone(c.ahead)
+	return c
+}
 
 // withoutUnknown returns the cursor as if it had read nothing where its position is unknown.
 func (c cursor) withoutUnknown() *cursor {
@@ -32,8 +56,15 @@ func (c cursor) withoutUnknown() *cursor {
 // text encodes a cursor: a checksum of the cluster's ID, the positions, and a
 // checksum of both with the watch.
 func (c *cursor) text(cluster uint32, watch string) string {
-	b := c.Append(binary.BigEndian.AppendUint32(make([]byte, 0, 32), cluster))
-	return cursorVersion + base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, checksum(b, watch)))
+	kind, b := plainCursor, binary.BigEndian.AppendUint32(make([]byte, 0, 32), cluster)
+	if len(c.ahead) > 0 {
+		kind, b = aheadCursor, varint.AppendUints(b, uint64(len(c.ahead)))
+	}
+	for _, at := range c.ahead {
+		b = varint.AppendUints(b, uint64(at.group), at.revision)
+	}
+	b = c.Append(b)
+	return kind + base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, checksum(b, watch)))
 }
 
 func checksum(b []byte, watch string) uint32 {
@@ -42,21 +73,31 @@ func checksum(b []byte, watch string) uint32 {
 
 // parseCursor is the inverse of text.
 func parseCursor(text string, cluster uint32, watch string) (cursor, resp.Reply) {
-	const sums, longest = 8, 64 * ring.MaxGroups
-	text, ok := strings.CutPrefix(text, cursorVersion)
-	if !ok || len(text) > longest {
+	const sums, longest = 8, 1 << 20
+	text, isPlain := strings.CutPrefix(text, plainCursor)
+	if !isPlain && !strings.HasPrefix(text, aheadCursor) || len(text) > longest {
 		return cursor{}, errCursor
+	}
+	if !isPlain {
+		text = text[len(aheadCursor):]
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(text)
 	if err != nil || len(b) < sums || binary.BigEndian.Uint32(b[len(b)-4:]) != checksum(b[:len(b)-4], watch) {
 		return cursor{}, errCursor
 	}
-	c, ok := changesstate.ParseCursor(b[4 : len(b)-4])
+	r := varint.Reader{Rest: b[4 : len(b)-4]}
+	var ahead []place
+	if !isPlain {
+		for n := r.Uint(); n > 0 && r.Err == nil; n-- {
+			ahead = append(ahead, place{int(r.Uint()), r.Uint()})
+		}
+	}
+	c, ok := changesstate.ParseCursor(r.Rest)
 	switch {
-	case !ok || len(c.Groups) == 0:
+	case r.Err != nil || !ok || len(c.Groups) == 0:
 		return cursor{}, errCursor
 	case binary.BigEndian.Uint32(b) != cluster:
 		return cursor{}, errOtherCluster
 	}
-	return cursor{c}, resp.Reply{}
+	return cursor{c, ahead}, resp.Reply{}
 }

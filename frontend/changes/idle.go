@@ -59,7 +59,7 @@ func (r *reader) fetchUnlessDown(ctx context.Context, part int, confirmed *comma
 			}
 		}()
 	}
-	if p, err = r.fetch(attempt, part, confirmed); err != nil && attempt.Err() != nil && ctx.Err() == nil {
+	if p, err = r.fetch(attempt, part, r.query(r.found.Count == 0), confirmed); err != nil && attempt.Err() != nil && ctx.Err() == nil {
 		return p, false, nil
 	}
 	return p, err == nil, err

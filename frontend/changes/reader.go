@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	changesstate "coordd/commands/state/changes"
+	"coordd/frontend/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/internal/logcmd"
 	"coordd/internal/slots"
@@ -37,6 +38,7 @@ type reader struct {
 	cursor     cursor
 	found      changesstate.Events
 	unfinished bool  // the last read stopped before the end
+	metPart    bool  // of a transaction across groups
 	retention  int64 // ms
 }
 
@@ -60,18 +62,19 @@ func (r *reader) groupOf(m *shard.Map, part int) int {
 	return part
 }
 
-func (r *reader) pageArgs() []string {
-	return changesstate.Query{Watch: r.name, From: r.cursor.withoutUnknown().Cursor, Count: r.count - r.found.Count, Whole: r.found.Count == 0}.Encode()
+// query returns the read of the next page. With whole, its first record may exceed the room in the reply.
+func (r *reader) query(whole bool) []string {
+	return changesstate.Query{Watch: r.name, From: r.cursor.withoutUnknown().Cursor, Count: max(1, r.count-r.found.Count), Whole: whole}.Encode()
 }
 
 // fetch reads the next page of one position, linearizably unless the local replica is in confirmed. It
 // registers the watch for a new cursor, and refreshes it.
-func (r *reader) fetch(ctx context.Context, part int, confirmed *commands.GroupSet) (changesstate.Page, error) {
+func (r *reader) fetch(ctx context.Context, part int, query []string, confirmed *commands.GroupSet) (changesstate.Page, error) {
 	for {
 		m := r.cluster.Map()
 		index := r.groupOf(m, part)
 		g := r.cluster.Group(index)
-		reply, local, err := r.view(ctx, g, confirmed.Has(index))
+		reply, local, err := r.view(ctx, g, query, confirmed.Has(index))
 		if *confirmed &^= 1 << index; local { // a replica that arrives may be behind a remote read
 			*confirmed |= 1 << index
 		}
@@ -103,7 +106,7 @@ func (r *reader) fetch(ctx context.Context, part int, confirmed *commands.GroupS
 	}
 }
 
-func (r *reader) view(ctx context.Context, g shard.Group, confirmed bool) (reply resp.Reply, local bool, err error) {
+func (r *reader) view(ctx context.Context, g shard.Group, query []string, confirmed bool) (reply resp.Reply, local bool, err error) {
 	if g.Engine() != nil && !confirmed {
 		if err := r.confirm(ctx, g); err != nil {
 			return reply, false, err
@@ -111,9 +114,9 @@ func (r *reader) view(ctx context.Context, g shard.Group, confirmed bool) (reply
 		confirmed = true
 	}
 	if e := g.Engine(); e != nil && confirmed {
-		return e.View(g.Now(), 0, 0, &changesstate.ReadSpec, r.pageArgs()), true, nil
+		return e.View(g.Now(), 0, 0, &changesstate.ReadSpec, query), true, nil
 	}
-	replies, err := g.View(ctx, [][]byte{commands.EncodeCommand(nil, 0, r.pageArgs())})
+	replies, err := g.View(ctx, [][]byte{commands.EncodeCommand(nil, 0, query)})
 	if err != nil {
 		return reply, false, err
 	}
@@ -182,10 +185,42 @@ func (r *reader) start(ctx context.Context) error {
 			return nil
 		case slices.EqualFunc(previous, pages, unmoved):
 			r.startAt(previous)
-			return nil
+			return r.leaveTransactions(ctx, pages)
 		}
 		previous = pages
 	}
+}
+
+// leaveTransactions follows start, whose positions may lie between the parts of a transaction. It waits until any such has
+// run in all groups, so that the initial state shows all of it. A cursor for $ moves past it.
+func (r *reader) leaveTransactions(ctx context.Context, pages []changesstate.Page) error {
+	var withSlots commands.GroupSet
+	for group, p := range pages {
+		if p.Slots > 0 {
+			withSlots |= 1 << group
+		}
+	}
+	switch err := crossgroup.AwaitCommitted(ctx, r.cluster, withSlots); {
+	case err == crossgroup.ErrHeld:
+		return refusal{errUnfinished}
+	case err != nil, r.cursor.Syncing:
+		return err
+	}
+	skipping := *r
+	skipping.cursor, skipping.count = r.cursor.clone(), maxCount
+	for skipping.unfinished = true; skipping.unfinished; {
+		skipping.found = changesstate.Events{}
+		if err := skipping.read(ctx); err != nil {
+			return err
+		}
+		if skipping.unfinished && ctx.Err() != nil {
+			return refusal{errUnfinished}
+		}
+	}
+	if skipping.metPart {
+		r.cursor = skipping.cursor
+	}
+	return nil
 }
 
 // atOnce calls f for 0 to n-1 concurrently, and returns the first error in that order.
@@ -229,8 +264,14 @@ func (r *reader) startAt(pages []changesstate.Page) {
 	}
 }
 
-// accept adds a page to the reply.
+// accept adds a page without Steps to the reply.
 func (r *reader) accept(part int, p changesstate.Page) {
+	r.add(p.Found)
+	r.cursor.advance(part, p.Position)
+}
+
+// add adds the events that the user may read to the reply.
+func (r *reader) add(events changesstate.Events) {
 	var mayRead func(key string) bool
 	if judge := r.client.Judge(); judge != nil {
 		args := []string{"CHANGES", "KEY", "", "FROM", "$"}
@@ -240,9 +281,7 @@ func (r *reader) accept(part int, p changesstate.Page) {
 			return ok
 		}
 	}
-	r.found.AddAll(p.Found, mayRead)
-	r.cursor.Set(part, p.Position)
-	r.retention = p.Retention
+	r.found.AddAll(events, mayRead)
 }
 
 func (r *reader) full() bool { return r.found.Count >= r.count || r.found.Bytes >= replyBytes }
@@ -299,6 +338,7 @@ func byRevision(a, b changesstate.Position) int { return cmp.Compare(a.Revision,
 func (r *reader) round(ctx context.Context, confirmed *commands.GroupSet) (owned int, err error) {
 	parts := r.parts()
 	r.unfinished = false
+	var m *merger // once a page has a part of a transaction
 	for i, first := 0, rand.IntN(parts); i < parts; i++ {
 		if r.full() {
 			r.unfinished = true
@@ -317,8 +357,21 @@ func (r *reader) round(ctx context.Context, confirmed *commands.GroupSet) (owned
 		case p.Status == changesstate.Unwatched || p.Status == changesstate.Compacted:
 			return 0, refusal{errCompacted}
 		}
-		r.accept(part, p)
-		owned, r.unfinished = owned+p.Slots, r.unfinished || p.Status != changesstate.CaughtUp
+		if m == nil && len(p.Steps) > 0 {
+			m, r.metPart = r.newMerger(confirmed), true
+		}
+		all := true
+		if m == nil {
+			r.accept(part, p)
+		} else if all, err = m.takePage(ctx, part, p); err != nil {
+			return 0, err
+		}
+		owned += p.Slots
+		r.retention = p.Retention
+		r.unfinished = r.unfinished || !all || p.Status != changesstate.CaughtUp
+	}
+	if m != nil {
+		m.finish()
 	}
 	return owned, nil
 }
@@ -335,12 +388,12 @@ func (r *reader) readNews(ctx context.Context, groups commands.GroupSet) bool {
 		if r.cursor.At(part).Revision == unknownRevision {
 			return false
 		}
-		reply, _, err := r.view(ctx, r.cluster.Group(index), true)
+		reply, _, err := r.view(ctx, r.cluster.Group(index), r.query(r.found.Count == 0), true)
 		if err != nil || reply.IsError() {
 			return false
 		}
 		p := changesstate.ParsePage(reply)
-		if p.Refresh || p.Status != changesstate.CaughtUp && p.Status != changesstate.More {
+		if p.Refresh || len(p.Steps) > 0 || p.Status != changesstate.CaughtUp && p.Status != changesstate.More {
 			return false
 		}
 		r.accept(part, p)

@@ -48,7 +48,7 @@ const (
 
 	changesCommands = `coordd.changes-watch kak<3>; coordd.changes-watch pak; coordd.changes-watch pa{k0}; coordd.changes-limits <3> <9000>;
 		coordd.changes-read kak<3> %cursor <9> <2>; coordd.changes-read pak %cursor <9> 1; SET k<3> <x90> PX <300>; DEL k<3>; HSET k3 f<3> v;
-		ZADD k4 <9> m<3>; SADD {k0}s <3>; RPUSH k5 a; MSET k0 a {k0}b b`
+		ZADD k4 <9> m<3>; SADD {k0}s <3>; RPUSH k5 a; MSET k0 a {k0}b b; coordd.txn-among t<2> 3 MSET k0 a k1 b; coordd.changes-parts pak <99> t0 t1`
 	subscriberCommands = `coordd.subscribers n<2> <3> %new cc<3> <3> pc* <2> sc<3> <2>; coordd.subscribers n<2> <3> %new ? 0 c__keyspace@0__:k0 1;
 		coordd.subscribes n<2> <3> a cc<3> 1 pd* 1; coordd.forget-subscribers n<2> <4>; coordd.forget-subscribers n1 18446744073709551615;
 		coordd.missed 0 k<3>; PUBLISH c<3> <9>; SPUBLISH c<3> <9>; PUBLISH +switch-master x; PUBLISH __redis__:invalidate x; PUBSUB NUMSUB c0 c1;
@@ -69,7 +69,8 @@ const (
 		coordd.txn-finish t<8> 1 coordd.txn-part %empty RPUSH q<3> a; coordd.txn-finish t<8> %empty coordd.txn-at 1720000000<999> SET k<3> 1 PX 99;
 		coordd.txn-record t<8> %reply; coordd.txn-drop t<8> t<8>; coordd.txn-drop t<8> b<2>; coordd.txn-renew t<8>; coordd.txn-resolve t<8> <2>;
 		coordd.txn-expire t<8> <4>; coordd.txn-ready; coordd.txn-within <9999> GET k<3>; coordd.txn-reading k0 l0; coordd.txn-reserve %reservation;
-		coordd.txn-finish b<2> %empty coordd.txn-pipelines %pipeline %pipeline; coordd.txn-part 0-<16384> DBSIZE; INCR k<3>; PEXPIRE k<3> <99>`
+		coordd.txn-finish b<2> %empty coordd.txn-pipelines %pipeline %pipeline; coordd.txn-part 0-<16384> DBSIZE; INCR k<3>; PEXPIRE k<3> <99>;
+		coordd.txn-try t<8> coordd.exec 0 0 2 INCR k<3>; coordd.txn-admitted INCR k<3>; coordd.txn-among t<8> 3 INCR k<3>; coordd.txn-names; coordd.txn-committed`
 	copyCommands = `SET k<3> <x9> PX <900>; RPUSH q0 a; coordd.txn-export %needs; coordd.txn-import %copy <99>; coordd.txn-next; LEASE GRANT 900;
 		coordd.txn-event 8 set k<3>; coordd.txn-event 0 hset k<3> f; coordd.txn-remember %once %reply; coordd.txn-used k<3> %patch <2>; PUBLISH c0 x`
 	moves = `@move k<3>; @move q<3>; @move l<2>; @move %lease; @move c<3>; @move x<2>; @move z<2>`

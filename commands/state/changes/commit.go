@@ -11,6 +11,7 @@ type batch struct {
 	record     []byte
 	count      uint64
 	incomplete bool // it was too large
+	unheld     bool // it has a key that its store.Part did not hold
 }
 
 // batches are in the order in which their watches first changed.
@@ -36,6 +37,31 @@ func (bs *batches) of(name string, changes int) *batch {
 	return &bs.all[len(bs.all)-1]
 }
 
+// tagged returns the record, with a Tag if it needs one. part may be nil.
+func (b *batch) tagged(part *store.Part, revision uint64) string {
+	if part == nil {
+		return string(b.record)
+	}
+	if w, _ := store.ParseWatch(b.name); w.Pinned() {
+		return string(b.record)
+	}
+	tag := Tag{Transaction: part.ID, Groups: commands.GroupSet(part.Groups), After: part.HeldRevision}
+	if b.unheld {
+		tag.After = revision - 1
+	}
+	return withTag(b.record, tag)
+}
+
+func heldKeys(part *store.Part) (held map[string]bool) {
+	if part != nil {
+		held = make(map[string]bool, len(part.Held))
+		for _, key := range part.Held {
+			held[key] = true
+		}
+	}
+	return held
+}
+
 // commit files the changes of one atomic step under one revision.
 func commit(tx *store.Tx) {
 	var (
@@ -45,7 +71,7 @@ func commit(tx *store.Tx) {
 	)
 	revision := tx.NextRevision()
 	all := tx.TakeChanges()
-	limits := limitsOf(tx)
+	limits, held := limitsOf(tx), heldKeys(tx.Part())
 	for i := range all {
 		c := &all[i]
 		names = tx.AppendWatches(names[:0], c.DB, c.Key)
@@ -55,6 +81,7 @@ func commit(tx *store.Tx) {
 			// Nested prefixes multiply a change, so the total has a bound too.
 			tooLarge := before > limits.MaxBytes || total/4 > limits.MaxBytes
 			b.incomplete = b.incomplete || c.Kind == store.Dropped || tooLarge
+			b.unheld = b.unheld || !held[c.Key]
 			if !b.incomplete {
 				b.record = appendEvent(b.record, tx, revision, c)
 				b.count++
@@ -69,7 +96,7 @@ func commit(tx *store.Tx) {
 			historyOf(tx).restart(b.name, revision)
 		} else {
 			copy(b.record, numbers(revision, b.count, uint64(tx.LeaseTime())))
-			historyOf(tx).add(b.name, string(b.record), limits)
+			historyOf(tx).add(b.name, b.tagged(tx.Part(), revision), limits)
 		}
 	}
 	if len(names) > 0 {

@@ -25,6 +25,9 @@ type Position struct {
 	key, member uint64 // scan cursors
 }
 
+// hasScanned reports whether the scan has reached a store.ScanPosition.
+func (p Position) hasScanned(at uint64) bool { return at < p.key || at == p.key && p.member != 0 }
+
 // Cursor is how far a client has read a watch.
 type Cursor struct {
 	Syncing bool       // the synced marker is still to come

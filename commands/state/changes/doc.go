@@ -13,6 +13,9 @@
 // where it was written. A group that gains slots records the revision that their source had, and a
 // reader passes that record only after it has read the source up to there.
 //
+// The records of such a watch name the transaction across groups that they are a part of (parts.go), so that a reader
+// can put all its parts into one reply.
+//
 // The initial state is a scan without a frozen view. Each page first catches up on the changes to
 // what was scanned before, in the same view, so the last page leaves the client at one revision.
 package changes

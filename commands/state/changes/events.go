@@ -90,6 +90,23 @@ func filter(chunk string, keep func(key string) bool) (kept string, count int) {
 	return b.String(), count
 }
 
+// behind returns a head and the events as one array, for parseEvents.
+func (e *Events) behind(head string) resp.Reply {
+	fields := append(make([]resp.Reply, 0, 1+len(e.chunks)), resp.Bulk(head))
+	for _, chunk := range e.chunks {
+		fields = append(fields, resp.Bulk(chunk))
+	}
+	return resp.Array(fields...)
+}
+
+func parseEvents(chunks []resp.Reply, count int) Events {
+	e := Events{chunks: make([]string, 0, len(chunks)), Count: count}
+	for _, chunk := range chunks {
+		e.add(chunk.Str, 0, nil)
+	}
+	return e
+}
+
 // AddSynced adds the marker that follows the initial state.
 func (e *Events) AddSynced(revision uint64) {
 	marker := resp.Array(resp.Int(int64(revision)), resp.Bulk("synced"), resp.Null, resp.Null, resp.Null, resp.Null)

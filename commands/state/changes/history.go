@@ -12,14 +12,17 @@ import (
 //
 //	f<watch>  the summary; up to feature version 2 only its floor
 //	h<watch>  list of records, oldest first: revision, number of events, lease clock, events
+//	t<watch>  hash of transaction to the revision of its first record
 //	oldest    sorted set of the watches that have records, by the time of their first
 //	bytes     the size of all records
 //	outbox    list of the pinned watches in released slots: name and summary of each
 //
 // A record without events is a gain of slots. It continues with their source and its revision.
+// From feature version 9 a Tag may precede the events. Its length is in the upper half of their number.
 const (
 	floorPrefix   = "f"
 	historyPrefix = store.HistoryPrefix
+	partsPrefix   = "t"
 	oldestKey     = "oldest"
 	bytesKey      = "bytes"
 	outboxKey     = "outbox"
@@ -151,6 +154,7 @@ func (h history) restart(name string, floor uint64) {
 	if h.list(historyPrefix+name).Len() > 0 {
 		h.setBytes(h.bytes() - h.measure(name))
 		h.tx.Delete(historyPrefix + name)
+		h.tx.Delete(partsPrefix + name)
 		h.fileOldest(name, nil, 0)
 	}
 	h.setSummary(name, summary{floor: floor})
@@ -209,6 +213,7 @@ func (h history) add(name, record string, limits Limits) {
 	}
 	records, _ := h.tx.MakeList(historyPrefix + name)
 	records.PushBack(stored)
+	h.indexPart(name, record)
 	if records.Len() == 1 {
 		h.fileOldest(name, records, s.offset)
 		h.tx.SetAlarm(max(int64(numberAt(record, timeField))+limits.retentionMillis(), h.tx.LeaseTime()+1))
@@ -228,6 +233,7 @@ func (h history) dropOldest() (size int64) {
 	s := h.summary(name)
 	records, _ := h.tx.MakeList(historyPrefix + name)
 	record, _ := records.PopFront()
+	h.unindexPart(name, record)
 	h.fileOldest(name, records, s.offset)
 	h.setSummary(name, summary{numberAt(record, revisionField), s.offset, s.size - sizeOf(record)})
 	return sizeOf(record)

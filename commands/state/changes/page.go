@@ -37,8 +37,13 @@ type Page struct {
 	Retention int64  // ms
 	Slots     int    // that the group owns
 	LastGain  uint64 // changes when it gains any
-	Found     Events
+	// Steps end with the last part of a transaction across groups. Found has the events after them.
+	Steps []Step
+	Found Events
 }
+
+// AllSteps returns the whole page as steps.
+func (p *Page) AllSteps() []Step { return append(p.Steps, Step{Position: p.Position, Found: p.Found}) }
 
 func (p *Page) reply() resp.Reply {
 	refresh := uint64(0)
@@ -46,21 +51,30 @@ func (p *Page) reply() resp.Reply {
 		refresh = 1
 	}
 	head := numbers(p.Revision, uint64(p.Phase), p.key, p.member, uint64(p.Status), refresh, uint64(p.Retention), uint64(p.Slots), p.LastGain, uint64(p.Found.Count))
-	fields := append(make([]resp.Reply, 0, 1+len(p.Found.chunks)), resp.Bulk(head))
-	for _, chunk := range p.Found.chunks {
-		fields = append(fields, resp.Bulk(chunk))
+	reply := p.Found.behind(head)
+	if len(p.Steps) > 0 { // from feature version 9
+		steps := make([]resp.Reply, len(p.Steps))
+		for i := range p.Steps {
+			steps[i] = p.Steps[i].reply()
+		}
+		reply.Elems = append(reply.Elems, resp.Array(steps...))
 	}
-	return resp.Array(fields...)
+	return reply
 }
 
 // ParsePage decodes a successful reply to a Query.
 func ParsePage(reply resp.Reply) Page {
 	n := func(i int) uint64 { return numberAt(reply.Elems[0].Str, i) }
-	found := Events{chunks: make([]string, 0, len(reply.Elems)-1), Count: int(n(9))}
-	for _, chunk := range reply.Elems[1:] {
-		found.add(chunk.Str, 0, nil)
+	p := Page{Position: Position{n(0), Phase(n(1)), n(2), n(3)}, Status: Status(n(4)), Refresh: n(5) == 1, Retention: int64(n(6)), Slots: int(n(7)), LastGain: n(8)}
+	chunks := reply.Elems[1:]
+	if last := len(chunks) - 1; last >= 0 && chunks[last].Kind == resp.ArrayKind {
+		for _, step := range chunks[last].Elems {
+			p.Steps = append(p.Steps, parseStep(step))
+		}
+		chunks = chunks[:last]
 	}
-	return Page{Position{n(0), Phase(n(1)), n(2), n(3)}, Status(n(4)), n(5) == 1, int64(n(6)), int(n(7)), n(8), found}
+	p.Found = parseEvents(chunks, int(n(9)))
+	return p
 }
 
 // Query asks a group for a Page.
@@ -108,6 +122,7 @@ type pageReader struct {
 	query Query
 
 	Page
+	stepEvents, stepBytes int // in Steps
 }
 
 func (r *pageReader) read() {
@@ -138,12 +153,18 @@ func (r *pageReader) read() {
 	}
 }
 
-func (r *pageReader) full() bool { return r.Found.Count >= r.query.Count || r.Found.Bytes >= pageBytes }
+func (r *pageReader) count() int { return r.stepEvents + r.Found.Count }
+
+func (r *pageReader) full() bool {
+	return r.count() >= r.query.Count || r.stepBytes+r.Found.Bytes >= pageBytes
+}
 
 // take adds a record, and reports whether the page continues.
 func (r *pageReader) take(record string) bool {
-	count := int(numberAt(record, countField))
-	r.Revision = numberAt(record, revisionField) - 1 // another group may wait for a revision without a record
+	text, events, count := contentsOf(record)
+	tag, revision := parseTag(text), numberAt(record, revisionField)
+	continues := text != "" && len(r.Steps) > 0 && r.Steps[len(r.Steps)-1].Transaction == tag.Transaction
+	r.Revision = revision - 1 // another group may wait for a revision without a record
 	switch {
 	case count == 0 && r.query.From.At(int(numberAt(record, sourceField))).Revision < numberAt(record, sourceRevisionField):
 		r.Status = AfterSource
@@ -151,27 +172,49 @@ func (r *pageReader) take(record string) bool {
 	case count == 0 && r.query.From.Syncing:
 		r.Position = Position{Phase: rescanning}
 	case count == 0:
-	case r.full() || !r.fits(count):
+	case !continues && (r.full() || !r.fits(count)):
 		r.Status = More
 		return false
-	case r.Phase == Scanning:
-		r.Found.add(record[recordHead:], count, r.wasScanned)
+	case text == "":
+		r.add(&r.Found, events, count)
 	default:
-		r.Found.add(record[recordHead:], count, nil)
+		if !continues {
+			r.beginPart()
+		}
+		part := &r.Steps[len(r.Steps)-1]
+		before := part.Found
+		part.add(tag, revision)
+		r.add(&part.Found, events, count)
+		r.stepEvents += part.Found.Count - before.Count
+		r.stepBytes += part.Found.Bytes - before.Bytes
 	}
-	r.Revision = numberAt(record, revisionField)
+	r.Revision = revision
 	return true
+}
+
+// beginPart makes a step of the events since the last part, and adds an empty one.
+func (r *pageReader) beginPart() {
+	r.Steps = append(r.Steps, Step{Position: r.Position, Found: r.Found}, Step{Position: r.Position})
+	r.stepEvents += r.Found.Count
+	r.stepBytes += r.Found.Bytes
+	r.Found = Events{}
+}
+
+// add leaves out the events of keys that the scan has yet to reach.
+func (r *pageReader) add(to *Events, events string, count int) {
+	var keep func(key string) bool
+	if r.Phase == Scanning {
+		keep = r.wasScanned
+	}
+	to.add(events, count, keep)
 }
 
 // fits reports whether the page can take a record with a number of events.
 func (r *pageReader) fits(events int) bool {
-	return r.Found.Count+events <= r.query.Count || r.Found.Count == 0 && r.query.Whole
+	return r.count()+events <= r.query.Count || r.count() == 0 && r.query.Whole
 }
 
-func (r *pageReader) wasScanned(key string) bool {
-	at := r.tx.ScanPosition(key)
-	return at < r.key || at == r.key && r.member != 0
-}
+func (r *pageReader) wasScanned(key string) bool { return r.hasScanned(r.tx.ScanPosition(key)) }
 
 // scan continues with the initial state.
 func (r *pageReader) scan() {
@@ -223,7 +266,7 @@ func (r *pageReader) describe(at uint64, keys []string) bool {
 	}
 	const step = 64 // members between two checks of the page's size
 	for !r.full() {
-		count, resume := min(step, r.query.Count-r.Found.Count), uint64(0)
+		count, resume := min(step, r.query.Count-r.count()), uint64(0)
 		for _, key := range keys {
 			next := r.tx.Describe(key, r.member, count, func(c store.Change) { r.Found.add(string(appendEvent(nil, r.tx, r.Revision, &c)), 1, nil) })
 			if next != 0 && (resume == 0 || next < resume) {

@@ -42,6 +42,10 @@ func Commands() commands.Group {
 			{Name: logcmd.ChangesWatch, Arity: 2, Flags: internal, SinceFeature: store.FeatureV2, Since: "coordd", Data: watch, Summary: "Records the changes of a key or prefix."},
 			{Name: logcmd.ChangesLimits, Arity: 3, Flags: internal, SinceFeature: store.FeatureV2, Since: "coordd", Data: setLimits, Summary: "Sets the limits of the change history."},
 			ReadSpec,
+			{
+				Name: logcmd.ChangesParts, Arity: -4, Flags: commands.Read | commands.Internal, SinceFeature: store.FeatureV9, Since: "coordd", Data: readParts,
+				Summary: "Reads one group's parts of transactions for CHANGES.",
+			},
 		},
 	}
 }
