@@ -47,21 +47,20 @@ func startGroups(t *testing.T, nodes, groups int) *cluster.Cluster {
 // they move to different nodes soon after the start.
 func waitKnown(t *testing.T, c *cluster.Cluster, groups int) {
 	t.Helper()
-	waitNodes(t, c, groups, func(n *cluster.Node) string { return n.Addr })
+	waitNodes(t, c, groups, 1, func(n *cluster.Node) string { return n.Addr })
 }
 
-// waitMasters is waitKnown for nodes that announce localhost.
+// waitMasters is waitKnown for nodes that redirect, and announce localhost.
 func waitMasters(t *testing.T, c *cluster.Cluster, masters int) {
 	t.Helper()
-	waitNodes(t, c, masters, func(n *cluster.Node) string {
+	waitNodes(t, c, masters, masters, func(n *cluster.Node) string {
 		_, port, _ := net.SplitHostPort(n.Addr)
 		return "localhost:" + port
 	})
 }
 
-func waitNodes(t *testing.T, c *cluster.Cluster, groups int, name func(n *cluster.Node) string) {
+func waitNodes(t *testing.T, c *cluster.Cluster, groups, masters int, name func(n *cluster.Node) string) {
 	t.Helper()
-	masters := min(groups, len(c.Nodes))
 	cluster.Poll(t, cluster.LeaderWithin, "all nodes to know one another", func() error {
 		for _, n := range c.Nodes {
 			page, err := cluster.Do(n.Addr, "CLUSTER", "NODES")
@@ -80,7 +79,7 @@ func waitNodes(t *testing.T, c *cluster.Cluster, groups int, name func(n *cluste
 			if !strings.Contains(info.Str, "cluster_state:ok\r\n") || !strings.Contains(info.Str, fmt.Sprintf("cluster_size:%d\r\n", masters)) {
 				return fmt.Errorf("%s: %s", n.Name, info.Str)
 			}
-			if masters > 1 {
+			if min(groups, len(c.Nodes)) > 1 {
 				if err := leadersPlaced(n, groups); err != nil {
 					return err
 				}
@@ -298,6 +297,12 @@ func TestRedirect(t *testing.T) {
 	if got := tool(t, c.Nodes[0], cliWithin, "SET k v\nGET k\nSET key:1 w\nGET key:1\n", "redis-cli", "-c"); strings.Count(got, "OK") != 2 {
 		t.Errorf("redis-cli -c printed %q", got)
 	}
+	// It refuses a cluster with a single master.
+	out := tool(t, c.Nodes[0], benchWithin, "", "redis-benchmark", "--cluster", "--csv", "-t", "set,get,incr,lpush", "-n", "5000", "-r", "1000")
+	requireNoComplaint(t, out)
+	if rows := strings.Count(out, "\n\""); rows < 4 {
+		t.Errorf("redis-benchmark --cluster printed\n%s", out)
+	}
 }
 
 // The tools of Redis Cluster take coordd for one.
@@ -318,14 +323,6 @@ func TestClusterTools(t *testing.T) {
 		}
 		if out := tool(t, n, cliWithin, "", "redis-cli", "--cluster", "call", n.Addr, "ECHO", "x"); strings.Count(out, ": x\n") != 3 {
 			t.Errorf("redis-cli --cluster call printed\n%s", out)
-		}
-		if strings.HasSuffix(t.Name(), "1_groups") {
-			return // redis-benchmark --cluster refuses any cluster of a single master
-		}
-		out := tool(t, n, benchWithin, "", "redis-benchmark", "--cluster", "--csv", "-t", "set,get,incr,lpush", "-n", "5000", "-r", "1000")
-		requireNoComplaint(t, out)
-		if rows := strings.Count(out, "\n\""); rows < 4 {
-			t.Errorf("redis-benchmark --cluster printed\n%s", out)
 		}
 	})
 }

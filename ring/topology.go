@@ -25,6 +25,27 @@ type Topology struct {
 	// Leaving has the IDs of other nodes that are leaving the cluster. They need not be in Nodes, but may
 	// still lead a group; see Substitutes.
 	Leaving []string
+	// SoleMaster, unless 0, is the group whose leader Cluster clients use for all slots; see WithSoleMaster.
+	SoleMaster int
+}
+
+// WithSoleMaster gives every data group the leader of SoleMaster, if that is set, or else the same stand-in.
+func (t Topology) WithSoleMaster() Topology {
+	if t.SoleMaster == 0 {
+		return t
+	}
+	master := t.Group(t.SoleMaster)
+	t.Groups = slices.Clone(t.Groups)
+	for i, g := range t.Groups {
+		switch {
+		case g.ID == 0:
+		case master.LeaderID != "":
+			t.Groups[i].LeaderID = master.LeaderID
+		default:
+			t.Groups[i] = GroupInfo{ID: g.ID, Voters: master.Voters}
+		}
+	}
+	return t
 }
 
 // Node is one member of the cluster.

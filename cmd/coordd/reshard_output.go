@@ -37,7 +37,7 @@ func formatPreview(p reshardplan.Preview) string {
 		fmt.Fprintf(&b, "Warning: %s did not answer, so its commands are not counted.\n", remote.Printable(addr))
 	}
 	if len(p.NoClusterPort) > 0 {
-		fmt.Fprintf(&b, "Cluster clients will count each key once per master in SCAN, KEYS and DBSIZE until --cluster-port is set on: %s\n",
+		fmt.Fprintf(&b, "Cluster clients will send all commands to one node until --cluster-port is set on: %s\n",
 			remote.Printable(strings.Join(p.NoClusterPort, ", ")))
 	}
 	return b.String()

@@ -17,9 +17,9 @@ import (
 // Config is what the commands of this package need. All functions are called
 // by many connections at once.
 type Config struct {
-	// Topology is the cluster as it is known now, with this node in Nodes. It
+	// Topology is the cluster as it is known now, with this node in Nodes, for a client with or without TLS. It
 	// may wait briefly for an election.
-	Topology func() ring.Topology
+	Topology func(tls bool) ring.Topology
 	// Offset is the index of the last entry of the first group that was applied
 	// here. It must not wait.
 	Offset func() uint64
@@ -42,8 +42,6 @@ type Config struct {
 	Standalone func(*commands.Client) bool
 	// Lost, which may be nil, reports whether a group has lost its quorum while the cluster goes on.
 	Lost func(group int) bool
-	// OnDiscovery, which may be nil, is called for CLUSTER SLOTS and CLUSTER SHARDS.
-	OnDiscovery func(tls bool)
 	// Maintainer, if not nil, enables CLUSTER DRAIN, UNDRAIN and REMOVE.
 	Maintainer Maintainer
 	// Placer, if not nil, enables CLUSTER REPLICATION-FACTOR.

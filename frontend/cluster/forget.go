@@ -19,7 +19,7 @@ func (e RefusedError) Error() string { return e.Reason }
 // is no error, so tools may send the word to every node in turn.
 func (c *cluster) forget(_ *commands.Client, args []string) resp.Reply {
 	id := strings.Clone(args[2])
-	if id == c.Topology().Self {
+	if id == c.Topology(false).Self {
 		return errForgetSelf
 	}
 	switch err := c.Forget(id); {

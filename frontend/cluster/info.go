@@ -16,12 +16,12 @@ func (c *cluster) info(client *commands.Client, _ []string) resp.Reply {
 	ok, suspected, leaderless := 0, 0, map[int]bool{}
 	for _, x := range r.Ring.Ranges() {
 		size := int(x.To) - int(x.From) + 1
-		if _, known := r.Leader(x.Group); known {
+		if _, known := r.actual.Leader(x.Group); known {
 			ok += size
 			continue
 		}
 		leaderless[x.Group] = true
-		if r.CutOff(x.Group) {
+		if r.actual.CutOff(x.Group) {
 			suspected += size
 		}
 	}
@@ -54,7 +54,9 @@ func (c *cluster) info(client *commands.Client, _ []string) resp.Reply {
 	return resp.Verbatim(page.String())
 }
 
-func (c *cluster) myID(*commands.Client, []string) resp.Reply { return resp.Bulk(c.Topology().Self) }
+func (c *cluster) myID(*commands.Client, []string) resp.Reply {
+	return resp.Bulk(c.Topology(false).Self)
+}
 
 func (c *cluster) myShardID(client *commands.Client, _ []string) resp.Reply {
 	r := c.rolesFor(client)
@@ -64,7 +66,7 @@ func (c *cluster) myShardID(client *commands.Client, _ []string) resp.Reply {
 // links shows a connection each way to every other node that answers. Nodes
 // share several, made anew when they break; how old each is nobody keeps.
 func (c *cluster) links(*commands.Client, []string) resp.Reply {
-	t := c.Topology()
+	t := c.Topology(false)
 	links := []resp.Reply{}
 	for _, n := range t.Nodes {
 		if n.ID == t.Self || n.Down() {
@@ -85,7 +87,7 @@ func (c *cluster) links(*commands.Client, []string) resp.Reply {
 
 // failureReports is 0: each node judges by itself who is down.
 func (c *cluster) failureReports(_ *commands.Client, args []string) resp.Reply {
-	if _, known := c.Topology().Node(args[2]); !known {
+	if _, known := c.Topology(false).Node(args[2]); !known {
 		return errUnknownNode(args[2])
 	}
 	return resp.Int(0)

@@ -12,7 +12,7 @@ func TestMasterOfSeveralGroupsHasNoReplicasInSlots(t *testing.T) {
 	for id, leader := range []string{"b", "a", "a", "b"} {
 		topology.Groups = append(topology.Groups, ring.GroupInfo{ID: id, LeaderID: leader, Voters: []string{"a", "b", "c"}})
 	}
-	c := &cluster{Config{PerMaster: true, Topology: func() ring.Topology { return topology }}}
+	c := &cluster{Config{PerMaster: true, Topology: func(bool) ring.Topology { return topology }}}
 	for _, row := range c.slots(commands.NewClient(commands.ClientConfig{}), nil).Elems {
 		master, replicas := row.Elems[2].Elems[2].Str, len(row.Elems[3:])
 		if want := map[string]int{"a": 0, "b": 1}[master]; replicas != want {

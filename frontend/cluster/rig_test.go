@@ -33,7 +33,7 @@ func newRig(t testing.TB, topology ring.Topology) *rig {
 	t.Helper()
 	r := &rig{topology: topology, forget: func(string) error { return ErrUnknownNode }}
 	groups, err := Groups(Config{
-		Topology: func() ring.Topology { return r.topology },
+		Topology: func(bool) ring.Topology { return r.topology },
 		Offset:   func() uint64 { return 42 },
 		ScanSlot: func(db int, slot uint16, limit int, f func(key string)) error {
 			if r.noLeader {

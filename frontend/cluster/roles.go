@@ -15,6 +15,7 @@ import (
 // master with slots or a replica of one.
 type roles struct {
 	ring.Topology
+	actual  ring.Topology           // with the real leaders
 	full    bool                    // every node holds every group, or is about to
 	slots   map[string][]ring.Range // by master; neighbouring ranges are joined
 	shard   map[string]int          // by master: the first of the groups that it leads
@@ -23,11 +24,11 @@ type roles struct {
 
 // rolesFor is the cluster with the addresses that a client should be told.
 func (c *cluster) rolesFor(client *commands.Client) roles {
-	return rolesIn(c.Topology().ReachedAt(client.LocalAddr()).For(client.TLS()), c.fullyReplicated())
+	return rolesIn(c.Topology(client.TLS()).ReachedAt(client.LocalAddr()).For(client.TLS()), c.fullyReplicated())
 }
 
 func rolesIn(t ring.Topology, full bool) roles {
-	r := roles{Topology: t, full: full, slots: map[string][]ring.Range{}, shard: map[string]int{}}
+	r := roles{Topology: t.WithSoleMaster(), actual: t, full: full, slots: map[string][]ring.Range{}, shard: map[string]int{}}
 	leaders := make([]string, r.Ring.Groups()+1)
 	for g := 1; g < len(leaders); g++ {
 		leader, _ := r.Leader(g)

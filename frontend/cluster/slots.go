@@ -10,7 +10,6 @@ import (
 // the group's other voters that answer and lead nothing. Clients take a node that
 // leads any slots for a master alone, and do not say READONLY to it.
 func (c *cluster) slots(client *commands.Client, _ []string) resp.Reply {
-	c.discovered(client)
 	r := c.rolesFor(client)
 	servers := make([][]resp.Reply, r.Ring.Groups()+1)
 	for g := 1; g < len(servers); g++ {
@@ -37,12 +36,6 @@ func (c *cluster) slots(client *commands.Client, _ []string) resp.Reply {
 	return resp.Array(rows...)
 }
 
-func (c *cluster) discovered(client *commands.Client) {
-	if c.OnDiscovery != nil {
-		c.OnDiscovery(client.TLS())
-	}
-}
-
 // endpoint is a node in SLOTS: where to dial, its id, and what else is known of
 // its address, which is nothing.
 func endpoint(n ring.Node) resp.Reply {
@@ -53,8 +46,7 @@ func endpoint(n ring.Node) resp.Reply {
 // shards lists every master with its slots and its replicas. As in Redis, each
 // node is in one shard.
 func (c *cluster) shards(client *commands.Client, _ []string) resp.Reply {
-	c.discovered(client)
-	r := rolesIn(c.Topology().ReachedAt(client.LocalAddr()).For(false), c.fullyReplicated()) // with both ports of a node, whoever asks
+	r := rolesIn(c.Topology(client.TLS()).ReachedAt(client.LocalAddr()).For(false), c.fullyReplicated()) // with both ports of a node, whoever asks
 	var shards []resp.Reply
 	for _, n := range r.Nodes {
 		if !r.isMaster(n.ID) {

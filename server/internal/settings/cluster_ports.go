@@ -13,7 +13,7 @@ func (s *Settings) clusterPortRows() []setting {
 				"switch to a Cluster client when they detect one. Replication, cluster-port and the coordd subcommands work either way."},
 		{"cluster-port", "", "PORT", "0", integer(&s.ClusterPort, 0, 65535),
 			"Second client port, on which SCAN, KEYS, DBSIZE and the like cover only the groups that this node leads; 0 disables " +
-				"it. Cluster clients discover it by themselves. Set it on every node if there are several groups. It uses TLS if the " +
+				"it. Cluster clients discover it by themselves. With several groups, set it on every node, or they send everything to one. It uses TLS if the " +
 				"node serves only TLS. Unlike in Redis, it is not the port between nodes (see peer-addr)."},
 		{"cluster-tls-port", "", "PORT", "0", integer(&s.ClusterTLSPort, 0, 65535),
 			"The cluster port for TLS clients, on a node that has both a plain port and tls-port; 0 disables it."},

@@ -50,18 +50,23 @@ func (v *View) WithClusterPorts(t ring.Topology) ring.Topology {
 	return t
 }
 
-// HintClusterPort warns once if a Cluster client is about to see each key at every master.
-func (v *View) HintClusterPort(tls bool) {
-	setting, port := "cluster-port", v.Settings.ClusterPort
-	if tls && v.Settings.PlainPort() > 0 {
-		setting, port = "cluster-tls-port", v.Settings.ClusterTLSPort
+// forClusterClients returns the masters and ports that Cluster clients are told. They add up what each master has,
+// and an ordinary port answers for all slots. So unless every master has a cluster port, they get a single master.
+func (v *View) forClusterClients(t ring.Topology, tls bool) ring.Topology {
+	seen := t.For(false)
+	answersForAll := func(group int) bool {
+		master, _ := seen.Leader(group)
+		if tls && master.TLSPort != 0 {
+			return v.portsOf(master.ID).TLS == 0
+		}
+		return v.portsOf(master.ID).Main == 0
 	}
-	if port > 0 || v.Raft.Map().Ring.Groups() == 1 || v.Settings.Redirect == "yes" {
-		return
+	groups := v.GroupsWithSlots()
+	if v.Settings.Redirect == "yes" || len(groups) == 1 || !t.CutOff(shards.Registry) && !slices.ContainsFunc(groups, answersForAll) {
+		return v.WithClusterPorts(t)
 	}
-	v.portHint.Do(func() {
-		v.Log.Warn("Cluster clients will count each key once per master in SCAN, KEYS and DBSIZE: set " + setting + " on every node")
-	})
+	t.SoleMaster = v.MasterGroup()
+	return t
 }
 
 // WithoutClusterPort returns the client addresses of the live nodes that lack a cluster port,

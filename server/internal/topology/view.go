@@ -73,8 +73,7 @@ type View struct {
 	lastMaster  atomic.Value                     // a string; see ring.Topology.LastMaster
 	saved       atomic.Value                     // the []raftfsm.Member in membersFile
 	substitutes atomic.Value                     // the last ring.Topology.Substitutes
-	portHint    sync.Once
-	elections   elections // of idle groups
+	elections   elections                        // of idle groups
 
 	mu     sync.Mutex // guards all below
 	cached ring.Topology
@@ -169,8 +168,8 @@ func (v *View) configured() []raftfsm.Server {
 
 // ForCluster is the topology for CLUSTER commands. While the registry has no leader, it also has
 // the configured nodes whose client ports are unknown, which other topologies omit.
-func (v *View) ForCluster() ring.Topology {
-	t := v.WithClusterPorts(afterElections(v.Current, ring.MaxGroups))
+func (v *View) ForCluster(tls bool) ring.Topology {
+	t := v.forClusterClients(afterElections(v.Current, ring.MaxGroups), tls)
 	if t.Group(shards.Registry).LeaderID != "" {
 		return t
 	}

@@ -154,3 +154,32 @@ func TestEachElectionOfAnIdleGroupGetsFiveSeconds(t *testing.T) {
 		})
 	}
 }
+
+func TestClusterClientsGetOneMasterUnlessEachHasAClusterPort(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		own      int
+		other    peerstatus.Ports
+		tls      bool
+		redirect string
+		want     string // the masters of both groups
+	}{
+		{name: "no port", want: "b:1 b:1"},
+		{name: "only the other", other: peerstatus.Ports{Main: 2}, want: "b:1 b:1"},
+		{name: "only this node", own: 2, want: "b:1 b:1"},
+		{name: "both", own: 2, other: peerstatus.Ports{Main: 2}, want: "b:2 a:2"},
+		{name: "none for TLS", own: 2, other: peerstatus.Ports{Main: 2}, tls: true, want: "b:3 b:3"},
+		{name: "both for TLS", own: 2, other: peerstatus.Ports{TLS: 4}, tls: true, want: "b:4 a:2"},
+		{name: "redirect", redirect: "yes", want: "b:1 a:1"},
+	} {
+		raft := &fakeRaft{leaders: [3]string{"a", "b", "a"}, members: []raftfsm.Member{{ID: "b", ClientAddr: "b:1", TLSPort: 3}}}
+		v := &View{PeerIsLeaving: nobody, Raft: raft, Settings: &settings.Settings{Advertise: "a:1", ClusterPorts: settings.ClusterPorts{ClusterPort: c.own}, Redirect: c.redirect}}
+		v.PeerPorts = func(string) peerstatus.Ports { return c.other }
+		told := v.ForCluster(c.tls).For(c.tls).WithSoleMaster()
+		first, _ := told.Leader(1)
+		second, _ := told.Leader(2)
+		if got := first.ClientAddr + " " + second.ClientAddr; got != c.want {
+			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+		}
+	}
+}
