@@ -57,7 +57,27 @@ var plantedBugs = []plantedBug{
 	}},
 	// CHANGES FROM 0 leaves out changes to keys that it has already sent.
 	{"changes-torn-state", byHistories("groups=1 workloads=changes actions=slow-link"), []build.Edit{
-		{File: "commands/state/changes/page.go", Old: "r.Found.add(record[recordHead:], count, r.wasScanned)", New: "if !PLANTED { r.Found.add(record[recordHead:], count, r.wasScanned) }"},
+		{File: "commands/state/changes/page.go", Old: "keep = r.wasScanned\n", New: "keep = func(key string) bool { return !PLANTED && r.wasScanned(key) }\n"},
+	}},
+	// CHANGES does not know which records belong to a transaction across groups.
+	{"changes-half-transaction", byHistories("groups=3 workloads=moments actions=slow-route"), []build.Edit{
+		{File: "commands/state/crossgroup/parts.go", Old: "\t\tm.tx.SetPart(p)\n", New: "if !PLANTED { m.tx.SetPart(p) }\n"},
+	}},
+	// A listing holds no group, and does not check that its keys have stayed the same.
+	{"listing-unchecked", byHistories("groups=3 workloads=moments actions=slow-route"), []build.Edit{
+		{File: "frontend/crossgroup/read.go", Old: "if s.names != \"\" {", New: "if s.names != \"\" && !PLANTED {"},
+	}},
+	// A script lists keys while other clients write.
+	{"script-lists-unheld", byHistories("groups=3 workloads=moments actions=slow-route"), []build.Edit{
+		{File: "frontend/crossgroup/rounds.go", Old: "\tif e.holdsAll {\n", New: "if e.holdsAll && !PLANTED {\n"},
+	}},
+	// The parts of a transaction meet their limits after it has committed.
+	{"limits-after-commit", byHistories("groups=3 workloads=moments actions=slow-route"), []build.Edit{
+		{File: "frontend/crossgroup/trial.go", Old: "return !t.alone &&", New: "return !PLANTED && !t.alone &&"},
+	}},
+	// A run on previews edits the value that the next run borrows too.
+	{"loan-edited", byHistories("nodes=4 replicas=3 groups=6 workloads=moments actions=slow-route"), []build.Edit{
+		{File: "store/loan.go", Old: "\tif e.setStamp(0);", New: "if PLANTED { e = l.entry }\nif e.setStamp(0);"},
 	}},
 	// A group's new leader does not ask which leases have ended elsewhere.
 	{"lease-end-missed", byHistories("groups=3 workloads=leases actions=kill,power-loss"), []build.Edit{

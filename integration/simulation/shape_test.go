@@ -174,6 +174,9 @@ func (s *shape) flags(node int) []string {
 		timeout := []string{"1500ms", "500ms", "500ms"}[node%3]
 		flags = append(flags, "--heartbeat-timeout", timeout, "--election-timeout", timeout)
 	}
+	if s.has("moments") {
+		flags = append(flags, "--request-max-memory", load.MomentsBudget)
+	}
 	if s.leaveOnShutdown {
 		flags = append(flags, "--leave-on-shutdown", "yes")
 	}
@@ -212,6 +215,7 @@ func historyWorkloads() []historyWorkload {
 		{name: "leases", crews: one(load.LeaseHolders), keepsCursors: true},
 		{name: "once", crews: one(load.Resenders)},
 		{name: "across-groups", crews: load.CrossGroupCrews},
+		{name: "moments", crews: one(load.Moments), keepsCursors: true},
 		{name: "tickets-and-schedules", crews: load.OwnerCrews, writesOnly: true},
 		{name: "revocations", crews: one(load.Revocations)},
 		{name: "jobs", crews: one(load.JobPipelines), writesOnly: true},

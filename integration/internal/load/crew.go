@@ -170,7 +170,8 @@ func (c *worker) exec(commands ...[]string) (resp.Reply, fate) {
 	}
 	allowedTimeout := c.isAllowedTimeout(before.at, last)
 	switch {
-	case err == nil && (!last.IsError() || isNoLease(last) || isNothingToRename(commands[0], last) || isIdleGroupGap(commands[0], last)):
+	case err == nil && (!last.IsError() || isNoLease(last) || isNothingToRename(commands[0], last) || isIdleGroupGap(commands[0], last) ||
+		isOverLimit(commands, last)):
 		c.done[c.node].Add(1)
 		return last, answered
 	case touched && err == nil && (nothingChanged(last) || isInterruptedWatch(commands[0], last)),

@@ -27,7 +27,9 @@
 // small connection pool, to cross the limit on waiters.
 //
 // Besides, events checks keyspace events, messages the order and delivery of messages across clients, and
-// revocations that a revoked user writes nothing. The workload scenarios checks the replies in scenarios.txt
+// revocations that a revoked user writes nothing. The workload moments checks that listings and replies of
+// CHANGES show whole transactions across groups, and that one which exceeds a limit changes nothing.
+// The workload scenarios checks the replies in scenarios.txt
 // while there is no fault, and cache a node at maxmemory.
 //
 // # Late expiry
