@@ -58,8 +58,9 @@ var mayImport = map[string][]string{
 // alsoImports lists the further imports of single units.
 var alsoImports = map[string][]string{
 	"frontend/session": {"frontend/block", "frontend/crossgroup"},
-	"frontend/config":  {"frontend/changes"}, // the defaults of its settings
-	"frontend/shard":   {"frontend/move"},    // shardtest moves slots
+	"frontend/changes": {"frontend/crossgroup"}, // a watch starts between transactions
+	"frontend/config":  {"frontend/changes"},    // the defaults of its settings
+	"frontend/shard":   {"frontend/move"},       // shardtest moves slots
 }
 
 // testSupport lists the packages that only tests and other test support may import.

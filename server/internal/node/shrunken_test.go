@@ -2,11 +2,11 @@ package node
 
 import (
 	"fmt"
+	"os"
 	"strconv"
 	"strings"
 	"testing"
 
-	"coordd/internal/testing/testrig/cluster"
 	"coordd/store"
 )
 
@@ -16,7 +16,9 @@ func TestShrunkenCollectionsTakeWhatWasAccounted(t *testing.T) {
 		keys, elements = 400, 140
 		group          = "XGROUP CREATE k g 0 MKSTREAM"
 	)
-	cluster.ReleaseOnly(t)
+	if os.Getenv("COORDD_RELEASE") != "1" {
+		t.Skip("run make test-release")
+	}
 	long := strings.Repeat("x", 300)
 	for kind, c := range map[string]struct{ first, add, remove string }{
 		"sorted set":      {"", "ZADD k # m#", "ZREM k m#"},
