@@ -1,6 +1,7 @@
 package load
 
 import (
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -50,6 +51,9 @@ func (w *Workload) ProbeOutages() (stop func()) {
 
 // probeGroups reports whether every group commits a write and every slot can be read. After a
 // failure, the next call uses another node.
+//
+// A listing whose node has failed holds the keyspace against writes of keys only. So each call also deletes a key,
+// and soon one of each group.
 func probeGroups(c *worker) bool {
 	c.held.RLock()
 	defer c.held.RUnlock()
@@ -57,7 +61,8 @@ func probeGroups(c *worker) bool {
 		return false
 	}
 	c.conn.Timeout = probeTimeout
-	replies, err := c.exchange([]string{"SCRIPT", "LOAD", "return 'probe'"}, []string{"DBSIZE"})
+	c.count++
+	replies, err := c.exchange([]string{"SCRIPT", "LOAD", "return 'probe'"}, []string{"DBSIZE"}, []string{"DEL", fmt.Sprint("probe:", c.count)})
 	if err == nil && !slices.ContainsFunc(replies, resp.Reply.IsError) {
 		return true
 	}
