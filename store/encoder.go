@@ -73,9 +73,23 @@ func (e *encoder) float(f float64) {
 	e.room()
 }
 
-// string is piecewise, so that the buffer stays small beside a large value.
 func (e *encoder) string(s string) {
 	e.uint(uint64(len(s)))
+	e.text(s)
+}
+
+// item writes an element of a list. With tagged, that is the length of its tag, and one string of both.
+func (e *encoder) item(item Item, tagged bool) {
+	if tagged {
+		e.uint(uint64(len(item.Tag)))
+	}
+	e.uint(uint64(len(item.Tag) + len(item.Value)))
+	e.buf = append(e.buf, item.Tag...)
+	e.text(item.Value)
+}
+
+// text is piecewise, so that the buffer stays small beside a large value.
+func (e *encoder) text(s string) {
 	for len(s) > encoderBuffer {
 		e.buf = append(e.buf, s[:encoderBuffer]...)
 		s = s[encoderBuffer:]

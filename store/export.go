@@ -46,6 +46,7 @@ const (
 	opSince        // lock holder, time; from feature version 7
 	opDeclared     // whether the pool is; from feature version 8
 	opCause        // member, time, reason; likewise
+	opInsertTagged // index, element with its tag; from feature version 9
 )
 
 // A chunk ends after the operation that reaches one of these limits.

@@ -16,6 +16,8 @@ const (
 	RecordsPrefix  = "f" // followed by any key
 	DrainsPrefix   = "o" // followed by the key of a pool; a hash by member
 	AbsencesPrefix = "a" // likewise
+	JobIDsPrefix   = "j" // followed by the key of a list
+	FlowPrefix     = "l" // likewise
 )
 
 // hiddenKinds has a row for each kind of key in a Reserved database, and testdata/hidden_state.txt a sample
@@ -38,6 +40,8 @@ var hiddenKinds = []hiddenKind{
 	{prefix: AbsenceIndex, owner: ownedByGroup, traits: countsAsData}, // and the indexes that begin with it
 	{prefix: hiddenkey.FailureIndex, owner: ownedByGroup, traits: countsAsData},
 	{prefix: permitsPrefix, owner: ownedByKey, since: FeatureV9},
+	{prefix: JobIDsPrefix, owner: ownedByKey, traits: countsAsData, since: FeatureV9},
+	{prefix: FlowPrefix, owner: ownedByKey, since: FeatureV9},
 }
 
 // hiddenKind describes the keys of a Reserved database that begin with a prefix.

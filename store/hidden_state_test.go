@@ -65,7 +65,7 @@ func TestOrderOfKeyParts(t *testing.T) {
 		FeatureV3: upToV6,
 		FeatureV6: upToV6,
 		FeatureV7: upToV6 + " rk dk fk ok ak",
-		FeatureV9: upToV6 + " rk dk fk ok ak uk",
+		FeatureV9: upToV6 + " rk dk fk ok ak uk jk lk",
 	} {
 		s := New(testSlot)
 		s.SetFeatureVersion(version)

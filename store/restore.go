@@ -15,7 +15,7 @@ func (s *Store) ReadFrom(r io.Reader) (int64, error) {
 	d := newDecoder(r)
 	loaded := New(s.slotOf)
 	loaded.decodeHead(d)
-	loaded.decodeDatabases(d, func(int) bool { return true })
+	loaded.decodeDatabases(d, func(*database, *entry) bool { return true })
 	d.trailer()
 	if d.err != nil {
 		return d.n, d.err
@@ -49,8 +49,11 @@ func (s *Store) decodeHead(d *decoder) {
 	}
 }
 
-// decodeDatabases verifies all databases and loads those that keep selects.
-func (s *Store) decodeDatabases(d *decoder, keep func(db int) bool) {
+// entryFilter selects the entries of a snapshot that are loaded.
+type entryFilter func(db *database, e *entry) bool
+
+// decodeDatabases verifies all databases and loads the entries that keep selects.
+func (s *Store) decodeDatabases(d *decoder, keep entryFilter) {
 	next := s.decodeInto(&s.dbs, d, keep)
 	if next == slotSection && d.version > featureV1Snapshot {
 		d.partial.Omit = nil // the log may still edit the keys of a slot that is arriving
@@ -61,14 +64,14 @@ func (s *Store) decodeDatabases(d *decoder, keep func(db int) bool) {
 }
 
 // decodeInto reads databases while their numbers rise, and returns the number that follows.
-func (s *Store) decodeInto(dbs *[allDatabases]database, d *decoder, keep func(db int) bool) uint64 {
+func (s *Store) decodeInto(dbs *[allDatabases]database, d *decoder, keep entryFilter) uint64 {
 	for least := uint64(1); ; {
 		n := d.uint()
 		if n < least || n > allDatabases {
 			return n
 		}
 		least = n + 1
-		dbs[n-1].decode(d, s, keep(int(n-1)))
+		dbs[n-1].decode(d, s, keep)
 	}
 }
 
@@ -78,7 +81,7 @@ func (d *decoder) trailer() {
 	d.demand(d.err != nil || binary.LittleEndian.Uint64(trailer) == sum, "checksum is wrong")
 }
 
-func (db *database) decode(d *decoder, s *Store, keep bool) {
+func (db *database) decode(d *decoder, s *Store, keep entryFilter) {
 	var lastPos uint64
 	var last string
 	for first := true; d.err == nil; first = false {
@@ -96,7 +99,7 @@ func (db *database) decode(d *decoder, s *Store, keep bool) {
 		d.demand(inOrder, "keys out of order")
 		d.demand(e.version <= s.head.changes, "version out of range")
 		lastPos, last = pos, e.Name()
-		if keep && !d.partial.omits(db.number, &e) {
+		if keep(db, &e) && !d.partial.omits(db.number, &e) {
 			db.insert(pos, e)
 		}
 	}

@@ -35,7 +35,7 @@ func (d *slotData) times() []*int64 {
 	return []*int64{&d.lease, &d.began, &d.shift[LeaseClock], &d.shift[LogClock]}
 }
 
-func (s *Store) decodeSlots(d *decoder, keep func(db int) bool) {
+func (s *Store) decodeSlots(d *decoder, keep entryFilter) {
 	s.slots.served = keptSlots(d.slots())
 	s.slots.created.decode(d, &s.mineBySlot, s.head.changes)
 	s.slots.arrived = d.uint()
@@ -45,7 +45,7 @@ func (s *Store) decodeSlots(d *decoder, keep func(db int) bool) {
 	s.slots.released = s.decodeSlotData(d, keep)
 }
 
-func (s *Store) decodeSlotData(d *decoder, keep func(db int) bool) *slotData {
+func (s *Store) decodeSlotData(d *decoder, keep entryFilter) *slotData {
 	if !d.bool() {
 		return nil
 	}

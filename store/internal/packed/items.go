@@ -10,7 +10,7 @@ import (
 // Items is a Block of the elements of a list. Indexes must be in range, and "to" is exclusive.
 //
 // A record starts with a varint. If that is even, it is twice the length of the bytes that follow.
-// Otherwise its other bits are a zigzag integer, which the element is the decimal form of.
+// Otherwise its other bits are a zigzag integer, which the element is the decimal form of. A tag may come first; see Item.
 type Items struct{ Block }
 
 // Items views b as that.
@@ -60,6 +60,9 @@ func skipItems(text string, offset, n int) int {
 			offset = skipNumber(text, offset)
 		case first < 0x80:
 			offset += 1 + int(first>>1)
+		case text[offset+1] == tagMark[1]:
+			offset = skipString(text, offset+len(tagMark))
+			n++
 		default:
 			r := Reader{text, offset}
 			length := int(r.Uint() >> 1)
@@ -79,6 +82,7 @@ type itemReader struct {
 }
 
 func (r *itemReader) next() string {
+	r.tag()
 	head := r.Uint()
 	r.left--
 	if !isInt(head) {
@@ -109,6 +113,7 @@ func (s Items) span(from, to int) (start, end int) {
 // item reads the record in the bytes [start, end).
 func (s Items) item(start, end int) string {
 	r := Reader{s.text, start}
+	r.tag()
 	if head := r.Uint(); isInt(head) {
 		return strconv.FormatInt(intOf(head), 10)
 	}
@@ -169,7 +174,11 @@ func recordWithin(longest int, v string) string {
 // compare reports whether f never returned false.
 func (s Items) compare(record string, fromEnd bool, f func(equal bool) bool) bool {
 	records := s.text[s.body:]
-	equals := func(start, end int) bool { return end-start == len(record) && records[start:end] == record }
+	equals := func(start, end int) bool {
+		r := Reader{records, start}
+		r.tag()
+		return end-r.Offset == len(record) && records[r.Offset:end] == record
+	}
 	if fromEnd {
 		end := len(records)
 		for _, start := range slices.Backward(appendOffsets(make([]uint16, 0, usualRecords), records, skipItem)) {
@@ -190,12 +199,12 @@ func (s Items) compare(record string, fromEnd bool, f func(equal bool) bool) boo
 }
 
 // Insert adds v before item i, or at the end if i is Len.
-func (s Items) Insert(i int, v string) Block {
+func (s Items) Insert(i int, v Item) Block {
 	at, _ := s.span(i, i)
-	return s.splice(at, at, AppendItem(make([]byte, 0, recordSize), v), 1)
+	return s.splice(at, at, v.Append(make([]byte, 0, recordSize)), 1)
 }
 
-// Replace overwrites item i.
+// Replace overwrites item i, and drops its tag.
 func (s Items) Replace(i int, v string) (b Block, old string) {
 	start, end := s.span(i, i+1)
 	old = s.item(start, end)

@@ -21,9 +21,10 @@ const (
 //
 // The boundaries of its blocks depend on history, so no reply may depend on them.
 type List struct {
-	groups []group // none is empty
-	n      int
-	owner  *cow.Owner
+	groups   []group // none is empty
+	n        int
+	tagBytes int
+	owner    *cow.Owner
 }
 
 // group and its blocks are edited in place only by its owner.
@@ -38,17 +39,20 @@ func loneItem(v string) Block { return Block{text: v, n: 1} }
 
 func (b Block) isLone() bool { return b.body == 0 }
 
+// lone returns the item of such a block. Its count is the length of a tag that begins its text.
+func (b Block) lone() Item { return Item{Value: b.text[b.count:], Tag: b.text[:b.count]} }
+
 // Len returns the number of items.
 func (l *List) Len() int { return l.n }
 
 // Clone copies the table of groups. Both lists can be modified afterwards.
 func (l *List) Clone() List {
 	l.owner = new(cow.Owner)
-	return List{groups: slices.Clone(l.groups), n: l.n, owner: new(cow.Owner)}
+	return List{groups: slices.Clone(l.groups), n: l.n, tagBytes: l.tagBytes, owner: new(cow.Owner)}
 }
 
 // ReadOnly returns a shallow copy for reading, which is valid until l is modified. It may run beside Clone.
-func (l *List) ReadOnly() List { return List{groups: l.groups, n: l.n} }
+func (l *List) ReadOnly() List { return List{groups: l.groups, n: l.n, tagBytes: l.tagBytes} }
 
 // findGroup returns the group of item i, and the item's index there. It starts at the nearer end.
 func (l *List) findGroup(i int) (g, index int) {
@@ -92,13 +96,23 @@ func (l *List) At(i int) string {
 	g, b, index := l.find(i)
 	block := l.groups[g].blocks[b]
 	if block.isLone() {
-		return block.text
+		return block.lone().Value
 	}
 	return block.Items().At(index)
 }
 
 // Each visits [from, to) until f returns false.
 func (l *List) Each(from, to int, f func(v string) bool) {
+	l.eachBlock(from, to, func(block Block, start, end int) bool {
+		if block.isLone() {
+			return f(block.lone().Value)
+		}
+		return block.Items().Each(start, end, f)
+	})
+}
+
+// eachBlock visits the blocks of the items [from, to), each with the range of those in it, until f returns false.
+func (l *List) eachBlock(from, to int, f func(block Block, start, end int) bool) {
 	if from >= to {
 		return
 	}
@@ -109,13 +123,7 @@ func (l *List) Each(from, to int, f func(v string) bool) {
 		}
 		block := l.groups[g].blocks[b]
 		end := min(block.Len(), start+left)
-		var more bool
-		if block.isLone() {
-			more = f(block.text)
-		} else {
-			more = block.Items().Each(start, end, f)
-		}
-		if !more {
+		if !f(block, start, end) {
 			return
 		}
 		left -= end - start
@@ -139,7 +147,7 @@ func (l *List) EachBack(from, to int, f func(v string) bool) {
 		start := max(0, end-left)
 		var more bool
 		if block.isLone() {
-			more = f(block.text)
+			more = f(block.lone().Value)
 		} else {
 			more = block.Items().EachBack(start, end, f)
 		}
@@ -158,7 +166,7 @@ func (l *List) Compare(v string, fromEnd bool, f func(equal bool) bool) {
 		for block := range inOrder(g.blocks, fromEnd) {
 			var more bool
 			if block.isLone() {
-				more = f(block.text == v)
+				more = f(block.lone().Value == v)
 			} else {
 				more = block.Items().compare(record, fromEnd, f)
 			}

@@ -17,11 +17,12 @@ func Splices(a, b *List, splice func(from, to, removed int)) {
 		n += r.items
 	})
 	i, j := 0, 0 // a[:i] has become b[:j]
+	same := func(inA, inB int) bool { return a.At(inA) == b.At(inB) && a.TagAt(inA) == b.TagAt(inB) }
 	gap := func(endA, endB int) {
-		for n := 0; n < blockItems && i < endA && j < endB && a.At(i) == b.At(j); n++ {
+		for n := 0; n < blockItems && i < endA && j < endB && same(i, j); n++ {
 			i, j = i+1, j+1
 		}
-		for n := 0; n < blockItems && i < endA && j < endB && a.At(endA-1) == b.At(endB-1); n++ {
+		for n := 0; n < blockItems && i < endA && j < endB && same(endA-1, endB-1); n++ {
 			endA, endB = endA-1, endB-1
 		}
 		splice(j, endB, endA-i)

@@ -25,7 +25,7 @@ func (l *modelList) insert(t *rapid.T) {
 	i, advances := spot(t, len(l.model)), rapid.Bool().Draw(t, "advances")
 	kinds := rapid.SliceOfN(items, 1, 3).Draw(t, "items")
 	for n := rapid.SampledFrom([]int{1, 5, 70, 300}).Draw(t, "n"); n > 0; n-- {
-		l.Insert(i, kinds[n%len(kinds)])
+		l.Insert(i, Item{Value: kinds[n%len(kinds)]})
 		l.model = slices.Insert(l.model, i, kinds[n%len(kinds)])
 		if advances {
 			i++
@@ -165,7 +165,7 @@ func TestListsStayDense(t *testing.T) {
 	} {
 		var l List
 		for range n {
-			l.Insert(c.at(l.Len()), "1234567")
+			l.Insert(c.at(l.Len()), Item{Value: "1234567"})
 		}
 		if blocks, capacity := l.countBlocks(); blocks > c.blocks || len(l.groups) > 2*blocks/groupBlocks+1 || capacity > 5*n {
 			t.Errorf("%s: %d groups, %d blocks and %d bytes for %d items", name, len(l.groups), blocks, capacity, n)
@@ -185,12 +185,12 @@ func TestSplicesFollowTheChanges(t *testing.T) {
 	for _, suffix := range []string{"", strings.Repeat("x", maxSharingItem)} {
 		var l List
 		for i := range 3 * groupBlocks * blockItems {
-			l.Insert(i, strconv.Itoa(i)+suffix)
+			l.Insert(i, Item{Value: strconv.Itoa(i) + suffix})
 		}
 		old := l.Clone()
-		l.Insert(4001, "new")
+		l.Insert(4001, Item{Value: "new"})
 		l.Remove(300)
-		l.Insert(l.Len(), "last")
+		l.Insert(l.Len(), Item{Value: "last"})
 		var splices [][3]int
 		Splices(&old, &l, func(from, to, removed int) {
 			if from < to || removed > 0 {
@@ -212,13 +212,13 @@ func TestBlocksInTheMiddleHaveLittleSpareCapacity(t *testing.T) {
 		edit func(l *List, i int)
 	}{
 		"short items replace long ones": {long, func(l *List, i int) { l.Replace(i, short) }},
-		"they come between long ones":   {long, func(l *List, i int) { l.Insert(i, short) }},
+		"they come between long ones":   {long, func(l *List, i int) { l.Insert(i, Item{Value: short}) }},
 		"they replace longer ones":      {long[1:], func(l *List, i int) { l.Replace(i, short) }},
 		"half of the items are removed": {short, func(l *List, i int) { l.Remove(i) }},
 	} {
 		var l List
 		for i := range n {
-			l.Insert(i, c.fill)
+			l.Insert(i, Item{Value: c.fill})
 		}
 		for i := n - 2; i > 0; i -= 2 {
 			c.edit(&l, i)

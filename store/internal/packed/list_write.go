@@ -20,21 +20,42 @@ func (l *List) mutable(g int) *group {
 }
 
 // accepts reports whether a block of a List has room for v.
-func (b Block) accepts(v string) bool {
+func (b Block) accepts(v Item) bool {
 	const headBytes = 2
-	return !b.isLone() && len(v) <= maxSharingItem && b.n < blockItems && len(b.text)+headBytes+len(v) <= blockBytes
+	size := len(b.text) + headBytes + len(v.Value) + TagLen(v.Tag)
+	return !b.isLone() && !v.isLong() && b.n < blockItems && size <= blockBytes
 }
+
+// isLong reports whether an item needs a block of its own.
+func (it Item) isLong() bool { return len(it.Value) > maxSharingItem }
 
 // Insert adds a copy of v before item i, or at the end if i is Len.
-func (l *List) Insert(i int, v string) {
-	if len(v) > maxSharingItem { // a shorter one is copied into a block
-		v = strings.Clone(v)
+func (l *List) Insert(i int, v Item) {
+	switch {
+	case !v.isLong():
+		l.insert(i, v)
+	case v.Tag == "":
+		l.InsertNoCopy(i, strings.Clone(v.Value), 0)
+	default:
+		l.InsertNoCopy(i, v.Tag+v.Value, len(v.Tag))
 	}
-	l.InsertNoCopy(i, v)
 }
 
-// InsertNoCopy is Insert for a string that l may keep.
-func (l *List) InsertNoCopy(i int, v string) {
+// InsertNoCopy is Insert for a string that l may keep: a tag of some length, and then the value.
+func (l *List) InsertNoCopy(i int, text string, tagLength int) {
+	v := Item{Value: text[tagLength:], Tag: text[:tagLength]}
+	if !v.isLong() || v.Tag == "" {
+		l.insert(i, v)
+		return
+	}
+	l.insert(i, Item{Value: text})
+	g, b, _ := l.find(i)
+	l.groups[g].blocks[b].count = uint16(tagLength)
+	l.tagBytes += TagLen(v.Tag)
+}
+
+// insert copies a short item into a block. It keeps a long one, which must have no tag.
+func (l *List) insert(i int, v Item) {
 	if l.n == 0 {
 		l.groups = append(l.groups, group{owner: l.owner})
 	}
@@ -46,6 +67,7 @@ func (l *List) InsertNoCopy(i int, v string) {
 	at := l.mutable(g)
 	b := at.insert(index, v, l.n/8)
 	l.n++
+	l.tagBytes += TagLen(v.Tag)
 	if len(at.blocks) > groupBlocks {
 		l.splitGroup(g, b)
 	}
@@ -53,7 +75,7 @@ func (l *List) InsertNoCopy(i int, v string) {
 
 // insert adds v before item i, and returns its block. If that is at an end and must grow, it gets
 // room for up to so many more items.
-func (g *group) insert(i int, v string, spare int) (b int) {
+func (g *group) insert(i int, v Item, spare int) (b int) {
 	index := 0
 	if i > 0 {
 		b, index = g.findBlock(i - 1)
@@ -77,10 +99,10 @@ func (g *group) isEnd(b int) bool { return b == 0 || b == len(g.blocks)-1 }
 
 // makeRoom returns another block and index for a position whose block does not accept v. A long v
 // is already in that block.
-func (g *group) makeRoom(b, index int, v string) (_, _ int) {
+func (g *group) makeRoom(b, index int, v Item) (_, _ int) {
 	for index > 0 && index < g.blocks[b].Len() {
 		cut := g.blocks[b].Len() / 2
-		if len(v) > maxSharingItem {
+		if v.isLong() {
 			cut = index
 		}
 		g.splitBlock(b, cut)
@@ -101,8 +123,8 @@ func (g *group) makeRoom(b, index int, v string) (_, _ int) {
 		}
 	}
 	fresh := Open("\x00", 0)
-	if len(v) > maxSharingItem {
-		fresh = loneItem(v)
+	if v.isLong() {
+		fresh = loneItem(v.Value)
 	}
 	g.blocks = slices.Insert(g.blocks, b, fresh)
 	return b, 0
@@ -117,8 +139,8 @@ func (g *group) splitBlock(b, cut int) {
 }
 
 // withRoom returns b with the capacity for v. If it must grow, it also gets that for up to so many more like it.
-func (b Block) withRoom(v string, spare int) Block {
-	length := ItemLen(v)
+func (b Block) withRoom(v Item, spare int) Block {
+	length := ItemLen(v.Value) + TagLen(v.Tag)
 	if len(b.text)+length <= b.Capacity() {
 		return b
 	}
@@ -150,18 +172,21 @@ func (l *List) newGroup(blocks []Block) group {
 	return g
 }
 
-// Replace overwrites item i with a copy of v.
+// Replace overwrites item i with a copy of v, and drops its tag.
 func (l *List) Replace(i int, v string) (old string) {
 	g, b, index := l.find(i)
 	block := &l.mutable(g).blocks[b]
 	switch {
 	case block.isLone() && len(v) > maxSharingItem:
-		old, block.text = block.text, strings.Clone(v)
+		old = block.lone().Value
+		l.tagBytes -= TagLen(block.lone().Tag)
+		*block = loneItem(strings.Clone(v))
 	case !block.isLone() && len(v) <= maxSharingItem && len(block.text)+len(v) <= blockBytes+maxSharingItem:
+		l.tagBytes -= TagLen(l.TagAt(i))
 		*block, old = block.Items().Replace(index, v)
 		*block = block.Trimmed()
 	default:
-		l.Insert(i, v) // first, so that it is not at an end unless the old item was
+		l.Insert(i, Item{Value: v}) // first, so that it is not at an end unless the old item was
 		old = l.Remove(i + 1)
 	}
 	return old
@@ -170,10 +195,16 @@ func (l *List) Replace(i int, v string) (old string) {
 // Remove deletes and returns item i.
 func (l *List) Remove(i int) string {
 	g, index := l.findGroup(i)
-	v := l.mutable(g).remove(index)
-	l.n--
+	v := l.removeIn(g, index)
 	l.mergeGroups(g, g)
 	return v
+}
+
+// removeIn deletes and returns item i of a group, which may then be empty.
+func (l *List) removeIn(g, i int) string {
+	l.n--
+	l.tagBytes -= TagLen(l.tagIn(g, i))
+	return l.mutable(g).remove(i)
 }
 
 // RemoveEach deletes the items at one or more descending indexes, and passes each to removed. Unlike a
@@ -186,8 +217,7 @@ func (l *List) RemoveEach(descending []int, removed func(v string)) {
 			g--
 			start -= l.groups[g].n
 		}
-		l.n--
-		removed(l.mutable(g).remove(i - start))
+		removed(l.removeIn(g, i-start))
 	}
 	l.mergeGroups(g, last)
 }
@@ -198,7 +228,7 @@ func (g *group) remove(i int) (v string) {
 	g.n--
 	switch block := &g.blocks[b]; {
 	case block.isLone():
-		v = block.text
+		v = block.lone().Value
 		g.blocks = cow.Delete(g.blocks, b, b+1)
 	case block.Len() == 1:
 		v = block.Owning(0).Items().At(0) // it never changes again
@@ -252,8 +282,12 @@ func (l *List) mergeGroups(first, last int) {
 // Keep deletes all but [from, to).
 func (l *List) Keep(from, to int) {
 	if from >= to {
-		l.groups, l.n = nil, 0
+		l.groups, l.n, l.tagBytes = nil, 0, 0
 		return
+	}
+	if l.tagBytes > 0 {
+		l.forgetTags(0, from)
+		l.forgetTags(to, l.n)
 	}
 	if to < l.n {
 		g, last := l.findGroup(to - 1)

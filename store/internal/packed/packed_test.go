@@ -123,7 +123,7 @@ func TestItems(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b, want, k := empty(), []string{}, keeper{}
 		for range rapid.SampledFrom([]int{0, 126}).Draw(t, "start") { // the count grows to two bytes
-			b, want = b.Items().Insert(0, "x"), append(want, "x")
+			b, want = b.Items().Insert(0, Item{Value: "x"}), append(want, "x")
 		}
 		for range 20 {
 			v, i, old := items.Draw(t, "v"), rapid.IntRange(0, len(want)).Draw(t, "i"), ""
@@ -132,7 +132,7 @@ func TestItems(t *testing.T) {
 			}
 			switch op := rapid.IntRange(0, 9).Draw(t, "op"); {
 			case op < 5 || i == len(want):
-				b, want = b.Items().Insert(i, v), slices.Insert(want, i, v)
+				b, want = b.Items().Insert(i, Item{Value: v}), slices.Insert(want, i, v)
 			case op < 7:
 				if b, old = b.Items().Replace(i, v); k.keep(old) != want[i] {
 					t.Fatalf("replaced %q, want %q", old, want[i])
@@ -184,7 +184,7 @@ func TestOnlyTheFirstEditCopies(t *testing.T) {
 func TestShrinkingReturnsCapacity(t *testing.T) {
 	b := empty()
 	for range 100 {
-		b = b.Items().Insert(0, strings.Repeat("x", 50))
+		b = b.Items().Insert(0, Item{Value: strings.Repeat("x", 50)})
 	}
 	for b.Len() > 1 {
 		b, _ = b.Items().Remove(0)
