@@ -278,8 +278,8 @@ func HiddenItems(tx *store.Tx) map[string][]string { return queue.HiddenItems(tx
 // FenceRecordCount returns how many lock names FENCE remembers.
 func FenceRecordCount(tx *store.Tx) int { return fence.RecordCount(tx) }
 
-// QueuePaused reports whether a list gives nothing to RESERVE.
-func QueuePaused(tx *store.Tx, list string) bool { return queue.IsPaused(tx, list) }
+// QueueWithholds reports whether a pause or a limit can keep the items of a list from RESERVE.
+func QueueWithholds(tx *store.Tx, list string) bool { return queue.Withholds(tx, list) }
 
 // QueueInUse reports whether a list is a queue that RESERVE or SCHEDULE uses, or its dead-letter list.
 func QueueInUse(tx *store.Tx, list string) bool { return queue.InUse(tx, list) }

@@ -86,8 +86,13 @@ func TestMetricsNameTheSelectedQueues(t *testing.T) {
 	expect(`named_queue_items`+labels+`,state="ready"} 2`, `named_queue_without_workers`+labels+`} 1`, `queues_without_workers\S+ [12]`,
 		`named_queue_idle_seconds`+labels+`} 1\d\d\d\S*`, `named_queue_last_dead_letter_timestamp_seconds`+labels+`} [1-9]\S+`)
 
+	must(t, runLine(db, "QUEUEPUSH mail old").Err())
+	must(t, runLine(db, "DEBUG FAST-FORWARD 3000000").Err())
+	expect(`named_queue_oldest_ready_seconds`+labels+`} 3\d\d\d\S*`, `queue_oldest_ready_seconds\S+ [34]\d\d\d\S*`)
+
 	must(t, runLine(db, "QUEUEPAUSE mail").Err())
-	expect(`named_queue_paused`+labels+`} 1`, `named_queue_without_workers`+labels+`} 0`)
+	expect(`named_queue_paused`+labels+`} 1`, `named_queue_without_workers`+labels+`} 0`, `named_queue_oldest_ready_seconds`+labels+`} 0`)
+	must(t, runLine(db, "LPOP mail").Err())
 	must(t, runLine(db, "QUEUERESUME mail").Err())
 	const settle = `local function reserve() return redis.call('RESERVE', 'mail', 'w', 'PX', 60000)[1] end
 		redis.call('LPUSH', 'mail', 'd', 'e', 'f')

@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
-const queueListHelp = `LAST ASKED is the time since a worker asked for a job. A queue stays listed for a
-week after its last use, and while it is paused.
+const queueListHelp = `OLDEST is how long the oldest ready job has waited, which is not known for jobs
+that LPUSH has added. LAST ASKED is the time since a worker asked for a job. A queue
+stays listed for a week after its last use, and while it is paused or limited.
 
 FINISHED, FAILED and DEAD-LETTERED are totals for as long as the queue has been
 listed; FAILED counts tries.`
@@ -37,6 +39,7 @@ func queueListings() []listing {
 			column("DELAYED", remote.IntCell("delayed")), column("SCHEDULED", remote.IntCell("scheduled")), column("DEAD", remote.IntCell("dead")),
 			column("LAST ASKED", remote.DurationCell("idle")), column("PAUSED", pausedCell),
 			column("FINISHED", remote.IntCell("finished")), column("FAILED", remote.IntCell("failed")), column("DEAD-LETTERED", remote.IntCell("dead-lettered")),
+			column("OLDEST", oldestCell), column("LIMITS", limitsCell), column("PAUSE", pauseCell),
 		},
 	}, {
 		use: "ready QUEUE", short: "List the ready jobs, the next one first",
@@ -53,7 +56,7 @@ func queueListings() []listing {
 		columns: []remote.Column{
 			column("TICKET", remote.IntCell("ticket")), column("STATE", remote.TextCell("state")), column("WORKER", remote.TextCell("worker")),
 			column("FOR", remote.DurationCell("age")), column("LEFT", remote.DurationCell("ttl")), column("TRY", remote.IntCell("tries")),
-			column("ITEM", remote.TextCell("item")),
+			column("ID", remote.TextCell("id")), column("ITEM", remote.TextCell("item")),
 		},
 	}, {
 		use: "failures QUEUE", short: "List the recent failures, newest first",
@@ -105,6 +108,28 @@ func pausedCell(r remote.Row) string {
 	return "no"
 }
 
+// oldestCell is empty at feature version 8, whose rows have no age.
+func oldestCell(r remote.Row) string {
+	if resputil.Field(r.Reply, "ready-age").Kind != resp.IntKind {
+		return ""
+	}
+	return remote.DurationCell("ready-age")(r)
+}
+
+func pauseCell(r remote.Row) string {
+	var parts []string
+	if since := remote.TimeCell("pause-since")(r); since != "" {
+		parts = append(parts, "since "+since)
+	}
+	if until := remote.TimeCell("pause-until")(r); until != "" {
+		parts = append(parts, "until "+until)
+	}
+	if reason := r.Text("pause-reason"); reason != "" {
+		parts = append(parts, reason)
+	}
+	return strings.Join(parts, ", ")
+}
+
 func failureColumns() []remote.Column {
 	ifRecorded := func(name string) func(remote.Row) string {
 		return func(r remote.Row) string {
@@ -116,7 +141,8 @@ func failureColumns() []remote.Column {
 	}
 	return []remote.Column{
 		column("TICKET", ifRecorded("ticket")), column("TIME", remote.TimeCell("time")), column("WORKER", remote.TextCell("worker")),
-		column("TRY", ifRecorded("tries")), column("ITEM", remote.TextCell("item")), column("ERROR", remote.TextCell("error")),
+		column("TRY", ifRecorded("tries")), column("ID", remote.TextCell("id")), column("ITEM", remote.TextCell("item")),
+		column("ERROR", remote.TextCell("error")),
 	}
 }
 

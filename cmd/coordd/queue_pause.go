@@ -3,14 +3,16 @@ package main
 import (
 	"context"
 	"fmt"
+	"time"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/spf13/cobra"
 
 	"coordd/cmd/coordd/internal/remote"
 )
 
 const pauseHelp = `A paused queue accepts jobs, but gives none to its workers, and raises no alert
-for missing workers. Jobs that are running go on.
+for missing workers or old jobs. Jobs that are running go on.
 
 The queue must be one that "coordd queue list" shows, or have ready jobs.`
 
@@ -33,28 +35,38 @@ func pauseActions() []pauseAction {
 }
 
 func (a pauseAction) command(db *database) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use: a.name + " QUEUE", Short: a.short, Long: a.short + ".\n\n" + pauseHelp,
 		Args: checkOperands, ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.run(cmd, db, args[0])
-		},
 	}
+	var reason string
+	var length time.Duration
+	if a.paused {
+		cmd.Flags().StringVar(&reason, "reason", "", "a `TEXT` for coordd queue list and the dashboard")
+		cmd.Flags().DurationVar(&length, "for", 0, "resume by itself after this `TIME`, instead of at coordd queue resume")
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		var options []any
+		if cmd.Flags().Changed("reason") {
+			options = append(options, "REASON", reason)
+		}
+		if cmd.Flags().Changed("for") {
+			if length < time.Millisecond {
+				return usagef(cmd, "--for: %v is less than a millisecond", length)
+			}
+			options = append(options, "PX", length.Milliseconds())
+		}
+		return a.run(cmd, db, args[0], options)
+	}
+	return cmd
 }
 
-func (a pauseAction) run(cmd *cobra.Command, db *database, queue string) error {
-	if err := requireQueue(cmd.Context(), db, queue); err != nil {
-		return err
-	}
-	session, err := db.openSession(cmd)
+func (a pauseAction) run(cmd *cobra.Command, db *database, queue string, options []any) error {
+	reply, err := changeQueue(cmd, db, a.send, queue, options)
 	if err != nil {
 		return err
 	}
-	defer session.Close()
-	changed, err := session.Do(cmd.Context(), a.send, queue).Bool()
-	if err != nil {
-		return session.Explain(err)
-	}
+	changed := reply.Val() == int64(1)
 	if db.JSON {
 		return remote.WriteJSON(cmd.OutOrStdout(), map[string]bool{"paused": a.paused, "changed": changed})
 	}
@@ -66,19 +78,28 @@ func (a pauseAction) run(cmd *cobra.Command, db *database, queue string) error {
 	return err
 }
 
-// requireQueue catches a mistyped name, since the server pauses any.
+// changeQueue sends a command for a queue that exists.
+func changeQueue(cmd *cobra.Command, db *database, command, queue string, options []any) (*redis.Cmd, error) {
+	if err := requireQueue(cmd.Context(), db, queue); err != nil {
+		return nil, err
+	}
+	session, err := db.openSession(cmd)
+	if err != nil {
+		return nil, err
+	}
+	defer session.Close()
+	reply := session.Do(cmd.Context(), append([]any{command, queue}, options...)...)
+	return reply, session.Explain(reply.Err())
+}
+
+// requireQueue catches a mistyped name, since the server pauses and limits any.
 func requireQueue(ctx context.Context, db *database, queue string) error {
 	conn, err := db.dial(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	isListed := false
-	err = conn.Scan([]string{"QUEUESCAN"}, []string{"MATCH", literalPattern(queue)}, func(remote.Row) bool {
-		isListed = true
-		return false
-	})
-	if err != nil || isListed {
+	if _, isListed, err := listedQueue(conn, queue); err != nil || isListed {
 		return err
 	}
 	ready, err := conn.Call("LLEN", queue)
@@ -86,4 +107,13 @@ func requireQueue(ctx context.Context, db *database, queue string) error {
 		return err
 	}
 	return fmt.Errorf("database %d has no queue %s, so nothing was changed; coordd queue list shows the names", db.number, remote.Printable(queue))
+}
+
+// listedQueue returns a queue's row of coordd queue list.
+func listedQueue(conn *remote.Conn, queue string) (row remote.Row, isListed bool, err error) {
+	err = conn.Scan([]string{"QUEUESCAN"}, []string{"MATCH", literalPattern(queue), "FULL"}, func(found remote.Row) bool {
+		row, isListed = found, true
+		return false
+	})
+	return row, isListed, err
 }

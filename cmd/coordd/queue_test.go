@@ -73,10 +73,10 @@ func TestQueueListings(t *testing.T) {
 	r.do("SCHEDULE", "reports", "daily", "DELAY", 0, "EVERY", 600_000, "ID", "r")
 	const time = `20\d\d-\S+`
 	for line, pattern := range map[string]string{
-		"list":                        `^QUEUE .* DEAD-LETTERED\nreports +1 +0 +0 +1 +0 +- +no +0 +0 +0\nmail +0 +1 +1 +0 +1 +\d+s +no +3 +2 +1\n$`,
+		"list":                        `^QUEUE .* PAUSE\nreports +1 +0 +0 +1 +0 +- +no +0 +0 +0 +\d+s +- +-\nmail +0 +1 +1 +0 +1 +\d+s +no +3 +2 +1 +- +- +-\n$`,
 		"list --match m* --json":      `(?s)^\[\s*\{[^{]*"dead_list": "\{mail\}:dead",[^{]*\]\n$`,
-		"jobs mail":                   `\n\d+ +reserved +host:1 +\d+s +\S+ +1 +running\n\d+ +delayed .* later\n$`,
-		"failures mail":               `(?s)bad.*` + time + ` +host:1 +1 +later +timed out\n$`,
+		"jobs mail":                   `\n\d+ +reserved +host:1 +\d+s +\S+ +1 +\w{28} +running\n\d+ +delayed .* later\n$`,
+		"failures mail":               `(?s)bad.*` + time + ` +host:1 +1 +\w{28} +later +timed out\n$`,
 		"failures mail --limit 1":     `^[^\n]*\n[^\n]*bad[^\n]*\n$`,
 		"dead mail":                   regexp.QuoteMeta(`"bad\xff"  "\x1b[2Jtwo\nlines"`),
 		"dead mail --json":            `"item_base64": "YmFk/w=="`,
@@ -206,7 +206,42 @@ func TestQueuePauseAndResume(t *testing.T) {
 		{"list", `^QUEUE.*\nmail .* yes .*\n$`},
 		{"resume mail", `^resumed mail\n$`},
 		{"list", `\nmail .* no `},
+		{"pause mail --for 0s", `^exit 2: --for`},
+		{"pause mail --reason outage --for 1h", `^paused mail\n$`},
+		{"list", `\nmail .* yes .* since 20\S+, until 20\S+, outage\n`},
 		{"pause plain --json", `"changed": true,\s*"paused": true`},
+	} {
+		r.expect(step[0], "", step[1])
+	}
+}
+
+func TestQueueFind(t *testing.T) {
+	r := newCLIRig(t, "queue", map[string]string{"groups": "3"})
+	r.do("QUEUEPUSHNX", "orders", "order-7", "two\nlines")
+	r.expect("find orders order-7", "", `^ID: +order-7\nstate: +ready\nenqueued: +20\S+\nposition: +1\nitem: +"two\\nlines"\n$`)
+	r.do("DEADLETTER", "orders", r.do("RESERVE", "orders", "host:1", "PX", 600_000).([]any)[0], "ERROR", "declined")
+	r.expect("find orders order-7", "", `(?s)state: +dead\n.*ticket: +\d+\nworker: +host:1\ntries: +1\nlast error: +declined\n`)
+	r.expect("retry orders --dead", "", `^retried 1 `)
+	r.do("ACK", "orders", r.do("RESERVE", "orders", "host:1", "PX", 600_000).([]any)[0])
+	r.expect("find orders order-7", "", `state: +finished\nenqueued: +20\S+\nfinished: +20\S+\n$`)
+	r.expect("find orders order-7 --json", "", `"state": "finished"`)
+	r.expect("find orders order-8", "", `^exit 1: orders has no job with the ID order-8`)
+	r.expect("find orders", "", `^exit 2: find needs a QUEUE and a`)
+}
+
+func TestQueueLimit(t *testing.T) {
+	r := newCLIRig(t, "queue", map[string]string{"groups": "3"})
+	r.do("LPUSH", "sms", "a")
+	for _, step := range [][2]string{
+		{"limit smss --rate 5", `^exit 1: database 2 has no queue smss`},
+		{"limit sms", `^exit 2: limit needs --rate or --concurrency`},
+		{"limit sms --per 1m --concurrency 1", `^exit 2: --per needs --rate`},
+		{"limit sms --rate 5 --per 0s", `^exit 2: --per: 0s`},
+		{"limit sms --rate 5", `^sms is limited to 5 per 1s\n$`},
+		{"limit sms --concurrency 2", `^sms is limited to 5 per 1s, 2 at once\n$`},
+		{"list", `\nsms .* 5 per 1s, 2 at once `},
+		{"limit sms --rate 9 --per 1m --json", `"concurrency": 2,\s*"rate": 9,\s*"rate_period": 60000`},
+		{"limit sms --rate 0 --concurrency 0", `^sms has no limits\n$`},
 	} {
 		r.expect(step[0], "", step[1])
 	}

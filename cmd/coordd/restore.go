@@ -22,7 +22,10 @@ and add the others with --join on new data directories.
 
 The cluster gets a new ID and the backup's number of groups. Its fencing tokens
 exceed those of the old cluster. Stop the old nodes first: the two clusters would
-grant the same lock independently.`
+grant the same lock independently.
+
+Jobs that were waiting or running at the time of the backup run again, and so do
+schedules that have become due since. The command lists them by queue.`
 
 func restoreCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -31,6 +34,7 @@ func restoreCommand() *cobra.Command {
 	}
 	dir := cmd.Flags().String("dir", "", "data directory `DIR` to create")
 	raftLog := cmd.Flags().String("raft-log", "wal", "Raft log `FORMAT` that the node will run with: wal or bolt")
+	pause := cmd.Flags().Bool("pause-queues", false, "pause every queue, so that no job runs before you resume it")
 	asJSON := cmd.Flags().Bool("json", false, "print the result as JSON")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *dir == "" {
@@ -39,9 +43,13 @@ func restoreCommand() *cobra.Command {
 		if *raftLog != "wal" && *raftLog != "bolt" {
 			return usagef(cmd, "--raft-log: %q is not wal or bolt", *raftLog)
 		}
+		restore := standalone.Restore
+		if *pause {
+			restore = standalone.RestorePaused
+		}
 		var result *standalone.Restored
 		if _, err := readBackup(cmd, args[0], func(r io.Reader) (err error) {
-			result, err = standalone.Restore(*dir, *raftLog, r)
+			result, err = restore(*dir, *raftLog, r)
 			return err
 		}); err != nil {
 			return fmt.Errorf("cannot restore %s: %w", args[0], err)
@@ -56,6 +64,7 @@ func restoreCommand() *cobra.Command {
 		if result.Password != "" {
 			cmd.Println(result.Password)
 		}
+		printRestoredQueues(cmd, result, *pause)
 		cmd.Printf("next: coordd serve --dir %s --raft-log %s, then start the other nodes with --join on new directories\n", *dir, *raftLog)
 		return nil
 	}

@@ -228,6 +228,15 @@ groups:
           summary: "A queue of {{ $labels.job }} has a backlog, and no worker has asked for over 5 minutes."
           description: coordd queue list shows when a worker last asked.
 
+      # Likewise. Raise the threshold for a queue whose rate makes jobs wait that long.
+      - alert: CoorddQueueJobsOld
+        expr: max by (job, db, queue) (coordd_named_queue_oldest_ready_seconds) > 1800 or on (job) max by (job) (coordd_queue_oldest_ready_seconds) > 1800
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A ready job of {{ $labels.job }} has waited for over 30 minutes."
+          description: coordd queue list shows each queue's oldest job and its limits. Add workers, or raise a limit.
+
       # It names the pool if metrics-pools selects it.
       - alert: CoorddPoolUnavailable
         expr: (max by (job, db, pool) (coordd_named_pool_unavailable) > 0 or on (job) max by (job) (coordd_pools_unavailable)) > 0

@@ -310,6 +310,26 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'coordd_queue_oldest_ready_seconds{job="c",instance="a",group="1"}', values: 0+60x60 0x10}
+      - {series: 'coordd_named_queue_oldest_ready_seconds{job="c",instance="a",db="0",queue="mail"}', values: 0x10 0+60x49 0x10}
+    alert_rule_test:
+      - {alertname: CoorddQueueJobsOld, eval_time: 30m}
+      - alertname: CoorddQueueJobsOld
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c"}
+            exp_annotations: &old-jobs
+              summary: A ready job of c has waited for over 30 minutes.
+              description: coordd queue list shows each queue's oldest job and its limits. Add workers, or raise a limit.
+      - alertname: CoorddQueueJobsOld
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "c", db: "0", queue: mail}
+            exp_annotations: *old-jobs
+      - {alertname: CoorddQueueJobsOld, eval_time: 65m}
+
+  - interval: 1m
+    input_series:
       - {series: 'coordd_group_under_replicated{job="c",instance="a",group="1"}', values: 0x30 1x30}
     alert_rule_test:
       - {alertname: CoorddUnderReplicated, eval_time: 30m}

@@ -41,6 +41,11 @@ func gateLogs() []replayLog {
 		// A script across groups has run at a higher version, and changed the parts of a key that are new in it.
 		{Entries: []logEntry{{Args: []string{"coordd.txn-import", pack(int('k'), 0, "h", patchOfV7Parts, 0), "0"}}}},
 		{Entries: []logEntry{{Args: []string{"coordd.txn-import", pack(int('k'), 0, "h", patchOfV9Parts, 0), "0"}}}},
+		{Entries: []logEntry{{Args: []string{"coordd.txn-import", pack(int('k'), 0, "h", strings.Replace(patchOfV9Parts, "uh", "jh", 1), 0), "0"}}}},
+		{Entries: []logEntry{{Args: []string{"coordd.txn-import", pack(int('k'), 0, "h", strings.Replace(patchOfV9Parts, "uh", "lh", 1), 0), "0"}}}},
+		// The options and fields of queues that feature version 9 adds.
+		{Entries: entriesOf(`QUEUEPUSH q a b c; RESERVE q w PX 900 CRASHES; RESERVE q w PX 900 WITHID; RESERVE q w PX 900; DEADLETTER q 1;
+			QUEUEDISCARD q DEAD COUNT 1 FINISHED; QUEUEPAUSE q; QUEUEPAUSE q REASON x; QUEUESCAN 0 FULL; RESERVE q w x y; QUEUEDISCARD q x y`)},
 		// From feature version 9, nothing returns to a key that was removed.
 		{Entries: entriesOf("coordd.wait n 1 1 BLPOP k 0; RPUSH k a; DEL k; coordd.unwait n 1 1; LLEN k")},
 		// From feature version 9, a move runs on a full node, but creates no key beyond the headroom.

@@ -14,6 +14,9 @@ type BackupInfo = backup.Header
 // Restored describes a data directory made from a backup.
 type Restored = node.Restored
 
+// RestoredQueue is a queue of such a directory that has jobs to deliver.
+type RestoredQueue = offline.RestoredQueue
+
 // CopyBackup copies a backup, verifying its checksums and that it is complete. It also decodes
 // every key, unless the backup has a newer feature version than this binary.
 func CopyBackup(w io.Writer, r io.Reader) (BackupInfo, error) { return backup.Copy(w, r) }
@@ -34,5 +37,11 @@ func CheckBackup(r io.Reader) (BackupInfo, error) { return backup.Check(r) }
 // is the node's raft-log setting. After an error nothing has changed.
 func Restore(dir, raftLog string, r io.Reader) (*Restored, error) {
 	restored, err := offline.Restore(dir, raftLog, r)
+	return (*Restored)(restored), err
+}
+
+// RestorePaused is Restore that also pauses every queue.
+func RestorePaused(dir, raftLog string, r io.Reader) (*Restored, error) {
+	restored, err := offline.RestorePaused(dir, raftLog, r)
 	return (*Restored)(restored), err
 }

@@ -46,7 +46,7 @@ func (s *Spec) deadLetterAccess(args []string) Access {
 	switch {
 	case s.Name == "deadletter", s.Name == "reserve" && hasKeyword(args[3:], "maxtries"):
 		return AccessWrite
-	case s.Name == "deadscan":
+	case s.Name == "deadscan", s.Name == "queuefind":
 		return AccessRead
 	case s.Name == "queuediscard" && hasKeyword(args[2:3], "dead"):
 		return AccessWrite

@@ -34,7 +34,7 @@ func missSources(write string) (from, to int) {
 // silentReads report no misses: they read metadata or run other commands.
 var silentReads = map[string]bool{
 	"eval_ro": true, "evalsha_ro": true, "fcall_ro": true, "memory|usage": true, "queuescan": true, "reservedscan": true,
-	"schedulescan": true, "failedscan": true, "deadscan": true,
+	"schedulescan": true, "failedscan": true, "deadscan": true, "queuefind": true,
 	"object|encoding": true, "object|freq": true, "object|idletime": true, "object|refcount": true,
 }
 

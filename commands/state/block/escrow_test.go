@@ -182,6 +182,26 @@ func TestEscrow(t *testing.T) {
 	}
 }
 
+func TestAJobThatReturnsFromEscrowKeepsItsID(t *testing.T) {
+	for _, command := range []string{
+		"BLPOP k 0", "BRPOP k 0", "BLMPOP 0 1 k LEFT COUNT 2", "BLMPOP 0 1 k RIGHT COUNT 9", "BLMOVE k l LEFT RIGHT 0", "BRPOPLPUSH k l 0",
+		"RESERVE k me PX 9 BLOCK 0 COUNT 2",
+	} {
+		s := newScript(t)
+		s.run("QUEUEPUSHNX m first x", "QUEUEPUSHNX m second y", "QUEUEPUSHNX m third z", "a wait "+command, "RENAME m k")
+		s.restart()
+		s.run("a unwait")
+		s.engine.Inspect(0, func(tx *store.Tx) {
+			l, _ := tx.List("k")
+			for i, id := range []string{"third", "second", "first"} {
+				if !strings.Contains(l.TagAt(i), id) {
+					t.Errorf("%s: element %d has the tag %q", command, i, l.TagAt(i))
+				}
+			}
+		})
+	}
+}
+
 // An undo from before the raise has no permit.
 func TestEscrowAcrossTheRaiseToVersion9(t *testing.T) {
 	s := newScript(t)

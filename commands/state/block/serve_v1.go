@@ -72,16 +72,16 @@ func (s *serving) ask(q Queue, m mark, n int) {
 // source returns the first of a command's queues that has both waiters and data for them.
 func (s *serving) source(db int, args []string) (q Queue, ok bool) {
 	for _, q := range QueuesOf(s.table, db, args) {
-		if s.first(q) != "" && s.hasData(q) && !s.isPaused(q) {
+		if s.first(q) != "" && s.hasData(q) && !s.isWithheld(q) {
 			return q, true
 		}
 	}
 	return Queue{}, false
 }
 
-// isPaused reports whether the elements of a list are withheld from RESERVE. They are then kept for no waiter.
-func (s *serving) isPaused(q Queue) bool {
-	return q.Class == listClass && commands.QueuePaused(s.root.On(q.DB), q.Key)
+// isWithheld reports whether the elements of a list may be withheld from RESERVE. They are then kept for no waiter.
+func (s *serving) isWithheld(q Queue) bool {
+	return q.Class == listClass && commands.QueueWithholds(s.root.On(q.DB), q.Key)
 }
 
 func (s *serving) hasData(q Queue) bool {

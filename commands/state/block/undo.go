@@ -21,6 +21,7 @@ type undo struct {
 	// From feature version 9.
 	permit string   // see undo_state.go
 	leases []string // of popped members, if this group had their records
+	tags   []string // of popped elements, in their order, if any has one
 }
 
 // The kinds of undo and their data. They are part of the snapshot format.
@@ -31,18 +32,19 @@ const (
 	undoReserve = "reserve" // ticket...
 	undoRead    = "read"    // see prepareGroupRead
 
-	permitHead = "permit" // followed by the permit, the leases and an undo of one of those kinds
+	permitHead = "permit" // followed by the permit, the leases, the number of tags, those, and an undo of one of those kinds
 
 	leftEnd, rightEnd = "left", "right"
 
 	zPopFields = 5   // per member
 	zPopBytes  = 256 // that they take until they are encoded
+	tagBytes   = 32  // likewise, for a tag
 )
 
 func (u *undo) encode() string {
 	head := []string{u.kind, decimal(uint64(u.deadline)), strconv.Itoa(len(u.keys))}
 	if u.permit != "" {
-		head = append([]string{permitHead, u.permit, strings.Join(u.leases, " ")}, head...)
+		head = slices.Concat([]string{permitHead, u.permit, strings.Join(u.leases, " "), strconv.Itoa(len(u.tags))}, u.tags, head)
 	}
 	return encodeRecord(slices.Concat(head, u.keys, u.data))
 }
@@ -50,8 +52,9 @@ func (u *undo) encode() string {
 func parseUndo(text string) *undo {
 	f, u := parseRecord(text), &undo{}
 	if f[0] == permitHead {
-		u.permit, u.leases = f[1], strings.Fields(f[2])
-		f = f[3:]
+		end := 4 + parseDecimal(f[3])
+		u.permit, u.leases, u.tags = f[1], strings.Fields(f[2]), f[4:end]
+		f = f[end:]
 	}
 	data := 3 + parseDecimal(f[2])
 	u.kind, u.deadline = f[0], int64(parseDecimal(f[1]))
@@ -77,6 +80,15 @@ func prepareUndo(tx *store.Tx, args []string, qs []Queue) (finish func(resp.Repl
 	case "bzmpop":
 		end, count := multiPopOptions(args)
 		u.kind, u.data = undoZPop, peekMembers(tx, source, end == "max", count)
+	case "blpop":
+		u.tags = peekTags(tx, source, leftEnd, 1)
+	case "brpop", "brpoplpush":
+		u.tags = peekTags(tx, source, rightEnd, 1)
+	case "blmove":
+		u.tags = peekTags(tx, source, strings.ToLower(args[3]), 1)
+	case "blmpop":
+		end, count := multiPopOptions(args)
+		u.tags = peekTags(tx, source, end, count)
 	}
 	return func(reply resp.Reply) *undo {
 		u.addElements(name, args, reply)
@@ -124,6 +136,30 @@ func multiPopOptions(args []string) (end string, count uint64) {
 		return strings.ToLower(args[last-2]), count
 	}
 	return strings.ToLower(args[last]), 1
+}
+
+// peekTags returns the tags of the elements that a pop of up to count would take, or nil if none of the list has one.
+func peekTags(tx *store.Tx, key, end string, count uint64) (tags []string) {
+	if tx.FeatureVersion() < store.FeatureV9 {
+		return nil
+	}
+	l, _ := tx.List(key) // nil if the key has another type
+	if !l.HasTags() {
+		return nil
+	}
+	from, n := 0, int(min(count, uint64(l.Len())))
+	if end == rightEnd {
+		from = l.Len() - n
+	}
+	l.RangeTags(from, from+n, func(tag string) bool {
+		tx.Account().Allocate(tagBytes + len(tag))
+		tags = append(tags, tag)
+		return true
+	})
+	if end == rightEnd {
+		slices.Reverse(tags)
+	}
+	return tags
 }
 
 // peekMembers returns the undo data of popping up to count members.
@@ -211,12 +247,19 @@ func (u *undo) apply(tx *store.Tx) bool {
 		}
 	}
 	l, _ := tx.MakeList(u.keys[0])
-	push, event := l.PushBack, "rpush"
+	event := "rpush"
 	if end == leftEnd {
-		push, event = l.PushFront, "lpush"
+		event = "lpush"
 	}
-	for _, e := range slices.Backward(elements) {
-		push(e)
+	for i, value := range slices.Backward(elements) {
+		element, at := store.Item{Value: value}, l.Len()
+		if len(u.tags) > 0 {
+			element.Tag = u.tags[i]
+		}
+		if end == leftEnd {
+			at = 0
+		}
+		l.InsertItem(at, element)
 	}
 	commands.Notify(tx, commands.ListEvents, event, u.keys[0])
 	return true

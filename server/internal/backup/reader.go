@@ -105,6 +105,9 @@ func (r *Reader) Next() (at store.Position, err error) {
 	return r.snapshot.Position(), nil
 }
 
+// CountBacklogs is store.SnapshotReader.CountBacklogs for the current group.
+func (r *Reader) CountBacklogs(now int64) *store.Backlogs { return r.snapshot.CountBacklogs(now) }
+
 // Copy is store.SnapshotReader.CopyTo for the current group.
 func (r *Reader) Copy(w io.Writer, lastToken uint64) (*store.Store, error) {
 	s, err := r.snapshot.CopyTo(w, lastToken)

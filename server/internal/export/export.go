@@ -123,6 +123,12 @@ func (e *exporter) database(view *store.Tx) {
 		if pool, ok := strings.CutPrefix(key, store.DrainsPrefix); ok {
 			e.omit("drains (the members are kept)", view, pool)
 		}
+		if list, ok := strings.CutPrefix(key, store.JobIDsPrefix); ok {
+			e.omit("chosen job IDs (the jobs are kept)", view, list)
+		}
+		if list, ok := strings.CutPrefix(key, store.FlowPrefix); ok {
+			e.omit("limits and pauses of queues (the jobs are kept)", view, list)
+		}
 		return true
 	})
 	hidden := commands.HiddenItems(view)

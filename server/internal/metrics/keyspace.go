@@ -120,6 +120,7 @@ func (k *Keyspace) Collect(s *Scrape) {
 		gauge("lock_waiters", "Waiting owners, summed over all locks.", t.LockWaiters)
 		gauge("queues", "Lists that are used as queues.", t.Queue.Queues)
 		gauge("queues_without_workers", "Queues that have a backlog, and whose workers have stopped asking.", t.Queue.WithoutWorkers)
+		s.Gauge("queue_oldest_ready_seconds", "The longest wait of a ready item in a queue that is not paused.", float64(t.Queue.ReadyAge)/1000, groupLabel(id)...)
 		for state, n := range itemsByState(t.Queue) {
 			gauge("queue_items", "Items in all queues.", n, "state", state)
 		}

@@ -14,6 +14,7 @@ func collectQueues(s *Scrape, queues selection[commands.QueueSummary]) {
 			s.Gauge("named_queue_items", "Items in a queue.", float64(items), n.labels("queue", "state", state)...)
 		}
 		s.Flag("named_queue_without_workers", "Whether a queue has a backlog and its workers have stopped asking.", q.WithoutWorkers > 0, labels...)
+		s.Gauge("named_queue_oldest_ready_seconds", "How long the oldest ready item has waited; 0 in a paused queue.", float64(q.ReadyAge)/1000, labels...)
 		s.Flag("named_queue_paused", "Whether a queue is paused.", q.Paused, labels...)
 		s.Counter("named_queue_finished_total", "Items that have been acknowledged.", q.Finished, labels...)
 		s.Counter("named_queue_failed_total", "Tries that have failed.", q.Failed, labels...)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,7 +19,10 @@ import (
 	"coordd/store"
 )
 
-// The replies that may differ between two clusters, besides the values of tokens and lease IDs.
+// jobPattern matches a generated job ID.
+var jobPattern = regexp.MustCompile(`^[0-9a-f]{28}$`)
+
+// The replies that may differ between two clusters, besides the values of tokens, lease IDs and job IDs.
 var (
 	unorderedReplies = strings.Fields("keys scan lockscan poolscan queuescan reservedscan schedulescan lease|list lease|info spop pubsub|channels")
 	// Of these only errors are compared. They are random, estimates, or have revisions of a group.
@@ -58,7 +62,7 @@ func (p *player) show(r resp.Reply, unordered bool) string {
 			text = strings.ReplaceAll(text, id, fmt.Sprint("LEASE", i))
 		}
 	}
-	return string(r.Kind) + tokenPattern.ReplaceAllString(text, "TOKEN")
+	return string(r.Kind) + tokenPattern.ReplaceAllString(jobPattern.ReplaceAllString(text, "JOB"), "TOKEN")
 }
 
 func (p *player) showReply(args []string, r resp.Reply) string {

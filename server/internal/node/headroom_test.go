@@ -38,7 +38,7 @@ var boundedWrites = map[string]string{
 		script|flush spop srem swapdb unlink unlock unschedule xack xackdel xdel xdelex xgroup|delconsumer xgroup|destroy xgroup|setid
 		poolforget poolretire poolundrain queuediscard queueresume queueretry xtrim zmpop zpopmax zpopmin zrem zremrangebylex zremrangebyrank zremrangebyscore publish spublish`,
 	"one record for each key, pool member or item": "expire expireat pexpire pexpireat getex xcfgset pickmark nack deadletter",
-	"the coordination reserve":                     "lease|grant lock pick pooldrain queuepause reserve script|load",
+	"the coordination reserve":                     "lease|grant lock pick pooldrain queuelimit queuepause reserve script|load",
 	"the limits on records":                        "poolfail",
 	"the commands that they run":                   "evalsha fcall fence lease|do once",
 }

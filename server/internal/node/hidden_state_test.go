@@ -59,8 +59,10 @@ func withHiddenState(t *testing.T, f func(*hiddenRig)) {
 		r.run("LEASE", "GRANT", strconv.FormatInt(2*pastAllDeadlines.Milliseconds(), 10))
 		r.cluster.Engine(0).SetFeatureVersion(store.FeatureV6)
 		r.setUp(func(s *hiddenSample) bool { return s.is("version-6") })
+		r.cluster.Engine(0).SetFeatureVersion(store.FeatureV8)
+		r.setUp(func(s *hiddenSample) bool { return s.is("version-8") })
 		r.cluster.Engine(0).SetFeatureVersion(store.LatestFeatureVersion)
-		r.setUp(func(s *hiddenSample) bool { return !s.is("version-6") })
+		r.setUp(func(s *hiddenSample) bool { return !s.is("version-6") && !s.is("version-8") })
 		for _, s := range r.samples {
 			r.made[s] = r.state(s, 0)
 			if r.made[s].elements == 0 {

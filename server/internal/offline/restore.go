@@ -20,12 +20,13 @@ import (
 
 // Restored describes a data directory made from a backup.
 type Restored struct {
-	Dir      string        `json:"dir"`
-	Cluster  string        `json:"cluster"`
-	Node     string        `json:"node"`
-	Warnings []string      `json:"warnings,omitempty"`
-	Password string        `json:"password,omitempty"` // which one clients will need, unless a warning says so
-	Backup   backup.Header `json:"backup"`
+	Dir      string          `json:"dir"`
+	Cluster  string          `json:"cluster"`
+	Node     string          `json:"node"`
+	Warnings []string        `json:"warnings,omitempty"`
+	Password string          `json:"password,omitempty"` // which one clients will need, unless a warning says so
+	Queues   []RestoredQueue `json:"queues,omitempty"`
+	Backup   backup.Header   `json:"backup"`
 }
 
 const clockWarning = "this machine's clock is earlier than the data, so fencing tokens were advanced as if the data were a year old; check the clock"
@@ -38,6 +39,15 @@ func (r *Restored) warn(text string) {
 
 // Restore makes dir, which must be empty or missing, the first node of a new cluster.
 func Restore(dir, raftLog string, src io.Reader) (*Restored, error) {
+	return restore(dir, raftLog, src, false)
+}
+
+// RestorePaused is Restore that also pauses every queue.
+func RestorePaused(dir, raftLog string, src io.Reader) (*Restored, error) {
+	return restore(dir, raftLog, src, true)
+}
+
+func restore(dir, raftLog string, src io.Reader, pausesQueues bool) (*Restored, error) {
 	r, err := backup.NewReader(src)
 	if err != nil {
 		return nil, err
@@ -47,7 +57,7 @@ func Restore(dir, raftLog string, src io.Reader) (*Restored, error) {
 	result.Cluster, result.Node, err = raftfsm.Restore(raftfsm.RestoreConfig{
 		Dir: dir, RaftLog: raftLog, Groups: len(r.Header.Groups), FromCluster: r.Header.Cluster, FromNode: r.Header.Node,
 		Meta: withSlotMap(r.Registry, r.Ring, len(r.Header.Groups)),
-		Seed: func(group uint32) (raftfsm.Seed, error) { return seed(int(group), r, result, &caches) },
+		Seed: func(group uint32) (raftfsm.Seed, error) { return seed(int(group), r, result, &caches, pausesQueues) },
 		Finish: func(dir string) error {
 			if err := r.Finish(); err != nil {
 				return err
@@ -67,7 +77,7 @@ func Restore(dir, raftLog string, src io.Reader) (*Restored, error) {
 }
 
 // seed streams the next group of a backup. The group's engine gets its internal state only.
-func seed(group int, r *backup.Reader, result *Restored, caches *shared.Copy) (raftfsm.Seed, error) {
+func seed(group int, r *backup.Reader, result *Restored, caches *shared.Copy, pausesQueues bool) (raftfsm.Seed, error) {
 	at, err := r.Next()
 	if err != nil {
 		return raftfsm.Seed{}, err
@@ -79,6 +89,7 @@ func seed(group int, r *backup.Reader, result *Restored, caches *shared.Copy) (r
 	return raftfsm.Seed{
 		Index: at.Index, LogTime: at.LogTime, WallOffset: at.WallOffset, FeatureVersion: at.FeatureVersion,
 		Write: func(w io.Writer) ([][]byte, error) {
+			backlogs := r.CountBacklogs(time.Now().UnixMilli())
 			internal, err := r.Copy(w, floor)
 			if err != nil {
 				return nil, err
@@ -95,7 +106,13 @@ func seed(group int, r *backup.Reader, result *Restored, caches *shared.Copy) (r
 			if r.Header.Resharded {
 				first = slices.Insert(first, 0, movestate.Reset(r.Ring.SlotsOf(group)))
 			}
-			return first, nil
+			queues := listedQueues(e)
+			result.Queues = append(result.Queues, withBacklog(queues, backlogs)...)
+			if !pausesQueues {
+				return first, nil
+			}
+			pauses, err := pauseAll(queues, at.FeatureVersion)
+			return append(first, pauses...), err
 		},
 	}, err
 }

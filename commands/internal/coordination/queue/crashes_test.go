@@ -188,3 +188,38 @@ func TestAJobThatPostponesBetweenCrashesIsGivenUp(t *testing.T) {
 		}
 	}
 }
+
+// Each result is the try of a delivery, with "d" if its crash has delayed the item.
+func TestWithCrashesOnlyTheTwelfthInARowCounts(t *testing.T) {
+	for _, c := range []struct{ options, between, want string }{
+		{"MAXTRIES 1", "", "1 1d 1d 1d 1d 1d 1d 1d 1d 1d 1d 1 reported"},
+		{"MAXTRIES 9", "POSTPONE 1", "1 1d 1d 1d 1d 1d 1d 1d 1d 1d 1d 1 reported"},
+		{"MAXTRIES 9", "UNTRIED", "1 1d 1d 1d 1d 1d 1d 1d 1d 1d 1d 1 reported"},
+		{"MAXTRIES 3", "ERROR boom", "2 3"},
+		{"", "", "1 1d 1d 1d 1d 1d 1d 1d 1d 1d 1d 1d 1d 1d"},
+	} {
+		r := newRig(t)
+		r.do("QUEUEPUSH q bad")
+		var got []string
+		for len(got) < 14 {
+			item := r.do("RESERVE q w PX 100 CRASHES %s", c.options).Elems
+			if len(item) > 0 && item[3].Int == 2 {
+				got = append(got, "reported")
+				continue
+			}
+			if len(item) > 0 && c.between != "" {
+				r.do("NACK q %d %s", item[0].Int, c.between)
+				r.pass(1)
+				item = r.do("RESERVE q w PX 100 CRASHES %s", c.options).Elems
+			}
+			if len(item) == 0 {
+				break
+			}
+			r.pass(100)
+			got = append(got, fmt.Sprint(item[2].Int)+strings.Repeat("d", len(r.column("ticket", "RESERVEDSCAN q", ""))))
+			r.Log = r.Restored()
+			r.pass(20 * minute)
+		}
+		expect(t, fmt.Sprint(c), strings.Join(got, " "), c.want)
+	}
+}

@@ -11,8 +11,9 @@ import (
 )
 
 // From feature version 7, the log of a dead-letter list has the last failure of each of its newest items. Any
-// list command can take items out, so the two are paired when they are read: the nth newest item with some
-// value gets the nth newest failure with its digest. The log is deleted with the list.
+// list command can take items out, so the two are paired when they are read, by the item's job. Of the
+// items without one, the nth newest with some value gets the nth newest failure with its digest. The log is deleted
+// with the list.
 const (
 	maxDeadFailures = 10_000
 	hashedPerStep   = 64  // bytes
@@ -38,14 +39,18 @@ func deadLettersOf(tx *store.Tx, list string) (name string, dead *store.List, re
 
 // pushDeadLetter adds the item of a failure to the dead-letter list of a queue.
 func pushDeadLetter(tx *store.Tx, list string, dead *store.List, f failure) {
-	dead.PushFront(f.value)
+	if f.job.exists() {
+		dead.InsertItem(0, tag{job: f.job}.on(f.value))
+	} else {
+		dead.PushFront(f.value)
+		f.digest = hashItem(f.value)
+	}
 	core.Notify(tx, core.ListEvents, "dead", list)
 	if tx.FeatureVersion() < store.FeatureV7 {
 		return
 	}
 	name, _ := core.DeadLetterKey(list)
 	log := deadFailuresOf(tx, name)
-	f.digest = hashItem(f.value)
 	f.value = ""
 	log.add(f, deadFailureLimit(tx))
 	pruneDeadFailures(tx, log.Log, dead)
@@ -63,24 +68,39 @@ func deadFailureLimit(tx *store.Tx) int {
 	return max(1, min(maxDeadFailures, fullShares*records.Affordable(tx)/max(fullShares, queues)))
 }
 
+// pairingKey is the same for a dead letter and its failure: a digest of its job, or else of its text.
+func pairingKey(tx *store.Tx, letter store.Item) uint64 {
+	if letter.Tag != "" {
+		return parseTag(letter.Tag).job.digest()
+	}
+	tx.Account().Spend(len(letter.Value) / hashedPerStep)
+	return hashItem(letter.Value)
+}
+
+func (f failure) pairingKey() uint64 {
+	if f.job.exists() {
+		return f.job.digest()
+	}
+	return f.digest
+}
+
 // pairFailures returns the position in log for each of the newest items up to a number, or -1 if it has none.
 // Items beyond the result have none either.
 func pairFailures(tx *store.Tx, log records.Log, dead *store.List, count int) (positions []int) {
 	unpaired := map[uint64][]int{}
 	for at := range log.Len() {
 		tx.Account().Allocate(pairingBytes)
-		digest := parseFailure(log.At(at)).digest
-		unpaired[digest] = append(unpaired[digest], at)
+		key := parseFailure(log.At(at)).pairingKey()
+		unpaired[key] = append(unpaired[key], at)
 	}
 	if len(unpaired) == 0 {
 		return nil
 	}
-	dead.Range(0, min(count, dead.Len(), maxDeadFailures), func(value string) bool {
-		tx.Account().Spend(len(value) / hashedPerStep)
-		at, digest := -1, hashItem(value)
-		if candidates := unpaired[digest]; len(candidates) > 0 {
+	dead.RangeItems(0, min(count, dead.Len(), maxDeadFailures), func(letter store.Item) bool {
+		at, key := -1, pairingKey(tx, letter)
+		if candidates := unpaired[key]; len(candidates) > 0 {
 			at = candidates[0]
-			unpaired[digest] = candidates[1:]
+			unpaired[key] = candidates[1:]
 		}
 		positions = append(positions, at)
 		return true
@@ -131,7 +151,8 @@ func deadScan(tx *store.Tx, args []string) resp.Reply {
 			f = parseFailure(log.At(positions[i]))
 		}
 		f.value, f.size = value, uint64(len(value))
-		found.Add(f.reply())
+		f.job = parseTag(dead.TagAt(i)).job
+		found.Add(f.reply(tx))
 	}
 	return values.Reply(handler.ScanReply(next, found.Reply().Elems))
 }

@@ -32,6 +32,16 @@ func delayedIn(items *store.Hash) delayedTickets {
 	return d
 }
 
+// countHidden counts a queue's hidden items. It charges nothing.
+func countHidden(tx *store.Tx, list string) (reserved, delayed int64) {
+	tx.UsingDerived(func() {
+		items, _ := tx.Reserved().Hash(itemsPrefix + list)
+		delayed = int64(len(delayedIn(items)))
+		reserved = int64(items.Len()) - delayed
+	})
+	return reserved, delayed
+}
+
 // putItem stores a hidden item, without a deadline.
 func putItem(tx *store.Tx, items *store.Hash, ticket string, i item) {
 	var d delayedTickets

@@ -9,6 +9,7 @@ var (
 	errReserveTry  = resp.Error("ERR MAXTRIES is not a positive integer or out of range")
 	errReserveMost = resp.Error("ERR COUNT is not an integer from 1 to 10000")
 	errDeadName    = resp.Error("ERR a queue with MAXTRIES needs a name without '}', or with a hash tag: its dead items go to a list of the same slot")
+	errCrashRules  = resp.Error("ERR SUSPECTS and CRASHES cannot be combined")
 	errDelay       = resp.Error("ERR DELAY is not a positive integer or out of range")
 	errBlockMillis = resp.Error("ERR BLOCK is not an integer, or negative")
 	errAlone       = resp.Error("ERR ALONE is not a positive integer or out of range")
@@ -16,6 +17,12 @@ var (
 	errPostpone    = resp.Error("ERR POSTPONE is not a positive integer or out of range")
 	errState       = resp.Error("ERR STATE is neither RESERVED nor DELAYED")
 	errPX          = resp.Error("ERR PX is not a positive integer or out of range")
+
+	errPXYears     = resp.Error("ERR PX is not an integer of milliseconds from 1 to 100 years")
+	errJobID       = resp.Error("ERR the ID of a job must have from 1 to 256 bytes")
+	errRate        = resp.Error("ERR RATE is not an integer from 0 to 2147483647")
+	errRatePeriod  = resp.Error("ERR the period of RATE is not an integer of milliseconds from 1 to 100 years")
+	errConcurrency = resp.Error("ERR CONCURRENCY is not an integer from 0 to 2147483647")
 
 	errNoDeadLetters    = resp.Error("ERR a queue whose name has '}' but no hash tag cannot have a dead-letter list")
 	errDeadType         = resp.Error("ERR the key of the queue's dead-letter list holds another type")

@@ -53,5 +53,8 @@ func DiscardReserved(tx *store.Tx, list string, tickets []string) (dropped bool)
 			dropped = true
 		}
 	}
+	if dropped {
+		flow{tx, list}.released()
+	}
 	return dropped
 }

@@ -40,22 +40,35 @@ type failure struct {
 	reason        string
 	value         string // only the beginning, once it is stored
 	size          uint64 // of the whole value
-	digest        uint64 // of the whole value; stored only for a dead letter
+	digest        uint64 // of the whole value; stored only for a dead letter without a job
+	job           job
 }
 
 func newFailure(tx *store.Tx, ticket string, i item, reason string) failure {
 	id, _ := strconv.ParseUint(ticket, 10, 64)
-	return failure{ticket: id, tries: i.tries, time: tx.Now(), worker: i.worker, reason: reason, value: i.value, size: uint64(len(i.value))}
+	return failure{ticket: id, tries: i.tries, time: tx.Now(), worker: i.worker, reason: reason, value: i.value, size: uint64(len(i.value)), job: i.job}
 }
 
+// moreMark, which no ticket begins with, precedes a string at the start of a record. That begins with the job.
+const moreMark = 0
+
 func (f failure) record() records.Record {
-	data := varint.AppendUints(nil, f.ticket, f.tries, f.size, f.digest)
+	var data []byte
+	if f.job.exists() {
+		data = varint.AppendBytes([]byte{moreMark}, f.job.append(nil))
+	}
+	data = varint.AppendUints(data, f.ticket, f.tries, f.size, f.digest)
 	data = varint.AppendBytes(data, records.Cut(f.worker, maxWorkerBytes))
 	return records.Record{Time: f.time, Reason: f.reason, Data: string(data) + records.Cut(f.value, maxItemBytes)}
 }
 
 func parseFailure(r records.Record) failure {
 	f, text := failure{time: r.Time, reason: r.Reason}, r.Data
+	if text[0] == moreMark {
+		size, more := handler.MustCutUvarint(text[1:])
+		f.job, _ = cutJob(more)
+		text = more[size:]
+	}
 	var workerSize uint64
 	for _, n := range []*uint64{&f.ticket, &f.tries, &f.size, &f.digest, &workerSize} {
 		*n, text = handler.MustCutUvarint(text)
@@ -64,8 +77,9 @@ func parseFailure(r records.Record) failure {
 	return f
 }
 
-func (f failure) reply() resp.Reply {
-	return resp.Map(
+func (f failure) reply(tx *store.Tx) resp.Reply {
+	const mostFields = 9
+	fields := append(make([]resp.Reply, 0, 2*mostFields),
 		resp.Bulk("ticket"), resp.Int(int64(f.ticket)),
 		resp.Bulk("time"), resp.Int(f.time),
 		resp.Bulk("worker"), resp.Bulk(f.worker),
@@ -74,6 +88,10 @@ func (f failure) reply() resp.Reply {
 		resp.Bulk("item"), resp.Bulk(f.value),
 		resp.Bulk("item-bytes"), resp.Int(int64(f.size)),
 	)
+	if hasIdentities(tx) {
+		fields = f.job.appendFields(fields)
+	}
+	return resp.Map(fields...)
 }
 
 // failureLimit returns how many failures each queue keeps now.
@@ -128,7 +146,7 @@ func failedScan(tx *store.Tx, args []string) resp.Reply {
 	from, to, next := pageAtOffset(o, log.Len())
 	for at := from; at < to; at++ {
 		if f := parseFailure(log.At(at)); values.Fits(f.value) {
-			found.Add(f.reply())
+			found.Add(f.reply(tx))
 		}
 	}
 	return values.Reply(handler.ScanReply(next, found.Reply().Elems))

@@ -63,6 +63,7 @@ func TestDeadLettersKeepTheirErrorsWhenOthersLeave(t *testing.T) {
 		"QUEUEDISCARD q DEAD TICKET last": "[e3 e2 e1]",
 	} {
 		r := newRig(t)
+		r.Engine.SetFeatureVersion(store.FeatureV8) // the last that goes by the text
 		var ticket int64
 		for i, item := range []string{"a", "b", "a", "a"} {
 			ticket = r.fail("q", item, "MAXTRIES 1", fmt.Sprint("e", i+1))

@@ -37,11 +37,7 @@ func queueCounts(tx *store.Tx, list string, items *store.Hash, ready *store.List
 	if err != nil {
 		dead = nil
 	}
-	var delayed int64
-	tx.UsingDerived(func() {
-		stored, _ := tx.Reserved().Hash(itemsPrefix + list)
-		delayed = int64(len(delayedIn(stored)))
-	})
+	_, delayed := countHidden(tx, list)
 	reserved, next := int64(items.Len())-delayed, tx.NextFieldExpiry(items)
 	scheduled := scheduledIn(tx, list)
 	if due := tx.NextFieldExpiry(scheduled); due != 0 && (next == 0 || due < next) {

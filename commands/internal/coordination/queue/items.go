@@ -25,7 +25,7 @@ type history struct {
 	// suspect is set from feature version 3 on, and only with MAXTRIES: an item that has timed out may have
 	// killed its worker, so it is not delivered in a batch.
 	suspect  bool
-	timeouts uint64 // in a row, up to isolatingTimeouts, or maxBackoffTimeouts with SUSPECTS; from feature version 7
+	timeouts uint64 // in a row, up to isolatingTimeouts, or maxBackoffTimeouts with SUSPECTS or CRASHES; from feature version 7
 }
 
 // Any crash of a worker causes a timeout, and deploys may cause two in a row. An item that runs alone holds up
@@ -52,6 +52,18 @@ type item struct {
 	// From feature version 8.
 	reports bool // it was reserved with SUSPECTS
 	alone   bool // with that, while EXTEND ALONE is in force
+
+	// From feature version 9.
+	job    job
+	spared bool // it was reserved with CRASHES
+}
+
+// state is its name in listings.
+func (i item) state() string {
+	if i.delayed {
+		return "delayed"
+	}
+	return "reserved"
 }
 
 func (i item) isExhausted() bool { return i.maxTries != 0 && i.tries >= i.maxTries }
@@ -64,22 +76,30 @@ func (i item) mustRunAlone() bool {
 // hasFlags takes the place of an item's state from feature version 7 on. The flags, timeouts and since follow it.
 const hasFlags = 'x'
 
+// hasMore is a flag for a string that follows those. It begins with the job.
+const hasMore = 1 << 8
+
 // flags lists the fields that are stored as bits, lowest first.
-func (i *item) flags() [7]*bool {
-	return [...]*bool{&i.delayed, &i.batched, &i.suspect, &i.back, &i.parked, &i.reports, &i.alone}
+func (i *item) flags() [8]*bool {
+	return [...]*bool{&i.delayed, &i.batched, &i.suspect, &i.back, &i.parked, &i.reports, &i.alone, &i.spared}
 }
 
 func (i item) encode() string {
 	b := varint.AppendUints(make([]byte, 0, 128), i.tries, i.maxTries) // on the stack
 	switch {
-	case i.since != 0 || i.timeouts != 0 || i.back || i.parked:
+	case i.since != 0 || i.timeouts != 0 || i.back || i.parked || i.job.exists():
 		var bits uint64
 		for at, flag := range i.flags() {
 			if *flag {
 				bits |= 1 << at
 			}
 		}
-		b = varint.AppendUints(append(b, hasFlags), bits, i.timeouts, uint64(i.since))
+		var more []byte
+		if i.job.exists() {
+			bits |= hasMore
+			more = varint.AppendBytes(make([]byte, 0, 32), i.job.append(make([]byte, 0, 32))) // on the stack
+		}
+		b = append(varint.AppendUints(append(b, hasFlags), bits, i.timeouts, uint64(i.since)), more...)
 	case i.delayed:
 		b = append(b, 'd')
 	case i.batched:
@@ -110,6 +130,11 @@ func parseItem(text string) (i item) {
 		}
 		i.timeouts = next()
 		i.since = int64(next())
+		if bits&hasMore != 0 {
+			size := next()
+			i.job, _ = cutJob(text)
+			text = text[size:]
+		}
 	}
 	size := next()
 	i.worker, i.value = text[:size], text[size:]
@@ -131,26 +156,31 @@ func hiddenItem(tx *store.Tx, list, ticket string, orDelayed bool) (items *store
 	if !ok {
 		return nil, i, false
 	}
-	if i = parseItem(text); i.delayed && !orDelayed {
+	if i = parseItem(text).identified(tx, list, ticket); i.delayed && !orDelayed {
 		return nil, i, false
 	}
 	items, _ = tx.Reserved().MakeHash(itemsPrefix + list)
 	return items, i, true
 }
 
-// OnExpiry requeues an item whose reservation or delay has expired, or reviews an
-// expired entry of the queue registry.
+// OnExpiry requeues an item whose reservation or delay has expired, reviews an
+// expired entry of the queue registry, or lets a queue's workers go on.
 func OnExpiry(hidden *store.Tx, key, field, text string) {
 	tx := hidden.Visible()
 	if key == registryKey {
 		reviewRegistration(tx, field, text)
 		return
 	}
+	if list, ok := strings.CutPrefix(key, store.FlowPrefix); ok {
+		flow{tx, list}.expired(field)
+		return
+	}
 	list, ours := strings.CutPrefix(key, itemsPrefix)
 	if !ours {
 		return
 	}
-	switch i := parseItem(text); {
+	defer flow{tx, list}.released()
+	switch i := parseItem(text).identified(tx, list, field); {
 	case i.delayed:
 		requeue(tx, list, field, i, "delayed", newFailure(tx, field, i, reasonWrongType))
 	case i.parked:
@@ -166,6 +196,8 @@ func timeOut(tx *store.Tx, list, ticket string, i item) {
 	switch {
 	case i.hasCrashedForGood():
 		giveUp(tx, list, ticket, i, f)
+	case i.spared:
+		spare(tx, list, ticket, i, f)
 	case i.reports && i.mustRunAlone():
 		backOff(tx, list, ticket, i)
 	default:

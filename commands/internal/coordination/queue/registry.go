@@ -186,7 +186,7 @@ func reviewRegistration(tx *store.Tx, list, text string) {
 		log := failuresOf(tx, list)
 		log.Delete()
 		log.index()
-		if r.paused { // it stays without a deadline, until its next use
+		if r.paused || (flow{tx, list}).isLimited() { // it stays without a deadline, until its next use
 			names, _ := tx.Reserved().MakeHash(registryKey)
 			names.Put(list, r.encode())
 		}

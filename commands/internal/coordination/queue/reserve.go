@@ -22,6 +22,7 @@ type reservation struct {
 	maxTries         uint64 // 0: no limit
 	concurrent, back bool
 	suspects         bool
+	crashes, withID  bool
 }
 
 // parseReserve reads RESERVE's arguments at log time now (ms).
@@ -48,6 +49,8 @@ func parseReserve(args []string, now int64, version int) (r reservation, refusal
 		return r, errReserve
 	case r.maxTries != 0 && !named:
 		return r, errDeadName
+	case r.suspects && r.crashes:
+		return r, errCrashRules
 	}
 	return r, resp.Reply{}
 }
@@ -61,6 +64,10 @@ func (r *reservation) setFlag(name string, version int) bool {
 		r.back = true
 	case handler.IsKeyword(name, "SUSPECTS") && !r.suspects && version >= store.FeatureV8:
 		r.suspects = true
+	case handler.IsKeyword(name, "CRASHES") && !r.crashes && version >= store.FeatureV9:
+		r.crashes = true
+	case handler.IsKeyword(name, "WITHID") && !r.withID && version >= store.FeatureV9:
+		r.withID = true
 	default:
 		return false
 	}
@@ -125,19 +132,25 @@ func reserve(tx *store.Tx, args []string) resp.Reply {
 		return errs.FromStore(err)
 	case queue.paused:
 		return resp.NullArray
-	case queue.unreported != "" && r.suspects && r.maxTries != 0:
-		if report, ok := takeReport(tx, r.list); ok {
-			return r.reply([]resp.Reply{report})
+	case queue.unreported != "" && (r.suspects || r.crashes) && r.maxTries != 0:
+		if ticket, report, ok := takeReport(tx, r.list); ok {
+			return r.reply([]resp.Reply{r.describe(ticket, report, givenUp)})
 		}
 	}
 	if l == nil {
+		return resp.NullArray
+	}
+	control := flow{tx, r.list}
+	limits := control.limits()
+	if r.count = control.admit(limits, r.count); r.count == 0 {
 		return resp.NullArray
 	}
 	l, _ = tx.MakeList(r.list)
 	items := handler.NewValues(tx, 1)
 	takeItems(tx, r, l, func(i item) { items.Add(reserveItem(tx, r, i)) })
 	taken := items.Reply().Elems
-	if len(taken) > 1 && isolates(tx, r.maxTries) {
+	control.delivered(limits, len(taken))
+	if len(taken) > 1 && r.isolates(tx) {
 		markBatched(tx, r, strconv.FormatInt(taken[0].Elems[0].Int, 10))
 	}
 	if len(taken) > 0 {
@@ -148,6 +161,9 @@ func reserve(tx *store.Tx, args []string) resp.Reply {
 	}
 	return r.reply(taken)
 }
+
+// isolates reports whether an item that times out beside others is delivered alone afterwards.
+func (r reservation) isolates(tx *store.Tx) bool { return isolates(tx, r.maxTries) && !r.crashes }
 
 func (r reservation) reply(taken []resp.Reply) resp.Reply {
 	switch {
@@ -169,15 +185,16 @@ func takeItems(tx *store.Tx, r reservation, l *store.List, deliver func(item)) {
 			return
 		}
 		first.pop(tx, r.list, l)
-		i := item{history: first.history, maxTries: r.maxTries, worker: r.worker, value: first.value}
+		i := item{history: first.history, maxTries: r.maxTries, worker: r.worker, value: first.value, job: first.job}
 		if i.isExhausted() {
 			ticket := strconv.FormatUint(tx.NextToken(), 10)
+			i = i.identified(tx, r.list, ticket)
 			requeue(tx, r.list, ticket, i, "", newFailure(tx, ticket, i, reasonNoTries))
 			continue
 		}
 		i.tries++
-		i.batched = (taken > 0 || r.concurrent) && isolates(tx, r.maxTries)
-		i.back, i.reports = r.back, r.suspects
+		i.batched = (taken > 0 || r.concurrent) && r.isolates(tx)
+		i.back, i.reports, i.spared = r.back, r.suspects, r.crashes
 		if tx.FeatureVersion() >= store.FeatureV7 {
 			i.since = tx.Now()
 		}
@@ -195,16 +212,25 @@ func reserveItem(tx *store.Tx, r reservation, i item) resp.Reply {
 	tx.Account().Allocate(len(i.value)) // the reply keeps the original
 	id := tx.NextToken()
 	ticket := strconv.FormatUint(id, 10)
+	i = i.identified(tx, r.list, ticket)
 	items, _ := tx.Reserved().MakeHash(itemsPrefix + r.list)
 	putItem(tx, items, ticket, i)
 	items.SetMemberExpiry(ticket, core.HoldExpiry(tx, r.px))
-	reply := []resp.Reply{resp.Int(int64(id)), resp.Bulk(i.value), resp.Int(int64(i.tries))}
-	if r.concurrent || r.suspects {
-		how := int64(runFreely)
-		if i.mustRunAlone() {
-			how = runAlone
-		}
+	if i.mustRunAlone() && !r.crashes {
+		return r.describe(id, i, runAlone)
+	}
+	return r.describe(id, i, runFreely)
+}
+
+// describe returns one item of the reply.
+func (r reservation) describe(ticket uint64, i item, how int64) resp.Reply {
+	const mostElements = 6
+	reply := append(make([]resp.Reply, 0, mostElements), resp.Int(int64(ticket)), resp.Bulk(i.value), resp.Int(int64(i.tries)))
+	if r.concurrent || r.suspects || r.crashes {
 		reply = append(reply, resp.Int(how))
+	}
+	if r.withID {
+		reply = append(reply, resp.Bulk(i.job.id()), resp.Int(i.job.enqueued))
 	}
 	return resp.Array(reply...)
 }

@@ -29,34 +29,46 @@ func queueRetry(tx *store.Tx, args []string) resp.Reply {
 			core.Notify(tx, core.ListEvents, "delayed", list)
 		})
 	}
-	values, refusal := takeDead(tx, list, args[2:])
+	letters, refusal := takeDead(tx, list, args[2:])
 	if refusal.IsError() {
 		return refusal
 	}
-	if len(values) > 0 {
+	if len(letters) > 0 {
 		l, _ := tx.MakeList(list)
-		for _, value := range values {
-			l.PushFront(value)
+		for _, letter := range letters {
+			pushJob(tx, l, parseTag(letter.Tag).job, letter.Value)
 		}
 		core.Notify(tx, core.ListEvents, "lpush", list)
 	}
-	return resp.Int(int64(len(values)))
+	return resp.Int(int64(len(letters)))
 }
 
 func queueDiscard(tx *store.Tx, args []string) resp.Reply {
 	list := args[1]
 	takesReserved, delayed := tx.FeatureVersion() >= store.FeatureV8, handler.IsKeyword(args[2], "DELAYED")
 	if delayed || takesReserved && handler.IsKeyword(args[2], "RESERVED") {
+		defer flow{tx, list}.released()
 		return takeHidden(tx, list, args[3:], delayed, func(string, item) { core.Notify(tx, core.ListEvents, "ack", list) })
 	}
-	values, refusal := takeDead(tx, list, args[2:])
+	selection := args[2:]
+	finishes := len(selection) == 4 && handler.IsKeyword(selection[3], "FINISHED") && tx.FeatureVersion() >= store.FeatureV9
+	if finishes {
+		selection = selection[:3]
+	}
+	letters, refusal := takeDead(tx, list, selection)
 	switch {
 	case takesReserved && refusal.Str == errSelection.Str:
 		return errDiscardSelection
 	case refusal.IsError():
 		return refusal
 	}
-	return resp.Int(int64(len(values)))
+	if finishes && len(letters) > 0 {
+		for _, letter := range letters {
+			noteFinished(tx, list, parseTag(letter.Tag).job)
+		}
+		addOutcomes(tx, list, outcomes{finished: uint64(len(letters))})
+	}
+	return resp.Int(int64(len(letters)))
 }
 
 // takeHidden removes the delayed items among some tickets, or the reserved ones, and replies with their number.
@@ -76,7 +88,7 @@ func takeHidden(tx *store.Tx, list string, tickets []string, delayed bool, use f
 }
 
 // takeDead removes the dead letters that the arguments from DEAD on select, and returns them oldest first.
-func takeDead(tx *store.Tx, list string, selection []string) (values []string, refusal resp.Reply) {
+func takeDead(tx *store.Tx, list string, selection []string) (letters []store.Item, refusal resp.Reply) {
 	if len(selection) != 3 || !handler.IsKeyword(selection[0], "DEAD") {
 		return nil, errSelection
 	}
@@ -108,7 +120,7 @@ func takeDead(tx *store.Tx, list string, selection []string) (values []string, r
 	}
 	dead, _ = tx.MakeList(name)
 	for _, i := range indexes {
-		values = append(values, dead.At(i))
+		letters = append(letters, store.Item{Value: dead.At(i), Tag: dead.TagAt(i)})
 		dead.Remove(i)
 	}
 	core.Notify(tx, core.ListEvents, "lrem", name)
@@ -118,7 +130,7 @@ func takeDead(tx *store.Tx, list string, selection []string) (values []string, r
 		pruneDeadFailures(tx, log.Log, dead)
 		log.index()
 	}
-	return values, resp.Reply{}
+	return letters, resp.Reply{}
 }
 
 // oldest returns the indexes of up to count dead letters.

@@ -17,6 +17,10 @@ func pushReturned(tx *store.Tx, list string, l *store.List, ticket string, i ite
 		saveTries(tx, list, i, l)
 		return
 	}
+	if i.job.exists() {
+		pushTagged(tx, list, l, i)
+		return
+	}
 	returned, distance := returnedTo(tx, list), 0
 	if i.back {
 		distance = l.Len()
@@ -30,9 +34,21 @@ func pushReturned(tx *store.Tx, list string, l *store.List, ticket string, i ite
 	}
 }
 
+// pushTagged is pushReturned from feature version 9.
+func pushTagged(tx *store.Tx, list string, l *store.List, i item) {
+	element := tag{job: i.job, history: i.history, ready: tx.Now()}.on(i.value)
+	if i.back {
+		l.InsertItem(0, element)
+		return
+	}
+	l.InsertItem(l.Len(), element)
+	returnedTo(tx, list).moveFront(-1)
+}
+
 // frontItem is the item that a list delivers next.
 type frontItem struct {
 	history
+	job    job
 	value  string
 	member string // of returnedItems, or ""
 	// If the history is from before feature version 7, byValue is set and rest has the counts of equal items.
@@ -43,6 +59,10 @@ type frontItem struct {
 // peek takes a list that is not empty.
 func peek(tx *store.Tx, list string, l *store.List) frontItem {
 	first := frontItem{value: l.At(l.Len() - 1)}
+	if t := parseTag(l.TagAt(l.Len() - 1)); t.exists() {
+		first.job, first.history = t.job, t.history
+		return first
+	}
 	if tx.FeatureVersion() >= store.FeatureV7 {
 		if first.member = returnedTo(tx, list).find(l, first.value); first.member != "" {
 			first.history = historyIn(first.member)
@@ -73,7 +93,7 @@ func (first frontItem) pop(tx *store.Tx, list string, l *store.List) {
 	returned.moveFront(popped)
 }
 
-// returnedItems has the histories of the items that have returned to a list.
+// returnedItems has the histories of the items that have returned to a list at feature version 7 or 8.
 //
 // An item is known by the digest of its value. Equal ones are told apart by their positions, which are counted
 // from the list's front and do not change when RESERVE or LPUSH runs. Other commands can shift the items. The

@@ -20,6 +20,7 @@ func TestTriesOfEqualItemsAreExact(t *testing.T) {
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		r := newRig(t)
+		r.Engine.SetFeatureVersion(rapid.IntRange(store.FeatureV8, store.FeatureV9).Draw(t, "version"))
 		var ready []job // from the front
 		reserved := map[int64]job{}
 		t.Repeat(map[string]func(*rapid.T){
@@ -80,7 +81,8 @@ func (r *rig) drain(maxTries int) map[string]int {
 func TestOtherCommandsCostNoItemItsTries(t *testing.T) {
 	for _, shift := range []string{"LLEN q", "RPOP q", "LREM q 1 other", "RPUSH q other other", "LINSERT q BEFORE x other", "LTRIM q 0 -3"} {
 		r := newRig(t)
-		const equal = 200 // more than version 6 can tell apart
+		r.Engine.SetFeatureVersion(store.FeatureV8) // the last that goes by the text
+		const equal = 200                           // more than version 6 can tell apart
 		r.do("LPUSH q %s other other other", strings.Repeat("x ", equal))
 		for range equal {
 			r.do("NACK q %d BACK", r.do("RESERVE q w PX 1000").Elems[0].Int)

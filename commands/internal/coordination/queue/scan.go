@@ -1,6 +1,8 @@
 package queue
 
 import (
+	"slices"
+
 	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/glob"
@@ -13,27 +15,46 @@ import (
 func queueScan(tx *store.Tx, args []string) resp.Reply {
 	args, full := listing.CutFull(tx, args)
 	describe := func(tx *store.Tx, list string) []resp.Reply {
-		fields := describeQueue(tx, list)
+		items, _ := tx.Reserved().Hash(itemsPrefix + list)
+		ready, _ := tx.List(list) // nil if the key has another type
+		fields := queueCounts(tx, list, items, ready)
 		r, _ := registrationOf(tx, list)
 		if !full {
 			return withPause(fields, r)
 		}
 		fields = append(fields, resp.Bulk("idle"), resp.Int(r.idle(tx)))
-		if tx.FeatureVersion() < store.FeatureV8 {
-			return fields
+		if tx.FeatureVersion() >= store.FeatureV8 {
+			fields = append(fields, r.fields()...)
 		}
-		paused := int64(0)
-		if r.paused {
-			paused = 1
+		if tx.FeatureVersion() >= store.FeatureV9 {
+			control := flow{tx, list}
+			fields = append(fields, resp.Bulk("ready-age"), resp.Int(readyAge(tx, ready)))
+			fields = slices.Concat(fields, control.limits().fields(), control.pauseFields())
 		}
-		return append(fields,
-			resp.Bulk("paused"), resp.Int(paused),
-			resp.Bulk("finished"), resp.Int(int64(r.finished)),
-			resp.Bulk("failed"), resp.Int(int64(r.failed)),
-			resp.Bulk("dead-lettered"), resp.Int(int64(r.deadLettered)),
-		)
+		return fields
 	}
 	return listing.Keys{Command: "queuescan", Names: registeredQueues, Describe: describe}.Run(tx, args)
+}
+
+func (r registration) fields() []resp.Reply {
+	paused := int64(0)
+	if r.paused {
+		paused = 1
+	}
+	return []resp.Reply{
+		resp.Bulk("paused"), resp.Int(paused),
+		resp.Bulk("finished"), resp.Int(int64(r.finished)),
+		resp.Bulk("failed"), resp.Int(int64(r.failed)),
+		resp.Bulk("dead-lettered"), resp.Int(int64(r.deadLettered)),
+	}
+}
+
+func (l limits) fields() []resp.Reply {
+	return []resp.Reply{
+		resp.Bulk("rate"), resp.Int(l.rate),
+		resp.Bulk("rate-period"), resp.Int(l.period),
+		resp.Bulk("concurrency"), resp.Int(l.concurrency),
+	}
 }
 
 func registeredQueues(tx *store.Tx, o handler.ScanOptions, visit func(string)) uint64 {
@@ -43,12 +64,6 @@ func registeredQueues(tx *store.Tx, o handler.ScanOptions, visit func(string)) u
 			visit(name)
 		}
 	})
-}
-
-func describeQueue(tx *store.Tx, list string) []resp.Reply {
-	items, _ := tx.Reserved().Hash(itemsPrefix + list)
-	ready, _ := tx.List(list) // nil if the key has another type
-	return queueCounts(tx, list, items, ready)
 }
 
 // reservedScan lists a queue's reserved and delayed items. MATCH applies to the worker.
@@ -72,10 +87,7 @@ func reservedScan(tx *store.Tx, args []string) resp.Reply {
 	found := handler.NewReply(tx, resp.ArrayKind, 0)
 	next := handler.ScanPage(tx, o, items.Scan, func(ticket, text string) {
 		i := parseItem(text)
-		state := "reserved"
-		if i.delayed {
-			state = "delayed"
-		}
+		state := i.state()
 		if wanted != "" && state != wanted || !workers.Fits(i.worker) {
 			return
 		}
@@ -90,6 +102,9 @@ func reservedScan(tx *store.Tx, args []string) resp.Reply {
 		}
 		if full {
 			fields = append(fields, resp.Bulk("age"), resp.Int(listing.Age(tx, i.since)))
+		}
+		if full && hasIdentities(tx) {
+			fields = i.job.appendFields(fields)
 		}
 		found.Add(resp.Map(fields...))
 	})

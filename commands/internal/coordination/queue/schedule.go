@@ -61,6 +61,7 @@ func schedule(tx *store.Tx, args []string) resp.Reply {
 			return resp.Bulk(o.id)
 		}
 	}
+	o.dueIn(tx, o.delay)
 	items.Put(o.id, o.encode())
 	core.Notify(tx, core.ListEvents, "schedule", list)
 	if o.delay > 0 {
@@ -73,7 +74,7 @@ func schedule(tx *store.Tx, args []string) resp.Reply {
 
 // declares reports whether o repeats the declaration of an entry. DELAY and AT do not count.
 func (o *scheduling) declares(old scheduled) bool {
-	old.postponed, old.pushed = o.postponed, o.pushed
+	old.postponed, old.pushed, old.due = o.postponed, o.pushed, o.due
 	return old == o.scheduled
 }
 
@@ -119,11 +120,15 @@ func (s scheduled) push(tx *store.Tx, list, id string, clock store.Clock, late i
 	pending, searched := s.pending(tx, list)
 	next := s
 	next.postponed = 0
+	if s.due == 0 {
+		next.dueIn(tx, -late)
+	}
 	switch ready, err := tx.List(list); {
 	case pending: // a short period must not keep the group searching a long queue
 		next.runs.noteSkip(tx)
 		rest := int64(searched / searchedPerMilli)
 		wait = rest + s.untilNext(tx.FeatureVersion(), tx.Now()+rest, late+rest)
+		next.dueIn(tx, wait)
 	case s.repeats() && core.IsGroupFull(tx):
 		tx.Emit(RepeatPostponed{strings.Clone(list[:min(len(list), 128)]), ready.Len(), s.postponed == 0})
 		fallthrough
@@ -132,7 +137,7 @@ func (s scheduled) push(tx *store.Tx, list, id string, clock store.Clock, late i
 		next.postponed = late + wait
 	default:
 		l, _ := tx.MakeList(list)
-		l.PushFront(s.value)
+		pushJob(tx, l, next.job(list, id), s.value)
 		core.Notify(tx, core.ListEvents, "lpush", list)
 		if !s.repeats() {
 			items.Remove(id)
@@ -143,6 +148,7 @@ func (s scheduled) push(tx *store.Tx, list, id string, clock store.Clock, late i
 			next.pushed = hashItem(s.value)
 		}
 		wait = s.untilNext(tx.FeatureVersion(), tx.Now(), late)
+		next.dueIn(tx, wait)
 	}
 	if next != s {
 		items.Put(id, next.encode())

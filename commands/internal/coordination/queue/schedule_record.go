@@ -22,6 +22,10 @@ type scheduled struct {
 	pushed           uint64 // with skipIfPending, the hash of the last item; 0 if there was none
 
 	runs runs
+
+	// due is the wall time of its next run, from feature version 9. Unlike the deadline it is not converted between
+	// clocks, so a restored backup has the same.
+	due int64
 }
 
 // runs is what has become of the repeats of an entry, from feature version 7.
@@ -47,6 +51,7 @@ const (
 	hasCron = 1 << (48 + iota)
 	hasSkip
 	hasRuns
+	hasDue
 )
 
 func (s scheduled) encode() string {
@@ -60,6 +65,10 @@ func (s scheduled) encode() string {
 	if s.runs != (runs{}) {
 		every |= hasRuns
 		more = varint.AppendUints(more, uint64(s.runs.lastPush), uint64(s.runs.skipped))
+	}
+	if s.due != 0 {
+		every |= hasDue
+		more = varint.AppendUints(more, uint64(s.due))
 	}
 	head := varint.AppendUints(make([]byte, 0, 20), every, uint64(s.postponed))
 	if more != nil {
@@ -87,7 +96,25 @@ func parseScheduled(text string) scheduled {
 	if every&hasRuns != 0 {
 		s.runs = runs{lastPush: int64(more.Uint()), skipped: int64(more.Uint())}
 	}
+	if every&hasDue != 0 {
+		s.due = int64(more.Uint())
+	}
 	return s
+}
+
+// dueIn sets the time of the next run.
+func (s *scheduled) dueIn(tx *store.Tx, ms int64) {
+	if hasIdentities(tx) {
+		s.due = max(1, tx.Now()+ms)
+	}
+}
+
+// job returns that of the next run, or the zero value before feature version 9.
+func (s scheduled) job(list, id string) job {
+	if s.due == 0 {
+		return job{}
+	}
+	return newJob(list, s.due, hashItem(id))
 }
 
 func (s scheduled) repeats() bool { return s.every != 0 || s.expression != "" }

@@ -31,14 +31,16 @@ func ack(tx *store.Tx, args []string) resp.Reply {
 	}
 	done := int64(0)
 	for _, ticket := range tickets {
-		if items, _, ok := hiddenItem(tx, args[1], ticket, force); ok {
+		if items, i, ok := hiddenItem(tx, args[1], ticket, force); ok {
 			items.Remove(ticket)
+			noteFinished(tx, args[1], i.job)
 			done++
 		}
 	}
 	if done > 0 {
 		core.Notify(tx, core.ListEvents, "ack", args[1])
 		addOutcomes(tx, args[1], outcomes{finished: uint64(done)})
+		flow{tx, args[1]}.released()
 	}
 	return resp.Int(done)
 }
@@ -118,11 +120,12 @@ func nack(tx *store.Tx, args []string) resp.Reply {
 	if !ok {
 		return resp.Int(0)
 	}
+	defer flow{tx, list}.released()
 	f := newFailure(tx, ticket, i, o.reason)
 	i.batched, i.alone, i.back = false, false, o.back
 	switch {
-	case o.untried && o.delay != 0 && !i.isExhausted():
-		// It was postponed, so it has run without a crash. On the last try its crashes must add up, since they use no more tries.
+	case o.untried && o.delay != 0 && !i.isExhausted() && !i.spared:
+		// It was postponed, so it has run without a crash. But crashes that use no try must add up.
 		i.history = history{tries: i.tries - 1}
 	case o.untried:
 		i.tries--
@@ -169,6 +172,7 @@ func deadLetter(tx *store.Tx, args []string) resp.Reply {
 	dead, _ := tx.MakeList(name)
 	pushDeadLetter(tx, list, dead, f)
 	logFailure(tx, list, f)
+	flow{tx, list}.released()
 	return resp.Int(1)
 }
 

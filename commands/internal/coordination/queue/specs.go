@@ -47,8 +47,14 @@ var Specs = handler.WithUsage([]core.Spec{
 	},
 	{
 		Name: "queuediscard", Arity: -4, Flags: core.Write, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyDelete, Categories: []string{"list"}, Since: "coordd", Data: queueDiscard,
-		Syntax:  "list <RESERVED ticket [ticket ...] | " + selections + ">",
-		Summary: "Deletes reserved items, delayed items or dead letters of a queue.",
+		Syntax:       "list <RESERVED ticket [ticket ...] | " + selections + "> [FINISHED]",
+		OptionsSince: map[string]int{"FINISHED": store.FeatureV9},
+		Summary:      "Deletes reserved items, delayed items or dead letters of a queue. FINISHED counts dead letters as finished.",
+	},
+	{
+		Name: "queuefind", Arity: 3, Flags: core.Read | core.NonDeterministic, SinceFeature: store.FeatureV9, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: queueFind,
+		Syntax:  "list id",
+		Summary: "Finds a job of a queue by its ID, and tells its state.",
 	},
 	{
 		Name: "queueinfo", Arity: 2, Flags: core.Read | core.NonDeterministic, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: queueInfo,
@@ -56,14 +62,25 @@ var Specs = handler.WithUsage([]core.Spec{
 		Summary: "Counts a queue's ready, reserved, delayed, dead-lettered and scheduled items.",
 	},
 	{
+		Name: "queuelimit", Arity: -4, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV9, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: queueLimit,
+		Syntax:  "list [RATE count ms] [CONCURRENCY count]",
+		Summary: "Limits the deliveries of a queue in a period, and its reserved items. 0 removes a limit.",
+	},
+	{
 		Name: "queuepause", Arity: 2, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV8, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: queuePause,
-		Syntax:  "list",
-		Summary: "Pauses a queue: it accepts items, but RESERVE gets none.",
+		Syntax:       "list [REASON text] [PX ms]",
+		OptionsSince: map[string]int{"REASON": store.FeatureV9, "PX": store.FeatureV9},
+		Summary:      "Pauses a queue: it accepts items, but RESERVE gets none.",
 	},
 	{
 		Name: "queuepush", Arity: -3, Flags: core.Write | core.DenyOOM | core.Fast, SinceFeature: store.FeatureV8, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyInsert, Categories: []string{"list"}, Since: "coordd", Data: queuePush,
 		Syntax:  "list item [item ...]",
-		Summary: "Pushes items as LPUSH does, and lists the name as a queue.",
+		Summary: "Pushes items as LPUSH does, gives each an ID, and lists the name as a queue.",
+	},
+	{
+		Name: "queuepushnx", Arity: -4, Flags: core.Write | core.DenyOOM | core.Fast, SinceFeature: store.FeatureV9, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyInsert, Categories: []string{"list"}, Since: "coordd", Data: queuePushNX,
+		Syntax:  "list id item [PX ms]",
+		Summary: "Pushes an item with a chosen ID, unless an earlier push still keeps that ID.",
 	},
 	{
 		Name: "queueresume", Arity: 2, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV8, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: queueResume,
@@ -83,8 +100,8 @@ var Specs = handler.WithUsage([]core.Spec{
 	},
 	{
 		Name: "reserve", Arity: -5, Flags: core.Write | core.Fast | core.Blocking, Unbounded: core.HasOption(5, "COUNT", "MAXTRIES"), Traits: trait.AwaitsData | trait.Acquires, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: reserve,
-		Syntax:       "list worker PX ms [BLOCK ms] [COUNT n] [MAXTRIES n] [CONCURRENT] [BACK] [SUSPECTS]",
-		OptionsSince: map[string]int{"CONCURRENT": store.FeatureV7, "BACK": store.FeatureV7, "SUSPECTS": store.FeatureV8},
+		Syntax:       "list worker PX ms [BLOCK ms] [COUNT n] [MAXTRIES n] [CONCURRENT] [BACK] [SUSPECTS] [CRASHES] [WITHID]",
+		OptionsSince: map[string]int{"CONCURRENT": store.FeatureV7, "BACK": store.FeatureV7, "SUSPECTS": store.FeatureV8, "CRASHES": store.FeatureV9, "WITHID": store.FeatureV9},
 		Summary:      "Reserves items from a list. Items not acknowledged in time return to the same key, even if the list was deleted or renamed. BLOCK waits for an item (0: no timeout).",
 	},
 	{

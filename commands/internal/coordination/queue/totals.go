@@ -17,6 +17,8 @@ type Totals struct {
 	// WithoutWorkers counts the queues that are not paused, have ready items and no reserved ones, and from which
 	// no worker has asked for some time.
 	WithoutWorkers int
+	// ReadyAge is the longest time in ms that an item of a queue which is not paused has been ready, as far as known.
+	ReadyAge int64
 }
 
 // workerTimeout is the ms without a RESERVE after which a queue's workers count as gone.
@@ -83,6 +85,9 @@ func (t *Totals) add(tx *store.Tx, list string) {
 	t.Dead += dead.Len()
 	t.Scheduled += scheduledIn(tx, list).Len()
 	r, _ := registrationOf(tx, list)
+	if !r.paused {
+		t.ReadyAge = max(t.ReadyAge, readyAge(tx, ready))
+	}
 	awaitsWorker := ready.Len() > 0 && items.Len() == delayed && !r.paused
 	if awaitsWorker && listing.Age(tx, cmp.Or(r.asked, r.first)) > workerTimeout {
 		t.WithoutWorkers++

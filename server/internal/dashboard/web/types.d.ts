@@ -11,13 +11,18 @@ type HeldLock = Named & { mode: string; holding: number; holders: Holder[]; wait
 type Pool = Named & { members: number; outstanding: number; states: Partial<Record<PoolMember["state"], number>>; dns?: { name: string; queries: number } } & PoolHealth;
 /** Counts that include drained members. */
 type PoolHealth = Partial<Record<`health-${PoolMember["state"]}`, number>>;
-type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number; scheduled?: number; idle?: number; paused?: 0 | 1; "without-workers": boolean } & QueueTotals;
+type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number; scheduled?: number; idle?: number; paused?: 0 | 1; "without-workers": boolean } & QueueTotals & QueueFlow;
+/** These are absent at feature version 8. */
+type QueueFlow = { "ready-age"?: number; rate?: number; "rate-period"?: number; concurrency?: number } & QueuePause;
+type QueuePause = { "pause-reason"?: string; "pause-since"?: number; "pause-until"?: number };
+/** These are absent or empty for an item without an ID. */
+type Job = { item: string; id?: string; enqueued?: number };
 type QueueTotals = { finished?: Int64; failed?: Int64; "dead-lettered"?: Int64 };
 type Scheduled = { id: string; item: string; every: number; ttl: Int64; due: number; late?: number; cron?: string; tz?: string; "skip-if-pending"?: 1 } & Runs;
 type Runs = { "last-push"?: number; skipped?: number };
-type Reservation = { ticket: Int64; state: string; worker: string; item: string; tries: number; ttl: Int64; age?: number };
+type Reservation = Job & { ticket: Int64; state: string; worker: string; tries: number; ttl: Int64; age?: number };
 /** time is absent or 0 if the failure was not recorded. */
-type FailedItem = { item: string; time?: number; error?: string; worker?: string; tries?: number; ticket?: Int64 };
+type FailedItem = Job & { time?: number; error?: string; worker?: string; tries?: number; ticket?: Int64 };
 type Lease = { id: string; name: string; user: string; "granted-ttl": Int64; ttl: Int64 };
 /** name is absent for a key. */
 type Attachment = { kind: string; db: number; key: string; name?: string };

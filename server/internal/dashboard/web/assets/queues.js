@@ -13,12 +13,24 @@ export function warning({ idle = -1, paused, "without-workers": withoutWorkers }
   return idle < 0 ? badge("no worker known", "warn") : badge("no workers", "bad");
 }
 
+/** @param {QueuePause} pause */
+const pauseNotes = ({ "pause-reason": reason, "pause-since": since, "pause-until": until }) =>
+  [reason, since && `since ${dateTime(since)}`, until && `until ${dateTime(until)}`].flatMap((note) => (note ? remark(note) : []));
+
+/** @param {QueueFlow} flow */
+const flowNotes = ({ "ready-age": oldest = -1, rate, "rate-period": period = 0, concurrency }) =>
+  [
+    oldest >= 0 && `oldest job has waited ${age(oldest)}`,
+    rate && `at most ${count(rate)} per ${duration(period)}`,
+    concurrency && `at most ${count(concurrency)} at once`,
+  ].flatMap((note) => (note ? small(note) : []));
+
 /** @param {Queue} queue */
 function notes(queue) {
   const { idle = -1 } = queue;
   const totals = TOTALS.map((name) => (queue[name] ? small(`${count(Number(queue[name]))} ${name}`) : undefined));
   const asked = idle < 0 ? undefined : small(`asked ${age(idle)} ago`);
-  return [warning(queue), asked, ...totals].flatMap((note) => (note ? el("div", {}, note) : []));
+  return [warning(queue), ...pauseNotes(queue), ...flowNotes(queue), asked, ...totals].flatMap((note) => (note ? el("div", {}, note) : []));
 }
 
 /** @type {Column<Queue>[]} */
@@ -30,9 +42,12 @@ const columns = [
   { title: "Dead", number: true, cell: (q) => (q.dead > 0 ? badge(count(q.dead), "bad") : "0") },
 ];
 
+/** @param {Job} job */
+const withIdentity = ({ item, id, enqueued }) => [code(item), ...(id ? [remark(`ID ${id}`), remark(`enqueued ${dateTime(enqueued)}`)] : [])];
+
 /** @type {Column<Reservation>[]} */
 const reservedColumns = [
-  { title: "Item", cell: (r) => code(r.item) },
+  { title: "Item", cell: withIdentity },
   { title: "Worker", cell: (r) => code(r.worker) },
   { title: "State", cell: (r) => [badge(r.state, r.state === "delayed" ? "warn" : "accent"), " ", small(timeLeft(r.ttl))] },
   { title: "For", cell: ({ age: ms = -1 }) => (ms < 0 ? small("unknown") : age(ms)) },
@@ -75,7 +90,7 @@ function lastError({ time, error, worker = "" }) {
 
 /** @type {Column<FailedItem>[]} */
 const failureColumns = [
-  { title: "Item, newest first", cell: (f) => code(f.item) },
+  { title: "Item, newest first", cell: withIdentity },
   { title: "Error", cell: lastError },
   { title: "Try", number: true, cell: (f) => (f.tries ? count(f.tries) : "") },
   { title: "Ticket", number: true, cell: (f) => (f.ticket ? String(f.ticket) : "") },

@@ -1,0 +1,54 @@
+package offline
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"coordd/commands"
+	"coordd/ring"
+	"coordd/server/internal/backup"
+	"coordd/store"
+)
+
+// backupOf returns a backup that was taken an hour ago, after some commands.
+func backupOf(t *testing.T, version int, lines ...string) io.Reader {
+	e := newEngine(1, 1).Engine
+	e.SetFeatureVersion(version)
+	var cmds [][]byte
+	for _, line := range lines {
+		cmds = append(cmds, commands.EncodeCommand(nil, 0, strings.Fields(line)))
+	}
+	e.Apply(1, time.Now().Add(-time.Hour).UnixMilli(), cmds)
+	header := backup.Header{FeatureVersion: version, Groups: []backup.Group{{ID: 1, Index: 1, Slots: backup.Slots(ring.New(1), 1)}}}
+	var file bytes.Buffer
+	if err := backup.Write(&file, header, nil, func(w io.Writer) error {
+		_, err := e.Freeze().WriteTo(w)
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	return &file
+}
+
+func TestRestoreCountsOverdueSchedules(t *testing.T) {
+	past := fmt.Sprint("SCHEDULE q a AT ", time.Now().Add(-time.Minute).UnixMilli())
+	for _, version := range []int{store.FeatureV3, store.FeatureV8, store.FeatureV9} {
+		file := backupOf(t, version, past, "SCHEDULE q a DELAY 60000 EVERY 60000", "SCHEDULE q a DELAY 7200000", "LPUSH q a b", "LPUSH plain a")
+		restored, err := Restore(t.TempDir(), "bolt", file)
+		if err != nil || !slices.Equal(restored.Queues, []RestoredQueue{{Name: "q", Ready: 2, Overdue: 2}}) {
+			t.Errorf("feature version %d: %+v, %v", version, restored, err)
+		}
+	}
+}
+
+func TestABackupThatCannotBePausedIsRefused(t *testing.T) {
+	_, err := RestorePaused(t.TempDir(), "bolt", backupOf(t, store.FeatureV7, "SCHEDULE q a DELAY 1"))
+	if err == nil || !strings.Contains(err.Error(), "cannot pause queues") {
+		t.Errorf("got %v", err)
+	}
+}
