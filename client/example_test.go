@@ -135,9 +135,7 @@ func ExampleQueue() {
 	// doc: queue-go
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
-	queue := client.NewQueue(db, "mail", client.QueueConfig{
-		MaxTries: 30, MaxRetryDelay: time.Hour, Timeout: 20 * time.Second, StopTimeout: 25 * time.Second,
-	})
+	queue := client.NewQueue(db, "mail", client.QueueConfig{Timeout: 20 * time.Second, StopTimeout: 25 * time.Second})
 	err := queue.Work(ctx, 4, func(ctx context.Context, item client.Item) error {
 		err := sendMail(ctx, item.Value)
 		if errors.Is(err, errBadAddress) {

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 )
 
 // lease is something that the server gives for a time, and that is kept by
@@ -27,6 +29,9 @@ type lease struct {
 	parent *lease
 	// onLoss is told once why the lease was lost. May be nil.
 	onLoss func(cause string)
+	// outlast, if set, has the renewals go on after the TTL has passed without an answer, until it ends or the
+	// server refuses one. The lease stays lost for its holder, but the server may have kept it through an outage.
+	outlast context.Context
 
 	ctx         context.Context
 	cancel      context.CancelCauseFunc
@@ -68,6 +73,9 @@ func (l *lease) keep(sent time.Time) {
 // before the server can think so.
 func (l *lease) end(sent time.Time) time.Time { return sent.Add(l.ttl - l.ttl/10) }
 
+// renewalsEnded is closed when no more renewals are wanted.
+func (l *lease) renewalsEnded() <-chan struct{} { return cmp.Or(l.outlast, l.ctx).Done() }
+
 // run renews until the lease ends. It does not wait for an unanswered renewal before it sends
 // the next, which may find another node.
 func (l *lease) run(sent time.Time) {
@@ -75,7 +83,7 @@ func (l *lease) run(sent time.Time) {
 	defer pace.timer.Stop()
 	for {
 		select {
-		case <-l.ctx.Done():
+		case <-l.renewalsEnded():
 			l.lose("its lease was lost") // unless it has ended by itself
 			return
 		case <-pace.timer.C:
@@ -86,10 +94,13 @@ func (l *lease) run(sent time.Time) {
 			l.failure = o.err
 			l.mu.Unlock()
 			switch {
+			case errors.Is(o.err, redis.ErrClosed) && l.ctx.Err() != nil:
+				return
 			case o.err != nil:
 				pace.failed()
 			case !o.held:
 				l.lose(causeGone)
+				return
 			default:
 				l.prolong(o.sent)
 			}
@@ -109,7 +120,7 @@ func (l *lease) attempt() {
 		if o.held {
 			l.runFollowUp(ctx)
 		}
-	case <-l.ctx.Done():
+	case <-l.renewalsEnded():
 		if l.late != nil && (o.held || o.err != nil) {
 			l.late()
 		}

@@ -12,10 +12,10 @@ type QueueConfig struct {
 	// Lease is how long an item stays reserved without a renewal, before another worker can
 	// get it. It is renewed while the handler runs. 0 means 30 s.
 	Lease time.Duration
-	// MaxTries is how many times an item is delivered before it moves to the dead-letter list.
-	// 0 means no limit.
+	// MaxTries is how many times an item can fail before it moves to the dead-letter list. 0 means 30,
+	// or no limit for a user who may not write to that list. A crash of its worker uses no try.
 	MaxTries int
-	// RetryDelay is how long an item waits after its handler fails. 0 means 1 s.
+	// RetryDelay is how long an item waits after its first failure. 0 means 1 s.
 	RetryDelay time.Duration
 	// Worker is this worker's name. Empty means the host, the process ID and a random part.
 	Worker string
@@ -23,7 +23,8 @@ type QueueConfig struct {
 	// server or a lost reservation (ErrLost). It must not block. nil means that they go to ErrorLog.
 	OnError func(error)
 
-	// MaxRetryDelay, if set, makes the delay double with each try, with jitter, up to this time.
+	// MaxRetryDelay is the time up to which the delay doubles with each try, with jitter. 0 means an hour, or
+	// RetryDelay if that is longer. Set it to RetryDelay for a fixed delay.
 	MaxRetryDelay time.Duration
 	// RetryFirst returns a failed item to the front of the queue instead of its back. A few items that
 	// keep failing can then hold up all others.
@@ -49,7 +50,7 @@ func (cfg QueueConfig) check() error {
 		return fmt.Errorf("client: the queue's Timeout is negative: %v", cfg.Timeout)
 	case cfg.StopTimeout < 0:
 		return fmt.Errorf("client: the queue's StopTimeout is negative: %v", cfg.StopTimeout)
-	case cfg.MaxRetryDelay != 0 && cfg.MaxRetryDelay < cfg.RetryDelay:
+	case cfg.MaxRetryDelay < cfg.RetryDelay:
 		return fmt.Errorf("client: the queue's MaxRetryDelay, %v, is below its RetryDelay, %v", cfg.MaxRetryDelay, cfg.RetryDelay)
 	}
 	return nil
@@ -70,7 +71,15 @@ type Queue struct {
 	db   Doer
 	list string
 	cfg  QueueConfig
+
+	hasDefaultTries bool
 }
+
+// By default a job is retried for about 17 hours, which outlasts a dependency that is down for a night.
+const (
+	defaultMaxTries      = 30
+	defaultMaxRetryDelay = time.Hour
+)
 
 // NewQueue returns a Queue. It does not contact the server.
 func NewQueue(db Doer, list string, cfg QueueConfig) *Queue {
@@ -79,6 +88,13 @@ func NewQueue(db Doer, list string, cfg QueueConfig) *Queue {
 	}
 	if cfg.RetryDelay == 0 {
 		cfg.RetryDelay = time.Second
+	}
+	if cfg.MaxRetryDelay == 0 {
+		cfg.MaxRetryDelay = max(defaultMaxRetryDelay, cfg.RetryDelay)
+	}
+	hasDefaultTries := cfg.MaxTries == 0
+	if hasDefaultTries {
+		cfg.MaxTries = defaultMaxTries
 	}
 	if cfg.Worker == "" {
 		cfg.Worker = processName()
@@ -89,14 +105,20 @@ func NewQueue(db Doer, list string, cfg QueueConfig) *Queue {
 	if cfg.OnError == nil {
 		cfg.OnError = func(err error) { cfg.ErrorLog.Printf("coordd: queue %q: %v", list, err) }
 	}
-	return &Queue{db, list, cfg}
+	return &Queue{db: db, list: list, cfg: cfg, hasDefaultTries: hasDefaultTries}
 }
 
 // Item is an item that is reserved for this worker.
 type Item struct {
 	Value  string
-	Tries  int64 // the number of deliveries, including this one
+	Tries  int64 // its failures so far, plus one
 	Ticket int64 // identifies this delivery in logs and in coordd queue
+
+	// ID is the same in every delivery of the job. It is empty, and Enqueued zero, below feature version 9.
+	ID string
+	// Enqueued is when the job was pushed, or when its schedule was due. For one that LPUSH has added, it is
+	// the time of the first delivery.
+	Enqueued time.Time
 }
 
 // Work calls handle for each item, up to concurrency at a time. It occupies one connection
@@ -105,8 +127,8 @@ type Item struct {
 // not end with ctx, but at the Timeout or StopTimeout, or when its reservation is lost (ErrLost) and
 // another worker may have the item.
 //
-// With MaxTries or a Timeout, an item that may have killed earlier workers runs alone: the other
-// handlers of db, in all its queues, finish first and start again afterwards.
+// An item whose worker dies returns after the Lease, and from the second time in a row after a further random
+// delay. At the twelfth it is dead-lettered, and OnFailure gets ErrCrashed.
 //
 // When ctx ends, Work stops reserving items, waits for the running handlers up to the StopTimeout,
 // and returns nil. It takes at most 7 s longer than that, also without a quorum.
@@ -117,12 +139,5 @@ func (q *Queue) Work(ctx context.Context, concurrency int, handle func(ctx conte
 	if err := q.cfg.check(); err != nil {
 		return err
 	}
-	concurrency = max(1, concurrency)
-	slots := concurrency
-	if q.cfg.Timeout > 0 {
-		slots++ // an overdue handler runs beside the next
-	}
-	gate, release := joinGate(q.db, slots)
-	defer release()
-	return newWorker(q, handle, gate, concurrency).run(ctx)
+	return newWorker(q, handle, max(1, concurrency)).run(ctx)
 }

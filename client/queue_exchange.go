@@ -88,7 +88,7 @@ func (x *exchange) send(working context.Context, batch []*settlement) {
 		commands = append(commands, ack)
 	}
 	var request reserveRequest
-	if len(free) > 0 && working.Err() == nil && x.gate.isOpen() {
+	if len(free) > 0 && working.Err() == nil {
 		request = x.newRequest(min(len(free), int(x.most.Load())), 0)
 		commands = append(commands, request.args)
 	}
@@ -102,6 +102,7 @@ func (x *exchange) send(working context.Context, batch []*settlement) {
 	}
 	if request.count > 0 {
 		items, err := x.read(request, results[len(results)-1])
+		x.options.adapt(request.options, err)
 		if errors.Is(err, ErrUnknownOutcome) { // the next wait meets any other error again
 			x.cfg.OnError(err)
 		}

@@ -12,8 +12,8 @@ import (
 // cause of that handler's context.
 var ErrTimeLimit = errors.New("the handler exceeded its time limit")
 
-// ErrCrashed is the failure of an item that was dead-lettered because its worker died. The next worker of the
-// queue reports it.
+// ErrCrashed is the failure of an item that was dead-lettered because its workers kept dying. The next
+// worker of the queue reports it.
 var ErrCrashed = errors.New("the job has crashed its worker")
 
 // Permanent wraps the error of a queue handler, so that its item is dead-lettered at once. It needs
@@ -73,9 +73,6 @@ func (e panicError) Error() string { return fmt.Sprint("panic: ", e.value) }
 
 // retryDelay returns how long an item waits after the failure of its nth try.
 func (cfg QueueConfig) retryDelay(tries int64) time.Duration {
-	if cfg.MaxRetryDelay == 0 {
-		return cfg.RetryDelay
-	}
 	const jitter = 0.25 // the most that is added
 	grown := min(math.Ldexp(float64(cfg.RetryDelay), int(min(tries-1, 64))), float64(cfg.MaxRetryDelay)/(1+jitter))
 	return max(cfg.RetryDelay, time.Duration(grown*(1+jitter*rand.Float64())))

@@ -62,7 +62,6 @@ func (j *job) runHandler(c *handlerCall) {
 		if value := recover(); value != nil {
 			c.err = panicError{value, debug.Stack()}
 		}
-		j.gate.leave(j)
 		close(c.returned)
 	}()
 	c.err = j.handle(&c.ctx, j.Item)

@@ -17,8 +17,9 @@ const maxErrorBytes = 600
 type job struct {
 	*worker
 	reservation
-	lease  lease
-	shared *settlement // its part in a request that may bring the next item; may be nil
+	lease      lease
+	stopAsking context.CancelFunc // ends lease.outlast
+	shared     *settlement        // its part in a request that may bring the next item; may be nil
 }
 
 func (w *worker) start(r reservation) *job {
@@ -26,6 +27,7 @@ func (w *worker) start(r reservation) *job {
 	j.lease.renew = func(ctx context.Context) (bool, error) {
 		return wasHeld(doEarly(ctx, w.db, "EXTEND", w.list, r.Ticket, "PX", millis(w.cfg.Lease)))
 	}
+	j.lease.outlast, j.stopAsking = context.WithCancel(context.Background())
 	j.lease.keep(r.sent)
 	return j
 }
@@ -51,23 +53,9 @@ func (j *job) run(working context.Context) (next *reservation) {
 }
 
 func (j *job) execute(working context.Context) {
-	wasOpen := j.gate.enter(j)
-	exposed := j.sole && j.gate.isShared() // another queue has started meanwhile
-	admitted := wasOpen && !exposed
-	if j.suspect {
-		defer j.gate.open(j) // not before the server knows the outcome, or another job's crash could count against this one
-	}
-	if j.suspect && admitted {
-		admitted = j.isolate(working)
-	}
-	if !admitted || working.Err() != nil || j.lease.err() != nil {
+	if working.Err() != nil || j.lease.err() != nil {
 		j.handBack(working)
-		j.gate.leave(j)
 		return
-	}
-	if j.suspect && j.cfg.Timeout == 0 {
-		timer := time.AfterFunc(unlimitedWait, j.endIsolation)
-		defer timer.Stop()
 	}
 	switch call, end := j.call(working); end {
 	case handlerReturned:
@@ -75,7 +63,7 @@ func (j *job) execute(working context.Context) {
 	case timeLimitReached:
 		j.failOverdue(working, call)
 	case stopDeadlineReached:
-		j.abandon(working, call)
+		j.abandon(working)
 	}
 }
 
@@ -130,20 +118,9 @@ func (j *job) handBack(working context.Context) {
 }
 
 // abandon hands back a job whose handler still runs at the deadline of a stop.
-func (j *job) abandon(working context.Context, call *handlerCall) {
+func (j *job) abandon(working context.Context) {
 	j.stopLogged.Do(func() {
 		j.logf("the StopTimeout of %v has passed, so the running jobs are handed back", j.cfg.StopTimeout)
 	})
-	j.afterReturn(call, func() {})
 	j.handBack(working)
-}
-
-// afterReturn calls then when a handler that has outlasted its job returns. Until then, later calls of Work find it in the gate.
-func (j *job) afterReturn(call *handlerCall, then func()) {
-	_, release := joinGate(j.db, 1)
-	go func() { // ends soon after the handler
-		<-call.returned
-		release()
-		then()
-	}()
 }

@@ -13,7 +13,8 @@ func (j *job) failOverdue(working context.Context, call *handlerCall) {
 	overdue := j.overdue.Add(1)
 	j.logFailure(j.Item, j.timeLimitError, fmt.Sprintf("; overdue handlers: %d", overdue))
 	j.fail(working, j.timeLimitError, verdict{delay: max(delay, j.cfg.Lease)})
-	j.afterReturn(call, func() {
+	go func() { // ends soon after the handler
+		<-call.returned
 		j.overdue.Add(-1)
 		switch {
 		case call.hasSucceeded():
@@ -21,7 +22,7 @@ func (j *job) failOverdue(working context.Context, call *handlerCall) {
 		case delay < j.cfg.Lease && !j.isLastTry(j.Item):
 			time.AfterFunc(time.Until(due), func() { j.sendIfAllowed("QUEUERETRY", "DELAYED", j.Ticket) })
 		}
-	})
+	}()
 	j.callHook(j.Item, j.timeLimitError)
 }
 
@@ -29,7 +30,11 @@ func (j *job) failOverdue(working context.Context, call *handlerCall) {
 func (j *job) succeedLate() {
 	done := j.sendIfAllowed("ACK", j.Ticket, "FORCE")
 	if !done && j.isLastTry(j.Item) {
-		done = j.sendIfAllowed("QUEUEDISCARD", "DEAD", "TICKET", j.Ticket)
+		selection := []any{"DEAD", "TICKET", j.Ticket}
+		if j.ID != "" { // the server has feature version 9
+			selection = append(selection, "FINISHED")
+		}
+		done = j.sendIfAllowed("QUEUEDISCARD", selection...)
 	}
 	if done {
 		j.logf("ticket %d, try %d succeeded late, so its job is done", j.Ticket, j.Tries)

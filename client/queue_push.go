@@ -2,7 +2,9 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"strings"
+	"time"
 )
 
 // maxRoutedPush is in bytes. A larger push may outlast its attempt at a healthy leader, and be written twice.
@@ -27,17 +29,35 @@ func (q *Queue) Push(ctx context.Context, items ...string) error {
 	return q.push(ctx, "LPUSH", items)
 }
 
+// PushUnique adds an item whose ID the caller chooses, and reports true. For the time of window, or a day if
+// that is 0, further calls with this ID add nothing and report false, even if the job has finished. So it is safe
+// to call it again after ErrUnknownOutcome. It needs feature version 9.
+func (q *Queue) PushUnique(ctx context.Context, item, id string, window time.Duration) (added bool, err error) {
+	args := []any{"QUEUEPUSHNX", q.list, id, item}
+	switch {
+	case window < 0:
+		return false, fmt.Errorf("client: the window of PushUnique is negative: %v", window)
+	case window > 0:
+		args = append(args, "PX", millis(window))
+	}
+	return q.pushSender(len(item))(ctx, q.db, args...).Bool()
+}
+
 func (q *Queue) push(ctx context.Context, command string, items []string) error {
 	args, size := []any{command, q.list}, 0
 	for _, item := range items {
 		args = append(args, item)
 		size += len(item)
 	}
-	send := sender(doOnce)
-	if size <= maxRoutedPush {
-		send = send.routed(routeTo(q.list))
+	return q.pushSender(size)(ctx, q.db, args...).Err()
+}
+
+// pushSender returns how to send a push of so many bytes.
+func (q *Queue) pushSender(size int) sender {
+	if size > maxRoutedPush {
+		return doOnce
 	}
-	return send(ctx, q.db, args...).Err()
+	return sender(doOnce).routed(routeTo(q.list))
 }
 
 // deniesQueuePush reports whether the user may not run the command, whatever its key is.

@@ -21,10 +21,10 @@ func (q *Queue) logFailure(item Item, err error, detail string) {
 	if panicked, ok := err.(panicError); ok {
 		detail += "\n" + string(panicked.stack)
 	}
-	q.logf("ticket %d, try %d failed: %.4000q%s", item.Ticket, item.Tries, textOf(err), detail)
+	q.logf("job %q, ticket %d, try %d failed: %.4000q%s", item.ID, item.Ticket, item.Tries, textOf(err), detail)
 }
 
-// reportCrash tells of a job that the server has dead-lettered after a crash.
+// reportCrash tells of a job that the server has dead-lettered after many crashes.
 func (q *Queue) reportCrash(item Item) {
 	q.logFailure(item, ErrCrashed, "; it is given up")
 	q.callHook(item, ErrCrashed)

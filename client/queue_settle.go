@@ -45,6 +45,7 @@ func (j *job) finish(err error) {
 		j.cfg.OnError(err)
 	}
 	j.lease.stop(ErrReleased) // a late renewal finds no ticket, so it need not be awaited
+	j.stopAsking()
 }
 
 // settleWithin is settle, but gives up a grace period after the work has stopped.
@@ -52,7 +53,7 @@ func (j *job) settleWithin(working context.Context, grace time.Duration, command
 	ctx, cancel := withGrace(working, grace)
 	defer cancel()
 	result := make(chan error, 1)
-	go func() { result <- j.settle(context.WithoutCancel(working), command, first) }() // ends soon after the lease
+	go func() { result <- j.settle(context.WithoutCancel(working), command, first) }() // ends soon after finish
 	select {
 	case err := <-result:
 		return err
@@ -61,8 +62,8 @@ func (j *job) settleWithin(working context.Context, grace time.Duration, command
 	}
 }
 
-// settle sends a command that ends the reservation. Its lease may be lost by this clock and yet not be
-// over, so one attempt is made in any case. first, unless nil, is an attempt that is under way.
+// settle sends a command that ends the reservation, until a server answers. Its lease may be lost by this
+// clock and yet not be over. first, unless nil, is an attempt that is under way.
 func (j *job) settle(ctx context.Context, command []any, first *settlement) error {
 	cmd := releaseCmd{db: j.db, args: command, route: routeTo(j.list)}
 	if first != nil {
@@ -73,15 +74,18 @@ func (j *job) settle(ctx context.Context, command []any, first *settlement) erro
 		}
 		cmd.mayHaveRun = errors.Is(err, ErrUnknownOutcome)
 	}
-	for {
+	for reported := false; ; {
 		released, err := cmd.send(ctx)
 		switch {
 		case err == nil:
 			return j.lostUnless(released)
-		case isFinal(err) || j.lease.err() != nil:
+		case isFinal(err) || j.lease.outlast.Err() != nil:
 			return err
+		case !reported && j.lease.err() != nil:
+			reported = true
+			j.cfg.OnError(fmt.Errorf("the %s of ticket %d is sent until a node answers: %w", command[0], j.Ticket, err))
 		}
-		wait.Sleep(j.lease.ctx, j.cfg.Lease/20)
+		wait.Sleep(j.lease.outlast, j.cfg.Lease/20)
 	}
 }
 

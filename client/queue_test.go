@@ -112,7 +112,7 @@ func TestItemOfAKilledWorkerComesBack(t *testing.T) {
 		got <- item
 		return nil
 	})
-	if item := ends(t, "the item", got); item.Value != "precious" || item.Tries != 2 {
+	if item := ends(t, "the item", got); item.Value != "precious" || item.Tries != 1 {
 		t.Errorf("%+v", item)
 	}
 	cluster.Poll(t, within, "it to be done", queue(ctx, db, "0 0 0 0"))

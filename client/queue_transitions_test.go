@@ -34,7 +34,7 @@ func playJobs(jobs ...[]any) *script {
 	})
 }
 
-func delivery(ticket, mark int64) []any { return []any{ticket, "job", int64(1), mark} }
+func delivery(ticket, mark int64) []any { return []any{ticket, "job", int64(1), mark, "id", int64(1)} }
 
 // workFor runs a worker for some simulated time, and returns its requests other than RESERVE and renewals.
 func workFor(t *testing.T, length time.Duration, db *script, cfg QueueConfig, handle func(context.Context, Item) error) []string {
@@ -81,7 +81,7 @@ func TestAnErrorCountsAsWhatItContains(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				got := workFor(t, time.Second, playJobs(delivery(1, 0)), QueueConfig{}, func(context.Context, Item) error {
+				got := workFor(t, time.Second, playJobs(delivery(1, 0)), QueueConfig{MaxRetryDelay: time.Second}, func(context.Context, Item) error {
 					time.Sleep(2 * time.Second) // after a stop, the error is also compared with that of the context
 					return c.err
 				})
@@ -136,23 +136,6 @@ func TestAHandlerIsToldOfTheDeadlineOfAStop(t *testing.T) {
 		if err := <-cause; !errors.Is(err, ErrLost) || !strings.Contains(err.Error(), "StopTimeout") {
 			t.Errorf("the cause is %v", err)
 		}
-	})
-}
-
-func TestASuspectIsNotAloneBesideAHandlerOfAnEarlierWork(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		db, cfg := playJobs(delivery(1, 0), delivery(2, markSuspect)), QueueConfig{MaxTries: 9, StopTimeout: time.Second}
-		handle := func(_ context.Context, item Item) error {
-			if item.Ticket == 1 {
-				time.Sleep(time.Hour)
-			}
-			return nil
-		}
-		workFor(t, time.Second, db, cfg, handle)
-		if got := workFor(t, 2*time.Minute, db, cfg, handle); !slices.Equal(got, []string{"NACK q 1 UNTRIED", "ACK q 2"}) {
-			t.Errorf("sent %q", got)
-		}
-		time.Sleep(time.Hour) // for the first handler
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,18 +22,15 @@ const (
 	maxReserveCount = 10_000
 )
 
-// The fourth element of an item in the reply to RESERVE, unless it is 0.
-const (
-	markSuspect int64 = 1
-	markCrashed int64 = 2
-)
+// markCrashed is the fourth element of an item in the reply to RESERVE that only reports a crash.
+const markCrashed int64 = 2
 
 // worker is one call of Work. It waits for items while it has idle slots. A slot that has got one goes on
 // taking the next with each ACK, until there is none.
 type worker struct {
 	*Queue
 	handle   func(ctx context.Context, item Item) error
-	gate     *gate
+	options  reserveOptions
 	exchange exchange
 	idle     chan struct{} // has an element for each idle slot
 	most     atomic.Int64  // items in one RESERVE
@@ -46,16 +44,14 @@ type worker struct {
 // reservation is an item in the reply to RESERVE.
 type reservation struct {
 	Item
-	suspect bool // it may have killed earlier workers, and is to run alone
-	crashed bool // nothing is reserved: this reports a job that was dead-lettered after a crash
-	// sole is set if no other handler could run when it was reserved, and this is its last try. A crash would dead-letter it.
-	sole bool
-	sent time.Time // from which its lease is counted
+	crashed bool      // nothing is reserved: this reports a job that was dead-lettered after a crash
+	sent    time.Time // from which its lease is counted
 }
 
-func newWorker(q *Queue, handle func(context.Context, Item) error, g *gate, concurrency int) *worker {
-	w := &worker{Queue: q, handle: handle, gate: g, idle: make(chan struct{}, concurrency)}
+func newWorker(q *Queue, handle func(context.Context, Item) error, concurrency int) *worker {
+	w := &worker{Queue: q, handle: handle, idle: make(chan struct{}, concurrency)}
 	w.exchange.worker = w
+	w.options.queue = q
 	w.timeLimitError = fmt.Errorf("%w of %v", ErrTimeLimit, q.cfg.Timeout)
 	w.most.Store(1)
 	w.release(concurrency)
@@ -99,7 +95,7 @@ func (w *worker) serve(ctx context.Context, r *reservation) {
 	defer w.release(1)
 	for r != nil {
 		if r.crashed {
-			w.gate.shelter(func() { w.reportCrash(r.Item) })
+			w.reportCrash(r.Item)
 			return
 		}
 		held := w.confirmIfLate(ctx, r)
@@ -124,7 +120,6 @@ func (w *worker) awaitItems(ctx context.Context) (items []*reservation, err erro
 	case <-ctx.Done():
 		return nil, redis.Nil
 	}
-	w.gate.awaitOpen(ctx)
 	if ctx.Err() != nil {
 		return nil, redis.Nil
 	}
@@ -161,7 +156,10 @@ func (w *worker) reserve(ctx context.Context, count int, wait time.Duration) ([]
 	defer findLeader(w.db, wait)()
 	request := w.newRequest(count, wait)
 	items, err := w.read(request, doOnce(ctx, w.db, request.args...))
-	if count > 1 && isRefusal(err) {
+	switch {
+	case w.options.adapt(request.options, err):
+		return w.reserve(ctx, count, wait)
+	case count > 1 && isRefusal(err):
 		return w.reserve(ctx, 1, wait)
 	}
 	return items, err
@@ -169,10 +167,10 @@ func (w *worker) reserve(ctx context.Context, count int, wait time.Duration) ([]
 
 // reserveRequest is a RESERVE that is about to be sent.
 type reserveRequest struct {
-	args   []any
-	count  int
-	shared bool // other handlers can run beside its items
-	sent   time.Time
+	args    []any
+	count   int
+	options optionSet
+	sent    time.Time
 }
 
 func (w *worker) newRequest(count int, wait time.Duration) reserveRequest {
@@ -183,15 +181,9 @@ func (w *worker) newRequest(count int, wait time.Duration) reserveRequest {
 	if count > 1 {
 		args = append(args, "COUNT", count)
 	}
-	if w.cfg.MaxTries != 0 {
-		args = append(args, "MAXTRIES", w.cfg.MaxTries)
-	}
-	args = append(args, w.cfg.position()...)
-	shared := w.gate.isShared()
-	if shared {
-		args = append(args, "CONCURRENT")
-	}
-	return reserveRequest{args: append(args, "SUSPECTS"), count: count, shared: shared, sent: time.Now()}
+	options := w.options.choose()
+	args = slices.Concat(args, w.cfg.position(), w.options.args(options))
+	return reserveRequest{args: args, count: count, options: options, sent: time.Now()}
 }
 
 // read returns the items in a reply. Their size limits the next request.
@@ -206,20 +198,13 @@ func (w *worker) read(request reserveRequest, cmd *redis.Cmd) (items []*reservat
 	if request.count == 1 {
 		reply = []any{reply}
 	}
-	hasLimit := w.cfg.MaxTries != 0 || w.cfg.Timeout != 0 // without one, running alone would decide nothing
 	largest := 1
 	for _, element := range reply {
 		fields, _ := element.([]any)
 		r := &reservation{sent: request.sent}
-		if len(fields) == 4 {
-			r.suspect = fields[3] == markSuspect && hasLimit
-			r.crashed = fields[3] == markCrashed
-			fields = fields[:3]
-		}
-		if err := scan(fields, &r.Ticket, &r.Value, &r.Tries); err != nil {
+		if err := r.scan(fields, request.options.version9); err != nil {
 			return nil, err
 		}
-		r.sole = !request.shared && w.isLastTry(r.Item)
 		largest = max(largest, len(r.Value))
 		items = append(items, r)
 	}
@@ -227,9 +212,22 @@ func (w *worker) read(request reserveRequest, cmd *redis.Cmd) (items []*reservat
 	return items, nil
 }
 
-func (w *worker) isLastTry(item Item) bool {
-	return w.cfg.MaxTries != 0 && item.Tries >= int64(w.cfg.MaxTries)
+// scan reads one item of the reply to RESERVE.
+func (r *reservation) scan(fields []any, hasID bool) error {
+	var mark, enqueued int64
+	targets := []any{&r.Ticket, &r.Value, &r.Tries, &mark}
+	if hasID {
+		targets = append(targets, &r.ID, &enqueued)
+	}
+	err := scan(fields, targets...)
+	r.crashed = mark == markCrashed
+	if hasID {
+		r.Enqueued = time.UnixMilli(enqueued)
+	}
+	return err
 }
+
+func (w *worker) isLastTry(item Item) bool { return item.Tries >= int64(w.cfg.MaxTries) }
 
 // confirmIfLate extends a reservation whose reply took long, and reports whether it still holds.
 func (w *worker) confirmIfLate(working context.Context, r *reservation) bool {
@@ -238,7 +236,7 @@ func (w *worker) confirmIfLate(working context.Context, r *reservation) bool {
 	}
 	ctx, cancel := withGrace(working, stopGrace)
 	defer cancel()
-	sent, err := await(ctx, func() (time.Time, error) { return w.confirm(ctx, r.Ticket, "PX") }, nil)
+	sent, err := await(ctx, func() (time.Time, error) { return w.confirm(ctx, r.Ticket) }, nil)
 	if err != nil && !errors.Is(err, redis.Nil) && ctx.Err() == nil {
 		w.cfg.OnError(err)
 	}
@@ -247,13 +245,13 @@ func (w *worker) confirmIfLate(working context.Context, r *reservation) bool {
 }
 
 // confirm extends a reservation that may have expired, so COMMITTED would not do. It returns
-// redis.Nil if it has. option is PX, ALONE or CONCURRENT.
-func (w *worker) confirm(ctx context.Context, ticket int64, option string) (sent time.Time, err error) {
+// redis.Nil if it has.
+func (w *worker) confirm(ctx context.Context, ticket int64) (sent time.Time, err error) {
 	ctx, cancel := context.WithTimeout(ctx, max(w.cfg.Lease, confirmTimeout))
 	defer cancel()
 	return timelyGrant(w.cfg.Lease, func() error {
 		return repeat(ctx, func() error {
-			held, err := wasHeld(doRenewal(ctx, w.db, "EXTEND", w.list, ticket, option, millis(w.cfg.Lease)))
+			held, err := wasHeld(doRenewal(ctx, w.db, "EXTEND", w.list, ticket, "PX", millis(w.cfg.Lease)))
 			if err == nil && !held {
 				return redis.Nil
 			}

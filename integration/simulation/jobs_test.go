@@ -29,6 +29,10 @@ func TestFailingJobsOfTheGoClientWithASelector(t *testing.T) {
 	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.SelectorJobCases()) })
 }
 
+func TestFailingJobsOfTheGoClientAtFeatureVersion8(t *testing.T) {
+	simulate(t, 3, "--max-feature-version 8", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.Version8JobCases()) })
+}
+
 func TestLongJobsOfTheGoClient(t *testing.T) {
 	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.LongJobCases()) })
 }
@@ -55,6 +59,7 @@ type goWorker struct {
 	ended       chan struct{} // closed at the end of the case
 	names       []string
 	concurrency int
+	restart     time.Duration // after a crash
 	cfg         client.QueueConfig
 
 	mu       sync.Mutex // guards all below, and the counts of process
@@ -100,6 +105,7 @@ func (w *goWorker) configure(args []string) {
 			}
 		},
 	}
+	w.restart = milliseconds(options["restart"])
 	w.cfg.MaxTries, _ = strconv.Atoi(options["tries"])
 }
 
@@ -139,6 +145,10 @@ func (w *goWorker) handle(ctx context.Context, p *workerProcess, name string, it
 	p.db.RPush(context.Background(), name+":log", fmt.Sprint(item.Value, "/", item.Tries))
 	isUp := func() bool { return p.db.Exists(context.Background(), name+":up").Val() == 1 }
 	switch {
+	case word == "named":
+		p.db.SAdd(context.Background(), name+":names", fmt.Sprint(item.ID, "@", item.Enqueued.UnixMilli()))
+	case word == "locked":
+		return writeUnderLock(ctx, p.db, name)
 	case word == "after":
 		return client.RetryAfter(milliseconds(ms), nil)
 	case word == "later" && !isUp():
@@ -153,7 +163,7 @@ func (w *goWorker) handle(ctx context.Context, p *workerProcess, name string, it
 		}
 	}
 	switch {
-	case word == "good", word == "slow", word == "later", word == "needs" && isUp():
+	case word == "good", word == "slow", word == "later", (word == "needs" || word == "named") && isUp():
 		return nil
 	case word == "quit":
 		<-ctx.Done()
@@ -169,12 +179,22 @@ func (w *goWorker) handle(ctx context.Context, p *workerProcess, name string, it
 	case word == "crash":
 		p.db.Close()
 		p.stop()
-		w.start()
+		if w.pause(w.restart) {
+			w.start()
+		}
 		<-w.ended
 	case word == "hang":
 		<-w.ended
 	}
 	return errors.New("boom")
+}
+
+func writeUnderLock(ctx context.Context, db *client.Client, queue string) error {
+	lock, err := client.Acquire(ctx, db, queue+":lock", client.LockConfig{})
+	if err != nil {
+		return err
+	}
+	return errors.Join(db.Incr(context.Background(), queue+":writes").Err(), lock.Unlock())
 }
 
 // pause is a job's work, in simulated time. It returns false if the case has ended meanwhile.
@@ -202,10 +222,15 @@ func (w *goWorker) do(step string) string {
 		go w.work(p, args[1])
 		return "started"
 	case "enqueue":
-		if err := client.NewQueue(p.db, args[1], w.cfg).Push(p.ctx, args[2]); err != nil {
-			return err.Error()
-		}
-		return "pushed"
+		return answer(client.NewQueue(p.db, args[1], w.cfg).Push(p.ctx, args[2]), "pushed")
+	case "unique":
+		added, err := client.NewQueue(p.db, args[1], w.cfg).PushUnique(p.ctx, args[2], args[3], milliseconds(args[4]))
+		return answer(err, map[bool]string{true: "added", false: "duplicate"}[added])
+	case "limit":
+		rate, _ := strconv.Atoi(args[2])
+		concurrency, _ := strconv.Atoi(args[4])
+		limits := client.QueueLimits{Rate: rate, Per: milliseconds(args[3]), Concurrency: concurrency}
+		return answer(client.NewQueue(p.db, args[1], w.cfg).SetLimits(p.ctx, limits), "limited")
 	case "logs":
 		return yesIf(strings.Contains(strings.ToLower(text), strings.Join(args[1:], " ")))
 	case "stack":
@@ -215,7 +240,7 @@ func (w *goWorker) do(step string) string {
 	case "most":
 		return strconv.Itoa(most)
 	case "logged":
-		if regexp.MustCompile(w.names[0]+`.*ticket \d+, try 2`).MatchString(text) && !strings.Contains(text, "fail:0") {
+		if regexp.MustCompile(w.names[0]+`.*job "\w+", ticket \d+, try 2`).MatchString(text) && !strings.Contains(text, "fail:0") {
 			return "yes"
 		}
 		return text
@@ -227,6 +252,14 @@ func (w *goWorker) do(step string) string {
 		}
 	}
 	return "stopped"
+}
+
+// answer returns the text of an error, or else success.
+func answer(err error, success string) string {
+	if err != nil {
+		return err.Error()
+	}
+	return success
 }
 
 func yesIf(condition bool) string {

@@ -25,7 +25,7 @@ const repeatableCommands = `bitcount bitfield_ro bitpos changes command dbsize d
 	expiretime failedscan fcall_ro geodist geohash geopos georadius_ro georadiusbymember_ro geosearch get getbit getrange hexists
 	hexpiretime hget hgetall hkeys hlen hmget hpexpiretime hpttl hrandfield hscan hstrlen httl hvals info keys lastsave lcs
 	lindex llen lockinfo lockscan lolwut lpos lrange memory mget object pexpiretime pfcount pickinfo ping poolscan pttl pubsub
-	queueinfo queuescan randomkey reservedscan role scan scard schedulescan script sdiff sinter sintercard sismember smembers smismember
+	queuefind queueinfo queuescan randomkey reservedscan role scan scard schedulescan script sdiff sinter sintercard sismember smembers smismember
 	sort_ro srandmember sscan strlen substr sunion time touch ttl type wait waitaof xinfo xlen xpending xrange xread xrevrange
 	zcard zcount zdiff zinter zintercard zlexcount zmscore zrandmember zrange zrangebylex zrangebyscore zrank zrevrange
 	zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion`

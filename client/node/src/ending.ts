@@ -1,6 +1,6 @@
 // The requests that end a reservation.
 
-import { LostError } from "./errors";
+import { LostError, UnavailableError } from "./errors";
 import { type Arg, codeOf } from "./failover/protocol";
 import { after, onAbort } from "./time";
 import type { Reservation, Workplace } from "./workplace";
@@ -15,7 +15,7 @@ function reportUnended({ sender }: Workplace, { renewal }: Reservation, error: u
 
 /**
  * Sends one command, and returns the error reply if the server refuses it. Any other failure is reported.
- * It gives up a grace period after the work has stopped.
+ * It outlasts an outage, as the reservation does, but gives up a grace period after the work has stopped.
  */
 function tryEnd(place: Workplace, reservation: Reservation, grace: number, command: Arg[]): Promise<unknown> {
   return new Promise((resolve) => {
@@ -31,7 +31,13 @@ function tryEnd(place: Workplace, reservation: Reservation, grace: number, comma
       timer = after(grace, () => finish(new Error("the worker has stopped")));
     });
     const answered = (valid: boolean) => finish(valid ? undefined : new LostError("it was lost"));
-    place.settle(reservation.ticket, command).then(answered, finish);
+    const failed = (error: unknown) => {
+      if (!(error instanceof UnavailableError) || place.stopping.aborted) return finish(error);
+      place.sender.report(`ending ${reservation.renewal.grant.what} is waiting for the cluster`, error);
+      send();
+    };
+    const send = () => void place.settle(reservation.delivery.ticket, command).then(answered, failed);
+    send();
   });
 }
 

@@ -95,7 +95,7 @@ export class PostponeError extends Error {
   }
 }
 
-/** An item was dead-lettered because its worker died. The queue's next worker reports it. */
+/** An item was dead-lettered because its workers kept dying. The queue's next worker reports it. */
 export class CrashError extends Error {
   override name = "CrashError";
 }

@@ -64,7 +64,6 @@ export class Exchange {
     const acks = settlements.filter(isAck);
     const commands = acks.length > 0 ? [this.release(acks)] : [];
     for (const other of settlements) if (!isAck(other)) commands.push(this.release([other]));
-    if (!this.sender.gate.isOpen) this.dismissTakers();
     while (this.takers.length > 0) commands.push(this.reserve(this.takers.splice(0, this.reserver.limit)));
     await Promise.all(commands);
     this.inFlight--;

@@ -26,9 +26,8 @@ export class IdleLoops {
 
   private async serve(): Promise<void> {
     this.serving = true;
-    while (this.takers.length > 0) {
-      await this.sender.gate.awaitOpen(this.stopping);
-      if (this.stopping.aborted) break;
+    await Promise.resolve(); // the loops that have become idle together share the first request
+    while (this.takers.length > 0 && !this.stopping.aborted) {
       const idle = this.takers.length;
       const deliveries = await this.reserver.wait(Math.min(idle, this.concurrency - idle || 1, this.reserver.limit));
       if (deliveries.length > 0) this.sender.calls.prepare(); // the node may have no connection left for the ACK later

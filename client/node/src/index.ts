@@ -24,7 +24,7 @@ export type { Lock, LockOptions } from "./lock";
 export type { Member, MemberOptions } from "./member";
 export type { Addresses, ClientOptions } from "./options";
 export type { PickLeastOptions, PickOptions, Pool } from "./pool";
-export type { Queue, QueueOptions, ScheduleOptions, WorkOptions } from "./queue";
+export type { Queue, QueueLimits, QueueOptions, ScheduleOptions, UniqueOptions, WorkOptions } from "./queue";
 export type { MemberHealth, Members, MemberState, PoolView } from "./view";
 export type { Update, WatchEvent, WatchOptions } from "./watch";
 export type { Item } from "./item";

@@ -1,8 +1,14 @@
+import type { Delivery } from "./reserver";
+
 /** An item that stays reserved while its handler runs. */
 export interface Item {
   readonly value: string;
   readonly valueBuffer: Buffer;
-  /** The number of deliveries, including this one. */
+  /** The same in every delivery of the job. It is empty below feature version 9. */
+  readonly id: string;
+  /** When the job was pushed or its schedule was due, or after LPUSH, first delivered. Absent if it has no ID. */
+  readonly enqueued?: Date;
+  /** Its failures so far, plus one. */
   readonly tries: number;
   /** Identifies this delivery in logs and in coordd queue. */
   readonly ticket: number;
@@ -33,17 +39,22 @@ export class JobItem implements Item {
   };
 
   readonly value: string;
+  readonly valueBuffer: Buffer;
+  readonly id: string;
+  readonly enqueued?: Date;
+  readonly tries: number;
+  readonly ticket: number;
   declare readonly lost: boolean;
   declare readonly signal: AbortSignal;
   readonly #state: ItemState;
 
-  constructor(
-    readonly valueBuffer: Buffer,
-    readonly tries: number,
-    readonly ticket: number,
-    state: ItemState,
-  ) {
-    this.value = valueBuffer.toString();
+  constructor({ value, id, enqueued, tries, ticket }: Delivery, state: ItemState) {
+    this.value = value.toString();
+    this.valueBuffer = value;
+    this.id = id;
+    this.enqueued = enqueued === undefined ? undefined : new Date(enqueued);
+    this.tries = tries;
+    this.ticket = ticket;
     this.#state = state;
     Object.defineProperty(this, "signal", JobItem.#signal);
     Object.defineProperty(this, "lost", JobItem.#lost);

@@ -5,13 +5,10 @@ import { optional } from "./failover/protocol";
 import { type Item, JobItem } from "./item";
 import { retryAt, succeedLate } from "./overdue";
 import { reportFailure } from "./reports";
-import { endIsolation, isolate } from "./suspect";
 import { after, controller, now, onAbort } from "./time";
 import { verdictOf } from "./verdict";
 import type { JobConfig, Reservation, Workplace } from "./workplace";
 
-/** How long a handler without a time limit can hold up a suspect, or as a suspect all others. It may hang. */
-const UNLIMITED_WAIT = 60_000;
 const JITTER = 0.25; // the most that is added to a growing delay
 
 /** What a handler has thrown, or undefined if it has returned. */
@@ -19,8 +16,8 @@ type Thrown = { error: unknown } | undefined;
 
 /** Returns how long an item waits after the failure of its nth try. */
 function retryDelayOf({ retryDelay, maxRetryDelay }: JobConfig, tries: number): number {
-  if (maxRetryDelay === undefined) return retryDelay;
-  const grown = Math.min(Math.max(retryDelay, 1) * 2 ** (tries - 1), maxRetryDelay / (1 + JITTER));
+  const first = retryDelay || 0.5; // no delay is followed by 1, 2, 4 ms
+  const grown = Math.min(first * 2 ** (tries - 1), maxRetryDelay / (1 + JITTER));
   return Math.max(retryDelay, Math.floor(grown * (1 + JITTER * Math.random())));
 }
 
@@ -42,7 +39,7 @@ export class Job {
     private readonly place: Workplace,
     private readonly reservation: Reservation,
   ) {
-    this.item = new JobItem(reservation.value, reservation.tries, reservation.ticket, this);
+    this.item = new JobItem(reservation.delivery, this);
   }
 
   get lost(): boolean {
@@ -58,35 +55,22 @@ export class Job {
 
   /** Runs the handler, and starts to end the reservation. Returns when its loop is free for another job. */
   async run(): Promise<void> {
-    const { place } = this;
-    const { sender, config, slices, stopping } = place;
-    const { ticket, suspect, sole, renewal } = this.reservation;
-    const wasOpen = sender.gate.enter(this, suspect, config.timeout ?? UNLIMITED_WAIT);
-    const exposed = sole && sender.gate.slots > 1; // another queue has started meanwhile
-    let admitted = wasOpen && !exposed;
-    if (suspect && admitted) admitted = await isolate(place, this, ticket);
+    const { config, slices, stopping } = this.place;
+    const { renewal } = this.reservation;
     while (slices.isOver) await slices.next();
 
     let transition: Promise<void>;
-    let free = !suspect;
-    if (!admitted || stopping.aborted || renewal.lost) {
-      transition = this.handBack().then(() => sender.gate.leave(this));
+    let awaitsHook = false;
+    if (stopping.aborted || renewal.lost) {
+      transition = this.handBack();
     } else {
-      const isUnlimitedSuspect = suspect && config.timeout === undefined;
-      const timer = isUnlimitedSuspect
-        ? after(UNLIMITED_WAIT, () => void endIsolation(place, this, ticket))
-        : undefined;
-      timer?.unref();
       const { returned, awaited } = this.call();
       const thrown = await awaited;
-      clearTimeout(timer);
       transition = this.conclude(thrown, returned);
-      if ((thrown || this.interruption) && config.onFailure) free = false;
+      awaitsHook = (thrown ?? this.interruption) !== undefined && config.onFailure !== undefined;
     }
     this.ended = transition.then(() => renewal.end(false));
-    if (!free) await this.ended;
-    // Not before the server knows the outcome, or another job's crash could count against this one.
-    if (suspect) sender.gate.open(this);
+    if (awaitsHook) await this.ended;
   }
 
   private scope(): AbortController {
@@ -121,21 +105,19 @@ export class Job {
   }
 
   private async runHandler(): Promise<Thrown> {
-    const { sender, handle } = this.place;
+    const { handle } = this.place;
     try {
       await handle(this.item);
       return undefined;
     } catch (error) {
       return { error };
-    } finally {
-      sender.gate.leave(this);
     }
   }
 
   /** Makes the transition that the end of the wait for the handler asks for. */
   private conclude(thrown: Thrown, returned: Promise<Thrown>): Promise<void> {
     if (this.interruption instanceof TimeLimitError) return this.failOverdue(this.interruption, returned);
-    if (this.interruption) return this.abandon(returned);
+    if (this.interruption) return this.abandon();
     if (!thrown) return this.succeed();
     if (this.place.cancelled.aborted) return this.handBack();
     return this.postponeOrFail(thrown.error);
@@ -172,39 +154,30 @@ export class Job {
 
   /** Fails a try at its time limit. The handler may still be running, so the job waits for at least the ttl. */
   private async failOverdue(error: TimeLimitError, returned: Promise<Thrown>): Promise<void> {
-    const { place, reservation } = this;
-    const delay = retryDelayOf(place.config, reservation.tries);
+    const { place } = this;
+    const { delivery } = this.reservation;
+    const delay = retryDelayOf(place.config, delivery.tries);
     const due = now() + delay;
     place.overdue++;
     const reported = reportFailure(place, this.item, error, `overdue handlers: ${String(place.overdue)}`);
     const failed = this.fail(error, Math.max(delay, place.config.ttl));
-    void this.afterReturn(returned).then(async (thrown) => {
+    void returned.then(async (thrown) => {
       const succeeded = !thrown && !this.watched;
       place.overdue--;
       await failed;
-      if (succeeded) await succeedLate(place, reservation);
-      else if (delay < place.config.ttl && !reservation.isLastTry) retryAt(place, reservation, due);
+      if (succeeded) await succeedLate(place, delivery);
+      else if (delay < place.config.ttl && !delivery.isLastTry) retryAt(place, delivery, due);
     });
     await Promise.all([reported, failed]);
   }
 
   /** Hands back a job whose handler still runs at the deadline of a stop. */
-  private abandon(returned: Promise<Thrown>): Promise<void> {
+  private abandon(): Promise<void> {
     const { place } = this;
     if (!place.stopReported) {
       place.sender.report(`the running jobs of "${place.config.key}" are handed back`, this.interruption);
       place.stopReported = true;
     }
-    void this.afterReturn(returned);
     return this.handBack();
-  }
-
-  /** Waits for a handler that has outlasted its job. Until then, later calls of work know that it runs beside theirs. */
-  private async afterReturn(returned: Promise<Thrown>): Promise<Thrown> {
-    const { gate } = this.place.sender;
-    gate.slots++;
-    const thrown = await returned;
-    gate.slots--;
-    return thrown;
   }
 }

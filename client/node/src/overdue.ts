@@ -2,8 +2,9 @@
 
 import { type Arg, codeOf } from "./failover/protocol";
 import { reportEvent } from "./reports";
+import type { Delivery } from "./reserver";
 import { after, now } from "./time";
-import type { Reservation, Workplace } from "./workplace";
+import type { Workplace } from "./workplace";
 
 /** Runs a command on the queue that a job can do without. Returns whether that found the job. */
 async function sendIfAllowed({ sender, config, refusals }: Workplace, name: string, ...args: Arg[]): Promise<boolean> {
@@ -17,13 +18,14 @@ async function sendIfAllowed({ sender, config, refusals }: Workplace, name: stri
 }
 
 /** Removes a job that its time limit has delayed or dead-lettered. */
-export async function succeedLate(place: Workplace, { ticket, isLastTry }: Reservation): Promise<void> {
+export async function succeedLate(place: Workplace, { ticket, isLastTry, id }: Delivery): Promise<void> {
+  const finished = id ? ["FINISHED"] : []; // the server has feature version 9
   let done = await sendIfAllowed(place, "ACK", ticket, "FORCE");
-  if (!done && isLastTry) done = await sendIfAllowed(place, "QUEUEDISCARD", "DEAD", "TICKET", ticket);
+  if (!done && isLastTry) done = await sendIfAllowed(place, "QUEUEDISCARD", "DEAD", "TICKET", ticket, ...finished);
   reportEvent(place, ticket, "succeeded late", done ? "its job is done" : "its job could not be removed");
 }
 
 /** Ends the delay of a job at an earlier time. */
-export function retryAt(place: Workplace, { ticket }: Reservation, due: number): void {
+export function retryAt(place: Workplace, { ticket }: Delivery, due: number): void {
   after(due - now(), () => void sendIfAllowed(place, "QUEUERETRY", "DELAYED", ticket)).unref();
 }

@@ -11,6 +11,11 @@ interface PushSender {
   call(args: Arg[], options: { routeBy?: string }): Promise<unknown>;
 }
 
+function routeOf(key: string, items: (string | Buffer)[]): { routeBy?: string } {
+  const size = items.reduce((sum, item) => sum + Buffer.byteLength(item), 0);
+  return { routeBy: size <= MAX_ROUTED_PUSH ? key : undefined };
+}
+
 /** Sends the pushes of a client's queues: QUEUEPUSH, which also lists the queue, or LPUSH where that is refused. */
 export class Pusher {
   private readonly refusals = new Refusals();
@@ -19,9 +24,13 @@ export class Pusher {
 
   constructor(private readonly sender: PushSender) {}
 
+  /** Returns whether the item was added. */
+  async pushUnique(key: string, id: string, item: string | Buffer, options: Arg[]): Promise<boolean> {
+    return Boolean(await this.sender.call(["QUEUEPUSHNX", key, id, item, ...options], routeOf(key, [item])));
+  }
+
   async push(key: string, items: (string | Buffer)[]): Promise<void> {
-    const size = items.reduce((sum, item) => sum + Buffer.byteLength(item), 0);
-    const options = { routeBy: size <= MAX_ROUTED_PUSH ? key : undefined };
+    const options = routeOf(key, items);
     const args = snapshot([key, ...items]);
     if (!this.refusals.has("QUEUEPUSH")) {
       const reply = this.sender.call(["QUEUEPUSH", ...args], options);

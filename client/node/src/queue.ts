@@ -6,14 +6,18 @@ import type { Item } from "./item";
 import { millis } from "./time";
 import { Worker, type WorkerConfig } from "./worker";
 
+// By default a job is retried for about 17 hours, which outlasts a dependency that is down for a night.
+const DEFAULT_MAX_TRIES = 30;
+const DEFAULT_MAX_RETRY_DELAY = 3_600_000;
+
 export interface QueueOptions {
   /** How long a reservation outlives this process: 30,000 ms by default. */
   ttl?: number;
-  /** After so many failed deliveries an item moves to the dead-letter list. */
+  /** After so many failures an item moves to the dead-letter list: 30 by default. Infinity means no limit. */
   maxTries?: number;
-  /** When an item returns after its handler has thrown: 1,000 ms by default. */
+  /** When an item returns after its first failure: 1,000 ms by default. */
   retryDelay?: number;
-  /** Makes that delay double with each try, with jitter, up to so many milliseconds. */
+  /** That delay doubles with each try, with jitter, up to so many milliseconds: an hour by default. */
   maxRetryDelay?: number;
   /** Returns a failed item to the front, not the back. A few that keep failing can then hold up all others. */
   retryFirst?: boolean;
@@ -33,6 +37,23 @@ export interface QueueOptions {
   worker?: string;
   /** Called when a handler has thrown or timed out, and with a CrashError. The client's onError gets the failure too. */
   onFailure?: (item: Item, error: unknown) => unknown;
+}
+
+export interface UniqueOptions {
+  /** The job's ID, of up to 256 bytes. */
+  id: string;
+  /** For how many milliseconds the ID is taken: a day by default. */
+  window?: number;
+}
+
+/** The servers enforce these for all workers together. One that is absent means no limit. */
+export interface QueueLimits {
+  /** The most items that are delivered in any period of per, retries included. */
+  rate?: number;
+  /** That period: 1,000 ms by default. */
+  per?: number;
+  /** The most items that are reserved at a time. */
+  concurrency?: number;
 }
 
 export interface ScheduleOptions {
@@ -86,7 +107,8 @@ export class Queue {
     readonly name: string,
     options: QueueOptions,
   ) {
-    const { ttl = 30_000, maxTries, retryDelay = 1000, maxRetryDelay, retryFirst = false, timeout } = options;
+    const { ttl = 30_000, maxTries = DEFAULT_MAX_TRIES, retryDelay = 1000, retryFirst = false, timeout } = options;
+    const { maxRetryDelay = Math.max(DEFAULT_MAX_RETRY_DELAY, retryDelay) } = options;
     const { stopTimeout, worker, onFailure } = options;
     if (worker !== undefined && (typeof worker !== "string" || worker === "")) {
       throw new TypeError(`worker must be a string that is not empty, not ${inspect(worker)}`);
@@ -96,9 +118,11 @@ export class Queue {
     this.#config = {
       key: sender.key(name),
       ttl: millis("ttl", ttl),
-      maxTries,
+      // Without MAXTRIES, the server would not give up a job that keeps crashing.
+      maxTries: maxTries === Infinity ? Number.MAX_SAFE_INTEGER : maxTries,
+      requiresDeadLetters: options.maxTries !== undefined && maxTries !== Infinity,
       retryDelay: millis("retryDelay", retryDelay, 0),
-      maxRetryDelay: maxRetryDelay === undefined ? undefined : millis("maxRetryDelay", maxRetryDelay, retryDelay),
+      maxRetryDelay: millis("maxRetryDelay", maxRetryDelay, retryDelay),
       retryFirst,
       timeout: timeout === undefined ? undefined : millis("timeout", timeout),
       stopTimeout: stopTimeout === undefined ? undefined : millis("stopTimeout", stopTimeout, 0),
@@ -112,6 +136,24 @@ export class Queue {
   async push(...items: (string | Buffer)[]): Promise<void> {
     items.forEach(checkItem);
     if (items.length > 0) await this.#sender.pusher.push(this.#config.key, items);
+  }
+
+  /**
+   * Adds an item whose ID the caller chooses, and returns true. For the window, further calls with this ID add nothing
+   * and return false, even if the job has finished. So it is safe to call it again after an UnknownOutcomeError.
+   */
+  async pushUnique(item: string | Buffer, options: UniqueOptions): Promise<boolean> {
+    checkItem(item);
+    const { id, window } = { ...options };
+    if (typeof id !== "string") throw new TypeError(`id must be a string, not ${inspect(id)}`);
+    const px = window === undefined ? [] : ["PX", millis("window", window)];
+    return this.#sender.pusher.pushUnique(this.#config.key, id, item, px);
+  }
+
+  /** Replaces the queue's limits, which the servers keep. */
+  async setLimits({ rate = 0, per = 1000, concurrency = 0 }: QueueLimits): Promise<void> {
+    const limits = ["RATE", rate, millis("per", per), "CONCURRENCY", concurrency];
+    await this.#sender.call(["QUEUELIMIT", this.#config.key, ...limits]);
   }
 
   /** Has the servers push an item later, and returns the ID for unschedule. */
@@ -130,9 +172,9 @@ export class Queue {
 
   /**
    * Calls handle for each item until stop. If it throws, the error is reported and the item returns later; see also
-   * PermanentError, RetryAfterError and PostponeError, which also count as a cause or in an AggregateError. With
-   * maxTries or a timeout, an item that may have killed earlier workers runs alone: the client's other handlers, in
-   * all its queues, finish first and start again afterwards.
+   * PermanentError, RetryAfterError and PostponeError, which also count as a cause or in an AggregateError. An item
+   * whose worker dies returns after the ttl, and from the second time in a row after a further random delay. At the
+   * twelfth it is dead-lettered, and onFailure gets a CrashError.
    */
   async work(handle: Work<Item, unknown>, options: WorkOptions = {}): Promise<void> {
     checkCallback(handle);

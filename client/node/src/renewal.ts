@@ -20,6 +20,8 @@ export interface Grant {
   readonly ttl: number;
   /** The grant is lost when this ends. */
   readonly lease?: { readonly signal: AbortSignal };
+  /** Renewals go on after the TTL has passed unanswered, until end. The server keeps it through an outage. */
+  readonly asksAfterLoss?: boolean;
   /** The result is falsy if it is lost. */
   renew(options: RenewOptions): Promise<unknown>;
 }
@@ -33,6 +35,8 @@ export class Renewal {
   private deadline = 0;
   /** For the first renewal, and from then on for the deadline. */
   private timer?: NodeJS.Timeout;
+  /** Ends the renewals after a loss. */
+  private asking?: AbortController;
   /** Of the last renewal. */
   private failure?: unknown;
   /** Whether the server has answered a renewal with its loss. */
@@ -67,6 +71,7 @@ export class Renewal {
 
   /** Stops renewing. The first call counts. */
   end(lost: boolean): void {
+    this.asking?.abort();
     if (this.outcome) return;
     this.outcome = lost ? "lost" : "released";
     clearTimeout(this.timer);
@@ -111,6 +116,19 @@ export class Renewal {
     const failure = this.failure ?? this.grant.sender.nodes.outage;
     const why = failure ? messageOf(failure) : "no node answered, or this process was paused or busy";
     this.lose(`no renewal was confirmed within its TTL of ${String(this.grant.ttl)} ms: ${why}`);
+    if (this.grant.asksAfterLoss) this.keepAsking();
+  }
+
+  private keepAsking(): void {
+    const { sender, ttl } = this.grant;
+    const asking = controller(sender.nodes.closed);
+    this.asking = asking;
+    const answered = (held: unknown) => {
+      if (!held) asking.abort();
+      return true;
+    };
+    const ask = () => this.grant.renew({ ttl, signal: asking.signal }).then(answered, () => false);
+    void repeat(now() - ttl / 3, ttl / 3, asking.signal, ask);
   }
 
   private confirm(sent: number): void {

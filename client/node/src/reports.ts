@@ -11,7 +11,8 @@ const HOOK_WAIT = 1000; // for onFailure, which may depend on what has just fail
 /** Reports a failed try, and waits a moment for onFailure. remark is given with the errors of this package. */
 export async function reportFailure(place: Workplace, item: Item, error: unknown, remark?: string): Promise<void> {
   const { sender, config } = place;
-  const details = [`ticket ${String(item.ticket)}`, `try ${String(item.tries)}`, ...(remark ? [remark] : [])];
+  const details = [`job ${JSON.stringify(item.id)}`, `ticket ${String(item.ticket)}`, `try ${String(item.tries)}`];
+  if (remark) details.push(remark);
   const what = `an item in "${config.key}" failed (${details.join(", ")})`;
   sender.report(`the handler of ${what}`, error, { stack: !remark });
   if (!config.onFailure) return;
@@ -21,16 +22,11 @@ export async function reportFailure(place: Workplace, item: Item, error: unknown
   await settlesWithin(HOOK_WAIT, hook);
 }
 
-/** Tells of a job that the server has dead-lettered after a crash. The next suspect waits for the hook. */
-export async function reportCrash(place: Workplace, { value, tries, ticket }: Delivery): Promise<void> {
+/** Tells of a job that the server has dead-lettered after many crashes. */
+export function reportCrash(place: Workplace, delivery: Delivery): Promise<void> {
   const error = new CrashError("the job has crashed its worker");
-  const item = new JobItem(value, tries, ticket, { lost: true, signal: AbortSignal.abort(error) });
-  place.sender.gate.enter(item, false, 2 * HOOK_WAIT);
-  try {
-    await reportFailure(place, item, error, "given up");
-  } finally {
-    place.sender.gate.leave(item);
-  }
+  const item = new JobItem(delivery, { lost: true, signal: AbortSignal.abort(error) });
+  return reportFailure(place, item, error, "given up");
 }
 
 /** Reports a transition of a job that is no failure. */

@@ -1,22 +1,18 @@
-import { type Arg, codeOf, optional } from "./failover/protocol";
+import { type Arg, codeOf } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import { processName } from "./names";
+import { RefusableOptions, type TriesConfig } from "./refusable";
 import { now } from "./time";
 
 const BLOCK = 1000; // also how long an idle worker takes to stop
 const REPLY_BYTES = 2 ** 20; // the server keeps each reply for ONCE
 const MAX_COUNT = 10_000; // the server's limit
 
-// The fourth element of an item in the reply, unless it is 0.
-const SUSPECT = 1;
-const CRASHED = 2;
+const CRASHED = 2; // the fourth element of an item in the reply
 
-export interface ReserverConfig {
-  key: string;
+export interface ReserverConfig extends TriesConfig {
   ttl: number;
   retryFirst: boolean;
-  maxTries?: number;
-  timeout?: number;
   worker?: string;
 }
 
@@ -25,13 +21,13 @@ export interface Delivery {
   ticket: number;
   value: Buffer;
   tries: number;
-  /** It may have killed earlier workers, and is to run alone. */
-  suspect: boolean;
+  /** Empty below feature version 9. */
+  id: string;
+  /** In Unix ms. */
+  enqueued?: number;
   /** Nothing is reserved: this reports a job that was dead-lettered after a crash. */
   crashed: boolean;
   isLastTry: boolean;
-  /** No other handler could run when it was reserved, and this is its last try. A crash would dead-letter it. */
-  sole: boolean;
   /** When its RESERVE was sent. */
   sent: number;
 }
@@ -39,13 +35,14 @@ export interface Delivery {
 /** A free loop. It is called once, with an item or without. */
 export type Taker = (delivery?: Delivery) => void;
 
-type Reserved = [ticket: number, value: Buffer, tries: number, mark?: number];
+type Reserved = [ticket: number, value: Buffer, tries: number, mark: number, id?: Buffer, enqueued?: number];
 
 /** Sends the RESERVE commands of one worker. */
 export class Reserver {
   /** The most items that one command should ask for, by the size of the last ones. */
   limit = 1;
   private readonly command: Arg[];
+  private readonly options: RefusableOptions;
 
   /** signal ends the wait for replies. recover is awaited after a failure. */
   constructor(
@@ -54,8 +51,9 @@ export class Reserver {
     private readonly signal: AbortSignal,
     private readonly recover: (error: unknown) => Promise<void>,
   ) {
-    const { key, worker = processName(), ttl, maxTries, retryFirst } = config;
-    this.command = ["RESERVE", key, worker, "PX", ttl, ...optional("MAXTRIES", maxTries)];
+    const { key, worker = processName(), ttl, retryFirst } = config;
+    this.options = new RefusableOptions(sender, config);
+    this.command = ["RESERVE", key, worker, "PX", ttl];
     if (!retryFirst) this.command.push("BACK");
   }
 
@@ -71,12 +69,13 @@ export class Reserver {
 
   private async reserve(command: Arg[], count: number, routeBy?: string): Promise<Delivery[]> {
     const sent = now();
-    const shared = this.sender.gate.slots > 1;
-    const args = [...command, ...(count > 1 ? ["COUNT", count] : []), ...(shared ? ["CONCURRENT"] : []), "SUSPECTS"];
+    const options = this.options.choose();
+    const args = [...command, ...(count > 1 ? ["COUNT", count] : []), ...options];
     let reply: unknown;
     try {
       reply = await this.sender.call(args, { routeBy, unordered: true, signal: this.signal });
     } catch (error) {
+      if (this.options.adapt(options, error)) return this.reserve(command, count, routeBy);
       if (count > 1 && codeOf(error)) {
         this.limit = 1;
         return this.reserve(command, 1, routeBy);
@@ -87,12 +86,9 @@ export class Reserver {
     const items = (count > 1 ? reply : [reply]) as Reserved[];
     const largest = items.reduce((most, [, value]) => Math.max(most, value.length), 1);
     this.limit = Math.min(Math.floor(REPLY_BYTES / largest) || 1, MAX_COUNT);
-    const { maxTries, timeout } = this.config;
-    const hasLimit = (maxTries ?? timeout) !== undefined; // without one, running alone would decide nothing
-    return items.map(([ticket, value, tries, mark]) => {
-      const suspect = mark === SUSPECT && hasLimit;
-      const isLastTry = tries >= (maxTries ?? Infinity);
-      return { ticket, value, tries, suspect, crashed: mark === CRASHED, isLastTry, sole: !shared && isLastTry, sent };
+    return items.map(([ticket, value, tries, mark, id = "", enqueued]) => {
+      const isLastTry = tries >= this.config.maxTries;
+      return { ticket, value, tries, id: id.toString(), enqueued, crashed: mark === CRASHED, isLastTry, sent };
     });
   }
 }

@@ -68,14 +68,10 @@ export class Worker {
 
   async run(): Promise<void> {
     const { concurrency } = this;
-    // An overdue handler runs beside the next.
-    const slots = this.config.timeout === undefined ? concurrency : concurrency + 1;
-    this.sender.gate.slots += slots;
     let timer: NodeJS.Timeout | undefined;
     onAbort(this.stopping.signal, () => (timer = this.startStopTimer()));
     await Promise.all(Array.from({ length: concurrency }, () => this.loop()));
     clearTimeout(timer);
-    this.sender.gate.slots -= slots;
     this.cancelled.abort();
     if (this.failure) throw this.failure;
   }
@@ -106,17 +102,16 @@ export class Worker {
       await reportCrash(this.place, delivery);
       return undefined;
     }
-    const { ticket, value, tries, suspect, isLastTry, sole, sent } = delivery;
+    const { ticket, sent } = delivery;
     const { sender } = this;
     const { key, ttl } = this.config;
     const what = `the reservation of an item in "${key}"`;
     const extend = ["EXTEND", key, ticket, "PX", ttl];
     const renew = (options: RenewOptions) => sendRenewal(sender, extend, options);
     const confirm = () => renew({ ttl, early: false, signal: this.reserveDeadline.signal });
-    const renewal = await startRenewal({ sender, what, ttl, renew }, sent, confirm).catch((error) =>
-      this.recover(error),
-    );
-    return renewal ? { ticket, value, tries, suspect, isLastTry, sole, renewal } : undefined;
+    const grant = { sender, what, ttl, renew, asksAfterLoss: true };
+    const renewal = await startRenewal(grant, sent, confirm).catch((error) => this.recover(error));
+    return renewal ? { delivery, renewal } : undefined;
   }
 
   /** Waits out an error of reserving, or stops the worker if it would recur. */

@@ -11,7 +11,7 @@ export interface JobConfig {
   key: string;
   ttl: number;
   retryDelay: number;
-  maxRetryDelay?: number;
+  maxRetryDelay: number;
   retryFirst: boolean;
   timeout?: number;
   onFailure?: (item: Item, error: unknown) => unknown;
@@ -38,6 +38,7 @@ export interface Workplace {
   stopReported: boolean;
 }
 
-export interface Reservation extends Omit<Delivery, "sent" | "crashed"> {
+export interface Reservation {
+  delivery: Delivery;
   renewal: Renewal;
 }

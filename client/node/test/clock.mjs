@@ -32,40 +32,4 @@ for (const kind of Object.keys(acquire)) {
   });
 }
 
-/** Pushes an item, and lets three workers die with it. */
-async function pushSuspect(db, key) {
-  await db.lpush(key, "suspect");
-  for (let crashes = 0; crashes < 3; crashes++) {
-    await eventually(() => db.call("RESERVE", key, "gone", "PX", 1, "CONCURRENT"));
-  }
-}
-
-test("a handler without a time limit holds up others for a minute", async ({ key, proxied }) => {
-  const [db, proxy] = await proxied();
-  const queue = db.queue(key, { maxTries: 9, ttl: 3_600_000 });
-  const { setTimeout } = globalThis;
-  const minutes = [];
-  globalThis.setTimeout = (callback, ms, ...args) => {
-    if (ms === 60_000) minutes.push(callback);
-    return setTimeout(callback, ms, ...args);
-  };
-  const finishers = [];
-  await pushSuspect(db, key);
-  const handle = () => new Promise((finish) => finishers.push(finish));
-  const working = queue.work(handle, { concurrency: 2 });
-  await eventually(() => finishers.length === 1);
-  globalThis.setTimeout = setTimeout;
-
-  await pushSuspect(db, `${key}2`);
-  time += 60_000;
-  minutes.at(-1)();
-  const other = db.queue(`${key}2`, { maxTries: 9 });
-  await other.work(() => other.stop());
-  assert.match(proxy.seen, /EXTEND(\r\n.*){5}\r\nCONCURRENT/);
-  assert.equal(count(proxy, "ALONE"), 1, "the second suspect was not alone");
-  queue.stop();
-  finishers[0]();
-  await working;
-});
-
 for (const [name, run] of tests) it(name, run);

@@ -35,7 +35,7 @@ const verdicts = {
 for (const [name, [error, command]] of Object.entries(verdicts)) {
   test(`an error counts as what it contains: ${name}`, async ({ key, proxied }) => {
     const [db, proxy] = await proxied();
-    const queue = db.queue(key);
+    const queue = db.queue(key, { maxRetryDelay: 1000 });
     await queue.push("a");
     await queue.work(() => {
       queue.stop();
@@ -137,4 +137,16 @@ test("pushes keep their order and their bytes when QUEUEPUSH is refused", async 
   pushes.push(queue.push("third"));
   await Promise.all(pushes);
   assert.deepEqual(await db.lrange(key, 0, -1), ["third", "second", "first"]);
+});
+
+test("a result outlasts an outage", async ({ db: admin, key, proxied, reported }) => {
+  const [db, proxy] = await proxied({ timeout: 1000 });
+  const queue = db.queue(key, { ttl: 600_000 });
+  await admin.lpush(key, "a");
+  const working = queue.work(() => proxy.cut({ down: true }));
+  await eventually(() => reported.some(({ message }) => message.includes("ending the reservation")));
+  proxy.down = false;
+  await eventually(async () => (await admin.call("QUEUEINFO", key))[3] === 0);
+  queue.stop();
+  await working;
 });

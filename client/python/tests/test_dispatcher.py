@@ -141,18 +141,6 @@ async def test_a_loop_is_not_free_before_its_failure_hook_returns(working, proxy
 
 
 @in_asyncio
-async def test_nothing_is_reserved_while_a_job_waits_to_run_alone(working, proxy, db, key):
-    async with working(1, "ab") as jobs:
-        gate = jobs.queue._sender.gate
-        closed = gate.close()
-        jobs.end(1)
-        await until(lambda: counts(db, key)[1] == 0)
-        assert not proxy.count("RESERVE")
-        gate.open(closed)
-        await jobs.wait_for(1)
-
-
-@in_asyncio
 async def test_each_lost_item_of_an_ack_is_reported(working, db, key, caplog):
     async with working(3, "abcdef") as jobs:
         db.execute_command("ACK", key, *list(jobs.running)[:2])

@@ -8,10 +8,10 @@ import threading
 
 import pytest
 import redis
-from support import WITHIN, bulk, eventually, in_asyncio, info, until
+from support import WITHIN, eventually, in_asyncio, info
 
 import coordd
-from coordd import PermanentError, PostponeError, RetryAfterError, _gate
+from coordd import PermanentError, PostponeError, RetryAfterError
 from coordd.asyncio._verdict import Verdict
 
 
@@ -148,56 +148,6 @@ def test_the_process_exits_after_the_stop_timeout(nodes, db, key, form):
     assert db.execute_command("RESERVE", key, "w", "PX", 1000)[1:] == ["a", 1]
 
 
-def make_suspect(db, key):
-    db.lpush(key, "suspect")
-    for _ in range(3):
-        db.execute_command("RESERVE", key, "gone", "PX", 1, "CONCURRENT")
-        eventually(lambda: db.llen(key))
-
-
-@pytest.mark.parametrize("is_refused", [False, True])
-@in_asyncio
-async def test_a_suspect_without_a_time_limit_admits_others(proxy, db, key, monkeypatch, is_refused):
-    def withdrawals():
-        return sum(bulk("EXTEND") in data and bulk("CONCURRENT") in data for data in proxy.requests)
-
-    async def handle(item):
-        seen.append((item.value, withdrawals()))
-        if item.value == b"suspect":
-            if is_refused:
-                proxy.answer("EXTEND", "-NOPERM denied")
-            db.lpush(key, "other")
-            await until(lambda: len(seen) == 2)
-        queue.stop()
-
-    monkeypatch.setattr(_gate, "MAX_WAIT", 0.3)
-    make_suspect(db, key)
-    seen = []
-    async with coordd.asyncio.connect(proxy.address) as client:
-        queue = client.queue(key, max_tries=9, ttl=600)
-        await queue.work(handle, 2)
-    assert [value for value, _ in seen] == [b"suspect", b"other"]
-    assert (proxy.count("ALONE"), seen[1][1]) == (1, 1)
-
-
-@in_asyncio
-async def test_a_suspect_is_not_blamed_beside_a_handler_that_hangs(proxy, db, key, monkeypatch, caplog):
-    monkeypatch.setattr(_gate, "MAX_WAIT", 0.3)
-    make_suspect(db, key)
-    db.lpush(key + "other", "hangs")
-    hanging = asyncio.Event()
-    async with coordd.asyncio.connect(proxy.address) as client:
-        other = asyncio.create_task(client.queue(key + "other").work(lambda _: hanging.set() or asyncio.Future()))
-        await hanging.wait()
-        queue = client.queue(key, max_tries=9)
-        await queue.work(lambda _: queue.stop())
-        other.cancel()
-        await asyncio.wait([other])
-    assert counts(db, key) == (0, 0, 0, 0)
-    assert not proxy.count("ALONE")
-    assert "is not blamed" in caplog.text
-
-
 def test_a_crash_reaches_the_hook(db, key):
     db.lpush(key, "a")
     db.execute_command("RESERVE", key, "gone", "PX", 1, "MAXTRIES", 1, "SUSPECTS")
@@ -221,3 +171,50 @@ def test_a_push_that_is_wrong_does_not_fall_back(proxy, proxied, key):
         proxied.queue(key + "new").push()
     proxied.queue(key + "new").push("a")
     assert not proxy.count("LPUSH")
+
+
+WAITS = {
+    "lock": lambda db, key: db.fenced_lock(key + "held"),
+    "campaign": lambda db, key: db.election(key + "held").campaign(),
+    "election": lambda db, key: db.election(key + "held").run(lambda term: None),
+    "watch": lambda db, key: list(db.watch_key(key + "held")),
+    "view": lambda db, key: db.pool(key + "pool").view().wait_for(lambda members: False),
+}
+
+
+@pytest.mark.parametrize("wait", WAITS)
+@pytest.mark.parametrize("client", ["own", "other"])
+def test_the_waits_of_a_handler_end_with_its_try(db, proxied, key, wait, client):
+    errors = []
+
+    def handle(item):
+        queue.stop()
+        for _ in "during the try", "after it":
+            with pytest.raises(coordd.LostError, match="try of this job has ended") as raised:
+                WAITS[wait](db if client == "own" else proxied, key)
+            errors.append(raised)
+
+    db.execute_command("LOCK", key + "held", "other", 600_000)
+    queue = db.queue(key, timeout=0.2, retry_delay=600)
+    queue.push("a")
+    queue.work(handle)
+    eventually(lambda: len(errors) == 2)
+    assert counts(db, key) == (0, 0, 1, 0)  # that was no late success
+
+
+def test_a_result_outlasts_an_outage(proxy, db, key, caplog):
+    def handle(item):
+        proxy.silent = True
+
+    with coordd.connect(proxy.address, timeout=1) as client:
+        queue = client.queue(key, ttl=600)
+        db.lpush(key, "a")
+        worker = threading.Thread(target=queue.work, args=[handle])
+        worker.start()
+        try:
+            eventually(lambda: "ending the reservation" in caplog.text)
+            proxy.recover()
+            eventually(lambda: counts(db, key) == (0, 0, 0, 0))
+        finally:
+            queue.stop()
+            worker.join()

@@ -121,7 +121,7 @@ async function queueing () {
   const sendMail = async (mail) => mail === 'welcome:ann' && process.kill(process.pid)
   await db.lpush('mail', 'welcome:ann')
   // doc: queue-js
-  const queue = db.queue('mail', { maxTries: 30, maxRetryDelay: 3_600_000, timeout: 20_000, stopTimeout: 25_000 })
+  const queue = db.queue('mail', { timeout: 20_000, stopTimeout: 25_000 })
   for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => queue.stop())
   await queue.work(async (item) => {
     try {

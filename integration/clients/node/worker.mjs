@@ -45,14 +45,16 @@ class Worker {
   async handle(db, name, item) {
     const [word, ms] = item.value.split(':')
     await db.rpush(`${name}:log`, `${item.value}/${item.tries}`)
+    if (word === 'named') await db.sadd(`${name}:names`, `${item.id}@${item.enqueued.getTime()}`)
+    if (word === 'locked') return db.withLock(`${name}:lock`, { signal: item.signal }, () => db.incr(`${name}:writes`))
     if (word === 'after') throw new RetryAfterError(Number(ms))
     if (word === 'later') {
       if (await db.exists(`${name}:up`)) return
       throw new PostponeError(Number(ms))
     }
     await sleep(Number(ms))
-    while (word === 'slow' && !await db.exists(`${name}:up`)) await sleep(100)
-    if (word === 'good' || word === 'slow' || (word === 'needs' && await db.exists(`${name}:up`))) return
+    while (word === 'slow' && !await db.exists(`${name}:up`).catch(forever)) await sleep(100)
+    if (word === 'good' || word === 'slow' || (['needs', 'named'].includes(word) && await db.exists(`${name}:up`))) return
     if (word === 'quit') return sleep(600_000, null, { signal: item.signal }).catch(() => {})
     if (word === 'final') throw new PermanentError('boom')
     if (word === 'wrapped') throw new Error('outer', { cause: new PermanentError('boom') })
@@ -74,6 +76,14 @@ class Worker {
   async take(step, ...args) {
     const [name, item] = args
     if (step === 'enqueue') return this.db.queue(name).push(item).then(() => 'pushed', String)
+    if (step === 'unique') {
+      const options = { id: args[2], window: Number(args[3]) }
+      return this.db.queue(name).pushUnique(item, options).then((added) => (added ? 'added' : 'duplicate'), String)
+    }
+    if (step === 'limit') {
+      const [rate, per, concurrency] = args.slice(1).map((text) => Number(text) || undefined)
+      return this.db.queue(name).setLimits({ rate, per, concurrency }).then(() => 'limited', String)
+    }
     if (step === 'logs') return yesIf(this.log.toLowerCase().includes(args.join(' ')))
     if (step === 'stack') return yesIf(this.log.includes('at Worker.handle '))
     if (step === 'also') {
@@ -84,7 +94,7 @@ class Worker {
     if (step === 'most') return this.load.most
     if (step === 'logged') {
       const text = this.log
-      return yesIf(/ticket \d+, try 2\): failed: boom/.test(text) && !text.includes('fail:0'))
+      return yesIf(/job "\w+", ticket \d+, try 2\): failed: boom/.test(text) && !text.includes('fail:0'))
     }
     for (const queue of this.queues) queue.stop()
     return (await this.working).every(({ status }) => status === 'fulfilled') ? 'stopped' : 'failed'

@@ -199,7 +199,7 @@ def working():
         except BadAddressError as error:
             raise coordd.PermanentError(error) from error
 
-    queue = db.queue("mail", max_tries=30, max_retry_delay=3600, timeout=20, stop_timeout=25)
+    queue = db.queue("mail", timeout=20, stop_timeout=25)
     signal.signal(signal.SIGTERM, lambda *_: queue.stop())
     queue.work(handle, concurrency=4)  # until SIGTERM or Ctrl-C
     # end
@@ -212,6 +212,19 @@ def working():
     # end
     require(db.execute_command("QUEUEINFO", "mail")[-2:] == ["scheduled", 1], "the digest is scheduled")
 
+    queue = db.queue("orders")
+    # doc: unique-py
+    if not queue.push_unique("charge:1234", id="order-1234", window=7 * 86400):
+        print("this order was already queued")
+    # end
+    require(not queue.push_unique("charge:1234", id="order-1234"), "the ID is taken")
+
+    # doc: limits-py
+    queue.set_limits(rate=100, per=60, concurrency=5)  # at the start of every host
+    # end
+    queue.push(*"abcdef")
+    require(len(db.execute_command("RESERVE", "orders", "w", "PX", 1000, "COUNT", 9)) == 5, "five run at once")
+
 
 def working_on_several_queues():
     def run(stop_signal):
@@ -223,9 +236,8 @@ def working_on_several_queues():
         build_report = send_receipt
 
         # doc: queues-py
-        options = {"max_tries": 30, "max_retry_delay": 3600, "stop_timeout": 25}
-        receipts = db.queue("receipts", timeout=20, **options)
-        reports = db.queue("reports", timeout=600, **options)
+        receipts = db.queue("receipts", timeout=20, stop_timeout=25)
+        reports = db.queue("reports", timeout=600, stop_timeout=25)
 
         def stop(*_):
             receipts.stop()

@@ -29,11 +29,12 @@ class Worker:
         self.address, self.names, self.concurrency = address, names, concurrency
         self.failures = []
         self.options = {
-            "max_tries": options.get("tries"),  # as text, like a setting from the environment
             "retry_first": "first" in options,
             "worker": options.get("worker"),
             "on_failure": self.hang if "hook" in options else lambda item, error: self.failures.append(item.ticket),
         }
+        if "tries" in options:
+            self.options["max_tries"] = options["tries"]  # as text, like a setting from the environment
         durations = {"delay": "retry_delay", "max-delay": "max_retry_delay", "timeout": "timeout", "ttl": "ttl"}
         durations["stop-timeout"] = "stop_timeout"
         self.options |= {name: int(options[word]) / 1000 for word, name in durations.items() if word in options}
@@ -67,8 +68,17 @@ class Worker:
             in_background(self.work(self.db, args[0], self.db.queue(args[0], **self.options)))
             return "started"
         if step == "enqueue":
-            await self.push(*args)
+            await self.call(args[0], lambda queue: queue.push(args[1]))
             return "pushed"
+        if step == "unique":
+            name, item, id, window = args
+            added = await self.call(name, lambda queue: queue.push_unique(item, id=id, window=int(window) / 1000))
+            return "added" if added else "duplicate"
+        if step == "limit":
+            rate, per, concurrency = map(int, args[1:])
+            limits = {"rate": rate, "per": per / 1000} if rate else {}
+            await self.call(args[0], lambda queue: queue.set_limits(**limits, concurrency=concurrency or None))
+            return "limited"
         if step == "logs":
             return "yes" if " ".join(args).lower() in self.own_log().lower() else "no"
         if step == "stack":
@@ -79,10 +89,14 @@ class Worker:
             return self.most
         if step == "logged":
             text = self.own_log()
-            return "yes" if re.search(r"ticket \d+, try 2", text) and "fail:0" not in text else "no"
+            return "yes" if re.search(r"job '\w+', ticket \d+, try 2", text) and "fail:0" not in text else "no"
         for queue in self.queues:
             queue.stop()
         return "failed" if any(await self.working) else "stopped"
+
+
+def name_of(item):
+    return f"{item.id}@{round(item.enqueued.timestamp() * 1000)}"
 
 
 def conclude(word, seconds, is_up):
@@ -94,7 +108,7 @@ def conclude(word, seconds, is_up):
         raise ExceptionGroup("outer", [ValueError("other"), coordd.PermanentError("boom")])
     if word == "later" and not is_up:
         raise coordd.PostponeError(seconds)
-    if word not in ("good", "slow", "quit") and not is_up:
+    if word not in ("good", "slow", "quit", "locked") and not is_up:
         raise (AssertionError if word == "panic" else ValueError)("boom")
 
 
@@ -107,8 +121,8 @@ async def ignoring_cancellation(work):
 
 
 class AsyncWorker(Worker):
-    async def push(self, name, item):
-        await self.db.queue(name).push(item)
+    async def call(self, name, method):
+        return await method(self.db.queue(name))
 
     async def hang(self, item, error):
         await asyncio.sleep(600)
@@ -119,6 +133,11 @@ class AsyncWorker(Worker):
     async def work(self, db, name, queue):
         async def run(item, word, seconds):
             await db.rpush(name + ":log", f"{item.value}/{item.tries}")
+            if word == "named":
+                await db.sadd(name + ":names", name_of(item))
+            if word == "locked":
+                async with db.fenced_lock(name + ":lock"):
+                    await db.incr(name + ":writes")
             if word == "after":
                 raise coordd.RetryAfterError(seconds)
             if word != "later":
@@ -132,12 +151,15 @@ class AsyncWorker(Worker):
                 in_background(self.restart(db))
             if word in ("crash", "hang"):
                 await ignoring_cancellation(asyncio.Event().wait())
-            conclude(word, seconds, word in ("needs", "later") and await db.exists(name + ":up"))
+            conclude(word, seconds, word in ("needs", "named", "later") and await db.exists(name + ":up"))
 
         async def handle(item):
             with self.handling(item) as (word, seconds):
                 running = run(item, word, seconds)
-                await (ignoring_cancellation(running) if word in ("slow", "hang") else running)
+                try:
+                    await (ignoring_cancellation(running) if word in ("slow", "hang") else running)
+                except coordd.ClosedError:  # its process has crashed
+                    await ignoring_cancellation(asyncio.Event().wait())
 
         await queue.work(handle, self.concurrency)
 
@@ -147,8 +169,8 @@ class AsyncWorker(Worker):
 
 
 class SyncWorker(Worker):
-    async def push(self, name, item):
-        await on_thread(lambda: self.db.queue(name).push(item))
+    async def call(self, name, method):
+        return await on_thread(lambda: method(self.db.queue(name)))
 
     def hang(self, item, error):
         time.sleep(600)
@@ -159,14 +181,25 @@ class SyncWorker(Worker):
     async def work(self, db, name, queue):
         loop = asyncio.get_running_loop()
 
+        def is_up():
+            try:
+                return db.exists(name + ":up")
+            except coordd.ClosedError:  # its process has crashed
+                threading.Event().wait()
+
         def handle(item):
             with self.handling(item) as (word, seconds):
                 db.rpush(name + ":log", f"{item.value}/{item.tries}")
+                if word == "named":
+                    db.sadd(name + ":names", name_of(item))
+                if word == "locked":
+                    with db.fenced_lock(name + ":lock"):
+                        db.incr(name + ":writes")
                 if word == "after":
                     raise coordd.RetryAfterError(seconds)
                 if word != "later":
                     time.sleep(seconds)
-                while word == "slow" and not db.exists(name + ":up"):
+                while word == "slow" and not is_up():
                     time.sleep(POLL_INTERVAL)
                 if word == "quit":
                     item.wait_lost()
@@ -175,7 +208,7 @@ class SyncWorker(Worker):
                     asyncio.run_coroutine_threadsafe(self.start(), loop)
                 if word in ("crash", "hang"):
                     threading.Event().wait()
-                conclude(word, seconds, word in ("needs", "later") and db.exists(name + ":up"))
+                conclude(word, seconds, word in ("needs", "named", "later") and is_up())
 
         await on_thread(lambda: queue.work(handle, self.concurrency))
 

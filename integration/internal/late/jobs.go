@@ -1,24 +1,22 @@
 package late
 
-import (
-	"fmt"
-	"slices"
-	"strings"
-)
+import "slices"
 
 // The cases of this file are about workers whose jobs fail. Their Holder has these steps:
 //
 //	work NAME CONCURRENCY OPTION=VALUE...   "started"; it works on the queues that NAME lists, with "+" between them
 //	also NAME                               "started"; the same client then works on one more queue
 //	enqueue NAME ITEM                       "pushed"; the same client pushes an item, with a new queue object
+//	unique NAME ITEM ID WINDOW              "added" or "duplicate"; the same client pushes an item with that ID
+//	limit NAME RATE PER CONCURRENCY         "limited"; the same client sets the queue's limits
 //	stop                                    "stopped" when the work has returned
 //	failures                                how often the failure hook was called
-//	logged                                  "yes" if the log has a queue, a ticket and a try, but no item
+//	logged                                  "yes" if the log has a queue, a job, a ticket and a try, but no item
 //	logs TEXT                               "yes" if the log contains that text, ignoring case, or else "no"
 //	stack                                   "yes" if the log names the function in which a panic or throw happened
 //	most                                    the most handlers that have run at a time, since the last crash
 //
-// The options are tries, delay, max-delay, timeout, stop-timeout, ttl, first, worker and hook=hang. Durations are in milliseconds.
+// The options are tries, delay, max-delay, timeout, stop-timeout, ttl, first, worker and hook=hang, and in Go restart. Durations are in milliseconds.
 // An item is a word and a number, as in "good:200". Its handler first adds it with its try to the list QUEUE:log,
 // as in "good:200/1", and then does this:
 //
@@ -27,6 +25,8 @@ import (
 //	fail:MS     fails with the text "boom" after that time
 //	panic:0     panics or throws, with the same text
 //	needs:0     fails like that unless the key QUEUE:up exists
+//	named:0     adds its ID and its time in Unix ms to the set QUEUE:names, as in "id@1700000000000", and is like needs
+//	locked:0    waits for the lock QUEUE:lock with its job's context or signal, and increments QUEUE:writes
 //	final:0     fails for good
 //	wrapped:0   fails with an error that wraps such a failure
 //	grouped:0   fails with a group of an ordinary error and such a failure
@@ -41,7 +41,13 @@ import (
 // text, "count LIST ITEM -> N" counts an element, and "until-count" waits for at least N. "promptly STEP" must take less than the stated time to stop.
 // "listed LIST" tells whether QUEUESCAN has a queue. "sent WORD... -> N" counts the holder's requests that have all
 // those words, and "quiet WORD" requires that a sleep adds none. "wait MS" is a sleep of that length.
-var jobTable = slices.Concat(pushRows, failureRows, postponementRows, timeLimitRows, crashRows, suspectRows, stopRows)
+//
+// "field LIST NAME -> N" waits for a field of QUEUESCAN FULL, and "waiters LOCK -> N" for those of a lock. "hurry LIST" ends
+// all delays, and "crash LIST N" has so many workers in a row die with all items. "keep LIST" makes the reservations outlast
+// an outage, as a server that is down does. "renewed LIST" waits until their workers have renewed them since.
+// "tried LIST N" fails the next item so often, and "delayed-over LIST MS" requires that none is due sooner. "discard LIST"
+// deletes the reserved items.
+var jobTable = slices.Concat(pushRows, identityRows, limitRows, failureRows, postponementRows, timeLimitRows, crashRows, outageRows, stopRows)
 
 // Uncancelled is the Kind of the cases whose handlers run on unaware of their time limit. An asyncio handler cannot.
 const Uncancelled = "uncancelled"
@@ -49,6 +55,30 @@ const Uncancelled = "uncancelled"
 var pushRows = []row{
 	{"a push lists its queue", "jobs", pushes + "listed NAME -> yes; sent LPUSH -> 0; stop -> stopped"},
 	{"a plain list is no queue", "jobs", "push NAME good:0 1; listed NAME -> no"},
+}
+
+var identityRows = []row{
+	{"an ID lasts through retries and dead letters", "jobs", "QUEUEPUSH NAME named:0 -> 1; work NAME 1 tries=2 delay=1 -> started; " +
+		"settled NAME -> 0/0/0/1; INCR NAME:up -> 1; QUEUERETRY NAME DEAD COUNT 1 -> 1; field NAME finished -> 1; " +
+		"LLEN NAME:log -> 3; SCARD NAME:names -> 1; stop -> stopped"},
+	{"equal jobs have their own IDs", "jobs", "push NAME named:0 3; QUEUEPUSH NAME named:0 named:0 -> 5; work NAME 4 tries=2 delay=1 -> started; " +
+		"settled NAME -> 0/0/0/5; SCARD NAME:names -> 5; stop -> stopped"},
+	{"a run of a schedule has its due time", "jobs", "INCR NAME:up -> 1; mentions once SCHEDULE NAME named:0 AT 1000 ID once; " +
+		"work NAME 1 -> started; field NAME finished -> 1; mentions @1000\" SMEMBERS NAME:names; stop -> stopped"},
+	{"a chosen ID is taken once", "jobs", "INCR NAME:up -> 1; work NAME 1 -> started; unique NAME named:0 order-7 600000 -> added; " +
+		"field NAME finished -> 1; unique NAME named:0 order-7 600000 -> duplicate; mentions order-7@ SMEMBERS NAME:names; " +
+		"mentions finished QUEUEFIND NAME order-7; settled NAME -> 0/0/0/0; LLEN NAME:log -> 1; stop -> stopped"},
+	{"a chosen ID is free after its window", "jobs", "work NAME 1 -> started; unique NAME good:0 order-7 1 -> added; field NAME finished -> 1; " +
+		"wait 1; unique NAME good:0 order-7 1 -> added; field NAME finished -> 2; stop -> stopped"},
+}
+
+var limitRows = []row{
+	{"a rate holds for all workers", "jobs", "work NAME 4 -> started; also NAME -> started; limit NAME 3 600000 0 -> limited; " +
+		"push NAME good:0 10; field NAME finished -> 3; settled NAME -> 7/0/0/0; limit NAME 2 20 0 -> limited; field NAME finished -> 10; " +
+		"LLEN NAME:log -> 10; stop -> stopped"},
+	{"a limit on concurrency holds for all workers", "jobs", "work NAME 4 -> started; also NAME -> started; limit NAME 0 0 2 -> limited; " +
+		"push NAME slow:0 10; until-count NAME:log slow:0/1 -> 2; settled NAME -> 8/2/0/0; INCR NAME:up -> 1; field NAME finished -> 10; " +
+		"most -> 2; stop -> stopped"},
 }
 
 var failureRows = []row{
@@ -62,6 +92,11 @@ var failureRows = []row{
 		"stop -> stopped; EXISTS NAME -> 1"},
 	{"backoff outlasts an outage", "jobs", "push NAME needs:0 5; work NAME 4 tries=8 delay=100 max-delay=60000 -> started; sleep; " +
 		"INCR NAME:up -> 1; settled NAME -> 0/0/0/0; stop -> stopped"},
+	{"tries have a limit by default", "jobs", "push NAME fail:0 1; work NAME 1 delay=1 max-delay=1 -> started; settled NAME -> 0/0/0/1; " +
+		"LLEN NAME:log -> 30; stop -> stopped"},
+	{"the delay grows by default", "jobs", "push NAME fail:0 1; tried NAME 15; work NAME 1 -> started; field NAME failed -> 16; " +
+		"delayed-over NAME 2000000; stop -> stopped"},
+	{"a queue that cannot have dead letters", "jobs", "push NAME} good:0 1; work NAME} 1 -> started; field NAME} finished -> 1; stop -> stopped"},
 	{"backoff has a maximum", "jobs", "push NAME fail:0 1; work NAME 1 tries=25 delay=1 max-delay=20 -> started; settled NAME -> 0/0/0/1; stop -> stopped"},
 	{"errors are reported", "jobs", "push NAME fail:0 1; push NAME panic:0 1; work NAME 1 tries=2 delay=1 worker=me -> started; " +
 		"settled NAME -> 0/0/0/2; until failures -> 4; logged -> yes; mentions boom DEADSCAN NAME 0 MATCH fail*; " +
@@ -105,48 +140,37 @@ var timeLimitRows = []row{
 		"settled NAME -> 0/0/0/1; sleep; failures -> 2; settled NAME -> 0/0/0/1; stop -> stopped"},
 	lateSuccess,
 	{"a late success of the last try", Uncancelled, "push NAME slow:0 1; work NAME 1 tries=1 timeout=1000 -> started; " +
-		"settled NAME -> 0/0/0/1; until failures -> 1; INCR NAME:up -> 1; settled NAME -> 0/0/0/0; LLEN NAME:log -> 1; stop -> stopped"},
+		"settled NAME -> 0/0/0/1; until failures -> 1; INCR NAME:up -> 1; settled NAME -> 0/0/0/0; LLEN NAME:log -> 1; " +
+		"field NAME finished -> 1; stop -> stopped"},
+	{"a wait for a lock ends with its try", "jobs", "LOCK NAME:lock other 600000 -> ; push NAME locked:0 1; " +
+		"work NAME 1 tries=2 delay=1 timeout=1000 ttl=600000 -> started; settled NAME -> 0/0/0/1; waiters NAME:lock -> 0; " +
+		"UNLOCK NAME:lock other -> 1; EXISTS NAME:lock NAME:writes -> 0; stop -> stopped"},
+	{"a wait for a lock lasts as long as its try", "jobs", "LOCK NAME:lock other 600000 -> ; push NAME locked:0 1; " +
+		"work NAME 1 timeout=600000 -> started; waiters NAME:lock -> 1; UNLOCK NAME:lock other -> 1; field NAME finished -> 1; " +
+		"INCR NAME:writes -> 2; stop -> stopped"},
 	{"a success in time", "jobs", "push NAME good:0 1; work NAME 1 timeout=600000 -> started; settled NAME -> 0/0/0/0; stop -> stopped; " +
 		"failures -> 0; sent FORCE -> 0"},
 }
 
 var crashRows = []row{
-	{"a crashing job", "jobs", crashing + "work NAME 4 tries=3 ttl=3000 -> started; " + onlyCrashIsDead},
-	{"a crashing job with one try", "jobs", crashing + "work NAME 4 tries=1 ttl=3000 -> started; " + onlyCrashIsDead},
-	{"a job that crashes another queue", "jobs", "push NAME crash:500 1; push NAME:other good:1500 1; work NAME+NAME:other 1 tries=1 ttl=3000 -> started; " +
-		"settled NAME:other -> 0/0/0/0; " + onlyCrashIsDead},
-	{"a job that crashes after its time limit", "jobs", "push NAME crash:3700 1; push NAME good:1500 1; " +
-		"work NAME 1 tries=1 timeout=3000 ttl=3000 -> started; settled NAME -> 0/0/0/1; count {NAME}:dead crash:3700 -> 1; stop -> stopped"},
-	{"a last try holds up no other queue", "jobs", "push NAME hang:0 1; work NAME 1 tries=1 -> started; await NAME:log; " +
-		"push NAME:other good:0 1; also NAME:other -> started; await NAME:other:log"},
-	{"an ordinary crash", "jobs", "push NAME good:2000 4; mentions good RESERVE NAME gone PX 1 COUNT 4 MAXTRIES 2 CONCURRENT; " +
-		"work NAME 4 tries=2 -> started; settled NAME -> 0/0/0/0; most -> 4; failures -> 0; logs given up -> no; stop -> stopped"},
-	{"a crash alone is the last", "jobs", suspects("crash:500", 1) + "work NAME 4 tries=30 ttl=3000 -> started; settled NAME -> 0/0/0/1; " +
-		"until failures -> 1; logs given up -> yes; LLEN NAME:log -> 1; stop -> stopped"},
-	{"a crash of the only handler is reported", "jobs", "push NAME crash:500 1; work NAME 1 tries=1 ttl=3000 -> started; " +
-		"settled NAME -> 0/0/0/1; until failures -> 1; logs given up -> yes; LLEN NAME:log -> 1; stop -> stopped"},
+	{"crashes use no try", "jobs", "push NAME good:0 3; crash NAME 11; hurry NAME; work NAME 4 tries=1 -> started; field NAME finished -> 3; " +
+		"count NAME:log good:0/1 -> 3; failures -> 0; stop -> stopped"},
+	{"a first crash returns its jobs at once", "jobs", "push NAME slow:0 4; crash NAME 1; settled NAME -> 4/0/0/0; work NAME 4 -> started; " +
+		"until-count NAME:log slow:0/1 -> 4; INCR NAME:up -> 1; field NAME finished -> 4; stop -> stopped"},
+	{"the twelfth crash is the last", "jobs", "push NAME crash:0 1; crash NAME 11; hurry NAME; work NAME 1 ttl=3000 -> started; " + givenUp},
+	{"a crashing job takes none with it", "jobs", "push NAME crash:0 1; crash NAME 11; push NAME slow:0 3; work NAME 4 tries=1 ttl=3000 -> started; " +
+		"until-count NAME:log slow:0/1 -> 3; hurry NAME; await {NAME}:dead; INCR NAME:up -> 1; field NAME finished -> 3; " + givenUp},
+	{"a job that crashes another queue", "jobs", "push NAME crash:0 1; crash NAME 11; push NAME:other slow:0 1; " +
+		"work NAME+NAME:other 1 tries=1 ttl=3000 -> started; await NAME:other:log; hurry NAME; await {NAME}:dead; INCR NAME:other:up -> 1; " +
+		"field NAME:other finished -> 1; " + givenUp},
+	{"a failure ends a series of crashes", "jobs", "push NAME good:0 1; crash NAME 11; hurry NAME; tried NAME 1; crash NAME 11; hurry NAME; " +
+		"work NAME 1 -> started; field NAME finished -> 1; count NAME:log good:0/2 -> 1; stop -> stopped"},
 }
 
-var suspectRows = []row{
-	{"no job runs alone without limits", "jobs", suspects("good:2000", 3) + "work NAME 4 -> started; settled NAME -> 0/0/0/0; " +
-		"most -> 3; sent ALONE -> 0; stop -> stopped"},
-	{"suspects run alone with a limit on tries", "jobs", suspects("good:500", 3) + "work NAME 4 tries=9 -> started; " + ranAlone},
-	{"suspects run alone with a time limit", "jobs", suspects("good:500", 3) + "work NAME 4 timeout=600000 -> started; " + ranAlone},
-	{"a suspect waits for other handlers", "jobs", suspects("good:500", 1) + "push NAME:other good:2000 1; work NAME:other 1 tries=9 -> started; " +
-		"await NAME:other:log; also NAME -> started; " + ranAlone},
-	{"a suspect does not wait for an overdue handler", "jobs", suspects("good:0", 1) + "push NAME:other hang:0 1; " +
-		"work NAME:other 1 delay=600000 timeout=1500 -> started; await NAME:other:log; also NAME -> started; settled NAME -> 0/0/0/0; sent ALONE -> 0"},
-	{"a suspect beside an overdue handler is not blamed", "jobs", suspects("good:1500", 1) + "RPUSH NAME crash:3700 -> 2; " +
-		"work NAME 1 tries=9 delay=600000 timeout=3000 ttl=3000 -> started; settled NAME -> 0/0/1/0; stop -> stopped"},
-	{"a last try beside an overdue handler is not blamed", "jobs", suspects("good:0", 1) + "push NAME:other hang:0 1; " +
-		"work NAME:other 1 tries=4 delay=600000 timeout=1500 -> started; await NAME:other:log; also NAME -> started; " +
-		"settled NAME -> 0/0/0/0; sent ALONE -> 0"},
-	{"a suspect that hangs starves no others", "jobs", suspects("hang:0", 1) + "push NAME good:0 3; " +
-		"work NAME 1 delay=600000 timeout=1500 -> started; settled NAME -> 0/0/1/0; promptly stop -> stopped"},
-	{"a job that cannot start is handed back", "jobs", suspects("hang:0", 1) + "work NAME:other 1 tries=9 -> started; also NAME -> started; " +
-		"await NAME:log; push NAME:other good:0 1; sleep; quiet RESERVE; settled NAME:other -> 1/0/0/0; EXISTS NAME:other:log -> 0"},
-	{"a second suspect is handed back", "jobs", suspects("hang:0", 2) + "push NAME:other hang:0 1; work NAME:other 1 tries=9 -> started; " +
-		"await NAME:other:log; also NAME -> started; also NAME -> started; sleep; settled NAME -> 1/1/0/0; EXISTS NAME:log -> 0"},
+var outageRows = []row{
+	{"a reservation that outlasts an outage is renewed again", "jobs", outlasted + "renewed NAME; INCR NAME:up -> 1; field NAME finished -> 1; " +
+		"LLEN NAME:log -> 1; stop -> stopped"},
+	{"a reservation that has ended is not asked for again", "jobs", outlasted + "renewed NAME; discard NAME; sleep; quiet EXTEND"},
 }
 
 var stopRows = []row{
@@ -169,19 +193,10 @@ var stopRows = []row{
 
 // longJobTable takes minutes.
 var longJobTable = []row{
-	{"a suspect waits for the report of a crash", "jobs", suspects("good:0", 1) + "RPUSH NAME crash:0 -> 2; " +
-		"mentions crash RESERVE NAME gone PX 1 MAXTRIES 1 SUSPECTS; settled NAME -> 1/0/0/1; work NAME 4 tries=9 hook=hang -> started; " +
-		"wait 500; failures -> 1; LLEN NAME:log -> 0; settled NAME -> 0/0/0/1; sent ALONE -> 1; stop -> stopped"},
-	{"a crash starves no others without any option", "jobs", crashing + "work NAME 4 ttl=3000 -> started; wait 120000; " +
-		"settled NAME -> 0/0/1/0; mentions crash RESERVEDSCAN NAME 0 FULL; stop -> stopped"},
-	{"a suspect without a time limit is alone for a minute", "jobs", suspects("crash:70000", 1) + "work NAME 2 tries=9 ttl=3000 -> started; " +
-		"await NAME:log; push NAME good:0 1; wait 55000; count NAME:log good:0/1 -> 0; wait 10000; count NAME:log good:0/1 -> 1; " +
-		"until-count NAME:log crash:70000/5 -> 1"},
-	{"a suspect with a time limit is alone until then", "jobs", suspects("good:90000", 1) + "work NAME 2 timeout=100000 -> started; " +
-		"await NAME:log; push NAME good:0 1; wait 85000; " + ranAlone},
-	{"a suspect waits a minute for a handler without a time limit", "jobs", suspects("good:0", 1) + "push NAME:other hang:0 1; " +
-		"work NAME:other 1 tries=9 -> started; await NAME:other:log; wait 30000; also NAME -> started; wait 25000; EXISTS NAME:log -> 0; " +
-		"wait 10000; EXISTS NAME:log -> 1; sent ALONE -> 0"},
+	{"a crashing job starves no others", "jobs", crashing + "work NAME 4 tries=3 ttl=3000 restart=10000 -> started; wait 600000; " +
+		"field NAME finished -> 23"},
+	{"a job that ends during a long outage runs once", "jobs", "push NAME good:5000 1; work NAME 1 ttl=3000 -> started; await NAME:log; " +
+		"down; keep NAME; wait 120000; up; field NAME finished -> 1; LLEN NAME:log -> 1; stop -> stopped"},
 	{"a refused push is tried again after a minute", "jobs", "mentions OK ACL SETUSER default -queuepush; " + pushes + "listed NAME -> no; " +
 		"mentions OK ACL SETUSER default +queuepush; wait 61000; enqueue NAME good:0 -> pushed; listed NAME -> yes"},
 }
@@ -195,31 +210,39 @@ var restrictedJobTable = []row{
 		"settled NAME -> 0/0/0/1; INCR NAME:up -> 1; sleep; settled NAME -> 0/0/0/1; sent QUEUEDISCARD -> 1; stop -> stopped"},
 }
 
-// selectorJobTable is for a user who may run QUEUEPUSH, but only on other keys.
+// selectorJobTable is for a user who may run QUEUEPUSH, but only on other keys, and has no access to dead-letter lists.
 var selectorJobTable = []row{
-	{"a selector allows only LPUSH", "jobs", "mentions OK ACL SETUSER default -queuepush (~unrelated +queuepush); " + pushes + "stop -> stopped"},
+	{"a selector allows only LPUSH", "jobs", selectKeys + pushes + "stop -> stopped"},
+	{"default options need no dead-letter list", "jobs", selectKeys + "push NAME fail:0 1; work NAME 1 delay=1 max-delay=1 -> started; " +
+		"until-count NAME:log fail:0/31 -> 1; logs without a limit -> yes; stop -> stopped"},
+}
+
+// version8JobTable is for servers at feature version 8.
+var version8JobTable = []row{
+	{"jobs without IDs", "jobs", "push NAME good:0 20; push NAME fail:0 1; work NAME 4 tries=2 delay=1 -> started; field NAME finished -> 20; " +
+		"settled NAME -> 0/0/0/1; stop -> stopped"},
+	{"a late success of the last try", Uncancelled, "push NAME slow:0 1; work NAME 1 tries=1 timeout=1000 -> started; " +
+		"settled NAME -> 0/0/0/1; INCR NAME:up -> 1; settled NAME -> 0/0/0/0; stop -> stopped"},
 }
 
 // lateSuccess is in two tables.
 var lateSuccess = row{"a late success", Uncancelled, "push NAME slow:0 1; work NAME 2 tries=3 delay=1 timeout=1000 ttl=600000 -> started; " +
-	"settled NAME -> 0/0/1/0; until failures -> 1; INCR NAME:up -> 1; settled NAME -> 0/0/0/0; LLEN NAME:log -> 1; failures -> 1; stop -> stopped"}
+	"settled NAME -> 0/0/1/0; until failures -> 1; INCR NAME:up -> 1; settled NAME -> 0/0/0/0; LLEN NAME:log -> 1; failures -> 1; " +
+	"field NAME finished -> 1; stop -> stopped"}
 
 const (
-	crashing        = "push NAME good:1500 1; push NAME crash:500 1; push NAME good:1500 2; "
-	onlyCrashIsDead = "settled NAME -> 0/0/0/1; count {NAME}:dead crash:500 -> 1; mentions expired DEADSCAN NAME 0; stop -> stopped"
-	ranAlone        = "settled NAME -> 0/0/0/0; most -> 1; stop -> stopped"
-	postponedFirst  = "push NAME later:1 1; push NAME good:300 500; "
-	pushes          = "work NAME:other 1 -> started; enqueue NAME good:0 -> pushed; enqueue NAME good:1 -> pushed; LLEN NAME -> 2; "
-	restrict        = "mentions OK ACL SETUSER default -queuepush -queueretry -queuediscard; "
-	refusedRetry    = "push NAME quit:0 1; work NAME 1 tries=3 delay=1 timeout=1000 ttl=3000 -> started; settled NAME -> 0/0/0/1; " +
+	crashing = "push NAME good:1500 1; push NAME crash:500 1; push NAME good:1500 2; push NAME good:100 20; "
+	givenUp  = "settled NAME -> 0/0/0/1; mentions crash: LRANGE {NAME}:dead 0 0; mentions expired DEADSCAN NAME 0; until failures -> 1; " +
+		"logs given up -> yes; stop -> stopped"
+	// The worker's clock says that its reservation is lost.
+	outlasted      = "push NAME slow:0 1; work NAME 2 ttl=3000 -> started; await NAME:log; down; keep NAME; sleep; up; "
+	postponedFirst = "push NAME later:1 1; push NAME good:300 500; "
+	pushes         = "work NAME:other 1 -> started; enqueue NAME good:0 -> pushed; enqueue NAME good:1 -> pushed; LLEN NAME -> 2; "
+	selectKeys     = "mentions OK ACL SETUSER default resetkeys ~[a-z]* -queuepush (~unrelated +queuepush); "
+	restrict       = "mentions OK ACL SETUSER default -queuepush -queueretry -queuediscard; "
+	refusedRetry   = "push NAME quit:0 1; work NAME 1 tries=3 delay=1 timeout=1000 ttl=3000 -> started; settled NAME -> 0/0/0/1; " +
 		"sent QUEUERETRY -> 1; stop -> stopped"
 )
-
-// suspects returns the steps that push equal items, and let three workers die with them.
-func suspects(item string, count int) string {
-	crash := fmt.Sprintf("mentions %s RESERVE NAME gone PX 1 COUNT %d CONCURRENT; settled NAME -> %[2]d/0/0/0; ", item, count)
-	return fmt.Sprintf("push NAME %s %d; ", item, count) + strings.Repeat(crash, 3)
-}
 
 // JobCases returns the cases of workers whose jobs fail.
 func JobCases() []Case { return expand(jobTable) }
@@ -232,3 +255,6 @@ func RestrictedJobCases() []Case { return expand(restrictedJobTable) }
 
 // SelectorJobCases returns those for an ACL user with selectors. They change the default user.
 func SelectorJobCases() []Case { return expand(selectorJobTable) }
+
+// Version8JobCases returns those for servers that are held at feature version 8.
+func Version8JobCases() []Case { return expand(version8JobTable) }

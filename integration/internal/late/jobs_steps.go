@@ -38,7 +38,10 @@ func (r *run) takeJobStep(args []string, want string) string {
 		}
 		return ""
 	case "listed":
-		return r.isListed(args[1])
+		if len(r.rows([]string{"QUEUESCAN"}, "MATCH", args[1])) == 0 {
+			return "no"
+		}
+		return "yes"
 	case "sent":
 		return strconv.Itoa(r.proxy.count(args[1:]))
 	case "quiet":
@@ -60,24 +63,7 @@ func (r *run) takeJobStep(args []string, want string) string {
 		}
 		return answer
 	}
-	return r.holder(strings.Join(args, " "))
-}
-
-// isListed returns "yes" if QUEUESCAN has a queue, "no" if not, or its error.
-func (r *run) isListed(queue string) string {
-	for cursor := "0"; ; {
-		page := r.do("QUEUESCAN", cursor, "MATCH", queue)
-		if page.IsError() {
-			return page.Str
-		}
-		if len(page.Elems[1].Elems) > 0 {
-			return "yes"
-		}
-		cursor = page.Elems[0].Str
-		if cursor == "0" {
-			return "no"
-		}
-	}
+	return r.takeQueueStep(args, want)
 }
 
 // poll returns want once get has, or else its last answer.

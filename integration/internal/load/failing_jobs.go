@@ -19,14 +19,15 @@ import (
 
 const (
 	jobTries = 3
-	// roundLimit is ample for a round: each try of the crashing job costs a reservation's TTL.
+	// roundLimit is ample for a round: each crash costs a reservation's TTL.
 	roundLimit = time.Minute
 	// stopLimit is the time limit of a job, the 7 s that a worker may take to stop, and time to finish dialing.
 	stopLimit = 30 * time.Second
 )
 
 // failingJobs runs the Go client's worker on rounds of jobs, some of which fail, hang or kill it. No job may be
-// lost. In a round without faults exactly the bad ones are dead-lettered, each with its error.
+// lost. In a round without faults exactly the bad ones are dead-lettered, each with its error. The job that
+// crashes takes far longer than a round to be given up, so it is left in its queue.
 type failingJobs struct{ rounds atomic.Int64 }
 
 // FailingJobs returns that crew.
@@ -57,8 +58,9 @@ func badJobs() map[string]string {
 
 // jobRound is one queue with its jobs.
 type jobRound struct {
-	operator *resender
-	queue    string
+	operator     *resender
+	queue        string
+	hasCrashLeft bool
 
 	mu   sync.Mutex // guards done
 	done map[string]bool
@@ -101,7 +103,15 @@ func (r *jobRound) run() bool {
 func (r *jobRound) isSettled() bool {
 	time.Sleep(time.Second)
 	info, f := r.ask("QUEUEINFO", r.queue)
-	return f == answered && resputil.Field(info, "ready").Int+resputil.Field(info, "reserved").Int+resputil.Field(info, "delayed").Int == 0
+	left := resputil.Field(info, "ready").Int + resputil.Field(info, "reserved").Int + resputil.Field(info, "delayed").Int
+	if f != answered || left != 1 {
+		return f == answered && left == 0
+	}
+	page, f := r.ask("RESERVEDSCAN", r.queue, "0")
+	r.hasCrashLeft = f == answered && slices.ContainsFunc(page.Elems[1].Elems, func(row resp.Reply) bool {
+		return resputil.Field(row, "item").Str == "crash"
+	})
+	return r.hasCrashLeft
 }
 
 // work starts a worker with a new client after each crash, until ctx ends.
@@ -161,6 +171,7 @@ func (r *jobRound) check(jobs []string, calm bool) bool {
 		at := slices.Index(dead, job)
 		want, isBad := badJobs()[job]
 		switch {
+		case job == "crash" && r.hasCrashLeft && at < 0:
 		case at < 0 && !r.done[job]:
 			c.Fault("failing jobs: %s has lost %s", r.queue, job)
 		case at < 0:

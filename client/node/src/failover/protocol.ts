@@ -12,7 +12,7 @@ export const IDEMPOTENT = new Set([
   ...list.filter((name) => hasFlag(name, "readonly")).map((name) => name.toUpperCase()),
   ...words("AUTH COMMAND ECHO HELLO INFO PING PUBSUB ROLE SCRIPT SELECT TIME UNWATCH WATCH"),
   ...words("CHANGES LOCKINFO LOCKSCAN PICKDONE PICKINFO POOLSCAN QUEUEINFO QUEUESCAN RESERVEDSCAN SCHEDULESCAN"),
-  ...words("DEADSCAN FAILEDSCAN"),
+  ...words("DEADSCAN FAILEDSCAN QUEUEFIND"),
 ]);
 /** Not on data, so ONCE refuses them. Any other such command is resent after the refusal. */
 export const UNWRAPPABLE = words("ACL CLIENT CLUSTER CONFIG DISCARD PUBLISH SPUBLISH WAIT WAITAOF");

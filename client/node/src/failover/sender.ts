@@ -2,7 +2,6 @@ import { inspect } from "node:util";
 import { Command } from "ioredis";
 import { escapeControls, messageOf, stacksOf } from "../causes";
 import { NoLeaseError } from "../errors";
-import { Gate } from "../gate";
 import { Pusher } from "../pusher";
 import { onAbort } from "../time";
 import { Waiters } from "../waiters";
@@ -38,7 +37,6 @@ export class Sender {
   /** The last unanswered release of each lock, by key. */
   readonly unlocks = new Map<string, Promise<unknown>>();
   readonly waiters = new Waiters();
-  readonly gate = new Gate();
   readonly pusher: Pusher = new Pusher(this);
   readonly prefix: string;
 

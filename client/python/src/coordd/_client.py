@@ -11,11 +11,12 @@ from ._config import DEFAULT_TIMEOUT, Config, Options
 from ._connection_pool import ConnectionPool
 from ._names import process_name
 from ._protocol import Duration
-from ._stopping import Watch
+from ._stopping import Watch, within_try
 from ._thread import Background
 from ._wrappers import Election, Item, Lease, Lock, Pool, Queue
 from .asyncio import _election, _lease, _lock, _pool, _queue
 from .asyncio._held import DEFAULT_TTL
+from .asyncio._source import DEFAULT_TRIES
 from .asyncio._watch import Update, watch
 
 
@@ -116,7 +117,7 @@ class Client(redis.Redis):
         thread = self._background.thread
         inner = lease._inner if lease else None
         lock = _lock.Lock(thread.sender, name, ttl, owner or process_name(), shared, permits, inner, unique=not owner)
-        return Lock(self._background, thread.open(lambda: lock._acquire(wait)))
+        return Lock(self._background, thread.open(within_try(self._background, lambda: lock._acquire(wait))))
 
     def lease(self, *, ttl: Duration = DEFAULT_TTL, name: str | None = None) -> Lease:
         """Grants a lease. name labels it in LEASE LIST."""
@@ -136,7 +137,7 @@ class Client(redis.Redis):
         name: str,
         *,
         ttl: Duration = 30,
-        max_tries: int | None = None,
+        max_tries: int | None = DEFAULT_TRIES,
         retry_delay: Duration = 1,
         max_retry_delay: Duration | None = None,
         retry_first: bool = False,
@@ -145,10 +146,11 @@ class Client(redis.Redis):
         on_failure: Callable[[Item, BaseException], object] | None = None,
         stop_timeout: Duration | None = None,
     ) -> Queue:
-        """Returns a queue. A dead worker's item returns after ttl, and is dead-lettered after max_tries deliveries.
+        """Returns a queue. A dead worker's item returns after ttl, which uses no try.
 
-        A failed item returns after retry_delay. With max_retry_delay that doubles with each try, with jitter. It goes
-        to the back of the queue; with retry_first, a few items that keep failing can hold up all others.
+        A failed item returns after retry_delay. That doubles with each try, with jitter, up to max_retry_delay, which
+        is an hour by default. It goes to the back of the queue; with retry_first, a few items that keep failing can
+        hold up all others. After max_tries failures it is dead-lettered; None means no limit.
 
         At the timeout an item fails with TimeLimitError, and counts as lost. A thread cannot be cancelled, so its
         handler goes on running beside the next items, and the item waits for it for at least ttl. If the handler

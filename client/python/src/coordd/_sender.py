@@ -16,7 +16,6 @@ from ._batches import Batches
 from ._config import Address, Config
 from ._connection import Connection
 from ._fallback import Fallbacks
-from ._gate import Gate
 from ._leader import MIN_TIME_LEFT
 from ._nodes import Nodes, is_temporary
 from ._protocol import Args, code_of
@@ -42,7 +41,6 @@ class Sender:
         self.sessions = Sessions(self.nodes, lambda requests: self._repeat(requests, _ACKNOWLEDGE_TIMEOUT, 0, True))
         self.routes = Routes(self.nodes)
         self.waiters = Waiters()
-        self.gate = Gate()
         self.refusals = Refusals()
         self.fallbacks = Fallbacks(self.nodes, self.call)
         self._encoder = self.nodes.connections.encoder

@@ -1,14 +1,16 @@
 """Waits of the synchronous interface that another thread can end."""
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from typing import Self, TypeVar
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
+from typing import Any, Self, TypeVar
 
+from . import _tries
 from ._sender import Sender
 from ._thread import Background, LoopThread
 from .errors import StoppedError
 
 T = TypeVar("T")
+Work = Callable[[], Coroutine[Any, Any, T]]
 
 
 class Stopper:
@@ -42,6 +44,27 @@ class Stopper:
         raise StoppedError("stop was called")
 
 
+def within_try(background: Background, work: Work[T]) -> Work[T]:
+    """Returns work that raises LostError when the try ends whose handler runs on this thread, if there is one."""
+    attempt = _tries.current.get()
+    if attempt is None:
+        return work
+
+    async def limited() -> T:
+        stopper = Stopper(background)
+        attempt.item._interrupts.add(stopper.stop)
+        try:
+            attempt.require_running()
+            return await stopper.run(work)
+        except StoppedError:
+            attempt.require_running()
+            raise
+        finally:
+            attempt.item._interrupts.discard(stopper.stop)
+
+    return limited
+
+
 class Watch(Iterator[T]):
     """An iterator that continues until it is closed."""
 
@@ -57,7 +80,7 @@ class Watch(Iterator[T]):
             self._started = self._background.thread, self._start(self._background.thread.sender)
         thread, values = self._started
         try:
-            return thread.run(self._stopper.run(values.__anext__))
+            return thread.run(within_try(self._background, lambda: self._stopper.run(values.__anext__))())
         except StoppedError:
             raise StopIteration from None
         except BaseException:

@@ -11,12 +11,13 @@ from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
 
 import redis
 
+from . import _tries
 from . import asyncio as aio
 from ._log import log
 from ._native import require_threads
 from ._protocol import Duration
 from ._sender import Sender
-from ._stopping import Stopper, Watch
+from ._stopping import Stopper, Watch, within_try
 from ._thread import Background, LoopThread
 from ._workers import Workers
 from .asyncio import _held
@@ -177,7 +178,8 @@ class Election(_Named[aio.Election]):
     def campaign(self) -> Lock:
         """Waits until elected, also through outages. The term is a lock: release it to resign."""
         thread, election = self._bind()
-        return Lock(self._background, thread.open(lambda: self._stopper.run(election.campaign)))
+        waiting = within_try(self._background, lambda: self._stopper.run(election.campaign))
+        return Lock(self._background, thread.open(waiting))
 
     def run(self, lead: Callable[[Lock], T]) -> T:
         """Calls lead once elected, and returns its result. If the term is lost, campaigns again when lead ends.
@@ -186,6 +188,7 @@ class Election(_Named[aio.Election]):
         """
         _require_synchronous(lead)
         while True:
+            _tries.require_running()
             with contextlib.suppress(LostError, FencedError), self.campaign() as term, outage_ends_term():
                 result = lead(term)
                 if inspect.iscoroutine(result):
@@ -205,14 +208,16 @@ class Election(_Named[aio.Election]):
 class Item(_Held[aio.Item]):
     """An item that stays reserved while its handler runs. If it is lost, another worker may have it."""
 
-    _has_reported_loss = False  # its handler may then return without having done the work
+    def __init__(self, background: Background, inner: aio.Item) -> None:
+        super().__init__(background, inner)
+        self._try = _tries.Try(inner)
 
     @property
     def lost(self) -> bool:
         """Whether it was lost, or its handler has reached the timeout or the stop_timeout."""
         lost = super().lost
         if lost:
-            self._has_reported_loss = True
+            self._try.knows_of_loss = True
         return lost
 
     def wait_lost(self, timeout: Duration | None = None) -> bool:
@@ -223,7 +228,7 @@ class Item(_Held[aio.Item]):
     def on_lost(self, callback: Callable[[], object]) -> None:
         """Calls callback once, on a thread of its own, if this is lost before its release."""
         super().on_lost(callback)
-        self._has_reported_loss = True  # any loss will be reported
+        self._try.knows_of_loss = True  # any loss will be reported
 
     @property
     def value(self) -> Any:
@@ -232,8 +237,18 @@ class Item(_Held[aio.Item]):
 
     @property
     def tries(self) -> int:
-        """The number of deliveries, including this one."""
+        """Its failures so far, plus one."""
         return self._inner.tries
+
+    @property
+    def id(self) -> str:
+        """The same in every delivery of the job. It is empty below feature version 9."""
+        return self._inner.id
+
+    @property
+    def enqueued(self) -> datetime | None:
+        """When the job was pushed or its schedule was due, or after LPUSH, first delivered. None if it has no ID."""
+        return self._inner.enqueued
 
     @property
     def ticket(self) -> int:
@@ -259,6 +274,23 @@ class Queue(_Named[aio.Queue]):
         """Adds items to the end of the queue. If the user may run QUEUEPUSH, that also lists the queue."""
         thread, queue = self._bind()
         thread.inline(queue.push(*items))
+
+    def push_unique(self, item: str | bytes, *, id: str, window: Duration | None = None) -> bool:
+        """Adds an item whose ID the caller chooses, and returns True.
+
+        For window seconds, or a day by default, further calls with this ID add nothing and return False, even if the
+        job has finished. So it is safe to call it again after UnknownOutcomeError.
+        """
+        thread, queue = self._bind()
+        return thread.inline(queue.push_unique(item, id=id, window=window))
+
+    def set_limits(self, *, rate: int | None = None, per: Duration = 1, concurrency: int | None = None) -> None:
+        """Replaces the limits that the servers enforce for all workers together. None means no limit.
+
+        At most rate items are delivered in any period of per seconds, and at most concurrency are reserved at a time.
+        """
+        thread, queue = self._bind()
+        thread.inline(queue.set_limits(rate=rate, per=per, concurrency=concurrency))
 
     def schedule(
         self,
@@ -305,8 +337,10 @@ class Queue(_Named[aio.Queue]):
         If handle raises, the error is logged and the item returns later; see also PermanentError, RetryAfterError and
         PostponeError. KeyboardInterrupt and SystemExit stop the queue, and are raised when the work has ended.
 
-        With max_tries or a timeout, an item that may have crashed earlier workers runs alone: the client's other
-        handlers, in all its queues, finish first and start again afterwards.
+        An item whose worker dies returns after the ttl, and from the second time in a row after a further random delay.
+        At the twelfth it is dead-lettered, and on_failure gets CrashError.
+
+        When a try ends early, the waits of its handler for locks, elections, watches and views raise LostError.
         """
         thread, queue = self._bind()
         _require_synchronous(handle)
@@ -316,8 +350,9 @@ class Queue(_Named[aio.Queue]):
 
         def call(inner: aio.Item) -> bool:
             item = Item(background, inner)
-            require_run(handle(item))
-            return not item._has_reported_loss
+            with _tries.running(item._try):
+                require_run(handle(item))
+            return not item._try.knows_of_loss
 
         Workers(thread, queue, call, on_failure, concurrency).run()
 
@@ -388,7 +423,7 @@ class PoolView(_Owned[aio.PoolView]):
         ready runs on the client's thread, so it must not block.
         """
         _require_synchronous(ready)
-        return self._thread.run(self._inner.wait_for(ready, timeout))
+        return self._thread.run(within_try(self._background, lambda: self._inner.wait_for(ready, timeout))())
 
     def close(self) -> None:
         """Stops following the pool. members keeps the last state."""

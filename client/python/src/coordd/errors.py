@@ -92,7 +92,7 @@ class PostponeError(Exception):
 
 
 class CrashError(Exception):
-    """What on_failure gets for an item that was dead-lettered because it crashed its worker."""
+    """What on_failure gets for an item that was dead-lettered because its workers kept dying."""
 
 
 class TimeLimitError(TimeoutError):

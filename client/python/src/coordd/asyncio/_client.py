@@ -19,6 +19,7 @@ from ._lease import Lease
 from ._lock import Lock
 from ._pool import Pool
 from ._queue import Queue
+from ._source import DEFAULT_TRIES
 from ._watch import Update, watch
 
 
@@ -120,7 +121,7 @@ class Client(redis.asyncio.Redis):
         name: str,
         *,
         ttl: Duration = 30,
-        max_tries: int | None = None,
+        max_tries: int | None = DEFAULT_TRIES,
         retry_delay: Duration = 1,
         max_retry_delay: Duration | None = None,
         retry_first: bool = False,

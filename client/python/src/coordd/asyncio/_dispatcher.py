@@ -40,12 +40,11 @@ class Dispatcher:
         queue: Source,
         concurrency: int,
         is_stopped: Callable[[], bool],
-        stopping: "asyncio.Future[None]",
         fail: Callable[[BaseException], None],
     ) -> None:
         self._sender, self._name = queue._sender, queue._settings.name
         self._concurrency = concurrency
-        self._is_stopped, self._stopping, self._fail = is_stopped, stopping, fail
+        self._is_stopped, self._fail = is_stopped, fail
         self._loop = asyncio.get_running_loop()
         self._reserver = Reserver(queue)
         self._settlements: list[Settlement] = []  # for the next request
@@ -100,8 +99,7 @@ class Dispatcher:
         claims = [claim for claim in self._claims if not claim.done()]
         self._settlements = []
         self._claims = []
-        may_reserve = not self._is_stopped() and self._sender.gate.is_open
-        reserves = self._reserver.commands(len(claims)) if may_reserve else []
+        reserves = [] if self._is_stopped() else self._reserver.commands(len(claims))
         requests = [settle.request for settle in settles] + [reserve.request for reserve in reserves]
         sending = self._sender.nodes.spawn(self._sender.send(requests))
         self._in_flight.add(sending)
@@ -113,8 +111,7 @@ class Dispatcher:
         self._in_flight.remove(sending)
         self._note_failure(sending)
         for settle in settles:
-            if refused := settle.conclude():
-                self._settlements.append(refused)
+            self._settlements += settle.conclude(may_repeat=not self._is_stopped())
         items: list[Item] = []
         for reserve in reserves:
             with contextlib.suppress(redis.RedisError):  # if it lasts, the blocking RESERVE reports it
@@ -138,10 +135,7 @@ class Dispatcher:
             self._waiting.add_done_callback(self._release_idle)
 
     async def _serve_idle(self) -> None:
-        while self._idle:
-            await self._sender.gate.wait_open(self._stopping)
-            if self._is_stopped():
-                return
+        while self._idle and not self._is_stopped():
             # Asking for no more items than are running leaves a share of a burst to other workers.
             running = max(self._concurrency - len(self._idle), 1)
             reserve = self._reserver.command(min(len(self._idle), running), "BLOCK", _BLOCK_MS)

@@ -149,13 +149,17 @@ class Held:
             return None
         sent = time.monotonic()
         due = sent + self._ttl / 3
-        attempt = self._sender.nodes.spawn(self._attempt(sent))
-        self._attempts.add(attempt)
-        attempt.add_done_callback(self._attempts.discard)
+        attempt = self._begin_attempt(sent)
         await asyncio.wait([attempt], timeout=min(due, self._deadline) - sent)
         if attempt.done() and not attempt.result():
             due = time.monotonic() + self._ttl / 12
         return min(due, self._deadline)
+
+    def _begin_attempt(self, sent: float) -> "asyncio.Task[bool]":
+        attempt = self._sender.nodes.spawn(self._attempt(sent))
+        self._attempts.add(attempt)
+        attempt.add_done_callback(self._attempts.discard)
+        return attempt
 
     async def _attempt(self, sent: float) -> bool:
         """Renews once, and returns whether that succeeded."""

@@ -21,7 +21,6 @@ from ._overdue import conclude_overdue
 from ._settling import HAND_BACK, SUCCEED, Transition, fail, postpone
 from ._slices import SliceEndedError
 from ._source import Settings
-from ._suspect import Isolation
 from ._verdict import Verdict
 
 _SETTLE_GRACE = 5.0  # how long a worker that is stopping waits for the reply to an ACK or NACK
@@ -79,30 +78,14 @@ class Job:
 
     def __init__(self, place: Workplace, item: Item) -> None:
         self._place, self._item = place, item
-        self._isolation: Isolation | None = None
         self._abandoned: asyncio.Future[Any] | None = None  # the end of a handler that it no longer waits for
 
     async def run(self, claim_next: Callable[[], None]) -> None:
         """Runs the handler and ends the reservation. It calls claim_next if its loop has nothing else to wait for."""
         if self._item._is_report:
-            await self._report_crash()
-            return
-        try:
-            failure = await self._run_and_settle(claim_next)
-        finally:
-            if self._isolation:  # only now, since the server blames a suspect for as long as it is reserved
-                self._isolation.end()
-        if failure is not None:
-            await self._wait_for_hook(failure)
-
-    async def _report_crash(self) -> None:
-        """The next suspect waits for the hook, which it might kill."""
-        gate = self._place.sender.gate
-        gate.enter(self, has_time_limit=True)
-        try:
             await self._wait_for_hook(CrashError("the job has crashed its worker, and is given up"))
-        finally:
-            gate.leave(self)
+        elif (failure := await self._run_and_settle(claim_next)) is not None:
+            await self._wait_for_hook(failure)
 
     async def _wait_for_hook(self, failure: BaseException) -> None:
         if self._place.handlers.on_failure:
@@ -113,7 +96,7 @@ class Job:
         has_succeeded = False
         raised = None
         try:
-            has_succeeded = await self._admit() and await self._call()
+            has_succeeded = await self._call()
         except NotRunError:
             raise
         except (Exception, asyncio.CancelledError, BaseExceptionGroup) as error:
@@ -131,32 +114,15 @@ class Job:
             await self._wait_settled(succeeding)
         return None
 
-    async def _admit(self) -> bool:
-        """Returns whether the handler may start."""
-        place, item, gate = self._place, self._item, self._place.sender.gate
-        if not gate.is_open:
-            return False
-        if item._sole and gate.is_shared:  # another queue has started meanwhile
-            return False
-        if not item._is_suspect or not place.settings.isolates_suspects:
-            return True
-        self._isolation = Isolation(item)
-        return await self._isolation.begin(place.settings.timeout is not None, place.stopping)
-
     async def _call(self) -> bool:
         """Returns whether the handler has succeeded in time. Raises its error, or TimeLimitError."""
-        place, gate = self._place, self._place.sender.gate
-        gate.enter(self, has_time_limit=place.settings.timeout is not None)
-        try:
-            while not place.is_stopped() and not self._item.lost:
-                try:
-                    return await self._wait_for(place.handlers.start(self._item))
-                except SliceEndedError as ended:
-                    await ended.next_slice.wait()
-            return False
-        finally:
-            if self._abandoned is None:
-                gate.leave(self)
+        place = self._place
+        while not place.is_stopped() and not self._item.lost:
+            try:
+                return await self._wait_for(place.handlers.start(self._item))
+            except SliceEndedError as ended:
+                await ended.next_slice.wait()
+        return False
 
     async def _wait_for(self, handling: "asyncio.Future[Any]") -> bool:
         """Is _call for a handler that has started."""
@@ -185,12 +151,9 @@ class Job:
 
     def _abandon(self, handling: "asyncio.Future[Any]") -> "asyncio.Future[Any]":
         """Tells the handler to end, and stops waiting for it. Returns its end."""
-        gate = self._place.sender.gate
-        self._item._lost = True
+        self._item._interrupt()
         self._abandoned = abandoned = self._place.handlers.abandon(handling)
         abandoned.add_done_callback(lambda end: end.cancelled() or end.exception())
-        abandoned.add_done_callback(lambda _: gate.leave(self))
-        gate.abandon(self)
         return abandoned
 
     async def _settle_error(self, error: BaseException, claim_next: Callable[[], None]) -> BaseException | None:
@@ -215,8 +178,8 @@ class Job:
     def _log_failure(self, error: BaseException, verdict: Verdict) -> None:
         item = self._item
         note = f"; overdue handlers: {len(self._place.overdue)}" if self._abandoned else ""
-        message = "the handler of an item in %r failed (ticket %d, try %d): %r%s"
-        log.error(message, item._list, item.ticket, item.tries, verdict.reason, note, exc_info=error)
+        message = "the handler of an item in %r failed (job %r, ticket %d, try %d): %r%s"
+        log.error(message, item._list, item.id, item.ticket, item.tries, verdict.reason, note, exc_info=error)
 
     async def _hand_back(self) -> None:
         """Does not wait long, since the TTL returns the job too."""

@@ -3,7 +3,7 @@
 import asyncio
 import inspect
 import math
-from collections.abc import Awaitable, Callable, Sized
+from collections.abc import Awaitable, Callable, Iterable, Sized
 from datetime import datetime
 from typing import Any
 
@@ -52,8 +52,7 @@ class Queue(Source):
 
     async def push(self, *items: str | bytes) -> None:
         """Adds items to the end of the queue. If the user may run QUEUEPUSH, that also lists the queue."""
-        size = sum(len(item) for item in items if isinstance(item, Sized))
-        route_key = self._name if size <= _MAX_ROUTED_PUSH else None
+        route_key = self._route_key(items)
         if self._sender.refusals.allows("QUEUEPUSH"):
             try:
                 await self._sender.result(Request(("QUEUEPUSH", self._name, *items), route_key=route_key))
@@ -64,6 +63,28 @@ class Queue(Source):
                 elif not message_of(error).startswith("NOPERM"):  # an ACL selector may allow only LPUSH on this key
                     raise
         await self._sender.result(Request(("LPUSH", self._name, *items), route_key=route_key))
+
+    async def push_unique(self, item: str | bytes, *, id: str, window: Duration | None = None) -> bool:
+        """Adds an item whose ID the caller chooses, and returns True.
+
+        For window seconds, or a day by default, further calls with this ID add nothing and return False, even if the
+        job has finished. So it is safe to call it again after UnknownOutcomeError.
+        """
+        options = () if window is None else ("PX", millis("window", window))
+        request = Request(("QUEUEPUSHNX", self._name, id, item, *options), route_key=self._route_key([item]))
+        return bool(await self._sender.result(request))
+
+    def _route_key(self, items: Iterable[object]) -> str | None:
+        size = sum(len(item) for item in items if isinstance(item, Sized))
+        return self._name if size <= _MAX_ROUTED_PUSH else None
+
+    async def set_limits(self, *, rate: int | None = None, per: Duration = 1, concurrency: int | None = None) -> None:
+        """Replaces the limits that the servers enforce for all workers together. None means no limit.
+
+        At most rate items are delivered in any period of per seconds, and at most concurrency are reserved at a time.
+        """
+        limits = "RATE", rate or 0, millis("per", per), "CONCURRENCY", concurrency or 0
+        await self._sender.call("QUEUELIMIT", self._name, *limits)
 
     async def schedule(
         self,
@@ -125,8 +146,8 @@ class Queue(Source):
         PostponeError. It is cancelled at the timeout, at the stop_timeout, or if its item is lost. Cancelling work
         cancels the handlers, and hands back their items without using a try.
 
-        With max_tries or a timeout, an item that may have crashed earlier workers runs alone: the client's other
-        handlers, in all its queues, finish first and start again afterwards.
+        An item whose worker dies returns after the ttl, and from the second time in a row after a further random delay.
+        At the twelfth it is dead-lettered, and on_failure gets CrashError.
         """
         slices = TimeSlices()
 

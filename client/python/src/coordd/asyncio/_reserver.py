@@ -1,7 +1,6 @@
 """The RESERVE commands of a worker, and their replies. Nothing here does I/O."""
 
 import dataclasses
-import math
 import time
 from typing import Any
 
@@ -9,9 +8,10 @@ import redis
 
 from .._log import log
 from .._names import process_name
-from .._protocol import millis
+from .._protocol import Args, millis
 from .._request import Request
 from ._item import Item
+from ._options import Options
 from ._source import Source
 
 _MAX_REPLY_BYTES = 1 << 20  # the server keeps each reply for ONCE
@@ -24,7 +24,7 @@ class Reserve:
 
     request: Request
     count: int
-    shared: bool  # handlers of the client could overlap when it was sent
+    options: Args  # those that can be refused
     sent: float
 
 
@@ -33,10 +33,10 @@ class Reserver:
 
     def __init__(self, queue: Source) -> None:
         settings = queue._settings
-        self._queue, self._settings = queue, settings
+        self._queue = queue
+        self._options = Options(settings)
         self._command: tuple[Any, ...] = (
             *("RESERVE", settings.name, settings.worker or process_name(), "PX", millis("ttl", settings.ttl)),
-            *(() if settings.max_tries is None else ("MAXTRIES", settings.max_tries)),
             *(() if settings.retry_first else ("BACK",)),
         )
         self._max_count = 1
@@ -46,19 +46,19 @@ class Reserver:
         count = min(wanted, self._max_count)
         if count > 1:
             options = (*options, "COUNT", count)
-        shared = self._queue._sender.gate.is_shared
-        if shared:
-            options = (*options, "CONCURRENT")
-        request = Request((*self._command, *options, "SUSPECTS"), ordered=False)
-        return Reserve(request, count, shared, time.monotonic())
+        refusable = self._options.choose()
+        request = Request((*self._command, *options, *refusable), ordered=False)
+        return Reserve(request, count, refusable, time.monotonic())
 
     def commands(self, wanted: int) -> list[Reserve]:
         """Returns commands for so many items in all."""
         return [self.command(rest) for rest in range(wanted, 0, -self._max_count)]
 
     def items(self, reserve: Reserve) -> list[Item]:
-        """Returns what a command has reserved. Raises its error, unless asking for one item may succeed."""
+        """Returns what a command has reserved. Raises its error, unless asking for less may succeed."""
         reply = reserve.request.reply
+        if isinstance(reply, redis.ResponseError) and self._options.adapt(reserve.options, reply):
+            return []
         if isinstance(reply, redis.ResponseError) and reserve.count > 1:
             self._max_count = 1
             return []
@@ -69,10 +69,9 @@ class Reserver:
         rows = reply if reserve.count > 1 else [reply]
         items = [Item(self._queue, *row, requested_at=reserve.sent) for row in rows]
         for item in items:
-            item._sole = not reserve.shared and item.tries >= float(self._settings.max_tries or math.inf)
             if item._is_report:
-                message = "an item in %r has crashed its worker, and is given up (ticket %d, try %d)"
-                log.error(message, item._list, item.ticket, item.tries)
+                message = "an item in %r has crashed its worker, and is given up (job %r, ticket %d, try %d)"
+                log.error(message, item._list, item.id, item.ticket, item.tries)
         largest = max(len(item._value) for item in items) or 1
         self._max_count = min(_MAX_REPLY_BYTES // largest or 1, _MAX_COUNT)
         return items

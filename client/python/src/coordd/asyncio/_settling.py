@@ -10,6 +10,7 @@ import redis
 from .._log import log
 from .._refusals import denies_command
 from .._request import Request
+from ..errors import UnavailableError
 from ._item import Item
 from ._verdict import Verdict
 
@@ -55,7 +56,7 @@ class Settlement:
             self.transition = self.transition[1:]
 
     def finish(self) -> None:
-        self.item._end(lost=False)
+        self.item._settled()
         self.done.set_result(None)
 
 
@@ -76,20 +77,23 @@ class Settle:
         others = [cls([settlement]) for settlement in settlements if settlement.transition is not SUCCEED]
         return [cls(acks), *others] if acks else others
 
-    def conclude(self) -> Settlement | None:
-        """Finishes the settlements, or returns one whose DEADLETTER the server has refused."""
+    def conclude(self, may_repeat: bool) -> list[Settlement]:
+        """Finishes the settlements, or returns them to be sent again: after an outage, or a refusal of DEADLETTER."""
         first, reply = self._settlements[0], self.request.reply
+        if isinstance(reply, UnavailableError) and may_repeat:
+            log.warning("ending %s is waiting for the cluster: %s", first.item._what, reply)
+            return self._settlements
         if isinstance(reply, redis.ResponseError) and len(first.transition) > 1:
             log.warning("an item in %r is retried, not dead-lettered: %s", first.item._list, reply)
             if denies_command(reply):
                 first.item._sender.refusals.add("DEADLETTER")
             first.transition = first.transition[1:]
-            return first
+            return [first]
         if self.request.done:  # otherwise the client was closed
             self._report()
         for settlement in self._settlements:
             settlement.finish()
-        return None
+        return []
 
     def _report(self) -> None:
         reply = self.request.reply

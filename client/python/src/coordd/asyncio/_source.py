@@ -9,6 +9,15 @@ from .._protocol import Duration, millis, seconds
 from .._sender import Sender
 
 _JITTER = 0.25  # the most that is added to a growing delay
+_DEFAULT_MAX_RETRY_DELAY = 3600.0
+
+
+class _DefaultTries(int):
+    """A limit that the caller has not asked for."""
+
+
+DEFAULT_TRIES: int = _DefaultTries(30)
+"""With the default delays they take about 17 hours, which outlasts a dependency that is down for a night."""
 
 
 @dataclass(frozen=True)
@@ -38,9 +47,9 @@ class Settings:
             raise ValueError(f"worker must be a string that is not empty, not {self.worker!r}")
 
     @property
-    def isolates_suspects(self) -> bool:
-        """Without either limit, running alone could neither dead-letter a job nor be sure to end."""
-        return self.max_tries is not None or self.timeout is not None
+    def requires_dead_letters(self) -> bool:
+        """Whether a worker fails if the queue cannot have any."""
+        return self.max_tries is not None and self.max_tries is not DEFAULT_TRIES
 
     @property
     def may_abandon_handlers(self) -> bool:
@@ -49,9 +58,8 @@ class Settings:
     def delay_after(self, tries: int) -> float:
         """Returns how many seconds an item waits after the failure of its nth try."""
         first = seconds(self.retry_delay)
-        if self.max_retry_delay is None:
-            return first
-        grown = min(math.ldexp(first, min(tries - 1, 64)), seconds(self.max_retry_delay) / (1 + _JITTER))
+        longest = _DEFAULT_MAX_RETRY_DELAY if self.max_retry_delay is None else seconds(self.max_retry_delay)
+        grown = min(math.ldexp(first, min(tries - 1, 64)), longest / (1 + _JITTER))
         return max(first, grown * (1 + _JITTER * random.random()))
 
 

@@ -25,7 +25,7 @@ class Worker:
         self._errors: list[BaseException] = []
         stopping = asyncio.get_running_loop().create_future()
         stop_deadline = asyncio.get_running_loop().create_future()
-        self._dispatcher = Dispatcher(queue, concurrency, self._is_stopped, stopping, self._fail)
+        self._dispatcher = Dispatcher(queue, concurrency, self._is_stopped, self._fail)
         self._place = Workplace(
             sender, settings, handlers, self._dispatcher.settle, self._is_stopped, stopping, stop_deadline
         )
@@ -36,8 +36,6 @@ class Worker:
         concurrency = self._concurrency
         self._sender.nodes.bind()  # so that stop finds the event loop
         self._queue._on_stop.add(self._stop)
-        slots = concurrency + 1 if self._settings.timeout else concurrency  # an overdue handler runs beside the next
-        self._sender.gate.slots += slots
         try:
             async with asyncio.TaskGroup() as loops:
                 for _ in range(concurrency):
@@ -50,7 +48,6 @@ class Worker:
             raise
         finally:
             self._dispatcher.stop_waiting()
-            self._sender.gate.slots -= slots
             self._queue._on_stop.discard(self._stop)
         if tickets := self._place.interrupted:
             message = "the worker of %r reached its stop timeout, and handed back its running jobs (tickets %s)"
