@@ -148,6 +148,40 @@ func TestARunOfAScheduleIsTheSameAfterARestore(t *testing.T) {
 	}
 }
 
+func TestALateRunIsTheLastThatItStandsFor(t *testing.T) {
+	for _, when := range []string{"DELAY 60000 EVERY 86400000", "CRON @daily"} {
+		for days := range int64(4) {
+			r := newRig(t)
+			r.do("SCHEDULE q a %s ID nightly", when)
+			restored := &rig{r.Restored(), r.now}
+			var runs []string
+			for range days + 1 {
+				r.pass(day)
+				run := r.take("")
+				r.do("ACK q %d", run.ticket)
+				runs = append(runs, run.id)
+			}
+			restored.pass((days + 1) * day)
+			if got := restored.take("").id; got != runs[days] {
+				t.Errorf("%s: after the runs %q a restore ran %s", when, runs, got)
+			}
+		}
+	}
+}
+
+func TestSchedulesOfOneNameAndTimeHaveTheirOwnRuns(t *testing.T) {
+	r := newRig(t)
+	var ids []string
+	for _, item := range []string{"a", "b"} {
+		r.do("SCHEDULE q %s AT 1000 ID reminder", item)
+		r.pass(1)
+		ids = append(ids, r.take("").id)
+	}
+	if ids[0] == ids[1] {
+		t.Errorf("both ran as %s", ids[0])
+	}
+}
+
 func TestAChosenIDIsTakenInEveryStateUntilItExpires(t *testing.T) {
 	for steps, want := range map[string]string{
 		"LLEN q":                          "ready",

@@ -1,6 +1,8 @@
 package queue
 
 import (
+	"sort"
+
 	"github.com/zeebo/xxh3"
 
 	"coordd/commands/internal/coordination/calendar"
@@ -109,12 +111,29 @@ func (s *scheduled) dueIn(tx *store.Tx, ms int64) {
 	}
 }
 
-// job returns that of the next run, or the zero value before feature version 9.
-func (s scheduled) job(list, id string) job {
+// job returns that of a run at wall time now, or the zero value before feature version 9.
+func (s scheduled) job(list, id string, now int64) job {
 	if s.due == 0 {
 		return job{}
 	}
-	return newJob(list, s.due, hashItem(id))
+	return newJob(list, s.lastDue(now), xxh3.HashStringSeed(id, hashItem(s.value)))
+}
+
+// lastDue returns the last of the due times that a late run stands for. After a restore the earlier ones may have
+// had their runs, and a handler that knows one of those IDs would skip the others too.
+func (s scheduled) lastDue(now int64) int64 {
+	switch late := now - s.due; {
+	case late <= 0 || !s.repeats():
+		return s.due
+	case s.every != 0:
+		return now - late%s.every
+	default:
+		seconds := sort.Search(int(late/1000), func(n int) bool {
+			at := s.due + int64(n)*1000
+			return at+s.untilNext(store.FeatureV9, at, 0) > now
+		})
+		return s.due + int64(seconds)*1000
+	}
 }
 
 func (s scheduled) repeats() bool { return s.every != 0 || s.expression != "" }
