@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/spf13/cobra"
 
 	"coordd/cmd/coordd/internal/remote"
@@ -66,7 +65,7 @@ func (a pauseAction) run(cmd *cobra.Command, db *database, queue string, options
 	if err != nil {
 		return err
 	}
-	changed := reply.Val() == int64(1)
+	changed := reply == int64(1)
 	if db.JSON {
 		return remote.WriteJSON(cmd.OutOrStdout(), map[string]bool{"paused": a.paused, "changed": changed})
 	}
@@ -79,7 +78,7 @@ func (a pauseAction) run(cmd *cobra.Command, db *database, queue string, options
 }
 
 // changeQueue sends a command for a queue that exists.
-func changeQueue(cmd *cobra.Command, db *database, command, queue string, options []any) (*redis.Cmd, error) {
+func changeQueue(cmd *cobra.Command, db *database, command, queue string, options []any) (reply any, err error) {
 	if err := requireQueue(cmd.Context(), db, queue); err != nil {
 		return nil, err
 	}
@@ -88,8 +87,8 @@ func changeQueue(cmd *cobra.Command, db *database, command, queue string, option
 		return nil, err
 	}
 	defer session.Close()
-	reply := session.Do(cmd.Context(), append([]any{command, queue}, options...)...)
-	return reply, session.Explain(reply.Err())
+	reply, err = session.Do(cmd.Context(), append([]any{command, queue}, options...)...).Result()
+	return reply, session.Explain(err)
 }
 
 // requireQueue catches a mistyped name, since the server pauses and limits any.
