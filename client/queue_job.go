@@ -57,13 +57,15 @@ func (j *job) execute(working context.Context) {
 		j.handBack(working)
 		return
 	}
-	switch call, end := j.call(working); end {
-	case handlerReturned:
-		j.conclude(working, call.err)
-	case timeLimitReached:
+	switch call, end := j.call(working); {
+	case end == timeLimitReached:
 		j.failOverdue(working, call)
-	case stopDeadlineReached:
+	case end == stopDeadlineReached:
 		j.abandon(working)
+	case j.lease.err() != nil && call.ctx.watched.Load(): // its result may only mean that it gave up
+		j.handBack(working)
+	default:
+		j.conclude(working, call.err)
 	}
 }
 

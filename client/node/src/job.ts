@@ -30,7 +30,7 @@ export class Job {
   private readonly item: Item;
   /** Why the job no longer waits for its handler: the time limit, or the deadline of a stop. */
   private interruption?: TimeLimitError | LostError;
-  /** Whether the handler may know of that. If so, its return may mean that it gave up. */
+  /** Whether the handler may know of that, or of a loss. If so, its result may only mean that it gave up. */
   private watched = false;
   /** After run, it resolves when the reservation has ended. */
   ended?: Promise<void>;
@@ -118,6 +118,7 @@ export class Job {
   private conclude(thrown: Thrown, returned: Promise<Thrown>): Promise<void> {
     if (this.interruption instanceof TimeLimitError) return this.failOverdue(this.interruption, returned);
     if (this.interruption) return this.abandon();
+    if (this.watched && this.reservation.renewal.lost) return this.handBack();
     if (!thrown) return this.succeed();
     if (this.place.cancelled.aborted) return this.handBack();
     return this.postponeOrFail(thrown.error);

@@ -33,7 +33,7 @@ import "slices"
 //	after:MS    asks for a retry after that time
 //	later:MS    postpones the job by that time, unless the key QUEUE:up exists
 //	hang:0      never returns, and cannot be cancelled
-//	quit:0      returns without an error when it is told of its time limit, or of the deadline of a stop
+//	quit:0      returns without an error when it is told of its time limit, of the deadline of a stop, or of a loss
 //	crash:MS    after that time, acts like a process that dies and is started again: closes the client, and works with a new one
 //
 // The operator has further steps. "push LIST ITEM COUNT" adds equal items, and
@@ -170,6 +170,9 @@ var crashRows = []row{
 var outageRows = []row{
 	{"a reservation that outlasts an outage is renewed again", "jobs", outlasted + "renewed NAME; INCR NAME:up -> 1; field NAME finished -> 1; " +
 		"LLEN NAME:log -> 1; stop -> stopped"},
+	{"a handler that gives up in an outage has not finished", "jobs", "push NAME quit:0 1; " + toldInOutage + "quit:0/1 -> 2; field NAME finished -> 0"},
+	{"a handler that is interrupted by an outage has not failed", "jobs", "LOCK NAME:lock other 600000 -> ; push NAME locked:0 1; " + toldInOutage +
+		"locked:0/1 -> 2; UNLOCK NAME:lock other -> 1; field NAME finished -> 1; failures -> 0; stop -> stopped"},
 	{"a reservation that has ended is not asked for again", "jobs", outlasted + "renewed NAME; discard NAME; sleep; quiet EXTEND"},
 }
 
@@ -236,6 +239,7 @@ const (
 		"logs given up -> yes; stop -> stopped"
 	// The worker's clock says that its reservation is lost.
 	outlasted      = "push NAME slow:0 1; work NAME 2 ttl=3000 -> started; await NAME:log; down; keep NAME; sleep; up; "
+	toldInOutage   = "work NAME 1 tries=1 ttl=3000 -> started; await NAME:log; down; keep NAME; sleep; up; until-count NAME:log "
 	postponedFirst = "push NAME later:1 1; push NAME good:300 500; "
 	pushes         = "work NAME:other 1 -> started; enqueue NAME good:0 -> pushed; enqueue NAME good:1 -> pushed; LLEN NAME -> 2; "
 	selectKeys     = "mentions OK ACL SETUSER default resetkeys ~[a-z]* -queuepush (~unrelated +queuepush); "

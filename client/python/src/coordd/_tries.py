@@ -16,6 +16,10 @@ class Try:
     item: Item
     knows_of_loss: bool = False  # it may then return without having done the work
 
+    @property
+    def may_have_given_up(self) -> bool:
+        return self.knows_of_loss and self.item.lost
+
     def require_running(self) -> None:
         """Raises LostError after the time limit, the stop timeout or the loss of the item."""
         if self.item.lost:

@@ -350,9 +350,13 @@ class Queue(_Named[aio.Queue]):
 
         def call(inner: aio.Item) -> bool:
             item = Item(background, inner)
-            with _tries.running(item._try):
-                require_run(handle(item))
-            return not item._try.knows_of_loss
+            try:
+                with _tries.running(item._try):
+                    require_run(handle(item))
+            except Exception:
+                if not item._try.may_have_given_up:
+                    raise
+            return not item._try.may_have_given_up
 
         Workers(thread, queue, call, on_failure, concurrency).run()
 

@@ -3,7 +3,7 @@
 succeed    the handler has returned
 fail       it has raised an exception, or reached the time limit
 postpone   it has raised PostponeError
-hand back  the worker is stopping, or cannot start the job
+hand back  the worker is stopping or cannot start the job, or the handler was told of a loss
 """
 
 import asyncio
@@ -44,9 +44,12 @@ class Handlers:
     """The application's functions, run as tasks or on threads."""
 
     start: Callable[[Item], "asyncio.Future[Any]"]
-    """Starts the handler. Cancelling the result cancels the handler, if that is possible."""
+    """Starts the handler. Cancelling the result cancels the handler, if that is possible.
+
+    The result is false, and no error, if the handler may have given up because it was told that its try had ended.
+    """
     abandon: Callable[["asyncio.Future[Any]"], "asyncio.Future[Any]"]
-    """Cancels a result of start. Returns the handler's real end, which is true if it has succeeded unaware of that."""
+    """Cancels a result of start. Returns the handler's real end, with the same result."""
     on_failure: Callable[[Item, BaseException], Awaitable[object]] | None
 
 
@@ -128,8 +131,7 @@ class Job:
         """Is _call for a handler that has started."""
         place, settings = self._place, self._place.settings
         if not settings.may_abandon_handlers:
-            await handling
-            return True
+            return bool(await handling)
         timeout = None if settings.timeout is None else seconds(settings.timeout)
         try:
             await asyncio.wait([handling, place.stop_deadline], timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
@@ -139,8 +141,7 @@ class Job:
             await asyncio.wait([handling], timeout=min(limits))
             raise
         if handling.done():
-            handling.result()
-            return True
+            return bool(handling.result())
         abandoned = self._abandon(handling)
         if place.stop_deadline.done():
             place.interrupted.append(self._item.ticket)

@@ -151,23 +151,28 @@ class Queue(Source):
         """
         slices = TimeSlices()
 
-        async def call(item: Item) -> None:
+        async def call(item: Item) -> bool:
             slices.take()
-            result: object = handle(item)
-            if inspect.isawaitable(result):
-                await item.run(result)
-            else:
-                require_run(result)
+            try:
+                result: object = handle(item)
+                if inspect.isawaitable(result):
+                    await item.run(result)
+                else:
+                    require_run(result)
+            except Exception:
+                if not item.lost:
+                    raise
+            return not item.lost
 
         async def on_failure(item: Item, error: BaseException) -> None:
             if self._on_failure and inspect.isawaitable(result := self._on_failure(item, error)):
                 await result
 
-        def start(item: Item) -> "asyncio.Future[None]":
+        def start(item: Item) -> "asyncio.Future[bool]":
             """In a task of its own, a handler cannot cancel its worker."""
             return asyncio.create_task(call(item))
 
-        def abandon(task: "asyncio.Future[None]") -> "asyncio.Future[None]":
+        def abandon(task: "asyncio.Future[bool]") -> "asyncio.Future[bool]":
             """Its result is never true, since a handler that was cancelled may have given up."""
             task.cancel()
             return task
