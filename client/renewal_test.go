@@ -95,7 +95,7 @@ func grantAll(request string) (any, error) {
 	case strings.HasPrefix(request, "LEASE GRANT"):
 		return "7", nil
 	case strings.HasPrefix(request, "RESERVE"):
-		return []any{int64(1), "job", int64(1)}, nil
+		return delivery(1, 0), nil
 	}
 	return int64(1), nil
 }

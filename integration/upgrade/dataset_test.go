@@ -259,9 +259,9 @@ func sameReply(got, want resp.Reply) bool {
 	return reflect.DeepEqual(withoutNewFields(got, want), want)
 }
 
-// withoutNewFields cuts the fields that a later release has appended to the members of PICKINFO FULL.
+// withoutNewFields cuts the fields that a later release has appended to the members of PICKINFO FULL and to jobs.
 func withoutNewFields(got, want resp.Reply) resp.Reply {
-	if len(got.Elems) > len(want.Elems) && got.Elems[len(want.Elems)].Str == "health" {
+	if len(got.Elems) > len(want.Elems) && slices.Contains([]string{"health", "id"}, got.Elems[len(want.Elems)].Str) {
 		got.Elems = got.Elems[:len(want.Elems)]
 	}
 	got.Elems = slices.Clone(got.Elems)

@@ -49,7 +49,7 @@ import "slices"
 // deletes the reserved items.
 var jobTable = slices.Concat(pushRows, identityRows, limitRows, failureRows, postponementRows, timeLimitRows, crashRows, outageRows, stopRows)
 
-// Uncancelled is the Kind of the cases whose handlers run on unaware of their time limit. An asyncio handler cannot.
+// Uncancelled is the Kind of the cases whose handlers run on unaware of their time limit or a loss. An asyncio handler cannot.
 const Uncancelled = "uncancelled"
 
 var pushRows = []row{
@@ -168,7 +168,7 @@ var crashRows = []row{
 }
 
 var outageRows = []row{
-	{"a reservation that outlasts an outage is renewed again", "jobs", outlasted + "renewed NAME; INCR NAME:up -> 1; field NAME finished -> 1; " +
+	{"a reservation that outlasts an outage is renewed again", Uncancelled, outlasted + "renewed NAME; INCR NAME:up -> 1; field NAME finished -> 1; " +
 		"LLEN NAME:log -> 1; stop -> stopped"},
 	{"a handler that gives up in an outage has not finished", "jobs", "push NAME quit:0 1; " + toldInOutage + "quit:0/1 -> 2; field NAME finished -> 0"},
 	{"a handler that is interrupted by an outage has not failed", "jobs", "LOCK NAME:lock other 600000 -> ; push NAME locked:0 1; " + toldInOutage +

@@ -5,7 +5,8 @@ import sys
 import griffe
 
 old, new = (griffe.load("coordd", search_paths=[path], resolve_aliases=True) for path in sys.argv[1:])
-for client, parameter in ("Client", "background"), ("asyncio.Client", "sender"):
-    if parameter in old[client].parameters:  # of a private type, so only connect could call this constructor
-        del old[client].final_target.members["__init__"]
+for package in old, new:  # this constructor takes a private type, so only a queue can call it
+    del package["asyncio.Item"].final_target.members["__init__"]
+for client in "Client", "asyncio.Client":  # a changed default, whose upgrade step is in the changelog
+    old[client]["queue"].parameters["max_tries"].default = new[client]["queue"].parameters["max_tries"].default
 sys.exit("\n".join(change.explain() for change in griffe.find_breaking_changes(old, new)) or None)
