@@ -129,6 +129,17 @@ func millis(d time.Duration) int64 {
 	return int64((max(d, 1)-1)/time.Millisecond) + 1
 }
 
+// checkDuration catches a number without a unit, such as 30 for 30 s, which Go takes for nanoseconds.
+func checkDuration(name string, d time.Duration) error {
+	switch {
+	case d < 0:
+		return fmt.Errorf("client: %s is negative: %v", name, d)
+	case d > 0 && d < time.Millisecond:
+		return fmt.Errorf("client: %s is %v, less than a millisecond; write a duration such as 30*time.Second", name, d)
+	}
+	return nil
+}
+
 // await runs request and returns early if ctx ends: go-redis does not interrupt a
 // read when its context is cancelled. A successful result that comes too late is
 // passed to discard, which may be nil.

@@ -142,8 +142,8 @@ func (cfg DialConfig) check(addrs []string) error {
 		return errors.New("no node address was given")
 	case cfg.DB < 0 || cfg.PoolSize < 0:
 		return errors.New("DB and PoolSize must not be negative")
-	case cfg.ReadTimeout < -1:
-		return fmt.Errorf("the ReadTimeout %v is negative", cfg.ReadTimeout)
+	case cfg.ReadTimeout < -1, cfg.ReadTimeout > 0 && cfg.ReadTimeout < time.Millisecond:
+		return fmt.Errorf("the ReadTimeout %v is negative or less than a millisecond", cfg.ReadTimeout)
 	case cfg.Username != "" && cfg.Password == "": // go-redis would silently act as the default user
 		return fmt.Errorf("the user %q needs a Password; any will do if it has nopass", cfg.Username)
 	}

@@ -53,6 +53,9 @@ func NewElection(db Doer, name string, cfg ElectionConfig) *Election {
 // lead, its Token exceeds those of all earlier leaders, and its Fence rejects the writes of a
 // former leader.
 func (e *Election) Campaign(ctx context.Context) (*Lock, error) {
+	if err := e.cfg.check(); err != nil {
+		return nil, err
+	}
 	// Each term has an owner of its own: a process that was started again must not
 	// share the token of one that is still about.
 	term := newLock(e.db, e.name, LockConfig{TTL: e.cfg.TTL, Owner: e.cfg.ID + "/" + rand.Text(), ErrorLog: e.cfg.ErrorLog})
@@ -67,6 +70,8 @@ func (e *Election) Campaign(ctx context.Context) (*Lock, error) {
 	return term, nil
 }
 
+func (cfg ElectionConfig) check() error { return checkDuration("ElectionConfig.TTL", cfg.TTL) }
+
 // Run campaigns, calls lead once elected, and campaigns again if the term is lost, or if lead
 // returns ErrFenced, ErrUnknownOutcome or the error of a Fence that found no server. It returns
 // when ctx ends, the server rejects the campaign, or lead returns for another reason. It retries
@@ -79,7 +84,7 @@ func (e *Election) Run(ctx context.Context, lead func(ctx context.Context, term 
 		term, err := e.Campaign(ctx)
 		switch {
 		case err == nil:
-		case ctx.Err() != nil || isFinal(err):
+		case ctx.Err() != nil || isFinal(err) || e.cfg.check() != nil:
 			return err
 		default: // a TTL without servers is over, and another may bring them back
 			continue

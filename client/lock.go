@@ -74,10 +74,10 @@ type Lock struct {
 // When ctx ends, Acquire withdraws its requests before it returns, and releases what they were
 // granted unless cfg names an Owner. It waits up to 2 s for that.
 func Acquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Lock, error) {
+	if err := cfg.check(); err != nil {
+		return nil, err
+	}
 	if cfg.Lease != nil {
-		if cfg.TTL != 0 {
-			return nil, errTTLWithLease
-		}
 		waiting, stop := context.WithCancel(ctx)
 		defer stop()
 		ctx = cfg.Lease.Context(waiting)
@@ -91,8 +91,8 @@ func Acquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Lock, 
 
 // TryAcquire is Acquire without waiting. It returns ErrHeld if another owner holds the lock.
 func TryAcquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Lock, error) {
-	if cfg.Lease != nil && cfg.TTL != 0 {
-		return nil, errTTLWithLease
+	if err := cfg.check(); err != nil {
+		return nil, err
 	}
 	l := newLock(db, name, cfg)
 	defer l.endAcquisition()
@@ -109,6 +109,13 @@ func TryAcquire(ctx context.Context, db Doer, name string, cfg LockConfig) (*Loc
 	}
 	l.hold(g)
 	return l, nil
+}
+
+func (cfg LockConfig) check() error {
+	if cfg.Lease != nil && cfg.TTL != 0 {
+		return errTTLWithLease
+	}
+	return checkDuration("LockConfig.TTL", cfg.TTL)
 }
 
 func newLock(db Doer, name string, cfg LockConfig) *Lock {

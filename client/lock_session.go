@@ -18,6 +18,7 @@ const liveWaits = 4
 // lockSession makes the LOCK requests of one acquisition revocable. They are sent with ONCE,
 // and the server never runs a request whose number has been acknowledged. So one UNLOCK that
 // acknowledges them all both releases a grant and prevents a later one, in whatever order they arrive.
+// A Member orders its additions and removals in the same way.
 //
 // Its methods are for one goroutine. The senders that they return are for one command each.
 type lockSession struct {

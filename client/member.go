@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -14,7 +15,7 @@ import (
 
 const (
 	maxLeaseName = 256 // bytes; the server's limit
-	// cleanupTimeout limits the revocation of a lease after a failed Register.
+	// cleanupTimeout limits the withdrawal of a member that could not be added.
 	cleanupTimeout = time.Second
 )
 
@@ -32,6 +33,30 @@ type MemberConfig struct {
 	// Lease, if set, removes the member when the lease ends, and gives it the lease's TTL; TTL
 	// must be 0.
 	Lease *Lease
+
+	// Check, if set, is a health check. While it fails, the member is out of the pool and listed as
+	// failed. The first result decides alone, so a service can register before it is ready.
+	Check func(context.Context) error
+	// CheckInterval is the time between checks, and the time limit of each. 0 means 2 s.
+	CheckInterval time.Duration
+	// CheckFailures is how many failures in a row remove the member. 0 means 2.
+	CheckFailures int
+	// CheckPasses is how many passes in a row add it again. 0 means 1.
+	CheckPasses int
+}
+
+func (cfg MemberConfig) check() error {
+	switch {
+	case cfg.Lease != nil && cfg.TTL != 0:
+		return errTTLWithLease
+	case cfg.Drained && cfg.Weight != 0:
+		return errors.New("client: Weight and Drained cannot both be set")
+	case cfg.CheckFailures < 0 || cfg.CheckPasses < 0:
+		return errors.New("client: CheckFailures and CheckPasses must not be negative")
+	case cfg.Check == nil && (cfg.CheckInterval != 0 || cfg.CheckFailures != 0 || cfg.CheckPasses != 0):
+		return errors.New("client: CheckInterval, CheckFailures and CheckPasses need a Check")
+	}
+	return cmp.Or(checkDuration("MemberConfig.TTL", cfg.TTL), checkDuration("MemberConfig.CheckInterval", cfg.CheckInterval))
 }
 
 // Member is a registration in a Pool that is kept alive.
@@ -43,10 +68,16 @@ type Member struct {
 	pool *Pool
 	name string
 	cfg  MemberConfig
-	stop context.CancelFunc
-	idle chan struct{} // closed when the heartbeats have ended
 
-	joined      atomic.Bool // Register has added the member
+	stop       context.CancelFunc // ends the heartbeats and the checks
+	background sync.WaitGroup     // runs them
+	// endHeartbeats returns when they have ended.
+	endHeartbeats func()
+	// session numbers the additions and removals, so that a late one cannot undo a later one.
+	session lockSession
+	listed  bool // as failed, by its check
+
+	joined      atomic.Bool // it has been added, and has not left
 	extended    atomic.Bool // by the last heartbeat
 	noTTL       atomic.Bool // the user may not run PEXPIREMEMBER
 	extendedAny atomic.Bool // a heartbeat may have changed a successor's TTL
@@ -89,49 +120,70 @@ return redis.call('PEXPIREMEMBER', KEYS[1], ARGV[1], ARGV[2])`
 // or every 5 s if that is sooner. A member that has expired or was removed is added again by the
 // next heartbeat. ctx applies only to this call.
 func (p *Pool) Register(ctx context.Context, member string, cfg MemberConfig) (*Member, error) {
-	switch {
-	case cfg.Lease != nil && cfg.TTL != 0:
-		return nil, errTTLWithLease
-	case cfg.TTL < 0:
-		return nil, fmt.Errorf("client: the member TTL %v is negative", cfg.TTL)
-	case cfg.Drained && cfg.Weight != 0:
-		return nil, errors.New("client: Weight and Drained cannot both be set")
-	case cfg.Lease != nil:
+	if err := cfg.check(); err != nil {
+		return nil, err
+	}
+	if cfg.Lease != nil {
 		cfg.TTL = cfg.Lease.renewal.ttl
 	}
 	cfg.TTL = cmp.Or(cfg.TTL, defaultTTL)
 	return (&Member{pool: p, name: member, cfg: cfg}).start(ctx)
 }
 
-// Rejoin registers the member again after Leave, for example when its health check recovers.
-// The new registration has the weight and the mark that the member had when it left, so a
-// PICKMARK or weight of 0 still holds.
+// Rejoin registers the member again after Leave. The new registration has the weight and the
+// mark that the member had when it left, so a PICKMARK or weight of 0 still holds.
 func (m *Member) Rejoin(ctx context.Context) (*Member, error) {
 	return (&Member{pool: m.pool, name: m.name, cfg: m.cfg, standing: m.standing}).start(ctx)
 }
 
 func (m *Member) start(ctx context.Context) (*Member, error) {
+	life := context.Background()
+	if m.cfg.Lease != nil {
+		life = m.cfg.Lease.renewal.ctx
+	}
+	life, m.stop = context.WithCancel(life)
+	m.session.name = rand.Text()
+	begin := m.join
+	if m.cfg.Check != nil {
+		begin = newHealthFollower(m).start
+	}
+	if err := begin(ctx, life); err != nil {
+		m.stop()
+		return nil, err
+	}
+	return m, nil
+}
+
+// join adds the member, and sends heartbeats until life ends.
+func (m *Member) join(ctx, life context.Context) error {
 	granted, err := m.grant(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	m.confirmed = granted
-	beating := context.Background()
-	if m.cfg.Lease != nil {
-		beating = m.cfg.Lease.renewal.ctx
+	m.note(heartbeat{sent: granted})
+	beating, cancel := context.WithCancel(life)
+	idle := make(chan struct{})
+	m.endHeartbeats = func() {
+		cancel()
+		<-idle
 	}
-	beating, m.stop = context.WithCancel(beating)
-	m.idle = make(chan struct{})
-	go m.run(beating, granted) // already now, because a slow command may delay the add beyond the lease's TTL
+	m.background.Go(func() { // already now, because a slow command may delay the add beyond the lease's TTL
+		defer close(idle)
+		m.run(beating, granted)
+	})
 	if err := m.add(ctx); err != nil {
-		m.stop()
+		cancel()
 		cleanup, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 		defer cancel()
+		if lease := m.leaseID(); lease != "" {
+			_, _ = m.removeUnder(cleanup, lease) // the add may still arrive
+		}
 		_ = m.revoke(cleanup) // or it expires
-		return nil, err
+		return err
 	}
 	m.joined.Store(true)
-	return m, nil
+	m.report(heartbeat{})
+	return nil
 }
 
 // leaseID returns "" if the member has no lease.
@@ -195,7 +247,7 @@ func (m *Member) addWith(ctx context.Context, weight string) error {
 	lease := m.leaseID()
 	if lease == "" || mark != nil {
 		script := []any{"EVAL", addScript, 1, m.pool.name, m.name, millis(m.cfg.TTL), weight}
-		err := doIdempotent(ctx, db, append(script, mark...)...).Err()
+		err := m.ordered()(ctx, db, append(script, mark...)...).Err()
 		if lease == "" || err != nil && !isDenied(err) {
 			return err
 		}
@@ -206,9 +258,9 @@ func (m *Member) addWith(ctx context.Context, weight string) error {
 	}
 	var err error
 	if m.cfg.Lease != nil {
-		err = m.cfg.Lease.attach(ctx, db, doIdempotent, args).Err()
+		err = m.cfg.Lease.attach(ctx, db, m.ordered(), args).Err()
 	} else {
-		err = doIdempotent(ctx, db, append([]any{"LEASE", "DO", lease}, args...)...).Err()
+		err = m.ordered()(ctx, db, append([]any{"LEASE", "DO", lease}, args...)...).Err()
 	}
 	if err != nil {
 		return err
@@ -217,6 +269,9 @@ func (m *Member) addWith(ctx context.Context, weight string) error {
 	m.extended.Store(extended)
 	return err
 }
+
+// ordered returns the sender for an addition or removal. Once that has run, no earlier one can.
+func (m *Member) ordered() sender { return m.session.next(1, doIdempotent) }
 
 // markOptions returns those of the PICKMARK that restores the mark, or nil if there is none.
 func (s standing) markOptions() []any {
@@ -234,8 +289,8 @@ func (s standing) markOptions() []any {
 }
 
 // OnError sets a function that is called when a heartbeat fails, and with ErrLost when one has
-// had to add the member again. If that takes long, it also gets ErrLost beforehand. The text of such an
-// error gives the cause. The function must not block.
+// had to add the member again. If that takes long, it also gets ErrLost beforehand, as it does when the Check
+// removes the member. The text of such an error gives the cause. The function must not block.
 // Without one, losses and the first of a series of failures go to the standard logger.
 func (m *Member) OnError(f func(error)) {
 	m.mu.Lock()
@@ -243,8 +298,8 @@ func (m *Member) OnError(f func(error)) {
 	m.onError = f
 }
 
-// Err returns the error of the last heartbeat, or nil. If heartbeats fail for a whole TTL, the
-// member is out of the pool until one succeeds. Once its Lease has ended, Err returns the lease's Err.
+// Err returns the error of the last heartbeat, why the Check keeps the member out, or nil. If heartbeats fail for a
+// whole TTL, the member is out of the pool until one succeeds. Once its Lease has ended, Err returns the lease's Err.
 func (m *Member) Err() error {
 	if m.cfg.Lease != nil && m.cfg.Lease.Err() != nil {
 		return m.cfg.Lease.Err()

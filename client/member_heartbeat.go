@@ -29,7 +29,6 @@ type heartbeat struct {
 // run sends heartbeats until ctx ends, and sooner after a failure. None waits for the one before it.
 // granted is when the member's lease was asked for.
 func (m *Member) run(ctx context.Context, granted time.Time) {
-	defer close(m.idle)
 	var beats sync.WaitGroup
 	defer beats.Wait()
 	results := make(chan heartbeat)
@@ -81,7 +80,7 @@ func (m *Member) report(h heartbeat) {
 	case err == nil:
 	case onError != nil:
 		onError(err)
-	case h.loss != "":
+	case h.loss != "" || errors.Is(err, errUnhealthy):
 		log.Printf("coordd: %v", err)
 	case previous == nil:
 		log.Printf("coordd: the heartbeat of %q in pool %q failed: %v", m.name, m.pool.name, err)

@@ -3,60 +3,20 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 )
 
-// maxLeasesSearched limits the search for a member's successor.
-const maxLeasesSearched = 1000
-
-var errTooManyLeases = errors.New("client: too many leases to search")
-
 // Leave removes the member from the pool, unless another instance has registered under the same
-// name since. If Leave fails, the member expires after its TTL. Call it only once. It leaves no
-// record, so use Fail if the service has failed.
+// name since. No heartbeat that is still under way brings it back. If Leave fails, the member expires
+// after its TTL. Call it only once. It leaves no record, so use Fail if the service has failed.
 func (m *Member) Leave(ctx context.Context) error {
-	m.stop()
-	select {
-	case <-m.idle:
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-	if m.cfg.Lease != nil && m.cfg.Lease.Err() != nil {
-		return nil // it goes with the lease, and the name may be a successor's by now
-	}
-	m.rememberStanding(ctx)
-	if m.leaseID() == "" {
-		return m.remove(ctx)
-	}
-	if err := m.revoke(ctx); err != nil {
+	if err := m.end(ctx); err != nil || !m.listed {
 		return err
 	}
-	if present, err := m.present(ctx, doIdempotent); !isDenied(err) && (err != nil || !present) {
-		return err
-	}
-	switch succeeded, err := m.hasSuccessor(ctx); {
-	case succeeded && !m.extendedAny.Load():
-		return nil
-	case succeeded:
-		// The TTL may be this instance's, and end before the successor's next heartbeat.
-		if err := doIdempotent(ctx, m.pool.db, "PERSIST", m.pool.name, m.name).Err(); !isDenied(err) {
-			return err
-		}
-		return nil
-	case errors.Is(err, errTooManyLeases):
-		return nil // it expires unless there is a successor
-	case err != nil && !isDenied(err):
-		return err
-	}
-	if err := m.remove(ctx); !isDenied(err) || !m.ownsLease() { // for such a user, revoking has to do
-		return err
-	}
-	return nil
+	return m.sendIfAllowed(ctx, "POOLFORGET")
 }
 
 // Fail is Leave for a service that has failed. The pool then lists the member as failed, with the reason,
@@ -68,13 +28,78 @@ func (m *Member) Leave(ctx context.Context) error {
 func (m *Member) Fail(ctx context.Context, reason string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopGrace)
 	defer cancel()
-	if err := m.Leave(ctx); err != nil {
+	if err := m.end(ctx); err != nil {
 		return err
 	}
-	if err := doIdempotent(ctx, m.pool.db, "POOLFAIL", m.pool.name, m.name, reason).Err(); !isRefusal(err) {
+	m.listed = false // so that a Leave afterwards keeps the record
+	return m.sendIfAllowed(ctx, "POOLFAIL", reason)
+}
+
+// sendIfAllowed runs a command on the member, and ignores its refusal.
+func (m *Member) sendIfAllowed(ctx context.Context, command string, args ...any) error {
+	if err := doIdempotent(ctx, m.pool.db, append([]any{command, m.pool.name, m.name}, args...)...).Err(); !isRefusal(err) {
 		return err
 	}
 	return nil
+}
+
+// end stops the heartbeats and the checks, and then leaves.
+func (m *Member) end(ctx context.Context) error {
+	m.stop()
+	err := finish(ctx, 0, func() error {
+		m.background.Wait()
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return m.leave(ctx)
+}
+
+// leave follows the end of the heartbeats.
+func (m *Member) leave(ctx context.Context) error {
+	m.joined.Store(false)
+	if m.endHeartbeats == nil { // it has never been healthy
+		return nil
+	}
+	if m.cfg.Lease != nil && m.cfg.Lease.Err() != nil {
+		return nil // it goes with the lease, and the name may be a successor's by now
+	}
+	m.rememberStanding(ctx)
+	err := m.removeOwn(ctx)
+	if isRefusal(err) && m.ownsLease() { // revoking has to do
+		err = nil
+	} else if isRefusal(err) {
+		err = m.removeAny(ctx)
+	}
+	return cmp.Or(err, m.revoke(ctx))
+}
+
+// removeOwn also covers a member that an operator has detached from its lease, but spares a successor.
+func (m *Member) removeOwn(ctx context.Context) error {
+	for _, lease := range []string{cmp.Or(m.leaseID(), noLease), noLease} {
+		if removed, err := m.removeUnder(ctx, lease); removed || err != nil {
+			return err
+		}
+	}
+	if m.extendedAny.Load() { // a successor's TTL may be this instance's, and end before its next heartbeat
+		return m.sendIfAllowed(ctx, "PERSIST")
+	}
+	return nil
+}
+
+// removeUnder removes the member if it is attached to that lease.
+func (m *Member) removeUnder(ctx context.Context, lease string) (removed bool, err error) {
+	return wasHeld(m.ordered()(ctx, m.pool.db, "PEXPIREMEMBER", m.pool.name, m.name, 0, "LEASE", lease))
+}
+
+// removeAny is for a user who cannot tell the member from a successor.
+func (m *Member) removeAny(ctx context.Context) error {
+	err := m.ordered()(ctx, m.pool.db, "SREM", m.pool.name, m.name).Err()
+	if isWrongType(err) || isDenied(err) {
+		err = m.ordered()(ctx, m.pool.db, "ZREM", m.pool.name, m.name).Err()
+	}
+	return err
 }
 
 // rememberStanding reads what Rejoin restores. If that fails, it restores nothing.
@@ -104,64 +129,6 @@ func (m *Member) revoke(ctx context.Context) error {
 	}
 	_, err := (&releaseCmd{db: m.pool.db, args: []any{"LEASE", "REVOKE", m.leaseID()}}).send(ctx)
 	return err
-}
-
-func (m *Member) remove(ctx context.Context) error {
-	first, second := "SREM", "ZREM"
-	if m.weight() != "" {
-		first, second = second, first
-	}
-	err := doIdempotent(ctx, m.pool.db, first, m.pool.name, m.name).Err()
-	if isWrongType(err) {
-		err = doIdempotent(ctx, m.pool.db, second, m.pool.name, m.name).Err()
-	}
-	return err
-}
-
-// hasSuccessor reports whether the member is attached to another lease. If it is attached to
-// none, an operator has rewritten it.
-func (m *Member) hasSuccessor(ctx context.Context) (bool, error) {
-	if own, err := m.attachedTo(ctx, m.leaseID()); own || err != nil {
-		return false, err
-	}
-	for cursor, searched := "0", 0; ; {
-		var leases []any
-		page, err := doIdempotent(ctx, m.pool.db, "LEASE", "LIST", cursor, "COUNT", maxLeasesSearched).Slice()
-		if err == nil {
-			err = scan(page, &cursor, &leases)
-		}
-		if err != nil {
-			return false, err
-		}
-		if searched += len(leases); searched > maxLeasesSearched {
-			return false, errTooManyLeases
-		}
-		for _, lease := range leases {
-			if attached, err := m.attachedTo(ctx, fields(lease)["id"]); attached || err != nil {
-				return attached, err
-			}
-		}
-		if cursor == "0" {
-			return false, nil
-		}
-	}
-}
-
-func (m *Member) attachedTo(ctx context.Context, lease any) (bool, error) {
-	info, err := doIdempotent(ctx, m.pool.db, "LEASE", "INFO", lease).Result()
-	if isNoLease(err) {
-		return false, nil
-	}
-	var database int64
-	if db, ok := m.pool.db.(interface{ Options() *redis.Options }); ok {
-		database = int64(db.Options().DB)
-	}
-	want := []any{"member", database, m.pool.name, m.name}
-	attached, _ := fields(info)["attached"].([]any)
-	return slices.ContainsFunc(attached, func(attachment any) bool {
-		got, _ := attachment.([]any)
-		return slices.Equal(got, want)
-	}), err
 }
 
 func isWrongType(err error) bool { return redis.HasErrorPrefix(err, "WRONGTYPE") }

@@ -187,6 +187,9 @@ type Load struct {
 // until Load.Done, or expires after most (0 means 30 s) in case the caller dies. A pick whose
 // reply is lost (ErrUnknownOutcome) expires in the same way.
 func (p *Pool) PickLeast(ctx context.Context, most time.Duration, except ...string) (*Load, error) {
+	if err := checkDuration("the time limit of PickLeast", most); err != nil {
+		return nil, err
+	}
 	return p.pick(ctx, pickRequest{least: true, ticketTTL: most, except: except})
 }
 

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log"
@@ -45,15 +46,16 @@ type QueueConfig struct {
 }
 
 func (cfg QueueConfig) check() error {
-	switch {
-	case cfg.Timeout < 0:
-		return fmt.Errorf("client: the queue's Timeout is negative: %v", cfg.Timeout)
-	case cfg.StopTimeout < 0:
-		return fmt.Errorf("client: the queue's StopTimeout is negative: %v", cfg.StopTimeout)
-	case cfg.MaxRetryDelay < cfg.RetryDelay:
+	err := cmp.Or(
+		checkDuration("QueueConfig.Lease", cfg.Lease),
+		checkDuration("QueueConfig.RetryDelay", cfg.RetryDelay),
+		checkDuration("QueueConfig.Timeout", cfg.Timeout),
+		checkDuration("QueueConfig.StopTimeout", cfg.StopTimeout),
+	)
+	if err == nil && cfg.MaxRetryDelay < cfg.RetryDelay {
 		return fmt.Errorf("client: the queue's MaxRetryDelay, %v, is below its RetryDelay, %v", cfg.MaxRetryDelay, cfg.RetryDelay)
 	}
-	return nil
+	return err
 }
 
 // position returns the option of RESERVE and NACK that says where an item returns.

@@ -1,8 +1,10 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -63,7 +65,7 @@ func (j *job) execute(working context.Context) {
 	case end == stopDeadlineReached:
 		j.abandon(working)
 	case j.lease.err() != nil && call.ctx.watched.Load(): // its result may only mean that it gave up
-		j.handBack(working)
+		j.handBackLost(working)
 	default:
 		j.conclude(working, call.err)
 	}
@@ -117,6 +119,12 @@ func (j *job) postpone(working context.Context, delay time.Duration) {
 // handBack returns the item without using a try.
 func (j *job) handBack(working context.Context) {
 	j.endAlone(working, stopGrace, j.command("NACK", "UNTRIED"))
+}
+
+// handBackLost reports the loss even if the server still has the reservation, since the job runs again.
+func (j *job) handBackLost(working context.Context) {
+	err := j.settleWithin(working, stopGrace, j.command("NACK", "UNTRIED"), nil)
+	j.finish(cmp.Or(err, fmt.Errorf("%w: ticket %d was not renewed in time, so its job runs again", ErrLost, j.Ticket)))
 }
 
 // abandon hands back a job whose handler still runs at the deadline of a stop.

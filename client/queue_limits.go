@@ -19,10 +19,10 @@ type QueueLimits struct {
 
 // SetLimits replaces the queue's limits, which the servers keep and enforce. It needs feature version 9.
 func (q *Queue) SetLimits(ctx context.Context, limits QueueLimits) error {
-	switch {
-	case limits.Per < 0:
-		return errors.New("client: QueueLimits.Per is negative")
-	case limits.Per != 0 && limits.Rate == 0:
+	if err := checkDuration("QueueLimits.Per", limits.Per); err != nil {
+		return err
+	}
+	if limits.Per != 0 && limits.Rate == 0 {
 		return errors.New("client: QueueLimits has Per but no Rate")
 	}
 	per := millis(cmp.Or(limits.Per, time.Second))

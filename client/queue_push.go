@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"time"
 )
@@ -34,10 +33,10 @@ func (q *Queue) Push(ctx context.Context, items ...string) error {
 // to call it again after ErrUnknownOutcome. It needs feature version 9.
 func (q *Queue) PushUnique(ctx context.Context, item, id string, window time.Duration) (added bool, err error) {
 	args := []any{"QUEUEPUSHNX", q.list, id, item}
-	switch {
-	case window < 0:
-		return false, fmt.Errorf("client: the window of PushUnique is negative: %v", window)
-	case window > 0:
+	if err := checkDuration("the window of PushUnique", window); err != nil {
+		return false, err
+	}
+	if window > 0 {
 		args = append(args, "PX", millis(window))
 	}
 	return q.pushSender(len(item))(ctx, q.db, args...).Bool()

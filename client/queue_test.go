@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -201,8 +202,9 @@ func TestItemIsLost(t *testing.T) {
 		t.Fatal(err)
 	}
 	has, told, goOn := make(chan bool), make(chan error), make(chan bool)
-	stop := work(t, q, 1, func(ctx context.Context, item client.Item) error {
-		if item.Tries == 1 {
+	var runs atomic.Int64
+	stop := work(t, q, 1, func(ctx context.Context, _ client.Item) error {
+		if runs.Add(1) == 1 {
 			has <- true
 			<-ctx.Done()
 			told <- context.Cause(ctx)
@@ -216,11 +218,10 @@ func TestItemIsLost(t *testing.T) {
 		t.Error(err)
 	}
 	n.Resume(t)
-	cluster.Poll(t, within, "it to be had by nobody", queue(ctx, db, "1 0 0 0"))
-	goOn <- true
+	goOn <- true // it was told, so its result does not count
 	cluster.Poll(t, within, "it to be done", queue(ctx, db, "0 0 0 0"))
-	if err := stop(); err != nil {
-		t.Error(err)
+	if err := stop(); err != nil || runs.Load() != 2 {
+		t.Errorf("%d runs, %v", runs.Load(), err)
 	}
 	if all := wrong.all(); len(all) != 1 || !errors.Is(all[0], client.ErrLost) {
 		t.Errorf("told of %v", all)

@@ -2,7 +2,10 @@ package client
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
+	"fmt"
 	"time"
 )
 
@@ -15,7 +18,8 @@ type ScheduleConfig struct {
 	// Every repeats the push. Periods that an outage has missed produce one item.
 	Every time.Duration
 	// ID names the entry, and replaces an earlier one of that name. A repeating entry whose item and
-	// period are unchanged keeps its next push. Empty means a new ID.
+	// period are unchanged keeps its next push. Empty means a new ID, or for a repeating entry one that
+	// derives from the item and the times, so that a program can declare it at each start.
 	ID string
 
 	// Cron repeats the push by a cron expression, such as "30 7 * * mon-fri" or "@daily". It
@@ -29,10 +33,11 @@ type ScheduleConfig struct {
 
 // Schedule has the servers push an item later, and returns the ID for Unschedule.
 func (q *Queue) Schedule(ctx context.Context, item string, cfg ScheduleConfig) (id string, err error) {
+	if err := checkDuration("ScheduleConfig.Every", cfg.Every); err != nil {
+		return "", err
+	}
 	args := []any{"SCHEDULE", q.list, item}
 	switch {
-	case cfg.Every < 0:
-		return "", errors.New("client: ScheduleConfig.Every is negative")
 	case cfg.Delay != 0 && !cfg.At.IsZero():
 		return "", errors.New("client: ScheduleConfig has both Delay and At")
 	case cfg.Cron != "" && (cfg.Delay != 0 || !cfg.At.IsZero()):
@@ -52,6 +57,9 @@ func (q *Queue) Schedule(ctx context.Context, item string, cfg ScheduleConfig) (
 	if cfg.TZ != "" {
 		args = append(args, "TZ", cfg.TZ)
 	}
+	if cfg.ID == "" && (cfg.Cron != "" || cfg.Every != 0) {
+		cfg.ID = scheduleID(args[2:])
+	}
 	if cfg.SkipIfPending {
 		args = append(args, "SKIPIFPENDING")
 	}
@@ -59,6 +67,15 @@ func (q *Queue) Schedule(ctx context.Context, item string, cfg ScheduleConfig) (
 		args = append(args, "ID", cfg.ID)
 	}
 	return doOnce(ctx, q.db, args...).Text()
+}
+
+// scheduleID names a repeating entry after its item and times, in the same way in all packages.
+func scheduleID(declaration []any) string {
+	digest := sha256.New()
+	for _, arg := range declaration {
+		fmt.Fprint(digest, arg, "\x00")
+	}
+	return hex.EncodeToString(digest.Sum(nil)[:10])
 }
 
 // Unschedule cancels an entry, and reports whether it existed. Items that it has pushed stay in the queue.

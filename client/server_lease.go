@@ -42,11 +42,11 @@ type Lease struct {
 
 // Grant creates a lease and starts renewing it. ctx applies only to this call.
 func Grant(ctx context.Context, db Doer, cfg LeaseConfig) (*Lease, error) {
-	if cfg.TTL < 0 {
-		return nil, fmt.Errorf("client: the lease TTL %v is negative", cfg.TTL)
+	if err := cmp.Or(checkDuration("LeaseConfig.TTL", cfg.TTL), checkDuration("LeaseConfig.RenewInterval", cfg.RenewInterval)); err != nil {
+		return nil, err
 	}
 	ttl := cmp.Or(cfg.TTL, defaultTTL)
-	if cfg.RenewInterval < 0 || cfg.RenewInterval > ttl/3 {
+	if cfg.RenewInterval > ttl/3 {
 		return nil, fmt.Errorf("client: the RenewInterval %v is not between 0 and a third of the TTL", cfg.RenewInterval)
 	}
 	name := cmp.Or(cfg.Name, processName())

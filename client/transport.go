@@ -149,6 +149,10 @@ func (t *Transport) CloseIdleConnections() {
 
 // pick chooses a member. Without Least, the Load has no ticket.
 func (t *Transport) pick(ctx context.Context, except []string) (*Load, error) {
+	err := cmp.Or(checkDuration("TransportConfig.TicketTTL", t.cfg.TicketTTL), checkDuration("TransportConfig.DownFor", t.cfg.DownFor))
+	if err != nil {
+		return nil, err
+	}
 	r := pickRequest{least: t.cfg.Least, ticketTTL: t.cfg.TicketTTL, except: except}
 	return fallbackOf(t.pool).pick(ctx, t.pool, r, t.pool.askRepeatedly)
 }

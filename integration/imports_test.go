@@ -157,7 +157,8 @@ func outsideImport(from, library string, test bool) string {
 // sharedWithClient lists the internal packages that client may import. They may import only
 // each other and the standard library.
 var sharedWithClient = []string{
-	module + "/internal/minserver", module + "/internal/rendezvous", module + "/internal/retry", module + "/internal/slots", module + "/internal/wait",
+	module + "/internal/healthcheck", module + "/internal/minserver", module + "/internal/rendezvous", module + "/internal/retry",
+	module + "/internal/slots", module + "/internal/wait",
 }
 
 // judgeImport returns why an import breaks the import rules, or "" if it is allowed.

@@ -5,11 +5,11 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"coordd/cmd/coordd/internal/leased"
+	"coordd/internal/healthcheck"
 )
 
 const registerHelp = `Keep MEMBER in POOL for as long as the health check passes and the command runs.
@@ -45,9 +45,9 @@ func registerCommand() *cobra.Command {
 	flags := cmd.Flags()
 	weight := flags.Float64("weight", 1, "the member's weight `N` for PICK; the pool must not be a plain set")
 	flags.StringVar(&r.Check.URL, "check", "", "an http:// or https:// `URL` that answers GET with 2xx, or a tcp://HOST:PORT that accepts connections, while the member is healthy")
-	flags.DurationVar(&r.Check.Interval, "check-interval", 2*time.Second, "time between checks, and the time limit of each")
-	flags.IntVar(&r.Check.Failures, "check-failures", 2, "remove the member after `N` failed checks in a row")
-	flags.IntVar(&r.Check.Passes, "check-passes", 1, "add a failed member after `N` passed checks in a row")
+	flags.DurationVar(&r.Check.Interval, "check-interval", healthcheck.DefaultInterval, "time between checks, and the time limit of each")
+	flags.IntVar(&r.Check.Failures, "check-failures", healthcheck.DefaultFailures, "remove the member after `N` failed checks in a row")
+	flags.IntVar(&r.Check.Passes, "check-passes", healthcheck.DefaultPasses, "add a failed member after `N` passed checks in a row")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch err := parseWrapperArgs(cmd, args, &r.Config, "a pool and a member", &r.Pool, &r.Member); {
 		case err != nil:

@@ -61,7 +61,13 @@ func (h *goHolder) acquire(ctx context.Context, kind, name string, ttl time.Dura
 		h.lock, err = client.NewElection(h.db, name, client.ElectionConfig{TTL: ttl}).Campaign(ctx)
 		return err
 	case "member":
-		return h.register(ctx, name, ttl)
+		return h.register(ctx, name, client.MemberConfig{TTL: ttl})
+	case "tenant":
+		lease, err := client.Grant(ctx, h.db, client.LeaseConfig{TTL: ttl})
+		if err != nil {
+			return err
+		}
+		return h.register(ctx, name, client.MemberConfig{Lease: lease})
 	case "item":
 		return h.reserve(name, ttl)
 	case "named":
@@ -79,8 +85,8 @@ func (h *goHolder) acquire(ctx context.Context, kind, name string, ttl time.Dura
 	return err
 }
 
-func (h *goHolder) register(ctx context.Context, pool string, ttl time.Duration) (err error) {
-	if h.member, err = client.NewPool(h.db, pool).Register(ctx, "me", client.MemberConfig{TTL: ttl}); err != nil {
+func (h *goHolder) register(ctx context.Context, pool string, cfg client.MemberConfig) (err error) {
+	if h.member, err = client.NewPool(h.db, pool).Register(ctx, "me", cfg); err != nil {
 		return err
 	}
 	h.member.OnError(func(err error) {

@@ -1,12 +1,15 @@
+import { checkOptions, SIGNAL, TEXT } from "./checks";
 import { Election, type ElectionOptions } from "./election";
 import { FailoverRedis } from "./failover/redis";
 import { holding, type Work } from "./held";
 import { failingMembers, grantLease, type Lease, type LeaseOptions } from "./lease";
-import { Claim, type Lock, type LockOptions } from "./lock";
+import { Claim, type Lock, LOCK_KINDS, type LockOptions } from "./lock";
 import type { Addresses, ClientOptions } from "./options";
 import { Pool } from "./pool";
 import { Queue, type QueueOptions } from "./queue";
 import { type Update, watch, type WatchOptions } from "./watch";
+
+const WATCH_KINDS = { cursor: TEXT, signal: SIGNAL };
 
 /** Returns a client once one of the addresses answers. It learns the other nodes from that one. */
 export async function connect(addresses: Addresses, options: ClientOptions = {}): Promise<Client> {
@@ -31,7 +34,7 @@ export class Client extends FailoverRedis {
 
   /** Acquires a lock. Keep a reference to it until you release it. */
   async fencedLock(name: string, options: LockOptions = {}): Promise<Lock> {
-    return new Claim(this.sender(), name, options).acquire();
+    return new Claim(this.sender(), name, checkOptions(options, LOCK_KINDS)).acquire();
   }
 
   /** Like withLock, for a new lease. If work throws, the members under the lease are listed as failed. */
@@ -59,11 +62,11 @@ export class Client extends FailoverRedis {
 
   /** Yields the state of a key as one update, and then every change, also across failovers. */
   watchKey(key: string, options: WatchOptions = {}): AsyncGenerator<Update, void> {
-    return watch(this.sender(), "KEY", key, options);
+    return watch(this.sender(), "KEY", key, checkOptions(options, WATCH_KINDS));
   }
 
   /** Like watchKey, for all keys that begin with prefix. */
   watchPrefix(prefix: string, options: WatchOptions = {}): AsyncGenerator<Update, void> {
-    return watch(this.sender(), "PREFIX", prefix, options);
+    return watch(this.sender(), "PREFIX", prefix, checkOptions(options, WATCH_KINDS));
   }
 }

@@ -1,3 +1,4 @@
+import { checkOptions, DURATION, SIGNAL, TEXT } from "./checks";
 import { FencedError, LostError, UnavailableError, UnknownOutcomeError } from "./errors";
 import { isPressure, pauseAfter } from "./failover/pressure";
 import { fields } from "./failover/protocol";
@@ -33,15 +34,17 @@ export class Election {
   constructor(
     sender: Sender,
     readonly name: string,
-    options: ElectionOptions,
+    given: ElectionOptions,
   ) {
+    const options = checkOptions(given, { candidate: TEXT, ttl: DURATION });
     this.#sender = sender;
     this.#ttl = ttlOf(options);
     this.candidate = options.candidate ?? processName();
   }
 
   /** Waits until elected, also through outages, or until signal aborts. The term is a lock: release it to resign. */
-  async campaign({ signal }: { signal?: AbortSignal } = {}): Promise<Lock> {
+  async campaign(options: { signal?: AbortSignal } = {}): Promise<Lock> {
+    const { signal } = checkOptions(options, { signal: SIGNAL });
     for (;;) {
       signal?.throwIfAborted();
       try {
@@ -62,7 +65,7 @@ export class Election {
   async run<T>(lead: Work<Lock, T>, options: { signal?: AbortSignal } = {}): Promise<T> {
     checkCallback(lead);
     for (;;) {
-      options.signal?.throwIfAborted();
+      checkOptions(options, { signal: SIGNAL }).signal?.throwIfAborted();
       let returned = false;
       const work = async (term: Lock) => {
         const result = await lead(term);
@@ -85,7 +88,8 @@ export class Election {
   }
 
   /** Yields the current leader, if there is one, and then each new one, until signal aborts. */
-  async *leaders({ signal }: { signal?: AbortSignal } = {}): AsyncGenerator<Leader, void> {
+  async *leaders(options: { signal?: AbortSignal } = {}): AsyncGenerator<Leader, void> {
+    const { signal } = checkOptions(options, { signal: SIGNAL });
     let last: string | null = null;
     for await (const { events } of watch(this.#sender, "KEY", this.name, { signal })) {
       for (const { kind, type, member, value } of events) {

@@ -8,7 +8,7 @@ import { type Candidate, choose, hashName } from "./rendezvous";
 import { after, ignore, now, settlesWithin, sleep } from "./time";
 import { parseWeight } from "./view";
 
-const FALLBACK_AFTER = 1000; // it outlasts most failovers
+export const FALLBACK_AFTER = 1000; // it outlasts most failovers
 const PROBE_PAUSE = 250; // after a pick that has not ended an outage
 const MIN_REFRESH = 500;
 const REFRESH_PER_MEMBER = 1;
@@ -102,6 +102,13 @@ export class Fallback {
       this.beginOutage(error, request);
     }
     return this.choose(request);
+  }
+
+  /** Keeps a member from being chosen for so many milliseconds. Returns whether there is an outage. */
+  markDown(name: string, ms: number): boolean {
+    const member = this.members.find(({ id }) => id === idOf(name));
+    if (member) member.downUntil = Math.max(member.downUntil, now() + ms);
+    return this.outage;
   }
 
   private beginOutage(cause: unknown, request: PickRequest): void {

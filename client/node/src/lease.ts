@@ -1,3 +1,4 @@
+import { checkOptions, DURATION, type Kind, TEXT } from "./checks";
 import { NoLeaseError } from "./errors";
 import type { Arg } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
@@ -78,11 +79,14 @@ export class Lease extends Held {
   }
 }
 
+export const LEASE: Kind = ["a Lease", (value) => value instanceof Lease];
+
 export function renewLease(sender: Sender, id: string, options: RenewOptions): Promise<unknown> {
   return sendRenewal(sender, ["LEASE", "RENEW", id], options);
 }
 
-export async function grantLease(sender: Sender, options: LeaseOptions): Promise<Lease> {
+export async function grantLease(sender: Sender, given: LeaseOptions): Promise<Lease> {
+  const options = checkOptions(given, { ttl: DURATION, name: TEXT });
   const ttl = ttlOf(options);
   const name = options.name ?? processName();
   const command = ["LEASE", "GRANT", ttl, "NAME", name];
@@ -102,9 +106,7 @@ export async function grantLease(sender: Sender, options: LeaseOptions): Promise
 }
 
 /** The TTL of something that has its own, or that of a lease. */
-export function ttlOf(options: { ttl?: number; lease?: Lease }): number {
-  if (typeof options !== "object") throw new TypeError("options must be an object, such as { ttl: 10_000 }");
-  const { ttl, lease } = options;
+export function ttlOf({ ttl, lease }: { ttl?: number; lease?: Lease }): number {
   if (lease && ttl !== undefined) throw new TypeError("ttl and lease cannot both be given");
   return millis("ttl", ttl ?? lease?.ttl ?? DEFAULT_TTL);
 }

@@ -1,12 +1,14 @@
 import { randomUUID } from "node:crypto";
+import { COUNT, DURATION, FLAG, SIGNAL, TEXT } from "./checks";
 import { FencedError, HeldError, UnavailableError } from "./errors";
 import { isPressure, pauseAfter } from "./failover/pressure";
 import { type Arg, codeOf, fields, optional } from "./failover/protocol";
 import { MIN_TIME_LEFT } from "./failover/routes";
 import type { Sender } from "./failover/sender";
 import { Held } from "./held";
-import { checkLease, type Lease, ttlOf } from "./lease";
+import { checkLease, LEASE, type Lease, ttlOf } from "./lease";
 import { processName } from "./names";
+import { Numbering } from "./numbering";
 import { type Grant, type Renewal, startRenewal } from "./renewal";
 import { type RenewOptions, sendRenewal } from "./renewer";
 import { after, controller, ignore, millis, now, settlesWithin, sleep } from "./time";
@@ -17,17 +19,8 @@ const MIN_WAIT = 1000; // of one request; it leaves time to send the next, whate
 const UNLOCK_WAIT = 1000; // how long an acquisition waits for the client's earlier release of that lock
 const WITHDRAW_TIMEOUT = 2000; // how long an acquisition that has failed waits for its withdrawal
 
-/** The ONCE session of one acquisition at a time. Each request acknowledges the earlier ones, which then never run. */
-class Numbering {
-  /** The server keeps each session for minutes, so they are reused. */
-  static readonly idle: Numbering[] = [];
-  private readonly name = randomUUID();
-  private seq = 0;
-
-  next(): Arg[] {
-    return [this.name, ++this.seq, this.seq - 1];
-  }
-}
+/** One acquisition uses each at a time. The server keeps a session for minutes, so they are reused. */
+const idleNumberings: Numbering[] = [];
 
 export interface LockOptions {
   /** How long the lock outlives this process: 10,000 ms by default. */
@@ -45,6 +38,16 @@ export interface LockOptions {
   /** Ends the lock with this lease, whose TTL it takes. */
   lease?: Lease;
 }
+
+export const LOCK_KINDS = {
+  ttl: DURATION,
+  wait: DURATION,
+  signal: SIGNAL,
+  owner: TEXT,
+  shared: FLAG,
+  permits: COUNT,
+  lease: LEASE,
+};
 
 /** An acquired lock. */
 export class Lock extends Held {
@@ -128,14 +131,14 @@ export class Claim implements Grant {
   }
 
   async acquire(): Promise<Lock> {
-    const numbering = Numbering.idle.pop() ?? new Numbering();
+    const numbering = idleNumberings.pop() ?? new Numbering();
     try {
       return await this.acquireIn(numbering);
     } catch (error) {
       if (this.mayHold) await settlesWithin(WITHDRAW_TIMEOUT, this.abandon(numbering.next()));
       throw error;
     } finally {
-      Numbering.idle.push(numbering);
+      idleNumberings.push(numbering);
     }
   }
 

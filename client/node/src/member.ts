@@ -2,21 +2,23 @@
 
 import { hostname } from "node:os";
 import { messageOf, reasonOf } from "./causes";
-import { LostError, NoLeaseError, ReplyError, UnavailableError } from "./errors";
+import { COUNT, DURATION, FUNCTION, NUMBER } from "./checks";
+import { LostError, ReplyError, UnavailableError } from "./errors";
 import { type Arg, codeOf, fields, tolerate } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
+import { type CheckOptions, Health } from "./health";
 import { GRACE } from "./held";
-import { checkLease, type Lease, membersOf, renewLease, ttlOf } from "./lease";
+import { checkLease, LEASE, type Lease, membersOf, renewLease, ttlOf } from "./lease";
+import { Numbering } from "./numbering";
 import { isCommitted, sendRenewal } from "./renewer";
 import { after, controller, ignore, now, repeat, settlesWithin } from "./time";
 import { parseWeight } from "./view";
 
 const MAX_HEARTBEAT_INTERVAL = 5000;
-const MAX_LEASES_SEARCHED = 1000;
 const MAX_LEASE_NAME = 256;
 const NO_LEASE = "0";
 
-export interface MemberOptions {
+export interface MemberOptions extends CheckOptions {
   /** Makes a new pool a sorted set. */
   weight?: number;
   /** How long the member outlives this process: 10,000 ms by default. */
@@ -24,6 +26,16 @@ export interface MemberOptions {
   /** Ends the registration with this lease, whose TTL it takes. */
   lease?: Lease;
 }
+
+export const MEMBER_KINDS = {
+  weight: NUMBER,
+  ttl: DURATION,
+  lease: LEASE,
+  check: FUNCTION,
+  checkInterval: DURATION,
+  checkFailures: COUNT,
+  checkPasses: COUNT,
+};
 
 /**
  * A registration that is kept alive until leave.
@@ -36,6 +48,11 @@ export class Member {
   readonly #pool: string;
   readonly #ttl: number;
   readonly #callersLease?: Lease;
+  readonly #health: Health;
+  /** Of its additions and removals, so that a late one cannot undo a later one. */
+  readonly #numbering = new Numbering();
+  /** Lasts until leave, also while its check keeps it out. */
+  #registration?: AbortController;
   /** A lease of its own is renewed by the heartbeat. Unlike a Lease, it continues after a long outage. */
   #leaseId: string;
   #weight?: number;
@@ -66,6 +83,7 @@ export class Member {
     this.#sender = sender;
     this.#pool = pool;
     this.#ttl = ttlOf(options);
+    this.#health = new Health(options);
     this.#weight = options.weight;
     this.#callersLease = options.lease;
     this.#leaseId = options.lease?.id ?? "";
@@ -73,7 +91,7 @@ export class Member {
 
   /** Why the member may be out of the pool. */
   get error(): Error | undefined {
-    return (this.#heartbeat?.signal.reason as Error | undefined) ?? this.#error ?? this.#sender.nodes.outage;
+    return (this.#registration?.signal.reason as Error | undefined) ?? this.#error ?? this.#sender.nodes.outage;
   }
 
   /** Removes the member, unless a successor has registered the same name. If that fails, it expires. */
@@ -89,10 +107,7 @@ export class Member {
     this.#failed = true;
     const report = (error: unknown) =>
       this.#sender.report(`reporting the failure of "${this.name}" in "${this.#pool}" failed`, error);
-    const failing = this.#inTurn(async () => {
-      await this.#leave();
-      await this.#recordFailure(typeof reason === "string" ? reason : reasonOf(reason));
-    });
+    const failing = this.#inTurn(() => this.#leave(typeof reason === "string" ? reason : reasonOf(reason)));
     if (await settlesWithin(GRACE, failing)) await failing.catch(report);
     else report(new UnavailableError("no node answered"));
   }
@@ -101,22 +116,31 @@ export class Member {
   rejoin(): Promise<void> {
     this.#failed = false;
     return this.#inTurn(async () => {
-      if (this.#joined) return;
-      const began = now();
-      if (this.#callersLease) this.#callersLease.signal.throwIfAborted();
-      else await this.#grant();
-      await this.#firstAdd(began);
-      this.#error = this.#failure = undefined;
-      this.#confirmed = began;
+      if (this.#registered) return;
+      this.#callersLease?.signal.throwIfAborted();
+      this.#error = undefined;
+      const registration = controller(this.#sender.nodes.closed, this.#callersLease?.signal);
+      const { signal } = registration;
+      try {
+        await this.#health.begin();
+        await this.#followHealth(signal);
+      } catch (error) {
+        registration.abort();
+        throw error;
+      }
+      this.#registration = registration;
       if (this.#callersLease) membersOf(this.#callersLease).add(this);
-      this.#heartbeat = controller(this.#sender.nodes.closed, this.#callersLease?.signal);
-      const { signal } = this.#heartbeat;
-      void repeat(began, Math.min(this.#ttl / 3, MAX_HEARTBEAT_INTERVAL), signal, () => this.#beat(signal));
+      const follow = async () => (signal.aborted ? undefined : this.#followHealth(signal));
+      void this.#health.follow(signal, () => this.#inTurn(follow).catch((error: Error) => this.#report(error)));
     });
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.leave();
+  }
+
+  get #registered(): boolean {
+    return !this.#callersLease?.lost && this.#registration?.signal.aborted === false;
   }
 
   get #joined(): boolean {
@@ -127,10 +151,42 @@ export class Member {
     return (this.#last = this.#last.then(step, step));
   }
 
-  async #leave(): Promise<void> {
+  async #followHealth(registration: AbortSignal): Promise<void> {
+    const { problem } = this.#health;
+    if (problem === undefined) return this.#joined ? undefined : this.#join(registration);
+    const isNews = this.#joined || !this.#error;
+    this.#error = new LostError(problem);
+    if (isNews) this.#sender.report(`"${this.name}" is out of the pool "${this.#pool}"`, this.#error);
+    if (this.#joined) {
+      this.#heartbeat?.abort(this.#error);
+      await this.#remove();
+    }
+    await this.#record("POOLFAIL", problem);
+  }
+
+  async #join(registration: AbortSignal): Promise<void> {
+    const began = now();
+    if (!this.#callersLease) await this.#grant();
+    await this.#firstAdd(began);
+    this.#error = this.#failure = undefined;
+    this.#confirmed = began;
+    this.#heartbeat = controller(registration);
+    const { signal } = this.#heartbeat;
+    void repeat(began, Math.min(this.#ttl / 3, MAX_HEARTBEAT_INTERVAL), signal, () => this.#beat(signal));
+  }
+
+  /** Without a reason, the pool forgets that its check has failed. */
+  async #leave(reason?: string): Promise<void> {
     if (this.#callersLease) membersOf(this.#callersLease).delete(this);
-    if (!this.#joined) return;
-    this.#heartbeat?.abort(new LostError(`"${this.name}" has left the pool "${this.#pool}"`));
+    if (this.#registered) {
+      this.#registration?.abort(new LostError(`"${this.name}" has left the pool "${this.#pool}"`));
+      if (this.#leaseId) await this.#remove();
+      if (reason === undefined && this.#health.problem) await this.#record("POOLFORGET");
+    }
+    if (reason !== undefined) await this.#record("POOLFAIL", reason);
+  }
+
+  async #remove(): Promise<void> {
     const all = await this.#sender.call(["PICKINFO", this.#pool]).catch(tolerate("NOPERM"));
     const info = fields(fields(all).get(this.name));
     if (info.size > 0) {
@@ -143,14 +199,33 @@ export class Member {
         (fields(fields(marked).get(this.name)).get("health-reason") as Buffer | undefined) ?? "",
       );
     }
-    await this.#revoke();
-    if ((await this.#present()) !== false) await this.#removeUnlessReplaced().catch(tolerate("NOPERM"));
+    await this.#removeUnder(this.#leaseId, NO_LEASE); // an operator may have detached it
   }
 
-  /** The server records nothing while a successor is in the pool. */
-  async #recordFailure(reason: string): Promise<void> {
+  /** Removes the member if it is attached to one of these leases, and so spares a successor. */
+  async #removeUnder(leaseId: string, ...others: string[]): Promise<void> {
     try {
-      await this.#callReserved("POOLFAIL", this.#pool, this.name, reason);
+      for (const id of [leaseId, ...others]) {
+        if (await this.#sendInOrder(["PEXPIREMEMBER", this.#pool, this.name, 0, "LEASE", id])) break;
+      }
+    } catch (error) {
+      if (!codeOf(error)) throw error; // otherwise, revoking a lease of its own has to do
+      if (this.#callersLease && codeOf(error) === "NOPERM") {
+        for (const command of ["SREM", "ZREM"]) await this.#sendInOrder([command, this.#pool, this.name]).catch(ignore);
+      }
+    }
+    if (!this.#callersLease) await this.#sender.revoke(leaseId).catch(ignore);
+  }
+
+  /** Once this has run, no earlier addition or removal can. */
+  #sendInOrder<T>(args: Arg[], queued?: Arg[][]): Promise<T> {
+    return this.#sender.call(args, { wrap: true, once: this.#numbering.next(), idempotent: !queued, queued });
+  }
+
+  /** Changes why the pool lists it as absent. The server records nothing while a successor is in the pool. */
+  async #record(command: string, ...args: Arg[]): Promise<void> {
+    try {
+      await this.#callReserved(command, this.#pool, this.name, ...args);
     } catch (error) {
       if (!codeOf(error)) throw error; // an ACL may refuse it
     }
@@ -166,10 +241,6 @@ export class Member {
     this.#leaseId = String(id);
   }
 
-  async #revoke(): Promise<void> {
-    if (!this.#callersLease) await this.#sender.revoke(this.#leaseId).catch(ignore);
-  }
-
   /** Renews the lease meanwhile, because slow commands may delay the add beyond its TTL. */
   async #firstAdd(granted: number): Promise<void> {
     const adding = controller(this.#sender.nodes.closed);
@@ -178,7 +249,7 @@ export class Member {
     try {
       await this.#add();
     } catch (error) {
-      void this.#revoke();
+      this.#removeUnder(this.#leaseId).catch(ignore); // the add may still arrive
       throw error;
     } finally {
       adding.abort();
@@ -212,11 +283,11 @@ export class Member {
 
   async #addWith(command: Arg[]): Promise<void> {
     const add = ["LEASE", "DO", this.#leaseId, ...command];
-    if (!this.#downFor) return this.#sender.call(add, { wrap: true, idempotent: true });
+    if (!this.#downFor) return this.#sendInOrder(add);
     // In one step, so that no client picks it between the two.
     const mark = ["PICKMARK", this.#pool, this.name, "DOWN", ...(this.#downFor > 0 ? ["PX", this.#downFor] : [])];
     if (this.#markReason) mark.push("REASON", this.#markReason);
-    for (const reply of await this.#sender.call<unknown[]>(["EXEC"], { queued: [add, mark] })) {
+    for (const reply of await this.#sendInOrder<unknown[]>(["EXEC"], [add, mark])) {
       if (reply instanceof Error) throw reply;
     }
   }
@@ -236,15 +307,10 @@ export class Member {
     return Boolean(reply || (await under(NO_LEASE)));
   }
 
-  /** Whether the member is in the pool, or undefined if the user may not ask. */
-  #present(): Promise<boolean | undefined> {
-    return this.#callReserved("PTTL", this.#pool, this.name).then((ttl) => ttl !== -2, tolerate("NOPERM"));
-  }
-
   /** A user without PTTL finds that out by setting the TTL, even if it is a successor's. */
   async #removed(): Promise<boolean> {
-    const present = await this.#present();
-    if (present !== undefined) return !present;
+    const ttl = await this.#callReserved("PTTL", this.#pool, this.name).catch(tolerate("NOPERM"));
+    if (ttl !== undefined) return ttl === -2;
     const options = { ttl: this.#ttl, early: false };
     const reply = await sendRenewal(this.#sender, this.#setTTL, options).catch(tolerate("NOPERM"));
     return reply !== undefined && !reply;
@@ -265,6 +331,7 @@ export class Member {
       this.#extended = extended;
       const intact = hasLease && extended;
       const added = !intact && (await this.#inTurn(() => this.#repair(hasLease ? undefined : leaseId)));
+      signal.throwIfAborted(); // its check may have removed it
       this.#confirmed = Math.max(this.#confirmed, began);
       this.#error = this.#failure = undefined;
       if (added) this.#report(new LostError(`the member was removed, and has been added again: ${cause}`));
@@ -299,46 +366,5 @@ export class Member {
     const removed = await this.#removed();
     if (removed) await this.#add();
     return removed;
-  }
-
-  async #removeUnlessReplaced(): Promise<void> {
-    const holder = (await this.#holder([this.#leaseId])) ?? (await this.#holder(await this.#allLeases()));
-    const call = (command: string) => this.#sender.call([command, this.#pool, this.name]);
-    if (holder === undefined) return; // it expires, unless a successor renews it
-    if (holder === null || holder === this.#leaseId) {
-      if ((await call("SREM").catch(tolerate("WRONGTYPE"))) === undefined) await call("ZREM");
-    }
-  }
-
-  /** Returns their IDs, but stops soon after more than are searched. */
-  async #allLeases(): Promise<string[]> {
-    const ids: string[] = [];
-    let cursor = "0";
-    do {
-      const list = ["LEASE", "LIST", cursor, "COUNT", MAX_LEASES_SEARCHED];
-      const [next, page] = await this.#sender.call<[Buffer, unknown[]]>(list, { idempotent: true });
-      ids.push(...page.map((lease) => String(fields(lease).get("id"))));
-      cursor = String(next);
-    } while (cursor !== "0" && ids.length <= MAX_LEASES_SEARCHED);
-    return ids;
-  }
-
-  /** Returns the one of these leases that the member is attached to, null if none, or undefined if that is unknown. */
-  async #holder(ids: string[]): Promise<string | null | undefined> {
-    if (ids.length > MAX_LEASES_SEARCHED) return undefined;
-    const asked = ids.map((id) => this.#sender.call(["LEASE", "INFO", id], { idempotent: true }));
-    const wanted = [String(this.#sender.db), this.#pool, this.name];
-    let complete = true;
-    for (const [i, result] of (await Promise.allSettled(asked)).entries()) {
-      if (result.status === "rejected") {
-        complete &&= result.reason instanceof NoLeaseError;
-        continue;
-      }
-      const info = fields(result.value);
-      const attached = info.get("attached") as Arg[][];
-      if (attached.some((parts) => wanted.every((part, j) => part === String(parts[j + 1])))) return ids[i];
-      complete &&= attached.length === info.get("attachments");
-    }
-    return complete ? null : undefined;
   }
 }

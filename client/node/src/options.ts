@@ -1,4 +1,5 @@
 import type { RedisOptions } from "ioredis";
+import { checkOptions, DURATION, FLAG, FUNCTION, type Kind } from "./checks";
 import { millis } from "./time";
 
 /** "a:6379,b:6379", "redis://user:password@a:6379,b:6379/0", or an array of addresses or URLs. */
@@ -61,12 +62,31 @@ function parse(source: string): ClientOptions & { nodes: string[] } {
   };
 }
 
+// Those of ioredis 5 and 6, which checks them itself.
+const IOREDIS_OPTIONS = `autoPipeliningIgnoredCommands autoResendUnfulfilledCommands autoResubscribe blockingTimeout
+  blockingTimeoutGrace clientInfoTag commandQueue commandTimeout connectTimeout connectionName db disableClientInfo
+  disconnectTimeout enableAutoPipelining enableOfflineQueue enableReadyCheck enableTLSForSentinelMode failoverDetector
+  family himportFieldsets host keepAlive keyPrefix lazyConnect maintEndpointType maintNotifications
+  maintRelaxedCommandTimeout maintRelaxedSocketTimeout maxLoadingRetryTime maxRetriesPerRequest monitor name noDelay
+  offlineQueue password port preferredSlaves protocol readOnly reconnectOnError replyMapping retryStrategy role scripts
+  sentinelCommandTimeout sentinelMaxConnections sentinelPassword sentinelReconnectStrategy sentinelRetryStrategy
+  sentinelTLS sentinelUsername showFriendlyErrorStack socketTimeout stringNumbers tls updateSentinels username
+  Connector natMap path sentinels`;
+const ANY: Kind = ["anything", () => true];
+const KINDS = {
+  nodes: ANY,
+  timeout: DURATION,
+  routing: FLAG,
+  onError: FUNCTION,
+  ...Object.fromEntries(IOREDIS_OPTIONS.split(/\s+/).map((name) => [name, ANY])),
+} as Record<keyof ClientOptions, Kind>;
+
 /** Checks options and fills in the defaults. Options take precedence over the parts of a URL. */
 export function settingsOf(options: ClientOptions): Settings {
   for (const name of ["sentinels", "path", "Connector", "natMap"] as const) {
     if (options[name]) throw new TypeError(`the option ${name} is not supported; give the addresses of the nodes`);
   }
-  if (typeof (options.routing ?? true) !== "boolean") throw new TypeError("routing must be true or false");
+  checkOptions(options, KINDS);
   const { host, port } = options;
   const sources = [options.nodes ?? (host || port ? joinAddress(host ?? "localhost", port ?? 6379) : [])].flat();
   if (sources.length === 0 || sources.some((source) => typeof source !== "string")) {

@@ -1,8 +1,9 @@
 import { inspect } from "node:util";
-import { optional } from "./failover/protocol";
+import { checkOptions, COUNT, DURATION, FLAG, FUNCTION, type Kind, positive, SIGNAL, TEXT } from "./checks";
 import type { Sender } from "./failover/sender";
 import { checkCallback, type Work } from "./held";
 import type { Item } from "./item";
+import { scheduleArgs, type ScheduleOptions } from "./schedule";
 import { millis } from "./time";
 import { Worker, type WorkerConfig } from "./worker";
 
@@ -56,23 +57,6 @@ export interface QueueLimits {
   concurrency?: number;
 }
 
-export interface ScheduleOptions {
-  /** Milliseconds until the first push. */
-  delay?: number;
-  /** The time of the first push, by the servers' clocks. It excludes delay. */
-  at?: Date | number;
-  /** Repeats the push every so many milliseconds. */
-  every?: number;
-  /** Repeats the push by a cron expression, such as "30 7 * * mon-fri". It excludes delay, at and every. */
-  cron?: string;
-  /** The time zone of cron, such as "Europe/Berlin": UTC by default. */
-  tz?: string;
-  /** Skips a repeat while the previous item is queued or reserved. */
-  skipIfPending?: boolean;
-  /** Replaces the entry with this ID. A repeating entry whose item and period are unchanged keeps its next push. */
-  id?: string;
-}
-
 export interface WorkOptions {
   /** How many handlers run at a time: 1 by default. */
   concurrency?: number;
@@ -80,15 +64,18 @@ export interface WorkOptions {
   signal?: AbortSignal;
 }
 
-function firstPush({ delay, at, every, cron }: ScheduleOptions): (string | number)[] {
-  if (cron !== undefined) {
-    if ((delay ?? at ?? every) !== undefined) throw new TypeError("cron cannot be given with delay, at or every");
-    return ["CRON", cron];
-  }
-  if (at === undefined) return ["DELAY", millis("delay", delay ?? 0, 0)];
-  if (delay !== undefined) throw new TypeError("delay and at cannot both be given");
-  return ["AT", millis("at", Number(at), 0)];
-}
+const LIMIT: Kind = ["an integer or Infinity", (value) => Number.isInteger(value) || value === Infinity];
+const QUEUE_KINDS = {
+  ttl: DURATION,
+  maxTries: LIMIT,
+  retryDelay: DURATION,
+  maxRetryDelay: DURATION,
+  retryFirst: FLAG,
+  timeout: DURATION,
+  stopTimeout: DURATION,
+  worker: TEXT,
+  onFailure: FUNCTION,
+};
 
 function checkItem(item: unknown): void {
   if (typeof item !== "string" && !Buffer.isBuffer(item)) {
@@ -105,21 +92,20 @@ export class Queue {
   constructor(
     sender: Sender,
     readonly name: string,
-    options: QueueOptions,
+    given: QueueOptions,
   ) {
+    const options = checkOptions(given, QUEUE_KINDS);
     const { ttl = 30_000, maxTries = DEFAULT_MAX_TRIES, retryDelay = 1000, retryFirst = false, timeout } = options;
     const { maxRetryDelay = Math.max(DEFAULT_MAX_RETRY_DELAY, retryDelay) } = options;
     const { stopTimeout, worker, onFailure } = options;
-    if (worker !== undefined && (typeof worker !== "string" || worker === "")) {
-      throw new TypeError(`worker must be a string that is not empty, not ${inspect(worker)}`);
-    }
+    if (worker === "") throw new TypeError("worker must be a string that is not empty");
     if (onFailure !== undefined) checkCallback(onFailure);
     this.#sender = sender;
     this.#config = {
       key: sender.key(name),
       ttl: millis("ttl", ttl),
       // Without MAXTRIES, the server would not give up a job that keeps crashing.
-      maxTries: maxTries === Infinity ? Number.MAX_SAFE_INTEGER : maxTries,
+      maxTries: maxTries === Infinity ? Number.MAX_SAFE_INTEGER : positive("maxTries", maxTries),
       requiresDeadLetters: options.maxTries !== undefined && maxTries !== Infinity,
       retryDelay: millis("retryDelay", retryDelay, 0),
       maxRetryDelay: millis("maxRetryDelay", maxRetryDelay, retryDelay),
@@ -144,14 +130,16 @@ export class Queue {
    */
   async pushUnique(item: string | Buffer, options: UniqueOptions): Promise<boolean> {
     checkItem(item);
-    const { id, window } = { ...options };
+    const { id, window } = checkOptions(options ?? {}, { id: TEXT, window: DURATION });
     if (typeof id !== "string") throw new TypeError(`id must be a string, not ${inspect(id)}`);
     const px = window === undefined ? [] : ["PX", millis("window", window)];
     return this.#sender.pusher.pushUnique(this.#config.key, id, item, px);
   }
 
   /** Replaces the queue's limits, which the servers keep. */
-  async setLimits({ rate = 0, per = 1000, concurrency = 0 }: QueueLimits): Promise<void> {
+  async setLimits(given: QueueLimits): Promise<void> {
+    const kinds = { rate: COUNT, per: DURATION, concurrency: COUNT };
+    const { rate = 0, per = 1000, concurrency = 0 } = checkOptions(given, kinds);
     const limits = ["RATE", rate, millis("per", per), "CONCURRENCY", concurrency];
     await this.#sender.call(["QUEUELIMIT", this.#config.key, ...limits]);
   }
@@ -159,10 +147,7 @@ export class Queue {
   /** Has the servers push an item later, and returns the ID for unschedule. */
   async schedule(item: string | Buffer, options: ScheduleOptions = {}): Promise<string> {
     checkItem(item);
-    const args = [...firstPush(options), ...optional("TZ", options.tz), ...optional("ID", options.id)];
-    if (options.every !== undefined) args.push("EVERY", millis("every", options.every));
-    if (options.skipIfPending) args.push("SKIPIFPENDING");
-    return String(await this.#sender.call(["SCHEDULE", this.#config.key, item, ...args]));
+    return String(await this.#sender.call(["SCHEDULE", this.#config.key, ...scheduleArgs(item, options)]));
   }
 
   /** Cancels a scheduled entry, and returns whether it existed. */
@@ -178,12 +163,8 @@ export class Queue {
    */
   async work(handle: Work<Item, unknown>, options: WorkOptions = {}): Promise<void> {
     checkCallback(handle);
-    if (typeof options !== "object") throw new TypeError("options must be an object, such as { concurrency: 4 }");
-    const { concurrency = 1, signal } = options;
-    if (!Number.isInteger(concurrency) || concurrency < 1) {
-      throw new RangeError(`concurrency must be a positive integer, not ${inspect(concurrency)}`);
-    }
-    await new Worker(this.#sender, this.#config, handle, concurrency, signal).run();
+    const { concurrency = 1, signal } = checkOptions(options, { concurrency: COUNT, signal: SIGNAL });
+    await new Worker(this.#sender, this.#config, handle, positive("concurrency", concurrency), signal).run();
   }
 
   /**

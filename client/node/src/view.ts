@@ -1,5 +1,6 @@
 import { EventEmitter, once } from "node:events";
 import { isDeepStrictEqual } from "node:util";
+import { checkOptions, SIGNAL } from "./checks";
 import { ClosedError, ReplyError } from "./errors";
 import { isPressure } from "./failover/pressure";
 import { codeOf, fields } from "./failover/protocol";
@@ -85,7 +86,8 @@ export class PoolView {
   }
 
   /** Waits until ready(members) is true, and returns them. Throws if the view stops or signal aborts. */
-  async waitFor(ready: (members: Members) => boolean, { signal }: { signal?: AbortSignal } = {}): Promise<Members> {
+  async waitFor(ready: (members: Members) => boolean, options: { signal?: AbortSignal } = {}): Promise<Members> {
+    const { signal } = checkOptions(options, { signal: SIGNAL });
     while (!ready(this.#members)) {
       this.#closing.signal.throwIfAborted();
       await once(this.#changes, "change", { signal });

@@ -1,9 +1,11 @@
 // One process runs all tests side by side, because they mostly wait.
 import { describe, it } from "node:test";
 import { tests } from "./support.mjs";
+import "./calls.mjs";
 import "./commands.mjs";
 import "./connecting.mjs";
 import "./locks.mjs";
+import "./mistakes.mjs";
 import "./pools.mjs";
 import "./queues.mjs";
 import "./renewals.mjs";

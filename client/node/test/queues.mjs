@@ -49,7 +49,7 @@ test("misuse fails, and the items stay", async ({ db, key }) => {
     /concurrency/,
   );
   await assert.rejects(queue.push({ to: "ann" }), /string or Buffer/);
-  await assert.rejects(queue.schedule("a", { delay: 1, at: 1 }), /both/);
+  await assert.rejects(queue.schedule("a", { delay: 1, at: Date.now() }), /both/);
   assert.equal(await db.llen(key), 1);
   await db.set(key, 1);
   await assert.rejects(

@@ -1,4 +1,6 @@
 // The snippets of the manual that use the package coordd.
+import { once } from 'node:events'
+import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, PermanentError } from '../../../client/node/dist/index.js'
 import { addrs, assert, eventually, main } from './rig.mjs'
@@ -90,6 +92,21 @@ async function picking () {
   // end
 }
 
+async function calling () {
+  const server = createServer((_, response) => response.end('hello')).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const { port } = server.address()
+  await db.multi().del('web').zadd('web', 1, `127.0.0.1:${port}`, 100, `127.0.0.2:${port}`).exec() // nothing listens at the second
+  // doc: call-js
+  const hello = (address) => fetch(`http://${address}/hello`, { signal: AbortSignal.timeout(5000) })
+  const response = await db.pool('web').call(hello, { idempotent: true })
+  // end
+  assert.equal(await response.text(), 'hello')
+  server.close()
+  server.closeAllConnections()
+  await db.del('web')
+}
+
 async function viewing () {
   // doc: view-js
   const view = await db.pool('web').view()
@@ -139,4 +156,4 @@ async function queueing () {
   assert.ok(await queue.unschedule('daily-digest'))
 }
 
-await main(connecting, locking, electing, registering, watching, queueing)
+await main(connecting, locking, electing, registering, calling, watching, queueing)

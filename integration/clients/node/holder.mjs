@@ -33,6 +33,7 @@ async function acquire(db, kind, name, ttl, wait, signal) {
     return lease
   }
   if (kind === 'member') return membership(await db.pool(name).register('me', { ttl }))
+  if (kind === 'tenant') return membership(await db.pool(name).register('me', { lease: await db.lease({ ttl }) }))
   if (kind === 'item') return reserve(db.queue(name, { ttl }))
   return db.fencedLock(name, { ttl, wait, signal, owner: kind === 'named' ? 'me' : undefined, shared: kind === 'shared' })
 }

@@ -3,11 +3,13 @@
 import asyncio
 import concurrent.futures
 import contextlib
+import http.server
 import os
 import signal
 import sys
 import threading
 import time
+import urllib.request
 
 import redis
 from rig import ADDRS, eventually, main, raises, require
@@ -99,6 +101,36 @@ def electing():
         threading.Thread(target=terminate_the_waiter, daemon=True).start()
         campaign()
     require(db.election("leader").leader() is None, "it has stopped waiting")
+
+
+def calling():
+    class Hello(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response(200)
+            self.end_headers()
+            self.wfile.write(b"hello")
+
+    def serve():
+        db.zadd("web", {f"127.0.0.2:{server.server_port}": 100})  # nothing listens there
+
+        # doc: call-py
+        def hello(address):
+            with urllib.request.urlopen(f"http://{address}/hello", timeout=5) as response:
+                return response.read()
+
+        reply = db.pool("web").call(hello, idempotent=True)
+        # end
+        require(reply == b"hello", "the reply")
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Hello) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        address, database = f"127.0.0.1:{server.server_port}", db
+        # doc: check-py
+        with db.pool("web").register(address, weight=1, check=database.ping):
+            serve()
+        # end
+        server.shutdown()
+    db.delete("web")
 
 
 def balancing():
@@ -269,6 +301,7 @@ main(
     connecting_in_asyncio,
     locking,
     electing,
+    calling,
     balancing,
     registering_in_asyncio,
     watching,

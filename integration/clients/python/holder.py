@@ -79,6 +79,8 @@ async def acquire(db, kind, name, ttl, wait):
         return lease
     if kind == "member":
         return Membership(await db.pool(name).register("me", ttl=ttl))
+    if kind == "tenant":
+        return Membership(await db.pool(name).register("me", lease=await db.lease(ttl=ttl)))
     if kind == "item":
         return await reserve(db.queue(name, ttl=ttl))
     if kind == "leased":

@@ -20,7 +20,7 @@ settings.configure(
     CACHES={
         "default": {
             "BACKEND": "django.core.cache.backends.redis.RedisCache",
-            "LOCATION": [URL],
+            "LOCATION": [URL + "/1"],
             "OPTIONS": {"pool_class": "coordd.ConnectionPool"},
         }
     },

@@ -25,7 +25,7 @@ import (
 //	lost                         "yes" or "no"
 //
 // The kinds are lock, named (whose owner is "me"), shared, leased (a lock under a lease), term (of an election), lease
-// (which sets NAME to its ID), member ("me" in a pool) and item (of a queue).
+// (which sets NAME to its ID), member ("me" in a pool), tenant (a member under a lease) and item (of a queue).
 type Holder func(step string) string
 
 // Case is a sequence of steps, with semicolons between them. "STEP -> ANSWER" is one for the Holder, or if it is in upper
@@ -75,6 +75,8 @@ var table = []row{
 	{"downgrade", "named", acquired + "LOCK NAME me 600000 SHARED -> ; told; release -> lost; EXISTS NAME -> 1"},
 	{"heartbeat after the next member", "member", acquired + "hang-up PEXPIREMEMBER; trapped; release -> released; " +
 		"SADD NAME me -> 1; deliver; PTTL NAME me -> -1"},
+	{"repeated addition after release", "member tenant", acquired + "hang-up SADD; SREM NAME me -> 1; trapped; await NAME; release -> released; " + isFree},
+	{"only addition after release", "member tenant", acquired + "silence SADD; SREM NAME me -> 1; trapped; release -> released; " + isFree},
 	{"heartbeat after SADD", "member", acquired + "SADD NAME me -> 0; sleep; lost -> no; EXISTS NAME -> 1; down; freed"},
 	{"FENCED", locks, "acquire KIND NAME 600000 60000 -> held; fence -> ok; DEL NAME -> 1; " + blocked + "fence -> fenced; lost -> yes; fence -> fenced"},
 	{"COMMITTED", locks + " lease", acquired + "commit EARLY; trapped; deliver; trapped; deliver; trapped; deliver; trapped; deliver; lost -> no"},

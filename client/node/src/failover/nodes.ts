@@ -1,6 +1,6 @@
 import { ClosedError, UnavailableError } from "../errors";
 import { joinAddress, type Settings, splitAddress } from "../options";
-import { controller, ignore, now, settlesWithin, sleep } from "../time";
+import { after, controller, ignore, now, settlesWithin, sleep } from "../time";
 import { Backends } from "./backends";
 import { Connection, dialOptions, isFull, isPermanent, type Link, ServerCheck } from "./connection";
 import { type Arg, codeOf, fields } from "./protocol";
@@ -50,6 +50,8 @@ export class Nodes {
   private readonly failedAt = new Map<string, number>();
   private monitoring = false;
   private checking = false;
+  /** Starts the monitor of an idle client, since all nodes may be replaced. */
+  private wakeUp?: NodeJS.Timeout;
 
   constructor(
     readonly settings: Settings,
@@ -88,6 +90,7 @@ export class Nodes {
   async close(): Promise<void> {
     const closing = [...this.dependents].map(async (dependent) => dependent.close());
     this.closing.abort(new ClosedError());
+    clearTimeout(this.wakeUp);
     for (const connection of this.connections.values()) connection.close();
     this.backends.reset();
     this.routes.forget();
@@ -126,6 +129,7 @@ export class Nodes {
 
   private async monitor(): Promise<void> {
     this.monitoring = true;
+    clearTimeout(this.wakeUp);
     const monitoring = controller(this.closed);
     void this.watchBackends(monitoring.signal);
     while (await sleep(PROBE_EVERY, this.closed)) {
@@ -138,6 +142,7 @@ export class Nodes {
     }
     monitoring.abort();
     this.monitoring = false;
+    if (!this.closed.aborted) this.wakeUp = after(this.discoverAt - now(), () => this.watch()).unref();
   }
 
   private async watchBackends(stopped: AbortSignal): Promise<void> {

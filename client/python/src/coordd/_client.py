@@ -13,7 +13,7 @@ from ._names import process_name
 from ._protocol import Duration
 from ._stopping import Watch, within_try
 from ._thread import Background
-from ._wrappers import Election, Item, Lease, Lock, Pool, Queue
+from ._wrappers import Election, Item, Lease, Lock, Pool, Queue, inner_lease
 from .asyncio import _election, _lease, _lock, _pool, _queue
 from .asyncio._held import DEFAULT_TTL
 from .asyncio._source import DEFAULT_TRIES
@@ -115,7 +115,7 @@ class Client(redis.Redis):
         read lock, and permits a semaphore.
         """
         thread = self._background.thread
-        inner = lease._inner if lease else None
+        inner = inner_lease(lease)
         lock = _lock.Lock(thread.sender, name, ttl, owner or process_name(), shared, permits, inner, unique=not owner)
         return Lock(self._background, thread.open(within_try(self._background, lambda: lock._acquire(wait))))
 

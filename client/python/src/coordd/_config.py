@@ -10,6 +10,7 @@ from typing import Any, NamedTuple, Self, TypedDict
 import redis
 import redis.asyncio
 
+from ._arguments import FLAG, require
 from ._protocol import Duration, millis, seconds
 
 DEFAULT_TIMEOUT = 30.0
@@ -110,6 +111,8 @@ class Config:
         for name in options:
             if name not in Options.__annotations__:
                 raise TypeError(f"unsupported option {name!r}; use timeout, {', '.join(Options.__annotations__)}")
+            if Options.__annotations__[name] is bool:
+                require(FLAG, **{name: options[name]})
         routing = bool(options.pop("routing", True))
         if options.pop("ssl", False):
             options = {"ssl": True, "ssl_check_hostname": True, **options}  # off by default before redis-py 6

@@ -21,7 +21,7 @@ T = TypeVar("T")
 Call = Callable[[str, str], Awaitable[object]]
 """Runs a command on a key, and returns its undecoded reply."""
 
-_FALLBACK_AFTER = 1.0  # it outlasts most failovers
+FALLBACK_AFTER = 1.0  # it outlasts most failovers
 _PROBE_PAUSE = 0.25  # after a pick that has not ended an outage
 _MIN_REFRESH = 0.5
 _REFRESH_PER_MEMBER = 0.001
@@ -124,7 +124,7 @@ class Fallback:
 
     async def _is_answered(self, asking: "asyncio.Task[Any]", probe: Callable[[], Coroutine[Any, Any, None]]) -> bool:
         """Waits for the cluster, and begins the outage if it does not answer in time."""
-        await asyncio.wait([asking], timeout=_FALLBACK_AFTER)
+        await asyncio.wait([asking], timeout=FALLBACK_AFTER)
         error = asking.exception() if asking.done() else UnavailableError("no node answered within a second")
         if not error or not _is_unavailable(error):
             return True
@@ -151,6 +151,13 @@ class Fallback:
                 await _abandon(asking, discard)
                 return
             await asyncio.sleep(_PROBE_PAUSE)
+
+    def mark_down(self, name: str, duration: float) -> bool:
+        """Keeps a member from being chosen for so many seconds. Returns whether there is an outage."""
+        for member in self._members:
+            if text(member.raw_name) == name:
+                member.down_until = max(member.down_until, time.monotonic() + duration)
+        return self._outage
 
     def _choose(self, subject: str | None, exclude: list[str]) -> str:
         """Takes a member that is down for a while only if there is no other."""

@@ -61,6 +61,7 @@ class Nodes:
         self._unanswered = False  # a call has ended without its reply since the last probe
         self._tasks: set[asyncio.Task[Any]] = set()
         self._monitor: asyncio.Task[None] | None = None
+        self._wake_up: asyncio.TimerHandle | None = None  # of the monitor, while the client is idle
         self._suspect = asyncio.Event()
         self._first_probe = 0
         self._server_checked = False  # a node was recent enough
@@ -133,6 +134,8 @@ class Nodes:
         self._backends.reset()
         if self._monitor and self._monitor.cancel():
             await asyncio.wait([self._monitor])
+        if self._wake_up:
+            self._wake_up.cancel()
         self._used = False
         if self.connections.busy:
             self.watch()
@@ -168,8 +171,7 @@ class Nodes:
         self.current = await self._first(
             lambda address: self._discover(address, self.config.timeout), [*self.config.seeds]
         )
-        if self._discover_after < _DISCOVER_EVERY:
-            self.watch()
+        self.watch()
 
     async def exchange(
         self, conn: Connection, commands: list[Args], replies: list[Any], timeout: float, watched: bool = True
@@ -314,6 +316,19 @@ class Nodes:
             await self._watch_addresses()
         finally:
             stepping.cancel()
+        self._wake_later()
+
+    def _wake_later(self) -> None:
+        """Follows the nodes while the client is idle, since all may be replaced. It does not keep the client alive."""
+        ref = weakref.ref(self)
+
+        def wake() -> None:
+            if nodes := ref():
+                nodes.watch(failed=True)
+
+        if self._wake_up:
+            self._wake_up.cancel()
+        self._wake_up = asyncio.get_running_loop().call_later(_DISCOVER_EVERY, wake)
 
     async def _watch_backends(self) -> None:
         while True:

@@ -9,6 +9,7 @@ from typing import Any
 
 import redis
 
+from ._arguments import DURATION
 from .errors import DeadlockError, FencedError, NoLeaseError, UnknownOutcomeError
 
 Args = Sequence[Any]
@@ -89,11 +90,10 @@ def seconds(duration: Duration) -> float:
 
 def millis(name: str, duration: Duration) -> int:
     """Converts the argument called name."""
-    try:
-        if 0 < seconds(duration) < math.inf:
-            return math.ceil(seconds(duration) * 1000)
-    except TypeError:
-        raise TypeError(f"{name} must be a number of seconds or a timedelta, not {duration!r}") from None
+    if not DURATION.accepts(duration):
+        raise TypeError(f"{name} must be {DURATION.description}, not {duration!r}")
+    if 0 < seconds(duration) < math.inf:
+        return math.ceil(seconds(duration) * 1000)
     raise ValueError(f"{name} must be a positive number of seconds, not {duration!r}")
 
 

@@ -13,6 +13,8 @@ import redis
 
 from . import _tries
 from . import asyncio as aio
+from ._arguments import require_counts, require_lease
+from ._checks import ThreadedCheck
 from ._log import log
 from ._native import require_threads
 from ._protocol import Duration
@@ -21,6 +23,7 @@ from ._stopping import Stopper, Watch, within_try
 from ._thread import Background, LoopThread
 from ._workers import Workers
 from .asyncio import _held
+from .asyncio._call import Call
 from .asyncio._election import outage_ends_term
 from .asyncio._job import require_run
 from .errors import ClosedError, FencedError, LostError
@@ -30,11 +33,11 @@ H = TypeVar("H", bound=_held.Held)
 R = TypeVar("R", bound=_held.Releasable)
 
 
-def _require_synchronous(function: object) -> None:
+def _require_synchronous(function: object, name: str = "the callback") -> None:
     if not callable(function):
-        raise TypeError(f"{function!r} is not a function")
+        raise TypeError(f"{name}, {function!r}, is not a function")
     if inspect.iscoroutinefunction(function):
-        raise TypeError(f"{function!r} is an async def, which needs coordd.asyncio")
+        raise TypeError(f"{name}, {function!r}, is an async def, which needs coordd.asyncio")
 
 
 class _Owned(Generic[T]):
@@ -161,6 +164,11 @@ class Lease(_Releasable[aio.Lease]):
         return self._thread.inline(self._inner.do(*command))
 
 
+def inner_lease(lease: Lease | None) -> aio.Lease | None:
+    require_lease(lease, Lease)
+    return lease._inner if lease else None
+
+
 class Election(_Named[aio.Election]):
     """A candidate. At most one of those that use the same name leads at a time."""
 
@@ -267,7 +275,7 @@ class Queue(_Named[aio.Queue]):
     ) -> None:
         super().__init__(background, make)
         if on_failure is not None:
-            _require_synchronous(on_failure)
+            _require_synchronous(on_failure, "on_failure")
         self._on_failure = on_failure
 
     def push(self, *items: str | bytes) -> None:
@@ -297,7 +305,7 @@ class Queue(_Named[aio.Queue]):
         item: str | bytes,
         *,
         delay: Duration = 0,
-        at: datetime | None = None,
+        at: datetime | float | None = None,
         every: Duration | None = None,
         id: str | None = None,
         cron: str | None = None,
@@ -307,7 +315,7 @@ class Queue(_Named[aio.Queue]):
         """Has the servers push an item after delay seconds or at a time, and then every so many seconds.
 
         Returns the ID for unschedule. An ID that exists replaces its entry, but a repeating entry whose item and period
-        are unchanged keeps its next push.
+        are unchanged keeps its next push. Without an ID, a repeating entry gets one from its item and times.
 
         cron is an expression that replaces delay, at and every, in the zone tz or else UTC.
         skip_if_pending skips a repeat while the previous item is queued or reserved.
@@ -344,6 +352,7 @@ class Queue(_Named[aio.Queue]):
         """
         thread, queue = self._bind()
         _require_synchronous(handle)
+        require_counts(1, concurrency=concurrency)
         require_threads()
         background, hook = self._background, self._on_failure
         on_failure = (lambda item, error: hook(Item(background, item), error)) if hook else None
@@ -445,12 +454,59 @@ class Pool(_Named[aio.Pool]):
     """A set of live members, usually server addresses, with one rotation for all clients."""
 
     def register(
-        self, member: str, *, weight: float | None = None, ttl: Duration | None = None, lease: Lease | None = None
+        self,
+        member: str,
+        *,
+        weight: float | None = None,
+        ttl: Duration | None = None,
+        lease: Lease | None = None,
+        check: Callable[[], object] | None = None,
+        check_interval: Duration = 2,
+        check_failures: int = 2,
+        check_passes: int = 1,
     ) -> Member:
-        """Adds a member. If this process dies, it is removed after ttl (by default 10) or with the lease."""
+        """Adds a member. If this process dies, it is removed after ttl (by default 10) or with the lease.
+
+        check is a health check. It fails if it raises, returns a false value other than None, or outlasts
+        check_interval. After check_failures in a row the member is out of the pool and listed as failed, until
+        check_passes in a row. The first result decides alone. It runs on a thread of its own.
+        """
         thread, pool = self._bind()
-        inner = lease._inner if lease else None
-        return Member(self._background, thread.open(lambda: pool.register(member, weight=weight, ttl=ttl, lease=inner)))
+        if check is not None:
+            _require_synchronous(check, "check")
+            check = ThreadedCheck(thread, check)
+        registering = functools.partial(
+            pool.register,
+            member,
+            weight=weight,
+            ttl=ttl,
+            lease=inner_lease(lease),
+            check=check,
+            check_interval=check_interval,
+            check_failures=check_failures,
+            check_passes=check_passes,
+        )
+        return Member(self._background, thread.open(registering))
+
+    def call(
+        self, function: Callable[[str], T], *, idempotent: bool = False, attempts: int = 3, down_for: Duration = 5
+    ) -> T:
+        """Calls function with a member, and returns its result. function should send that member one request.
+
+        After a network error the member is marked down for down_for seconds. Another is tried, up to attempts in all,
+        if no connection was made or the request is idempotent. Otherwise the error is raised. It picks with fallback.
+        """
+        _require_synchronous(function)
+        thread, pool = self._bind()
+        call = Call(thread.sender, pool._name, pool.pick, idempotent, attempts, down_for)
+        member = thread.run(call.next_member())
+        while True:
+            try:
+                return function(member)
+            except Exception as error:
+                if (other := thread.run(call.member_after(error))) is None:
+                    raise
+                member = other
 
     def pick(self, *, subject: str | None = None, exclude: Iterable[str] = (), fallback: bool = False) -> str:
         """Returns the next member by weighted round robin, or always the same one for a subject.

@@ -7,61 +7,31 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"time"
 
 	"coordd/cmd/coordd/internal/remote"
-	"coordd/internal/wait"
+	"coordd/internal/healthcheck"
 )
 
 // Check is an HTTP or TCP health check.
 type Check struct {
-	URL      string        // "" means always healthy
-	Interval time.Duration // also the time limit of each request
-	Failures int           // in a row, until a healthy service counts as unhealthy
-	Passes   int           // in a row, until an unhealthy one counts as healthy
+	URL string // "" means always healthy
+	healthcheck.Rule
 }
 
-// run reports each result until ctx ends, nil for a pass, and whether it is the first or changes the health.
+// run reports after each check until ctx ends why the service is unhealthy, or nil, and whether that is news.
 func (c Check) run(ctx context.Context, report func(problem error, changed bool)) {
 	if c.URL == "" {
 		report(nil, true)
 		return
 	}
-	state := health{failures: c.Failures, passes: c.Passes}
+	checker := healthcheck.New(c.Rule, c.probe)
 	for {
-		started := time.Now()
-		if err := c.probe(ctx); ctx.Err() == nil {
-			report(err, state.record(err == nil))
-		}
-		if !wait.Sleep(ctx, c.Interval-time.Since(started)) {
+		changed, err := checker.Next(ctx)
+		if err != nil {
 			return
 		}
+		report(checker.Problem(), changed)
 	}
-}
-
-// health turns the results of checks into a state. The first result decides alone.
-type health struct {
-	failures, passes int // how many in a row change the state
-	contrary         int // results in a row that contradict it
-	known, healthy   bool
-}
-
-// record reports whether a result is the first or changes the state.
-func (h *health) record(passed bool) (changed bool) {
-	if h.known && passed == h.healthy {
-		h.contrary = 0
-		return false
-	}
-	needed := h.failures
-	if passed {
-		needed = h.passes
-	}
-	h.contrary++
-	if h.known && h.contrary < needed {
-		return false
-	}
-	h.known, h.healthy, h.contrary = true, passed, 0
-	return true
 }
 
 func (c Check) probe(ctx context.Context) error {
@@ -69,17 +39,10 @@ func (c Check) probe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.Interval)
-	defer cancel()
 	if target.Scheme == "tcp" {
-		err = probeTCP(ctx, target.Host)
-	} else {
-		err = probeHTTP(ctx, c.URL)
+		return probeTCP(ctx, target.Host)
 	}
-	if e, ok := errors.AsType[net.Error](err); ok && e.Timeout() {
-		return fmt.Errorf("no response within %v", c.Interval)
-	}
-	return err
+	return probeHTTP(ctx, c.URL)
 }
 
 func probeTCP(ctx context.Context, addr string) error {

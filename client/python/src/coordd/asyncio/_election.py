@@ -7,6 +7,7 @@ from typing import NamedTuple, TypeVar
 
 import redis
 
+from .._arguments import TEXT, require
 from .._names import process_name
 from .._pressure import is_pressure, wait_out
 from .._protocol import Duration, fields, millis, text
@@ -40,6 +41,7 @@ class Election:
     """A candidate. At most one of those that use the same name leads at a time."""
 
     def __init__(self, sender: Sender, name: str, candidate: str | None, ttl: Duration) -> None:
+        require(TEXT, candidate=candidate)
         millis("ttl", ttl)
         self._sender, self._name, self._ttl = sender, name, ttl
         self._candidate = candidate or process_name()

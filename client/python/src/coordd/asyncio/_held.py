@@ -10,6 +10,7 @@ from typing import Any, Generic, Protocol, Self, TypeVar
 
 import redis
 
+from .._arguments import DURATION, require
 from .._log import log
 from .._protocol import GRACE, Args, Duration, millis, seconds
 from .._sender import Sender
@@ -229,6 +230,7 @@ class Held:
 
     async def wait_lost(self, timeout: Duration | None = None) -> bool:
         """Waits until it is lost or released, or for timeout seconds. Returns lost."""
+        require(DURATION, timeout=timeout)
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(None if timeout is None else seconds(timeout)):
                 await self._ended.wait()

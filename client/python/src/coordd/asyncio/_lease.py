@@ -5,6 +5,7 @@ import time
 from collections.abc import Awaitable, Callable
 from typing import Any, Self
 
+from .._arguments import TEXT, require
 from .._names import process_name
 from .._protocol import Args, Duration, split_name, text
 from .._request import Request
@@ -24,6 +25,7 @@ class Lease(Releasable):
         self._on_failure: set[Callable[[str], Awaitable[None]]] = set()  # the fail of each member under it
 
     async def _grant(self, name: str | None) -> Self:
+        require(TEXT, name=name)
         name = name or process_name()
         self._role = f"the lease {name!r}"
 

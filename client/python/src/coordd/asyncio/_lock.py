@@ -11,6 +11,7 @@ from typing import Any, Self
 
 import redis
 
+from .._arguments import DURATION, FLAG, TEXT, require, require_counts, require_lease
 from .._connection import NoReplyError
 from .._leader import ATTEMPT_TIMEOUT, MIN_TIME_LEFT
 from .._pressure import is_pressure, wait_out
@@ -47,6 +48,10 @@ class Lock(Releasable):
         lease: Lease | None = None,
         unique: bool = False,
     ) -> None:
+        require(TEXT, owner=owner)
+        require(FLAG, shared=shared)
+        require_counts(1, permits=permits)
+        require_lease(lease, Lease)
         if lease and ttl is not None:
             raise ValueError("ttl and lease cannot both be given")
         if ttl is None:
@@ -80,6 +85,7 @@ class Lock(Releasable):
             raise UnavailableError(f"no node answered while waiting for {self._what}") from None
 
     async def _acquire(self, wait: Duration | None) -> Self:
+        require(DURATION, wait=wait)
         if wait:
             millis("wait", wait)
         session = self._sender.sessions.take()

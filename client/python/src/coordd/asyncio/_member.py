@@ -9,19 +9,26 @@ from typing import Any, Self
 
 import redis
 
+from .._arguments import NUMBER, require, require_lease
 from .._log import log
 from .._protocol import GRACE, Duration, code_of, fields, millis, seconds, text
 from .._renewer import COMMITTED
 from .._request import Request
 from .._sender import Sender
+from .._sessions import Session
 from ..errors import ClosedError, LostError, NoLeaseError
 from ._failure import failure_of
+from ._health import Health
 from ._heartbeat import Heartbeat
 from ._held import DEFAULT_TTL, GONE, clean_up
 from ._lease import Lease
 
 _NO_LEASE = "0"
-_MAX_LEASES_SEARCHED = 1000
+
+
+async def _cancel(task: "asyncio.Task[None] | None") -> None:
+    if task and task.cancel():
+        await asyncio.wait([task])
 
 
 class Member:
@@ -32,8 +39,17 @@ class Member:
     """
 
     def __init__(
-        self, sender: Sender, pool: str, name: str, weight: float | None, ttl: Duration | None, lease: Lease | None
+        self,
+        sender: Sender,
+        pool: str,
+        name: str,
+        weight: float | None,
+        ttl: Duration | None,
+        lease: Lease | None,
+        health: Health,
     ) -> None:
+        require(NUMBER, weight=weight)
+        require_lease(lease, Lease)
         if lease and ttl is not None:
             raise ValueError("ttl and lease cannot both be given")
         self._sender, self._pool, self._name, self._weight = sender, pool, name, weight
@@ -42,6 +58,11 @@ class Member:
         self._callers_lease = lease
         # A lease of its own is renewed by the heartbeat. Unlike a Lease, it continues after a long outage.
         self._lease_id = lease.id if lease else ""
+        self._health = health
+        self._session = Session()  # of its additions and removals, so that a late one cannot undo a later one
+        self._registered = False  # until leave, also while its check keeps it out
+        self._turn = asyncio.Lock()  # of rejoin and leave
+        self._checks: asyncio.Task[None] | None = None
         self._down_ms = 0  # of the mark that it had when it left; -1 if that was permanent
         self._mark_reason = b""  # empty if it had none
         self._heartbeat: asyncio.Task[None] | None = None
@@ -52,7 +73,47 @@ class Member:
         self.error: redis.RedisError | None = None
         """Why the member may be out of the pool."""
 
-    async def _join(self) -> Self:
+    async def _start(self) -> Self:
+        if self._registered:
+            return self
+        self._registered, self.error = True, None
+        try:
+            async with self._turn:
+                await self._health.begin()
+                await self._follow_health()
+                if self._callers_lease:
+                    self._callers_lease._on_failure.add(self.fail)
+                if self._health.check:
+                    self._checks = self._sender.nodes.spawn(self._keep_checking())
+        except BaseException:
+            self._registered, self.error = False, LostError(f"{self._name!r} is not in the pool {self._pool!r}")
+            raise
+        return self
+
+    async def _keep_checking(self) -> None:
+        while not (self._callers_lease and self._callers_lease._over):
+            await self._health.update()
+            try:
+                await self._follow_health()
+            except redis.RedisError as error:  # the next check repeats it
+                self.error = error
+                log.warning("updating %r in %r after its health check failed: %s", self._name, self._pool, error)
+
+    async def _follow_health(self) -> None:
+        if not (problem := self._health.problem):
+            if not self._heartbeat:
+                await self._join()
+            return
+        if self._heartbeat or not self.error:
+            log.warning("%r is out of the pool %r: %s", self._name, self._pool, problem)
+        self.error = LostError(problem)
+        if heartbeat := self._heartbeat:
+            self._heartbeat = None
+            await _cancel(heartbeat)
+            await self._remove()
+        await self._record_failure(problem)
+
+    async def _join(self) -> None:
         began = time.monotonic()
         if self._callers_lease:
             self._callers_lease._check()
@@ -64,15 +125,13 @@ class Member:
         try:
             await self._add()
         except BaseException:
-            self._sender.nodes.spawn(self._revoke())
+            withdrawing = self._sender.nodes.spawn(self._remove_under(self._lease_id))  # the add may still arrive
+            withdrawing.add_done_callback(lambda task: task.cancelled() or task.exception())
             raise
         finally:
             renewing.cancel()
         self._heartbeat, self.error = self._sender.nodes.spawn(self._keep(began)), None
         self._confirmed, self._failure = began, ""
-        if self._callers_lease:
-            self._callers_lease._on_failure.add(self.fail)
-        return self
 
     async def _grant(self) -> None:
         label = f"{socket.gethostname()}:{os.getpid()} register {self._pool} {self._name}".encode()[:256]
@@ -103,15 +162,19 @@ class Member:
     async def _add_with(self, add: tuple[Any, ...]) -> None:
         add = ("LEASE", "DO", self._lease_id, *add)
         if not self._down_ms:
-            await self._sender.result(Request(add, idempotent=True))
+            await self._send_in_order(*add)
             return
         # In one step, so that no client picks it between the two.
         mark = ("PICKMARK", self._pool, self._name, "DOWN", *(("PX", self._down_ms) if self._down_ms > 0 else ()))
         if self._mark_reason:
             mark = (*mark, "REASON", self._mark_reason)
-        for reply in await self._sender.result(Request(("EXEC",), [add, mark])):
+        for reply in await self._sender.result(Request(("EXEC",), [add, mark], lent=self._session)):
             if isinstance(reply, Exception):
                 raise reply
+
+    async def _send_in_order(self, *args: Any) -> Any:
+        """Once this has run, no earlier addition or removal can."""
+        return await self._sender.result(Request(args, idempotent=True, lent=self._session))
 
     async def _extend(self) -> bool:
         """Resets the member's TTL. Returns False if it is absent or a successor's, or if the user may not."""
@@ -128,17 +191,10 @@ class Member:
         except redis.exceptions.NoPermissionError:
             return None
 
-    async def _present(self) -> bool | None:
-        """Whether the member is in the pool, or None if the user may not ask."""
-        try:
-            return bool(await self._sender.call_reserved("PTTL", self._pool, self._name) != -2)
-        except redis.exceptions.NoPermissionError:
-            return None
-
     async def _removed(self) -> bool:
         """A user without PTTL finds that out by setting the TTL, even if it is a successor's."""
-        if (present := await self._present()) is not None:
-            return not present
+        with contextlib.suppress(redis.exceptions.NoPermissionError):
+            return bool(await self._sender.call_reserved("PTTL", self._pool, self._name) == -2)
         command = "PEXPIREMEMBER", self._pool, self._name, self._ttl_ms
         try:
             return not await self._sender.renewer.renew(command, early=False)
@@ -196,7 +252,7 @@ class Member:
 
     async def leave(self) -> None:
         """Removes the member, unless a successor has registered the same name. If that fails, it expires."""
-        if self._heartbeat:
+        if self._registered:
             await self._end(None)
 
     async def fail(self, reason: str) -> None:
@@ -213,25 +269,29 @@ class Member:
 
     async def _end(self, reason: str | None) -> None:
         self._sender.nodes.bind()
-        heartbeat = self._heartbeat
-        self._heartbeat, self.error = None, LostError(f"{self._name!r} has left the pool {self._pool!r}")
-        if self._callers_lease:
-            self._callers_lease._on_failure.discard(self.fail)
-        if heartbeat:
-            heartbeat.cancel()
-
-        async def end() -> None:
-            if heartbeat:
-                await self._remove()
-            if reason is not None:
-                await self._record_failure(reason)
-
-        ending = self._sender.nodes.spawn(end())
+        was_registered, self._registered = self._registered, False
+        ending = self._sender.nodes.spawn(self._unregister(was_registered, reason))
         ending.add_done_callback(lambda task: task.cancelled() or task.exception())
         await asyncio.wait([ending])  # it continues if the caller is cancelled
         if ending.cancelled():
             raise ClosedError("the client was closed during the call")
         ending.result()
+
+    async def _unregister(self, was_registered: bool, reason: str | None) -> None:
+        async with self._turn:
+            if self._callers_lease:
+                self._callers_lease._on_failure.discard(self.fail)
+            await _cancel(self._checks)  # first, because it starts heartbeats
+            heartbeat, self._heartbeat = self._heartbeat, None
+            self.error = LostError(f"{self._name!r} has left the pool {self._pool!r}")
+            await _cancel(heartbeat)
+            if was_registered and self._lease_id:
+                await self._remove()
+            if reason is not None:
+                await self._record_failure(reason)
+            elif was_registered and self._health.problem:
+                with contextlib.suppress(redis.ResponseError):  # an ACL may refuse it
+                    await self._sender.call_reserved("POOLFORGET", self._pool, self._name)
 
     async def _record_failure(self, reason: str) -> None:
         """The server records nothing while a successor is in the pool."""
@@ -241,8 +301,7 @@ class Member:
 
     async def rejoin(self) -> None:
         """Undoes leave. The member gets back the weight and mark that it had, so a PICKMARK survives."""
-        if not self._heartbeat:
-            await self._join()
+        await self._start()
 
     async def _remove(self) -> None:
         if self._callers_lease and self._callers_lease._over:
@@ -253,62 +312,33 @@ class Member:
             if self._down_ms:
                 marked = fields(await self._sender.call("PICKINFO", self._pool, "MARKED"))
                 self._mark_reason = fields(marked.get(self._name, [])).get("health-reason", b"")
-        await self._revoke()
-        with contextlib.suppress(redis.exceptions.NoPermissionError):  # then it expires
-            if await self._present() is not False:
-                await self._remove_unless_replaced()
+        await self._remove_under(self._lease_id, _NO_LEASE)  # an operator may have detached it
 
-    async def _revoke(self) -> None:
+    async def _remove_under(self, lease_id: str, *others: str) -> None:
+        """Removes the member if it is attached to one of these leases, and so spares a successor."""
+        try:
+            for each in lease_id, *others:
+                if await self._send_in_order("PEXPIREMEMBER", self._pool, self._name, 0, "LEASE", each):
+                    break
+        except redis.ResponseError as error:  # revoking a lease of its own has to do
+            if self._callers_lease and code_of(error) == "NOPERM":
+                await self._remove_any()
         if not self._callers_lease:
             with contextlib.suppress(redis.RedisError):  # then it expires
-                await self._sender.release("LEASE", "REVOKE", self._lease_id)
+                await self._sender.release("LEASE", "REVOKE", lease_id)
 
-    async def _remove_unless_replaced(self) -> None:
-        holders = await self._holders([self._lease_id]) or await self._holders(await self._all_leases())
-        if holders is None:
-            return  # it expires, unless a successor renews it
-        if holders and holders != [self._lease_id]:
-            return
-        try:
-            await self._sender.call("SREM", self._pool, self._name)
-        except redis.ResponseError as error:
-            if code_of(error) != "WRONGTYPE":
-                raise
-            await self._sender.call("ZREM", self._pool, self._name)
-
-    async def _all_leases(self) -> list[str]:
-        """Returns their IDs, but stops soon after more than are searched."""
-        cursor = b""
-        ids: list[str] = []
-        while cursor != b"0" and len(ids) <= _MAX_LEASES_SEARCHED:
-            cursor, page = await self._sender.call("LEASE", "LIST", cursor or 0, "COUNT", _MAX_LEASES_SEARCHED)
-            ids += [text(fields(lease)["id"]) for lease in page]
-        return ids
-
-    async def _holders(self, ids: list[str]) -> list[str] | None:
-        """Returns the one of these leases that the member is attached to, if any. None means too many to tell."""
-        if len(ids) > _MAX_LEASES_SEARCHED:
-            return None
-        requests = [Request(("LEASE", "INFO", id_), wrap=False, idempotent=True) for id_ in ids]
-        await self._sender.send(requests)
-        wanted, complete = [str(self._sender.nodes.config.options.get("db", 0)), self._pool, self._name], True
-        for id_, request in zip(ids, requests, strict=True):
-            if isinstance(request.reply, Exception):
-                complete &= code_of(request.reply) == "NOLEASE"
-                continue
-            info = fields(request.reply)
-            if any([text(part) for part in attached[1:]] == wanted for attached in info["attached"]):
-                return [id_]
-            complete &= len(info["attached"]) == info["attachments"]
-        return [] if complete else None
+    async def _remove_any(self) -> None:
+        for command in "SREM", "ZREM":
+            with contextlib.suppress(redis.ResponseError):  # one fits the pool's type
+                await self._send_in_order(command, self._pool, self._name)
 
     async def __aenter__(self) -> Self:
-        if not self._heartbeat and self.error:  # it has left
+        if not self._registered and self.error:  # it has left
             raise self.error
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        if self._heartbeat and (reason := failure_of(error)):
+        if self._registered and (reason := failure_of(error)):
             await self.fail(reason)
         else:
             await clean_up(self.leave, error)

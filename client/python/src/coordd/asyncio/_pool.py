@@ -1,20 +1,25 @@
 """Pools of servers."""
 
 import contextlib
-from collections.abc import AsyncIterator, Iterable
-from typing import Any
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from typing import Any, TypeVar
 
 import redis
 
+from .._arguments import FLAG, SUBJECT, TEXTS, require
 from .._log import log
 from .._protocol import Duration, millis, text
 from .._request import Request
 from .._sender import Sender
 from ..errors import NoMemberError
+from ._call import Call
+from ._health import Health
 from ._held import Opening
 from ._lease import Lease
 from ._member import Member
 from ._view import PoolView
+
+T = TypeVar("T")
 
 
 class Pool:
@@ -24,15 +29,56 @@ class Pool:
         self._sender, self._name = sender, name
 
     def register(
-        self, member: str, *, weight: float | None = None, ttl: Duration | None = None, lease: Lease | None = None
+        self,
+        member: str,
+        *,
+        weight: float | None = None,
+        ttl: Duration | None = None,
+        lease: Lease | None = None,
+        check: Callable[[], object] | None = None,
+        check_interval: Duration = 2,
+        check_failures: int = 2,
+        check_passes: int = 1,
     ) -> Opening[Member]:
-        """Adds a member. If this process dies, it is removed after ttl (by default 10) or with the lease."""
-        return Opening(Member(self._sender, self._name, member, weight, ttl, lease)._join())
+        """Adds a member. If this process dies, it is removed after ttl (by default 10) or with the lease.
+
+        check is a health check. It fails if it raises, returns a false value other than None, or outlasts
+        check_interval. After check_failures in a row the member is out of the pool and listed as failed, until
+        check_passes in a row. The first result decides alone.
+        """
+        health = Health(check, check_interval, check_failures, check_passes)
+        return Opening(Member(self._sender, self._name, member, weight, ttl, lease, health)._start())
+
+    async def call(
+        self,
+        function: Callable[[str], Awaitable[T]],
+        *,
+        idempotent: bool = False,
+        attempts: int = 3,
+        down_for: Duration = 5,
+    ) -> T:
+        """Calls function with a member, and returns its result. function should send that member one request.
+
+        After a network error the member is marked down for down_for seconds. Another is tried, up to attempts in all,
+        if no connection was made or the request is idempotent. Otherwise the error is raised. It picks with fallback.
+        """
+        call = Call(self._sender, self._name, self.pick, idempotent, attempts, down_for)
+        member = await call.next_member()
+        while True:
+            try:
+                return await function(member)
+            except Exception as error:
+                if (other := await call.member_after(error)) is None:
+                    raise
+                member = other
 
     async def _pick(
         self, strategy: tuple[Any, ...], subject: str | None, exclude: Iterable[str], fallback: bool
     ) -> tuple[str, int]:
         """Returns a member and its ticket, which is 0 if it has none."""
+        require(SUBJECT, subject=subject)
+        require(TEXTS, exclude=exclude)
+        require(FLAG, fallback=fallback)
         skipped = [exclude] if isinstance(exclude, str) else list(exclude)
         options = ("EXCLUDE", len(skipped), *skipped) if skipped else ()
         route_key = self._name if subject is None else None  # a pick for a subject only reads

@@ -2,19 +2,19 @@
 
 import asyncio
 import inspect
-import math
 from collections.abc import Awaitable, Callable, Iterable, Sized
 from datetime import datetime
-from typing import Any
 
 import redis
 
+from .._arguments import FLAG, FUNCTION, TEXT, require, require_counts
 from .._protocol import Duration, message_of, millis, text
 from .._refusals import denies_command
 from .._request import Request
 from .._sender import Sender
 from ._item import Item
 from ._job import Handlers, require_run
+from ._schedule import derive_id, timing
 from ._slices import TimeSlices
 from ._source import Settings, Source
 from ._worker import Worker
@@ -41,8 +41,7 @@ class Queue(Source):
         on_failure: OnFailure | None = None,
         stop_timeout: Duration | None = None,
     ) -> None:
-        if on_failure is not None and not callable(on_failure):
-            raise TypeError(f"on_failure must be a function, not {on_failure!r}")
+        require(FUNCTION, on_failure=on_failure)
         settings = Settings(
             name, ttl, max_tries, retry_delay, max_retry_delay, retry_first, timeout, worker, stop_timeout
         )
@@ -70,6 +69,7 @@ class Queue(Source):
         For window seconds, or a day by default, further calls with this ID add nothing and return False, even if the
         job has finished. So it is safe to call it again after UnknownOutcomeError.
         """
+        require(TEXT, id=id)
         options = () if window is None else ("PX", millis("window", window))
         request = Request(("QUEUEPUSHNX", self._name, id, item, *options), route_key=self._route_key([item]))
         return bool(await self._sender.result(request))
@@ -83,6 +83,7 @@ class Queue(Source):
 
         At most rate items are delivered in any period of per seconds, and at most concurrency are reserved at a time.
         """
+        require_counts(0, rate=rate, concurrency=concurrency)
         limits = "RATE", rate or 0, millis("per", per), "CONCURRENCY", concurrency or 0
         await self._sender.call("QUEUELIMIT", self._name, *limits)
 
@@ -91,7 +92,7 @@ class Queue(Source):
         item: str | bytes,
         *,
         delay: Duration = 0,
-        at: datetime | None = None,
+        at: datetime | float | None = None,
         every: Duration | None = None,
         id: str | None = None,
         cron: str | None = None,
@@ -101,27 +102,18 @@ class Queue(Source):
         """Has the servers push an item after delay seconds or at a time, and then every so many seconds.
 
         Returns the ID for unschedule. An ID that exists replaces its entry, but a repeating entry whose item and period
-        are unchanged keeps its next push.
+        are unchanged keeps its next push. Without an ID, a repeating entry gets one from its item and times.
 
         cron is an expression that replaces delay, at and every, in the zone tz or else UTC.
         skip_if_pending skips a repeat while the previous item is queued or reserved.
         """
-        if cron is not None:
-            if delay or at or every:
-                raise ValueError("cron excludes delay, at and every")
-            options: list[Any] = ["CRON", cron]
-        elif at is None:
-            options = ["DELAY", millis("delay", delay) if delay else 0]
-        elif delay:
-            raise ValueError("give either delay or at, not both")
-        else:
-            options = ["AT", math.ceil(at.timestamp() * 1000)]
-        if every is not None:
-            options += ["EVERY", millis("every", every)]
+        require(TEXT, id=id)
+        require(FLAG, skip_if_pending=skip_if_pending)
+        options = timing(delay, at, every, cron, tz)
+        if id is None and (cron is not None or every is not None):
+            id = derive_id([bytes(self._sender.nodes.connections.encoder.encode(part)) for part in (item, *options)])
         if id is not None:
             options += ["ID", id]
-        if tz is not None:
-            options += ["TZ", tz]
         if skip_if_pending:
             options.append("SKIPIFPENDING")
         return text(await self._sender.call("SCHEDULE", self._name, item, *options))
@@ -149,6 +141,7 @@ class Queue(Source):
         An item whose worker dies returns after the ttl, and from the second time in a row after a further random delay.
         At the twelfth it is dead-lettered, and on_failure gets CrashError.
         """
+        require_counts(1, concurrency=concurrency)
         slices = TimeSlices()
 
         async def call(item: Item) -> bool:

@@ -5,6 +5,7 @@ import random
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from .._arguments import FLAG, require, require_counts
 from .._protocol import Duration, millis, seconds
 from .._sender import Sender
 
@@ -35,6 +36,8 @@ class Settings:
     stop_timeout: Duration | None
 
     def __post_init__(self) -> None:
+        require_counts(1, max_tries=self.max_tries)
+        require(FLAG, retry_first=self.retry_first)
         millis("ttl", self.ttl)
         first = millis("retry_delay", self.retry_delay)
         if self.max_retry_delay is not None and millis("max_retry_delay", self.max_retry_delay) < first:

@@ -9,6 +9,7 @@ from typing import NamedTuple, Self
 
 import redis
 
+from .._arguments import DURATION, require
 from .._pressure import is_pressure
 from .._protocol import Duration, code_of, fields, seconds, text
 from .._sender import Sender
@@ -126,6 +127,7 @@ class PoolView:
 
     async def wait_for(self, ready: Callable[[dict[str, float]], object], timeout: Duration | None = None) -> bool:
         """Waits until ready(members) is true. Returns False after timeout, and raises error if the view stops."""
+        require(DURATION, timeout=timeout)
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(None if timeout is None else seconds(timeout)):
                 while not ready(self.members):

@@ -6,6 +6,7 @@ from typing import Any
 
 import redis
 
+from .._arguments import TEXT, require
 from .._pressure import is_pressure, wait_out
 from .._protocol import code_of, text
 from .._sender import Sender
@@ -50,6 +51,7 @@ async def watch(
     on_outage: Callable[[redis.RedisError], None] = lambda _: None,
 ) -> AsyncGenerator[Update, None]:
     """Yields each change once and in order, and an empty update when only the cursor has moved."""
+    require(TEXT, cursor=cursor)
     cursor = cursor or _FROM_STATE
     reset = cursor == _FROM_STATE
     events: list[Event] = []

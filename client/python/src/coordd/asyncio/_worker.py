@@ -17,8 +17,6 @@ class Worker:
     """One call of work. Each of its loops claims an item from the Dispatcher, and gives it to a Job."""
 
     def __init__(self, queue: Source, handlers: Handlers, concurrency: int) -> None:
-        if concurrency < 1:
-            raise ValueError(f"concurrency must be at least 1, not {concurrency!r}")
         self._concurrency = concurrency
         sender, settings = queue._sender, queue._settings
         self._queue, self._sender, self._settings = queue, sender, settings

@@ -1,0 +1,67 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"coordd/internal/healthcheck"
+)
+
+var errUnhealthy = errors.New("health check failed")
+
+// healthFollower keeps a member in its pool while its check passes, and listed as failed otherwise.
+type healthFollower struct {
+	member  *Member
+	checker *healthcheck.Checker
+}
+
+func newHealthFollower(m *Member) *healthFollower {
+	rule := healthcheck.Rule{
+		Interval: cmp.Or(m.cfg.CheckInterval, healthcheck.DefaultInterval),
+		Failures: cmp.Or(m.cfg.CheckFailures, healthcheck.DefaultFailures),
+		Passes:   cmp.Or(m.cfg.CheckPasses, healthcheck.DefaultPasses),
+	}
+	return &healthFollower{m, healthcheck.New(rule, m.cfg.Check)}
+}
+
+// start acts on the first check, and on the others in the background until life ends.
+func (f *healthFollower) start(ctx, life context.Context) error {
+	if err := f.step(ctx, life); err != nil {
+		return err
+	}
+	f.member.background.Go(func() {
+		for life.Err() == nil {
+			if err := f.step(life, life); err != nil && life.Err() == nil {
+				f.member.report(heartbeat{err: err})
+			}
+		}
+	})
+	return nil
+}
+
+// step runs the next check. It also repeats what an earlier step has failed to do.
+func (f *healthFollower) step(ctx, life context.Context) error {
+	changed, err := f.checker.Next(ctx)
+	if err != nil {
+		return err
+	}
+	m, problem := f.member, f.checker.Problem()
+	if problem == nil {
+		if m.joined.Load() {
+			return nil
+		}
+		return m.join(ctx, life)
+	}
+	problem = fmt.Errorf("%w: %w", errUnhealthy, problem)
+	if m.joined.Load() {
+		m.endHeartbeats()
+		err = m.leave(ctx)
+	}
+	if changed {
+		m.report(heartbeat{err: fmt.Errorf("%w: %q is out of pool %q: %w", ErrLost, m.name, m.pool.name, problem)})
+	}
+	m.listed = true
+	return cmp.Or(err, m.sendIfAllowed(ctx, "POOLFAIL", problem.Error()))
+}

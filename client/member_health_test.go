@@ -1,0 +1,62 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"coordd/client"
+	"coordd/internal/testing/testwait"
+)
+
+func TestAMemberFollowsItsHealthCheck(t *testing.T) {
+	t.Parallel()
+	db := connect(t, start(t, 1).Nodes[0])
+	for _, leased := range []bool{false, true} {
+		t.Run(fmt.Sprint("leased=", leased), func(t *testing.T) {
+			t.Parallel()
+			ctx := bounded(t)
+			var healthy atomic.Bool
+			cfg := client.MemberConfig{Weight: 1, CheckInterval: 50 * time.Millisecond, Check: func(context.Context) error {
+				if !healthy.Load() {
+					return errors.New("no database")
+				}
+				return nil
+			}}
+			if leased {
+				cfg.Lease = must[*client.Lease](t)(client.Grant(ctx, db, client.LeaseConfig{TTL: time.Hour}))
+			}
+			info := func() string { return fmt.Sprint(db.Do(ctx, "PICKINFO", t.Name(), "FULL").Val()) }
+			await := func(parts ...string) {
+				t.Helper()
+				for _, part := range parts {
+					testwait.Until(t, part, func() bool { return strings.Contains(info(), part) })
+				}
+			}
+			member := must[*client.Member](t)(client.NewPool(db, t.Name()).Register(ctx, "a", cfg))
+			if !strings.Contains(info(), "state:failed") || !errors.Is(member.Err(), client.ErrLost) {
+				t.Fatalf("before it is healthy: %s, %v", info(), member.Err())
+			}
+			healthy.Store(true)
+			await("state:up")
+			testwait.Until(t, "its error to end", func() bool { return member.Err() == nil })
+			db.Do(ctx, "ZADD", t.Name(), "XX", 5, "a")
+			healthy.Store(false)
+			await("state:failed", "health check failed: no database")
+			healthy.Store(true)
+			await("state:up", "weight:5")
+			healthy.Store(false)
+			await("state:failed")
+			err := member.Leave(ctx)
+			healthy.Store(true)
+			time.Sleep(4 * cfg.CheckInterval)
+			if err != nil || info() != "map[]" {
+				t.Errorf("after Leave: %s, %v", info(), err)
+			}
+		})
+	}
+}

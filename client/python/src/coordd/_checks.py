@@ -1,0 +1,34 @@
+"""Runs a synchronous health check beside the event loop."""
+
+import asyncio
+from collections.abc import Callable
+
+from ._native import start_thread
+from ._thread import LoopThread
+
+
+class ThreadedCheck:
+    """A thread cannot be cancelled, so a check that hangs keeps the next ones from starting."""
+
+    def __init__(self, thread: LoopThread, check: Callable[[], object]) -> None:
+        self._thread, self._check = thread, check
+        self._outcome: asyncio.Future[tuple[object, Exception | None]] | None = None
+
+    async def __call__(self) -> object:
+        if self._outcome:
+            await asyncio.wait([self._outcome])
+        self._outcome = outcome = asyncio.get_running_loop().create_future()
+
+        def run() -> None:
+            result, failure = None, None
+            try:
+                result = self._check()
+            except Exception as error:
+                failure = error
+            self._thread.soon(lambda: outcome.set_result((result, failure)))
+
+        start_thread(run)
+        result, failure = await asyncio.shield(outcome)
+        if failure:
+            raise failure
+        return result
