@@ -287,3 +287,6 @@ func QueueInUse(tx *store.Tx, list string) bool { return queue.InUse(tx, list) }
 // SetStreamLimits returns the log command that sets a group's limits for streams.
 // It requires feature version 3.
 func SetStreamLimits(l store.StreamLimits) []string { return streams.SetLimits(l) }
+
+// DeadLetterKey returns the name of a queue's dead-letter list. ok is false if it can have none.
+func DeadLetterKey(list string) (name string, ok bool) { return core.DeadLetterKey(list) }

@@ -23,3 +23,7 @@ func UnlessStandalone(standalone func(*Client) bool, handler func(*Client, []str
 // ImportClientName is the connection name of coordd import. Such a connection's FUNCTION
 // and keyspace-wide commands cover all groups, even on a cluster port.
 const ImportClientName = "coordd-import"
+
+// OperatorClientName is the connection name of coordd queue, pool and locks. A node logs the writes of
+// such a connection with their user.
+const OperatorClientName = "coordd-operator"

@@ -56,6 +56,11 @@ func TestDashboardInBrowser(t *testing.T) {
 			seedLongTexts(t, seeder)
 			return ""
 		}
+		if request == "partition" { // the node that is left gets no sign of it
+			alive[0].Pause(t)
+			alive = alive[1:]
+			return ""
+		}
 		victim := alive[0]
 		alive = alive[1:]
 		victim.Kill(t)
@@ -82,6 +87,8 @@ func seedDashboard(t *testing.T, c *cluster.Client, lease string) {
 		POOLDRAIN payments 10.0.3.3:80 REASON kernel-upgrade
 		PICKMARK payments 10.0.3.3:80 DOWN REASON timeouts
 		QUEUEPUSH thumbnails photo-17
+		QUEUEPUSH images photo-15
+		ZADD svc:odd 0 10.0.4.1:80 inf 10.0.4.2:80
 		RESERVE bulk-mail mailer-3 PX 3600000
 		LPUSH images photo-16
 		RESERVE images resizer-1 PX 3600000
@@ -102,9 +109,11 @@ func seedDashboard(t *testing.T, c *cluster.Client, lease string) {
 		cmds = append(cmds, strings.Fields(line))
 	}
 	const fail = `redis.call('RPUSH', 'mail', 'invite:dee')
-		return redis.call('NACK', 'mail', redis.call('RESERVE', 'mail', 'mailer-2', 'PX', 1000, 'MAXTRIES', 1)[1], 'ERROR', '<b>550 no such mailbox')`
+		return redis.call('NACK', 'mail', redis.call('RESERVE', 'mail', 'mailer-2', 'PX', 1000, 'MAXTRIES', 1)[1], 'ERROR', '<b>550 no such mailbox\n\tat send')`
 	cmds = append(cmds, []string{"SELECT", "0"}, []string{"EVAL", fail, "1", "mail"}, []string{"SELECT", "1"})
+	cmds = append(cmds, []string{"POOLFAIL", "web", "10.0.5.1:80", "refused"}, []string{"ACL", "SETUSER", "reader", "on", ">viewer-password", "%R~*", "+@read"})
 	for i := range 300 {
+		cmds = append(cmds, []string{"SADD", fmt.Sprint("web-", i), "a"}, []string{"POOLDECLARE", fmt.Sprint("web-", i)})
 		cmds = append(cmds, []string{"LOCK", fmt.Sprint("order:", i), "shop", "3600000"})
 	}
 	runAll(t, c, cmds...)

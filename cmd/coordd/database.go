@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"coordd/cmd/coordd/internal/remote"
+	"coordd/commands"
 )
 
 // database is what coordd queue, pool and locks connect to.
@@ -26,9 +27,9 @@ func newDatabase(cmd *cobra.Command) *database {
 	return db
 }
 
-// openSession returns a client that applies each write once, also through a failover.
+// openSession returns a client that applies each write once, also through a failover. The node logs each.
 func (db *database) openSession(cmd *cobra.Command) (*remote.Session, error) {
-	return db.OpenSession(cmd.Context(), remote.SessionConfig{DB: db.number, Timeout: db.Timeout, Log: stderrLog(cmd)})
+	return db.OpenSession(cmd.Context(), remote.SessionConfig{DB: db.number, Timeout: db.Timeout, Name: commands.OperatorClientName, Log: stderrLog(cmd)})
 }
 
 // dial returns a connection that has selected the database.

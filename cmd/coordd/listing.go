@@ -21,10 +21,11 @@ exit status is 3.`
 type listing struct {
 	use, short, long string // use names the operands
 	source           rowSource
-	matches          string                    // what --match applies to
-	compare          func(a, b remote.Row) int // nil keeps the server's order
-	columns          []remote.Column
-	hasPayloads      bool // in the field "item"
+	// exists fails if the operand names nothing.
+	exists      func(conn *remote.Conn, name string) error
+	compare     func(a, b remote.Row) int // nil keeps the server's order
+	columns     []remote.Column
+	hasPayloads bool // in the field "item"
 	// lines, if set, turns a row into several of the table.
 	lines func(remote.Row) []remote.Row
 }
@@ -38,18 +39,25 @@ type listed struct {
 
 func (l listed) isStale() bool { return l.copyOf != "" }
 
-// rowSource visits the rows that match a pattern, until visit returns false.
+// rowSource visits rows until visit returns false. It may leave out those that do not match the pattern.
 type rowSource func(conn *remote.Conn, operands []string, match string, visit func(remote.Row) bool) error
 
 // cursorCommand returns the rowSource of a command whose keys are the operands.
 func cursorCommand(name string, options ...string) rowSource {
 	return func(conn *remote.Conn, operands []string, match string, visit func(remote.Row) bool) error {
+		if len(operands) > 0 { // its MATCH covers only one field of a job
+			match = "*"
+		}
 		return conn.Scan(append([]string{name}, operands...), append([]string{"MATCH", match}, options...), visit)
 	}
 }
 
-// matchesRow lets "*" match an empty text too, as a cursor command's MATCH does.
-func matchesRow(pattern, text string) bool { return pattern == "*" || commands.Match(pattern, text) }
+// matchesRow is the meaning of --match in every listing.
+func matchesRow(pattern string, row remote.Row) bool {
+	return pattern == "*" || slices.ContainsFunc([]string{"name", "member", "id", "worker", "item"}, func(field string) bool {
+		return commands.Match(pattern, row.Text(field))
+	})
+}
 
 // literalPattern returns the pattern that matches only name.
 func literalPattern(name string) string {
@@ -81,7 +89,7 @@ func (l listing) newCommand() *cobra.Command {
 
 // attach makes cmd run the listing.
 func (l listing) attach(cmd *cobra.Command, db *database) {
-	match := cmd.Flags().String("match", "*", "show only the rows whose "+l.matches+" matches a glob `PATTERN`")
+	match := cmd.Flags().String("match", "*", "show only the rows whose name, or whose ID, worker or payload, matches a glob `PATTERN`")
 	limit := cmd.Flags().Uint("limit", defaultListingLimit, "show at most `N` rows; 0 means all")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := checkOperands(cmd, args); err != nil {
@@ -147,9 +155,14 @@ func (l listing) fetch(conn *remote.Conn, args []string, match string, limit uin
 	var rows []remote.Row
 	isOver := func() bool { return limit > 0 && uint(len(rows)) > limit }
 	err := l.source(conn, args, match, func(row remote.Row) bool {
-		rows = append(rows, row)
+		if matchesRow(match, row) {
+			rows = append(rows, row)
+		}
 		return l.compare != nil || !isOver()
 	})
+	if err == nil && len(rows) == 0 && len(args) > 0 {
+		err = l.exists(conn, args[0])
+	}
 	if l.compare != nil {
 		slices.SortFunc(rows, l.compare)
 		rows = slices.CompactFunc(rows, func(a, b remote.Row) bool { return l.compare(a, b) == 0 }) // a scan may repeat rows

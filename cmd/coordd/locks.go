@@ -31,7 +31,7 @@ const shownWaiters = 3
 func locksCommand() *cobra.Command {
 	l := listing{
 		use: "locks", short: "List the held locks, with their holders and waiters", long: locksHelp,
-		source: cursorCommand("LOCKSCAN", "FULL"), matches: "name", lines: linePerHolder,
+		source: cursorCommand("LOCKSCAN", "FULL"), lines: linePerHolder,
 		compare: func(a, b remote.Row) int {
 			return cmp.Or(cmp.Compare(b.Number("waiting"), a.Number("waiting")), cmp.Compare(a.Text("name"), b.Text("name")))
 		},

@@ -13,7 +13,7 @@ maintenance, and remove members and pools that are gone for good. With --json a
 listing is an array of the server's replies.
 
 The exit status is 0 on success, also for an empty listing, 1 if the pool, member or
-drain to change was not found or on any other failure, and 2 for a usage error.
+drain was not found or on any other failure, and 2 for a usage error.
 
 ` + staleListingHelp
 
@@ -22,7 +22,7 @@ const poolExample = `  coordd pool list
   coordd pool drain web 10.0.0.5:8080 --reason 'kernel upgrade'`
 
 const drainHelp = `The member gets no new requests until "coordd pool undrain", also if it restarts
-or registers only later. Its open requests are not affected.`
+or registers only later. Its open requests are not affected. The pool must exist.`
 
 const convertHelp = `A pool that was created without a weight is a plain set. This makes it a sorted
 set in which every weight is 1. Members keep their expiry, leases and marks, and
@@ -37,7 +37,7 @@ func poolCommand() *cobra.Command {
 		},
 	}
 	db := newDatabase(cmd)
-	cmd.AddCommand(poolListCommand(db), memberListing().command(db), drainCommand(db), undrainCommand(db), convertCommand(db))
+	cmd.AddCommand(poolListCommand(db), memberListing(db).command(db), drainCommand(db), undrainCommand(db), convertCommand(db))
 	cmd.AddCommand(forgetCommand(db), retireCommand(db))
 	return cmd
 }
@@ -93,6 +93,8 @@ func drainCommand(db *database) *cobra.Command {
 		return outcome{text, counts{"drained": n}}, nil
 	}
 	cmd := poolAction(db, "drain POOL MEMBER", "Take a member out of rotation until its drain is ended", drainHelp, drain)
+	cmd.Args = checkOperands
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) error { return db.check(cmd.Context(), db.requirePool, args[0]) }
 	cmd.Flags().StringVar(&reason, "reason", "", "a `TEXT` for coordd pool show and the dashboard")
 	return cmd
 }
@@ -115,7 +117,7 @@ func convertCommand(db *database) *cobra.Command {
 		if n == int64(0) {
 			var kind any
 			if kind, err = send("TYPE", args[0]); kind == "none" {
-				err = fmt.Errorf("there is no pool %s", pool)
+				err = db.noSuch("pool", args[0])
 			}
 		}
 		return outcome{pool + " takes weights now", counts{"converted": n}}, err

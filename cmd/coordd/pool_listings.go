@@ -52,7 +52,7 @@ func poolListCommand(db *database) *cobra.Command {
 		return db.scanPools(conn, match, all, visit)
 	}
 	cmd := listing{
-		use: "list", short: "List the pools, first those in which no member is up", long: poolListHelp, source: source, matches: "name",
+		use: "list", short: "List the pools, first those in which no member is up", long: poolListHelp, source: source,
 		compare: func(a, b remote.Row) int {
 			return cmp.Or(cmp.Compare(min(a.Number("up"), 1), min(b.Number("up"), 1)), cmp.Compare(a.Text("name"), b.Text("name")))
 		},
@@ -80,7 +80,7 @@ func healthCell(r remote.Row) string {
 	return text
 }
 
-func memberListing() listing {
+func memberListing(db *database) listing {
 	ifPresent := func(cell func(remote.Row) string) func(remote.Row) string {
 		return func(r remote.Row) string {
 			if r.Number("ttl") == absentTTL {
@@ -97,7 +97,7 @@ func memberListing() listing {
 	}
 	return listing{
 		use: "show POOL", short: "List the members of a pool, first those that are not up", long: poolShowHelp,
-		source: poolMembers, matches: "member",
+		source: poolMembers, exists: db.requirePool,
 		compare: func(a, b remote.Row) int {
 			return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Text("member"), b.Text("member")))
 		},
@@ -110,11 +110,11 @@ func memberListing() listing {
 	}
 }
 
-func poolMembers(conn *remote.Conn, operands []string, match string, visit func(remote.Row) bool) error {
+func poolMembers(conn *remote.Conn, operands []string, _ string, visit func(remote.Row) bool) error {
 	info, err := conn.Call("PICKINFO", operands[0], "FULL")
 	for member := range slices.Chunk(info.Elems, 2) {
 		row := resp.Map(slices.Concat([]resp.Reply{resp.Bulk("member"), member[0]}, member[1].Elems)...)
-		if matchesRow(match, member[0].Str) && !visit(remote.Row{Reply: row}) {
+		if !visit(remote.Row{Reply: row}) {
 			break
 		}
 	}

@@ -79,7 +79,7 @@ func retirePool(cmd *cobra.Command, db *database, pool string, yes bool) (outcom
 	case retired:
 		return outcome{"retired " + name, counts{"retired": 1, "deleted": 0}}, nil
 	case err == nil:
-		return outcome{}, noSuchPool(db, pool)
+		return outcome{}, db.noSuch("pool", pool)
 	case !stillHasMembers(err):
 		return outcome{}, err
 	}
@@ -119,11 +119,7 @@ func countPoolMembers(ctx context.Context, db *database, pool string) (members i
 		return false
 	})
 	if err == nil && !isPool {
-		err = noSuchPool(db, pool)
+		err = db.noSuch("pool", pool)
 	}
 	return members, err
-}
-
-func noSuchPool(db *database, pool string) error {
-	return fmt.Errorf("database %d has no pool %s, so nothing was changed; coordd pool list shows the names", db.number, remote.Printable(pool))
 }

@@ -26,12 +26,12 @@ func TestPoolSubcommands(t *testing.T) {
 		{"show web", `\nabsent +drained +- +- +- +- +` + time + ` +- +absent\nb +drained +1 +0 +0 +- +` + time + ` +upgrade +up\na +up +1 +0 +0 +\d+m\d+s +- +- +up\n$`},
 		{"show web --match b --json", `(?s)^\[\s*\{[^{]*"member": "b"[^{]*"reason": "upgrade"[^{]*\]\n$`},
 		{"show zone", `failed .*` + regexp.QuoteMeta(`"\x1b[2Jstatus 503"`)},
-		{"show missing --json", `^\[\]\n$`},
+		{"show web --match none --json", `^\[\]\n$`},
 		{"undrain web b", `^ended the drain of b in web\n$`},
 		{"undrain web b", `^exit 1: b in web has no drain`},
 		{"convert web", `^web takes weights now\n$`},
 		{"convert web --json", `"converted": 0`},
-		{"convert missing", `^exit 1: there is no pool missing`},
+		{"convert missing", `^exit 1: database 2 has no pool missing`},
 		{"show text", `^exit 1: .*WRONGTYPE`},
 		{"drain text a", `^exit 1: .*WRONGTYPE`},
 		{"drain web", `^exit 2: drain needs a POOL and a MEMBER`},
@@ -105,6 +105,6 @@ func TestLocksListing(t *testing.T) {
 	testwait.Until(t, "the waiter", func() bool { return r.do("LOCKINFO", "report").(map[any]any)["waiting"] == int64(1) })
 	const held = ` +\d+ +\d+s +\d+m\d+s +`
 	r.expect("", "", `^LOCK .* WAITING\nreport +exclusive +host:1`+held+`1: host:2\ncatalog +shared \(2\) +r1`+held+`-\ncatalog +shared \(2\) +r2`+held+`-\n$`)
-	r.expect("--match rep* --json", "", `(?s)"holders": \[\s*\{\s*"age": \d+,\s*"owner": "host:1".*"waiters": \[\s*"host:2"\s*\]`)
+	r.expect("--match rep* --json", "", `(?s)"holders": \[\s*\{\s*"age": \d+,\s*"leased": 0,\s*"owner": "host:1".*"waiters": \[\s*"host:2"\s*\]`)
 	r.expect("report", "", `^exit 2: unexpected argument`)
 }

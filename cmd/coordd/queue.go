@@ -9,8 +9,8 @@ A table shows the first 80 bytes of a payload, or 4,096 in a pipe, and the place
 where it begins to differ from the others. With --json a listing is an array of
 the server's replies, and payloads are not shortened.
 
-The exit status is 0 on success, also for an empty listing, 1 if the job or queue
-to find or change does not exist or on any other failure, and 2 for a usage error.
+The exit status is 0 on success, also for an empty listing, 1 if the queue, or the job
+to find or change, does not exist or on any other failure, and 2 for a usage error.
 
 ` + staleListingHelp
 
@@ -30,6 +30,7 @@ func queueCommand() *cobra.Command {
 	}
 	db := newDatabase(cmd)
 	for _, l := range queueListings() {
+		l.exists = db.requireQueue
 		cmd.AddCommand(l.command(db))
 	}
 	for _, action := range queueActions() {

@@ -30,7 +30,7 @@ func queueListings() []listing {
 	return []listing{{
 		use: "list", short: "List the queues, the largest backlog first",
 		long:   queueListHelp,
-		source: cursorCommand("QUEUESCAN", "FULL"), matches: "name",
+		source: cursorCommand("QUEUESCAN", "FULL"),
 		compare: func(a, b remote.Row) int {
 			return cmp.Or(cmp.Compare(b.Number("ready"), a.Number("ready")), cmp.Compare(a.Text("name"), b.Text("name")))
 		},
@@ -44,12 +44,12 @@ func queueListings() []listing {
 	}, {
 		use: "ready QUEUE", short: "List the ready jobs, the next one first",
 		long:   "POSITION is 1 for the next job. While workers take jobs, a long listing can miss some.",
-		source: readyJobs, matches: "payload", hasPayloads: true,
+		source: readyJobs, hasPayloads: true,
 		columns: []remote.Column{column("POSITION", remote.IntCell("position")), column("ITEM", remote.TextCell("item"))},
 	}, {
 		use: "jobs QUEUE", short: "List the reserved and delayed jobs, with their workers",
 		long:   "Reserved jobs come first, the oldest at the top. FOR is the time in that state.\nLEFT is the time until the job returns, unless its reservation is renewed.",
-		source: cursorCommand("RESERVEDSCAN", "FULL"), matches: "worker", hasPayloads: true,
+		source: cursorCommand("RESERVEDSCAN", "FULL"), hasPayloads: true,
 		compare: func(a, b remote.Row) int {
 			return cmp.Or(cmp.Compare(b.Text("state"), a.Text("state")), cmp.Compare(a.Number("ticket"), b.Number("ticket")))
 		},
@@ -61,15 +61,15 @@ func queueListings() []listing {
 	}, {
 		use: "failures QUEUE", short: "List the recent failures, newest first",
 		long:   queueFailuresHelp,
-		source: cursorCommand("FAILEDSCAN"), matches: "payload", hasPayloads: true, columns: failureColumns(),
+		source: cursorCommand("FAILEDSCAN"), hasPayloads: true, columns: failureColumns(),
 	}, {
 		use: "dead QUEUE", short: "List the dead letters, newest first",
 		long:   queueDeadHelp,
-		source: cursorCommand("DEADSCAN"), matches: "payload", hasPayloads: true, columns: failureColumns(),
+		source: cursorCommand("DEADSCAN"), hasPayloads: true, columns: failureColumns(),
 	}, {
 		use: "schedules QUEUE", short: "List the scheduled jobs, the next one first",
 		long:   "SKIPPED counts the runs that SKIPIFPENDING has left out.",
-		source: cursorCommand("SCHEDULESCAN", "SORTED", "FULL"), matches: "ID", hasPayloads: true,
+		source: cursorCommand("SCHEDULESCAN", "SORTED", "FULL"), hasPayloads: true,
 		columns: []remote.Column{
 			column("ID", remote.TextCell("id")), column("REPEATS", repeatsCell), column("DUE", remote.TimeCell("due")),
 			column("LAST PUSH", remote.TimeCell("last-push")), column("SKIPPED", remote.IntCell("skipped")), column("ITEM", remote.TextCell("item")),
@@ -78,7 +78,7 @@ func queueListings() []listing {
 }
 
 // readyJobs is the rowSource of a queue's list, from the end at which workers take jobs.
-func readyJobs(conn *remote.Conn, operands []string, match string, visit func(remote.Row) bool) error {
+func readyJobs(conn *remote.Conn, operands []string, _ string, visit func(remote.Row) bool) error {
 	const pageSize = 100
 	for position := int64(0); ; {
 		page, err := conn.Call("LRANGE", operands[0], strconv.FormatInt(-position-pageSize, 10), strconv.FormatInt(-position-1, 10))
@@ -87,9 +87,6 @@ func readyJobs(conn *remote.Conn, operands []string, match string, visit func(re
 		}
 		for _, item := range slices.Backward(page.Elems) {
 			position++
-			if !matchesRow(match, item.Str) {
-				continue
-			}
 			row := resp.Map(resp.Bulk("position"), resp.Int(position), resp.Bulk("item"), item)
 			if !visit(remote.Row{Reply: row}) {
 				return nil

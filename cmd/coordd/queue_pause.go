@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"time"
 
@@ -13,7 +12,7 @@ import (
 const pauseHelp = `A paused queue accepts jobs, but gives none to its workers, and raises no alert
 for missing workers or old jobs. Jobs that are running go on.
 
-The queue must be one that "coordd queue list" shows, or have ready jobs.`
+The queue must be one that "coordd queue list" shows, or have jobs.`
 
 // pauseAction is coordd queue pause or resume.
 type pauseAction struct {
@@ -79,7 +78,7 @@ func (a pauseAction) run(cmd *cobra.Command, db *database, queue string, options
 
 // changeQueue sends a command for a queue that exists.
 func changeQueue(cmd *cobra.Command, db *database, command, queue string, options []any) (reply any, err error) {
-	if err := requireQueue(cmd.Context(), db, queue); err != nil {
+	if err := db.check(cmd.Context(), db.requireQueue, queue); err != nil {
 		return nil, err
 	}
 	session, err := db.openSession(cmd)
@@ -89,30 +88,4 @@ func changeQueue(cmd *cobra.Command, db *database, command, queue string, option
 	defer session.Close()
 	reply, err = session.Do(cmd.Context(), append([]any{command, queue}, options...)...).Result()
 	return reply, session.Explain(err)
-}
-
-// requireQueue catches a mistyped name, since the server pauses and limits any.
-func requireQueue(ctx context.Context, db *database, queue string) error {
-	conn, err := db.dial(ctx)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	if _, isListed, err := listedQueue(conn, queue); err != nil || isListed {
-		return err
-	}
-	ready, err := conn.Call("LLEN", queue)
-	if err != nil || ready.Int > 0 {
-		return err
-	}
-	return fmt.Errorf("database %d has no queue %s, so nothing was changed; coordd queue list shows the names", db.number, remote.Printable(queue))
-}
-
-// listedQueue returns a queue's row of coordd queue list.
-func listedQueue(conn *remote.Conn, queue string) (row remote.Row, isListed bool, err error) {
-	err = conn.Scan([]string{"QUEUESCAN"}, []string{"MATCH", literalPattern(queue), "FULL"}, func(found remote.Row) bool {
-		row, isListed = found, true
-		return false
-	})
-	return row, isListed, err
 }

@@ -101,10 +101,15 @@ func (s jobSelection) plan(ctx context.Context, db *database) (jobPlan, error) {
 		return jobPlan{}, err
 	}
 	defer conn.Close()
+	makePlan := planDead
 	if s.delayed {
-		return planDelayed(conn, s.queue)
+		makePlan = planDelayed
 	}
-	return planDead(conn, s.queue)
+	plan, err := makePlan(conn, s.queue)
+	if err == nil && plan.total == 0 {
+		err = db.requireQueue(conn, s.queue)
+	}
+	return plan, err
 }
 
 func planDead(conn *remote.Conn, queue string) (jobPlan, error) {

@@ -80,7 +80,7 @@ func TestQueueListings(t *testing.T) {
 		"failures mail --limit 1":     `^[^\n]*\n[^\n]*bad[^\n]*\n$`,
 		"dead mail":                   regexp.QuoteMeta(`"bad\xff"  "\x1b[2Jtwo\nlines"`),
 		"dead mail --json":            `"item_base64": "YmFk/w=="`,
-		"dead other --json":           `^\[\]\n$`,
+		"dead reports --json":         `^\[\]\n$`,
 		"schedules reports":           `\nr +every 10m0s +` + time + ` +` + time + ` +0 +daily\n$`,
 		"jobs":                        `^exit 2: jobs needs a QUEUE`,
 		"list mail":                   `^exit 2: unexpected argument`,
@@ -129,7 +129,7 @@ func TestQueueListsReadyJobs(t *testing.T) {
 	r.expect("ready mail --limit 2", "", `^POSITION +ITEM\n1 +job/1\n2 +job/2\n$`)
 	r.expect("ready mail --match *00", "", `^POSITION +ITEM\n100 +job/100\n200 +job/200\n$`)
 	r.expect("ready mail --match */101 --json", "", `^\[\s*\{\s*"item": "job/101",\s*"position": 101\s*\}\s*\]`)
-	r.expect("ready other --json", "", `^\[\]\n$`)
+	r.expect("ready mail --match none --json", "", `^\[\]\n$`)
 	r.do("LPUSH", "blank", "")
 	r.expect("ready blank --json", "", `"item": ""`)
 }

@@ -82,4 +82,5 @@ const (
 	UsesAttachments // shows or copies those attachments to leases that its user may see
 	NeedsQuorum     // a local command that commits a change, or confirms a read
 	ListsKeys       // lists or counts the keys of all groups, also in a store.Scratch
+	Operates        // is an operator's action, which the node logs with its user
 )

@@ -243,5 +243,5 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "A pool of {{ $labels.job }} has no member that is up."
+          summary: "A pool of {{ $labels.job }} has no member to pick."
           description: coordd pool list shows it, and coordd pool show says why. If the service is gone for good, use coordd pool retire.

@@ -373,7 +373,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: "c"}
             exp_annotations: &no-member
-              summary: A pool of c has no member that is up.
+              summary: A pool of c has no member to pick.
               description: coordd pool list shows it, and coordd pool show says why. If the service is gone for good, use coordd pool retire.
       - alertname: CoorddPoolUnavailable
         eval_time: 35m

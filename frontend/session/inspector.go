@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/frontend/shard"
 	"coordd/resp"
 )
 
@@ -16,8 +17,12 @@ import (
 // slow log and MONITOR, do not count towards maxclients, and are never redirected.
 type Inspector struct {
 	handler *Handler
-	opened  atomic.Uint64
-	active  atomic.Int64
+	*inspections
+}
+
+type inspections struct {
+	opened atomic.Uint64
+	active atomic.Int64
 }
 
 // firstInspectionID keeps client IDs apart from those of connections.
@@ -30,7 +35,14 @@ var ErrProtected = errors.New("protected mode admits only loopback clients while
 func (h *Handler) Inspector() *Inspector {
 	node := h.node
 	node.Observer, node.Redirects = unobserved{}, false
-	return &Inspector{handler: newHandler(node)}
+	return &Inspector{newHandler(node), new(inspections)}
+}
+
+// Through returns an Inspector whose sessions read from a stand-in for the node's cluster.
+func (i *Inspector) Through(cluster shard.Cluster, leases Leases) *Inspector {
+	node := i.handler.node
+	node.Cluster, node.Leases = cluster, leases
+	return &Inspector{newHandler(node), i.inspections}
 }
 
 // unobserved is a Recorder that discards everything.

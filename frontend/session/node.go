@@ -3,6 +3,7 @@ package session
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"reflect"
 	"time"
 
@@ -44,6 +45,9 @@ type Node struct {
 	Leases       Leases
 	Changes      Changes
 	Observer     Recorder
+
+	// Log gets the actions of operators.
+	Log *slog.Logger
 
 	// Redirects sends clients to the node that Topology.Redirect names.
 	Redirects bool

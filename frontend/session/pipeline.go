@@ -163,6 +163,9 @@ func (s *Session) reply(p *pipeline, o *op) {
 			p.stats.ErrorsInside(o.tx.Queue, o.reply().Elems)
 		}
 	}
+	if o.spec != nil {
+		logOperatorActions(&s.connection, o)
+	}
 	s.replies.Release(o.held)
 	o.renewed = o.successfulRenewals(s.node.Table)
 	o.wire, o.view = nil, resp.Reply{}

@@ -2,6 +2,7 @@ package session
 
 import (
 	"errors"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -132,7 +133,7 @@ func newRigOf(t testing.TB, groups int, password string, more ...commands.Group)
 		Cluster:     testnode.Fixed(r.groups, host.Owner),
 		Replication: host, Quorum: host, Topology: host, Ports: host, Users: host, Memory: host,
 		Transactions: &r.coordinator, Evictor: noEviction{}, PubSub: noSubscribers{}, Tracker: noTracking{},
-		Waiters: testWaiters{}, Scripts: noScripts{}, Observer: unobserved{},
+		Waiters: testWaiters{}, Scripts: noScripts{}, Observer: unobserved{}, Log: slog.New(slog.DiscardHandler),
 		Unavailable: errUnavailable, RequestTimeout: requestTimeout, MaxCommand: 1000,
 	})
 	r.setCluster(r.handler.node.Cluster)

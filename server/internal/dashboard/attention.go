@@ -2,10 +2,7 @@ package dashboard
 
 import (
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
-	"unicode/utf8"
 
 	"coordd/internal/resputil"
 	"coordd/resp"
@@ -16,8 +13,9 @@ const findingsListed = 10
 
 // attentionReport lists the pools and queues of all databases that need an operator.
 type attentionReport struct {
-	Pools    findingList `json:"pools"`    // in which no member is up
+	Pools    findingList `json:"pools"`    // from which no member can be picked
 	Backlogs findingList `json:"backlogs"` // without workers
+	Paused   findingList `json:"paused"`   // queues with ready jobs
 	Dead     findingList `json:"dead"`     // queues with dead letters
 	Notices  []string    `json:"notices"`  // about what was not searched
 }
@@ -27,7 +25,13 @@ type findingList struct {
 	Total int              `json:"total"`
 }
 
-func servesNobody(pool resp.Reply) bool { return resputil.Field(pool, "up").Int == 0 }
+func servesNobody(pool resp.Reply) bool {
+	return resputil.Field(pool, "up").Int == 0 || resputil.Field(pool, "infinite-weight").Int > 0
+}
+
+func isPausedBacklog(queue resp.Reply) bool {
+	return resputil.Field(queue, "paused").Int == 1 && resputil.Field(queue, "ready").Int > 0
+}
 
 func hasDeadLetters(queue resp.Reply) bool { return resputil.Field(queue, "dead").Int > 0 }
 
@@ -37,16 +41,19 @@ func (cfg Config) attention(r request) (any, error) {
 		searches      sync.WaitGroup
 	)
 	searches.Go(func() {
-		pools = cfg.searchAll(r.Request, search{what: "pools", command: "POOLSCAN", options: cfg.dnsPools, wanted: servesNobody})
+		pools = cfg.searchAll(r, search{what: "pools", command: "POOLSCAN", options: cfg.dnsPools, wanted: servesNobody})
 	})
-	queues = cfg.searchAll(r.Request, search{
+	queues = cfg.searchAll(r, search{
 		what: "queues", command: "QUEUESCAN", options: func(int) []string { return nil },
-		wanted: func(queue resp.Reply) bool { return lacksWorkers(queue) || hasDeadLetters(queue) },
+		wanted: func(queue resp.Reply) bool {
+			return lacksWorkers(queue) || isPausedBacklog(queue) || hasDeadLetters(queue)
+		},
 	})
 	searches.Wait()
 	return attentionReport{
 		Pools:    listFindings(pools.found, servesNobody, toCountedPool),
 		Backlogs: listFindings(queues.found, lacksWorkers, toQueue),
+		Paused:   listFindings(queues.found, isPausedBacklog, toQueue),
 		Dead:     listFindings(queues.found, hasDeadLetters, toQueue),
 		Notices:  slices.Concat(pools.notices, queues.notices),
 	}, nil
@@ -67,27 +74,9 @@ func listFindings(found []finding, wanted func(resp.Reply) bool, convert func(re
 		list.Total++
 		if list.Total <= findingsListed {
 			item := convert(f.row)
-			item["db"], item["filter"] = f.db, filterFor(f.name())
+			item["db"] = f.db
 			list.Items = append(list.Items, item)
 		}
 	}
 	return list
-}
-
-// filterFor returns a text for the page's filter that finds a name. Wildcards replace what cannot be typed there.
-func filterFor(name string) string {
-	var filter strings.Builder
-	for rest := name; rest != ""; {
-		if filter.Len() >= maxShownBytes {
-			return filter.String() + "*"
-		}
-		r, size := utf8.DecodeRuneInString(rest)
-		if r == utf8.RuneError || !strconv.IsPrint(r) || globSyntax.MatchString(rest[:size]) {
-			filter.WriteString(strings.Repeat("?", size))
-		} else {
-			filter.WriteRune(r)
-		}
-		rest = rest[size:]
-	}
-	return filter.String()
 }

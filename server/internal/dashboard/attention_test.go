@@ -7,26 +7,26 @@ import (
 	"testing"
 )
 
-// expectAttention compares the findings, as "KIND DB/FILTER", and then the notices.
+// expectAttention compares the findings, as "KIND DB/NAME", and then the notices.
 func (r *rig) expectAttention(want ...string) {
 	r.Helper()
 	type findings struct {
 		Items []struct {
-			DB     int
-			Filter string
+			DB   int
+			Name string
 		}
 	}
 	var report struct {
-		Pools, Backlogs, Dead findings
-		Notices               []string
+		Pools, Backlogs, Paused, Dead findings
+		Notices                       []string
 	}
 	if err := json.Unmarshal([]byte(r.get("/api/attention", 200)), &report); err != nil {
 		r.Fatal(err)
 	}
 	var got []string
-	for i, list := range []findings{report.Pools, report.Backlogs, report.Dead} {
+	for i, list := range []findings{report.Pools, report.Backlogs, report.Paused, report.Dead} {
 		for _, item := range list.Items {
-			got = append(got, fmt.Sprintf("%s %d/%s", []string{"pool", "backlog", "dead"}[i], item.DB, item.Filter))
+			got = append(got, fmt.Sprintf("%s %d/%s", []string{"pool", "backlog", "paused", "dead"}[i], item.DB, item.Name))
 		}
 	}
 	if got := strings.Join(append(got, report.Notices...), "\n"); got != strings.Join(want, "\n") {
@@ -38,14 +38,15 @@ func TestAttention(t *testing.T) {
 	r := start(t, "3")
 	r.expectAttention()
 	r.run(
-		"ZADD svc:up 1 a", "ZADD svc:zero 0 a", "ZADD ranking 0 a", "SADD marked a", "PICKMARK marked a DOWN",
+		"ZADD svc:up 1 a", "ZADD svc:zero 0 a", "ZADD svc:infinite 1 a inf b", "ZADD ranking 0 a", "SADD marked a", "PICKMARK marked a DOWN",
 		"SADD drained a", "POOLDRAIN drained a", "POOLFAIL é[*\xff a refused",
-		"QUEUEPUSH forgotten a", "QUEUEPUSH paused a", "QUEUEPAUSE paused", "QUEUEPUSH busy a", "QUEUEPUSH busy b", "RESERVE busy w PX 600000",
+		"QUEUEPUSH forgotten a", "QUEUEPUSH paused a", "QUEUEPAUSE paused", "QUEUEPAUSE empty", "QUEUEPUSH busy a", "QUEUEPUSH busy b", "RESERVE busy w PX 600000",
 		"EVAL redis.call('RESERVE',KEYS[1],'w','PX',1000);return(1) 1 asked", "QUEUEPUSH asked a",
 		"QUEUEPUSH mail a", "RESERVE mail w PX 600000", "LPUSH {mail}:dead a",
 		"SELECT 15", "POOLFAIL far a refused", "SELECT 0",
 	)
-	r.expectAttention("pool 0/drained", "pool 0/marked", "pool 0/svc:zero", "pool 0/é???", "pool 15/far", "backlog 0/forgotten", "dead 0/mail")
+	r.expectAttention("pool 0/drained", "pool 0/marked", "pool 0/svc:infinite", "pool 0/svc:zero", `pool 0/é[*\xff`, "pool 15/far",
+		"backlog 0/forgotten", "paused 0/paused", "dead 0/mail")
 
 	r.run("ACL SETUSER some on >pw %R~f* +@read", "ACL SETUSER pools on >pw %R~m* +poolscan")
 	r.user = "some:pw@"
@@ -60,7 +61,7 @@ func TestAttention(t *testing.T) {
 func TestAttentionIsBounded(t *testing.T) {
 	r := start(t, "1")
 	r.run(numbered("POOLFAIL pool:%d a refused", 25)...)
-	if body := r.get("/api/attention", 200); strings.Count(body, `"filter"`) != 10 || !strings.Contains(body, `"total":25`) {
+	if body := r.get("/api/attention", 200); strings.Count(body, `"db"`) != 10 || !strings.Contains(body, `"total":25`) {
 		t.Errorf("got %s", body)
 	}
 	r.run("SELECT 3")

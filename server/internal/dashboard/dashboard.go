@@ -13,8 +13,10 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/frontend/lease"
 	"coordd/frontend/observe"
 	"coordd/frontend/session"
+	"coordd/frontend/shard"
 	"coordd/resp"
 	"coordd/server/internal/dns"
 	"coordd/server/internal/httpd"
@@ -30,6 +32,7 @@ const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 
 // Config connects a dashboard to its node.
 type Config struct {
 	Sessions *session.Inspector
+	Cluster  shard.Cluster
 	Table    *commands.Table
 	// Latency is shown to users who may run INFO.
 	Latency func() []observe.TimeCount
@@ -54,10 +57,13 @@ func New(cfg Config) http.Handler {
 	})
 	turns := make(chan struct{}, 2)
 	mux.HandleFunc("GET /api/targets", func(w http.ResponseWriter, r *http.Request) { cfg.serveTargets(turns, w, r) })
+	for name, e := range map[string]endpoint{"cluster": clusterReport, "locate": locateKeys, "stats": cfg.stats} {
+		mux.HandleFunc("GET /api/"+name, func(w http.ResponseWriter, r *http.Request) {
+			result, err := run(e, request{Request: r, sessions: cfg.Sessions})
+			writeResult(w, r, result, err)
+		})
+	}
 	for name, e := range map[string]endpoint{
-		"cluster":      clusterReport,
-		"locate":       locateKeys,
-		"stats":        cfg.stats,
 		"attention":    cfg.attention,
 		"locks":        locks,
 		"pools":        cfg.pools,
@@ -71,15 +77,7 @@ func New(cfg Config) http.Handler {
 		"leases":       leases,
 		"attached":     leaseAttachments,
 	} {
-		mux.HandleFunc("GET /api/"+name, func(w http.ResponseWriter, r *http.Request) {
-			result, err := cfg.run(e, r)
-			if err != nil {
-				writeError(w, r, err)
-				return
-			}
-			w.Header().Set("Content-Type", "application/json")
-			_ = json.NewEncoder(w).Encode(result) // fails if the browser has gone
-		})
+		mux.HandleFunc("GET /api/"+name, func(w http.ResponseWriter, r *http.Request) { cfg.serveData(e, w, r) })
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Security-Policy", contentSecurityPolicy)
@@ -95,37 +93,55 @@ type endpoint func(request) (any, error)
 // request is an API request with its user's session.
 type request struct {
 	*http.Request
-	session *session.Inspection
-	db      int
+	sessions *session.Inspector
+	copies   *copies // nil unless it reads keys
+	session  *session.Inspection
+	db       int
 }
 
-func (cfg Config) run(e endpoint, r *http.Request) (any, error) {
-	db, err := intParam(r, "db", 0, 0, commands.Databases-1)
+// staleHeader marks an answer that depends on a copy that no leader has confirmed.
+const staleHeader = "Coordd-Stale"
+
+// serveData runs an endpoint that reads keys, and does without the leaders that do not answer.
+func (cfg Config) serveData(e endpoint, w http.ResponseWriter, r *http.Request) {
+	copies := confirmGroups(r.Context(), cfg.Cluster)
+	req := request{Request: r, sessions: cfg.Sessions, copies: copies}
+	if copies.unconfirmed != 0 {
+		req.sessions = cfg.Sessions.Through(copies, lease.Router{Cluster: copies})
+	}
+	result, err := run(e, req)
+	if copies.served.Load() {
+		w.Header().Set(staleHeader, "true")
+	}
+	writeResult(w, r, result, copies.explain(err))
+}
+
+func run(e endpoint, r request) (any, error) {
+	db, err := intParam(r.Request, "db", 0, 0, commands.Databases-1)
 	if err != nil {
 		return nil, err
 	}
-	req, err := cfg.open(r, db)
-	if err != nil {
+	if r, err = r.open(db); err != nil {
 		return nil, err
 	}
-	defer req.session.Close()
-	return e(req)
+	defer r.session.Close()
+	return e(r)
 }
 
-// open logs in as the user of r. The caller closes the session.
-func (cfg Config) open(r *http.Request, db int) (request, error) {
-	s, err := cfg.Sessions.Open(r.Context(), r.RemoteAddr, db)
+// open returns a copy of r with a new session of its user, which the caller closes.
+func (r request) open(db int) (request, error) {
+	s, err := r.sessions.Open(r.Context(), r.RemoteAddr, db)
 	if err != nil {
 		return request{}, err
 	}
-	req := request{r, s, db}
+	r.session, r.db = s, db
 	if user, password, ok := r.BasicAuth(); ok {
-		if _, err := req.do("AUTH", cmp.Or(user, commands.DefaultUser), password); err != nil {
+		if _, err := r.do("AUTH", cmp.Or(user, commands.DefaultUser), password); err != nil {
 			s.Close()
 			return request{}, err
 		}
 	}
-	return req, nil
+	return r, nil
 }
 
 // do runs a command and turns an error reply into an error.
@@ -149,11 +165,26 @@ func intParam(r *http.Request, name string, fallback, least, most int) (int, err
 	return n, nil
 }
 
+func writeResult(w http.ResponseWriter, r *http.Request, result any, err error) {
+	if err != nil {
+		writeError(w, r, err)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(result) // fails if the browser has gone
+}
+
+// errorCode returns the prefix of an error reply. err may be nil.
+func errorCode(err error) string {
+	code, _, _ := strings.Cut(fmt.Sprint(err), " ")
+	return code
+}
+
 // writeError chooses the status by the error's RESP prefix.
 func writeError(w http.ResponseWriter, r *http.Request, err error) {
 	status := http.StatusServiceUnavailable
 	_, _, loggedIn := r.BasicAuth()
-	switch code, _, _ := strings.Cut(err.Error(), " "); {
+	switch code := errorCode(err); {
 	case code == "NOPERM" && loggedIn, errors.Is(err, session.ErrProtected):
 		status = http.StatusForbidden
 	case code == "NOPERM", code == "NOAUTH", code == "WRONGPASS":

@@ -165,7 +165,7 @@ func TestPoolsAndQueues(t *testing.T) {
 	r.run("SADD plain a", "ZADD web 3 a 1 b 4 c", "PICKMARK web c DOWN", "PICK web")
 	r.expectAll("/api/pools?", 50, "web")
 	r.expect("/api/pools", 200, `"states":{"down":1,"drained":0,"up":2}`)
-	r.expect("/api/members?limit=1&"+id("web"), 200, `"actual":1,`, `"name":"a"`, `"target":0.75`)
+	r.expect("/api/members?limit=1&cursor=1&"+id("web"), 200, `"actual":1,`, `"name":"a"`, `"target":0.75`)
 	r.run("ZADD web inf a")
 	r.expectAll("/api/members?"+id("web"), 1, "a", "b", "c")
 
@@ -261,6 +261,7 @@ func TestPermissions(t *testing.T) {
 			for _, path := range []string{"stats", "cluster", "locate?keys=mine:l", "members?" + id("secret:p"), "reserved?" + id("writable:q"), "scheduled?" + id("writable:q"), "dead?" + id("mine:q"), "dead-letters?" + id("mine:q"), "failures?" + id("writable:q")} {
 				r.expect("/api/"+path, 403, "NOPERM")
 			}
+			r.expect("/api/dead-letters?"+id("mine:q"), 403, "{mine:q}:dead")
 			r.run("ACL SETUSER app -lockscan -pickinfo")
 			r.expectAll("/api/pools?", 50, "mine:p")
 			r.get("/api/locks", 403)

@@ -16,7 +16,7 @@ const maxMatchSteps = 100_000
 
 // leases pages through LEASE LIST, which cannot filter by itself.
 func leases(r request) (any, error) {
-	found, cursor, err := r.collect(func(cursor, match, count string) (resp.Reply, error) {
+	found, cursor, err := r.collectWith("id", r.FormValue("id"), func(cursor, match, count string) (resp.Reply, error) {
 		reply, err := r.do("LEASE", "LIST", cursor, "COUNT", count)
 		if err != nil {
 			return reply, err

@@ -21,7 +21,8 @@ type sample struct {
 	Errors   int64               `json:"errors"`
 	Clients  int64               `json:"clients"`
 	Blocked  int64               `json:"blocked"`
-	Keys     int64               `json:"keys"`
+	Keys     *int64              `json:"keys"`     // nil if a group cannot be counted
+	OldKeys  bool                `json:"old-keys"` // some were counted in a copy
 	Memory   int64               `json:"memory"`
 	Latency  []observe.TimeCount `json:"latency"`
 	DNS      map[string]uint64   `json:"dns,omitempty"` // replies by response code
@@ -47,9 +48,13 @@ func (cfg Config) stats(r request) (any, error) {
 	if cfg.DNS != nil {
 		cfg.DNS.Replies(func(code string, n uint64) { replies[code] = n })
 	}
-	return sample{
+	result := sample{
 		Time: time.Now().UnixMilli(), Commands: info["total_commands_processed"], Errors: info["total_error_replies"],
 		Clients: max(0, info["connected_clients"]-cfg.Sessions.Active()), Blocked: info["blocked_clients"],
-		Keys: info["keys"], Memory: info["used_memory"], Latency: cfg.Latency(), DNS: replies,
-	}, nil
+		Memory: info["used_memory"], Latency: cfg.Latency(), DNS: replies,
+	}
+	if copies := confirmGroups(r.Context(), cfg.Cluster); copies.useAll() { // INFO leaves out the groups that it cannot count
+		result.Keys, result.OldKeys = new(info["keys"]), copies.served.Load()
+	}
+	return result, nil
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"coordd/internal/resputil"
 	"coordd/resp"
@@ -44,6 +45,28 @@ func (r request) collect(call scanCall) (found []resp.Reply, cursor string, err 
 	}
 	return r.collectFrom(cmp.Or(r.FormValue("cursor"), "0"), size, call)
 }
+
+// collectWith is collect for a list in which a row is selected. The first page always has that one, if it exists.
+func (r request) collectWith(field, selected string, call scanCall) (found []resp.Reply, cursor string, err error) {
+	found, cursor, err = r.collect(call)
+	isSelected := func(row resp.Reply) bool { return resputil.Field(row, field).Str == selected }
+	if err != nil || r.FormValue("id") == "" || cmp.Or(r.FormValue("cursor"), "0") != "0" || slices.ContainsFunc(found, isSelected) {
+		return found, cursor, err
+	}
+	exact, _, err := r.collectFrom("0", 1, func(cursor, _, count string) (resp.Reply, error) {
+		return call(cursor, literalPattern(selected), count)
+	})
+	return append(exact, found...), cursor, err
+}
+
+// collectKeys is collectWith for a list of keys.
+func (r request) collectKeys(call scanCall) (found []resp.Reply, cursor string, err error) {
+	selected, _ := r.key() // an invalid ID selects nothing
+	return r.collectWith("name", selected, call)
+}
+
+// literalPattern returns the pattern that matches only name.
+var literalPattern = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace
 
 // collectFrom repeats a cursor command until it has about size results. COUNT grows while
 // matches are rare, and a call that then finds far too many is repeated with a smaller one.

@@ -15,7 +15,7 @@ func (cfg Config) pools(r request) (any, error) {
 	if r.FormValue("all") != "" {
 		include = []string{"INCLUDE", ""}
 	}
-	found, cursor, err := r.collect(func(cursor, match, count string) (resp.Reply, error) {
+	found, cursor, err := r.collectKeys(func(cursor, match, count string) (resp.Reply, error) {
 		return r.do(slices.Concat([]string{"POOLSCAN", cursor, "MATCH", match, "COUNT", count, "FULL"}, include)...)
 	})
 	if err != nil {
@@ -54,8 +54,8 @@ func listedStates(pool resp.Reply) map[string]int64 {
 	return states
 }
 
-// poolMembers pages through a pool by name, the absent members first. A member's target is its share of the
-// eligible weight, and actual its share of the picks, if there are any.
+// poolMembers pages through a pool by name, first the absent members and then the others that get no traffic.
+// A member's target is its share of the eligible weight, and actual its share of the picks, if there are any.
 func poolMembers(r request) (any, error) {
 	pool, err := r.key()
 	if err != nil {
@@ -95,10 +95,13 @@ func poolMembers(r request) (any, error) {
 
 func rank(member resp.Reply) int {
 	const absentTTL = -2
-	if resputil.Field(member, "ttl").Int == absentTTL {
+	switch weight := eligibleWeight(member); {
+	case resputil.Field(member, "ttl").Int == absentTTL:
 		return 0
+	case weight == 0, math.IsInf(weight, 1):
+		return 1
 	}
-	return 1
+	return 2
 }
 
 func eligibleWeight(member resp.Reply) float64 {

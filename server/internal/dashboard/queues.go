@@ -1,9 +1,11 @@
 package dashboard
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 
+	"coordd/commands"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
@@ -12,7 +14,7 @@ import (
 const workerTimeout = 5 * 60_000
 
 func queues(r request) (any, error) {
-	found, cursor, err := r.collect(func(cursor, match, count string) (resp.Reply, error) {
+	found, cursor, err := r.collectKeys(func(cursor, match, count string) (resp.Reply, error) {
 		return r.do("QUEUESCAN", cursor, "MATCH", match, "COUNT", count, "FULL")
 	})
 	p := page{[]any{}, cursor}
@@ -48,12 +50,16 @@ func failures(r request) (any, error) {
 // deadLetters is deadItems with objects, which have the last errors if DEADSCAN is available.
 func deadLetters(r request) (any, error) {
 	result, lacking, err := r.failurePage("DEADSCAN")
-	if !lacking {
-		return result, err
+	if lacking {
+		result, err = r.deadPage()
+		for i, item := range result.Items {
+			result.Items[i] = map[string]any{"item": item}
+		}
 	}
-	result, err = r.deadPage()
-	for i, item := range result.Items {
-		result.Items[i] = map[string]any{"item": item}
+	if errorCode(err) == "NOPERM" && !strings.HasPrefix(err.Error(), "NOPERM User") {
+		queue, _ := r.key()
+		dead, _ := commands.DeadLetterKey(queue)
+		err = fmt.Errorf("%w: the dead letters need read access to %s and %s", err, display(queue), display(dead))
 	}
 	return result, err
 }
@@ -74,7 +80,7 @@ func (r request) failurePage(command string) (result page, lacking bool, err err
 	}
 	result.Items, result.Cursor = toJobs(reply.Elems[1].Elems), reply.Elems[0].Str
 	for i, failure := range reply.Elems[1].Elems {
-		result.Items[i].(map[string]any)["error"] = escape(resputil.Field(failure, "error").Str) // the server has cut it
+		result.Items[i].(map[string]any)["error"] = escapeLines(resputil.Field(failure, "error").Str) // the server has cut it
 	}
 	return result, false, nil
 }

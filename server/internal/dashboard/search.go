@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,7 +25,7 @@ const (
 
 var (
 	errSearchTooLarge = errors.New("there are too many keys")
-	errSearchTooSlow  = fmt.Errorf("it takes over %v, or needs a group that is unavailable", searchTimeout)
+	errSearchTooSlow  = fmt.Errorf("it takes over %v", searchTimeout)
 )
 
 // search looks for some rows of a cursor command with the option FULL.
@@ -48,15 +47,16 @@ type finding struct {
 
 func (f finding) name() string { return resputil.Field(f.row, "name").Str }
 
-// searchAll searches the databases side by side, because without a quorum each call first waits for a leader.
-func (cfg Config) searchAll(r *http.Request, s search) searchResult {
-	if user := httpd.Client(r).Judge(); user != nil { // asking first keeps each poll out of ACL LOG
+// searchAll searches the databases side by side.
+func (cfg Config) searchAll(r request, s search) searchResult {
+	if user := httpd.Client(r.Request).Judge(); user != nil { // asking first keeps each poll out of ACL LOG
 		if _, ok := user.Judge(cfg.Table.Lookup(strings.ToLower(s.command)), []string{s.command, "0"}); !ok {
 			return searchResult{notices: []string{fmt.Sprintf("The search of %s needs permission for %s.", s.what, s.command)}}
 		}
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), searchTimeout)
 	defer cancel()
+	r.Request = r.WithContext(ctx)
 	steps := make(chan searchStep)
 	report := func(step searchStep) {
 		select {
@@ -66,8 +66,8 @@ func (cfg Config) searchAll(r *http.Request, s search) searchResult {
 	}
 	for db := range commands.Databases {
 		go func() { // a read of a lost group can outlast ctx, up to the request timeout
-			err := cfg.searchDatabase(r.WithContext(ctx), db, s, func(row resp.Reply) { report(searchStep{finding: finding{db, row}}) })
-			report(searchStep{finding: finding{db: db}, ended: true, err: err})
+			err := searchDatabase(r, db, s, func(row resp.Reply) { report(searchStep{finding: finding{db, row}}) })
+			report(searchStep{finding: finding{db: db}, ended: true, err: r.copies.explain(err)})
 		}()
 	}
 	all, failures := collectSteps(ctx, steps)
@@ -103,8 +103,8 @@ func collectSteps(ctx context.Context, steps <-chan searchStep) (found []finding
 	return found, failures
 }
 
-func (cfg Config) searchDatabase(httpRequest *http.Request, db int, s search, visit func(row resp.Reply)) error {
-	r, err := cfg.open(httpRequest, db)
+func searchDatabase(r request, db int, s search, visit func(row resp.Reply)) error {
+	r, err := r.open(db)
 	if err != nil {
 		return err
 	}

@@ -55,7 +55,7 @@ func (cfg Config) serveTargets(turn chan struct{}, w http.ResponseWriter, r *htt
 	case <-r.Context().Done():
 		return
 	}
-	result, err := cfg.run(cfg.targets, r)
+	result, err := run(cfg.targets, request{Request: r, sessions: cfg.Sessions})
 	if err != nil {
 		writeError(w, r, err)
 		return

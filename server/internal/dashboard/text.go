@@ -39,6 +39,15 @@ func escape(s string) string {
 	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)
 }
 
+// escapeLines is escape for a text such as a stack trace, which keeps its lines and their indentation.
+func escapeLines(s string) string {
+	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\t", "    ").Replace(s), "\n")
+	for i, line := range lines {
+		lines[i] = escape(line)
+	}
+	return strings.Join(lines, "\n")
+}
+
 // toJSON converts a reply for display. Doubles and integers that JavaScript would round
 // become strings. A map with a name also gets an id, by which requests refer to that key.
 func toJSON(r resp.Reply) any {

@@ -135,7 +135,8 @@ func (n *Node) completeRoutes() {
 		s.Handle("/debug/pprof/", s.Require(httpd.Profiles(), "CONFIG", "SET", "pprof", "yes"))
 	}
 	n.http.routes.Handle("/", dashboard.New(dashboard.Config{
-		Sessions: n.handler.Inspector(), Table: n.table, Latency: n.observed.OverallLatency, PoolPrefix: n.settings.DNSPrefix, DNS: n.dns,
+		Sessions: n.handler.Inspector(), Cluster: n.raft.Cluster, Table: n.table, Latency: n.observed.OverallLatency,
+		PoolPrefix: n.settings.DNSPrefix, DNS: n.dns,
 	}))
 	n.http.serving.Store(true)
 	close(n.http.mounted)

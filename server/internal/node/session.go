@@ -21,7 +21,7 @@ func (n *Node) sessionNode() session.Node {
 
 		Transactions: &sessionCoordinator{n.transactions, n}, Evictor: n.evictor, PubSub: n.hub, Tracker: n.tracker,
 		Waiters: n.blocker, Scripts: n.keyspace, Leases: lease.Router{Cluster: n.raft.Cluster}, Changes: n.changes,
-		Observer: guardedRecorder{n.observed, n.shared},
+		Observer: guardedRecorder{n.observed, n.shared}, Log: n.log,
 
 		Redirects: n.settings.Redirect != "no", Unavailable: raftfsm.ErrUnavailable, RequestTimeout: n.settings.RequestTimeout, MaxCommand: maxCommand,
 		StaleReads: n.settings.Reads == "stale",

@@ -120,6 +120,7 @@ func (r *Reporter) Health(ctx context.Context) health.Report {
 		}
 	}
 	report.Assess(views)
+	report.Rebalancing = report.Rebalancing && report.Groups[0].Available // the registry decides on every move
 	return report
 }
 

@@ -26,6 +26,7 @@ var sessionBackoff = retry.Backoff{Min: 25 * time.Millisecond, Max: 500 * time.M
 type SessionConfig struct {
 	DB      int
 	Timeout time.Duration // how long a reply may take before the command is repeated; 0 means no limit
+	Name    string        // of its connections, if any
 	Log     *log.Logger   // gets one line when an outage starts and one when it ends, and the refusals that are retried
 }
 
@@ -75,6 +76,11 @@ func (o *Options) OpenSession(ctx context.Context, cfg SessionConfig) (*Session,
 	})
 	if err != nil {
 		return nil, err
+	}
+	if cfg.Name != "" {
+		db.Options().OnConnect = func(ctx context.Context, conn *redis.Conn) error {
+			return conn.Hello(ctx, db.Options().Protocol, "", "", cfg.Name).Err() // no ACL rule denies HELLO
+		}
 	}
 	return &Session{db, first, cfg.Log}, nil
 }

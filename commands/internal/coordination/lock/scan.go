@@ -29,6 +29,10 @@ func describeLock(tx *store.Tx, name string, full bool) []resp.Reply {
 		if full {
 			fields = append(fields, resp.Bulk("age"), resp.Int(listing.Age(tx, held.Since(h.Owner))))
 		}
+		if full && tx.FeatureVersion() >= store.FeatureV9 {
+			lease := tx.Attachments().LeaseOf(store.Attachment{Kind: store.AttachedMember, DB: tx.DB(), Key: name, Name: h.Owner})
+			fields = append(fields, resp.Bulk("leased"), resp.Int(int64(min(len(lease), 1))))
+		}
 		holders = append(holders, resp.Map(fields...))
 	}
 	queue := waitQueuesOf(tx).read(queuePrefix + lockID{tx.DB(), name}.text())

@@ -44,7 +44,7 @@ var Specs = handler.WithUsage([]core.Spec{
 		Summary: "Makes a set or sorted set count as a pool in listings, metrics and alerts.",
 	},
 	{
-		Name: "pooldrain", Arity: -3, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolDrain,
+		Name: "pooldrain", Arity: -3, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV7, Traits: trait.Operates, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolDrain,
 		Syntax:  "pool member [REASON text]",
 		Summary: "Keeps a member out of rotation until POOLUNDRAIN, also if it leaves and registers again.",
 	},
@@ -70,7 +70,7 @@ var Specs = handler.WithUsage([]core.Spec{
 		Summary:      "Iterates over the sets and sorted sets that are used as pools.",
 	},
 	{
-		Name: "poolundrain", Arity: 3, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolUndrain,
+		Name: "poolundrain", Arity: 3, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV7, Traits: trait.Operates, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolUndrain,
 		Syntax:  "pool member",
 		Summary: "Ends a member's drain.",
 	},

@@ -1,6 +1,7 @@
 package pick
 
 import (
+	"math"
 	"strings"
 
 	"coordd/commands/internal/coordination/listing"
@@ -50,7 +51,17 @@ func describePool(tx *store.Tx, name string, included, full bool) []resp.Reply {
 			fields = append(fields, resp.Bulk("health-"+health), resp.Int(int64(n)))
 		}
 	}
+	if tx.FeatureVersion() >= store.FeatureV9 {
+		weightless := counts.members[stateDrained] - s.drains.Len()
+		fields = append(fields, resp.Bulk("zero-weight"), resp.Int(int64(weightless)), resp.Bulk("infinite-weight"), resp.Int(int64(infiniteWeights(tx, name))))
+	}
 	return fields
+}
+
+// infiniteWeights counts the members that make every PICK fail, whatever their state.
+func infiniteWeights(tx *store.Tx, pool string) int {
+	sorted, _ := tx.ZSet(pool) // nil for a set
+	return sorted.Len() - sorted.SeekScore(math.Inf(1), false)
 }
 
 func isListed(tx *store.Tx, name string, included, full bool) bool {

@@ -10,7 +10,7 @@ import (
 // Totals are sums over pools.
 type Totals struct {
 	Pools, Tickets int
-	Unavailable    int // pools in which no member is up
+	Unavailable    int // pools from which no member can be picked
 	members        [numStates]int
 	health         [healthAbsent + 1]int // complete only for the values that Unhealthy yields
 }
@@ -73,7 +73,11 @@ func Summarize(tx *store.Tx, selected Selection, cursor uint64, count int, visit
 		}
 		s, _ := statusOf(tx, name)
 		counts := s.counts(tx, name)
-		if isUnavailable(tx, name, included, counts.Up()) {
+		usable := counts.Up()
+		if infiniteWeights(tx, name) > 0 {
+			usable = 0
+		}
+		if isUnavailable(tx, name, included, usable) {
 			counts.Unavailable = 1
 		}
 		visit(Summary{counts, tx.DB(), name})

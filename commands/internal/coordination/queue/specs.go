@@ -46,7 +46,7 @@ var Specs = handler.WithUsage([]core.Spec{
 		Summary:      "Returns a reserved item to its queue, immediately or after a delay. UNTRIED and POSTPONE do not count the delivery.",
 	},
 	{
-		Name: "queuediscard", Arity: -4, Flags: core.Write, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyDelete, Categories: []string{"list"}, Since: "coordd", Data: queueDiscard,
+		Name: "queuediscard", Arity: -4, Flags: core.Write, SinceFeature: store.FeatureV7, Traits: trait.Operates, Keys: core.OneKey, KeyMode: core.KeyDelete, Categories: []string{"list"}, Since: "coordd", Data: queueDiscard,
 		Syntax:       "list <RESERVED ticket [ticket ...] | " + selections + "> [FINISHED]",
 		OptionsSince: map[string]int{"FINISHED": store.FeatureV9},
 		Summary:      "Deletes reserved items, delayed items or dead letters of a queue. FINISHED counts dead letters as finished.",
@@ -67,7 +67,7 @@ var Specs = handler.WithUsage([]core.Spec{
 		Summary: "Limits the deliveries of a queue in a period, and its reserved items. 0 removes a limit.",
 	},
 	{
-		Name: "queuepause", Arity: 2, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV8, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: queuePause,
+		Name: "queuepause", Arity: 2, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV8, Traits: trait.Operates, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: queuePause,
 		Syntax:       "list [REASON text] [PX ms]",
 		OptionsSince: map[string]int{"REASON": store.FeatureV9, "PX": store.FeatureV9},
 		Summary:      "Pauses a queue: it accepts items, but RESERVE gets none.",
@@ -83,12 +83,12 @@ var Specs = handler.WithUsage([]core.Spec{
 		Summary: "Pushes an item with a chosen ID, unless an earlier push still keeps that ID.",
 	},
 	{
-		Name: "queueresume", Arity: 2, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV8, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: queueResume,
+		Name: "queueresume", Arity: 2, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV8, Traits: trait.AddsData | trait.Operates, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: queueResume,
 		Syntax:  "list",
 		Summary: "Ends the pause of a queue.",
 	},
 	{
-		Name: "queueretry", Arity: -4, Flags: core.Write, SinceFeature: store.FeatureV7, Traits: trait.AddsData, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: queueRetry,
+		Name: "queueretry", Arity: -4, Flags: core.Write, SinceFeature: store.FeatureV7, Traits: trait.AddsData | trait.Operates, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"list"}, Since: "coordd", Data: queueRetry,
 		Syntax:  "list <" + selections + ">",
 		Summary: "Returns delayed items or dead letters to their queue now.",
 	},

@@ -46,7 +46,7 @@ async function overview() {
   await see("#tiles", /DNS queries\/s\d/);
   await see("#throughput .u-series", /Commands[1-9]/);
   await see("#latency .u-series", /p99\d/);
-  await see("#attention h2", "3 problems");
+  await see("#attention h2", "6 problems");
   if (screenshots) await page.waitForTimeout(30_000); // fills the charts
   await screenshot("overview");
 }
@@ -61,7 +61,21 @@ async function attention() {
   await see("#attention tr", /paymentsPool serves nobodynone up/);
   await see("#attention tr", /thumbnailsBacklog without workers.*1 ready job/);
   await see("#attention tr", /mailDead letters2 dead/);
-  assert.equal(await page.locator("#attention tr", { hasText: /images|backends/ }).count(), 0);
+  await see("#attention tr", /imagesPaused backlogpaused 1 ready job/);
+  await see("#attention tr", /svc:oddPool serves nobodyPICK fails: infinite weight1 up1 with weight 0/);
+  assert.equal(await page.locator("#attention tr", { hasText: "backends" }).count(), 0);
+  await page.locator("#attention").getByRole("link", { name: "web" }).press("Enter");
+  await see("[aria-label='Members'] tr", "10.0.5.1:80"); // beside 300 pools web-N
+  await page.getByRole("button", { name: "Next" }).press("Enter");
+  await see(".pager", "Page 2");
+  const other = page.getByRole("button", { name: "web-" }).last();
+  const name = await other.textContent();
+  await other.press("Enter");
+  await page.reload();
+  await see("[aria-label='Members'] h2", new RegExp(`${name}$`));
+  await page.goto(`${url}#pools?id=Z29uZQ`);
+  await see(".empty", "not found");
+  await open("Overview");
   await page.locator("#attention").getByRole("link", { name: "payments" }).press("Enter");
   await see("[aria-label='Members'] tr", "10.0.3.1:80");
   await open("Overview");
@@ -125,6 +139,7 @@ async function locks() {
   await see("#lists code", String.raw`<img src=x>\xff`);
   assert.equal(await page.locator("#lists img").count(), 0);
   await see("#lists tr", /nightly.*job finished/);
+  await see("#lists tr", /cache-warmer.*ends with its lease/);
   await screenshot("locks");
 
   await page.getByLabel("Database").selectOption("1");
@@ -159,6 +174,8 @@ async function poolsAndQueues() {
   await screenshot("sick-pool");
   await page.getByRole("button", { name: "svc:api" }).press("Enter");
   await see("[aria-label='Members']", /api\.coordd in DNS.*100\.0%–not counted/);
+  await page.getByRole("button", { name: "svc:odd" }).press("Enter");
+  await see("[aria-label='Members'] tr", /10\.0\.4\.1:80 weight 0/);
   await page.getByLabel("All sets").check();
   await see("#lists tr", /caches1 up/);
   await page.locator("#theme").click();
@@ -169,7 +186,7 @@ async function poolsAndQueues() {
   await see("[aria-label='Scheduled'] tr", /<i>digest.*daily.*every 1d 0h/);
   await see("[aria-label='Scheduled'] tr", /report.*\d\d:\d\d:00.*left30 7 1 1 \*Europe\/Berlinskipped if pending/);
   await see("[aria-label='Dead letters']", "bad-address");
-  await see("[aria-label='Dead letters']", "<b>550 no such mailbox");
+  await see("[aria-label='Dead letters'] code", /<b>550 no such mailbox\n {4}at send/);
   await see("[aria-label='Recent failures']", "mailer-2");
   await see("[aria-label='Scheduled']", "runs skipped");
   await see("[aria-label='Queues']", "asked");
@@ -202,6 +219,17 @@ async function narrowScreen() {
   await page.setViewportSize(desktop);
 }
 
+/** A user who may not see the banner still learns that the data is old. */
+async function withoutStatus() {
+  const restricted = await browser.newPage({ viewport: desktop, httpCredentials: { username: "reader", password } });
+  restricted.setDefaultTimeout(60_000);
+  for (const [view, card] of Object.entries({ overview: "Pools and queues", locks: "Locks", leases: "Attachments" })) {
+    await restricted.goto(`${url}#${view}`);
+    await restricted.locator(`[aria-label='${card}'] .notice`, { hasText: "Possibly out of date" }).waitFor();
+  }
+  await restricted.close();
+}
+
 async function failures() {
   const leader = await ask("kill");
   await see("#nodes tr", new RegExp(`${leader} down`));
@@ -212,8 +240,10 @@ async function failures() {
   await see("#located tr", `${leader} down`);
   await screenshot("failover");
 
-  await ask("kill");
+  await ask("partition");
   await see("#banner", "Unavailable 1 of 3 nodes up");
+  await see("#tiles", /Keys[\d,]+ may be old/);
+  await withoutStatus();
   await see("#located tr", "no leader");
   await open("Locks");
   await see("#lists tr", "billing-1");

@@ -6,9 +6,11 @@ type Page<T> = { items: T[]; cursor: string; notice?: string };
 /** id is absent if the name is too long for a URL. */
 type Named = { name: string; id?: string };
 
-type Holder = { owner: string; token: Int64; ttl: Int64; permits?: Int64; age?: number };
+type Holder = { owner: string; token: Int64; ttl: Int64; permits?: Int64; age?: number; leased?: 0 | 1 };
 type HeldLock = Named & { mode: string; holding: number; holders: Holder[]; waiting: number; waiters: string[]; finished: boolean };
-type Pool = Named & { members: number; outstanding: number; states: Partial<Record<PoolMember["state"], number>>; dns?: { name: string; queries: number } } & PoolHealth;
+type Pool = Named & { members: number; outstanding: number; states: Partial<Record<PoolMember["state"], number>>; dns?: { name: string; queries: number } } & PoolHealth & PoolWeights;
+/** These are absent at feature version 8. */
+type PoolWeights = { "zero-weight"?: number; "infinite-weight"?: number };
 /** Counts that include drained members. */
 type PoolHealth = Partial<Record<`health-${PoolMember["state"]}`, number>>;
 type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number; scheduled?: number; idle?: number; paused?: 0 | 1; "without-workers": boolean } & QueueTotals & QueueFlow;
@@ -27,10 +29,9 @@ type Lease = { id: string; name: string; user: string; "granted-ttl": Int64; ttl
 /** name is absent for a key. */
 type Attachment = { kind: string; db: number; key: string; name?: string };
 
-/** filter finds the pool or queue in its list. */
-type Finding<T> = T & { db: number; filter: string };
+type Finding<T> = T & { db: number };
 type Findings<T> = { items: Finding<T>[]; total: number };
-type Attention = { pools: Findings<Pool>; backlogs: Findings<Queue>; dead: Findings<Queue>; notices: string[] | null };
+type Attention = { pools: Findings<Pool>; backlogs: Findings<Queue>; paused: Findings<Queue>; dead: Findings<Queue>; notices: string[] | null };
 
 interface PoolMember {
   name: string;
@@ -43,6 +44,8 @@ interface PoolMember {
   "health-reason": string;
   "health-since"?: number;
   weight: string;
+  /** 0 if it is "drained" only by its weight. */
+  drain?: 0 | 1;
   outstanding: number;
   picks: number;
   /** -2 if it is not in the pool. */
@@ -52,7 +55,10 @@ interface PoolMember {
   actual?: number;
 }
 
-interface Stats extends Record<"time" | "commands" | "errors" | "clients" | "blocked" | "keys" | "memory", number> {
+interface Stats extends Record<"time" | "commands" | "errors" | "clients" | "blocked" | "memory", number> {
+  /** null if a group cannot be counted. */
+  keys: number | null;
+  "old-keys": boolean;
   latency: { nanos: number; count: number }[];
   /** Replies by response code, if the node serves DNS. */
   dns?: Record<string, number>;

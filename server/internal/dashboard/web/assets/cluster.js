@@ -16,7 +16,7 @@ function showBanner(tone, title, text, problems = []) {
 /** @param {ClusterReport} report */
 function summary({ state, nodes, failure_tolerance: tolerance }) {
   const up = `${nodes.filter((node) => node.up).length} of ${plural(nodes.length, "node")} up.`;
-  if (state === "unavailable") return `${up} Locks, pools and queues show this node's copy, which may be out of date.`;
+  if (state === "unavailable") return `${up} What this node knows may be out of date.`;
   return `${up} The cluster ${tolerance > 0 ? `tolerates ${plural(tolerance, "node failure")}` : "cannot tolerate a node failure"}.`;
 }
 
@@ -37,9 +37,10 @@ function storageTiles(nodes) {
   const [fullest] = nodes.flatMap((n) => n.disk ?? []).sort((a, b) => Number(b.low) - Number(a.low) || a.free_bytes - b.free_bytes);
   const age = Math.min(...nodes.map((n) => n.backup?.age_seconds ?? Infinity));
   const failed = nodes.some((n) => n.backup?.failed) ? badge("attempt failed", "bad") : "";
+  const none = nodes.every((n) => n.up) ? "none" : "unknown";
   return [
     tile("Lowest free disk", ...freeDisk(fullest)),
-    tile("Last backup", age === Infinity ? "none" : `${duration(Math.max(age, 1) * 1000)} ago`, " ", failed),
+    tile("Last backup", age === Infinity ? none : `${duration(Math.max(age, 1) * 1000)} ago`, " ", failed),
   ];
 }
 
@@ -74,10 +75,10 @@ const nodeColumns = (report) => [
   { title: "Uptime", number: true, cell: (n) => (n.uptime_seconds === null ? "–" : duration(n.uptime_seconds * 1000)) },
 ];
 
-/** @param {RaftGroup} group */
-function groupName(group) {
+/** @type {(group: RaftGroup, groups: RaftGroup[]) => Content[]} */
+function groupName(group, groups) {
   const swatch = el("span", { class: "swatch" });
-  swatch.style.setProperty("--tone", group.id === 0 ? "var(--line)" : groupColour(group));
+  swatch.style.setProperty("--tone", group.id === 0 ? "var(--line)" : groupColour(group, groups));
   return [swatch, groupList([group.id]), " ", small(group.id === 0 ? "group 0" : "")];
 }
 
@@ -94,8 +95,8 @@ function groupNodes({ assigned, adding = [], removing = [], under_replicated: la
 }
 
 /** @type {(report: ClusterReport) => Column<RaftGroup>[]} */
-const groupColumns = ({ nodes }) => [
-  { title: "Group", cell: groupName },
+const groupColumns = ({ nodes, groups }) => [
+  { title: "Group", cell: (g) => groupName(g, groups) },
   { title: "Leader", cell: (g) => addressOf(nodes.find((n) => n.id === g.leader)) || g.leader || badge("no leader", "bad") },
   { title: "Healthy voters", cell: (g) => badge(`${g.healthy_voters} of ${g.voters}`, g.healthy_voters < g.voters ? "warn" : "good") },
   { title: "Nodes", cell: (g) => groupNodes(g, nodes) },

@@ -1,6 +1,14 @@
 import { code, el, placeholder } from "./dom.js";
 import { PagedList } from "./list.js";
 
+/** @param {string} id */
+function keepInURL(id) {
+  const [section] = location.hash.split("?");
+  const params = new URLSearchParams(location.hash.slice(section.length));
+  params.set("id", id);
+  history.replaceState(null, "", `${section}?${params}`);
+}
+
 /**
  * A list of keys beside the details of the selected one. It adds the name column.
  * @template {Named} T
@@ -17,12 +25,15 @@ export function withDetails(options, detailsOf, noteOf = () => []) {
   let details = [];
   /** @type {string | undefined} */
   let selected;
+  /** What the user or the URL has chosen. Nothing else replaces it. */
+  let chosen = options.query.id;
 
   /** @param {T | undefined} item */
   function select(item) {
     selected = item?.id;
     details.forEach((view) => view.stop());
-    details = item?.id === undefined ? [] : detailsOf(item, { db: options.query.db, id: item.id, limit: "20" });
+    if (item?.id !== undefined) details = detailsOf(item, { db: options.query.db, id: item.id, limit: "20" });
+    else details = chosen ? [messageView("The selected item was not found. It may be gone, or you may not read it.")] : [];
     pane.replaceChildren(...details.map((view) => view.element));
     for (const button of list.element.querySelectorAll("[data-id]")) {
       button.ariaPressed = String(button.getAttribute("data-id") === selected);
@@ -40,13 +51,16 @@ export function withDetails(options, detailsOf, noteOf = () => []) {
     columns: [{ title: "Name", cell: (item) => [nameCell(item), ...noteOf(item)] }, ...options.columns],
     onItems(page) {
       items = page.filter((item) => item.id !== undefined);
-      if (!items.some((item) => item.id === selected)) select(items.find((item) => item.id === options.query.id) ?? items[0]);
+      if (chosen && selected !== chosen) select(items.find((item) => item.id === chosen));
+      else if (!chosen && !items.some((item) => item.id === selected)) select(items[0]);
     },
   });
   list.element.onclick = ({ target }) => {
     const button = target instanceof Element && target.closest("[data-id]");
     if (!button) return;
-    select(items.find((item) => item.id === button.getAttribute("data-id")));
+    chosen = button.getAttribute("data-id") ?? "";
+    keepInURL(chosen);
+    select(items.find((item) => item.id === chosen));
     pane.scrollIntoView({ block: "nearest" });
   };
   return {

@@ -30,5 +30,5 @@ export const age = (ms) => (ms < 1000 ? "under 1 s" : duration(ms));
 /** @param {number} n */
 export const bytes = (n) => scaled(n, { B: 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 });
 
-/** @param {Int64} ms -1 if there is no deadline */
-export const timeLeft = (ms) => (ms === -1 ? "no expiry" : `${duration(Number(ms))} left`);
+/** @param {Int64} ms -1 if it has no deadline of its own */
+export const timeLeft = (ms) => (ms === -1 ? "ends with its lease" : `${duration(Number(ms))} left`);

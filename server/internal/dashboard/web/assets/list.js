@@ -1,6 +1,6 @@
 import { el, placeholder, small, table, update } from "./dom.js";
 import { plural } from "./format.js";
-import { poll } from "./poll.js";
+import { poll, staleNotice } from "./poll.js";
 
 /**
  * A card with a table that refreshes itself and pages by cursor.
@@ -46,8 +46,11 @@ export class PagedList {
     this.#stopPolling = poll(`${this.#options.path}?${query}`, 2000, this.#show.bind(this), this.#fail.bind(this));
   }
 
-  /** @param {Page<T>} page */
-  #show({ items, cursor, notice }) {
+  /**
+   * @param {Page<T>} page
+   * @param {boolean} stale
+   */
+  #show({ items, cursor, notice = "" }, stale) {
     const first = this.#cursors.length === 1;
     const last = cursor === "0";
     this.#nextCursor = cursor;
@@ -55,7 +58,7 @@ export class PagedList {
     this.#previous.ariaDisabled = String(first); // a disabled button would lose the focus
     this.#next.ariaDisabled = String(last);
     update(this.#position, `Page ${this.#cursors.length} · ${plural(items.length, "row")}`);
-    update(this.#notice, ...(notice ? [notice] : []));
+    update(this.#notice, ...[stale ? staleNotice : "", notice].filter(Boolean).map((text) => el("div", {}, text)));
     this.#body.classList.remove("stale");
     this.#options.onItems?.(items);
     if (items.length > 0) update(this.#body, table(this.#options.columns, items));

@@ -32,7 +32,7 @@ export function setUpLocate() {
       return;
     }
     const query = new URLSearchParams({ keys: input.value });
-    stopPolling = poll(`locate?${query}`, 2000, show, ({ message }) => show(nothing, message));
+    stopPolling = poll(`locate?${query}`, 2000, (/** @type {Located} */ located) => show(located), ({ message }) => show(nothing, message));
   }
 
   input.oninput = () => {

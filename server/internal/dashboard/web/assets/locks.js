@@ -16,9 +16,10 @@ function mode({ mode, holding, holders, finished }) {
 }
 
 /** @param {Holder} holder */
-function holderLine({ owner, token, ttl, age: ms = -1 }) {
+function holderLine({ owner, token, ttl, age: ms = -1, leased }) {
   const held = ms < 0 ? "" : `held for ${age(ms)} · `;
-  return [code(owner), " ", small(`${held}token ${token} · ${timeLeft(ttl)}`)];
+  const left = ttl === -1 && leased === 0 ? "no expiry" : timeLeft(ttl);
+  return [code(owner), " ", small(`${held}token ${token} · ${left}`)];
 }
 
 /** @type {Column<HeldLock>[]} */

@@ -1,5 +1,5 @@
 // Navigation. The URL fragment holds the section, database and filter: #locks?db=1&q=order.
-// Its id parameter selects a pool or queue.
+// Its id parameter selects a pool, queue or lease.
 
 import { watchAttention } from "./attention.js";
 import { watchCluster } from "./cluster.js";

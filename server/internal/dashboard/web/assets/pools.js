@@ -15,15 +15,25 @@ function shareBar({ actual, target }) {
   return bar;
 }
 
-const tones = { up: "good", down: "bad", drained: "warn", failed: "bad", expired: "bad", absent: "" };
+const tones = { up: "good", down: "bad", drained: "warn", failed: "bad", expired: "bad", absent: "", "weight 0": "warn" };
 
 /** @param {Pool} pool */
 export function health(pool) {
-  const { states } = pool;
+  const { states, "zero-weight": weightless = 0, "infinite-weight": infinite } = pool;
+  const counts = {
+    up: states.up,
+    down: pool["health-down"],
+    drained: (states.drained ?? 0) - weightless,
+    "weight 0": weightless,
+    failed: pool["health-failed"],
+    expired: pool["health-expired"],
+  };
   const badges = states.up ? [] : [badge("none up", "bad")];
-  for (const state of /** @type {PoolMember["state"][]} */ (Object.keys(tones))) {
-    const members = pool[`health-${state}`] ?? states[state];
-    if (members) badges.push(badge(`${count(members)} ${state}`, tones[state]));
+  if (infinite) badges.push(badge("PICK fails: infinite weight", "bad"));
+  for (const state of /** @type {(keyof typeof counts)[]} */ (Object.keys(counts))) {
+    const members = counts[state];
+    const label = state === "weight 0" ? "with weight 0" : state;
+    if (members) badges.push(badge(`${count(members)} ${label}`, infinite && state === "up" ? "" : tones[state]));
   }
   return el("div", { class: "badges" }, ...badges);
 }
@@ -35,7 +45,8 @@ const isAbsent = ({ ttl }) => ttl === -2;
  * Returns a member's state, and its health if a drain hides that.
  * @param {PoolMember} member
  */
-function factsOf({ state, reason, since, health, "health-reason": healthReason, "health-since": healthSince }) {
+function factsOf({ state, reason, since, drain, health, "health-reason": healthReason, "health-since": healthSince }) {
+  if (state === "drained" && drain === 0) return [{ name: /** @type {const} */ ("weight 0"), reason, since }];
   const hidden = health && health !== state ? [{ name: health, reason: healthReason, since: healthSince }] : [];
   return [{ name: state, reason, since }, ...hidden];
 }
@@ -71,7 +82,7 @@ const columns = [
 const memberColumns = [
   { title: "Member", cell: nameCell },
   { title: "State", cell: stateCell },
-  { title: "Weight", number: true, cell: ifPresent((m) => m.weight) },
+  { title: "Weight", number: true, cell: ifPresent((m) => (m.weight === "inf" ? badge("inf", "bad") : m.weight)) },
   { title: "Tickets", number: true, cell: ifPresent((m) => count(m.outstanding)) },
   { title: "Picks", number: true, cell: ifPresent((m) => count(m.picks)) },
   { title: "Target", number: true, cell: ifPresent((m) => percent(m.target)) },

@@ -14,7 +14,7 @@ export function warning({ idle = -1, paused, "without-workers": withoutWorkers }
 }
 
 /** @param {QueuePause} pause */
-const pauseNotes = ({ "pause-reason": reason, "pause-since": since, "pause-until": until }) =>
+export const pauseNotes = ({ "pause-reason": reason, "pause-since": since, "pause-until": until }) =>
   [reason, since && `since ${dateTime(since)}`, until && `until ${dateTime(until)}`].flatMap((note) => (note ? remark(note) : []));
 
 /** @param {QueueFlow} flow */

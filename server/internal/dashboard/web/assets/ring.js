@@ -5,8 +5,14 @@ const slots = 16384;
 const radius = 82;
 const viewBox = "-100 -100 200 200";
 
-/** @type {(group: RaftGroup) => string} */
-export const groupColour = ({ id, leader }) => (leader ? `oklch(0.68 0.13 ${(350 - id * 87) % 360})` : "#8b93a7");
+/**
+ * Spreads the hues evenly. Neighbouring ones also differ in lightness, which matters with many groups.
+ * @type {(group: RaftGroup, groups: RaftGroup[]) => string}
+ */
+export function groupColour({ id, leader }, groups) {
+  const hue = (263 + ((id - 1) * 360) / (groups.length - 1)) % 360; // without the registry
+  return leader ? `oklch(${id % 2 === 0 ? 0.78 : 0.6} 0.13 ${hue})` : "#8b93a7";
+}
 
 /** @param {RaftGroup} group */
 export const slotCount = (group) => group.slots.reduce((sum, [from, to]) => sum + to - from + 1, 0);
@@ -33,7 +39,7 @@ export function slotRing(groups) {
   const paths = owners.map((group) =>
     svg(
       "path",
-      { d: group.slots.map(arc).join(" "), fill: "none", stroke: groupColour(group), "stroke-width": "22" },
+      { d: group.slots.map(arc).join(" "), fill: "none", stroke: groupColour(group, groups), "stroke-width": "22" },
       svg("title", {}, `Group ${group.id}: ${plural(slotCount(group), "slot")}`),
     ),
   );

@@ -69,7 +69,7 @@ export function watchStats() {
       ...dns,
       figure("Clients, this node", stats.clients, count),
       figure("Blocked clients", stats.blocked, count),
-      figure("Keys", stats.keys, count),
+      tile("Keys", stats.keys === null ? "unknown" : count(stats.keys), " ", stats["old-keys"] ? badge("may be old", "warn") : ""),
       figure("Memory", stats.memory, bytes),
     );
     update(byId("stats-notice"));
