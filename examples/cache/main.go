@@ -30,7 +30,7 @@ func main() {
 const keep = 2 * time.Second
 
 func run(ctx context.Context, addr string) error {
-	db := redis.NewClient(&redis.Options{Addr: addr})
+	db := redis.NewClient(&redis.Options{Addr: addr, DB: 1}) // so that FLUSHDB clears only the cache
 	defer db.Close()
 	if err := db.Del(ctx, "example:price").Err(); err != nil {
 		return err
