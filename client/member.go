@@ -33,16 +33,8 @@ type MemberConfig struct {
 	// Lease, if set, removes the member when the lease ends, and gives it the lease's TTL; TTL
 	// must be 0.
 	Lease *Lease
-
-	// Check, if set, is a health check. While it fails, the member is out of the pool and listed as
-	// failed. The first result decides alone, so a service can register before it is ready.
-	Check func(context.Context) error
-	// CheckInterval is the time between checks, and the time limit of each. 0 means 2 s.
-	CheckInterval time.Duration
-	// CheckFailures is how many failures in a row remove the member. 0 means 2.
-	CheckFailures int
-	// CheckPasses is how many passes in a row add it again. 0 means 1.
-	CheckPasses int
+	// Check, if set, keeps the member out of the pool while its service is unhealthy.
+	Check *HealthCheck
 }
 
 func (cfg MemberConfig) check() error {
@@ -51,12 +43,8 @@ func (cfg MemberConfig) check() error {
 		return errTTLWithLease
 	case cfg.Drained && cfg.Weight != 0:
 		return errors.New("client: Weight and Drained cannot both be set")
-	case cfg.CheckFailures < 0 || cfg.CheckPasses < 0:
-		return errors.New("client: CheckFailures and CheckPasses must not be negative")
-	case cfg.Check == nil && (cfg.CheckInterval != 0 || cfg.CheckFailures != 0 || cfg.CheckPasses != 0):
-		return errors.New("client: CheckInterval, CheckFailures and CheckPasses need a Check")
 	}
-	return cmp.Or(checkDuration("MemberConfig.TTL", cfg.TTL), checkDuration("MemberConfig.CheckInterval", cfg.CheckInterval))
+	return cmp.Or(checkDuration("MemberConfig.TTL", cfg.TTL), cfg.Check.check())
 }
 
 // Member is a registration in a Pool that is kept alive.

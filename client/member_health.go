@@ -5,11 +5,37 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"coordd/internal/healthcheck"
 )
 
 var errUnhealthy = errors.New("health check failed")
+
+// HealthCheck decides whether a member is in its pool. While it fails, the member is listed as failed.
+// The first result decides alone, so a service can register before it is ready.
+type HealthCheck struct {
+	// Func returns nil if the service is healthy.
+	Func func(context.Context) error
+	// Interval is the time between checks, and the time limit of each. 0 means 2 s.
+	Interval time.Duration
+	// Failures is how many failures in a row remove the member. 0 means 2.
+	Failures int
+	// Passes is how many passes in a row add it again. 0 means 1.
+	Passes int
+}
+
+func (c *HealthCheck) check() error {
+	switch {
+	case c == nil:
+		return nil
+	case c.Func == nil:
+		return errors.New("client: the HealthCheck has no Func")
+	case c.Failures < 0 || c.Passes < 0:
+		return errors.New("client: HealthCheck.Failures and Passes must not be negative")
+	}
+	return checkDuration("HealthCheck.Interval", c.Interval)
+}
 
 // healthFollower keeps a member in its pool while its check passes, and listed as failed otherwise.
 type healthFollower struct {
@@ -19,11 +45,11 @@ type healthFollower struct {
 
 func newHealthFollower(m *Member) *healthFollower {
 	rule := healthcheck.Rule{
-		Interval: cmp.Or(m.cfg.CheckInterval, healthcheck.DefaultInterval),
-		Failures: cmp.Or(m.cfg.CheckFailures, healthcheck.DefaultFailures),
-		Passes:   cmp.Or(m.cfg.CheckPasses, healthcheck.DefaultPasses),
+		Interval: cmp.Or(m.cfg.Check.Interval, healthcheck.DefaultInterval),
+		Failures: cmp.Or(m.cfg.Check.Failures, healthcheck.DefaultFailures),
+		Passes:   cmp.Or(m.cfg.Check.Passes, healthcheck.DefaultPasses),
 	}
-	return &healthFollower{m, healthcheck.New(rule, m.cfg.Check)}
+	return &healthFollower{m, healthcheck.New(rule, m.cfg.Check.Func)}
 }
 
 // start acts on the first check, and on the others in the background until life ends.

@@ -21,12 +21,13 @@ func TestAMemberFollowsItsHealthCheck(t *testing.T) {
 			t.Parallel()
 			ctx := bounded(t)
 			var healthy atomic.Bool
-			cfg := client.MemberConfig{Weight: 1, CheckInterval: 50 * time.Millisecond, Check: func(context.Context) error {
+			check := &client.HealthCheck{Interval: 50 * time.Millisecond, Func: func(context.Context) error {
 				if !healthy.Load() {
 					return errors.New("no database")
 				}
 				return nil
 			}}
+			cfg := client.MemberConfig{Weight: 1, Check: check}
 			if leased {
 				cfg.Lease = must[*client.Lease](t)(client.Grant(ctx, db, client.LeaseConfig{TTL: time.Hour}))
 			}
@@ -53,7 +54,7 @@ func TestAMemberFollowsItsHealthCheck(t *testing.T) {
 			await("state:failed")
 			err := member.Leave(ctx)
 			healthy.Store(true)
-			time.Sleep(4 * cfg.CheckInterval)
+			time.Sleep(4 * check.Interval)
 			if err != nil || info() != "map[]" {
 				t.Errorf("after Leave: %s, %v", info(), err)
 			}

@@ -41,8 +41,10 @@ func TestADurationWithoutAUnitIsRefused(t *testing.T) {
 	requireUnits(t, client.LeaseConfig{}, func(c client.LeaseConfig) error { return errorOf(client.Grant(ctx, db, c)) })
 	requireUnits(t, client.ScheduleConfig{}, func(c client.ScheduleConfig) error { return errorOf(queue.Schedule(ctx, "a", c)) })
 	requireUnits(t, client.QueueLimits{Rate: 1}, func(l client.QueueLimits) error { return queue.SetLimits(ctx, l) })
-	checked := client.MemberConfig{Check: func(context.Context) error { return nil }}
-	requireUnits(t, checked, func(c client.MemberConfig) error { return errorOf(pool.Register(ctx, "a", c)) })
+	requireUnits(t, client.MemberConfig{}, func(c client.MemberConfig) error { return errorOf(pool.Register(ctx, "a", c)) })
+	requireUnits(t, client.HealthCheck{Func: context.Cause}, func(c client.HealthCheck) error {
+		return errorOf(pool.Register(ctx, "a", client.MemberConfig{Check: &c}))
+	})
 	requireUnits(t, client.QueueConfig{}, func(c client.QueueConfig) error {
 		return client.NewQueue(db, "jobs", c).Work(ctx, 1, func(context.Context, client.Item) error { return nil })
 	})

@@ -88,13 +88,15 @@ export class Pool {
     const attempts = positive("attempts", options.attempts ?? 3);
     const downFor = millis("downFor", options.downFor ?? 5000);
     const exclude: string[] = [];
+    let previous: unknown;
     let member: string | undefined = await this.pick({ fallback: true });
     for (;;) {
       try {
         return await work(member);
       } catch (error) {
-        const fault = faultOf(error);
-        if (!fault) throw error;
+        const fault = faultOf(member, error);
+        if (!fault || error === previous) throw error; // the same again is the reason of the caller's own signal
+        previous = error;
         await this.#markDown(member, downFor, fault);
         exclude.push(member);
         const mayRepeat = exclude.length < attempts && (options.idempotent === true || !fault.received);

@@ -3,6 +3,7 @@ import { NoMemberError, UnavailableError } from "coordd";
 import { assert, eventually, once, sleep, test } from "./support.mjs";
 
 const REPLIES = { good: "HTTP/1.0 200 OK\r\n\r\n", error: "HTTP/1.0 500 No\r\n\r\n", closes: "" };
+REPLIES.redirects = "HTTP/1.0 303 See Other\r\nLocation: http://127.0.0.2:PORT/\r\n\r\n";
 
 /** Fills a pool with backends of some kinds, to be picked in that order. Returns the kinds that got requests. */
 async function backends({ db, key, closing }, kinds) {
@@ -11,7 +12,7 @@ async function backends({ db, key, closing }, kinds) {
     const server = net.createServer((socket) =>
       socket.once("data", () => {
         received.push(kind);
-        socket.end(REPLIES[kind]);
+        socket.end(REPLIES[kind].replace("PORT", server.address().port));
       }),
     );
     await once(server.listen(0, "127.0.0.1"), "listening");
@@ -37,6 +38,7 @@ for (const [kinds, options, outcome, received, down] of [
   ["closes good", {}, "fetch failed", "closes", 1],
   ["closes good", { idempotent: true }, "ok", "closes good", 1],
   ["closes closes closes good", { idempotent: true }, "fetch failed", "closes closes closes", 2],
+  ["redirects good", {}, "fetch failed", "redirects", 0],
   ["error good", { idempotent: true }, "status 500", "error", 0],
 ]) {
   test(`a call of ${kinds} with ${JSON.stringify(options)}`, async (rig) => {
@@ -66,6 +68,16 @@ test("a call blames no member for the caller's own errors", async ({ db, key }) 
     assert.equal(calls, 1);
   }
   assert.doesNotMatch(await info(db, key), /state,down/);
+});
+
+test("a timeout marks the member that hangs, and a spent deadline no others", async ({ db, key }) => {
+  await db.zadd(key, 1e6, "hangs", 1e3, "a", 1, "b", 1, "c");
+  const signal = AbortSignal.timeout(1);
+  await eventually(() => signal.aborted);
+  const calling = db.pool(key).call(() => signal.throwIfAborted(), { idempotent: true, downFor: 600_000 });
+  await assert.rejects(calling, { name: "TimeoutError" });
+  await eventually(async () => /hangs,weight,\d+,state,down/.test(await info(db, key)));
+  assert.equal((await info(db, key)).split("state,down").length, 2);
 });
 
 for (const leased of [false, true]) {

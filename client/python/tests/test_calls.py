@@ -16,6 +16,8 @@ from coordd._faults import fault_of
 from coordd._protocol import fields
 
 REPLIES = {"good": b"HTTP/1.0 200 OK\r\n\r\n", "error": b"HTTP/1.0 500 No\r\n\r\n", "closes": b""}
+REPLIES["truncates"] = b"HTTP/1.0 200 OK\r\nContent-Length: 9\r\n\r\nhalf"
+REPLIES["redirects"] = b"HTTP/1.0 303 See Other\r\nLocation: http://127.0.0.2:PORT/\r\n\r\n"  # nothing listens there
 
 
 @pytest.fixture
@@ -29,7 +31,7 @@ def backends(db, key):
                 with listener.accept()[0] as conn:
                     conn.recv(4096)
                     received.append(kind)
-                    conn.sendall(REPLIES[kind])
+                    conn.sendall(REPLIES[kind].replace(b"PORT", b"%d" % listener.getsockname()[1]))
 
     def start(kinds):
         for position, kind in enumerate(kinds.split()):
@@ -47,6 +49,7 @@ def backends(db, key):
 
 def get(member):
     with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{member}/") as response:
+        response.read()
         return response.status
 
 
@@ -63,6 +66,8 @@ def members(db, key):
         ("closes good", {}, ConnectionError, "closes", 1),
         ("closes good", {"idempotent": True}, 200, "closes good", 1),
         ("closes closes closes good", {"idempotent": True}, ConnectionError, "closes closes closes", 2),
+        ("truncates good", {"idempotent": True}, 200, "truncates good", 1),
+        ("redirects good", {}, urllib.error.URLError, "redirects", 0),
         ("error good", {"idempotent": True}, urllib.error.HTTPError, "error", 0),
         ("", {}, coordd.NoMemberError, "", 0),
     ],
@@ -95,12 +100,12 @@ def test_only_the_error_of_the_request_counts(db, key, backends):
         return outer
 
     refused = ConnectionRefusedError()
-    assert not fault_of(chained(RuntimeError(), refused)).received
-    assert fault_of(chained(ConnectionResetError(), refused)).received
-    assert fault_of(ExceptionGroup("", [refused, TimeoutError()])).received
+    assert not fault_of("a", chained(RuntimeError(), refused)).received
+    assert fault_of("a", chained(ConnectionResetError(), refused)).received
+    assert fault_of("a", ExceptionGroup("", [refused, TimeoutError()])).received
     for error in ValueError(), FileNotFoundError(), chained(coordd.UnavailableError(), refused):
-        assert fault_of(error) is None
-        assert fault_of(ExceptionGroup("", [refused, error])) is None
+        assert fault_of("a", error) is None
+        assert fault_of("a", ExceptionGroup("", [refused, error])) is None
 
     received = backends("error good")
     try:
@@ -119,8 +124,8 @@ async def test_a_timeout_while_connecting_has_sent_nothing():
         with pytest.raises(TimeoutError) as cancelled:
             async with asyncio.timeout(0.05):
                 await asyncio.open_connection(*full.getsockname())
-    assert not fault_of(blocking.value).received
-    assert not fault_of(cancelled.value).received
+    assert not fault_of("a", blocking.value).received
+    assert not fault_of("a", cancelled.value).received
 
 
 @pytest.mark.parametrize("leased", [False, True])

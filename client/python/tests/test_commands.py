@@ -108,6 +108,7 @@ def test_an_old_server_is_refused_until_it_is_upgraded(proxy, key):
                 call()
         proxy.intercept = lambda data: data
         assert lazy.incr(key) == 1
+        eventually(lambda: not lazy._background.thread.sender.nodes.connections.busy)  # a probe may be asking too
         asked = proxy.count("QUEUERESUME")
         with lazy.fenced_lock(key + "lock"):
             assert proxy.count("QUEUERESUME") == asked

@@ -171,7 +171,10 @@ class Nodes:
         self.current = await self._first(
             lambda address: self._discover(address, self.config.timeout), [*self.config.seeds]
         )
-        self.watch()
+        if self._discover_after < _DISCOVER_EVERY:
+            self.watch()
+        else:
+            self._wake_later()
 
     async def exchange(
         self, conn: Connection, commands: list[Args], replies: list[Any], timeout: float, watched: bool = True

@@ -40,9 +40,9 @@ class Call:
 
     async def member_after(self, error: Exception) -> str | None:
         """Returns the member to try next, or None if the caller gets the error."""
-        if not (fault := fault_of(error, self._handled)):
-            return None
         member = self._tried[-1]
+        if not (fault := fault_of(member, error, self._handled)):
+            return None
         if not self._sender.fallbacks.of(self._pool).mark_down(member, self._down_ms / 1000):
             await asyncio.wait([self._sender.nodes.spawn(self._mark_down(member, fault))], timeout=FALLBACK_AFTER)
         if len(self._tried) >= self._attempts or (fault.received and not self._idempotent):
