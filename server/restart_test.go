@@ -31,15 +31,16 @@ func TestRevokedPasswordOverHTTPAfterARestart(t *testing.T) {
 	locks := func(password string) httpCall {
 		return httpCall{url: "http://app:" + password + "@" + late.Server().HTTPAddr() + "/api/locks"}
 	}
-	page := make(chan string, 1)
-	go func() { page <- locks("old").do() }()
-	operator := dial(t, late.Server())
-	testwait.Until(t, "the request to log in", func() bool { return strings.Contains(operator.ClientList(t.Context()).Val(), "user=app") })
+	locks("old").expect(t, "503") // the node does not know of the change, but has no copy to show either
 	c.Nodes[0].Restart()
-	if got := <-page; strings.HasPrefix(got, "200") {
-		t.Errorf("with the revoked password: %.200s", got)
-	}
-	locks("new").expect(t, "200")
+	testwait.Until(t, "the password to be refused", func() bool {
+		got := locks("old").do()
+		if strings.HasPrefix(got, "200") {
+			t.Errorf("with the revoked password: %.200s", got)
+		}
+		return strings.HasPrefix(got, "401")
+	})
+	testwait.Until(t, "the new password to work", func() bool { return strings.HasPrefix(locks("new").do(), "200") })
 }
 
 func TestLostDirectoryIsAMetric(t *testing.T) {

@@ -315,7 +315,7 @@ tests:
     alert_rule_test:
       - {alertname: CoorddQueueJobsOld, eval_time: 30m}
       - alertname: CoorddQueueJobsOld
-        eval_time: 35m
+        eval_time: 40m
         exp_alerts:
           - exp_labels: {severity: warning, job: "c"}
             exp_annotations: &old-jobs

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"strconv"
 	"strings"
 
 	"coordd/commands"
@@ -41,12 +42,14 @@ func isOperatorAction(c *connection, spec *commands.Spec) bool {
 
 // logAction leaves out a command that has changed nothing.
 func logAction(c *connection, args []string, reply resp.Reply, err error) {
-	var result any = reply.Int
+	result := reply.Str
 	switch {
 	case err != nil && c.node.failures().Unknown(err):
 		result = "unknown"
 	case err != nil, reply.IsError(), reply.Kind == resp.IntKind && reply.Int == 0:
 		return
+	case reply.Kind == resp.IntKind:
+		result = strconv.FormatInt(reply.Int, 10)
 	}
 	command := strings.Join(args[:min(len(args), shownWords)], " ")
 	c.node.Log.Info("operator action", "user", c.state.User, "client", c.client.Addr(), "db", c.state.DB,

@@ -72,6 +72,7 @@ func TestWritesToOtherKeysRepeatNoRead(t *testing.T) {
 					pipeline += strings.Replace(line, "KEY", keyIn(r.rig, i%3, 0), 1) + "\n"
 				}
 				swept++
+				r.serve(pipeline) // the first use of a new command checks the version of each group
 				if quiet, busy := roundsOf(pipeline, nil), roundsOf(pipeline, writeOthers); busy != quiet {
 					t.Errorf("%s: %d round trips instead of %d", line, busy, quiet)
 				}

@@ -4,10 +4,12 @@ import asyncio
 import concurrent.futures
 import contextlib
 import logging
+import os
 import re
 import sys
 import threading
 import time
+import traceback
 
 from steps import read_steps
 
@@ -34,7 +36,7 @@ class Worker:
             "on_failure": self.hang if "hook" in options else lambda item, error: self.failures.append(item.ticket),
         }
         if "tries" in options:
-            self.options["max_tries"] = options["tries"]  # as text, like a setting from the environment
+            self.options["max_tries"] = int(options["tries"])
         durations = {"delay": "retry_delay", "max-delay": "max_retry_delay", "timeout": "timeout", "ttl": "ttl"}
         durations["stop-timeout"] = "stop_timeout"
         self.options |= {name: int(options[word]) / 1000 for word, name in durations.items() if word in options}
@@ -245,4 +247,8 @@ async def main():
             steps.create_task(answer(*words))
 
 
-asyncio.run(main())
+try:
+    asyncio.run(main())
+except Exception:
+    traceback.print_exc()
+    os._exit(1)  # the threads of the workers would keep it alive, and the test waiting
