@@ -149,6 +149,10 @@ func (m *Member) join(ctx, life context.Context) error {
 		return err
 	}
 	m.note(heartbeat{sent: granted})
+	add := m.add
+	if m.endHeartbeats != nil { // its check has recovered
+		add = m.addUnlessReplaced
+	}
 	beating, cancel := context.WithCancel(life)
 	idle := make(chan struct{})
 	m.endHeartbeats = func() {
@@ -159,7 +163,7 @@ func (m *Member) join(ctx, life context.Context) error {
 		defer close(idle)
 		m.run(beating, granted)
 	})
-	if err := m.add(ctx); err != nil {
+	if err := add(ctx); err != nil {
 		cancel()
 		cleanup, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 		defer cancel()
@@ -172,6 +176,14 @@ func (m *Member) join(ctx, life context.Context) error {
 	m.joined.Store(true)
 	m.report(heartbeat{})
 	return nil
+}
+
+// addUnlessReplaced leaves the name to a successor. A heartbeat adds the member when that has left.
+func (m *Member) addUnlessReplaced(ctx context.Context) error {
+	if present, err := m.present(ctx, doIdempotent); present && err == nil {
+		return nil
+	}
+	return m.add(ctx)
 }
 
 // leaseID returns "" if the member has no lease.

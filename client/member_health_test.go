@@ -61,3 +61,26 @@ func TestAMemberFollowsItsHealthCheck(t *testing.T) {
 		})
 	}
 }
+
+func TestAMemberThatRecoversSparesItsSuccessor(t *testing.T) {
+	t.Parallel()
+	ctx, db := bounded(t), connect(t, start(t, 1).Nodes[0])
+	var sick atomic.Bool
+	check := &client.HealthCheck{Interval: 50 * time.Millisecond, Func: func(context.Context) error {
+		if sick.Load() {
+			return errors.New("no database")
+		}
+		return nil
+	}}
+	pool := client.NewPool(db, "web")
+	old := must[*client.Member](t)(pool.Register(ctx, "a", client.MemberConfig{Weight: 1, Check: check}))
+	sick.Store(true)
+	testwait.Until(t, "its removal", func() bool { return old.Err() != nil })
+	successor := must[*client.Member](t)(pool.Register(ctx, "a", client.MemberConfig{Weight: 5}))
+	sick.Store(false)
+	testwait.Until(t, "its recovery", func() bool { return old.Err() == nil })
+	err := old.Leave(ctx)
+	if weight := db.ZScore(ctx, "web", "a").Val(); errors.Join(err, successor.Leave(ctx)) != nil || weight != 5 {
+		t.Errorf("weight %v, error %v", weight, err)
+	}
+}

@@ -61,14 +61,15 @@ func TestARepeatingScheduleIsDeclaredOnce(t *testing.T) {
 		return must[string](t)(queue.Schedule(ctx, item, cfg))
 	}
 	ids := map[string]bool{}
-	for range 2 {
+	for day := range int64(2) {
+		ids[declare("b", client.ScheduleConfig{At: time.Unix(4e9+86400*day, 0), Every: 24 * time.Hour})] = true
 		for _, cfg := range []client.ScheduleConfig{{Cron: "@daily"}, {Cron: "@hourly"}, {Cron: "@daily", TZ: "Asia/Tokyo"}, {Every: time.Hour}} {
 			ids[declare("é", cfg)], ids[declare("b", cfg)] = true, true
 		}
 		ids[declare("once", client.ScheduleConfig{Delay: time.Hour})] = true
 	}
 	// The other packages derive these too.
-	if len(ids) != 10 || !ids["90e85fcf99f2cfdc2b55"] || !ids["17621bb3410a0aaab2bd"] {
+	if len(ids) != 11 || !ids["90e85fcf99f2cfdc2b55"] || !ids["17621bb3410a0aaab2bd"] {
 		t.Errorf("got %v", ids)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -71,6 +72,10 @@ func (q *Queue) Schedule(ctx context.Context, item string, cfg ScheduleConfig) (
 
 // scheduleID names a repeating entry after its item and times, in the same way in all packages.
 func scheduleID(declaration []any) string {
+	if declaration[1] == "AT" { // a start that is whole periods later means the same times
+		declaration = slices.Clone(declaration)
+		declaration[2] = declaration[2].(int64) % declaration[4].(int64)
+	}
 	digest := sha256.New()
 	for _, arg := range declaration {
 		fmt.Fprint(digest, arg, "\x00")

@@ -118,7 +118,7 @@ export class Member {
     return this.#inTurn(async () => {
       if (this.#registered) return;
       this.#callersLease?.signal.throwIfAborted();
-      this.#error = undefined;
+      this.#error = this.#heartbeat = undefined;
       const registration = controller(this.#sender.nodes.closed, this.#callersLease?.signal);
       const { signal } = registration;
       try {
@@ -247,7 +247,7 @@ export class Member {
     const { signal } = adding;
     void repeat(granted, this.#ttl / 3, signal, () => this.#renewLease(signal).catch(() => false));
     try {
-      await this.#add();
+      if (!this.#heartbeat || (await this.#removed())) await this.#add(); // after a recovery, a successor stays
     } catch (error) {
       this.#removeUnder(this.#leaseId).catch(ignore); // the add may still arrive
       throw error;

@@ -48,7 +48,9 @@ function firstPush({ delay, at, every, cron }: ScheduleOptions): Arg[] {
 }
 
 /** Names a repeating entry after its item and times, in the same way in all packages. */
-function deriveId(declaration: Arg[]): string {
+function deriveId(args: Arg[]): string {
+  const declaration = [...args];
+  if (args[1] === "AT") declaration[2] = Number(args[2]) % Number(args[4]); // whole periods later means the same times
   const digest = createHash("sha256");
   for (const part of declaration) digest.update(typeof part === "number" ? String(part) : part).update("\0");
   return digest.digest("hex").slice(0, 20);

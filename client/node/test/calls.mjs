@@ -115,3 +115,15 @@ for (const leased of [false, true]) {
     await lease?.release();
   });
 }
+
+test("a member that recovers spares its successor", async ({ db, key }) => {
+  let healthy = true;
+  const old = await db.pool(key).register("a", { weight: 1, check: () => healthy, checkInterval: 100 });
+  healthy = false;
+  await eventually(async () => !(await db.exists(key)));
+  await db.pool(key).register("a", { weight: 5 });
+  healthy = true;
+  await eventually(() => !old.error);
+  await old.leave();
+  assert.equal(await db.zscore(key, "a"), "5");
+});

@@ -57,6 +57,7 @@ test("a repeating schedule is declared once", async ({ db, key }) => {
     for (const item of ["é", Buffer.from("é"), "b"]) ids.add(await db.queue(key).schedule(item, options));
   }
   for (let i = 0; i < 2; i++) ids.add(await db.queue(key).schedule("once", { delay: 3_600_000 }));
-  assert.equal(ids.size, 10);
+  for (const at of [4e12, 4e12 + 864e5]) ids.add(await db.queue(key).schedule("b", { at, every: 864e5 }));
+  assert.equal(ids.size, 11);
   assert(ids.has("90e85fcf99f2cfdc2b55") && ids.has("17621bb3410a0aaab2bd"), "as in the other packages");
 });

@@ -2,7 +2,9 @@
 
 import asyncio
 import contextlib
+import functools
 import socket
+import sys
 import threading
 import time
 import urllib.error
@@ -168,10 +170,44 @@ async def test_a_member_follows_its_health_check(api, connect, nodes, db, key, l
         await becomes("false", "failed")
 
 
+@pytest.mark.parametrize("steps", ["rejoin leave", "leave rejoin", "leave rejoin leave", "rejoin leave rejoin"])
 @in_asyncio
-async def test_leave_undoes_a_rejoin_that_is_under_way(nodes, db, key):
+async def test_concurrent_leaves_and_rejoins_take_effect_in_order(nodes, db, key, steps):
     async with coordd.asyncio.connect(nodes) as client:
-        member = await client.pool(key).register("a")
+        member = await client.pool(key).register("a", check=lambda: True, check_interval=0.05)
+        if steps.startswith("rejoin"):
+            await member.leave()
+        await asyncio.gather(*(getattr(member, step)() for step in steps.split()))
+        assert db.exists(key) == steps.endswith("rejoin")
         await member.leave()
-        await asyncio.gather(member.rejoin(), member.leave())
+        await asyncio.sleep(0.2)
         assert not db.exists(key)
+
+
+@in_asyncio
+async def test_a_member_that_recovers_spares_its_successor(connect, nodes, db, key):
+    healthy = True
+    async with connect(nodes) as client:
+        old = await done(client.pool(key).register("a", weight=1, check=lambda: healthy, check_interval=0.1))
+        healthy = False
+        await until(lambda: not db.exists(key))
+        with db.pool(key).register("a", weight=5):
+            healthy = True
+            await until(lambda: old.error is None)
+            await done(old.leave())
+            assert db.zscore(key, "a") == 5
+
+
+@in_asyncio
+async def test_a_check_that_ends_oddly_fails_and_runs_again(api, connect, nodes, db, key):
+    async def cancelled():
+        raise asyncio.CancelledError
+
+    for oddity in [sys.exit, cancelled] if api is coordd else [cancelled]:
+        checks = iter([oddity])
+        async with connect(nodes) as client:
+            check = functools.partial(lambda checks: next(checks, lambda: True)(), checks)
+            member = await done(client.pool(key).register("a", check=check, check_interval=0.3, check_passes=2))
+            assert "health check failed" in str(member.error)
+            await until(lambda: db.exists(key))
+            await done(member.leave())

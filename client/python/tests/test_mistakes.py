@@ -61,9 +61,10 @@ def test_at_takes_a_timestamp_in_seconds(db, key):
 
 def test_a_repeating_schedule_is_declared_once(db, key):
     queue, ids = db.queue(key), set()
-    for _ in range(2):
+    for day in range(2):
+        ids.add(queue.schedule("b", at=4e9 + 86400 * day, every=86400))
         for times in {"cron": "@daily"}, {"cron": "@hourly"}, {"cron": "@daily", "tz": "Asia/Tokyo"}, {"every": 3600}:
             ids |= {queue.schedule(item, **times) for item in ("é", "é".encode(), "b")}
         queue.schedule("once", delay=3600)
-    assert info(db, "QUEUEINFO", key)["scheduled"] == 10
+    assert info(db, "QUEUEINFO", key)["scheduled"] == 11
     assert ids >= {"90e85fcf99f2cfdc2b55", "17621bb3410a0aaab2bd"}  # as in the other packages

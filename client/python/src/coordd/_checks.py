@@ -5,6 +5,7 @@ from collections.abc import Callable
 
 from ._native import start_thread
 from ._thread import LoopThread
+from .asyncio._job import require_run
 
 
 class ThreadedCheck:
@@ -22,9 +23,9 @@ class ThreadedCheck:
         def run() -> None:
             result, failure = None, None
             try:
-                result = self._check()
-            except Exception as error:
-                failure = error
+                require_run(result := self._check())
+            except BaseException as error:  # SystemExit would stop the event loop
+                failure = error if isinstance(error, Exception) else RuntimeError(repr(error))
             self._thread.soon(lambda: outcome.set_result((result, failure)))
 
         start_thread(run)

@@ -46,6 +46,8 @@ class Health:
                 if result is None or result:
                     return None
             cause = f"it returned {result!r}"
-        except Exception as error:
+        except (Exception, asyncio.CancelledError) as error:
+            if (task := asyncio.current_task()) and task.cancelling():  # and not only something that the check awaits
+                raise
             cause = f"no response within {self._interval:g} s" if limit.expired() else Verdict.of(error).reason
         return f"health check failed: {cause}"

@@ -61,6 +61,7 @@ class Member:
         self._health = health
         self._session = Session()  # of its additions and removals, so that a late one cannot undo a later one
         self._registered = False  # until leave, also while its check keeps it out
+        self._has_joined = False  # in this registration; if so, another member of its name is a successor
         self._turn = asyncio.Lock()  # of rejoin and leave
         self._checks: asyncio.Task[None] | None = None
         self._down_ms = 0  # of the mark that it had when it left; -1 if that was permanent
@@ -78,7 +79,9 @@ class Member:
             return self
         self._registered, self.error = True, None
         try:
+            await asyncio.sleep(0)  # an earlier leave takes its turn in a task, which must come first
             async with self._turn:
+                self._has_joined = False
                 await self._health.begin()
                 await self._follow_health()
                 if self._callers_lease:
@@ -123,7 +126,9 @@ class Member:
         renewals = Heartbeat(self._ttl, lambda: self._renew_lease(self._lease_id), self._report)
         renewing = self._sender.nodes.spawn(renewals.run(began, None))
         try:
-            await self._add()
+            if not self._has_joined or await self._removed():
+                await self._add()
+            self._has_joined = True
         except BaseException:
             withdrawing = self._sender.nodes.spawn(self._remove_under(self._lease_id))  # the add may still arrive
             withdrawing.add_done_callback(lambda task: task.cancelled() or task.exception())

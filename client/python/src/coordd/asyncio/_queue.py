@@ -111,7 +111,7 @@ class Queue(Source):
         require(FLAG, skip_if_pending=skip_if_pending)
         options = timing(delay, at, every, cron, tz)
         if id is None and (cron is not None or every is not None):
-            id = derive_id([bytes(self._sender.nodes.connections.encoder.encode(part)) for part in (item, *options)])
+            id = derive_id(bytes(self._sender.nodes.connections.encoder.encode(item)), options)
         if id is not None:
             options += ["ID", id]
         if skip_if_pending:

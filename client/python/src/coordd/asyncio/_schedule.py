@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import Any
 
 from .._arguments import DURATION, TEXT, TIME, require
-from .._protocol import Duration, millis, seconds
+from .._protocol import Duration, millis, seconds, text
 
 _EARLIEST, _LATEST = 1e8, 1e11  # 1973 and 5138; a number outside them is a duration, or in milliseconds
 _MAX_DELAY = 1.5e9  # 47 years; a larger number is a Unix time
@@ -39,6 +39,9 @@ def timing(
     return options if tz is None else [*options, "TZ", tz]
 
 
-def derive_id(declaration: list[bytes]) -> str:
+def derive_id(item: bytes, options: list[Any]) -> str:
     """Names a repeating entry after its item and times, in the same way in all packages."""
+    if options[0] == "AT":  # a start that is whole periods later means the same times
+        options = ["AT", options[1] % options[3], *options[2:]]
+    declaration = [item, *(text(option).encode() for option in options)]
     return hashlib.sha256(b"".join(part + b"\0" for part in declaration)).hexdigest()[:20]
