@@ -18,13 +18,14 @@ export function checkOptions<T extends object>(options: T, kinds: Record<keyof T
   if (Object.prototype.toString.call(options) !== "[object Object]") {
     throw new TypeError(`options must be an object with any of ${names()}, not ${inspect(options)}`);
   }
-  const given = Object.entries(options).filter(([, value]) => value !== undefined);
-  for (const [name, value] of given) {
+  for (const name of new Set([...Object.keys(options), ...Object.keys(kinds)])) {
+    const value = options[name as keyof T]; // it may be inherited, or a getter
+    if (value === undefined) continue;
     if (!Object.hasOwn(kinds, name)) throw new TypeError(`unknown option ${name}; there are ${names()}`);
     const [description, accepts] = kinds[name as keyof T];
     if (!accepts(value)) throw new TypeError(`${name} must be ${description}, not ${inspect(value)}`);
   }
-  return Object.fromEntries(given) as T;
+  return options;
 }
 
 export function positive(name: string, count: number): number {

@@ -190,7 +190,8 @@ export class Member {
     const all = await this.#sender.call(["PICKINFO", this.#pool]).catch(tolerate("NOPERM"));
     const info = fields(fields(all).get(this.name));
     if (info.size > 0) {
-      this.#weight = parseWeight(String(info.get("weight")));
+      const weight = parseWeight(String(info.get("weight")));
+      if (weight !== (this.#weight ?? 1)) this.#weight = weight; // without a weight, it makes a plain set again
       this.#downFor = Number(info.get("up-in"));
     }
     if (this.#downFor) {

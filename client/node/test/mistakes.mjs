@@ -61,3 +61,8 @@ test("a repeating schedule is declared once", async ({ db, key }) => {
   assert.equal(ids.size, 11);
   assert(ids.has("90e85fcf99f2cfdc2b55") && ids.has("17621bb3410a0aaab2bd"), "as in the other packages");
 });
+
+test("an inherited option counts", async ({ db, key }) => {
+  await db.queue(key).schedule("a", Object.create({ delay: 3_600_000 }));
+  assert.equal(await db.llen(key), 0);
+});

@@ -157,3 +157,10 @@ for (const { name, members, weights, picks } of JSON.parse(readFileSync(env.TEST
     }
   });
 }
+
+test("a member without a weight returns to a plain set", async ({ db, key }) => {
+  const member = await db.pool(key).register("a");
+  await member.leave();
+  await member.rejoin();
+  assert.equal(await db.type(key), "set");
+});

@@ -211,3 +211,10 @@ async def test_a_check_that_ends_oddly_fails_and_runs_again(api, connect, nodes,
             assert "health check failed" in str(member.error)
             await until(lambda: db.exists(key))
             await done(member.leave())
+
+
+def test_a_member_without_a_weight_returns_to_a_plain_set(db, key):
+    with db.pool(key).register("a") as member:
+        member.leave()
+        member.rejoin()
+        assert db.type(key) == "set"

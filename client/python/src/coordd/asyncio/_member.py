@@ -313,7 +313,9 @@ class Member:
             return  # it ends with the lease, and the name may be a successor's by now
         with contextlib.suppress(redis.exceptions.NoPermissionError):
             if info := fields(await self._sender.call("PICKINFO", self._pool)).get(self._name):
-                self._weight, self._down_ms = float(fields(info)["weight"]), fields(info)["up-in"]
+                weight, self._down_ms = float(fields(info)["weight"]), fields(info)["up-in"]
+                if weight != 1 or self._weight is not None:  # without a weight, it makes a plain set again
+                    self._weight = weight
             if self._down_ms:
                 marked = fields(await self._sender.call("PICKINFO", self._pool, "MARKED"))
                 self._mark_reason = fields(marked.get(self._name, [])).get("health-reason", b"")
