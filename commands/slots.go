@@ -129,18 +129,24 @@ func runServedPart(tx *store.Tx, spec *Spec, args []string) resp.Reply {
 
 // viewIfServed runs a read, or refuses it.
 func viewIfServed(tx *store.Tx, spec *Spec, args []string) resp.Reply {
-	if !Serves(tx, spec, args) {
-		return WrongGroup()
-	}
-	if tx.AnyHeld() {
-		if refusal := RefuseHeld(tx, spec, args); refusal.IsError() {
-			return refusal
-		}
+	if refusal := refuseView(tx, spec, args); refusal.IsError() {
+		return refusal
 	}
 	if !core.NeedsLimits(spec, args) {
 		return spec.Run(tx, args)
 	}
 	return core.RunRequest(spec, tx, func() resp.Reply { return spec.Run(tx, args) })
+}
+
+// refuseView returns the refusal of a command whose keys are not served or are held, or the zero Reply.
+func refuseView(tx *store.Tx, spec *Spec, args []string) resp.Reply {
+	switch {
+	case !Serves(tx, spec, args):
+		return WrongGroup()
+	case tx.AnyHeld():
+		return RefuseHeld(tx, spec, args)
+	}
+	return resp.Reply{}
 }
 
 // servesTransaction is Serves for everything that is watched or queued.

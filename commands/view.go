@@ -157,16 +157,21 @@ func (v *Views) try(seed uint64, spec *Spec, args []string) (reply resp.Reply, o
 		v.Unlock()
 		return v.takeTurn(seed, spec, args, tentative)
 	}
+	v.lock(seed)
+	v.tx.CheckDeadlines(v.until)
+	reply = viewIfServed(v.tx, spec, args)
+	return reply, v.tx.TakeOverdue()
+}
+
+// lock prepares v.tx for a fast command.
+func (v *Views) lock(seed uint64) {
 	if v.tx == nil {
-		e.mu.RLock()
-		v.tx = e.beginView(v.now, seed, v.db)
+		v.engine.mu.RLock()
+		v.tx = v.engine.beginView(v.now, seed, v.db)
 	} else {
 		v.tx.Seed(seed)
 		*v.tx.Cost() = store.Cost{Budget: v.tx.Cost().Budget}
 	}
-	v.tx.CheckDeadlines(v.until)
-	reply = viewIfServed(v.tx, spec, args)
-	return reply, v.tx.TakeOverdue()
 }
 
 // attempt says whether a read is repeated if it is overdue.

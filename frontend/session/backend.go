@@ -26,6 +26,7 @@ type backend struct {
 	scripts  scripts.Copier
 
 	remoteMarks remoteMarks
+	noOps       noOps
 
 	raised [ring.MaxGroups]shard.GroupVersion
 
@@ -40,6 +41,7 @@ func newBackend(node *Node, routes *routing.Node) *backend {
 		requests: timeouts{after: node.RequestTimeout, looping: node.Replication.Looping},
 		reads:    timeouts{after: min(firstReadAttempt, node.RequestTimeout), looping: node.Replication.Looping},
 		readOnly: timeouts{after: min(commands.StaleAfter, node.RequestTimeout), looping: node.Replication.Looping},
+		noOps:    noOps{routes: routes, timeouts: timeouts{after: min(noOpWait, node.RequestTimeout/4), looping: node.Replication.Looping}},
 	}
 	for g := range b.bulk {
 		b.bulk[g] = semaphore.NewWeighted(bulkInFlight)

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"runtime/debug"
@@ -25,6 +26,7 @@ type jointRequest struct {
 type requestKind struct {
 	group    int
 	writes   bool
+	noOps    bool
 	renewal  bool
 	early    bool
 	looping  bool // the batch delay counts closed-loop clients only
@@ -59,7 +61,7 @@ func (j *jointRequest) run() {
 	g := j.h.routes.Cluster.Group(j.group)
 	if j.writes {
 		j.selectWriters()
-		confine(j.members, func() { j.propose(g) })
+		confine(j.members, func() { j.write(g) })
 	} else {
 		confine(j.members, func() { j.confirm(g) })
 	}
@@ -135,8 +137,8 @@ func (j *jointRequest) selectWriters() {
 	j.members = ready
 }
 
-// propose commits the commands of all members in one call. They share its error, if any.
-func (j *jointRequest) propose(g shard.Group) {
+// write runs the members that have passed the checks, and waits for their effects.
+func (j *jointRequest) write(g shard.Group) {
 	if len(j.members) == 0 {
 		return
 	}
@@ -147,6 +149,19 @@ func (j *jointRequest) propose(g shard.Group) {
 		}
 		all.await(j.h.backend)
 	}()
+	if !j.noOps {
+		j.propose(g)
+		return
+	}
+	noOps := &j.h.backend.noOps
+	e, now := noOps.confirm(j.forAll(noOps.context(j.looping)), j.group)
+	for _, m := range j.members {
+		m.outcome = m.s.exec.answerNoOps(m.segment, e, now)
+	}
+}
+
+// propose commits the commands of all members in one call. They share its error, if any.
+func (j *jointRequest) propose(g shard.Group) {
 	cmds := make([][]byte, 0, len(j.members))
 	for _, m := range j.members {
 		cmds = append(cmds, m.s.exec.encodeProposal(g, m.segment)...)
@@ -177,11 +192,7 @@ func (j *jointRequest) submit(cmds [][]byte) submit.Future {
 // confirm makes the first, short attempt at a read confirmation. If that fails, each member
 // goes on waiting by itself, since it depends on the client for how long.
 func (j *jointRequest) confirm(g shard.Group) {
-	ctx := j.h.backend.firstRead(j.readOnly, j.looping)
-	if j.looping && len(j.members) > 1 {
-		ctx = j.h.node.Replication.Readers(ctx, len(j.members))
-	}
-	now, err := g.Read(ctx)
+	now, err := g.Read(j.forAll(j.h.backend.firstRead(j.readOnly, j.looping)))
 	confirmed := err == nil && g.Engine() != nil
 	for _, m := range j.members {
 		if confirmed {
@@ -190,6 +201,14 @@ func (j *jointRequest) confirm(g shard.Group) {
 			m.outcome = stopAfter(0, &stop{reason: unconfirmed})
 		}
 	}
+}
+
+// forAll marks the context of a read confirmation with the number of closed-loop clients that wait for it.
+func (j *jointRequest) forAll(ctx context.Context) context.Context {
+	if j.looping && len(j.members) > 1 {
+		return j.h.node.Replication.Readers(ctx, len(j.members))
+	}
+	return ctx
 }
 
 // complete is the second half of Serve for a batched pipeline. It does not block. If it

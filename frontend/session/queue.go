@@ -166,7 +166,9 @@ func (q *queue) prepare() {
 		q.ctx = x.requestContext()
 	}
 	for i := range q.plan.segments {
-		q.plan.segments[i].queue, q.plan.segments[i].ctx = q, q.ctx
+		s := &q.plan.segments[i]
+		s.queue, s.ctx = q, q.ctx
+		s.noOps = s.writes && q.plan.runner == byGroup && x.backend.noOps.expects(x, s)
 	}
 }
 

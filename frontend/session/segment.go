@@ -24,6 +24,7 @@ type segment struct {
 	groups  commands.GroupSet // of all
 
 	early bool // like all its ops
+	noOps bool // its writes are expected to change nothing
 
 	// Of any of the ops.
 	writes, slow, scripts bool

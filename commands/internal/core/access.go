@@ -47,8 +47,13 @@ func (s *Spec) runTrackedWrite(tx *store.Tx, args []string) resp.Reply {
 	}
 	before := tx.Changes()
 	reply := s.Data(tx, args)
+	NoteWrites(s, tx, args, before)
+	return reply
+}
+
+// NoteWrites is store.Tx.NoteWrite for each key of a write.
+func NoteWrites(s *Spec, tx *store.Tx, args []string, before uint64) {
 	for i := range s.Keys.In(args) {
 		tx.NoteWrite(args[i], before)
 	}
-	return reply
 }

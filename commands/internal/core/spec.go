@@ -36,6 +36,10 @@ type Spec struct {
 	// OnlyReads reports whether a call of a MayRead command, with valid arity, can run on a view.
 	OnlyReads func(args []string) bool
 
+	// NoOp is set for a Write that programs poll with. It runs on a view, and reports true with the reply of Data
+	// only if Data would change nothing, emit nothing and count no hit or miss. Such a call needs no log entry.
+	NoOp func(tx *store.Tx, args []string) (reply resp.Reply, ok bool)
+
 	// Unbounded reports whether the cost of a call depends on the data, although the command is Fast or a
 	// trait.CheapWrite. All other commands are assumed to be so.
 	Unbounded func(args []string) bool

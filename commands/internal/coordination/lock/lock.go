@@ -15,6 +15,7 @@ import (
 var Specs = handler.WithUsage([]core.Spec{
 	{
 		Name: "lock", Arity: -4, Flags: core.Write | core.Fast | core.Blocking, Traits: trait.Acquires | trait.Renews, TakesEarly: takesEarly, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: lock,
+		NoOp:    handler.NoOpIf(isTakenByOthers, lock),
 		Renewal: &core.Renewal{TTLAt: 3, Lost: handler.MemberLost},
 		Syntax:  "name owner ttl-ms [WAIT ms] [SHARED | PERMITS n] [TOKEN token [EXCLUSIVE] [EARLY | DETACH]]",
 		Summary: "Acquires or renews a lock with a TTL and returns its fencing token. WAIT blocks in FIFO order (0: no timeout). TOKEN only renews.",
@@ -64,6 +65,16 @@ func lock(tx *store.Tx, args []string) resp.Reply {
 		return resp.Null
 	}
 	return resp.Int(int64(r.take(tx)))
+}
+
+// isTakenByOthers reports whether a request to acquire a lock conflicts with its holders.
+func isTakenByOthers(tx *store.Tx, args []string) bool {
+	held, _ := tx.Lock(args[1])
+	if held == nil || namesToken(tx, args, 4) {
+		return false
+	}
+	r, _ := parseLock(args, tx.Now())
+	return !r.fits(held)
 }
 
 // isTurn reports whether no other owner is ahead in the wait queue.

@@ -162,6 +162,12 @@ func reserve(tx *store.Tx, args []string) resp.Reply {
 	return r.reply(taken)
 }
 
+// findsNothing reports whether a queue is empty, and has no need to record that a worker has asked.
+func findsNothing(tx *store.Tx, args []string) bool {
+	queue, _ := registrationOf(tx, args[1])
+	return handler.KeyIsAbsent(tx, args) && isRecent(tx, queue.asked) && queue.unreported == ""
+}
+
 // isolates reports whether an item that times out beside others is delivered alone afterwards.
 func (r reservation) isolates(tx *store.Tx) bool { return isolates(tx, r.maxTries) && !r.crashes }
 

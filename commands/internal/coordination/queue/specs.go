@@ -100,6 +100,7 @@ var Specs = handler.WithUsage([]core.Spec{
 	},
 	{
 		Name: "reserve", Arity: -5, Flags: core.Write | core.Fast | core.Blocking, Unbounded: core.HasOption(5, "COUNT", "MAXTRIES"), Traits: trait.AwaitsData | trait.Acquires, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: reserve,
+		NoOp:         handler.NoOpIf(findsNothing, reserve),
 		Syntax:       "list worker PX ms [BLOCK ms] [COUNT n] [MAXTRIES n] [CONCURRENT] [BACK] [SUSPECTS] [CRASHES] [WITHID]",
 		OptionsSince: map[string]int{"CONCURRENT": store.FeatureV7, "BACK": store.FeatureV7, "SUSPECTS": store.FeatureV8, "CRASHES": store.FeatureV9, "WITHID": store.FeatureV9},
 		Summary:      "Reserves items from a list. Items not acknowledged in time return to the same key, even if the list was deleted or renamed. BLOCK waits for an item (0: no timeout).",

@@ -133,6 +133,7 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 	},
 	{
 		Name: "hsetnx", Arity: 4, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, KeyMode: core.KeyInsert, Since: "2.0.0", Data: hsetNX,
+		NoOp:    handler.NoOpIf(hasField, hsetNX),
 		Syntax:  "key field value",
 		Summary: "Sets a field if the hash does not have it.",
 	},
@@ -199,6 +200,12 @@ func hsetNX(tx *store.Tx, args []string) resp.Reply {
 	h.Put(args[2], args[3])
 	core.NotifyFields(tx, "hset", args[1], args[2])
 	return resp.Int(1)
+}
+
+func hasField(tx *store.Tx, args []string) bool {
+	h, _ := tx.Hash(args[1])
+	_, exists := h.Get(args[2])
+	return exists
 }
 
 func hdel(tx *store.Tx, args []string) resp.Reply {

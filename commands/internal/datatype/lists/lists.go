@@ -56,6 +56,7 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 	},
 	{
 		Name: "lmove", Arity: 5, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite | trait.AddsData | trait.OnlyMoves, Keys: core.TwoKeys, Since: "6.2.0", Data: lmove,
+		NoOp:      handler.NoOpIf(handler.KeyIsAbsent, lmove),
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyPop), core.KeyAt(2, core.KeyInsert)},
 		Syntax:    "source destination <LEFT | RIGHT> <LEFT | RIGHT>",
 		Summary:   "Moves an element from an end of one list to an end of another.",
@@ -68,6 +69,7 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 	},
 	{
 		Name: "lpop", Arity: -2, Flags: core.Write | core.Fast, Unbounded: core.LongerThan(2), Keys: core.OneKey, KeyMode: core.KeyPop, Since: "1.0.0", Data: lpop,
+		NoOp:    handler.NoOpIf(handler.KeyIsAbsent, lpop),
 		Syntax:  "key [count]",
 		Summary: "Pops elements from the head of a list.",
 	},
@@ -108,11 +110,13 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 	},
 	{
 		Name: "rpop", Arity: -2, Flags: core.Write | core.Fast, Unbounded: core.LongerThan(2), Keys: core.OneKey, KeyMode: core.KeyPop, Since: "1.0.0", Data: rpop,
+		NoOp:    handler.NoOpIf(handler.KeyIsAbsent, rpop),
 		Syntax:  "key [count]",
 		Summary: "Pops elements from the tail of a list.",
 	},
 	{
 		Name: "rpoplpush", Arity: 3, Flags: core.Write | core.DenyOOM, Traits: trait.CheapWrite | trait.AddsData | trait.OnlyMoves, Keys: core.TwoKeys, Since: "1.2.0", Data: rpoplpush,
+		NoOp:      handler.NoOpIf(handler.KeyIsAbsent, rpoplpush),
 		KeyLayout: []core.KeySpec{core.KeyAt(1, core.KeyPop), core.KeyAt(2, core.KeyInsert)},
 		Syntax:    "source destination",
 		Summary:   "Moves the tail of one list to the head of another.",

@@ -14,6 +14,7 @@ import (
 var Group = core.Group{Name: "set", Specs: []core.Spec{
 	{
 		Name: "sadd", Arity: -3, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, KeyMode: core.KeyInsert, Since: "1.0.0", Data: sadd,
+		NoOp:    addsNothing,
 		Syntax:  "key member [member ...]",
 		Summary: "Adds members to a set, creating it if needed.",
 	},
@@ -73,6 +74,7 @@ var Group = core.Group{Name: "set", Specs: []core.Spec{
 	},
 	{
 		Name: "spop", Arity: -2, Flags: core.Write | core.Fast | core.NonDeterministic, Unbounded: core.LongerThan(2), Traits: trait.Streaming, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "1.0.0", Data: spop,
+		NoOp:    handler.NoOpIf(handler.KeyIsAbsent, spop),
 		Syntax:  "key [count]",
 		Summary: "Pops random members from a set.",
 	},
@@ -119,6 +121,17 @@ func sadd(tx *store.Tx, args []string) resp.Reply {
 		core.Notify(tx, core.SetEvents, "sadd", args[1])
 	}
 	return resp.Int(added)
+}
+
+// addsNothing is the NoOp of SADD, which also takes a member from its lease.
+func addsNothing(tx *store.Tx, args []string) (resp.Reply, bool) {
+	s, _ := tx.SetOf(args[1])
+	for _, m := range args[2:] {
+		if !s.Has(m) || tx.Attachments().LeaseOf(store.Attachment{Kind: store.AttachedMember, DB: tx.DB(), Key: args[1], Name: m}) != "" {
+			return resp.Reply{}, false
+		}
+	}
+	return resp.Int(0), true
 }
 
 func srem(tx *store.Tx, args []string) resp.Reply {

@@ -78,7 +78,7 @@ func set(tx *store.Tx, args []string) resp.Reply {
 		reply = handler.BulkOrNull(old, ok)
 		skipped = reply
 	}
-	if (o.nx || o.xx) && (tx.Type(key) == store.NoneType) == o.xx {
+	if o.skips(tx, key) {
 		return skipped
 	}
 	if o.condition.option != "" {
@@ -96,6 +96,17 @@ func set(tx *store.Tx, args []string) resp.Reply {
 		return errs.WrongType
 	}
 	return reply
+}
+
+// skips reports whether NX or XX keeps a key from being set.
+func (o *setOptions) skips(tx *store.Tx, key string) bool {
+	return (o.nx || o.xx) && (tx.Type(key) == store.NoneType) == o.xx
+}
+
+// failsCondition reports whether a SET ends at NX or XX. With GET it would count as a read too.
+func failsCondition(tx *store.Tx, args []string) bool {
+	o, ok := parseSetOptions(args[3:], false)
+	return ok && !o.get && o.skips(tx, args[1])
 }
 
 // put overwrites anything except a lock with a string. It sets the expiry time (ms,

@@ -96,11 +96,13 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 	},
 	{
 		Name: "zpopmax", Arity: -2, Flags: core.Write | core.Fast, Unbounded: core.LongerThan(2), Keys: core.OneKey, KeyMode: core.KeyPop, Since: "5.0.0", Data: zpopMax,
+		NoOp:    handler.NoOpIf(handler.KeyIsAbsent, zpopMax),
 		Syntax:  "key [count]",
 		Summary: "Pops the members with the highest scores from a sorted set.",
 	},
 	{
 		Name: "zpopmin", Arity: -2, Flags: core.Write | core.Fast, Unbounded: core.LongerThan(2), Keys: core.OneKey, KeyMode: core.KeyPop, Since: "5.0.0", Data: zpopMin,
+		NoOp:    handler.NoOpIf(handler.KeyIsAbsent, zpopMin),
 		Syntax:  "key [count]",
 		Summary: "Pops the members with the lowest scores from a sorted set.",
 	},
