@@ -65,7 +65,7 @@ once = $(if $(COORDD_PASSED),-exec "'$(CURDIR)/internal/tools/once.sh' $(1)")
 test-all: GO_TEST += $(call once,skip)
 
 BENCHMARKS = $(addprefix bench-,scale slow failover idle latency scaleout isolation backup reshard watch once renewal \
-	crossgroup schedule throttle reads dns miniredis fewclients roundtrips size workers libraries)
+	crossgroup schedule throttle reads dns miniredis fewclients roundtrips size workers libraries survey)
 INSTALLERS = redis redis-conda etcd deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx qemu
 RELEASE_TESTS = $(addprefix release-,deploy upgrade arm64 processes memory liveness planted)
 
@@ -313,6 +313,7 @@ bench-quick: redis integration/clients/node/node_modules/.package-lock.json
 ### bench-schedule measure SCHEDULE beside a polled sorted set on Redis (about 2 minutes; SCHEDULE="-run burst")
 ### bench-throttle measure CL.THROTTLE beside a script on coordd and Redis (about 1 minute)
 ### bench-reads measure reads of whole collections beside Redis; updates bench/COSTS.md (about 3 minutes; READS="-run LRANGE")
+### bench-survey compare the CPU time of every family of commands with Redis 8.8; updates bench/COSTS.md (about 3 minutes; SURVEY="-run hash")
 ### bench-size  measure memory, disk traffic and latency with millions of keys, beside Redis 8.8 and Valkey; updates bench/COSTS.md (about 20 minutes; SIZE="-run sessions")
 ### bench-dns   measure DNS answers beside GET and dnsmasq (about 1 minute; DNS="-rounds 9")
 ### bench-miniredis measure the test mode beside miniredis (about 2 minutes)
@@ -323,8 +324,9 @@ $(BENCHMARKS): bench-%:
 bench-scale: SUITE_FLAGS = $(addprefix -run ,$(filter-out all,$(SCALE)))
 bench-backup: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" $(BACKUP)
 bench-size: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" -valkey "$(CACHE_DIR)/valkey-9/bin/valkey-server" $(SIZE)
+bench-survey: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" $(SURVEY)
 bench-fewclients: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" $(FEWCLIENTS)
-$(addprefix bench-,scale failover idle scaleout isolation backup reshard once crossgroup schedule throttle reads fewclients size): redis
+$(addprefix bench-,scale failover idle scaleout isolation backup reshard once crossgroup schedule throttle reads fewclients size survey): redis
 $(addprefix bench-,slow failover idle watch roundtrips): etcd
 bench-crossgroup: integration/clients/node/node_modules/.package-lock.json
 bench-dns: dns-tools

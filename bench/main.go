@@ -19,6 +19,7 @@ import (
 	"coordd/bench/internal/suites/scaleout"
 	"coordd/bench/internal/suites/size"
 	"coordd/bench/internal/suites/slow"
+	"coordd/bench/internal/suites/survey"
 )
 
 func main() {
@@ -27,7 +28,7 @@ func main() {
 		fewclients.Rates(), fewclients.RoundTrips(), libraries.Suite(),
 		idle.Cost(), idle.Latency(), scaleout.Suite(),
 		isolation.Suite(), reshard.Suite(), crossgroup.Suite(), backup.Suite(),
-		costs.Complexity(), costs.Footprint(), costs.Cache(), size.Suite(),
+		costs.Complexity(), costs.Footprint(), costs.Cache(), size.Suite(), survey.Suite(),
 		commands.Once(), commands.Renewal(), commands.Schedule(), commands.Throttle(), commands.Reads(), commands.DNS(),
 		runner.Suite{Name: "watch", About: "leases and CHANGES, beside etcd", Module: "bench/etcd"},
 		runner.Suite{Name: "workers", About: "the packages' queue workers, beside BullMQ and asynq on Redis", Module: "bench/workers"},
