@@ -290,3 +290,6 @@ func SetStreamLimits(l store.StreamLimits) []string { return streams.SetLimits(l
 
 // DeadLetterKey returns the name of a queue's dead-letter list. ok is false if it can have none.
 func DeadLetterKey(list string) (name string, ok bool) { return core.DeadLetterKey(list) }
+
+// Positions returns a result for Keys.Find: n positions from one on.
+func Positions(from, n int) []int { return core.Positions(from, n) }

@@ -10,15 +10,15 @@ import (
 
 // SeemNoOps reports whether all calls would change nothing in this replica (Spec.NoOp) at log time now. It
 // has no effects and never waits. It reports false during an entry, and until one from log time since has been applied.
-func (e *Engine) SeemNoOps(since, now int64, db int, calls iter.Seq2[*Spec, []string]) bool {
+func (e *Engine) SeemNoOps(since, now int64, calls iter.Seq2[*Spec, Call]) bool {
 	if !e.mu.TryRLock() {
 		return false
 	}
 	defer e.mu.RUnlock()
-	tx := e.store.View(now).On(db)
+	tx := e.store.View(now)
 	defer tx.Release()
-	for spec, args := range calls {
-		if _, ok := tryNoOp(tx, now, spec, args); !ok {
+	for spec, c := range calls {
+		if _, ok := tryNoOp(tx.On(c.DB), now, spec, c.Args); !ok {
 			return false
 		}
 	}

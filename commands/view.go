@@ -129,6 +129,13 @@ type Views struct {
 // Views returns Views at a log time, on a database.
 func (e *Engine) Views(now int64, db int) Views { return Views{engine: e, now: now, db: db} }
 
+// Select sets the database of the next reads.
+func (v *Views) Select(db int) {
+	if v.db = db; v.tx != nil {
+		v.tx = v.tx.On(db)
+	}
+}
+
 // EncodeFor lets the reads encode the elements of collections at once; see resp.Builder.Encode. Those of
 // SCAN, and replies with one element for each argument, stay readable.
 func (v *Views) EncodeFor(p resp.Proto) { v.direct, v.proto = true, p }

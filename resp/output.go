@@ -47,6 +47,11 @@ func (c *Conn) Write(p []byte) {
 	c.withinLimits(len(p), len(p), func() { c.server.copyTo(&c.out.pending, p) })
 }
 
+// WriteNoCopy is Write for bytes that do not change until the caller's next Flush has returned.
+func (c *Conn) WriteNoCopy(p []byte) {
+	c.withinLimits(len(p), len(p), func() { c.out.pending.add(&writeBuffer{b: p, shared: true}) })
+}
+
 // withinLimits calls add, with out.mu held, if n more bytes may wait, and otherwise ends the
 // connection. Up to announced of them may have been counted by WriteInParts already.
 func (c *Conn) withinLimits(n, announced int, add func()) {

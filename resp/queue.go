@@ -11,7 +11,7 @@ type writeBuffer struct {
 	b    []byte
 	next *writeBuffer
 
-	shared bool      // b is a message that other connections send too; it is never changed
+	shared bool      // b is not the buffer's own, like a message that other connections send too; it is never changed
 	pushed int       // bytes of b that count in the server's backlog
 	since  time.Time // when the first of them was pushed
 }

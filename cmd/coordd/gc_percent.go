@@ -8,16 +8,21 @@ import (
 )
 
 // Go lets garbage grow as large as the live heap. A node allows a quarter of that, plus
-// baseGarbage, which spares small nodes more frequent collections.
+// baseGarbage, which spares small nodes more frequent collections. The smallest would still collect every
+// few milliseconds under load, so they allow leastGarbage.
 const (
 	garbagePercent = 25
 	baseGarbage    = 40 << 20
+	leastGarbage   = 16 << 20
 )
 
 // gcPercent returns the value of GOGC for a live heap. It moves in steps, because setting it stops the world.
 func gcPercent(live uint64) int {
 	const step = 5
-	return int(min(garbagePercent+100*baseGarbage/max(live, 1)/step*step, 100))
+	const leastHeap = 4 << 20 // Go allows garbage as if the heap had at least this size
+	live = max(live, leastHeap)
+	garbage := max(min(live, live*garbagePercent/100+baseGarbage), leastGarbage)
+	return int(100 * garbage / live / step * step)
 }
 
 // limitGarbage adjusts GOGC after each collection, unless the environment sets it.

@@ -98,11 +98,7 @@ func keysAfterCount(args []string) []int {
 		return nil
 	}
 	keys, _, _ := cutKeys(args)
-	positions := make([]int, len(keys))
-	for i := range positions {
-		positions[i] = 3 + i
-	}
-	return positions
+	return commands.Positions(3, len(keys))
 }
 
 func digest(s string) string {

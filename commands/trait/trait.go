@@ -9,10 +9,11 @@ type Set uint64
 // The traits.
 const (
 	// Transactions and connection state.
-	NotQueued Set = 1 << iota // runs at once between MULTI and EXEC
-	Exec                      // runs the queued commands
-	SelectsDB                 // its argument is the database of later commands
-	Resets                    // ends the transaction and all subscriptions
+	NotQueued   Set = 1 << iota // runs at once between MULTI and EXEC
+	Exec                        // runs the queued commands
+	SelectsDB                   // its argument is the database of later commands
+	Resets                      // ends the transaction and all subscriptions
+	Independent                 // a local command that may run before the earlier commands of its pipeline; only its reply waits
 
 	// Order across connections.
 	Quits // closes the connection, which drops its subscriptions

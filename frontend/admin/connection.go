@@ -13,12 +13,12 @@ import (
 func (a *admin) connection() []commands.Spec {
 	return []commands.Spec{
 		{Name: "auth", Arity: -2, Flags: local | commands.Fast | commands.NoAuth, Since: "1.0.0", Syntax: "[username] password", Summary: "Authenticates the connection.", Conn: a.auth},
-		{Name: "echo", Arity: 2, Flags: always | commands.Fast, Since: "1.0.0", Syntax: "message", Summary: "Returns the message.", Conn: echo},
+		{Name: "echo", Arity: 2, Flags: always | commands.Fast, Traits: trait.Independent, Since: "1.0.0", Syntax: "message", Summary: "Returns the message.", Conn: echo},
 		{Name: "hello", Arity: -1, Flags: local | commands.Fast | commands.NoAuth, Since: "6.0.0", Syntax: "[protover [AUTH username password] [SETNAME clientname]]", Summary: "Selects the protocol version, and optionally authenticates and names the connection.", Conn: a.hello},
-		{Name: "ping", Arity: -1, Flags: commands.Fast | commands.AllShards | commands.AllSucceeded, Traits: trait.WhileSubscribed | trait.FollowsPushes, Since: "1.0.0", Syntax: "[message]", Summary: "Returns PONG, or the message.", Conn: ping},
+		{Name: "ping", Arity: -1, Flags: commands.Fast | commands.AllShards | commands.AllSucceeded, Traits: trait.WhileSubscribed | trait.FollowsPushes | trait.Independent, Since: "1.0.0", Syntax: "[message]", Summary: "Returns PONG, or the message.", Conn: ping},
 		{Name: "quit", Arity: -1, Flags: local | commands.Fast | commands.NoAuth, Traits: trait.NotQueued | trait.Quits | trait.WhileSubscribed, Since: "1.0.0", Summary: "Closes the connection.", Conn: quit},
 		{Name: "reset", Arity: 1, Flags: local | commands.Fast | commands.NoAuth, Traits: trait.NotQueued | trait.Resets | trait.WhileSubscribed, Since: "6.2.0", Summary: "Resets the connection to its initial state.", Conn: a.reset},
-		{Name: "select", Arity: 2, Flags: always | commands.Fast, Traits: trait.SelectsDB, Since: "1.0.0", Syntax: "index", Summary: "Selects a database.", Conn: selectDB},
+		{Name: "select", Arity: 2, Flags: always | commands.Fast, Traits: trait.SelectsDB | trait.Independent, Since: "1.0.0", Syntax: "index", Summary: "Selects a database.", Conn: selectDB},
 	}
 }
 

@@ -2,7 +2,9 @@ package admin
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 
 	"coordd/commands"
 	"coordd/resp"
@@ -12,6 +14,10 @@ import (
 type page struct {
 	strings.Builder
 	client *commands.Client // who asked
+
+	// Several sections need these, which are read once.
+	node   func() Node
+	status func() Status
 }
 
 // line writes one field.
@@ -53,7 +59,7 @@ var sections = [...]section{
 // info answers the sections that are named; those that nobody knows are left out.
 func (a *admin) info(c *commands.Client, args []string) resp.Reply {
 	normal, all := len(args) == 1, false
-	named := map[string]bool{}
+	var named []string
 	for _, arg := range args[1:] {
 		switch word := strings.ToLower(arg); word {
 		case "default":
@@ -61,12 +67,12 @@ func (a *admin) info(c *commands.Client, args []string) resp.Reply {
 		case "all", "everything":
 			all = true
 		default:
-			named[word] = true
+			named = append(named, word)
 		}
 	}
-	p := page{client: c}
+	p := page{client: c, node: sync.OnceValue(a.Node), status: sync.OnceValue(func() Status { return a.statusFor(c) })}
 	for _, s := range sectionsFor(c) {
-		if !all && (!normal || s.asked) && !named[strings.ToLower(s.name)] {
+		if !all && (!normal || s.asked) && !slices.ContainsFunc(named, func(word string) bool { return strings.EqualFold(word, s.name) }) {
 			continue
 		}
 		if p.Len() > 0 {
@@ -95,7 +101,7 @@ func (a *admin) infoKeyspace(p *page) {
 }
 
 func (a *admin) infoRaft(p *page) {
-	st := a.statusFor(p.client)
+	st := p.status()
 	p.line("raft_node_id", st.NodeID)
 	p.line("raft_groups", len(st.Groups))
 	for _, g := range st.Groups {

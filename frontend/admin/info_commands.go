@@ -32,9 +32,7 @@ func (a *admin) infoErrorStats(p *page) {
 
 // inName is a text as it can stand in the name of a field, as in Redis: a program may
 // answer an error of any code.
-func inName(text string) string {
-	return strings.NewReplacer("#", "_", ":", "_", "\r", "_", "\n", "_").Replace(text)
-}
+var inName = strings.NewReplacer("#", "_", ":", "_", "\r", "_", "\n", "_").Replace
 
 func (a *admin) infoLatencyStats(p *page) {
 	for _, l := range a.Statistics.Latencies() {

@@ -14,7 +14,7 @@ import (
 const databases = store.Databases
 
 func (a *admin) infoServer(p *page) {
-	n := a.Node()
+	n := p.node()
 	up := int64(a.Now().Sub(n.Started).Seconds())
 	p.line("redis_version", RedisVersion)
 	p.line("coordd_version", n.Version)
@@ -43,7 +43,7 @@ func (a *admin) infoClients(p *page) {
 		watching += min(state.Watched, 1)
 	}
 	p.line("connected_clients", len(clients))
-	n := a.Node()
+	n := p.node()
 	p.line("maxclients", n.MaxClients)
 	p.line("blocked_clients", n.Blocked)
 	p.line("tracking_clients", n.Tracking)
@@ -106,7 +106,7 @@ func (a *admin) infoMemory(p *page) {
 	p.line("used_memory_peak_human", human(peak))
 	p.line("used_memory_peak_perc", fmt.Sprintf("%.2f%%", percent(m.used, peak)))
 	p.line("used_memory_lua", 0) // no interpreter outlives a script
-	node := a.Node()
+	node := p.node()
 	limit := node.MaxMemory
 	p.line("maxmemory", limit)
 	p.line("maxmemory_human", human(limit))
@@ -128,7 +128,7 @@ func human(n uint64) string {
 }
 
 func (a *admin) infoPersistence(p *page) {
-	n := a.Node()
+	n := p.node()
 	running, failed, _ := a.saves.state()
 	status := either(failed || n.SnapshotFailed, "err", "ok")
 	p.line("loading", either(n.Ready, 0, 1))
@@ -153,7 +153,7 @@ func (a *admin) infoStats(p *page, section string) {
 		p.line(stat.Name, stat.Value)
 		switch stat.Name {
 		case "total_commands_processed":
-			perSecond, in, out = a.rates(a.Node())
+			perSecond, in, out = a.rates(p.node())
 			p.line("instantaneous_ops_per_sec", int64(perSecond))
 		case "total_net_output_bytes":
 			p.line("instantaneous_input_kbps", fmt.Sprintf("%.2f", in/(1<<10)))

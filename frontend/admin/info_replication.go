@@ -8,7 +8,7 @@ import (
 )
 
 func (a *admin) infoReplication(p *page) {
-	st := a.statusFor(p.client)
+	st := p.status()
 	if st.Leads {
 		p.line("role", "master")
 	} else {

@@ -15,7 +15,7 @@ const sharedReplies = 1 << 20
 func (x *executor) runAtomically(s *segment) outcome {
 	o := s.ops[0]
 	request := o.extra().options
-	request.Call, request.Home = commands.Call{DB: x.state.DB, Args: x.withMetadata(nil, s.group, s.ops)[0]}, s.group
+	request.Call, request.Home = commands.Call{DB: o.db, Args: x.withMetadata(nil, s.group, s.ops)[0]}, s.group
 	if x.reads.Active() {
 		request.ScriptReads = x.reads.Tracker.ScriptRead
 	}
@@ -40,7 +40,7 @@ func (x *executor) runPipeline(s *segment, evaluate bool) outcome {
 	p := crossgroup.Pipeline{Commands: make([]crossgroup.Command, len(s.ops)), Evaluate: evaluate}
 	for i, o := range s.ops {
 		s.logged = x.withMetadata(s.logged, o.group(), s.ops[i:i+1])
-		p.Commands[i] = crossgroup.Command{Call: commands.Call{DB: x.state.DB, Args: s.logged[i]}, Group: o.group(), Spans: o.route == acrossGroups}
+		p.Commands[i] = crossgroup.Command{Call: commands.Call{DB: o.db, Args: s.logged[i]}, Group: o.group(), Spans: o.route == acrossGroups}
 	}
 	p.Events = x.node.PubSub.EventsEnabled()
 	if slices.ContainsFunc(s.ops, x.mayPublish) {
@@ -64,10 +64,10 @@ func (x *executor) runPipeline(s *segment, evaluate bool) outcome {
 func (x *executor) readAcross(s *segment) outcome {
 	var work commands.Transaction
 	for _, o := range s.ops {
-		work.Calls = append(work.Calls, commands.Call{DB: x.state.DB, Args: o.call.args})
+		work.Calls = append(work.Calls, commands.Call{DB: o.db, Args: o.call.args})
 	}
 	args := commands.Request{NoTouch: x.state.NoTouch, View: true, Command: work.Encode(true)}.Encode()
-	request := crossgroup.Request{Call: commands.Call{DB: x.state.DB, Args: args}, Home: s.group, NoWait: true, ReadBudget: sharedReplies}
+	request := crossgroup.Request{Call: commands.Call{DB: s.ops[0].db, Args: args}, Home: s.group, NoWait: true, ReadBudget: sharedReplies}
 	result, _ := x.node.Transactions.Run(s.ctx, request) // the first op finds an error out alone
 	replies := result.Reply.Elems
 	if at := slices.IndexFunc(replies, commands.IsLimitError); at >= 0 {

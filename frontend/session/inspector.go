@@ -159,6 +159,7 @@ func (*replyBuffer) SetListener(bool)        {}
 func (*replyBuffer) Retain(int) bool         { return true }
 func (*replyBuffer) ReleaseInput()           {}
 
+func (w *replyBuffer) WriteNoCopy(p []byte)           { w.Write(p) }
 func (*replyBuffer) WriteInParts(_ int, write func()) { write() }
 func (*replyBuffer) MarkInput()                       {}
 func (*replyBuffer) InputMarked() bool                { return false }

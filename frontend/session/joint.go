@@ -85,14 +85,14 @@ func (j *jointRequest) release(m member) {
 
 // prefetchAcross is prefetch for the next members that have a single read.
 func prefetchAcross(e *commands.Engine, members []member) {
-	ops, db := make([]*op, 0, commands.WarmAtOnce), members[0].s.state.DB
+	ops := make([]*op, 0, commands.WarmAtOnce)
 	for _, m := range members[:min(len(members), cap(ops))] {
-		if len(m.ops) == 1 && m.s.state.DB == db {
+		if len(m.ops) == 1 {
 			ops = append(ops, m.ops[0])
 		}
 	}
 	if e != nil && len(ops) > 1 {
-		prefetch(e, db, ops)
+		prefetch(e, ops)
 	}
 }
 

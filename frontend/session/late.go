@@ -43,11 +43,11 @@ func (x *executor) reportLateRenewals(ops []op, waited time.Duration) {
 	for i := range ops {
 		o := &ops[i]
 		if o.tx == nil && o.renewed != 0 {
-			reports.add(o.args[o.spec.Keys.First], x.state.DB, slices.Concat(head, o.call.args))
+			reports.add(o.args[o.spec.Keys.First], o.db, slices.Concat(head, o.call.args))
 		}
 		for at, q := range o.queued() {
 			if o.renewed&(1<<at) != 0 {
-				reports.add(q.Args[q.Spec.Keys.First], x.state.DB, slices.Concat(head, q.Args))
+				reports.add(q.Args[q.Spec.Keys.First], o.db, slices.Concat(head, q.Args))
 			}
 		}
 	}

@@ -10,8 +10,13 @@ import (
 	"coordd/resp"
 )
 
-// answerLocal runs a command on the connection or the node, after the queue.
+// answerLocal runs a command on the connection or the node, after the queue. An independent one runs at once,
+// so that the writes around it share a commit, unless pushes must keep their place before its reply.
 func (s *Session) answerLocal(p *pipeline, spec *commands.Spec, args []string) {
+	if spec.Is(trait.Independent) && len(p.ops) > 0 && !s.state.Told() {
+		p.newOp(spec, args).answer(s.local(spec, args))
+		return
+	}
 	s.execute(p)
 	p.stats.Note(spec, args)
 	p.out.Write(spec, s.localUnlessFailed(spec, args))

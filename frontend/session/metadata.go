@@ -19,7 +19,7 @@ func (x *executor) withMetadata(logged [][]string, group int, ops []*op) [][]str
 	for _, o := range ops {
 		args := x.withAuthor(o)
 		if x.state.NoTouch || x.runsOthers(o) {
-			args = x.node.Evictor.Annotate(x.router.Cluster.Group(group).Engine(), x.state.DB, x.state.NoTouch, args)
+			args = x.node.Evictor.Annotate(x.router.Cluster.Group(group).Engine(), o.db, x.state.NoTouch, args)
 		}
 		short := short
 		if o.route == acrossGroups {
@@ -82,8 +82,8 @@ func (x *executor) beginMessages() *shard.MessageSteps { return x.messages.Begin
 
 // encodeWithOrigin is encode for the log. It marks scripts, so that this node reports their
 // calls when it applies them.
-func (x *executor) encodeWithOrigin(g shard.Group, calls [][]string) [][]byte {
-	cmds := encode(x.state.DB, calls)
+func (x *executor) encodeWithOrigin(g shard.Group, ops []*op, calls [][]string) [][]byte {
+	cmds := encode(ops, calls)
 	if origin := x.origin(g); origin != "" {
 		commands.MarkScripts(cmds, origin)
 	}
@@ -99,8 +99,8 @@ func (x *executor) origin(g shard.Group) string {
 	return origin
 }
 
-// encode puts calls into one new buffer, which the log keeps.
-func encode(db int, calls [][]string) [][]byte {
+// encode puts a call for each op into one new buffer, which the log keeps.
+func encode(ops []*op, calls [][]string) [][]byte {
 	room := 0
 	for _, args := range calls {
 		room += size(args)
@@ -108,7 +108,7 @@ func encode(db int, calls [][]string) [][]byte {
 	buf, cmds := make([]byte, 0, room), make([][]byte, len(calls))
 	for i := range calls {
 		from := len(buf)
-		buf = commands.EncodeCommand(buf, db, calls[i])
+		buf = commands.EncodeCommand(buf, ops[i].db, calls[i])
 		cmds[i] = buf[from:len(buf):len(buf)]
 	}
 	return cmds

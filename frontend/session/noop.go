@@ -33,7 +33,7 @@ func (n *noOps) expects(x *executor, s *segment) bool {
 	}
 	g := n.routes.Cluster.Group(s.group)
 	e := g.Engine()
-	return e != nil && e.SeemNoOps(n.behind[s.group].Load(), g.Now(), x.state.DB, s.calls)
+	return e != nil && e.SeemNoOps(n.behind[s.group].Load(), g.Now(), s.calls)
 }
 
 // needsEntry reports whether a write is logged whatever the data are.
@@ -41,9 +41,9 @@ func (o *op) needsEntry() bool {
 	return o.call.spec.NoOp == nil || o.once != nil || o.extras != nil || o.lastStop().reason == changesData
 }
 
-func (s *segment) calls(yield func(*commands.Spec, []string) bool) {
+func (s *segment) calls(yield func(*commands.Spec, commands.Call) bool) {
 	for _, o := range s.ops {
-		if !yield(o.call.spec, o.call.args) {
+		if !yield(o.call.spec, commands.Call{DB: o.db, Args: o.call.args}) {
 			return
 		}
 	}
@@ -68,9 +68,10 @@ func (x *executor) answerNoOps(s *segment, e *commands.Engine, now int64) outcom
 	if e == nil {
 		return stopAfter(0, &stop{reason: changesData})
 	}
-	views := e.Views(now, x.state.DB)
+	views := e.Views(now, 0)
 	defer views.Unlock()
 	for n, o := range s.ops {
+		views.Select(o.db)
 		reply, ok := views.RunNoOp(o.call.spec, o.call.args, !x.state.NoTouch)
 		if !ok {
 			return stopAfter(n, &stop{reason: changesData})

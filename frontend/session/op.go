@@ -18,6 +18,7 @@ type op struct {
 	number   uint64
 	spec     *commands.Spec // nil if it was refused or queued; the log command for EXEC
 	args     []string
+	db       int
 	rules    commands.Judge   // that have allowed it
 	once     *onceRequest     // may be nil
 	tx       *txn.Transaction // of EXEC

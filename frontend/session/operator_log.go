@@ -19,7 +19,7 @@ const (
 func logOperatorActions(c *connection, o *op) {
 	if o.tx == nil {
 		if isOperatorAction(c, o.spec) {
-			logAction(c, o.args, o.reply(), o.err)
+			logAction(c, o.db, o.args, o.reply(), o.err)
 		}
 		return
 	}
@@ -28,9 +28,9 @@ func logOperatorActions(c *connection, o *op) {
 			continue
 		}
 		if replies := o.reply().Elems; o.err != nil {
-			logAction(c, q.Args, resp.Reply{}, o.err)
+			logAction(c, o.db, q.Args, resp.Reply{}, o.err)
 		} else if i < len(replies) {
-			logAction(c, q.Args, replies[i], nil)
+			logAction(c, o.db, q.Args, replies[i], nil)
 		}
 	}
 }
@@ -41,7 +41,7 @@ func isOperatorAction(c *connection, spec *commands.Spec) bool {
 }
 
 // logAction leaves out a command that has changed nothing.
-func logAction(c *connection, args []string, reply resp.Reply, err error) {
+func logAction(c *connection, db int, args []string, reply resp.Reply, err error) {
 	result := reply.Str
 	switch {
 	case err != nil && c.node.failures().Unknown(err):
@@ -52,6 +52,6 @@ func logAction(c *connection, args []string, reply resp.Reply, err error) {
 		result = strconv.FormatInt(reply.Int, 10)
 	}
 	command := strings.Join(args[:min(len(args), shownWords)], " ")
-	c.node.Log.Info("operator action", "user", c.state.User, "client", c.client.Addr(), "db", c.state.DB,
+	c.node.Log.Info("operator action", "user", c.state.User, "client", c.client.Addr(), "db", db,
 		"command", command[:min(len(command), maxShownBytes)], "result", result)
 }

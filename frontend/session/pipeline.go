@@ -35,7 +35,7 @@ type pipeline struct {
 // newOp adds the op of the current command.
 func (p *pipeline) newOp(spec *commands.Spec, args []string) *op {
 	o := p.add()
-	o.number, o.once, o.spec, o.args = p.number, p.once, spec, args
+	o.number, o.once, o.spec, o.args, o.db = p.number, p.once, spec, args, p.x.state.DB
 	return o
 }
 

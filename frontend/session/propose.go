@@ -38,7 +38,7 @@ func (x *executor) encodeProposal(g shard.Group, s *segment) [][]byte {
 		for i := range s.logged {
 			s.logged[i] = append([]string{logcmd.Renew}, s.logged[i]...)
 		}
-		return x.encodeWithOrigin(g, s.logged)
+		return x.encodeWithOrigin(g, s.ops, s.logged)
 	}
 	header := commands.BatchHeader{Class: s.class(), Deferrals: s.ops[0].lastStop().deferrals, Budget: x.node.Memory.Budget()}
 	if first := slices.IndexFunc(s.ops, x.mayPublish); first >= 0 {
@@ -47,7 +47,7 @@ func (x *executor) encodeProposal(g shard.Group, s *segment) [][]byte {
 	if s.scripts {
 		if header.Origin = x.origin(g); strings.HasPrefix(header.Origin, shard.RelayPrefix) { // that takes a wrapper
 			header.Origin = ""
-			return [][]byte{bytes.Join(slices.Insert(x.encodeWithOrigin(g, s.logged), 0, header.Append(nil)), nil)}
+			return [][]byte{bytes.Join(slices.Insert(x.encodeWithOrigin(g, s.ops, s.logged), 0, header.Append(nil)), nil)}
 		}
 	}
 	room := commands.MaxBatchHeader + len(header.Origin) + s.bytes
@@ -57,8 +57,8 @@ func (x *executor) encodeProposal(g shard.Group, s *segment) [][]byte {
 		}
 	}
 	batch := header.Append(make([]byte, 0, room))
-	for _, args := range s.logged {
-		batch = commands.EncodeCommand(batch, x.state.DB, args)
+	for i, args := range s.logged {
+		batch = commands.EncodeCommand(batch, s.ops[i].db, args)
 	}
 	return [][]byte{batch}
 }

@@ -64,8 +64,9 @@ func (x *executor) readLocal(e *commands.Engine, s *segment) outcome {
 		}
 		if n%commands.WarmAtOnce == 0 && n+1 < len(s.ops) {
 			views.Unlock()
-			prefetch(e, x.state.DB, s.ops[n:])
+			prefetch(e, s.ops[n:])
 		}
+		views.Select(o.db)
 		reply := views.Run(rand.Uint64(), x.viewSpec(o), o.call.args)
 		switch {
 		case views.Err() != nil && s.ctx.Err() != nil && !x.state.ReadOnly:
@@ -106,7 +107,7 @@ func (x *executor) viewSpec(o *op) *commands.Spec {
 }
 
 func (x *executor) viewsOf(e *commands.Engine, s *segment) commands.Views {
-	views := e.Views(s.confirmation.now, x.state.DB)
+	views := e.Views(s.confirmation.now, s.ops[0].db)
 	views.EncodeFor(x.state.Proto)
 	if s.joint {
 		views.KeepBrief()
@@ -121,15 +122,15 @@ func (x *executor) viewsOf(e *commands.Engine, s *segment) commands.Views {
 	return views
 }
 
-// prefetch brings the keys of the next reads into the CPU cache.
-func prefetch(e *commands.Engine, db int, ops []*op) {
+// prefetch brings the keys of the next reads into the CPU cache, if they are on the database of the first.
+func prefetch(e *commands.Engine, ops []*op) {
 	keys := make([]string, 0, commands.WarmAtOnce)
 	for _, o := range ops[:min(len(ops), cap(keys))] {
-		if args := o.call.args; len(args) > 1 {
+		if args := o.call.args; len(args) > 1 && o.db == ops[0].db {
 			keys = append(keys, args[1])
 		}
 	}
-	e.Warm(db, keys)
+	e.Warm(ops[0].db, keys)
 }
 
 // readRemote runs the first reads of a segment on a group that this node does not host, in one request.
@@ -157,7 +158,7 @@ func (x *executor) readView(g shard.Group, s *segment, ops []*op) ([]resp.Reply,
 	for _, o := range ops {
 		s.logged = append(s.logged, commands.Request{NoTouch: x.state.NoTouch, View: true, Command: o.call.args}.Encode())
 	}
-	reads := encode(x.state.DB, s.logged)
+	reads := encode(ops, s.logged)
 	if !s.remote.used {
 		return g.View(ctx, reads)
 	}
@@ -193,7 +194,7 @@ func (x *executor) readThroughLog(g shard.Group, s *segment, ops []*op) (views [
 		logged.call.args = commands.ReadThroughLog(o.call.args)
 		s.logged = x.withMetadata(s.logged, s.group, []*op{&logged})
 	}
-	replies, err := g.Propose(s.ctx, x.encodeWithOrigin(g, s.logged))
+	replies, err := g.Propose(s.ctx, x.encodeWithOrigin(g, ops, s.logged))
 	for _, reply := range replies {
 		views = append(views, parseLogReply(reply))
 	}

@@ -50,6 +50,7 @@ func (w *memoryWire) Write(p []byte) {
 	w.waiting += len(p)
 	w.most = max(w.most, w.waiting)
 }
+func (w *memoryWire) WriteNoCopy(p []byte)             { w.Write(p) }
 func (w *memoryWire) WriteInParts(_ int, write func()) { write() }
 func (w *memoryWire) Flush() error                     { w.waiting = 0; return nil }
 func (w *memoryWire) CloseAfterFlush()                 { w.closing = true }

@@ -8,6 +8,7 @@ import (
 	"coordd/commands"
 	"coordd/frontend/crossgroup"
 	"coordd/frontend/shard"
+	"coordd/store"
 )
 
 const (
@@ -26,7 +27,10 @@ const (
 
 // valueSizes has the keys that enclosed reads name. It is a hint, since they are not held yet. The
 // transaction has a higher limit of its own (MaxBatchData in commands/state/crossgroup).
-type valueSizes map[string]*valueSize
+type valueSizes map[store.DBKey]*valueSize
+
+// keyAt returns an argument of the op, or of a command of its transaction, as a key.
+func (o *op) keyAt(args []string, at int) store.DBKey { return store.DBKey{DB: o.db, Key: args[at]} }
 
 // valueSize is in bytes.
 type valueSize struct {
@@ -36,16 +40,16 @@ type valueSize struct {
 
 // measure asks the groups for the sizes that are missing, all at once.
 func (sizes valueSizes) measure(x *executor, ops []op) {
-	calls := map[int][][]string{}
+	missing := map[int][]store.DBKey{} // by group
 	for i := range ops {
 		o := &ops[i]
 		if !o.enclosed {
 			continue
 		}
 		for at := range o.spec.Keys.In(o.args) {
-			if key := o.args[at]; sizes[key] == nil {
-				group := x.router.GroupOfKey(key)
-				calls[group] = append(calls[group], []string{"MEMORY", "USAGE", key, "SAMPLES", sizeSamples})
+			if key := o.keyAt(o.args, at); sizes[key] == nil {
+				group := x.router.GroupOfKey(key.Key)
+				missing[group] = append(missing[group], key)
 				sizes[key] = &valueSize{stored: unknownSize}
 			}
 		}
@@ -53,12 +57,16 @@ func (sizes valueSizes) measure(x *executor, ops []op) {
 	ctx, cancel := context.WithTimeout(context.Background(), maxMeasuring)
 	defer cancel()
 	var groups sync.WaitGroup
-	for group, usages := range calls {
+	for group, keys := range missing {
 		groups.Go(func() {
-			replies, _ := shard.Read(ctx, x.router.Cluster.Group(group), encode(x.state.DB, usages)) // or they stay unknown
+			var usages [][]byte
+			for _, key := range keys {
+				usages = append(usages, commands.EncodeCommand(nil, key.DB, []string{"MEMORY", "USAGE", key.Key, "SAMPLES", sizeSamples}))
+			}
+			replies, _ := shard.Read(ctx, x.router.Cluster.Group(group), usages) // or they stay unknown
 			for i, reply := range replies {
-				if key := usages[i][2]; !reply.IsError() {
-					sizes[key].stored = int(reply.Int)
+				if !reply.IsError() {
+					sizes[keys[i]].stored = int(reply.Int)
 				}
 			}
 		})
@@ -81,7 +89,7 @@ func (sizes valueSizes) admit(ops []op) int {
 				o.slow = true
 			case bytes > smallValues:
 				for at := range o.spec.Keys.In(o.args) {
-					delete(sizes, o.args[at])
+					delete(sizes, o.keyAt(o.args, at))
 				}
 				return i
 			case total+bytes > sharedValues:
@@ -100,7 +108,7 @@ func (sizes valueSizes) admit(ops []op) int {
 // of sums up the keys of a read.
 func (sizes valueSizes) of(read *op) (sum valueSize) {
 	for at := range read.spec.Keys.In(read.args) {
-		s := sizes[read.args[at]]
+		s := sizes[read.keyAt(read.args, at)]
 		sum.stored += s.stored
 		sum.written += s.written
 	}
@@ -113,7 +121,7 @@ func (sizes valueSizes) write(o *op) {
 		keys := countKeys(spec, args)
 		mayCopy := keys > 1 && spec.Flags&commands.MultiShard == 0 && o.call.script == 0
 		for at := range spec.Keys.In(args) {
-			switch s := sizes[args[at]]; {
+			switch s := sizes[o.keyAt(args, at)]; {
 			case s == nil:
 			case mayCopy, crossgroup.GeneratedBytes(spec, args) > smallValues:
 				s.stored = unknownSize

@@ -52,7 +52,7 @@ func (s *Session) watch(p *pipeline, spec *commands.Spec, args []string) resp.Re
 		return resp.Error("ERR WATCH inside MULTI is not allowed")
 	}
 	s.execute(p)
-	parts := newParts(&p.queue, &op{number: p.number, spec: spec, args: args, rules: s.auth.judge})
+	parts := newParts(&p.queue, &op{number: p.number, spec: spec, args: args, db: s.state.DB, rules: s.auth.judge})
 	defer parts.wait.reset()
 	reply := s.tx.Watch(args[1:], func(key string) resp.Reply { return s.exec.fanout.ReadKey(parts, commands.KeyVersion, key) })
 	p.recordParts(new(parts.findings()), false) // EXEC depends on it
@@ -134,7 +134,7 @@ func (s *Session) execTransaction(p *pipeline, exec *commands.Spec) resp.Reply {
 }
 
 func (x *executor) encodeTransaction(o *op) []string {
-	return o.tx.Encode(x.state.DB, func(q *txn.Command, readOnly bool) (args []string) {
+	return o.tx.Encode(o.db, func(q *txn.Command, readOnly bool) (args []string) {
 		if q.Spec.Data != nil {
 			_, args = x.wrap(o, q.Spec, q.Args, readOnly)
 		} else if o.route == inGroup && o.groups != 0 {

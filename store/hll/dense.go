@@ -1,5 +1,7 @@
 package hll
 
+import "encoding/binary"
+
 // Dense registers begin at the lowest bits of a byte and go on in the next.
 
 func denseAt[S string | []byte](r S, register int) byte {
@@ -17,23 +19,20 @@ func unpack(x, y, z byte) (a, b, c, d byte) {
 	return x & mask, (x>>6 | y<<2) & mask, (y>>4 | z<<4) & mask, z >> 2
 }
 
-func (m *Max) mergeDense(r string) {
-	for v := m.values[:]; len(r) >= 3 && len(v) >= 4; r, v = r[3:], v[4:] {
-		a, b, c, d := unpack(r[0], r[1], r[2])
-		v[0], v[1], v[2], v[3] = higher(v[0], a), higher(v[1], b), higher(v[2], c), higher(v[3], d)
+// raiseDense makes each register at least as high as that of another. It compares the eight registers in six bytes at once.
+func raiseDense(r []byte, other string) {
+	const highBits = 0x820820820820 // of each register
+	for len(r) >= 6 && len(other) >= 6 {
+		a := uint64(binary.LittleEndian.Uint32(r)) | uint64(binary.LittleEndian.Uint16(r[4:]))<<32
+		b := uint64(binary.LittleEndian.Uint32([]byte(other[:4]))) | uint64(binary.LittleEndian.Uint16([]byte(other[4:6])))<<32
+		lowBitsWin := (a | highBits) - b&^highBits // no borrow leaves a register
+		wins := (a&^b | lowBitsWin&^(a^b)) & highBits
+		higher := b ^ (a^b)&(wins<<1-wins>>(valueBits-1))
+		binary.LittleEndian.PutUint32(r, uint32(higher))
+		binary.LittleEndian.PutUint16(r[4:], uint16(higher>>32))
+		r, other = r[6:], other[6:]
 	}
 }
-
-func (m *Max) raiseDense(r []byte) {
-	for v := m.values[:]; len(r) >= 3 && len(v) >= 4; r, v = r[3:], v[4:] {
-		a, b, c, d := unpack(r[0], r[1], r[2])
-		a, b, c, d = higher(v[0], a), higher(v[1], b), higher(v[2], c), higher(v[3], d)
-		r[0], r[1], r[2] = a|b<<6, b>>2|c<<4, c>>4|d<<2
-	}
-}
-
-// higher is max without a branch: amd64 has no conditional move for bytes.
-func higher(a, b byte) byte { return byte(max(uint32(a), uint32(b))) }
 
 func (h *histogram) addDense(r string) {
 	var lanes [4]histogram // equal neighbours would otherwise wait for one counter

@@ -103,8 +103,8 @@ func TestEstimatesAreThoseOfRedis(t *testing.T) {
 		{func(int) byte { return 51 }, 1 << 63},
 	} {
 		var m Max
-		for i := range m.values {
-			m.values[i] = c.value(i)
+		for i := range registers {
+			setDense(m.values[:], i, c.value(i))
 		}
 		if got := m.Count(); got != c.want {
 			t.Errorf("counted %d, want %d", got, c.want)

@@ -3,6 +3,7 @@ package hll
 import (
 	"encoding/binary"
 	"errors"
+	"unsafe"
 )
 
 const (
@@ -116,25 +117,29 @@ func (s *Sketch) Expand() error {
 // Max has the registers of several HyperLogLogs together. The zero value has
 // those of none.
 type Max struct {
-	values [registers]byte
-	dense  bool // one of them was
+	values [denseSize - headerSize]byte // dense registers
+	dense  bool                         // one of them was
+
 }
 
 // Merge takes in the registers of one that Is.
 func (m *Max) Merge(v string) error {
 	if IsDense(v) {
 		m.dense = true
-		m.mergeDense(v[headerSize:])
+		raiseDense(m.values[:], v[headerSize:])
 		return nil
 	}
 	at := 0
 	return eachRun(v, func(value byte, times int) {
-		for range times {
-			m.values[at] = max(m.values[at], value)
-			at++
+		for i := at; i < at+times && value > 0; i++ {
+			setDense(m.values[:], i, max(value, denseAt(m.values[:], i)))
 		}
+		at += times
 	})
 }
+
+// text returns the registers, and is valid until the next Merge.
+func (m *Max) text() string { return unsafe.String(&m.values[0], len(m.values)) }
 
 // Into raises the registers of a sketch. It becomes dense if one of those merged
 // was.
@@ -145,11 +150,12 @@ func (m *Max) Into(s *Sketch) error {
 		}
 	}
 	if s.isDense() {
-		m.raiseDense(s.b[headerSize:])
+		raiseDense(s.b[headerSize:], m.text())
 		s.Outdate()
 		return nil
 	}
-	for register, value := range m.values {
+	for register := range registers {
+		value := denseAt(m.text(), register)
 		if value == 0 {
 			continue
 		}
@@ -214,8 +220,6 @@ func Count(v string) (uint64, error) {
 // Count estimates how many different elements were added to any of those merged.
 func (m *Max) Count() uint64 {
 	var h histogram
-	for _, value := range m.values {
-		h[value]++
-	}
+	h.addDense(m.text())
 	return h.estimate()
 }

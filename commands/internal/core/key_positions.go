@@ -28,3 +28,23 @@ func (k Keys) In(args []string) iter.Seq[int] {
 		}
 	}
 }
+
+// firstPositions is never changed.
+var firstPositions = func() (all [64]int) {
+	for i := range all {
+		all[i] = i
+	}
+	return all
+}()
+
+// Positions returns a result for Keys.Find: n positions from one on. It allocates only for long commands.
+func Positions(from, n int) []int {
+	if from+n <= len(firstPositions) {
+		return firstPositions[from : from+n : from+n]
+	}
+	all := make([]int, n)
+	for i := range all {
+		all[i] = from + i
+	}
+	return all
+}

@@ -103,7 +103,7 @@ const (
 // Keys says which arguments are keys. The zero value means none.
 type Keys struct {
 	First, Last, Step int                       // as COMMAND: 1-based, Last may be negative
-	Find              func(args []string) []int // positions; overrides the triple where set
+	Find              func(args []string) []int // positions, which must not be changed; overrides the triple where set
 }
 
 // Common key positions.

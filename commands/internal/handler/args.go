@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
 	"coordd/resp"
 	"coordd/store"
@@ -128,11 +129,7 @@ func CountedKeys(at int) func(args []string) []int {
 		if !ok || n <= 0 || n > int64(len(args)-at-1) {
 			return nil
 		}
-		keys := make([]int, n)
-		for i := range keys {
-			keys[i] = at + 1 + i
-		}
-		return keys
+		return core.Positions(at+1, int(n))
 	}
 }
 

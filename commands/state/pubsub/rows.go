@@ -34,15 +34,15 @@ func rows(isServerChannel func(string) bool) []commands.Spec {
 		query   = commands.Read | always
 	)
 	return []commands.Spec{
-		{Name: "publish", Arity: 3, Flags: publish, Traits: trait.MayPublish, Keys: commands.Keys{Find: channelsFrom(1, 1)}, Since: "2.0.0", Syntax: "channel message", Summary: "Sends a message to a channel's subscribers on all nodes.", Data: publishUnless(isServerChannel)},
+		{Name: "publish", Arity: 3, Flags: publish, Traits: trait.MayPublish, Keys: commands.Keys{Find: firstChannel}, Since: "2.0.0", Syntax: "channel message", Summary: "Sends a message to a channel's subscribers on all nodes.", Data: publishUnless(isServerChannel)},
 		{Name: "spublish", Arity: 3, Flags: publish, Traits: trait.MayPublish, Keys: commands.Keys{First: 1, Last: 1, Step: 1}, Since: "7.0.0", Syntax: "shardchannel message", Summary: "Sends a message to a shard channel's subscribers.", Data: publishShard},
 
 		{Name: "pubsub", Arity: -2, Traits: trait.ReadsSubscribers, Since: "2.8.0", Summary: "Inspects the subscriptions of all nodes."},
 		{Name: "pubsub|channels", Arity: -2, Flags: query | commands.AllShards, Since: "2.8.0", Syntax: "[pattern]", Summary: "Lists the channels that have subscribers.", Data: listChannels(Channel)},
 		{Name: "pubsub|numpat", Arity: 2, Flags: query, Since: "2.8.0", Summary: "Counts the patterns that have subscribers.", Data: numPat},
-		{Name: "pubsub|numsub", Arity: -2, Flags: query | commands.NotKeys, Traits: trait.PerChannel, Keys: commands.Keys{Find: channelsFrom(2, -1)}, Since: "2.8.0", Syntax: "[channel [channel ...]]", Summary: "Counts the subscribers of channels, excluding pattern subscriptions.", Data: numSub(Channel)},
+		{Name: "pubsub|numsub", Arity: -2, Flags: query | commands.NotKeys, Traits: trait.PerChannel, Keys: commands.Keys{Find: allChannels}, Since: "2.8.0", Syntax: "[channel [channel ...]]", Summary: "Counts the subscribers of channels, excluding pattern subscriptions.", Data: numSub(Channel)},
 		{Name: "pubsub|shardchannels", Arity: -2, Flags: query | commands.AllShards, Since: "7.0.0", Syntax: "[pattern]", Summary: "Lists the shard channels that have subscribers.", Data: listChannels(ShardChannel)},
-		{Name: "pubsub|shardnumsub", Arity: -2, Flags: query | commands.NotKeys, Traits: trait.PerChannel, Keys: commands.Keys{Find: channelsFrom(2, -1)}, Since: "7.0.0", Syntax: "[shardchannel [shardchannel ...]]", Summary: "Counts the subscribers of shard channels.", Data: numSub(ShardChannel)},
+		{Name: "pubsub|shardnumsub", Arity: -2, Flags: query | commands.NotKeys, Traits: trait.PerChannel, Keys: commands.Keys{Find: allChannels}, Since: "7.0.0", Syntax: "[shardchannel [shardchannel ...]]", Summary: "Counts the subscribers of shard channels.", Data: numSub(ShardChannel)},
 
 		{Name: logcmd.Subscribers, Arity: -4, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Records a node's subscriber counts.", Data: register},
 		{Name: logcmd.Subscribes, Arity: -6, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Starts a subscription at its position in a transaction.", Data: subscribe},
@@ -51,17 +51,9 @@ func rows(isServerChannel func(string) bool) []commands.Spec {
 	}
 }
 
-// channelsFrom finds the channels by which a command is routed: its arguments from one position through
-// another, or through the last if that is -1.
-func channelsFrom(from, to int) func(args []string) []int {
-	return func(args []string) []int {
-		var at []int
-		for i := from; i < len(args) && (to < 0 || i <= to); i++ {
-			at = append(at, i)
-		}
-		return at
-	}
-}
+// firstChannel and allChannels find the channels by which a command or a subcommand is routed.
+func firstChannel([]string) []int     { return commands.Positions(1, 1) }
+func allChannels(args []string) []int { return commands.Positions(2, len(args)-2) }
 
 func publishUnless(isServerChannel func(string) bool) func(*store.Tx, []string) resp.Reply {
 	return func(tx *store.Tx, args []string) resp.Reply {

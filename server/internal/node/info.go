@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"os"
+	"sync"
 	"time"
 
 	"coordd/frontend/admin"
@@ -31,10 +32,9 @@ func (n *Node) activity() (total uint64) {
 
 // nodeInfo is what INFO shows of this process.
 func (n *Node) nodeInfo() admin.Node {
-	executable, _ := os.Executable() // empty if unknown
 	info := n.counters.Traffic()
 	info.Version, info.RunID, info.Port = Version, n.runID, n.settings.MainPort()
-	info.Executable, info.ConfigFile = executable, n.settings.Config
+	info.Executable, info.ConfigFile = executable(), n.settings.Config
 	info.Ready, info.MaxClients, info.Blocked = true, int(n.live.Int("maxclients")), n.blocker.Blocked()+n.pauses.Waiting()
 	info.FeatureVersion = n.raft.FeatureVersion()
 	info.MaxMemoryPolicy = n.live.Get(policySetting)
@@ -76,3 +76,9 @@ func (n *Node) collectMemory(s *metrics.Scrape) {
 	s.Flag("memory_eviction_enabled", "Whether there is a limit with an evicting policy.", evicting)
 	s.Flag("memory_reserve_full", "Whether new leases, locks and other coordination state fail with OOM.", n.evictor.ReserveFull())
 }
+
+// executable is empty if the path is unknown.
+var executable = sync.OnceValue(func() string {
+	path, _ := os.Executable()
+	return path
+})

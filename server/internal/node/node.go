@@ -242,7 +242,7 @@ func (n *Node) buildCluster() (err error) {
 	if n.opts.GC != nil {
 		n.status.ContainerLimit = memory.ContainerLimit()
 	}
-	n.counters.Started, n.counters.Stats = n.started, n.stats
+	n.counters.Started, n.counters.Stats, n.counters.Others = n.started, n.stats, n.otherStats()
 	n.repeats.Started, n.repeats.Log = n.started, n.log
 	n.clientLimit = &listen.ClientLimit{Live: n.live, Groups: n.raft.Cluster, Log: n.log, Container: memory.ContainerLimit()}
 	return nil

@@ -63,15 +63,6 @@ func aclDenials(field, reason string, value func() uint64) status.Stat {
 
 func (n *Node) ownStats() []status.Stat {
 	return []status.Stat{
-		{Info: "backups_completed", Metric: "backups_total", Section: "Persistence", Help: "Backups that this node completed.",
-			Value: func() uint64 { return n.backups.Stats().Completed }},
-		{Info: "backup_failures", Metric: "backup_failures_total", Section: "Persistence", Help: "Backups that failed on this node.",
-			Value: func() uint64 { return n.backups.Stats().Failed }},
-		{Info: "total_system_memory", Section: "Memory", Gauge: true, Help: "The machine's memory, in bytes.", Value: memory.SystemTotal},
-		{Info: "request_max_memory", Section: "Memory", Gauge: true, Help: "The value of request-max-memory that is in effect, in bytes.",
-			Value: func() uint64 { return uint64(n.budget.Bytes()) }},
-		{Info: "request_max_steps", Section: "Server", Gauge: true, Help: "The value of request-max-steps.",
-			Value: func() uint64 { return uint64(n.live.Int("request-max-steps")) }},
 		{Info: "paused_repeats", Metric: "schedule_repeats_paused_total", Help: "Runs of repeating SCHEDULE items that were held back because memory or disk space was short.",
 			Value: n.repeats.Count.Load},
 		{Info: "dropped_log_lines", Metric: "log_lines_dropped_total", Help: "Log lines that were lost because the log was full or closed.",
@@ -82,5 +73,20 @@ func (n *Node) ownStats() []status.Stat {
 			Value: func() uint64 { return n.transactions.Stats().Aborted }},
 		{Metric: "cross_group_recoveries_total", Help: "Transactions of silent nodes that this node completed or aborted, once for each group.",
 			Value: func() uint64 { return n.transactions.Stats().Recovered }},
+	}
+}
+
+// otherStats are those outside the section Stats of INFO.
+func (n *Node) otherStats() []status.Stat {
+	return []status.Stat{
+		{Info: "backups_completed", Metric: "backups_total", Section: "Persistence", Help: "Backups that this node completed.",
+			Value: func() uint64 { return n.backups.Stats().Completed }},
+		{Info: "backup_failures", Metric: "backup_failures_total", Section: "Persistence", Help: "Backups that failed on this node.",
+			Value: func() uint64 { return n.backups.Stats().Failed }},
+		{Info: "total_system_memory", Section: "Memory", Gauge: true, Help: "The machine's memory, in bytes.", Value: memory.SystemTotal},
+		{Info: "request_max_memory", Section: "Memory", Gauge: true, Help: "The value of request-max-memory that is in effect, in bytes.",
+			Value: func() uint64 { return uint64(n.budget.Bytes()) }},
+		{Info: "request_max_steps", Section: "Server", Gauge: true, Help: "The value of request-max-steps.",
+			Value: func() uint64 { return uint64(n.live.Int("request-max-steps")) }},
 	}
 }

@@ -13,7 +13,7 @@ import (
 // Stat declares a number that INFO, Prometheus or both report.
 type Stat struct {
 	Info    string   // INFO field, if any
-	Section string   // its section; "" means Stats
+	Section string   // its section, in Counters.Others
 	Metric  string   // Prometheus name without the prefix, if any
 	Labels  []string // alternating names and values
 	Help    string
@@ -24,7 +24,8 @@ type Stat struct {
 // Counters reports a node's statistics. It is safe for concurrent use.
 type Counters struct {
 	Started time.Time
-	Stats   func() []Stat // called once for each report
+	Stats   func() []Stat // of the section Stats; called once for each report that has it
+	Others  []Stat        // of other sections
 
 	// Counts that no other component keeps.
 	Expired, ExpiredMembers, EvictedScripts atomic.Uint64
@@ -48,20 +49,22 @@ func (c *Counters) CountExpired(e *commands.Effects) {
 func (c *Counters) Reset() {
 	base := map[string]uint64{}
 	for _, s := range c.Stats() {
-		if s.in("Stats") && !s.Gauge {
+		if s.Info != "" && !s.Gauge {
 			base[s.Info] = s.Value()
 		}
 	}
 	c.base.Store(base)
 }
 
-func (s Stat) in(section string) bool { return s.Info != "" && cmp.Or(s.Section, "Stats") == section }
-
 // Info implements admin.Config.Stats.
 func (c *Counters) Info(section string) (fields []admin.Stat) {
 	base, _ := c.base.Load().(map[string]uint64) // first, so that it never exceeds a value
-	for _, s := range c.Stats() {
-		if s.in(section) {
+	stats := c.Others
+	if section == "Stats" {
+		stats = c.Stats()
+	}
+	for _, s := range stats {
+		if s.Info != "" && cmp.Or(s.Section, "Stats") == section {
 			fields = append(fields, admin.Stat{Name: s.Info, Value: s.Value() - base[s.Info]})
 		}
 	}
@@ -70,7 +73,7 @@ func (c *Counters) Info(section string) (fields []admin.Stat) {
 
 // Collect adds the metrics to a scrape. Reset does not affect them.
 func (c *Counters) Collect(scrape *metrics.Scrape) {
-	for _, s := range c.Stats() {
+	for _, s := range append(c.Stats(), c.Others...) {
 		switch {
 		case s.Metric == "":
 		case s.Gauge:

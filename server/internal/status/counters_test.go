@@ -23,10 +23,10 @@ func TestCountersSkipReplayAndRestartAtReset(t *testing.T) {
 			{Info: "keys", Metric: "keys", Value: c.Expired.Load},
 			{Info: "members", Metric: "members", Labels: []string{"a", "b"}, Value: c.ExpiredMembers.Load},
 			{Info: "level", Metric: "level", Gauge: true, Value: count},
-			{Info: "backups", Section: "Persistence", Value: count},
 			{Metric: "hidden", Value: count},
 		}
 	}
+	c.Others = []Stat{{Info: "backups", Section: "Persistence", Value: func() uint64 { return served }}}
 	apply := func(now int64) {
 		served++
 		c.CountExpired(&commands.Effects{Now: now, Touched: []store.Touch{{Expired: true}, {ExpiredMembers: 3}, {}}})

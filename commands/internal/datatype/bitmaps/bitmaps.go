@@ -1,6 +1,7 @@
 package bitmaps
 
 import (
+	"encoding/binary"
 	"math"
 
 	"coordd/commands/internal/core"
@@ -142,9 +143,5 @@ func setBits(b []byte, offset, width int, n uint64) {
 	}
 }
 
-// wordAt reads eight bytes, the first one as the highest.
-func wordAt(s string, i int) uint64 {
-	w := s[i : i+8]
-	return uint64(w[0])<<56 | uint64(w[1])<<48 | uint64(w[2])<<40 | uint64(w[3])<<32 |
-		uint64(w[4])<<24 | uint64(w[5])<<16 | uint64(w[6])<<8 | uint64(w[7])
-}
+// wordAt reads eight bytes, the first one as the lowest.
+func wordAt(s string, i int) uint64 { return binary.LittleEndian.Uint64([]byte(s[i : i+8])) }

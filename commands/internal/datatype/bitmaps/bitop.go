@@ -10,25 +10,34 @@ import (
 	"coordd/store"
 )
 
-// bitOperation folds strings into a result.
-type bitOperation struct {
-	join   func(result, next uint64) uint64
-	all    bool // a bit is 1 where it is in all strings: not after the end of the shortest
-	cancel bool // a string that comes twice undoes itself; else the second time changes nothing
+// bitJoin is a function of a bit of the result and one of the next string. It is the XOR of those
+// terms whose words are all ones, so that one loop computes every function without a call.
+type bitJoin struct{ one, result, next, both uint64 }
+
+const ones = ^uint64(0)
+
+var (
+	and        = bitJoin{both: ones}
+	or         = bitJoin{result: ones, next: ones, both: ones}
+	xor        = bitJoin{result: ones, next: ones}
+	notResult  = bitJoin{one: ones, result: ones}
+	onlyNext   = bitJoin{next: ones, both: ones}
+	onlyResult = bitJoin{result: ones, both: ones}
+)
+
+func (j bitJoin) of(result, next uint64) uint64 {
+	return j.one ^ next&j.next ^ result&(j.result^next&j.both)
 }
 
-func parseBitOperation(word string) (op bitOperation, ok bool) {
-	switch {
-	case handler.IsKeyword(word, "AND"):
-		return bitOperation{join: func(r, n uint64) uint64 { return r & n }, all: true}, true
-	case handler.IsKeyword(word, "OR"):
-		return bitOperation{join: func(r, n uint64) uint64 { return r | n }}, true
-	case handler.IsKeyword(word, "XOR"):
-		return bitOperation{join: func(r, n uint64) uint64 { return r ^ n }, cancel: true}, true
-	case handler.IsKeyword(word, "NOT"): // of one string only
-		return bitOperation{join: func(_, n uint64) uint64 { return ^n }}, true
+// add joins one string to the result, which is no longer.
+func (j bitJoin) add(result []byte, v string) {
+	for ; len(result) >= 16 && len(v) >= 16; result, v = result[16:], v[16:] {
+		binary.LittleEndian.PutUint64(result, j.of(binary.LittleEndian.Uint64(result), wordAt(v, 0)))
+		binary.LittleEndian.PutUint64(result[8:], j.of(binary.LittleEndian.Uint64(result[8:]), wordAt(v, 8)))
 	}
-	return op, false
+	for i := range result {
+		result[i] = byte(j.of(uint64(result[i]), uint64(v[i])))
+	}
 }
 
 // bitSource is a string with the number of times that the command names its key. It
@@ -59,15 +68,15 @@ func bitSources(tx *store.Tx, keys []string) ([]bitSource, error) {
 // bitOp overwrites any destination except a lock.
 func bitOp(tx *store.Tx, args []string) resp.Reply {
 	destination, keys := args[2], args[3:]
-	op, ok := parseBitOperation(args[1])
+	operation := handler.Keyword(args[1], "AND", "OR", "XOR", "NOT")
 	comparison := handler.Keyword(args[1], "DIFF", "DIFF1", "ANDOR", "ONE")
-	if !ok && (comparison == "" || tx.FeatureVersion() < store.FeatureV2) {
+	if operation == "" && (comparison == "" || tx.FeatureVersion() < store.FeatureV2) {
 		return errs.Syntax
 	}
 	if comparison != "" && comparison != "ONE" && len(keys) < 2 {
 		return resp.Error("ERR BITOP " + comparison + " must be called with at least two source keys.")
 	}
-	if handler.IsKeyword(args[1], "NOT") && len(keys) > 1 {
+	if operation == "NOT" && len(keys) > 1 {
 		return errBitOpNot
 	}
 	sources, err := bitSources(tx, keys)
@@ -91,40 +100,32 @@ func bitOp(tx *store.Tx, args []string) resp.Reply {
 	if comparison != "" {
 		tx.Set(destination, core.UnsafeString(compareBits(comparison, sources, size)))
 	} else {
-		tx.Set(destination, core.UnsafeString(op.of(sources, size)))
+		tx.Set(destination, core.UnsafeString(combineBits(operation, sources, size)))
 	}
 	core.Notify(tx, core.StringEvents, "set", destination)
 	return resp.Int(int64(size))
 }
 
-// of combines strings, none of which is longer than size; after their ends are
-// zeros.
-func (op bitOperation) of(sources []bitSource, size int) []byte {
+// combineBits computes AND, OR, XOR or NOT of strings that are at most size long. Zeros follow their ends.
+func combineBits(name string, sources []bitSource, size int) []byte {
 	result := make([]byte, size)
-	reach := size // after it no string changes the result
-	if op.all {
-		for _, src := range sources {
-			reach = min(reach, len(src.v))
+	if name != "XOR" || sources[0].times%2 != 0 { // there, a string that comes twice undoes itself
+		copy(result, sources[0].v)
+	}
+	if name == "NOT" {
+		notResult.add(result, sources[0].v)
+	}
+	for _, src := range sources[1:] {
+		switch common := result[:min(len(result), len(src.v))]; {
+		case name == "AND":
+			and.add(common, src.v)
+			clear(result[len(common):])
+			result = common // zeros stay
+		case name == "OR":
+			or.add(common, src.v)
+		case src.times%2 != 0:
+			xor.add(common, src.v)
 		}
-		for i := range result[:reach] {
-			result[i] = 0xff
-		}
 	}
-	for _, src := range sources {
-		if !op.cancel || src.times%2 != 0 {
-			op.add(result[:min(reach, len(src.v))], src.v)
-		}
-	}
-	return result
-}
-
-// add joins one string to the result, which is no longer, eight bytes at a time.
-func (op bitOperation) add(result []byte, v string) {
-	i := 0
-	for ; i+8 <= len(result); i += 8 {
-		binary.BigEndian.PutUint64(result[i:], op.join(binary.BigEndian.Uint64(result[i:]), wordAt(v, i)))
-	}
-	for ; i < len(result); i++ {
-		result[i] = byte(op.join(uint64(result[i]), uint64(v[i])))
-	}
+	return result[:size]
 }

@@ -9,18 +9,9 @@ func compareBits(name string, sources []bitSource, size int) []byte {
 	if first.times > 1 {
 		others = sources
 	}
-	or, _ := parseBitOperation("OR")
-	result := or.of(others, size)
-	var op bitOperation
-	switch name {
-	case "DIFF":
-		op.join = func(others, first uint64) uint64 { return first &^ others }
-	case "DIFF1":
-		op.join = func(others, first uint64) uint64 { return others &^ first }
-	case "ANDOR":
-		op.join = func(others, first uint64) uint64 { return first & others }
-	}
-	op.add(result[:len(first.v)], first.v)
+	result := combineBits("OR", others, size)
+	join := map[string]bitJoin{"DIFF": onlyNext, "DIFF1": onlyResult, "ANDOR": and}[name]
+	join.add(result[:len(first.v)], first.v)
 	if name != "DIFF1" {
 		clear(result[len(first.v):])
 	}

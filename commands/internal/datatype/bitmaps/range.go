@@ -186,13 +186,12 @@ func onesIn(v string, from, to int) int {
 		return 0
 	}
 	whole := v[from/8 : (to+7)/8]
-	n := 0
-	i := 0
-	for ; i+8 <= len(whole); i += 8 {
-		n += bits.OnesCount64(wordAt(whole, i))
+	n, rest := 0, whole
+	for ; len(rest) >= 32; rest = rest[32:] {
+		n += bits.OnesCount64(wordAt(rest, 0)) + bits.OnesCount64(wordAt(rest, 8)) + bits.OnesCount64(wordAt(rest, 16)) + bits.OnesCount64(wordAt(rest, 24))
 	}
-	for ; i < len(whole); i++ {
-		n += bits.OnesCount8(whole[i])
+	for i := range len(rest) {
+		n += bits.OnesCount8(rest[i])
 	}
 	// Bits of the first and last byte that are outside the range.
 	n -= bits.OnesCount8(whole[0] &^ (0xff >> (from % 8)))

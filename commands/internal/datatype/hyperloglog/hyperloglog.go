@@ -98,8 +98,7 @@ func putSketch(tx *store.Tx, key string, sketch *hll.Sketch) {
 	core.Notify(tx, core.StringEvents, "pfadd", key)
 }
 
-// pfCount is read-only. Redis caches the count in the value, which would need a log
-// entry here.
+// pfCount is read-only, unlike in Redis.
 func pfCount(tx *store.Tx, args []string) resp.Reply {
 	if len(args) == 2 {
 		v, ok, refusal := sketchAt(tx, args[1])
@@ -109,7 +108,7 @@ func pfCount(tx *store.Tx, args []string) resp.Reply {
 		if !ok {
 			return resp.Int(0)
 		}
-		n, err := hll.Count(v)
+		n, err := counts.count(args[1], v)
 		if err != nil {
 			return errSketchCorrupt
 		}

@@ -16,9 +16,13 @@ import (
 // SendAt is how many bytes of replies are buffered at most before they are sent.
 const SendAt = 64 << 10
 
+// keepBuffer is the largest buffer that is used again. It has room for SendAt and one more reply that is not sent in parts.
+const keepBuffer = 4 * SendAt
+
 // Conn is the sending side of a connection.
 type Conn interface {
 	Write(p []byte)
+	WriteNoCopy(p []byte)
 	Flush() error
 	WriteInParts(size int, write func())
 }
@@ -106,7 +110,7 @@ func (w *Writer) inParts(memory, size int, write func()) {
 
 // sendPart waits until the client has taken a part of a reply, and returns its emptied buffer.
 func (w *Writer) sendPart(part []byte) []byte {
-	w.to.Conn.Write(part)
+	w.to.Conn.WriteNoCopy(part)
 	w.flush(len(part))
 	return part[:0]
 }
@@ -153,16 +157,21 @@ func (w *Writer) Send() {
 		w.to.Conn.Write(w.buf)
 	}
 	w.to.Client.Release()
-	if w.buf = w.buf[:0]; cap(w.buf) > SendAt {
-		w.buf = nil
-	}
+	w.empty()
 }
 
 // Flush is Send, and waits until the client has taken the replies.
 func (w *Writer) Flush() {
-	n := len(w.buf)
-	w.Send()
-	w.flush(n)
+	w.to.Conn.WriteNoCopy(w.buf)
+	w.to.Client.Release()
+	w.flush(len(w.buf))
+	w.empty()
+}
+
+func (w *Writer) empty() {
+	if w.buf = w.buf[:0]; cap(w.buf) > keepBuffer {
+		w.buf = nil
+	}
 }
 
 // Measure returns about how many bytes a reply takes in memory and on the wire.

@@ -16,6 +16,7 @@ type fakeConn struct {
 }
 
 func (c *fakeConn) Write(p []byte)                   { c.sent, c.largest = c.sent+len(p), max(c.largest, len(p)) }
+func (c *fakeConn) WriteNoCopy(p []byte)             { c.Write(p) }
 func (c *fakeConn) Flush() error                     { return c.err }
 func (c *fakeConn) WriteInParts(_ int, write func()) { write() }
 
