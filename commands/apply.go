@@ -154,21 +154,22 @@ func (a *applier) runBatch(r *request) {
 	if r.Class == core.SlowBatch && a.used.work >= core.EntryWork || r.Class != core.RenewalBatch && a.used.memory >= entryMemory {
 		return
 	}
-	used, memory := share{}, batchMemory
+	used, memory, cost := share{}, batchMemory, a.root.Cost()
 	if a.used.memory >= entryMemory {
 		memory = renewalMemory
 	}
 	for i := r.from; i < r.to && used.work < batchWork && used.memory < memory; i++ {
-		ofEntry := *a.root.Cost() // each command has a budget of its own
+		ofEntry := *cost // each command has a budget of its own
 		plain := !isInternal(a.cmds[i].Args)
-		*a.root.Cost() = store.Cost{Budget: r.Budget, Brief: plain, Direct: plain, Proto: int8(resp.Wire)}
+		*cost = store.Cost{}
+		cost.Budget, cost.Brief, cost.Direct, cost.Proto = r.Budget, plain, plain, int8(resp.Wire)
 		reply := a.run(i)
-		cost := *a.root.Cost()
-		large := cost.Replies > largeReply || cost.Account.Steps > 0 && core.IsLimitError(reply)
+		steps, grown, work := cost.Account.Steps, max(cost.Grown, cost.Account.Stored), workOf(cost)
+		large := cost.Replies > largeReply || steps > 0 && core.IsLimitError(reply)
 		repeated := large && a.isRead(i)
 		a.root.EndTrialRead(repeated)
-		if *a.root.Cost() = ofEntry; repeated {
-			used.work += cost.Account.Steps
+		if *cost = ofEntry; repeated {
+			used.work += steps
 			a.replies[outcome] |= byte(core.StoppedAtRead)
 			a.endCommand()
 			break
@@ -179,11 +180,10 @@ func (a *applier) runBatch(r *request) {
 		size := len(a.replies) - length - 4
 		binary.LittleEndian.PutUint32(a.replies[length:], uint32(size))
 		a.endLogCommand()
-		generated := max(0, max(cost.Grown, cost.Account.Stored)-a.cmds[i].Size)
+		generated := max(0, grown-a.cmds[i].Size)
 		if used.memory += size + generated; generated > 0 && used.memory >= batchMemory {
 			a.replies[outcome] |= byte(core.GrewData)
 		}
-		work := workOf(&cost)
 		if work > a.heaviest.work && r.Class == core.SlowBatch {
 			a.heaviest = heaviest{work, r.position, i - r.from}
 		}

@@ -1,47 +1,38 @@
 package commands
 
 import (
-	"iter"
-
 	"coordd/commands/internal/core"
 	"coordd/resp"
-	"coordd/store"
 )
 
-// SeemNoOps reports whether all calls would change nothing in this replica (Spec.NoOp) at log time now. It
-// has no effects and never waits. It reports false during an entry, and until one from log time since has been applied.
-func (e *Engine) SeemNoOps(since, now int64, calls iter.Seq2[*Spec, Call]) bool {
-	if !e.mu.TryRLock() {
+// TryLock takes the engine's lock for SeemsNoOp. It reports false, without waiting, while an entry is being
+// applied, and until one from log time since has been. Unlock must follow in any case.
+func (v *Views) TryLock(since int64) bool {
+	if !v.engine.mu.TryRLock() {
 		return false
 	}
-	defer e.mu.RUnlock()
-	tx := e.store.View(now)
-	defer tx.Release()
-	for spec, c := range calls {
-		if _, ok := tryNoOp(tx.On(c.DB), now, spec, c.Args); !ok {
-			return false
-		}
-	}
-	return e.store.Time() >= since
+	v.tx = v.engine.beginView(v.now, 0, v.db)
+	return v.engine.store.Time() >= since
 }
 
-// RunNoOp answers a write that changes nothing, and counts it as a use of its keys if touch is set. It reports
-// false if the write needs the log. The time of the views must be from a read index.
+// SeemsNoOp reports whether a write would change nothing in this replica (Spec.NoOp). It has no effects.
+func (v *Views) SeemsNoOp(spec *Spec, args []string) bool {
+	_, ok := v.RunNoOp(spec, args, false)
+	return ok
+}
+
+// RunNoOp answers a write that changes nothing, and counts it as a use of its keys if touch is set. It reports false
+// if the write needs the log. So does one that meets a deadline up to the time of the views, since it would expire something.
 func (v *Views) RunNoOp(spec *Spec, args []string, touch bool) (reply resp.Reply, ok bool) {
 	v.lock(0)
-	if reply, ok = tryNoOp(v.tx, v.now, spec, args); ok && touch {
-		core.NoteWrites(spec, v.tx, args, v.tx.Changes())
-		v.tx.TakeOverdue() // the reply does not depend on all of those keys
-	}
-	return reply, ok
-}
-
-// tryNoOp leaves a call to the log if it meets a deadline up to now, since the entry would expire something.
-func tryNoOp(tx *store.Tx, now int64, spec *Spec, args []string) (reply resp.Reply, ok bool) {
+	tx := v.tx
 	if spec.NoOp == nil || refuseView(tx, spec, args).IsError() {
 		return reply, false
 	}
-	tx.CheckDeadlines(now)
+	tx.CheckDeadlines(v.now)
 	reply, ok = spec.NoOp(tx, args)
-	return reply, !tx.TakeOverdue() && ok
+	if ok = !tx.TakeOverdue() && ok; ok && touch {
+		core.NoteWrites(spec, tx, args, tx.Changes())
+	}
+	return reply, ok
 }

@@ -33,20 +33,24 @@ func (n *noOps) expects(x *executor, s *segment) bool {
 	}
 	g := n.routes.Cluster.Group(s.group)
 	e := g.Engine()
-	return e != nil && e.SeemNoOps(n.behind[s.group].Load(), g.Now(), s.calls)
+	if e == nil {
+		return false
+	}
+	views := e.Views(g.Now(), 0)
+	defer views.Unlock()
+	return views.TryLock(n.behind[s.group].Load()) && !slices.ContainsFunc(s.ops, func(o *op) bool {
+		views.Select(o.db)
+		return !views.SeemsNoOp(o.call.spec, o.call.args)
+	})
 }
 
 // needsEntry reports whether a write is logged whatever the data are.
 func (o *op) needsEntry() bool {
-	return o.call.spec.NoOp == nil || o.once != nil || o.extras != nil || o.lastStop().reason == changesData
-}
-
-func (s *segment) calls(yield func(*commands.Spec, commands.Call) bool) {
-	for _, o := range s.ops {
-		if !yield(o.call.spec, commands.Call{DB: o.db, Args: o.call.args}) {
-			return
-		}
+	spec := o.call.spec
+	if spec.NoOp == nil || spec.MayBeNoOp != nil && !spec.MayBeNoOp(o.call.args) {
+		return true
 	}
+	return o.once != nil || o.extras != nil || o.lastStop().reason == changesData
 }
 
 // context returns the context for confirm.

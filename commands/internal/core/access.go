@@ -7,7 +7,7 @@ import (
 
 // runTracked calls Data, counts keyspace hits and misses, and records the use of each key
 // once, however often the handler looks it up.
-func (s *Spec) runTracked(tx *store.Tx, args []string) resp.Reply {
+func (s *Spec) runTracked(tx *store.Tx, args []string) (reply resp.Reply) {
 	if s.Flags&(Internal|NotKeys) != 0 || s.Keys.First == 0 && s.Keys.Find == nil {
 		return s.Data(tx, args)
 	}
@@ -24,7 +24,11 @@ func (s *Spec) runTracked(tx *store.Tx, args []string) resp.Reply {
 	}
 	switch {
 	case s.Flags&Write != 0:
-		return s.runTrackedWrite(tx, args)
+		s.noteSources(tx, args)
+		before := tx.Changes()
+		reply = s.Data(tx, args)
+		NoteWrites(s, tx, args, before)
+		return reply
 	case s.Keys.Find == nil && s.Keys.First == s.Keys.Last:
 		tx.ExpectRead(true, touch)
 		defer tx.ExpectRead(false, false)
@@ -36,19 +40,17 @@ func (s *Spec) runTracked(tx *store.Tx, args []string) resp.Reply {
 	return s.Data(tx, args)
 }
 
-func (s *Spec) runTrackedWrite(tx *store.Tx, args []string) resp.Reply {
-	if s.reportsMisses(args) {
-		from, to := missSources(s.Name)
-		for i := range s.Keys.In(args) {
-			if i >= from && (i <= to || to < 0) {
-				tx.NoteRead(args[i], false)
-			}
+// noteSources counts the hits and misses of a write that reads keys.
+func (s *Spec) noteSources(tx *store.Tx, args []string) {
+	if !s.reportsMisses(args) {
+		return
+	}
+	from, to := missSources(s.Name)
+	for i := range s.Keys.In(args) {
+		if i >= from && (i <= to || to < 0) {
+			tx.NoteRead(args[i], false)
 		}
 	}
-	before := tx.Changes()
-	reply := s.Data(tx, args)
-	NoteWrites(s, tx, args, before)
-	return reply
 }
 
 // NoteWrites is store.Tx.NoteWrite for each key of a write.

@@ -32,10 +32,35 @@ const (
 
 // RunLimited is Spec.Run under the reply limits of a request or, if that has no budget, of
 // its log entry. For a wrapper command, the limits apply to the inner commands.
-func RunLimited(s *Spec, tx *store.Tx, args []string) resp.Reply {
-	if tx.Cost().Budget > 0 && s.Flags&Internal == 0 {
-		return runWithinBudget(s, tx, args)
+//
+// With a budget, it refuses the commands that return data once a request's replies have used that up. It keeps the
+// reply of a write that has run: the data may exist nowhere else.
+func RunLimited(s *Spec, tx *store.Tx, args []string) (reply resp.Reply) {
+	cost := tx.Cost()
+	if cost.Budget <= 0 || s.Flags&Internal != 0 {
+		return runWithoutBudget(s, tx, args)
 	}
+	accounted := cost.Account.IsOpen() && !cost.PerCommand
+	if cost.Replies > cost.Budget && !accounted && !OnlyWrites(s, args) {
+		return errs.OverBudget
+	}
+	reply = s.Run(tx, args)
+	size := reply.Size()
+	_, logged := tx.Answered(0)
+	switch cost.Replies += size; {
+	case !logged && cost.Replies == size: // a single read, which its node sends in parts
+	case accounted && size <= MaxReplyBytes:
+	case cost.Replies > cost.Budget && s.Flags&Read != 0:
+		return errs.OverBudget
+	case size > cost.Budget && !cost.Account.IsOpen() && s.repeatsData(args):
+		return errs.RepeatedReply
+	case size > MaxReplyBytes:
+		return errs.LargeReply
+	}
+	return reply
+}
+
+func runWithoutBudget(s *Spec, tx *store.Tx, args []string) resp.Reply {
 	sum, logged := tx.Answered(0)
 	if !logged || s.Flags&Internal != 0 {
 		return s.Run(tx, args)
@@ -49,30 +74,6 @@ func RunLimited(s *Spec, tx *store.Tx, args []string) resp.Reply {
 		return errs.LargeReply
 	}
 	tx.Answered(size)
-	return reply
-}
-
-// runWithinBudget refuses the commands that return data once a request's replies have used up
-// its budget. It keeps the reply of a write that has run: the data may exist nowhere else.
-func runWithinBudget(s *Spec, tx *store.Tx, args []string) resp.Reply {
-	cost := tx.Cost()
-	accounted := cost.Account.IsOpen() && !cost.PerCommand
-	if cost.Replies > cost.Budget && !accounted && !OnlyWrites(s, args) {
-		return errs.OverBudget
-	}
-	reply := s.Run(tx, args)
-	size := reply.Size()
-	_, logged := tx.Answered(0)
-	switch cost.Replies += size; {
-	case !logged && cost.Replies == size: // a single read, which its node sends in parts
-	case accounted && size <= MaxReplyBytes:
-	case cost.Replies > cost.Budget && s.Flags&Read != 0:
-		return errs.OverBudget
-	case size > cost.Budget && !cost.Account.IsOpen() && s.repeatsData(args):
-		return errs.RepeatedReply
-	case size > MaxReplyBytes:
-		return errs.LargeReply
-	}
 	return reply
 }
 

@@ -61,9 +61,6 @@ func hasKeyword(args []string, word string) bool {
 }
 
 func (s *Spec) runReportingMisses(tx *store.Tx, args []string) resp.Reply {
-	if tx.Wanted()&uint32(MissEvents) == 0 || !s.reportsMisses(args) {
-		return s.runTracked(tx, args)
-	}
 	var missed []Event
 	tx.Misses(func(db int, key string) {
 		missed = append(missed, Event{Class: MissEvents, Name: "keymiss", DB: db, Key: key})

@@ -187,11 +187,22 @@ func IsLimitError(reply resp.Reply) bool {
 
 // Run calls Data. It charges the request for the command and its reply, however that was built, and
 // emits keymiss events ahead of the command's other events.
-func (s *Spec) Run(tx *store.Tx, args []string) resp.Reply {
-	if !tx.Account().Counting() || s.Flags&Internal != 0 {
-		return s.runReportingMisses(tx, args)
+//
+// A reply is copied in each function that passes it on, so the usual path has few of them.
+func (s *Spec) Run(tx *store.Tx, args []string) (reply resp.Reply) {
+	charged, working := tx.Account().Counting() && s.Flags&Internal == 0, tx.Account().Working
+	if charged {
+		tx.Account().BeginCommand(len(args), s.Is(trait.Streaming))
 	}
-	return charged(s, tx, args, s.runReportingMisses)
+	if tx.Wanted()&uint32(MissEvents) != 0 && s.reportsMisses(args) {
+		reply = s.runReportingMisses(tx, args)
+	} else {
+		reply = s.runTracked(tx, args)
+	}
+	if charged {
+		chargeReply(tx, &reply, working)
+	}
+	return reply
 }
 
 // RunUntracked is Spec.Run without statistics and keymiss events.
@@ -199,20 +210,21 @@ func RunUntracked(s *Spec, tx *store.Tx, args []string) resp.Reply {
 	if !tx.Account().Counting() {
 		return s.Data(tx, args)
 	}
-	return charged(s, tx, args, s.Data)
+	working := tx.Account().Working
+	tx.Account().BeginCommand(len(args), s.Is(trait.Streaming))
+	reply := s.Data(tx, args)
+	chargeReply(tx, &reply, working)
+	return reply
 }
 
-func charged(s *Spec, tx *store.Tx, args []string, run func(*store.Tx, []string) resp.Reply) resp.Reply {
+// chargeReply ends a command that began with so much working memory.
+func chargeReply(tx *store.Tx, reply *resp.Reply, working int) {
 	const headBytes = 6 // of an element on the wire
 	a := tx.Account()
-	working := a.Working
-	a.BeginCommand(len(args), s.Is(trait.Streaming))
-	reply := run(tx, args)
 	values, text := reply.Count()
 	if tx.Cost().ReplyCopies > 0 && tx.IsWriter() && tx.Cost().Replies+text > MaxReplyBytes {
 		a.Allocate(a.Available() + 1) // it would not fit a message between nodes
 	}
 	a.Working = working // only the reply is left
 	a.Allocate(values*ReplyElementBytes + int(tx.Cost().ReplyCopies)*(values*headBytes+text))
-	return reply
 }

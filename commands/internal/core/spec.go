@@ -39,6 +39,8 @@ type Spec struct {
 	// NoOp is set for a Write that programs poll with. It runs on a view, and reports true with the reply of Data
 	// only if Data would change nothing, emit nothing and count no hit or miss. Such a call needs no log entry.
 	NoOp func(tx *store.Tx, args []string) (reply resp.Reply, ok bool)
+	// MayBeNoOp, if set, says which calls are worth a try with NoOp.
+	MayBeNoOp func(args []string) bool
 
 	// Unbounded reports whether the cost of a call depends on the data, although the command is Fast or a
 	// trait.CheapWrite. All other commands are assumed to be so.

@@ -64,7 +64,7 @@ func lock(tx *store.Tx, args []string) resp.Reply {
 	case !r.fits(held), !isTurn(tx, r, held):
 		return resp.Null
 	}
-	return resp.Int(int64(r.take(tx)))
+	return resp.Int(int64(r.take(tx, held)))
 }
 
 // isTakenByOthers reports whether a request to acquire a lock conflicts with its holders.
@@ -89,8 +89,7 @@ func isTurn(tx *store.Tx, r lockRequest, held *store.Lock) bool {
 
 func unlock(tx *store.Tx, args []string) resp.Reply {
 	name, owner := args[1], args[2]
-	l, err := tx.Lock(name)
-	h, holds := l.Holder(owner)
+	h, holds, err := holderOf(tx, name, owner)
 	switch {
 	case len(args) > 3 && !isToken(args[4]):
 		return errLockToken
@@ -99,13 +98,28 @@ func unlock(tx *store.Tx, args []string) resp.Reply {
 	case !holds || len(args) > 3 && !hasToken(h, args[4]):
 		return resp.Int(0)
 	}
-	l, _ = tx.MakeLock(name)
-	l.Remove(owner)
+	_, isLast := tx.SoleHolder(name)
+	if isLast && tx.MayPackLock(name, owner) {
+		tx.DeleteLock(name, owner)
+	} else {
+		l, _ := tx.MakeLock(name)
+		l.Remove(owner)
+	}
 	core.Notify(tx, core.GenericEvents, "unlock", name)
-	if l.Len() == 0 {
+	if isLast {
 		core.Notify(tx, core.GenericEvents, "del", name)
 	}
 	return resp.Int(1)
+}
+
+// holderOf returns what an owner holds of a lock.
+func holderOf(tx *store.Tx, name, owner string) (h store.Holder, holds bool, err error) {
+	if h, ok := tx.SoleHolder(name); ok {
+		return h, h.Owner == owner, nil
+	}
+	l, err := tx.Lock(name)
+	h, holds = l.Holder(owner)
+	return h, holds, err
 }
 
 // lockInfo replies null for a free lock, which has no waiters either.

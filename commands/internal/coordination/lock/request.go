@@ -94,14 +94,19 @@ func (r lockRequest) renews(held *store.Lock) bool {
 // take grants a compatible request. A renewal or a downgrade from exclusive keeps
 // its token. Any other mode change gets a new one, because other owners may have
 // been granted the lock in between.
-func (r lockRequest) take(tx *store.Tx) (token uint64) {
+func (r lockRequest) take(tx *store.Tx, held *store.Lock) (token uint64) {
+	if held == nil && tx.MayPackLock(r.name, r.owner) {
+		token = tx.NextToken()
+		tx.PutLock(r.name, r.mode, store.Holder{Owner: r.owner, Token: token, Permits: r.permits}, core.HoldExpiry(tx, r.ttlMillis))
+		announce(tx, r.name, token)
+		return token
+	}
 	l, _ := tx.MakeLock(r.name) // the type was checked
 	h, holds := l.Holder(r.owner)
 	isNew := !holds || l.Mode() != r.mode && l.Mode() != store.Exclusive
 	if isNew {
 		h.Token = tx.NextToken()
-		fence.NoteGrant(tx, r.name, h.Token)
-		core.Notify(tx, core.GenericEvents, "lock", r.name)
+		announce(tx, r.name, h.Token)
 	}
 	l.SetMode(r.mode)
 	l.Hold(store.Holder{Owner: r.owner, Token: h.Token, Permits: r.permits})
@@ -110,6 +115,12 @@ func (r lockRequest) take(tx *store.Tx) (token uint64) {
 	}
 	l.SetMemberExpiry(r.owner, core.HoldExpiry(tx, r.ttlMillis))
 	return h.Token
+}
+
+// announce follows a grant with a new token.
+func announce(tx *store.Tx, name string, token uint64) {
+	fence.NoteGrant(tx, name, token)
+	core.Notify(tx, core.GenericEvents, "lock", name)
 }
 
 // BlockTimeout reports whether a LOCK blocks, and for how long.

@@ -124,7 +124,7 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 	},
 	{
 		Name: "set", Arity: -3, Flags: core.Write | core.DenyOOM, Unbounded: core.HasOption(3, "GET"), Traits: trait.CheapWrite, Keys: core.OneKey, KeyMode: core.KeyModify, KeyModeOf: setKeyMode, Since: "1.0.0", Data: set,
-		NoOp:    handler.NoOpIf(failsCondition, set),
+		NoOp: handler.NoOpIf(failsCondition, set), MayBeNoOp: core.HasOption(3, "NX", "XX"),
 		Syntax:  "key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
 		Summary: "Sets a string, whatever the key held before.",
 	},
