@@ -2,18 +2,18 @@ package store
 
 // recentKey remembers the position of a key. The zero value remembers none.
 type recentKey struct {
-	name [120]byte // a copy, since the caller may reuse its buffer
-	size int
-	pos  uint64
+	name     [104]byte // a copy, since the caller may reuse its buffer
+	size, db int
+	pos      uint64
 }
 
-// position is Store.positionIn. All its calls must be for databases that position their keys alike.
+// position is Store.positionIn.
 func (r *recentKey) position(s *Store, db int, key string) uint64 {
-	if key == "" || len(key) > len(r.name) {
+	if len(key) > len(r.name) {
 		return s.positionIn(db, key)
 	}
-	if string(r.name[:r.size]) != key {
-		r.size, r.pos = copy(r.name[:], key), s.positionIn(db, key)
+	if r.db != db || string(r.name[:r.size]) != key {
+		r.size, r.db, r.pos = copy(r.name[:], key), db, s.positionIn(db, key)
 	}
 	return r.pos
 }
@@ -21,16 +21,17 @@ func (r *recentKey) position(s *Store, db int, key string) uint64 {
 // recentKeys is for the writer, which looks a key up several times in a command, and a script several times more.
 type recentKeys struct {
 	ofClients recentKey
-	reserved  [16]recentKey // by the first byte, which tells the hidden keys of a queue apart
+	hidden    [32]recentKey // by length and first byte, which tell apart those that a queue or a script needs
 }
 
 // position is Store.positionIn.
-func (r *recentKeys) position(s *Store, db *database, key string) uint64 {
+func (r *recentKeys) position(s *Store, db int, key string) uint64 {
 	switch {
-	case db.number < Databases:
-		return r.ofClients.position(s, db.number, key)
-	case db.isReserved() && s.head.hiddenBySlot(db.number) && key != "":
-		return r.reserved[int(key[0])%len(r.reserved)].position(s, db.number, key)
+	case key == "":
+	case db < Databases:
+		return r.ofClients.position(s, db, key)
+	case s.head.feature >= FeatureV3: // which changed the positions of hidden keys
+		return r.hidden[(int(key[0])+len(key))%len(r.hidden)].position(s, db, key)
 	}
-	return s.positionIn(db.number, key)
+	return s.positionIn(db, key)
 }

@@ -10,6 +10,9 @@ import (
 	"coordd/resp"
 )
 
+// usualPage is enough bytes for the default sections of a small cluster.
+const usualPage = 4 << 10
+
 // page is an INFO being written.
 type page struct {
 	strings.Builder
@@ -71,6 +74,9 @@ func (a *admin) info(c *commands.Client, args []string) resp.Reply {
 		}
 	}
 	p := page{client: c, node: sync.OnceValue(a.Node), status: sync.OnceValue(func() Status { return a.statusFor(c) })}
+	if normal || all {
+		p.Grow(usualPage)
+	}
 	for _, s := range sectionsFor(c) {
 		if !all && (!normal || s.asked) && !slices.ContainsFunc(named, func(word string) bool { return strings.EqualFold(word, s.name) }) {
 			continue

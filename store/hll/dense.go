@@ -1,8 +1,17 @@
 package hll
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"unsafe"
+)
 
-// Dense registers begin at the lowest bits of a byte and go on in the next.
+// denseRegisters begin at the lowest bits of a byte and go on in the next.
+type denseRegisters [denseSize - headerSize]byte
+
+// registersOf returns those of a dense HyperLogLog, which must not be changed.
+func registersOf(v string) *denseRegisters {
+	return (*denseRegisters)(unsafe.Slice(unsafe.StringData(v), len(v))[headerSize:])
+}
 
 func denseAt[S string | []byte](r S, register int) byte {
 	at, shift := register*valueBits/8, uint(register*valueBits%8)
@@ -19,24 +28,33 @@ func unpack(x, y, z byte) (a, b, c, d byte) {
 	return x & mask, (x>>6 | y<<2) & mask, (y>>4 | z<<4) & mask, z >> 2
 }
 
-// raiseDense makes each register at least as high as that of another. It compares the eight registers in six bytes at once.
-func raiseDense(r []byte, other string) {
-	const highBits = 0x820820820820 // of each register
-	for len(r) >= 6 && len(other) >= 6 {
-		a := uint64(binary.LittleEndian.Uint32(r)) | uint64(binary.LittleEndian.Uint16(r[4:]))<<32
-		b := uint64(binary.LittleEndian.Uint32([]byte(other[:4]))) | uint64(binary.LittleEndian.Uint16([]byte(other[4:6])))<<32
-		lowBitsWin := (a | highBits) - b&^highBits // no borrow leaves a register
-		wins := (a&^b | lowBitsWin&^(a^b)) & highBits
-		higher := b ^ (a^b)&(wins<<1-wins>>(valueBits-1))
-		binary.LittleEndian.PutUint32(r, uint32(higher))
-		binary.LittleEndian.PutUint16(r[4:], uint16(higher>>32))
-		r, other = r[6:], other[6:]
+// raiseDense makes each register at least as high as that of another. Fifteen bytes are two words of ten registers.
+func raiseDense(r, other *denseRegisters) {
+	const step, lowWord = 15, 1<<60 - 1
+	at := 0
+	for ; at <= len(r)-step; at += step {
+		x, y := r[at:at+step:at+step], other[at:at+step:at+step]
+		low := higher(binary.LittleEndian.Uint64(x), binary.LittleEndian.Uint64(y)) & lowWord
+		high := higher(binary.LittleEndian.Uint64(x[7:])>>4, binary.LittleEndian.Uint64(y[7:])>>4)
+		binary.LittleEndian.PutUint64(x, low)
+		binary.LittleEndian.PutUint64(x[7:], high<<4|low>>56)
+	}
+	for register := at * 8 / valueBits; register < registers; register++ {
+		setDense(r[:], register, max(denseAt(r[:], register), denseAt(other[:], register)))
 	}
 }
 
-func (h *histogram) addDense(r string) {
+// higher compares the ten registers in the low bits of two words, all at once.
+func higher(a, b uint64) uint64 {
+	const highBits = 0x820820820820820         // of each register
+	lowBitsWin := (a | highBits) - b&^highBits // no borrow leaves a register
+	wins := (a&^b | lowBitsWin&^(a^b)) & highBits
+	return b ^ (a^b)&(wins<<1-wins>>(valueBits-1))
+}
+
+func (h *histogram) addDense(all *denseRegisters) {
 	var lanes [4]histogram // equal neighbours would otherwise wait for one counter
-	for ; len(r) >= 3; r = r[3:] {
+	for r := all[:]; len(r) >= 3; r = r[3:] {
 		a, b, c, d := unpack(r[0], r[1], r[2])
 		lanes[0][a]++
 		lanes[1][b]++

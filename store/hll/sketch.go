@@ -3,7 +3,6 @@ package hll
 import (
 	"encoding/binary"
 	"errors"
-	"unsafe"
 )
 
 const (
@@ -117,16 +116,21 @@ func (s *Sketch) Expand() error {
 // Max has the registers of several HyperLogLogs together. The zero value has
 // those of none.
 type Max struct {
-	values [denseSize - headerSize]byte // dense registers
-	dense  bool                         // one of them was
-
+	values denseRegisters
+	used   bool // any has been merged
+	dense  bool // one of them was
 }
 
 // Merge takes in the registers of one that Is.
 func (m *Max) Merge(v string) error {
-	if IsDense(v) {
-		m.dense = true
-		raiseDense(m.values[:], v[headerSize:])
+	first := !m.used
+	m.used, m.dense = true, m.dense || IsDense(v)
+	switch {
+	case IsDense(v) && first:
+		m.values = *registersOf(v)
+		return nil
+	case IsDense(v):
+		raiseDense(&m.values, registersOf(v))
 		return nil
 	}
 	at := 0
@@ -138,11 +142,7 @@ func (m *Max) Merge(v string) error {
 	})
 }
 
-// text returns the registers, and is valid until the next Merge.
-func (m *Max) text() string { return unsafe.String(&m.values[0], len(m.values)) }
-
-// Into raises the registers of a sketch. It becomes dense if one of those merged
-// was.
+// Into raises the registers of a sketch that is new, or one of those merged. It becomes dense if one of them was.
 func (m *Max) Into(s *Sketch) error {
 	if m.dense {
 		if err := s.Expand(); err != nil {
@@ -150,12 +150,12 @@ func (m *Max) Into(s *Sketch) error {
 		}
 	}
 	if s.isDense() {
-		raiseDense(s.b[headerSize:], m.text())
+		copy(s.b[headerSize:], m.values[:])
 		s.Outdate()
 		return nil
 	}
 	for register := range registers {
-		value := denseAt(m.text(), register)
+		value := denseAt(m.values[:], register)
 		if value == 0 {
 			continue
 		}
@@ -210,7 +210,7 @@ func Count(v string) (uint64, error) {
 	}
 	var h histogram
 	if IsDense(v) {
-		h.addDense(v[headerSize:])
+		h.addDense(registersOf(v))
 		return h.estimate(), nil
 	}
 	err := eachRun(v, func(value byte, times int) { h[value] += times })
@@ -220,6 +220,6 @@ func Count(v string) (uint64, error) {
 // Count estimates how many different elements were added to any of those merged.
 func (m *Max) Count() uint64 {
 	var h histogram
-	h.addDense(m.text())
+	h.addDense(&m.values)
 	return h.estimate()
 }

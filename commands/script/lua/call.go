@@ -16,6 +16,8 @@ type Call struct {
 	slots []Value
 	done  bool // Return was called
 
+	numbers *[unboxedSlots]float64 // see inNumbers
+
 	// For the memory account.
 	base     int     // where its part of the stack begins
 	building int     // bytes that a library function has allocated
@@ -38,7 +40,7 @@ type site struct {
 func (m *Machine) newCall(fn *Function, base int, at *site) *Call {
 	c := m.free
 	if c == nil {
-		c = &Call{}
+		c = &Call{numbers: new([unboxedSlots]float64)}
 	} else {
 		m.free = c.prev
 	}
@@ -49,7 +51,7 @@ func (m *Machine) newCall(fn *Function, base int, at *site) *Call {
 
 func (m *Machine) endCall(c *Call) {
 	m.top = c.prev
-	*c = Call{prev: m.free, pinned: c.pinned}
+	*c = Call{prev: m.free, pinned: c.pinned, numbers: c.numbers}
 	m.free = c
 }
 

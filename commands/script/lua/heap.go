@@ -116,7 +116,7 @@ func (w *heapWalk) values(values []Value) {
 func (w *heapWalk) value(v Value) {
 	w.visited++
 	switch x := v.(type) {
-	case float64:
+	case float64, inNumbers:
 		w.bytes += 8
 	case string:
 		w.bytes += sizeValue + len(x)

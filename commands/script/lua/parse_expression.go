@@ -194,14 +194,8 @@ func (p *parser) variable(name string) *expr {
 		return p.global(name)
 	}
 	if l := p.fn.find(name); l != nil {
-		slot := l.slot
 		l.used = true
-		return p.node(&expr{kind: isLocal, local: l, name: name, get: func(c *Call) Value {
-			if l.captured {
-				return c.slots[slot].(*cell).v
-			}
-			return c.slots[slot]
-		}})
+		return p.node(&expr{kind: isLocal, local: l, name: name, get: l.value()})
 	}
 	up := p.capture(p.fn, name)
 	return p.node(&expr{kind: isUpvalue, up: up, name: name, get: func(c *Call) Value { return c.fn.up[up].v }})

@@ -86,7 +86,11 @@ func (p *parser) numericFor(name string, line int) func(c *Call) signal {
 		i, limit, step := c.forBounds(from(c), to(c), by(c), line)
 		for ; step > 0 && i <= limit || step <= 0 && i >= limit; i += step {
 			c.M.Spend(c.M.loopSteps)
-			if v.used || v.captured { // boxing a number allocates
+			switch {
+			case !v.used && !v.captured:
+			case v.mayUnbox():
+				c.setNumber(v, i)
+			default:
 				c.declare(v, number(i))
 			}
 			if sig := run(body, c); sig == breaks {

@@ -82,21 +82,31 @@ func (c *Call) equal(a, b Value, line int) bool {
 }
 
 func (p *parser) comparison(op token, e, l, r *expr) func(c *Call) Value {
-	left, right, pin := l.get, r.get, l.needsPin(r)
+	left, right, pin := l.operand(), r.operand(), l.needsPin(r)
 	less := op == '<' || op == '>'
 	swapped := op == '>' || op == tokenGe
 	return func(c *Call) Value {
-		a := left(c)
-		b := c.getAfter(a, pin, right)
-		a = c.current(l, a)
+		x, a, xOK := left(c)
+		if pin {
+			c.pin(box(x, a, xOK))
+		}
+		y, b, yOK := right(c)
+		if pin {
+			c.unpin()
+		}
+		if c.readsLate(l) {
+			x, a, xOK = left(c)
+		}
 		if swapped {
-			a, b = b, a
+			x, a, xOK, y, b, yOK = y, b, yOK, x, a, xOK
 		}
-		c.line = e.line
-		if less {
-			return c.M.Less(a, b)
+		switch c.line = e.line; {
+		case xOK && yOK:
+			return x < y || !less && x == y
+		case less:
+			return c.M.Less(box(x, a, xOK), box(y, b, yOK))
 		}
-		return c.M.lessOrEqual(a, b)
+		return c.M.lessOrEqual(box(x, a, xOK), box(y, b, yOK))
 	}
 }
 
@@ -106,6 +116,9 @@ type operand func(c *Call) (n float64, v Value, isNumber bool)
 func (e *expr) operand() operand {
 	if e.unboxed != nil {
 		return e.unboxed
+	}
+	if e.local != nil {
+		return e.local.operand()
 	}
 	if n, ok := e.constant.(float64); ok {
 		return func(*Call) (float64, Value, bool) { return n, nil, true }
@@ -120,7 +133,7 @@ func unbox(v Value) (float64, Value, bool) {
 }
 
 func box(n float64, v Value, isNumber bool) Value {
-	if isNumber {
+	if isNumber && v == nil {
 		return number(n)
 	}
 	return v

@@ -114,6 +114,9 @@ func (p *parser) localStatement() func(c *Call) signal {
 	}
 	if len(vars) == 1 && len(list) == 1 {
 		l, get := vars[0], list[0].get
+		if list[0].unboxed != nil {
+			return l.assignment(list[0].unboxed, (*Call).declare)
+		}
 		return func(c *Call) signal {
 			c.declare(l, get(c))
 			return normal
@@ -190,6 +193,9 @@ func (p *parser) expressionStatement() func(c *Call) signal {
 	p.expect('=')
 	list := p.expressions()
 	if len(targets) == 1 && len(list) == 1 {
+		if e.kind == isLocal && list[0].unboxed != nil {
+			return e.local.assignment(list[0].unboxed, (*Call).store)
+		}
 		return p.assign(e, list[0].get)
 	}
 	return p.assignAll(targets, list)

@@ -3,6 +3,7 @@ package bitmaps
 import (
 	"encoding/binary"
 	"math"
+	"unsafe"
 
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
@@ -143,5 +144,8 @@ func setBits(b []byte, offset, width int, n uint64) {
 	}
 }
 
-// wordAt reads eight bytes, the first one as the lowest.
-func wordAt(s string, i int) uint64 { return binary.LittleEndian.Uint64([]byte(s[i : i+8])) }
+// bytesOf returns the bytes of a string, which must not be changed. Words are read from those without a copy.
+func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
+
+// wordAt reads the eight bytes from an offset on, the first one as the lowest.
+func wordAt(b []byte, i int) uint64 { return binary.LittleEndian.Uint64(b[i:]) }

@@ -31,12 +31,13 @@ func (j bitJoin) of(result, next uint64) uint64 {
 
 // add joins one string to the result, which is no longer.
 func (j bitJoin) add(result []byte, v string) {
-	for ; len(result) >= 16 && len(v) >= 16; result, v = result[16:], v[16:] {
-		binary.LittleEndian.PutUint64(result, j.of(binary.LittleEndian.Uint64(result), wordAt(v, 0)))
-		binary.LittleEndian.PutUint64(result[8:], j.of(binary.LittleEndian.Uint64(result[8:]), wordAt(v, 8)))
+	next := bytesOf(v)
+	for ; len(result) >= 16 && len(next) >= 16; result, next = result[16:], next[16:] {
+		binary.LittleEndian.PutUint64(result, j.of(wordAt(result, 0), wordAt(next, 0)))
+		binary.LittleEndian.PutUint64(result[8:], j.of(wordAt(result, 8), wordAt(next, 8)))
 	}
 	for i := range result {
-		result[i] = byte(j.of(uint64(result[i]), uint64(v[i])))
+		result[i] = byte(j.of(uint64(result[i]), uint64(next[i])))
 	}
 }
 

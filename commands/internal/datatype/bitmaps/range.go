@@ -186,12 +186,13 @@ func onesIn(v string, from, to int) int {
 		return 0
 	}
 	whole := v[from/8 : (to+7)/8]
-	n, rest := 0, whole
-	for ; len(rest) >= 32; rest = rest[32:] {
-		n += bits.OnesCount64(wordAt(rest, 0)) + bits.OnesCount64(wordAt(rest, 8)) + bits.OnesCount64(wordAt(rest, 16)) + bits.OnesCount64(wordAt(rest, 24))
+	n, rest := 0, bytesOf(whole)
+	for ; len(rest) >= 64; rest = rest[64:] {
+		line := rest[:64]
+		n += onesAt(line, 0) + onesAt(line, 8) + onesAt(line, 16) + onesAt(line, 24) + onesAt(line, 32) + onesAt(line, 40) + onesAt(line, 48) + onesAt(line, 56)
 	}
-	for i := range len(rest) {
-		n += bits.OnesCount8(rest[i])
+	for _, b := range rest {
+		n += bits.OnesCount8(b)
 	}
 	// Bits of the first and last byte that are outside the range.
 	n -= bits.OnesCount8(whole[0] &^ (0xff >> (from % 8)))
@@ -201,11 +202,13 @@ func onesIn(v string, from, to int) int {
 	return n
 }
 
+func onesAt(b []byte, i int) int { return bits.OnesCount64(wordAt(b, i)) }
+
 // firstBit finds the first bit of v, from <= i < to, that is bit, or -1.
 func firstBit(v string, from, to int, bit int64) int {
 	none := uint64(bit) - 1 // a word without such a bit: all 0, or all 1
 	for i := from; i < to; {
-		if i%8 == 0 && i/8+8 <= len(v) && wordAt(v, i/8) == none {
+		if i%8 == 0 && i/8+8 <= len(v) && wordAt(bytesOf(v), i/8) == none {
 			i += 64
 			continue
 		}

@@ -114,18 +114,18 @@ func pfCount(tx *store.Tx, args []string) resp.Reply {
 		}
 		return resp.Int(int64(n))
 	}
-	all, refusal := mergedSketches(tx, args[1:])
-	if refusal.IsError() {
+	var all hll.Max
+	if refusal := mergeSketches(tx, &all, args[1:]); refusal.IsError() {
 		return refusal
 	}
 	return resp.Int(int64(all.Count()))
 }
 
-// mergedSketches merges the existing keys, each once however often it is named.
-func mergedSketches(tx *store.Tx, keys []string) (*hll.Max, resp.Reply) {
+// mergeSketches merges the existing keys, each once however often it is named.
+func mergeSketches(tx *store.Tx, all *hll.Max, keys []string) (refusal resp.Reply) {
 	const registerSteps = 20_000 // for a pass over the registers
 	tx.Account().Spend(registerSteps)
-	all, merged := new(hll.Max), make(map[string]bool)
+	merged := make(map[string]bool)
 	for _, key := range keys {
 		if merged[key] {
 			continue
@@ -134,18 +134,18 @@ func mergedSketches(tx *store.Tx, keys []string) (*hll.Max, resp.Reply) {
 		tx.Account().Spend(registerSteps)
 		v, ok, refusal := sketchAt(tx, key)
 		if refusal.IsError() {
-			return nil, refusal
+			return refusal
 		}
 		if ok && all.Merge(v) != nil {
-			return nil, errSketchCorrupt
+			return errSketchCorrupt
 		}
 	}
-	return all, resp.Reply{}
+	return resp.Reply{}
 }
 
 func pfMerge(tx *store.Tx, args []string) resp.Reply {
-	all, refusal := mergedSketches(tx, args[1:])
-	if refusal.IsError() {
+	var all hll.Max
+	if refusal := mergeSketches(tx, &all, args[1:]); refusal.IsError() {
 		return refusal
 	}
 	sketch := hll.New()
