@@ -34,7 +34,20 @@ func Dial(ctx context.Context, addr string) (*Client, error) {
 
 // NewClient makes a Client of a connection that it owns from then on.
 func NewClient(nc net.Conn) *Client {
-	return &Client{nc: nc, w: bufio.NewWriter(nc)}
+	c := &Client{nc: nc}
+	c.w = bufio.NewWriterSize(timedWriter{c}, sendBuffer)
+	return c
+}
+
+// sendBuffer is how many bytes of commands are gathered at most.
+const sendBuffer = 16 << 10
+
+// timedWriter applies Timeout to what reaches the connection. Setting a deadline costs more than buffering a command.
+type timedWriter struct{ c *Client }
+
+func (w timedWriter) Write(p []byte) (int, error) {
+	w.c.nc.SetWriteDeadline(w.c.deadline())
+	return w.c.nc.Write(p)
 }
 
 // Do sends a command and waits for its reply. An error reply of the server is
@@ -55,16 +68,12 @@ func (c *Client) Send(args ...string) error {
 
 // Write writes bytes as they are, whole commands or not, as Send does.
 func (c *Client) Write(raw []byte) error {
-	c.nc.SetWriteDeadline(c.deadline())
 	_, err := c.w.Write(raw)
 	return err
 }
 
 // Flush sends what has been written.
-func (c *Client) Flush() error {
-	c.nc.SetWriteDeadline(c.deadline())
-	return c.w.Flush()
-}
+func (c *Client) Flush() error { return c.w.Flush() }
 
 // Receive waits for the next reply, or push.
 func (c *Client) Receive() (Reply, error) {
@@ -134,9 +143,8 @@ func (c *Client) deadline() time.Time {
 
 // next returns the bytes of the next reply, valid until the next call.
 func (c *Client) next() ([]byte, error) {
-	c.nc.SetReadDeadline(c.deadline())
 	var e extent
-	for {
+	for waited := false; ; waited = true {
 		n, err := e.find(c.in[c.at:])
 		if err == nil {
 			raw := c.in[c.at : c.at+n]
@@ -145,6 +153,9 @@ func (c *Client) next() ([]byte, error) {
 		}
 		if err != ErrIncomplete {
 			return nil, err
+		}
+		if !waited {
+			c.nc.SetReadDeadline(c.deadline())
 		}
 		if err := c.fill(); err != nil {
 			return nil, err

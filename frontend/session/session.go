@@ -1,6 +1,7 @@
 package session
 
 import (
+	"slices"
 	"time"
 
 	"coordd/commands"
@@ -77,6 +78,7 @@ func (s *Session) Serve(cmds []resp.Command) {
 	}
 	anonymous := !s.awaitTurn(p.specs, cmds)
 	s.beginPipeline(p)
+	p.ops = slices.Grow(p.ops, min(len(cmds), maxOps)) // a long list is not kept, and would grow in many steps
 	for i := range cmds {
 		if isWrite(p.specs[i]) {
 			p.enclosing = reachesWrite(p.specs[i+1:], cmds[i+1:])

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"coordd/cmd/coordd/internal/remote"
@@ -21,6 +22,7 @@ import (
 // is never nil.
 func Check(ctx context.Context, dial Dialer, in io.Reader, opts Options) (*Report, error) {
 	p := &checkPass{filePass: filePass{Options: opts}}
+	p.allKeys = sync.OnceValue(func() bool { return hasAllKeys(ctx, dial) })
 	err := p.run(ctx, dial, in, p)
 	if added, free := p.addedBytes.Load(), int64(p.capacity.free); err == nil && free >= 0 && added > free {
 		p.report.Warnings.Add(fmt.Sprintf("the new keys need about %s, but maxmemory leaves %s on this node: the import may fail or evict keys",
@@ -35,9 +37,25 @@ const keyOverhead = 64
 type checkPass struct {
 	filePass
 	addedBytes atomic.Int64 // an estimate, for the keys that do not exist yet
+	allKeys    func() bool  // see hasAllKeys
+}
+
+// hasAllKeys reports whether the user may do the same with every key. It is false for one who may not ask.
+func hasAllKeys(ctx context.Context, dial Dialer) bool {
+	c := &clusterConn{dial: dial}
+	defer c.close()
+	name, err := c.do(ctx, "ACL", "WHOAMI")
+	if err != nil {
+		return false
+	}
+	user, err := c.do(ctx, "ACL", "GETUSER", name.Str)
+	return err == nil && resputil.Field(user, "keys").Str == "~*" && len(resputil.Field(user, "selectors").Elems) == 0
 }
 
 func (p *checkPass) batch(ctx context.Context, c *clusterConn, keys []*rdb.Record) error {
+	if passed, err := p.passNewKeys(ctx, c, keys); passed || err != nil {
+		return err
+	}
 	var reads, writes [][]string
 	for _, rec := range keys {
 		reads = append(reads, []string{"TYPE", rec.Key})
@@ -48,6 +66,26 @@ func (p *checkPass) batch(ctx context.Context, c *clusterConn, keys []*rdb.Recor
 		err = p.classify(keys[i], types[i], queued[i:i+1])
 	}
 	return err
+}
+
+// passNewKeys checks a batch with two commands, if the user's rules are the same for all keys and none of them exists.
+// Otherwise it reports false, and each key needs its own probe.
+func (p *checkPass) passNewKeys(ctx context.Context, c *clusterConn, keys []*rdb.Record) (passed bool, err error) {
+	if !p.allKeys() {
+		return false, nil
+	}
+	exists := append(make([]string, 0, 1+len(keys)), "EXISTS")
+	for _, rec := range keys {
+		exists = append(exists, rec.Key)
+	}
+	found, queued, err := c.probe(ctx, keys[0].DB, [][]string{exists, {"TYPE", keys[0].Key}}, [][]string{{"RESTORE", keys[0].Key, "0", ""}})
+	if err != nil || found[0].IsError() || found[0].Int > 0 || found[1].IsError() || queued[0].IsError() {
+		return false, err
+	}
+	for i := 0; i < len(keys) && err == nil; i++ {
+		err = p.classify(keys[i], found[1], queued)
+	}
+	return true, err
 }
 
 // large probes each kind of command for permission, and the largest transaction for its size.
