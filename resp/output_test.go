@@ -83,3 +83,25 @@ func TestSoftOutputLimitOfTheDead(t *testing.T) {
 		return o.watch == nil
 	})
 }
+
+func TestWriteNoCopyKeepsOrderAndItsBytes(t *testing.T) {
+	s, _ := serving(t, Limits{}, func(conn *Conn, _ []Command) {
+		lent := append(make([]byte, 0, 100), ":2\r\n"...)
+		for _, digit := range []byte("25") {
+			lent[1] = digit
+			conn.Write([]byte(":1\r\n"))
+			conn.WriteNoCopy(lent)
+			conn.Write([]byte(":3\r\n"))
+			if err := conn.Flush(); err != nil || lent[:cap(lent)][len(lent)] != 0 {
+				t.Errorf("the lent buffer is %q (error: %v)", lent[:cap(lent)], err)
+			}
+		}
+	})
+	client := connect(t, s)
+	say(t, client, "PING\r\n")
+	for _, want := range []int64{1, 2, 3, 1, 5, 3} {
+		if reply, err := client.Receive(); err != nil || reply.Int != want {
+			t.Fatalf("got %d (error: %v), want %d", reply.Int, err, want)
+		}
+	}
+}

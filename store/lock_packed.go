@@ -54,6 +54,7 @@ func (tx *Tx) DeleteLock(key, owner string) {
 	tx.account().Remove(1, keyPrice+len(key)+memberPrice+len(owner))
 	pos := tx.position(key)
 	tx.drop(tx.db, pos, trie.Get(&tx.db.keys, pos, key))
+	tx.s.compactor.forget(pos)
 	tx.turn.timed = true
 }
 

@@ -131,6 +131,10 @@ var plantedBugs = []plantedBug{
 		{File: "raftfsm/internal/readindex/confirm.go", Old: "if r.Abstains() {",
 			New: "if !PLANTED && r.Abstains() {"},
 	}},
+	// A poll is answered from the local replica, without a read index.
+	{"poll-unconfirmed", byHistories("groups=1 workloads=keys actions=slow-link"), []build.Edit{
+		{File: "frontend/session/noop.go", Old: "\tnow, err := g.ReadIndex(ctx)\n", New: "if PLANTED { return g.Engine(), g.Now() }\nnow, err := g.ReadIndex(ctx)\n"},
+	}},
 	// A replica is read before it has applied the read index.
 	{"read-before-apply", byTest("raftfsm/internal/readindex", "TestAReadWaitsForApply"), []build.Edit{
 		{File: "raftfsm/internal/readindex/reader.go", Old: "if r.Applied() >= p.index {",

@@ -12,7 +12,7 @@ import (
 func TestCountersPage(t *testing.T) {
 	var table strings.Builder
 	table.WriteString("| INFO field | metric | meaning |\n| --- | --- | --- |\n")
-	for _, s := range new(Node).stats() {
+	for _, s := range append(new(Node).stats(), new(Node).otherStats()...) {
 		labels := ""
 		for pair := range slices.Chunk(s.Labels, 2) {
 			labels += fmt.Sprintf(", `%s=%q`", pair[0], pair[1])

@@ -237,3 +237,32 @@ func TestImportOfRDB15(t *testing.T) {
 	cluster.expect("HMGET hash a bb", "1 x")
 	cluster.expect("GET k", "v")
 }
+
+// Check may look at a batch as a whole, but must find the one key that stands in the way, wherever it is.
+func TestCheckFindsOneKeyAmongMany(t *testing.T) {
+	const keys = 300
+	var file bytes.Buffer
+	w := rdb.NewFileWriter(&file, rdb.Target{}, 14)
+	for i := range keys {
+		w.Key(0, fmt.Sprintf("k%03d", i), new(textOf(1)), math.MaxInt64/2)
+	}
+	w.Close()
+	for _, c := range []struct{ setup, rules, want string }{
+		{"PING", "~* +@all", ""},
+		{"PING", "~* +@all -acl", ""},
+		{"PING", "~* +@all -exists", ""},
+		{"SET k000 v", "~* +@all", "already exists"},
+		{"SET k157 v", "~* +@all", "already exists"},
+		{"SET k299 v", "~* +@all -exists", "already exists"},
+		{"PING", "%R~* ~k[01]* +@all", "NOPERM"},
+		{"PING", "~* +@all -restore (~k[01]* +restore)", "NOPERM"},
+	} {
+		admin := startCoordd(t, "groups 2")
+		admin.run(c.setup, "ACL SETUSER importer on >pw "+c.rules)
+		user := connect(t, "redis://importer:pw@"+admin.Addr)
+		report, err := Check(t.Context(), user.Dial, bytes.NewReader(file.Bytes()), Options{})
+		if expectText(t, err, c.want); c.want == "" && (err != nil || report.Keys != keys) {
+			t.Errorf("%+v: %d keys (error: %v)", c, report.Keys, err)
+		}
+	}
+}
