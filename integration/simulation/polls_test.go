@@ -113,9 +113,10 @@ func pollWithLag(t *testing.T, c *sim.Cluster, lag time.Duration) {
 func TestPollsThroughAnOutage(t *testing.T) {
 	simulate(t, 3, "--request-timeout 1s", func(t *testing.T, c *sim.Cluster) {
 		for _, n := range c.Nodes {
-			expect(t, n, "SET lock 1", "OK")
+			expect(t, n, "MSET lock 1 kept 1", "OK")
 			settle()
 			heal := c.Isolate(sim.MachineOf(n))
+			requireDuration(t, 0, 1200*time.Millisecond, func() { expect(t, n, "SETNX kept 2", "-...") })
 			time.Sleep(failoverTime)
 			expect(t, c.Others(n)[0], "DEL lock", ":1")
 			refusal := expect(t, n, "INCR other", "-CLUSTERDOWN...")

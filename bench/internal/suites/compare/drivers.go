@@ -43,6 +43,13 @@ var (
 	schedule = workload{args: []string{"SCHEDULE", "jobs", "item", "DELAY", "3600000", "ID", "__rand_int__"}}
 	addDue   = workload{args: []string{"ZADD", "jobs:due", "__rand_int__", "__rand_int__"}}
 
+	// polls change nothing.
+	polls = []workload{
+		{name: "SETNX that fails", args: []string{"SETNX", "taken", "mine"}, prepare: [][]string{{"SET", "taken", "theirs"}}},
+		{name: "RPOP of nothing", args: []string{"RPOP", "absent"}},
+		{name: "SADD of a member", args: []string{"SADD", "seen", "member"}, prepare: [][]string{{"SADD", "seen", "member"}}},
+	}
+
 	pick       = workload{args: []string{"PICK", "pool"}, prepare: [][]string{addPool("SADD")}}
 	roundRobin = workload{args: roundRobinScript.Call("2", "pool", "turn"), prepare: [][]string{addPool("RPUSH"), roundRobinScript.Load()}}
 )

@@ -13,15 +13,23 @@ import (
 )
 
 // Profile returns the suite that writes the CPU profile for profile-guided optimization. It has the
-// loads of the primary rows on a single node; what replication adds is mostly spent in the kernel.
+// loads of the primary rows and of coordd's own commands on a single node; what replication adds is mostly spent in the kernel.
 func Profile() runner.Suite {
-	return runner.Suite{Name: "pgo", About: "refresh cmd/coordd/default.pgo from the loads of compare's primary rows", Run: profile}
+	return runner.Suite{Name: "pgo", About: "refresh cmd/coordd/default.pgo from the loads of compare", Run: profile}
+}
+
+func profiledRows() []row {
+	return append(primaryRows(),
+		row{name: "LOCK and UNLOCK", contenders: on(nativeLock.uncontended(), coordd)},
+		row{name: "LPUSH, RESERVE and ACK", contenders: on(reservedJobs, coordd)},
+		row{name: "PICK", contenders: on(pick.at(16), coordd)},
+		row{name: polls[0].name, contenders: on(polls[0].at(16), coordd)})
 }
 
 func profile(b *runner.B) {
 	dir, length := b.TempDir(), max(time.Second, b.Span(4*time.Second))
 	var parts []string
-	for i, r := range primaryRows() {
+	for i, r := range profiledRows() {
 		b.Run(r.name, func(b *runner.B) {
 			node := contender{Setup: system.Coordd(1, "--http-addr", "127.0.0.1:0", "--pprof", "yes"), driver: r.contenders[0].driver}
 			sys, turn := node.start(b)

@@ -104,6 +104,9 @@ func secondaryRows() (all []row) {
 		on(timed(load.Clients, load.Get(1, 1), load.SetKey(0)), coordd),
 		on(etcdJob("get", load.Clients), etcd))
 	add("one client: SET", on(timed(1, load.Set(1, load.Keyspace)), coordd, redis), on(etcdJob("set", 1), etcd))
+	for _, w := range polls {
+		add("poll: "+w.name, on(w.at(1), coordd, redis))
+	}
 	add("PICK", on(pick.at(1), coordd), on(roundRobin.at(1), redis))
 	add("LPUSH, RESERVE and ACK -P 16", on(reservedJobs, coordd), on(movedJobs, redis.Named("Redis, LMOVE and LREM")))
 	add("SCHEDULE -P 16", on(schedule.at(16), coordd), on(addDue.at(16), redis.Named("Redis, ZADD")))
