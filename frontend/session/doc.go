@@ -28,13 +28,14 @@
 //	changeFeed         CHANGES, which has its own checks       block.go
 //
 // A read that may be slow goes through the log only between two writes (enclosed.go, sizes.go).
+// A write that changes nothing is answered as a confirmed read (noop.go).
 //
 // An event loop of package resp takes the same steps for many connections at once (batch.go), and
 // joins their segments into one proposal or read confirmation per group (joint.go). A segment that
 // would make the others wait continues on its connection's goroutine.
 //
-// Other commands run after the queue is empty (local.go, transaction.go). A session reaches the rest
-// of the server through the interfaces of [Node].
+// Other commands run after the queue is empty, unless they are independent of it (local.go, transaction.go).
+// A session reaches the rest of the server through the interfaces of [Node].
 //
 // # Guarantees
 //
