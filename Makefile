@@ -39,7 +39,7 @@ LESS_GC = '-toolexec=env GOGC=off GOMEMLIMIT=1GiB $(COMPILER_ENV)'
 check lint platforms docs test-all race race-build race-all simulate vuln fuzz-short can-mount release-planted: export GOFLAGS += $(QUICK_BUILD)
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
-MODULES = . bench/etcd bench/miniredis bench/workers internal/tools/apidiff integration/clients/go internal/tools/gosec
+MODULES = . bench/etcd bench/workers internal/tools/apidiff integration/clients/go internal/tools/gosec
 
 # Packages that start server processes. They run uncached because go test cannot see that
 # the server's source has changed.
@@ -64,13 +64,14 @@ test-all race: GO_TEST += -count=1
 once = $(if $(COORDD_PASSED),-exec "'$(CURDIR)/internal/tools/once.sh' $(1)")
 test-all: GO_TEST += $(call once,skip)
 
-BENCHMARKS = $(addprefix bench-,scale slow failover idle latency scaleout isolation backup reshard watch once renewal \
-	crossgroup schedule throttle reads dns miniredis fewclients roundtrips size workers libraries survey)
+# These write the pages in bench/, like "make bench".
+PUBLISHED = $(addprefix bench-,failover roundtrips slow watch workers libraries crossgroup scaleout idle survey size cache backup)
+BENCHMARKS = $(PUBLISHED) bench-isolation bench-complexity
 INSTALLERS = redis redis-conda etcd deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx qemu
 RELEASE_TESTS = $(addprefix release-,deploy upgrade arm64 processes memory liveness planted)
 
 .PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-bench-etcd test-newest-go-redis test-release can-mount race race-build race-all fuzz fuzz-short vuln differ simulate torture soak
-.PHONY: bench bench-quick bench-costs bench-python bench-micro pgo test-deps dist $(BENCHMARKS) $(INSTALLERS) $(RELEASE_TESTS) arm64-transcripts
+.PHONY: bench bench-all bench-quick bench-micro pgo test-deps dist $(BENCHMARKS) $(INSTALLERS) $(RELEASE_TESTS) arm64-transcripts
 
 ### help        list the targets
 help:
@@ -283,9 +284,13 @@ soak:
 # Without micromamba there is no Redis 8, and the benchmark leaves it out.
 REDIS8_FLAG = $(shell server='$(CACHE_DIR)/redis-8.8/bin/redis-server'; [ ! -x "$$server" ] || echo "-redis8 '$$server'")
 
-# Every target below but bench-python and bench-micro passes BENCH to the runner. BENCH=-short checks that it works.
+# Every target below but bench-micro passes BENCH to the runner. BENCH=-short checks that it works.
 
-### bench       benchmark against Redis, etcd and uhaha; updates bench/RESULTS.md (about 20 minutes; needs Node.js; BENCH="-run script")
+### bench-all   measure all figures in bench/ and the README again (about 75 minutes; needs root, nodejs, ruby-sidekiq and python3-rq)
+bench-all:
+	@$(MAKE) -j 1 -k bench $(PUBLISHED) docs
+
+### bench       benchmark against Redis, etcd and uhaha; updates bench/RESULTS.md (about 14 minutes; needs Node.js; BENCH="-run script")
 bench: redis etcd integration/clients/node/node_modules/.package-lock.json
 	@go run ./bench compare $(REDIS8_FLAG) $(BENCH)
 
@@ -293,63 +298,31 @@ bench: redis etcd integration/clients/node/node_modules/.package-lock.json
 bench-quick: redis integration/clients/node/node_modules/.package-lock.json
 	@go run ./bench compare -quick $(BENCH)
 
-### bench-scale measure scaling; updates bench/SCALING.md (about 10 minutes; SCALE=clients,values,keys,groups,nodes,blocked)
-### bench-slow  measure with 2 ms fsync and 1 ms between nodes, beside etcd; updates bench/RESULTS.md (about 2 minutes; BENCH=-quick)
-### bench-failover time the loss of a leader, beside etcd and Redis Sentinel; updates bench/RESULTS.md (about 6 minutes; BENCH=-quick)
-### bench-fewclients measure GET and SET with few clients, beside Redis 8.8; updates bench/RESULTS.md (about 3 minutes; BENCH="-before BINARY")
-### bench-workers measure the packages' queue workers beside BullMQ and asynq on Redis 8.8; updates bench/RESULTS.md (about 5 minutes; needs Node.js)
-### bench-libraries measure unchanged BullMQ, Sidekiq and RQ beside Redis 8.8; updates bench/RESULTS.md (about 3 minutes; needs nodejs, ruby-sidekiq and python3-rq; BENCH="-before BINARY")
-### bench-roundtrips measure latency in round trips between nodes, beside etcd; updates bench/RESULTS.md (about 2 minutes; BENCH="-before BINARY")
-### bench-idle  measure idle CPU time and wake-ups, beside etcd and Redis; updates bench/SCALING.md (about 3 minutes; BENCH="-before BINARY")
-### bench-latency time how soon an idle cluster wakes a waiting client; updates bench/RESULTS.md (about 4 minutes; BENCH="-before BINARY")
-### bench-scaleout compare nine nodes with three under CPU quotas, beside Redis Cluster; updates bench/SCALING.md (about 11 minutes; needs root; BENCH="-before BINARY")
-### bench-isolation make one client's mistakes beside a lock holder, on coordd and Redis; updates bench/COSTS.md (about 13 minutes; ISOLATION="-run script")
-### bench-backup time backup and restore beside Redis 8.8's save and load
-### bench-reshard measure placement and resharding beside Redis Cluster (about 9 minutes; RESHARD="-run move,redis")
-### bench-watch measure leases and CHANGES beside etcd; updates bench/RESULTS.md (about 7 minutes; WATCH="-run latency,events")
-### bench-once  measure the cost of ONCE beside a script on Redis; updates bench/COSTS.md (about 12 minutes; ONCE="-soak 0")
-### bench-renewal measure lock renewals beside another build (about 2 minutes; RENEWAL="-before BINARY")
-### bench-crossgroup measure commands across groups, beside one group and Redis (about 12 minutes; CROSSGROUP="-run multi" or "-before BINARY")
-### bench-schedule measure SCHEDULE beside a polled sorted set on Redis (about 2 minutes; SCHEDULE="-run burst")
-### bench-throttle measure CL.THROTTLE beside a script on coordd and Redis (about 1 minute)
-### bench-reads measure reads of whole collections beside Redis; updates bench/COSTS.md (about 3 minutes; READS="-run LRANGE")
-### bench-survey compare the CPU time of every family of commands with Redis 8.8; updates bench/COSTS.md (about 3 minutes; SURVEY="-run hash")
-### bench-size  measure memory, disk traffic and latency with millions of keys, beside Redis 8.8 and Valkey; updates bench/COSTS.md (about 20 minutes; SIZE="-run sessions")
-### bench-dns   measure DNS answers beside GET and dnsmasq (about 1 minute; DNS="-rounds 9")
-### bench-miniredis measure the test mode beside miniredis (about 2 minutes)
-# A suite also takes flags from the variable with its name in capitals.
-SUITE_FLAGS = $($(shell tr a-z A-Z <<<$*))
-$(BENCHMARKS): bench-%:
+### bench-failover time the loss of a leader, beside etcd and Redis Sentinel
+### bench-roundtrips measure latency in round trips between nodes, beside etcd
+### bench-slow  measure with 2 ms fsync and 1 ms between nodes, beside etcd
+### bench-watch measure leases and CHANGES beside etcd
+### bench-workers measure the packages' queue workers beside BullMQ and asynq (needs Node.js)
+### bench-libraries measure unchanged BullMQ, Sidekiq and RQ beside Redis (needs nodejs, ruby-sidekiq and python3-rq)
+### bench-crossgroup measure commands across groups, beside one group and Redis
+### bench-scaleout compare nine nodes with three under CPU quotas, beside Redis Cluster (needs root)
+### bench-idle  measure idle CPU time and wake-ups, beside etcd and Redis
+### bench-survey compare the CPU time of every family of commands with Redis
+### bench-size  measure memory, disk traffic and latency with millions of keys, beside Redis and Valkey
+### bench-cache measure the hit rates of the eviction policies, beside Redis
+### bench-backup time backup and restore beside Redis's save and load
+### bench-isolation check that one client's mistakes do not harm a lock holder; only prints (about 13 minutes)
+### bench-complexity check that commands grow as their documented complexity says; only prints
+$(BENCHMARKS): bench-%: redis
 	@go run ./bench $* $(SUITE_FLAGS) $(BENCH)
-bench-scale: SUITE_FLAGS = $(addprefix -run ,$(filter-out all,$(SCALE)))
-bench-backup: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" $(BACKUP)
-bench-size: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" -valkey "$(CACHE_DIR)/valkey-9/bin/valkey-server" $(SIZE)
-bench-survey: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" $(SURVEY)
-bench-fewclients: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server" $(FEWCLIENTS)
-$(addprefix bench-,scale failover idle scaleout isolation backup reshard once crossgroup schedule throttle reads fewclients size survey): redis
-$(addprefix bench-,slow failover idle watch roundtrips): etcd
-bench-crossgroup: integration/clients/node/node_modules/.package-lock.json
-bench-dns: dns-tools
-bench-libraries: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server"
-bench-libraries: redis integration/clients/node/node_modules/.package-lock.json
-bench-workers: SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server"
+$(addprefix bench-,workers libraries crossgroup scaleout survey size cache backup complexity): SUITE_FLAGS = -redis "$(CACHE_DIR)/redis-8.8/bin/redis-server"
+bench-size: SUITE_FLAGS += -valkey "$(CACHE_DIR)/valkey-9/bin/valkey-server"
+$(addprefix bench-,failover roundtrips slow watch idle): etcd
+bench-libraries: integration/clients/node/node_modules/.package-lock.json
 bench-workers: export PATH := $(CACHE_DIR)/python/bin:$(PATH)
-bench-workers: redis python-tools integration/clients/node/node_modules/.package-lock.json client/node/dist/index.js
+bench-workers: python-tools integration/clients/node/node_modules/.package-lock.json client/node/dist/index.js
 client/node/dist/index.js: client/node/node_modules/.package-lock.json $(wildcard client/node/src/*.ts client/node/src/*/*.ts)
 	@cd client/node && npm run --silent build
-
-### bench-costs print command complexity, memory per key and cache hit rates beside Redis 8.8; updates the last in bench/COSTS.md
-bench-costs: REDIS = $(CACHE_DIR)/redis-8.8/bin/redis-server
-bench-costs: redis
-	@go run ./bench complexity -redis "$(REDIS)" $(BENCH)
-	@go run ./bench footprint -redis "$(REDIS)" $(BENCH)
-	@go run ./bench cache -redis "$(REDIS)" $(BENCH)
-
-### bench-python measure the Python client's CPU time beside redis-py (about 1 minute)
-bench-python: python-redis python-tools build
-	@for python in /usr/bin/python3 "$(CACHE_DIR)/python/bin/python"; do \
-	  PYTHONPATH=client/python/src "$$python" -B bench/python/cpu.py ./coordd || exit; \
-	done
 
 ### pgo         refresh cmd/coordd/default.pgo, the CPU profile by which Go optimizes the server (about 2 minutes)
 pgo: redis integration/clients/node/node_modules/.package-lock.json

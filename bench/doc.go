@@ -10,6 +10,6 @@
 //
 // The packages below internal are runner (flags, parts, rounds, tables and pages), system (the
 // servers), load (the clients), stats, chart, delay (slow disks and links), and a package in suites
-// for each benchmark or family of them. The modules bench/etcd, bench/miniredis and bench/workers have the
+// for each benchmark or family of them. The modules bench/etcd and bench/workers have the
 // suites whose libraries must stay out of the server's go.mod.
 package main

@@ -140,7 +140,7 @@ func (s *simulation) fewestCopies() int {
 	return copies
 }
 
-// With -v, this prints the table in bench/SCALING.md.
+// With -v, this prints the copies that each event takes.
 func TestHundredNodes(t *testing.T) {
 	s := simulate(t, 5, 5, 64, 3)
 	setZone := func(h Health) {

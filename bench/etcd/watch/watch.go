@@ -39,7 +39,7 @@ carry many on one. A coordd watcher repeats CHANGES PREFIX with BLOCK. A measure
 // Suite returns the benchmark. -rounds and -turn apply to the SET rows.
 func Suite() runner.Suite {
 	return runner.Suite{Name: "watch", About: "leases and CHANGES, beside etcd", Page: runner.ResultsPage,
-		Rounds: 30, Turn: 600 * time.Millisecond, Run: run}
+		Rounds: 10, Turn: 600 * time.Millisecond, Run: run}
 }
 
 func run(b *runner.B) {

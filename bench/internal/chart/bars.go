@@ -5,12 +5,19 @@ type Bars struct {
 	Title  string
 	XLabel string   // with the unit
 	Groups []string // a name for each group, at its left
-	Series []Series // one bar in each group; X is not used
+	Series []Series // one bar in each group
+}
+
+// Series has a value for each group.
+type Series struct {
+	Name string
+	Y    []float64
 }
 
 const (
 	barHeight = 11
 	groupGap  = 10
+	axisSpace = 46 // below the bars
 	valueRoom = 52 // right of the longest bar, for its value
 )
 
@@ -25,7 +32,7 @@ func (p Bars) SVG() []byte {
 	}
 	top := c.legend(titleSpace-8, names) + 8
 	left := p.labelRoom()
-	x := newScale(values, false, left, width-margin-valueRoom)
+	x := newScale(values, left, width-margin-valueRoom)
 	bottom := top + float64(len(p.Groups)*(len(p.Series)*barHeight+groupGap))
 	for _, v := range x.ticks {
 		c.line(x.place(v), top, x.place(v), bottom, "grid")
@@ -37,7 +44,7 @@ func (p Bars) SVG() []byte {
 		c.text(left-8, middle+4, "end", "", name)
 		y += groupGap / 2
 		for i, s := range p.Series {
-			if group < len(s.Y) && shown(s.Y[group], false) {
+			if group < len(s.Y) && shown(s.Y[group]) {
 				c.rect(left, y, x.place(s.Y[group])-left, barHeight-2, colour(i))
 				c.text(x.place(s.Y[group])+4, y+barHeight-3, "start", "value", short(s.Y[group]))
 			}

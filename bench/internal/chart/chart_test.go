@@ -34,53 +34,6 @@ func wellFormed(t *testing.T, picture []byte) (texts []string) {
 	return texts
 }
 
-func TestLinesShowTheirPoints(t *testing.T) {
-	picture := Lines{
-		Title: "Cost & <growth>", XLabel: "clients", YLabel: "ms", LogX: true, LogY: true,
-		Series: []Series{
-			{"up", []float64{1, 10, 100}, []float64{1, 10, 100}},
-			{"gaps", []float64{1, 10, 100}, []float64{0, math.NaN(), 5}},
-			{"nothing", nil, nil},
-		},
-	}.SVG()
-	texts := wellFormed(t, picture)
-	for _, want := range []string{"Cost & <growth>", "clients", "ms", "up", "gaps", "nothing", "1", "10", "100"} {
-		if !slices.Contains(texts, want) {
-			t.Errorf("no text %q among %q", want, texts)
-		}
-	}
-	if n := strings.Count(string(picture), "<circle"); n != 4 {
-		t.Errorf("%d points, want 4: zero and NaN have no place on a logarithmic axis", n)
-	}
-	if n := strings.Count(string(picture), "<polyline"); n != 2 {
-		t.Errorf("%d lines, want 2", n)
-	}
-}
-
-// A line that doubles with its value is straight where both axes are logarithmic.
-func TestLogarithmicLinesAreStraight(t *testing.T) {
-	picture := Lines{LogX: true, LogY: true, Series: []Series{{"", []float64{1, 10, 100}, []float64{2, 20, 200}}}}.SVG()
-	points := regexp.MustCompile(`cx="([\d.]+)" cy="([\d.]+)"`).FindAllStringSubmatch(string(picture), -1)
-	if len(points) != 3 {
-		t.Fatalf("%d points in\n%s", len(points), picture)
-	}
-	at := func(i, j int) float64 {
-		v, err := strconv.ParseFloat(points[i][j], 64)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return v
-	}
-	for _, j := range []int{1, 2} {
-		if first, second := at(1, j)-at(0, j), at(2, j)-at(1, j); math.Abs(first-second) > 0.2 || first == 0 {
-			t.Errorf("steps of %.1f and %.1f", first, second)
-		}
-	}
-	if at(1, 2) >= at(0, 2) {
-		t.Error("a larger value lies lower")
-	}
-}
-
 func TestBarsAreAsLongAsTheirValues(t *testing.T) {
 	picture := Bars{
 		Title: "Rates", XLabel: "requests a second", Groups: []string{"SET", "GET"},
@@ -109,8 +62,6 @@ func TestBarsAreAsLongAsTheirValues(t *testing.T) {
 }
 
 func TestEmptyPicturesAreWellFormed(t *testing.T) {
-	wellFormed(t, Lines{}.SVG())
-	wellFormed(t, Lines{LogX: true, LogY: true, Series: []Series{{"", []float64{-1}, []float64{0}}}}.SVG())
 	wellFormed(t, Bars{}.SVG())
 	wellFormed(t, Bars{Groups: []string{"a"}, Series: []Series{{Name: "b", Y: []float64{0}}}}.SVG())
 }
@@ -121,15 +72,6 @@ func TestTicksCoverTheValues(t *testing.T) {
 		ticks := linearTicks(high)
 		if last := ticks[len(ticks)-1]; ticks[0] != 0 || last < high*0.999 || last > 1.6*high || len(ticks) > 7 {
 			t.Errorf("0 to %v: %v", high, ticks)
-		}
-		for _, low := range []float64{high, high / 3, high / 1000, high / 1e6} {
-			ticks := logTicks(low, high)
-			if last := ticks[len(ticks)-1]; ticks[0] > low*1.001 || last < high*0.999 || len(ticks) < 2 || len(ticks) > 12 {
-				t.Errorf("%v to %v: %v", low, high, ticks)
-			}
-			if !slices.IsSorted(ticks) || len(slices.Compact(slices.Clone(ticks))) != len(ticks) {
-				t.Errorf("%v to %v: %v do not rise", low, high, ticks)
-			}
 		}
 	}
 }

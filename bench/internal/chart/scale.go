@@ -4,47 +4,26 @@ import "math"
 
 // scale maps values to places on an axis.
 type scale struct {
-	low, high float64 // the values at its ends
-	from, to  float64 // the places of them
-	log       bool
-	ticks     []float64
+	from, to float64 // the places of the first and the last tick
+	ticks    []float64
 }
 
 // shown tells whether an axis can show a value at all.
-func shown(v float64, log bool) bool {
-	return !math.IsNaN(v) && !math.IsInf(v, 0) && (!log || v > 0)
-}
+func shown(v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) }
 
-// newScale covers all values that can be shown. A linear one begins at 0, so
-// that lengths compare.
-func newScale(values []float64, log bool, from, to float64) scale {
-	s := scale{from: from, to: to, log: log}
-	low, high := math.Inf(1), math.Inf(-1)
+// newScale covers all values that can be shown. It begins at 0, so that lengths compare.
+func newScale(values []float64, from, to float64) scale {
+	high := 0.0
 	for _, v := range values {
-		if shown(v, log) {
-			low, high = min(low, v), max(high, v)
+		if shown(v) {
+			high = max(high, v)
 		}
 	}
-	if low > high {
-		low, high = 1, 1
-	}
-	if log {
-		s.ticks = logTicks(low, high)
-	} else {
-		s.ticks = linearTicks(high)
-	}
-	s.low, s.high = s.ticks[0], s.ticks[len(s.ticks)-1]
-	return s
+	return scale{from: from, to: to, ticks: linearTicks(high)}
 }
 
 // place is where a value lies.
-func (s scale) place(v float64) float64 {
-	low, high := s.low, s.high
-	if s.log {
-		v, low, high = math.Log(v), math.Log(low), math.Log(high)
-	}
-	return s.from + (v-low)/(high-low)*(s.to-s.from)
-}
+func (s scale) place(v float64) float64 { return s.from + v/s.ticks[len(s.ticks)-1]*(s.to-s.from) }
 
 // linearTicks are 0 and up to six round numbers above it; the last is not
 // below high.
@@ -66,27 +45,4 @@ func linearTicks(high float64) []float64 {
 		ticks = append(ticks, n*step)
 	}
 	return ticks
-}
-
-// logTicks surround low to high: by 1, 2, 5 where that is little, else by
-// decades.
-func logTicks(low, high float64) []float64 {
-	steps := []float64{1, 2, 5}
-	if high/low > 2000 {
-		steps = steps[:1]
-	}
-	var ticks []float64
-	for decade := math.Pow(10, math.Floor(math.Log10(low))); ; decade *= 10 {
-		for _, m := range steps {
-			v := m * decade
-			if len(ticks) == 1 && v <= low*1.001 {
-				ticks[0] = v // nearer to the lowest value
-				continue
-			}
-			ticks = append(ticks, v)
-			if len(ticks) > 1 && v >= high*0.999 {
-				return ticks
-			}
-		}
-	}
 }

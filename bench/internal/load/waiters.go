@@ -69,18 +69,3 @@ func BlockedPop(waiting, other *Conn) Waiter {
 		finish:  func(r resp.Reply) bool { return len(r.Elems) == 2 },
 	}
 }
-
-// Watcher waits in CHANGES for INCR.
-func Watcher(waiting, other *Conn) Waiter {
-	cursor := waiting.Do("CHANGES", "KEY", "watched", "FROM", "$").Elems[0].Str
-	return Waiter{
-		waiting: waiting,
-		other:   other,
-		trigger: []string{"INCR", "watched"},
-		block:   func() { waiting.Send([]string{"CHANGES", "KEY", "watched", "FROM", cursor, "BLOCK", "0"}) },
-		finish: func(r resp.Reply) bool {
-			cursor = r.Elems[0].Str
-			return len(r.Elems[1].Elems) == 1
-		},
-	}
-}

@@ -8,7 +8,6 @@ import (
 	"syscall"
 	"time"
 
-	"coordd/bench/internal/stats"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -145,22 +144,3 @@ func (s *System) signal(sig syscall.Signal) {
 		_ = n.Proc.Signal(sig) // a node that has ended fails the next request
 	}
 }
-
-// SaveFor has all nodes take snapshots together, one after another, for at least length. It returns
-// the seconds that each took on the leader.
-func (s *System) SaveFor(length time.Duration) (seconds stats.Series) {
-	nodes := s.ByRole()
-	for end := time.Now().Add(length); time.Now().Before(end); {
-		began := time.Now()
-		s.b.Parallel(len(nodes), func(i int) {
-			nodes[i].Do("SAVE")
-			if i == 0 {
-				seconds = append(seconds, time.Since(began).Seconds())
-			}
-		})
-	}
-	return seconds
-}
-
-// NoSnapshots are the settings with which coordd takes a snapshot only for SAVE.
-var NoSnapshots = []string{"--snapshot-entries", "1073741824", "--snapshot-bytes", "64gb"}

@@ -19,12 +19,17 @@ const writers = 8
 
 // Suite returns the benchmark.
 func Suite() runner.Suite {
-	return runner.Suite{Name: "backup", About: "backup and restore, beside Redis's save and load", Rounds: 3, Turn: 5 * time.Second, Run: func(b *runner.B) {
-		keys := b.Size(1_000_000)
-		b.Table(2, fmt.Sprintf("%d keys | result", keys))
-		b.Run("redis", func(b *runner.B) { measureRedis(b, keys) })
-		b.Run("coordd", func(b *runner.B) { measureCoordd(b, keys) })
-	}}
+	return runner.Suite{Name: "backup", About: "backup and restore, beside Redis's save and load", Page: runner.CostsPage,
+		Rounds: 3, Turn: 5 * time.Second, Run: run}
+}
+
+func run(b *runner.B) {
+	keys := b.Size(1_000_000)
+	b.Section("Backup and restore", b.RedisVersion(b.Redis))
+	b.Text("One node holds %d strings of about 100 bytes. Times are medians of %s.", keys, runner.Count(b.Rule.Min, "round"))
+	b.Table(1, "measurement | result")
+	b.Run("redis", func(b *runner.B) { measureRedis(b, keys) })
+	b.Run("coordd", func(b *runner.B) { measureCoordd(b, keys) })
 }
 
 // setRecord writes a partly compressible value of about 100 bytes.

@@ -1,8 +1,8 @@
 // Package compare is the main benchmark, of coordd beside Redis, etcd and uhaha. It is a list of
 // rows. Each starts its own systems, which take turns until the row's ratios are precise or its time
-// is over. The phases follow: 1,000,000 keys and snapshots.
+// is over. The memory and restart time of a million keys follow.
 //
-// Reading order: this file, rows.go (what is compared), drivers.go (the loads), report.go and phases.go.
+// Reading order: this file, rows.go (what is compared), drivers.go (the loads), report.go and many_keys.go.
 package compare
 
 import (
@@ -26,16 +26,14 @@ func Suite() runner.Suite {
 		MaxRounds: 60, Turn: 1200 * time.Millisecond, Before: true,
 		Flags: func(flags *flag.FlagSet) {
 			flags.Func("redis8", "the redis-server `binary` of Redis 8 (default: it is left out)", runner.BinaryFlag(&redis8Binary))
-			flags.DurationVar(&budget, "budget", 16*time.Minute, "time for all rows; one that has used its share stops after the minimum rounds, or twice as many for the README")
+			flags.DurationVar(&budget, "budget", 10*time.Minute, "time for all rows; one that has used its share stops after the minimum rounds, or twice as many for the README")
 		},
 		Run: func(b *runner.B) {
 			rows := chosenRows(b, redis8Binary != "")
 			provide(b, rows, redis8Binary)
 			report(b, measureRows(b, rows, budget), redis8Binary)
-			if b.Filtered() || !b.Quick && b.Before == "" { // with -quick or -before, only -run selects a phase
+			if b.Filtered() || !b.Quick && b.Before == "" { // with -quick or -before, only -run selects it
 				b.Run("1,000,000 keys", manyKeys)
-				b.Run("snapshots: 50 clients", snapshotsUnderLoad)
-				b.Run("snapshots: one client", snapshotPauses)
 			}
 		}}
 }

@@ -26,7 +26,7 @@ const cacheMethod = `A follower of three nodes and one Redis get the same %d cac
 // coordd is three nodes, used through a follower.
 func Cache() runner.Suite {
 	return runner.Suite{Name: "cache", About: "hit rates of the eviction policies, beside Redis",
-		Page: runner.CostsPage, Target: "bench-costs", Run: hitRates}
+		Page: runner.CostsPage, Run: hitRates}
 }
 
 func hitRates(b *runner.B) {

@@ -1,3 +1,4 @@
+// Package costs measures the time of each data command and cache hit rates, beside Redis.
 package costs
 
 import (

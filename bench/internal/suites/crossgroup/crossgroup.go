@@ -3,6 +3,8 @@
 package crossgroup
 
 import (
+	"time"
+
 	"coordd/bench/internal/load"
 	"coordd/bench/internal/runner"
 	"coordd/bench/internal/system"
@@ -15,28 +17,22 @@ type benchmark struct {
 	coordd, oneGroup []string // the addresses of two clusters
 }
 
-// Suite returns the benchmark. With -before it compares the loads of all parts with that build instead.
+const method = `Three nodes with %d groups share one machine with %d clients. Keys are random and have no hash tag. Rates are medians of %s
+of %s. Ratios are taken within a round, and have their 95%% interval in parentheses. † marks one that is wider than 7%%.`
+
+// Suite returns the benchmark.
 func Suite() runner.Suite {
-	return runner.Suite{Name: "crossgroup", About: "commands across groups, beside one group and Redis", Before: true, Run: run}
+	return runner.Suite{Name: "crossgroup", About: "commands across groups, beside one group and Redis", Page: runner.ScalingPage,
+		Rounds: 6, MaxRounds: 6, Turn: 600 * time.Millisecond, Run: run}
 }
 
 func run(b *runner.B) {
-	sharded := system.Coordd(3).Sharded(groups, 0)
-	coordd := sharded.Start(b).Addrs()
-	if b.Before != "" {
-		benchmark{B: b, coordd: coordd}.compare(sharded.Before(b).Start(b).Addrs())
-		return
-	}
-	oneGroup := system.Coordd(3).Start(b).Addrs()
-	for _, part := range []struct {
-		name    string
-		measure func(benchmark)
-	}{
-		{"pipelines", benchmark.pipelines}, {"entries", benchmark.entries}, {"multi", benchmark.multi}, {"transfers", benchmark.transfers},
-		{"commands", benchmark.commands}, {"scripts", benchmark.scripts}, {"bullmq", benchmark.bullMQ},
-	} {
-		b.Run(part.name, func(b *runner.B) { part.measure(benchmark{b, coordd, oneGroup}) })
-	}
+	coordd, oneGroup := system.Coordd(3).Sharded(groups, 0).Start(b).Addrs(), system.Coordd(3).Start(b).Addrs()
+	b.Section("Commands across groups", b.RedisVersion(b.Redis))
+	b.Text(method, groups, load.Clients, runner.Count(b.Rule.Min, "round"), b.Turn)
+	b.Run("pipelines", func(b *runner.B) { benchmark{b, coordd, oneGroup}.pipelines() })
+	b.Run("multi", func(b *runner.B) { benchmark{b, coordd, oneGroup}.multi() })
+	b.Run("commands", func(b *runner.B) { benchmark{b, coordd, oneGroup}.commands() })
 }
 
 func (b benchmark) rate(addrs []string, commands func() [][]string) func() float64 {
@@ -45,11 +41,6 @@ func (b benchmark) rate(addrs []string, commands func() [][]string) func() float
 
 func (b benchmark) redisBenchmark(addrs []string, command string, depth int) func() float64 {
 	return load.RedisBenchmark(b.B, addrs, depth, "-t", command).Rate(b.B, 500*depth)
-}
-
-// bullMQRate runs many jobs in a turn, because an idle worker fetches its first ones one by one.
-func (b benchmark) bullMQRate(addr, queue string) func() float64 {
-	return load.BullMQ(b.B, addr, queue).Rate(b.B, b.Size(1000))
 }
 
 // pipelines measures SET and GET of random keys, beside a cluster with one group.
@@ -80,11 +71,4 @@ func (b benchmark) pipelines() {
 				rates[i+1].Median(), rates[0].Median(), rates[i+1].Over(rates[0]))
 		}
 	}
-}
-
-// bullMQ runs the BullMQ load of the main benchmark, with and without a hash tag.
-func (b benchmark) bullMQ() {
-	rates := b.Alternate(b.bullMQRate(b.coordd[0], "{tagged}"), b.bullMQRate(b.coordd[0], "untagged"))
-	b.Table(0, "BullMQ jobs per second | with a hash tag | ratio")
-	b.Row("%.0f | %.0f | %s", rates[1].Median(), rates[0].Median(), rates[1].Over(rates[0]))
 }

@@ -24,8 +24,6 @@ func newKeyspace(prefix string) *keyspace {
 	return &k
 }
 
-func (k *keyspace) any() string { return k[rand.IntN(groups)][rand.IntN(keysPerGroup)] }
-
 // pick returns n different random keys, which take turns among span different random groups.
 func (k *keyspace) pick(n, span int) (keys []string) {
 	order, first := rand.Perm(groups), rand.IntN(keysPerGroup)

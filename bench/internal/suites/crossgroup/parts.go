@@ -1,33 +1,19 @@
 package crossgroup
 
 import (
-	"math/rand/v2"
 	"slices"
 	"strconv"
-	"sync/atomic"
 
 	"coordd/bench/internal/load"
 	"coordd/bench/internal/system"
 )
 
-const transferSource = `if tonumber(redis.call('GET', KEYS[1])) < 1 then return 0 end
+var transferScript = load.NewScript(`if tonumber(redis.call('GET', KEYS[1])) < 1 then return 0 end
 redis.call('DECR', KEYS[1])
 redis.call('INCR', KEYS[2])
-return 1`
-
-var transferScript = load.NewScript(transferSource)
+return 1`)
 
 const openingBalance = 1_000_000
-
-func transferByMulti(pair []string) [][]string {
-	return [][]string{{"MULTI"}, {"DECR", pair[0]}, {"INCR", pair[1]}, {"EXEC"}}
-}
-
-// twoOf returns two different random keys.
-func twoOf(keys []string) []string {
-	order := rand.Perm(len(keys))
-	return []string{keys[order[0]], keys[order[1]]}
-}
 
 // multi measures a transaction of two INCRs.
 func (b benchmark) multi() {
@@ -43,48 +29,6 @@ func (b benchmark) multi() {
 	b.Table(1, "MULTI with two INCRs | per second | ratio to one group | one client's median, ms | ratio to one group")
 	for i, name := range []string{"one group", "two groups", "Redis, appendfsync always, two replicas"} {
 		b.Row("%s | %.0f | %s | %.2f | %s", name, rates[i].Median(), rates[i].Over(rates[0]), latencies[i].Median(), latencies[i].Over(latencies[0]))
-	}
-}
-
-// transfers measures contention and fairness: all clients move units among ten keys.
-func (b benchmark) transfers() {
-	load.Do(b.B, b.coordd[0], transferScript.Load()...)
-	forms := []*struct {
-		name     string
-		commands func(pair []string) [][]string
-		accounts []string
-		done     [load.Clients]int
-		failed   atomic.Int64
-	}{
-		{name: "MULTI", commands: transferByMulti},
-		{name: "script", commands: func(pair []string) [][]string { return [][]string{transferScript.Call("2", pair[0], pair[1])} }},
-	}
-	var turns []func() float64
-	for _, f := range forms {
-		f.accounts = newKeyspace(f.name).pick(10, groups)
-		load.Fill(b.B, b.coordd[0], len(f.accounts), func(i int) []string { return []string{"SET", f.accounts[i], strconv.Itoa(openingBalance)} })
-		turns = append(turns, load.Work{Depth: 1, Open: func(c *load.Conn, client int) load.Op {
-			return func(int) {
-				if c.Try(f.commands(twoOf(f.accounts))...) != nil {
-					f.failed.Add(1)
-				} else {
-					f.done[client]++
-				}
-			}
-		}}.Rate(b.B, b.coordd))
-	}
-	b.Table(1, "transfers among 10 keys | attempts per second | errors | sum before | sum after | fewest of a client | most of a client")
-	for i, rates := range b.Alternate(turns...) {
-		f, sum := forms[i], 0
-		for _, balance := range load.Do(b.B, b.coordd[0], append([]string{"MGET"}, f.accounts...)...).Elems {
-			n, _ := strconv.Atoi(balance.Str) // a missing key shows in the sum
-			sum += n
-		}
-		want := openingBalance * len(f.accounts)
-		b.Row("%s | %.0f | %d | %d | %d | %d | %d", f.name, rates.Median(), f.failed.Load(), want, sum, slices.Min(f.done[:]), slices.Max(f.done[:]))
-		if sum != want {
-			b.Errorf("transfers by %s have changed the sum", f.name)
-		}
 	}
 }
 

@@ -1,5 +1,4 @@
-// Package idle measures systems that have little or nothing to do: what they cost, and how soon
-// they wake a client that waits.
+// Package idle measures what systems cost while they have nothing to do.
 package idle
 
 import (
@@ -16,8 +15,8 @@ const costMethod = `One system runs at a time, with default settings, no data an
 are placed and leaders are spread evenly. CPU time is the sum of all threads' ` + "`schedstat`" + `, in percent of one core. A wake-up is a
 voluntary context switch of any thread. Figures are medians of %s of %s, with the range in parentheses.`
 
-// Cost returns the benchmark of the CPU time and the wake-ups of idle systems.
-func Cost() runner.Suite {
+// Suite returns the benchmark of the CPU time and the wake-ups of idle systems.
+func Suite() runner.Suite {
 	return runner.Suite{Name: "idle", About: "CPU time and wake-ups of idle systems, beside etcd and Redis", Page: runner.ScalingPage,
 		Rounds: 3, Turn: 5 * time.Second, Before: true, Run: cost}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 const method = `Each mistake is made on a follower of three nodes, and on Redis with ` + "`appendonly yes`" + ` if it has the commands. A process that
-exceeds the cap, which follows the [sizing rule](../docs/operations/ISOLATION.md#memory-sizing), is killed. A bystander renews a
+exceeds the cap, which follows the sizing rule, is killed. A bystander renews a
 3 s lock on the leader and a 3 s lease on that follower every second; on Redis both are keys with a TTL. Its latency includes an
 unrelated GET at the follower, 20 times a second. Harm is a killed process, an election, or a renewal that is lost or refused.
 
@@ -28,7 +28,7 @@ replaced, and the run fails if coordd refuses anything.`
 
 // Suite returns the benchmark. -short makes only the first selected mistake of each section.
 func Suite() runner.Suite {
-	return runner.Suite{Name: "isolation", About: "one client's mistakes beside a lock holder, on coordd and Redis", Page: runner.CostsPage, Run: run}
+	return runner.Suite{Name: "isolation", About: "one client's mistakes beside a lock holder, on coordd and Redis", Run: run}
 }
 
 func run(b *runner.B) {

@@ -17,7 +17,7 @@ import (
 
 const method = `One process adds empty jobs one by one, and then processes them: BullMQ and Sidekiq ten at a time, and RQ with one SimpleWorker.
 Both phases are timed together. The libraries keep their default key names, which have no hash tag, so with six groups their
-scripts and transactions [span groups](../docs/operations/CROSS-GROUP.md). coordd has three nodes, and the client is at a follower of the first group.
+scripts and transactions [span groups](../docs/operations/SHARDING.md#using-several-keys-together). coordd has three nodes, and the client is at a follower of the first group.
 Redis has ` + "`appendfsync always`" + ` and two asynchronous replicas. Servers and clients share one machine.
 
 Each library takes a turn of at least %s on every system, for %s. Rates are geometric means. Ratios are taken within a round,

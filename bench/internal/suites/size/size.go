@@ -13,14 +13,13 @@ func Suite() runner.Suite {
 	var valkey string
 	return runner.Suite{
 		Name: "size", About: "memory, disk traffic and latency with millions of keys, beside Redis and Valkey",
-		Page: runner.CostsPage, Sections: true, Before: true, Rounds: 5, MaxRounds: 8,
+		Page: runner.CostsPage, Sections: true, Before: true,
 		Flags: func(flags *flag.FlagSet) {
 			flags.Func("valkey", "the valkey-server `binary` (default: none)", runner.BinaryFlag(&valkey))
 		},
 		Run: func(b *runner.B) {
 			setups := append(system.Coordd(1).AndBefore(b), system.Redis(0))
 			b.Run("collections", func(b *runner.B) { collections(b, setups) })
-			b.Run("elements", func(b *runner.B) { elements(b, setups) })
 			if valkey != "" {
 				peer := system.Redis(0).Named("Valkey")
 				peer.Binary = valkey

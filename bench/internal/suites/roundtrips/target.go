@@ -1,7 +1,5 @@
-// Package fewclients measures what most applications see: a few clients without pipelines, keys
-// that expire, and a network between the nodes. rates.go has the rates on loopback, and trips.go
-// the latency in round trips.
-package fewclients
+// Package roundtrips measures the latency of a few clients in round trips between nodes.
+package roundtrips
 
 import (
 	"strconv"
@@ -62,12 +60,4 @@ func besideExpiry(b *runner.B, node *system.Node, perSecond int, turn func() loa
 		b.Errorf("all keys had expired before the end of a turn")
 	}
 	return sample
-}
-
-// ifBefore returns further cells of a table's line, in a run with -before.
-func ifBefore(b *runner.B, cells string) string {
-	if b.Before == "" {
-		return ""
-	}
-	return " | " + cells
 }

@@ -1,4 +1,4 @@
-package fewclients
+package roundtrips
 
 import (
 	"flag"
@@ -101,8 +101,8 @@ type trips struct {
 	systems  []*system.System // in the order of the columns
 }
 
-// RoundTrips returns the benchmark of latency where the network dominates.
-func RoundTrips() runner.Suite {
+// Suite returns the benchmark of latency where the network dominates.
+func Suite() runner.Suite {
 	t := &trips{}
 	return runner.Suite{
 		Name:   "roundtrips",
