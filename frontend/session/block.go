@@ -190,7 +190,8 @@ func (b *blocked) tryAcross(args []string, last bool) (resp.Reply, error) {
 	b.router.Refresh()
 	q, preferred := queue{x: b.executor, outage: new(outage)}, b.keysBefore(args)
 	o := q.add()
-	*o = op{number: b.number, spec: b.spec, args: b.args, rules: b.rules, once: b.once, call: newCall(b.spec, args)}
+	*o = b.part()
+	o.call = newCall(b.spec, args)
 	o.extras = &extras{derived: true, spans: true, options: crossgroup.Request{SkipNull: !last, Preferred: preferred}}
 	b.executor.route(o)
 	q.next()

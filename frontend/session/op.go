@@ -117,6 +117,11 @@ var (
 func (o *op) group() int   { return routing.Lowest(o.groups) }
 func (o *op) writes() bool { return o.call.spec.Flags&commands.Write != 0 }
 
+// part returns an op that runs a part or an attempt of this one's command.
+func (o *op) part() op {
+	return op{number: o.number, spec: o.spec, args: o.args, db: o.db, rules: o.rules, once: o.once}
+}
+
 // counted reports whether the op appears in statistics. EXEC counts itself and its commands.
 func (o *op) counted() bool { return o.spec != nil && o.spec.Flags&commands.Internal == 0 }
 

@@ -84,7 +84,8 @@ func (p *parts) Send(calls ...fanout.Call) []fanout.Result {
 
 func (p *parts) addPart(of *op, c fanout.Call) *op {
 	o := p.add()
-	*o = op{number: of.number, spec: of.spec, args: of.args, db: of.db, rules: of.rules, once: of.once, extras: &derived}
+	*o = of.part()
+	o.extras = &derived
 	o.groups, o.call = 1<<c.Group, newCall(c.Spec, c.Args)
 	return o
 }

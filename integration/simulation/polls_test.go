@@ -198,3 +198,43 @@ func TestSelectWithinAPipeline(t *testing.T) {
 		}
 	})
 }
+
+// Every blocking command on keys of two groups takes from its own database.
+func TestBlockingAcrossGroupsInEachDatabase(t *testing.T) {
+	simulate(t, 3, "--groups 2", func(t *testing.T, c *sim.Cluster) {
+		keys, conn := keysOfGroups(2), connect(t, c.Nodes[0])
+		for setup, lines := range map[string][]string{
+			"RPUSH @a dbDB":  {"BLPOP @b @a 1", "BRPOP @b @a 1", "BLMPOP 1 2 @b @a LEFT", "BLMOVE @a @b LEFT LEFT 1", "BRPOPLPUSH @a @b 1"},
+			"ZADD @a 1 dbDB": {"BZPOPMIN @b @a 1", "BZPOPMAX @b @a 1", "BZMPOP 1 2 @b @a MIN"},
+			"XADD @a 1 f dbDB; XGROUP CREATE @a g 0; XGROUP CREATE @b g 0 MKSTREAM": {
+				"XREAD BLOCK 1000 STREAMS @b @a 0 0", "XREADGROUP GROUP g c BLOCK 1000 STREAMS @b @a > >",
+			},
+		} {
+			for _, line := range lines {
+				for _, wrapper := range []string{"", "ONCE " + strings.Fields(line)[0] + "DB 1 0 "} {
+					conn.expect("FLUSHALL", "OK")
+					for _, step := range [][2]string{{setup, "..."}, {wrapper + line, "...dbDB..."}} {
+						for _, db := range []string{"1", "0"} {
+							fill := strings.NewReplacer(" @a", " "+keys[0], " @b", " "+keys[1], "DB", db).Replace
+							conn.expect("SELECT "+db, "OK")
+							for command := range strings.SplitSeq(step[0], "; ") {
+								conn.expect(fill(command), fill(step[1]))
+							}
+						}
+					}
+				}
+			}
+		}
+	})
+}
+
+func TestPingAndSelectTakeNoTimeFromASlowCommand(t *testing.T) {
+	simulate(t, 1, "", func(t *testing.T, c *sim.Cluster) {
+		conn := connect(t, c.Nodes[0])
+		conn.send(`SET k "`+sim.Slow(25*time.Millisecond)+`"`, "PING", "SELECT 1", "SELECT 99").receive("OK", "PONG", "OK", "-ERR...")
+		playLines(`
+			SLOWLOG LEN -> :1
+			SLOWLOG GET -> ...SET k...
+			INFO commandstats -> ...cmdstat_select:calls=2,usec=0,...failed_calls=1...`, conn)
+	})
+}

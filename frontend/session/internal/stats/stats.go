@@ -3,7 +3,7 @@
 //
 // Commands are timed in intervals: a run, or adjacent fast local commands. An interval's time is
 // divided equally among its commands, so a pipeline of any length reads the clock twice and
-// reports to the node's Observer once.
+// reports to the node's Observer once. Independent commands, such as PING, take none of a run's time.
 package stats
 
 import (
@@ -43,6 +43,7 @@ type Recorder struct {
 	observer Observer
 	client   *commands.Client
 	tallies  []commands.Tally
+	instant  []commands.Tally // the independent commands of a run
 	noted    []txn.Command
 }
 
@@ -56,18 +57,26 @@ func (r *Recorder) SkipWait() { r.Began = time.Now() }
 
 // Count counts a command that the caller will pass to Report.
 func (r *Recorder) Count(spec *commands.Spec) {
-	for i := range r.tallies {
-		if r.tallies[i].Spec == spec {
-			r.tallies[i].Calls++
-			return
+	if spec.Is(trait.Independent) {
+		r.instant = tally(r.instant, spec)
+	} else {
+		r.tallies = tally(r.tallies, spec)
+	}
+}
+
+func tally(tallies []commands.Tally, spec *commands.Spec) []commands.Tally {
+	for i := range tallies {
+		if tallies[i].Spec == spec {
+			tallies[i].Calls++
+			return tallies
 		}
 	}
-	r.tallies = append(r.tallies, commands.Tally{Spec: spec, Calls: 1})
+	return append(tallies, commands.Tally{Spec: spec, Calls: 1})
 }
 
 // Note counts a command, and remembers it in case the interval is slow.
 func (r *Recorder) Note(spec *commands.Spec, args []string) {
-	r.Count(spec)
+	r.tallies = tally(r.tallies, spec)
 	r.noted = append(r.noted, txn.Command{Spec: spec, Args: args})
 }
 
@@ -78,12 +87,20 @@ func (r *Recorder) HasNotes() bool { return len(r.noted) > 0 }
 // for a transaction.
 func (r *Recorder) Error(spec *commands.Spec, text string) {
 	r.Errors++
-	for i, t := range r.tallies {
-		if t.Spec == spec || spec != nil && spec.Flags&commands.Internal != 0 && t.Spec.Is(trait.Exec) {
-			r.tallies[i].Failed++
-		}
+	if !countFailure(r.instant, spec) {
+		countFailure(r.tallies, spec)
 	}
 	r.observer.Failed(commands.ErrorCode(text))
+}
+
+func countFailure(tallies []commands.Tally, spec *commands.Spec) (found bool) {
+	for i, t := range tallies {
+		if t.Spec == spec || spec != nil && spec.Flags&commands.Internal != 0 && t.Spec.Is(trait.Exec) {
+			tallies[i].Failed++
+			return true
+		}
+	}
+	return false
 }
 
 // ErrorsInside counts the errors among the replies of a transaction.
@@ -113,18 +130,27 @@ func (r *Recorder) Report(counted Commands) {
 	for i := range r.tallies {
 		calls += time.Duration(r.tallies[i].Calls)
 	}
-	if share := now.Sub(r.Began) / max(calls, 1); calls > 0 && r.observer.Ran(r.tallies, share) {
-		r.reportSlow(counted, share)
+	share := now.Sub(r.Began) / max(calls, 1)
+	allSlow := len(r.instant) > 0 && r.observer.Ran(r.instant, 0)
+	if calls > 0 && r.observer.Ran(r.tallies, share) || allSlow {
+		r.reportSlow(counted, share, allSlow)
 	}
 	if clear(r.noted); cap(r.noted) > keepNotes {
 		r.noted = nil
 	}
-	r.noted, r.tallies, r.Began = r.noted[:0], r.tallies[:0], now
+	r.noted, r.tallies, r.instant = r.noted[:0], r.tallies[:0], r.instant[:0]
+	r.Began = now
 }
 
-func (r *Recorder) reportSlow(counted Commands, share time.Duration) {
+// reportSlow leaves out a run's independent commands, unless even no time counts as slow.
+func (r *Recorder) reportSlow(counted Commands, share time.Duration, allSlow bool) {
 	for spec, args := range counted.Counted {
-		r.observer.Slow(r.client, spec, args, share)
+		switch {
+		case !spec.Is(trait.Independent):
+			r.observer.Slow(r.client, spec, args, share)
+		case allSlow:
+			r.observer.Slow(r.client, spec, args, 0)
+		}
 	}
 	for _, n := range r.noted {
 		r.observer.Slow(r.client, n.Spec, n.Args, share)
