@@ -115,7 +115,7 @@ lint-web: $(WEB)/node_modules/.package-lock.json client/node/node_modules/.packa
 
 ### lint-python lint and type-check the Python package; needs micromamba
 lint-python: export PATH := $(CACHE_DIR)/python/bin:$(PATH)
-lint-python: FILES = --no-cache --quiet --config pyproject.toml . ../../bench/python ../../bench/libraries ../../integration/upgrade/testdata $(patsubst %,../../integration/clients/python/%.py,cluster_commands driver frameworks guides holder jobs service steps test_guide webapp worker)
+lint-python: FILES = --no-cache --quiet --config pyproject.toml . ../../bench/python ../../bench/libraries ../../integration/upgrade/testdata $(patsubst %,../../integration/clients/python/%.py,cluster_commands driver frameworks guides holder jobs service small_service steps test_guide webapp worker)
 lint-python: python-tools
 	@cd client/python && ruff check $(FILES) && ruff format --diff $(FILES) && mypy --cache-dir /dev/null
 

@@ -21,7 +21,7 @@ var diagram = regexp.MustCompile("(?m)^```text\n(?s:.*?)^```$")
 // The pages of docs/ show parts of programs that the tests run, and nothing else.
 func TestPagesShowWhatIsTested(t *testing.T) {
 	root := moduleRoot(t)
-	for _, name := range []string{"start/CLIENTS.md", "guides/LOCKS.md", "guides/LOAD-BALANCING.md", "guides/QUEUES.md", "guides/TESTING.md", "guides/SERVICE-DISCOVERY.md"} {
+	for _, name := range []string{"start/CLIENTS.md", "guides/LOCKS.md", "guides/LOAD-BALANCING.md", "guides/QUEUES.md", "guides/TESTING.md", "guides/SERVICE-DISCOVERY.md", "guides/SERVICE.md"} {
 		page := filepath.Join(root, "docs", name)
 		text, err := os.ReadFile(page)
 		if err != nil {

@@ -76,7 +76,7 @@ func unpackNodePackage(t *testing.T, project, ioredis string) string {
 	for _, name := range nodeLibraries {
 		link(name, nodePrograms, name)
 	}
-	mustRun(t, cluster.Spec{Path: "cp", Args: []string{"bullmq-failover.mjs", "rig.mjs", dir}, Dir: nodePrograms})
+	mustRun(t, cluster.Spec{Path: "cp", Args: []string{"bullmq-failover.mjs", "small-service.mjs", "rig.mjs", dir}, Dir: nodePrograms})
 	return dir
 }
 

@@ -154,12 +154,12 @@ func TestShellExecReloadsNginx(t *testing.T) {
 		t.Cleanup(backend.Close)
 		member[name] = backend.Listener.Addr().String()
 	}
-	node.Do(t, "ZADD", "web", "2", member["a"], "0.5", member["b"], "1", "not an address; }", "1", "\xff", "1", "127.0.0.1:99999", "1", "::1:80", "1e300", "127.0.0.1:2")
-	cluster.Spawn(t, guideSpec(t, node, dir, shellGuideExample(t, `(coordd watch web --exec .*)`)), filepath.Join(dir, "watch.log"))
+	node.Do(t, "ZADD", "svc:web", "2", member["a"], "0.5", member["b"], "1", "not an address; }", "1", "\xff", "1", "127.0.0.1:99999", "1", "::1:80", "1e300", "127.0.0.1:2")
+	cluster.Spawn(t, guideSpec(t, node, dir, shellGuideExample(t, `(coordd watch svc:web --exec .*)`)), filepath.Join(dir, "watch.log"))
 	awaitShares(t, addr, map[string]int{"a": 4, "b": 2})
-	node.Do(t, "PICKMARK", "web", member["a"], "DOWN")
+	node.Do(t, "PICKMARK", "svc:web", member["a"], "DOWN")
 	awaitShares(t, addr, map[string]int{"b": 6})
-	node.Do(t, "DEL", "web")
+	node.Do(t, "DEL", "svc:web")
 	awaitShares(t, addr, map[string]int{"502": 6})
 }
 

@@ -72,7 +72,6 @@ func (a *app) run(ctx context.Context, pool *client.Pool) error {
 	return serve(ctx, pool, &http.Server{Handler: a, ReadHeaderTimeout: time.Minute}, listener)
 }
 
-// doc: register-go
 // serve keeps a server in the pool until it fails, ctx ends or a signal asks it to stop.
 func serve(ctx context.Context, pool *client.Pool, server *http.Server, listener net.Listener) error {
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
@@ -94,7 +93,6 @@ func serve(ctx context.Context, pool *client.Pool, server *http.Server, listener
 	}
 }
 
-// end
 
 // awaitSize returns when the pool has n members.
 func awaitSize(ctx context.Context, pool *client.Pool, n int) error {

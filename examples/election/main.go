@@ -63,7 +63,6 @@ func candidate(ctx context.Context, db *client.Client, id string) error {
 		io.Copy(io.Discard, os.Stdin)
 		cancel()
 	}()
-	// doc: election-go
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
 	defer stop()
 	e := client.NewElection(db, name, client.ElectionConfig{ID: id, TTL: 2 * time.Second})
@@ -81,7 +80,6 @@ func candidate(ctx context.Context, db *client.Client, id string) error {
 		return nil // it was asked to stop, and has resigned
 	}
 	return err
-	// end
 }
 
 func run(ctx context.Context, db *client.Client, addr string) error {

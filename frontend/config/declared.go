@@ -39,7 +39,7 @@ var declared = [...][]Setting{
 				"docs/operations/ISOLATION.md says what the default admits. Scripts have script-max-steps instead."},
 		{"script-max-steps", strconv.Itoa(script.DefaultMaxSteps), number(1000, maxLong/2), Logged,
 			"Most work that one script or function may do before it fails and is undone. It counts steps, not time; " +
-				"docs/reference/RESOURCE-LIMITS.md says how long the default takes."},
+				"docs/operations/ISOLATION.md says what the default admits."},
 		{"script-max-memory", strconv.Itoa(script.DefaultMaxMemory), memory(1<<16, maxLong), Logged,
 			"Most memory that one script or function may use, including the data it adds, before it fails and is undone. The default is " +
 				"lowered to request-max-memory."},
@@ -132,7 +132,7 @@ var declared = [...][]Setting{
 			"Reject remote clients while no password is set. With no and no password, anyone who can reach addr can read and write."},
 		{"maxmemory", "0", memory(0, maxLong), Replicated,
 			"Limit on the size of the data, in bytes or with kb, mb or gb; 0 for none. Above it, keys are evicted or, with noeviction, growing writes " +
-				"fail with OOM. Give the process 2.5 times this plus 96mb, and 40kb for each connection beyond 1000."},
+				"fail with OOM. Give the process 2.5 times this plus 96mb, and 32kb for each connection beyond 1000, or 56kb with TLS."},
 		{"maxmemory-policy", "noeviction", policies.as("WORD"), Replicated,
 			"What to evict above maxmemory: noeviction, volatile-ttl, or allkeys- or volatile- followed by lru, lfu, lrm or random. Use the " +
 				"same value on all nodes."},

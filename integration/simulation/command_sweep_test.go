@@ -25,7 +25,7 @@ const (
 	besideScript = "in MULTI beside a script"
 )
 
-// refusedWithSeveralGroups is the table under "Limits" in CROSS-GROUP.md.
+// refusedWithSeveralGroups is the table under "Calls that fail" in SHARDING.md.
 var refusedWithSeveralGroups = map[string]string{
 	inScript:     wholeCluster,
 	inWideScript: wholeCluster + " pubsub|numpat",

@@ -1,4 +1,4 @@
-// The snippets of the manual that use the package coordd.
+// The snippets and patterns of the manual that use the package coordd.
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -31,7 +31,6 @@ async function locking () {
 }
 
 async function campaign () {
-  // doc: election-js
   const shutdown = new AbortController()
   process.once('SIGTERM', () => shutdown.abort())
   try {
@@ -44,7 +43,6 @@ async function campaign () {
   } catch (error) {
     if (error !== shutdown.signal.reason) throw error
   }
-  // end
 }
 
 async function electing () {
@@ -55,10 +53,9 @@ async function electing () {
 }
 
 async function register (serve) {
-  // doc: register-js
   const shutdown = new AbortController()
   process.once('SIGTERM', () => shutdown.abort())
-  const member = await db.pool('web').register('10.0.0.1:80', { weight: 1, ttl: 10_000 })
+  const member = await db.pool('svc:web').register('10.0.0.1:80', { weight: 1, ttl: 10_000 })
   try {
     await serve(shutdown.signal) // returns or throws when the signal aborts
   } catch (error) {
@@ -68,7 +65,6 @@ async function register (serve) {
     }
   }
   await member.leave()
-  // end
 }
 
 async function registering () {
@@ -77,15 +73,15 @@ async function registering () {
     process.kill(process.pid)
     await sleep(600_000, null, { signal }) // throws, as Node's own functions do
   })
-  assert.deepEqual(await db.call('PICKINFO', 'web', 'FULL'), [])
+  assert.deepEqual(await db.call('PICKINFO', 'svc:web', 'FULL'), [])
   await assert.rejects(register(() => Promise.reject(new RangeError('broken'))), RangeError)
-  assert.match(String(await db.call('PICKINFO', 'web', 'FULL')), /state,failed,.*RangeError: broken/)
+  assert.match(String(await db.call('PICKINFO', 'svc:web', 'FULL')), /state,failed,.*RangeError: broken/)
 }
 
 async function picking () {
   const call = async (address) => assert.equal(address, '10.0.0.1:80')
   // doc: pick-js
-  const pool = db.pool('web')
+  const pool = db.pool('svc:web')
   await call(await pool.pick()) // weighted round robin; NoMemberError if no member is in rotation
   await call(await pool.pick({ subject: 'user:7' })) // always the same member
   await pool.pickLeast((address) => call(address)) // counts as load until the call ends
@@ -96,20 +92,20 @@ async function calling () {
   const server = createServer((_, response) => response.end('hello')).listen(0, '127.0.0.1')
   await once(server, 'listening')
   const { port } = server.address()
-  await db.multi().del('web').zadd('web', 1, `127.0.0.1:${port}`, 100, `127.0.0.2:${port}`).exec() // nothing listens at the second
+  await db.multi().del('svc:web').zadd('svc:web', 1, `127.0.0.1:${port}`, 100, `127.0.0.2:${port}`).exec() // nothing listens at the second
   // doc: call-js
   const hello = (address) => fetch(`http://${address}/hello`, { signal: AbortSignal.timeout(5000) })
-  const response = await db.pool('web').call(hello, { idempotent: true })
+  const response = await db.pool('svc:web').call(hello, { idempotent: true })
   // end
   assert.equal(await response.text(), 'hello')
   server.close()
   server.closeAllConnections()
-  await db.del('web')
+  await db.del('svc:web')
 }
 
 async function viewing () {
   // doc: view-js
-  const view = await db.pool('web').view()
+  const view = await db.pool('svc:web').view()
   await view.waitFor((members) => members.size >= 1)
   console.log(view.members) // Map { '10.0.0.1:80' => 1 }, kept current in the background
   view.close()

@@ -1,4 +1,4 @@
-"""The snippets of the manual that use the package coordd."""
+"""The snippets and patterns of the manual that use the package coordd."""
 
 import asyncio
 import concurrent.futures
@@ -71,7 +71,6 @@ def electing():
     threading.Thread(target=interfere, daemon=True).start()
 
     def campaign():
-        # doc: election-py
         election = db.election("leader", candidate="node-1", ttl=10)
         stopping = threading.Event()
 
@@ -87,7 +86,6 @@ def electing():
         signal.signal(signal.SIGTERM, stop)
         with contextlib.suppress(coordd.StoppedError):
             election.run(lead)
-        # end
 
     campaign()
     require(reelected.is_set(), "a second term")
@@ -111,14 +109,14 @@ def calling():
             self.wfile.write(b"hello")
 
     def serve():
-        db.zadd("web", {f"127.0.0.2:{server.server_port}": 100})  # nothing listens there
+        db.zadd("svc:web", {f"127.0.0.2:{server.server_port}": 100})  # nothing listens there
 
         # doc: call-py
         def hello(address):
             with urllib.request.urlopen(f"http://{address}/hello", timeout=5) as response:
                 return response.read()
 
-        reply = db.pool("web").call(hello, idempotent=True)
+        reply = db.pool("svc:web").call(hello, idempotent=True)
         # end
         require(reply == b"hello", "the reply")
 
@@ -126,11 +124,11 @@ def calling():
         threading.Thread(target=server.serve_forever, daemon=True).start()
         address, database = f"127.0.0.1:{server.server_port}", db
         # doc: check-py
-        with db.pool("web").register(address, weight=1, check=database.ping):
+        with db.pool("svc:web").register(address, weight=1, check=database.ping):
             serve()
         # end
         server.shutdown()
-    db.delete("web")
+    db.delete("svc:web")
 
 
 def balancing():
@@ -139,14 +137,14 @@ def balancing():
 
     def serve():
         # doc: pick-py
-        pool = db.pool("web")
+        pool = db.pool("svc:web")
         call(pool.pick())  # weighted round robin; NoMemberError if no member is in rotation
         call(pool.pick(subject="user:7"))  # always the same member
         with pool.pick_least() as address:  # counts as load until the block ends
             call(address)
         # end
         # doc: view-py
-        with db.pool("web").view() as view:
+        with db.pool("svc:web").view() as view:
             view.wait_for(lambda members: len(members) >= 1)
             print(view.members)  # {"10.0.0.1:80": 1.0}, kept current in the background
         # end
@@ -154,15 +152,13 @@ def balancing():
         time.sleep(15)
 
     def register():
-        # doc: register-py
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))  # by default, SIGTERM would not end the block
-        with db.pool("web").register("10.0.0.1:80", weight=1, ttl=10):
+        with db.pool("svc:web").register("10.0.0.1:80", weight=1, ttl=10):
             serve()
-        # end
 
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     raises(SystemExit, "SIGTERM", register)
-    require(not db.execute_command("PICKINFO", "web", "FULL"), "the member has left without a record")
+    require(not db.execute_command("PICKINFO", "svc:web", "FULL"), "the member has left without a record")
 
 
 def registering_in_asyncio():
@@ -176,13 +172,13 @@ def registering_in_asyncio():
     # doc: register-asyncio-py
     async def service():
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, asyncio.current_task().cancel)
-        async with coordd.asyncio.connect(NODES) as db, db.pool("web").register("10.0.0.1:80", weight=1, ttl=10):
+        async with coordd.asyncio.connect(NODES) as db, db.pool("svc:web").register("10.0.0.1:80", weight=1, ttl=10):
             await serve()
 
     with contextlib.suppress(asyncio.CancelledError):
         asyncio.run(service())
     # end
-    require(not db.execute_command("PICKINFO", "web", "FULL"), "the member has left without a record")
+    require(not db.execute_command("PICKINFO", "svc:web", "FULL"), "the member has left without a record")
 
 
 def watching():
@@ -258,6 +254,27 @@ def working():
     require(len(db.execute_command("RESERVE", "orders", "w", "PX", 1000, "COUNT", 9)) == 5, "five run at once")
 
 
+def working_idempotently():
+    # doc: idempotent-py
+    credit_once = db.register_script("""
+        if redis.call('SET', KEYS[1], 1, 'NX', 'EX', 30 * 86400) then redis.call('INCRBY', KEYS[2], ARGV[1]) end""")
+
+    def credit(item):
+        credit_once(keys=[f"{{credits}}:done:{item.id}", "{credits}:total"], args=[item.value])
+
+    # end
+    def fail_once(item):
+        credit(item)
+        if item.tries == 1:
+            raise coordd.RetryAfterError(0.01)
+        queue.stop()
+
+    queue = db.queue("credits")
+    queue.push(5)
+    queue.work(fail_once)
+    require(db.get("{credits}:total") == "5", "one credit")
+
+
 def working_on_several_queues():
     def run(stop_signal):
         together = threading.Barrier(2, action=lambda: os.kill(os.getpid(), stop_signal))
@@ -306,5 +323,6 @@ main(
     registering_in_asyncio,
     watching,
     working,
+    working_idempotently,
     working_on_several_queues,
 )

@@ -10,7 +10,7 @@ import (
 )
 
 // compatibilityText writes docs/reference/COMPATIBILITY.md.
-func compatibilityText(t *commands.Table) string {
+func compatibilityText(t *commands.Table, commandsPage string) string {
 	b := newBook(t)
 	all := ofRedis()
 	count := map[support]int{}
@@ -30,21 +30,29 @@ func compatibilityText(t *commands.Table) string {
 	for _, group := range groups(all) {
 		b.writeGroup(&w, group)
 	}
-	b.writeOwn(&w)
+	b.writeOwn(&w, commandsPage)
 	return w.String()
 }
 
-// writeGroup lists the commands without a note, and has a row for each of the others.
+// writeGroup lists the commands without a note, and has a row for each note.
 func (b *book) writeGroup(w *strings.Builder, group string) {
-	var same, rows []string
+	var same, verdicts, rows []string
+	names := map[string][]string{} // by verdict
 	for _, c := range ofRedis() {
 		switch s, note := b.judge(c.name); {
 		case c.group != group:
 		case s == offered && note == "":
 			same = append(same, shown(c.name))
 		default:
-			rows = append(rows, fmt.Sprintf("| %s | %s | %s |\n", shown(c.name), statusWords[s], cell(note)))
+			verdict := statusWords[s] + " | " + cell(note)
+			if names[verdict] == nil {
+				verdicts = append(verdicts, verdict)
+			}
+			names[verdict] = append(names[verdict], shown(c.name))
 		}
+	}
+	for _, verdict := range verdicts {
+		rows = append(rows, fmt.Sprintf("| %s | %s |\n", strings.Join(names[verdict], ", "), verdict))
 	}
 	fmt.Fprintf(w, "\n## %s\n", group)
 	if len(same) > 0 {
@@ -57,15 +65,17 @@ func (b *book) writeGroup(w *strings.Builder, group string) {
 
 var statusWords = map[support]string{offered: "yes", differs: "differs", refused: "no", missing: "not yet"}
 
-// writeOwn writes the section on commands that Redis 7.4 does not have.
-func (b *book) writeOwn(w *strings.Builder) {
+// writeOwn writes the section on commands that Redis 7.4 does not have, except those whose syntax is on the page of commands.
+func (b *book) writeOwn(w *strings.Builder, commandsPage string) {
 	w.WriteString("\n## Commands not in Redis 7.4\n\n" +
-		"[COMMANDS.md](COMMANDS.md) documents coordd's own commands, and [the next section](#commands-from-redis-8-and-valkey-9) those from " +
-		"Redis 8 and Valkey 9. The SENTINEL commands serve Sentinel clients.\n\n| command | arguments | summary |\n|---|---|---|\n")
+		"[COMMANDS.md](COMMANDS.md) documents coordd's own commands, which are left out here, and [the next section](#commands-from-redis-8-and-valkey-9) " +
+		"those from Redis 8 and Valkey 9.\n\n| command | arguments | summary |\n|---|---|---|\n")
 	own := b.own()
 	for _, group := range slices.Sorted(maps.Keys(own)) {
 		for _, s := range own[group] {
-			fmt.Fprintf(w, "| %s | %s | %s |\n", shown(s.Name), code(s.Syntax), cell(s.Summary))
+			if container, _, _ := strings.Cut(s.Name, "|"); !strings.Contains(commandsPage, "\n"+shown(container)+" ") {
+				fmt.Fprintf(w, "| %s | %s | %s |\n", shown(s.Name), code(s.Syntax), cell(s.Summary))
+			}
 		}
 	}
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"flag"
+	"os"
 	"testing"
 
 	"coordd/commands"
@@ -24,7 +25,11 @@ func fullTable(t *testing.T) *commands.Table {
 
 // The page says what is so.
 func TestCompatibilityPage(t *testing.T) {
-	doctest.Block(t, compatibilityPage, compatibilityText(fullTable(t)), *updateDocs)
+	commandsPage, err := os.ReadFile("../../../docs/reference/COMMANDS.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	doctest.Block(t, compatibilityPage, compatibilityText(fullTable(t), string(commandsPage)), *updateDocs)
 }
 
 // Every command of Redis 7.4 is offered, or refused with a reason.

@@ -226,7 +226,7 @@ func difference(got, want string) string {
 
 // TestGroupsSweep requires one group and six to give the same replies, wake-ups, values, keyspace events, CHANGES,
 // invalidations, access times and hit counts after each step. Filler commands force each runner in turn.
-// It leaves out the differences under "Limits" in CROSS-GROUP.md, random results, memory estimates, the accesses
+// It leaves out the differences under "Calls that fail" in SHARDING.md, random results, memory estimates, the accesses
 // of repeated or conditional attempts, and the values of tokens. Tickets must rise.
 func TestGroupsSweep(t *testing.T) { eachSequence(t, isRepeatable, compareGroups) }
 

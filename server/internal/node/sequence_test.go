@@ -224,7 +224,7 @@ func (g sequencer) blocks(args []string) bool {
 	return spec.Flags&commands.Blocking != 0 && waits && spec.Name != "changes"
 }
 
-// allows leaves out what would stall the connection, and the calls under "Limits" in CROSS-GROUP.md.
+// allows leaves out what would stall the connection, and the calls under "Calls that fail" in SHARDING.md.
 func (g sequencer) allows(a action, calls [][]string) bool {
 	return !slices.ContainsFunc(calls, func(args []string) bool {
 		spec, _ := g.table.Resolve(args)
@@ -247,7 +247,7 @@ func (g sequencer) allows(a action, calls [][]string) bool {
 	})
 }
 
-// block makes a client wait. One with several keys is served at once or disconnected, because CROSS-GROUP.md
+// block makes a client wait. One with several keys is served at once or disconnected, because GROUPS.md
 // gives it no fixed place among later clients and commands.
 func (g sequencer) block(args []string) []sequenceStep {
 	spec, _ := g.table.Resolve(args)
