@@ -31,7 +31,7 @@ func (j *job) succeedLate() {
 	done := j.sendIfAllowed("ACK", j.Ticket, "FORCE")
 	if !done && j.isLastTry(j.Item) {
 		selection := []any{"DEAD", "TICKET", j.Ticket}
-		if j.ID != "" { // the server has feature version 9
+		if !j.Enqueued.IsZero() { // the server has feature version 9
 			selection = append(selection, "FINISHED")
 		}
 		done = j.sendIfAllowed("QUEUEDISCARD", selection...)

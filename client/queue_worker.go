@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -223,6 +224,8 @@ func (r *reservation) scan(fields []any, hasID bool) error {
 	r.crashed = mark == markCrashed
 	if hasID {
 		r.Enqueued = time.UnixMilli(enqueued)
+	} else {
+		r.ID = rand.Text() // a handler that records IDs would take all jobs for one
 	}
 	return err
 }

@@ -4,9 +4,9 @@ import type { Delivery } from "./reserver";
 export interface Item {
   readonly value: string;
   readonly valueBuffer: Buffer;
-  /** The same in every delivery of the job. It is empty below feature version 9. */
+  /** The same in every delivery of the job. Below feature version 9, each delivery has a random one. */
   readonly id: string;
-  /** When the job was pushed or its schedule was due, or after LPUSH, first delivered. Absent if it has no ID. */
+  /** When the job was pushed or its schedule was due, or after LPUSH, first delivered. Absent below version 9. */
   readonly enqueued?: Date;
   /** Its failures so far, plus one. */
   readonly tries: number;

@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { type Arg, codeOf } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import { processName } from "./names";
@@ -21,7 +22,7 @@ export interface Delivery {
   ticket: number;
   value: Buffer;
   tries: number;
-  /** Empty below feature version 9. */
+  /** Random below feature version 9, since a handler that records IDs would take all jobs for one. */
   id: string;
   /** In Unix ms. */
   enqueued?: number;
@@ -86,7 +87,7 @@ export class Reserver {
     const items = (count > 1 ? reply : [reply]) as Reserved[];
     const largest = items.reduce((most, [, value]) => Math.max(most, value.length), 1);
     this.limit = Math.min(Math.floor(REPLY_BYTES / largest) || 1, MAX_COUNT);
-    return items.map(([ticket, value, tries, mark, id = "", enqueued]) => {
+    return items.map(([ticket, value, tries, mark, id = randomUUID(), enqueued]) => {
       const isLastTry = tries >= this.config.maxTries;
       return { ticket, value, tries, id: id.toString(), enqueued, crashed: mark === CRASHED, isLastTry, sent };
     });

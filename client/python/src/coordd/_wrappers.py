@@ -250,12 +250,12 @@ class Item(_Held[aio.Item]):
 
     @property
     def id(self) -> str:
-        """The same in every delivery of the job. It is empty below feature version 9."""
+        """The same in every delivery of the job. Below feature version 9, each delivery has a random one."""
         return self._inner.id
 
     @property
     def enqueued(self) -> datetime | None:
-        """When the job was pushed or its schedule was due, or after LPUSH, first delivered. None if it has no ID."""
+        """When the job was pushed or its schedule was due, or after LPUSH, first delivered. None below version 9."""
         return self._inner.enqueued
 
     @property

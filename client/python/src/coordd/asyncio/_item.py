@@ -1,6 +1,7 @@
 """A reserved job, as its handler sees it."""
 
 import asyncio
+import secrets
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime
@@ -30,7 +31,8 @@ class Item(Held):
     ) -> None:
         sender, settings = queue._sender, queue._settings
         super().__init__(sender, f"the reservation of an item in {settings.name!r}", settings.ttl)
-        self._list, self._value, self._id, self._enqueued = settings.name, value, id, enqueued
+        self._list, self._value, self._enqueued = settings.name, value, enqueued
+        self._id = id or secrets.token_hex().encode()  # a handler that records IDs would take all jobs for one
         self._requested_at = requested_at
         self._is_report = mark == _REPORT  # of a job that crashes have dead-lettered; nothing is reserved
         self._asking: asyncio.Task[None] | None = None
@@ -47,12 +49,12 @@ class Item(Held):
 
     @property
     def id(self) -> str:
-        """The same in every delivery of the job. It is empty below feature version 9."""
+        """The same in every delivery of the job. Below feature version 9, each delivery has a random one."""
         return text(self._id)
 
     @property
     def enqueued(self) -> datetime | None:
-        """When the job was pushed or its schedule was due, or after LPUSH, first delivered. None if it has no ID."""
+        """When the job was pushed or its schedule was due, or after LPUSH, first delivered. None below version 9."""
         return datetime.fromtimestamp(self._enqueued / 1000, UTC) if self._enqueued else None
 
     def _renewal(self) -> Args:
