@@ -15,7 +15,7 @@ var quotedMessage = regexp.MustCompile("(?m)^\\| `([^`]+)`")
 
 func TestTroubleshootingQuotesMessagesInOrder(t *testing.T) {
 	var source strings.Builder
-	source.WriteString(syscall.EMFILE.Error()) // which the log quotes
+	source.WriteString(syscall.EMFILE.Error() + syscall.EADDRINUSE.Error()) // which the log quotes
 	for _, name := range repositoryPaths(t) {
 		if filepath.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
 			continue

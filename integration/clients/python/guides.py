@@ -240,8 +240,8 @@ def working():
     # end
     require(db.execute_command("QUEUEINFO", "mail")[-2:] == ["scheduled", 1], "the digest is scheduled")
 
-    queue = db.queue("orders")
     # doc: unique-py
+    queue = db.queue("orders")
     if not queue.push_unique("charge:1234", id="order-1234", window=7 * 86400):
         print("this order was already queued")
     # end
@@ -255,24 +255,29 @@ def working():
 
 
 def working_idempotently():
+    def work_twice():
+        def fail_once(item):
+            credit(item)
+            if item.tries == 1:
+                raise coordd.RetryAfterError(0.01)
+            credits.stop()
+
+        credits.work(fail_once)
+
     # doc: idempotent-py
+    credits = db.queue("credits")
+    credits.push_unique(25, id="order-1234")  # the producer
+
     credit_once = db.register_script("""
         if redis.call('SET', KEYS[1], 1, 'NX', 'EX', 30 * 86400) then redis.call('INCRBY', KEYS[2], ARGV[1]) end""")
 
-    def credit(item):
-        credit_once(keys=[f"{{credits}}:done:{item.id}", "{credits}:total"], args=[item.value])
+    def credit(item):  # the handler, for credits.work(credit)
+        credit_once(keys=[f"credited:{item.id}", "balance"], args=[item.value])
 
     # end
-    def fail_once(item):
-        credit(item)
-        if item.tries == 1:
-            raise coordd.RetryAfterError(0.01)
-        queue.stop()
-
-    queue = db.queue("credits")
-    queue.push(5)
-    queue.work(fail_once)
-    require(db.get("{credits}:total") == "5", "one credit")
+    credits.push_unique(25, id="order-1234")
+    work_twice()
+    require(db.get("balance") == "25", "one credit")
 
 
 def working_on_several_queues():
