@@ -20,7 +20,7 @@ func TestSmallService(t *testing.T) {
 	for language, program := range map[string]func(*testing.T) cluster.Spec{
 		"Go": func(t *testing.T) cluster.Spec {
 			path := filepath.Join(t.TempDir(), "service")
-			if err := cluster.BuildProgram(".", "./clients/service", path); err != nil {
+			if err := cluster.BuildProgram(".", "./clients/smallservice", path); err != nil {
 				t.Fatal(err)
 			}
 			return cluster.Spec{Path: path}

@@ -93,7 +93,6 @@ func serve(ctx context.Context, pool *client.Pool, server *http.Server, listener
 	}
 }
 
-
 // awaitSize returns when the pool has n members.
 func awaitSize(ctx context.Context, pool *client.Pool, n int) error {
 	// doc: view-go

@@ -8,7 +8,6 @@ import (
 	"coordd/commands"
 	"coordd/frontend/crossgroup"
 	"coordd/frontend/shard"
-	"coordd/store"
 )
 
 const (
@@ -27,10 +26,15 @@ const (
 
 // valueSizes has the keys that enclosed reads name. It is a hint, since they are not held yet. The
 // transaction has a higher limit of its own (MaxBatchData in commands/state/crossgroup).
-type valueSizes map[store.DBKey]*valueSize
+type valueSizes map[dbKey]*valueSize
+
+type dbKey struct {
+	db   int
+	name string
+}
 
 // keyAt returns an argument of the op, or of a command of its transaction, as a key.
-func (o *op) keyAt(args []string, at int) store.DBKey { return store.DBKey{DB: o.db, Key: args[at]} }
+func (o *op) keyAt(args []string, at int) dbKey { return dbKey{o.db, args[at]} }
 
 // valueSize is in bytes.
 type valueSize struct {
@@ -40,7 +44,7 @@ type valueSize struct {
 
 // measure asks the groups for the sizes that are missing, all at once.
 func (sizes valueSizes) measure(x *executor, ops []op) {
-	missing := map[int][]store.DBKey{} // by group
+	missing := map[int][]dbKey{} // by group
 	for i := range ops {
 		o := &ops[i]
 		if !o.enclosed {
@@ -48,7 +52,7 @@ func (sizes valueSizes) measure(x *executor, ops []op) {
 		}
 		for at := range o.spec.Keys.In(o.args) {
 			if key := o.keyAt(o.args, at); sizes[key] == nil {
-				group := x.router.GroupOfKey(key.Key)
+				group := x.router.GroupOfKey(key.name)
 				missing[group] = append(missing[group], key)
 				sizes[key] = &valueSize{stored: unknownSize}
 			}
@@ -61,7 +65,7 @@ func (sizes valueSizes) measure(x *executor, ops []op) {
 		groups.Go(func() {
 			var usages [][]byte
 			for _, key := range keys {
-				usages = append(usages, commands.EncodeCommand(nil, key.DB, []string{"MEMORY", "USAGE", key.Key, "SAMPLES", sizeSamples}))
+				usages = append(usages, commands.EncodeCommand(nil, key.db, []string{"MEMORY", "USAGE", key.name, "SAMPLES", sizeSamples}))
 			}
 			replies, _ := shard.Read(ctx, x.router.Cluster.Group(group), usages) // or they stay unknown
 			for i, reply := range replies {

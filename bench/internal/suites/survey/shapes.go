@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -45,12 +46,17 @@ var (
 
 func call(s load.Script, args string) string { return strings.Join(s.Call(args), " ") }
 
+const many = 7000 // keys, or elements of a large collection
+
+var short = "SET k# " + text(16)
+
 func families() []family {
-	const many = 7000 // keys, or elements of a large collection
-	short := "SET k# " + text(16)
+	return slices.Concat(stringFamilies(), collectionFamilies(), otherFamilies())
+}
+
+func stringFamilies() []family {
 	bitmaps := "SET a " + text(130_000) + "; SET b " + text(90_000)
 	sketches := "PFADD a " + list(40, "a#-%") + "; PFADD b " + list(40, "b#-%")
-	sets := "SADD a m#; SADD b m#0"
 	return []family{
 		{"string", []shape{
 			{"SET", short, many, ""},
@@ -82,6 +88,12 @@ func families() []family {
 			{"PFMERGE, sparse", "PFMERGE c a b", 10, sketches},
 			{"PFMERGE, dense", "PFMERGE c a b", 1000, sketches},
 		}},
+	}
+}
+
+func collectionFamilies() []family {
+	sets := "SADD a m#; SADD b m#0"
+	return []family{
 		{"hash", []shape{
 			{"HSET", "HSET k# field value", many, ""},
 			{"HGET, large", "HGET k f#", many, "HSET k f# value"},
@@ -119,6 +131,11 @@ func families() []family {
 			{"XRANGE of 70", "XRANGE k # + COUNT 70", many, "XADD k #-1 field value#"},
 			{"XADD and XREADGROUP", "XADD k MAXLEN ~ 5000 * field value; XREADGROUP GROUP g c NOACK STREAMS k >", 1, "XGROUP CREATE k g $ MKSTREAM"},
 		}},
+	}
+}
+
+func otherFamilies() []family {
+	return []family{
 		{"keyspace", []shape{
 			{"SET and DEL", short + "; DEL k#", many, ""},
 			{"EXPIRE and TTL", "EXPIRE k# 600; TTL k#", many, short},

@@ -97,7 +97,7 @@ func (r lockRequest) renews(held *store.Lock) bool {
 func (r lockRequest) take(tx *store.Tx, held *store.Lock) (token uint64) {
 	if held == nil && tx.MayPackLock(r.name, r.owner) {
 		token = tx.NextToken()
-		tx.PutLock(r.name, r.mode, store.Holder{Owner: r.owner, Token: token, Permits: r.permits}, core.HoldExpiry(tx, r.ttlMillis))
+		tx.PutLock(r.name, r.mode, store.Holder{Owner: r.owner, Token: token, Permits: r.permits}, r.expiry(tx))
 		announce(tx, r.name, token)
 		return token
 	}
@@ -113,9 +113,11 @@ func (r lockRequest) take(tx *store.Tx, held *store.Lock) (token uint64) {
 	if isNew && tx.FeatureVersion() >= store.FeatureV7 {
 		l.SetSince(r.owner, tx.Now())
 	}
-	l.SetMemberExpiry(r.owner, core.HoldExpiry(tx, r.ttlMillis))
+	l.SetMemberExpiry(r.owner, r.expiry(tx))
 	return h.Token
 }
+
+func (r lockRequest) expiry(tx *store.Tx) store.Expiry { return core.HoldExpiry(tx, r.ttlMillis) }
 
 // announce follows a grant with a new token.
 func announce(tx *store.Tx, name string, token uint64) {

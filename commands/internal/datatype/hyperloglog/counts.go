@@ -5,7 +5,7 @@ import (
 	"unsafe"
 	"weak"
 
-	"github.com/cespare/xxhash/v2"
+	"github.com/zeebo/xxh3"
 
 	"coordd/store/hll"
 )
@@ -25,7 +25,7 @@ var counts countCache
 
 // count is hll.Count for the value of a key.
 func (c *countCache) count(key, value string) (uint64, error) {
-	slot := &c[xxhash.Sum64String(key)%uint64(len(c))]
+	slot := &c[xxh3.HashString(key)%uint64(len(c))]
 	if known := slot.Load(); known != nil && known.value.Value() == unsafe.StringData(value) && known.size == len(value) {
 		return known.count, nil
 	}
