@@ -71,7 +71,7 @@ func stopService(t *testing.T, node *cluster.Node, spec cluster.Spec, address st
 	}
 	response.Body.Close()
 	node.Do(t, "QUEUEPUSH", "mail", "ann")
-	awaitShown(t, node, "LLEN mail", ":0")
+	service.AwaitOutput(t, "sending ann")
 	if err := service.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}

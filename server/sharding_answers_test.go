@@ -41,6 +41,9 @@ func TestReadOnlyClientsGetWholeTransactionsUntilAnOutage(t *testing.T) {
 	go func() {
 		defer close(written)
 		for value := range 100 {
+			if value%10 == 5 { // the group is briefly without a leader
+				_ = c.raft(0).Transfer(t.Context(), 1) // it can fail beside the balancer's own
+			}
 			setAll(value)
 		}
 	}()

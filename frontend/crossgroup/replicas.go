@@ -45,7 +45,7 @@ func (r *replicas) read(groups []int, db int, command func(group int) []string) 
 	if !r.haveLeaders(set) || r.ctx.Err() != nil {
 		return nil
 	}
-	ctx, cancel := r.whileLed(r.ctx, set) // the caller holds keys in the others
+	ctx, cancel := r.WhileLed(r.ctx, set) // the caller holds keys in the others
 	defer cancel()
 	replies, errs := inParallel(groups, func(group int) (resp.Reply, error) {
 		return r.readGroup(ctx, group, db, command(group))
@@ -57,8 +57,8 @@ func (r *replicas) read(groups []int, db int, command func(group int) []string) 
 	return replies
 }
 
-// whileLed returns a context that ends when a group loses its leader.
-func (c *Coordinator) whileLed(ctx context.Context, groups commands.GroupSet) (context.Context, context.CancelFunc) {
+// WhileLed returns a context that ends soon after one of groups has lost its leader.
+func (c *Coordinator) WhileLed(ctx context.Context, groups commands.GroupSet) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		defer cancel()

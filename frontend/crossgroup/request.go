@@ -10,7 +10,6 @@ import (
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/resp"
-	"coordd/ring"
 )
 
 // Request is a command for Coordinator.Run.
@@ -21,8 +20,6 @@ type Request struct {
 	Home int
 	// NoWait returns ErrBusy rather than wait for keys or leaders, or hold keys for a read.
 	NoWait bool
-	// WhileLed ends a read soon after a group with slots has lost its leader.
-	WhileLed bool
 	// ReadBudget, unless 0, lowers the memory budget of a read in each group.
 	ReadBudget int
 	// SkipNull keeps ONCE from recording a null reply, for a blocking command that will try again.
@@ -53,11 +50,6 @@ var errUnsplit = errors.New("crossgroup: the transaction must be evaluated")
 // Run executes a request atomically. After an error other than Config.Unavailable, ErrHeld and ErrBusy
 // it may have taken effect.
 func (c *Coordinator) Run(ctx context.Context, r Request) (Result, error) {
-	if r.WhileLed {
-		var cancel context.CancelFunc
-		ctx, cancel = c.whileLed(ctx, commands.AllGroups>>(ring.MaxGroups-c.cfg.Cluster.Map().Ring.Groups()))
-		defer cancel()
-	}
 	t := c.newRequest(r)
 	if t.mayShare() {
 		return c.runShared(ctx, r)

@@ -23,11 +23,7 @@ func (x *executor) runAtomically(s *segment) outcome {
 	if x.mayPublish(o) {
 		request.Messages = x.beginMessages
 	}
-	request.WhileLed = x.acceptsCopies(o.spec)
 	result, err := x.node.Transactions.Run(s.ctx, request)
-	if err != nil && x.readsCopies(o.spec) {
-		return outcome{rerouted: true}
-	}
 	if err != nil {
 		return stopAfter(0, failedWith(err))
 	}

@@ -27,6 +27,7 @@ type backend struct {
 
 	remoteMarks remoteMarks
 	noOps       noOps
+	copies      localCopies
 
 	raised [ring.MaxGroups]shard.GroupVersion
 

@@ -51,6 +51,8 @@ func (x *executor) run(p *plan) {
 		s.outcome = x.scatter(s)
 	case p.runner == changeFeed: // it confirms its groups and authorizes each event itself
 		s.outcome = s.ops[0].extras.blocked.readChanges(s.ops[0])
+	case p.runner == atomically && x.acceptsCopies(s.ops[0].spec):
+		s.outcome = x.runWhileLed(s)
 	case len(p.segments) == 1:
 		s.outcome = x.runSegment(s)
 	default:

@@ -143,10 +143,11 @@ type Memory interface {
 type Coordinator interface {
 	// PipelineOrder reports whether a pipeline takes effect in order across groups.
 	PipelineOrder() bool
-	// Run, RunPipeline and Await are those of crossgroup.Coordinator.
+	// Run, RunPipeline, Await and WhileLed are those of crossgroup.Coordinator.
 	Run(ctx context.Context, r crossgroup.Request) (crossgroup.Result, error)
 	RunPipeline(ctx context.Context, p crossgroup.Pipeline) (crossgroup.Result, error)
 	Await(ctx context.Context, since time.Time, groups commands.GroupSet, names ...string) (crossgroup.Place, error)
+	WhileLed(ctx context.Context, groups commands.GroupSet) (context.Context, context.CancelFunc)
 }
 
 // PubSub is the node's subscribers. *pubsub.Hub implements it.

@@ -74,8 +74,11 @@ func (x *executor) acceptsCopies(spec *commands.Spec) bool {
 
 // readsCopies reports whether such a command gets each group's local copy, because it cannot be atomic without leaders.
 func (x *executor) readsCopies(spec *commands.Spec) bool {
-	return x.acceptsCopies(spec) && x.router.WithLeader(x.router.Active) != x.router.Active
+	return x.acceptsCopies(spec) && x.backend.copies.needed(x.allLed())
 }
+
+// allLed reports whether every group with slots has a leader.
+func (x *executor) allLed() bool { return x.router.WithLeader(x.router.Active) == x.router.Active }
 
 // declaredGroups returns the groups of the keys that a command or transaction names, or else any group.
 func (x *executor) declaredGroups(o *op) (groups commands.GroupSet) {

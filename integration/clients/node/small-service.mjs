@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from 'coordd'
 
 async function sendMail (item) {
+  console.log('sending', item.value)
   await sleep(1000, null, { signal: item.signal }) // your work
   console.log('sent', item.value)
 }

@@ -21,6 +21,7 @@ class Hello(BaseHTTPRequestHandler):
 
 
 def send_mail(item):
+    print("sending", item.value, flush=True)
     time.sleep(1)  # your work
     print("sent", item.value, flush=True)
 

@@ -68,6 +68,7 @@ func run(nodes []string, address string) error {
 func hello(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "hello") }
 
 func sendMail(_ context.Context, item client.Item) error {
+	fmt.Println("sending", item.Value)
 	time.Sleep(time.Second) // your work
 	fmt.Println("sent", item.Value)
 	return nil
