@@ -49,6 +49,7 @@ STARTS_PROCESSES = ^coordd/(integration|internal/testing/testrig|examples|client
 LIST_TESTED = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...
 # Listed first so that they start first, and no core is idle while they finish.
 LONGEST_PACKAGES = ./raftfsm ./server
+SIMULATION = coordd/integration/simulation
 
 WEB = server/internal/dashboard/web
 
@@ -151,15 +152,16 @@ test:
 	$(GO_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -exec "'$(CURDIR)/internal/tools/quick.sh'" $(QUICK_PACKAGES)
 
 ### test-all    run every test but those of test-release; installs Redis and client libraries, and needs root for disk faults
-# Both sets of packages run at once: one mostly computes while the other mostly waits. The server
-# first goes into Go's build cache, where the tests find it; otherwise both sets would compile it.
-# Unit tests make much garbage and keep little.
+# Three sets of packages run at once: two mostly compute while one mostly waits. The server
+# first goes into Go's build cache, where the tests find it; otherwise each set would compile it.
+# Unit tests make much garbage and keep little. The simulation has its own clock, so it yields the CPU to tests with real deadlines.
 test-all: test-deps
 	@echo "comparing with $$(redis-server --version | cut -d ' ' -f 1-3)"
 	@go run -exec true ./cmd/coordd
 	@GOGC=400 $(GO_TEST) $(LONGEST_PACKAGES) $(UNIT_PACKAGES) & unit=$$!; \
-	$(GO_TEST) -p 2 $(PROCESS_PACKAGES); process=$$?; \
-	wait $$unit && exit $$process
+	nice -n 7 $(GO_TEST) $(SIMULATION) & simulation=$$!; \
+	$(GO_TEST) -p 1 $$(echo "$(PROCESS_PACKAGES)" | grep -vx $(SIMULATION)); status=$$?; \
+	wait $$unit || status=1; wait $$simulation || status=1; exit $$status
 
 # This and the next target compile for minutes and test for seconds, so they are steps of "make test-release".
 test-bench-etcd:

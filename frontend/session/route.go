@@ -88,10 +88,13 @@ func (x *executor) declaredGroups(o *op) (groups commands.GroupSet) {
 		}
 		return false
 	})
-	if groups == 0 {
-		return 1 << x.router.Available(x.router.Active)
+	switch {
+	case groups != 0:
+		return groups
+	case needsOneMoment(o.spec): // it needs every group, so there is no point in waiting for an available one
+		return 1 << routing.Lowest(x.router.Active)
 	}
-	return groups
+	return 1 << x.router.Available(x.router.Active)
 }
 
 // encode makes the call of an op.
