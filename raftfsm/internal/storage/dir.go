@@ -70,8 +70,8 @@ type Dir struct {
 	Path string
 	Node NodeFile
 
-	mu   sync.RWMutex // guards Node
-	lock *os.File     // see lock.go; nil if there is no file to lock
+	mu    sync.RWMutex // guards Node
+	locks []*os.File   // see lock.go
 
 	memoryLogs *sync.Map // by group; nil on disk
 }

@@ -41,32 +41,49 @@ func LockDir(dir string) (*Dir, error) {
 		lock.Close()
 		return nil, fmt.Errorf("data directory %s is not writable: %w", dir, err)
 	}
-	return &Dir{Path: dir, lock: lock}, nil
+	return &Dir{Path: dir, locks: []*os.File{lock}}, nil
 }
 
-// InspectDir is LockDir for reading. It changes nothing, and keeps out nodes but not other readers.
+// InspectDir is LockDir for reading. It changes nothing, and keeps out nodes but not other readers. It takes every lock
+// that a node may hold, because the lock file of a running node can have been deleted or replaced.
 func InspectDir(dir string) (*Dir, error) {
-	lock, err := os.Open(filepath.Join(dir, lockName))
-	if errors.Is(err, os.ErrNotExist) {
-		lock, err = os.Open(StablePath(dir)) // bbolt locks it for as long as a node runs
+	d := &Dir{Path: dir}
+	for _, path := range []string{filepath.Join(dir, lockName), stableFolder(dir), StablePath(dir)} {
+		lock, err := os.Open(path)
+		if errors.Is(err, os.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			_ = d.Close() // it was only read
+			return nil, fmt.Errorf("data directory %s cannot be used: %w", dir, err)
+		}
+		d.locks = append(d.locks, lock)
+		if err := tryLock(lock, unix.LOCK_SH); err != nil {
+			_ = d.Close()
+			return nil, inUse(dir, lockOwner(dir))
+		}
 	}
-	switch {
-	case errors.Is(err, os.ErrNotExist):
-		return &Dir{Path: dir}, nil
-	case err != nil:
-		return nil, fmt.Errorf("data directory %s cannot be used: %w", dir, err)
+	return d, nil
+}
+
+// lockStableFolder keeps readers out while a node runs, even if its lock file is deleted. The lock that bbolt holds
+// does not do that, because StableDB.Upgrade reopens the file.
+func lockStableFolder(dir string) (*os.File, error) {
+	folder, err := os.Open(stableFolder(dir))
+	if err != nil {
+		return nil, err
 	}
-	if err := tryLock(lock, unix.LOCK_SH); err != nil {
-		lock.Close()
-		return nil, inUse(dir, lockOwner(dir))
+	if err := tryLock(folder, unix.LOCK_EX); err != nil {
+		folder.Close()
+		return nil, inUse(dir, "its lock file was missing")
 	}
-	return &Dir{Path: dir, lock: lock}, nil
+	return folder, nil
 }
 
 // LockForWriting exchanges the lock of InspectDir for that of LockDir. After an error the directory may be unlocked.
 func (d *Dir) LockForWriting() error {
 	path := filepath.Join(d.Path, lockName)
-	hadLockFile := d.lock != nil && d.lock.Name() == path
+	hadLockFile := len(d.locks) > 0 && d.locks[0].Name() == path
 	if !hadLockFile && Exists(path) {
 		return fmt.Errorf("data directory %s has been used by another coordd since it was read", d.Path)
 	}
@@ -75,17 +92,25 @@ func (d *Dir) LockForWriting() error {
 	if err != nil {
 		return err
 	}
-	d.lock = locked.lock
+	d.locks = locked.locks
 	return nil
 }
 
-// Close releases the lock.
-func (d *Dir) Close() error {
-	if d.lock == nil {
+// Close releases the locks.
+func (d *Dir) Close() (err error) {
+	for _, lock := range d.locks {
+		err = errors.Join(err, unlock(lock))
+	}
+	return err
+}
+
+// unlock releases and closes a locked file, which may be nil.
+func unlock(lock *os.File) error {
+	if lock == nil {
 		return nil
 	}
-	_ = tryLock(d.lock, unix.LOCK_UN) // a child process shares the file until its exec
-	return d.lock.Close()
+	_ = tryLock(lock, unix.LOCK_UN) // a child process shares the file until its exec
+	return lock.Close()
 }
 
 func tryLock(f *os.File, how int) error { return unix.Flock(int(f.Fd()), how|unix.LOCK_NB) }
@@ -93,7 +118,7 @@ func tryLock(f *os.File, how int) error { return unix.Flock(int(f.Fd()), how|uni
 // lockOwner describes the process that has the exclusive lock.
 func lockOwner(dir string) string {
 	pid, err := os.ReadFile(filepath.Join(dir, lockName))
-	if err != nil {
+	if err != nil || len(pid) == 0 {
 		return "its lock file is missing"
 	}
 	return "process " + strings.TrimSpace(string(pid))

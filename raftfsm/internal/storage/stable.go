@@ -11,7 +11,9 @@ import (
 )
 
 // StablePath returns the stable store's file in a data directory.
-func StablePath(dir string) string { return filepath.Join(dir, "stable", "stable.db") }
+func StablePath(dir string) string { return filepath.Join(stableFolder(dir), "stable.db") }
+
+func stableFolder(dir string) string { return filepath.Join(dir, "stable") }
 
 // valueStore is the backend of a StableDB.
 type valueStore interface {
@@ -27,6 +29,7 @@ type valueStore interface {
 type StableDB struct {
 	store valueStore
 	file  *stableFile // behind store; nil in memory, and if it is only read
+	lock  *os.File    // on its folder; nil without file
 	path  string
 }
 
@@ -36,15 +39,20 @@ func OpenStable(dir string, mustExist bool) (*StableDB, error) {
 	if mustExist && !Exists(path) {
 		return nil, missingStable(path)
 	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+	if err := os.MkdirAll(stableFolder(dir), 0o700); err != nil {
 		return nil, err
 	}
-	db := &StableDB{path: path}
-	err := CatchPanic(path, func() (err error) {
+	lock, err := lockStableFolder(dir)
+	if err != nil {
+		return nil, err
+	}
+	db := &StableDB{path: path, lock: lock}
+	err = CatchPanic(path, func() (err error) {
 		db.file, err = openStableFile(path)
 		return err
 	})
 	if err != nil {
+		_ = unlock(lock) // nothing was written through it
 		return nil, err
 	}
 	db.store = &batchStore{valueStore: db.file}
@@ -56,7 +64,11 @@ func missingStable(path string) error {
 }
 
 // Close implements io.Closer.
-func (db *StableDB) Close() error { return db.store.Close() }
+func (db *StableDB) Close() error {
+	err := db.store.Close()
+	_ = unlock(db.lock) // nothing was written through it
+	return err
+}
 
 // Raft's keys for a group's term and vote.
 var (

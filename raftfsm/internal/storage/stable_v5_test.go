@@ -103,7 +103,11 @@ func TestUpgradeSparesALostFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		if replaced {
-			closeStable(t, openTestStable(t, dir))
+			other := openTestStable(t, t.TempDir())
+			closeStable(t, other)
+			if err := os.Rename(other.path, db.path); err != nil {
+				t.Fatal(err)
+			}
 		}
 		db.Upgrade(nil, func(err error) { t.Error(err) })
 		castVote(t, db, 0, 3)
