@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/commands/transcript"
+	"coordd/internal/testing/testport"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
@@ -28,9 +30,7 @@ func port(addr string) string {
 func startRedisCluster(t *testing.T) (addr string) {
 	var previous *redis.Client
 	for _, slots := range [][2]int{{0, 5000}, {5001, 11000}, {11001, 16383}} {
-		ln := listen(t, anyPort)
-		ln.Close()
-		bus, ok := port(ln.Addr().String()), false
+		bus, ok := strconv.Itoa(testport.Free(t, 1)), false
 		if addr, ok = transcript.StartRedis(t, "--cluster-enabled", "yes", "--cluster-port", bus, "--notify-keyspace-events", "E$"); !ok {
 			t.Skip("needs Redis")
 		}

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 	"time"
 
 	"coordd/commands"
 	"coordd/commands/transcript"
+	"coordd/internal/testing/testport"
 	"coordd/resp"
 )
 
@@ -25,12 +25,7 @@ type realCluster struct{ *transcript.TCP }
 
 func startRedis(t *testing.T) (player realCluster, ok bool) {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	busPort := ln.Addr().(*net.TCPAddr).Port
-	ln.Close()
+	busPort := testport.Free(t, 1)
 	addr, ok := transcript.StartRedis(t, "--cluster-enabled", "yes", "--cluster-port", fmt.Sprint(busPort), "--cluster-node-timeout", "100")
 	if ok {
 		player = realCluster{transcript.NewTCP(addr)}

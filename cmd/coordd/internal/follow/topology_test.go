@@ -2,11 +2,11 @@ package follow
 
 import (
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 
 	"coordd/cmd/coordd/internal/migrate"
+	"coordd/internal/testing/testport"
 )
 
 // startRedisCluster returns two masters. Keys tagged {b} and {c} are on the first, {a} and {d}
@@ -15,12 +15,7 @@ func startRedisCluster(t *testing.T) (low, high node) {
 	var nodes [2]node
 	var busPort string
 	for i, slots := range []string{"0 8191 16383 16383", "8192 16382"} {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, busPort, _ = net.SplitHostPort(ln.Addr().String())
-		ln.Close()
+		busPort = fmt.Sprint(testport.Free(t, 1))
 		nodes[i] = startRedis(t, "--cluster-enabled", "yes", "--cluster-port", busPort)
 		nodes[i].do(fmt.Sprintf("CLUSTER SET-CONFIG-EPOCH %d; CLUSTER ADDSLOTSRANGE %s", i+1, slots))
 	}
