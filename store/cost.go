@@ -80,7 +80,13 @@ func (tx *Tx) priceOf(e *entry, limit int) int {
 		return price
 	}
 	const stepsPerElement = 8
-	o, elements := e.collection(), 0
+	o, elements := e.obj, 0
+	if e.compact() {
+		o = e.decode()
+	}
+	if h, ok := o.self.(*Hash); ok && h.packedTTLs != "" { // their price is that of their notes
+		o = e.collection()
+	}
 	add := func(bytes int) bool {
 		price, elements = price+bytes, elements+1
 		return price <= limit

@@ -1,6 +1,7 @@
 package hll
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 )
@@ -142,29 +143,29 @@ func (m *Max) Merge(v string) error {
 	})
 }
 
-// Into raises the registers of a sketch that is new, or one of those merged. It becomes dense if one of them was.
-func (m *Max) Into(s *Sketch) error {
+// Over returns a prefix followed by the union as it replaces old, which is empty or one of those merged. It is dense if one of them was.
+func (m *Max) Over(prefix, old string) ([]byte, error) {
+	if old == "" {
+		old = string(New().b)
+	}
 	if m.dense {
-		if err := s.Expand(); err != nil {
-			return err
-		}
+		header := Of(old[:headerSize])
+		header.b[4] = dense
+		header.Outdate()
+		return bytes.Join([][]byte{[]byte(prefix), header.b, m.values[:]}, nil), nil
 	}
-	if s.isDense() {
-		copy(s.b[headerSize:], m.values[:])
-		s.Outdate()
-		return nil
-	}
+	s := Of(old)
 	for register := range registers {
 		value := denseAt(m.values[:], register)
 		if value == 0 {
 			continue
 		}
 		if _, err := s.raise(register, value); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	s.Outdate()
-	return nil
+	return append([]byte(prefix), s.b...), nil
 }
 
 // Registers are the values of one that Is.

@@ -46,16 +46,7 @@ func (p *parser) binary(op token, l, r *expr) *expr {
 			return right(c)
 		}
 	case tokenEq, tokenNe:
-		same, pin := op == tokenEq, l.needsPin(r)
-		e.get = func(c *Call) Value {
-			a := left(c)
-			b := c.getAfter(a, pin, right)
-			a = c.current(l, a)
-			if s, ok := a.(string); ok {
-				c.M.steps -= len(s) / 64
-			}
-			return c.equal(a, b, e.line) == same
-		}
+		e.get = equality(op == tokenEq, e, l, r)
 	case tokenConcat:
 		e.parts = append([]*expr{l}, r)
 		if r.parts != nil {
@@ -70,6 +61,21 @@ func (p *parser) binary(op token, l, r *expr) *expr {
 	return p.node(e, l, r)
 }
 
+// equality compiles == if same is set, and otherwise ~=.
+func equality(same bool, e, l, r *expr) func(c *Call) Value {
+	sides := newOperands(l, r)
+	return func(c *Call) Value {
+		x, a, xOK, y, b, yOK := sides.evaluate(c)
+		if s, ok := a.(string); ok {
+			c.M.steps -= len(s) / 64
+		}
+		if xOK || yOK {
+			return (xOK && yOK && x == y) == same
+		}
+		return c.equal(a, b, e.line) == same
+	}
+}
+
 func (c *Call) equal(a, b Value, line int) bool {
 	if a == b {
 		return true
@@ -82,21 +88,11 @@ func (c *Call) equal(a, b Value, line int) bool {
 }
 
 func (p *parser) comparison(op token, e, l, r *expr) func(c *Call) Value {
-	left, right, pin := l.operand(), r.operand(), l.needsPin(r)
+	sides := newOperands(l, r)
 	less := op == '<' || op == '>'
 	swapped := op == '>' || op == tokenGe
 	return func(c *Call) Value {
-		x, a, xOK := left(c)
-		if pin {
-			c.pin(box(x, a, xOK))
-		}
-		y, b, yOK := right(c)
-		if pin {
-			c.unpin()
-		}
-		if c.readsLate(l) {
-			x, a, xOK = left(c)
-		}
+		x, a, xOK, y, b, yOK := sides.evaluate(c)
 		if swapped {
 			x, a, xOK, y, b, yOK = y, b, yOK, x, a, xOK
 		}
@@ -127,6 +123,33 @@ func (e *expr) operand() operand {
 	return func(c *Call) (float64, Value, bool) { return unbox(get(c)) }
 }
 
+// operands are the two sides of a comparison.
+type operands struct {
+	l           *expr
+	left, right operand
+	pin         bool // the left value must stay reachable while the right one is evaluated
+}
+
+func newOperands(l, r *expr) *operands {
+	return &operands{l: l, left: l.operand(), right: r.operand(), pin: l.needsPin(r)}
+}
+
+// evaluate returns the results of the left operand, and then those of the right one.
+func (o *operands) evaluate(c *Call) (x float64, a Value, xOK bool, y float64, b Value, yOK bool) {
+	x, a, xOK = o.left(c)
+	if o.pin {
+		c.pin(box(x, a, xOK))
+	}
+	y, b, yOK = o.right(c)
+	if o.pin {
+		c.unpin()
+	}
+	if c.readsLate(o.l) {
+		x, a, xOK = o.left(c)
+	}
+	return x, a, xOK, y, b, yOK
+}
+
 func unbox(v Value) (float64, Value, bool) {
 	n, ok := v.(float64)
 	return n, v, ok
@@ -144,11 +167,15 @@ func (p *parser) arithmetic(op token, e, l, r *expr) func(c *Call) Value {
 	if op == '^' {
 		p.weight += 8 // it takes as long as that many others
 	}
+	constant, isConstant := r.constant.(float64)
 	e.unboxed = func(c *Call) (float64, Value, bool) {
 		x, a, xOK := left(c)
 		if !xOK {
 			b := c.getAfter(a, true, r.get)
 			return unbox(c.arithmetic(op, c.current(l, a), b, l, r, e.line))
+		}
+		if isConstant && op != '^' {
+			return c.M.compute(op, x, constant), nil, true
 		}
 		y, b, yOK := right(c)
 		if c.readsLate(l) {

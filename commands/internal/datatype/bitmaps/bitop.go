@@ -1,7 +1,9 @@
 package bitmaps
 
 import (
-	"encoding/binary"
+	"bytes"
+	"crypto/subtle"
+	"slices"
 
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/errs"
@@ -9,37 +11,6 @@ import (
 	"coordd/resp"
 	"coordd/store"
 )
-
-// bitJoin is a function of a bit of the result and one of the next string. It is the XOR of those
-// terms whose words are all ones, so that one loop computes every function without a call.
-type bitJoin struct{ one, result, next, both uint64 }
-
-const ones = ^uint64(0)
-
-var (
-	and        = bitJoin{both: ones}
-	or         = bitJoin{result: ones, next: ones, both: ones}
-	xor        = bitJoin{result: ones, next: ones}
-	notResult  = bitJoin{one: ones, result: ones}
-	onlyNext   = bitJoin{next: ones, both: ones}
-	onlyResult = bitJoin{result: ones, both: ones}
-)
-
-func (j bitJoin) of(result, next uint64) uint64 {
-	return j.one ^ next&j.next ^ result&(j.result^next&j.both)
-}
-
-// add joins one string to the result, which is no longer.
-func (j bitJoin) add(result []byte, v string) {
-	next := bytesOf(v)
-	for ; len(result) >= 16 && len(next) >= 16; result, next = result[16:], next[16:] {
-		binary.LittleEndian.PutUint64(result, j.of(wordAt(result, 0), wordAt(next, 0)))
-		binary.LittleEndian.PutUint64(result[8:], j.of(wordAt(result, 8), wordAt(next, 8)))
-	}
-	for i := range result {
-		result[i] = byte(j.of(uint64(result[i]), uint64(next[i])))
-	}
-}
 
 // bitSource is a string with the number of times that the command names its key. It
 // is read once: there may be a million names of the longest string.
@@ -96,37 +67,46 @@ func bitOp(tx *store.Tx, args []string) resp.Reply {
 		return resp.Int(0)
 	}
 	tx.Cost().Work += size / 8 * len(sources) // an estimate, by which a pipeline yields
-	tx.Account().Allocate(2 * size)           // the result, and the store's copy of it
+	tx.Account().Allocate(2 * size)           // stored logs fix this charge, although only ONE needs a second buffer
 	tx.Account().Allocate(-size)
+	var text []byte
 	if comparison != "" {
-		tx.Set(destination, core.UnsafeString(compareBits(comparison, sources, size)))
+		text = compareBits(comparison, destination, sources, size)
 	} else {
-		tx.Set(destination, core.UnsafeString(combineBits(operation, sources, size)))
+		text = combineBits(operation, destination, sources, size)
 	}
+	tx.SetText(core.UnsafeString(text), len(destination))
 	core.Notify(tx, core.StringEvents, "set", destination)
 	return resp.Int(int64(size))
 }
 
-// combineBits computes AND, OR, XOR or NOT of strings that are at most size long. Zeros follow their ends.
-func combineBits(name string, sources []bitSource, size int) []byte {
-	result := make([]byte, size)
-	if name != "XOR" || sources[0].times%2 != 0 { // there, a string that comes twice undoes itself
-		copy(result, sources[0].v)
+// combineBits returns a key followed by the AND, OR, XOR or NOT of strings that are at most size long.
+// Zeros follow their ends.
+func combineBits(name, key string, sources []bitSource, size int) []byte {
+	if name == "XOR" { // a string that comes twice undoes itself
+		sources = slices.DeleteFunc(slices.Clone(sources), func(src bitSource) bool { return src.times%2 == 0 })
 	}
+	var first bitSource
+	if len(sources) > 0 {
+		first, sources = sources[0], sources[1:]
+	}
+	text := bytes.Join([][]byte{bytesOf(key), bytesOf(first.v), make([]byte, size-len(first.v))}, nil)
+	result := text[len(key):]
 	if name == "NOT" {
-		notResult.add(result, sources[0].v)
+		nand.add(result, first.v)
 	}
-	for _, src := range sources[1:] {
-		switch common := result[:min(len(result), len(src.v))]; {
-		case name == "AND":
-			and.add(common, src.v)
-			clear(result[len(common):])
-			result = common // zeros stay
-		case name == "OR":
-			or.add(common, src.v)
-		case src.times%2 != 0:
-			xor.add(common, src.v)
+	for _, src := range sources {
+		switch name {
+		case "AND":
+			common := min(len(result), len(src.v))
+			clear(result[common:])
+			result = result[:common] // zeros stay
+			and.add(result, src.v[:common])
+		case "OR":
+			or.add(result, src.v)
+		default:
+			subtle.XORBytes(result, result, bytesOf(src.v))
 		}
 	}
-	return result[:size]
+	return text
 }

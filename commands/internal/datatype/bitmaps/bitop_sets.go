@@ -1,26 +1,28 @@
 package bitmaps
 
-// compareBits computes DIFF, DIFF1, ANDOR or ONE of strings that are at most size long.
-func compareBits(name string, sources []bitSource, size int) []byte {
+// compareBits is combineBits for DIFF, DIFF1, ANDOR and ONE.
+func compareBits(name, key string, sources []bitSource, size int) []byte {
 	if name == "ONE" {
-		return bitsInOne(sources, size)
+		return bitsInOne(key, sources, size)
 	}
 	first, others := sources[0], sources[1:]
 	if first.times > 1 {
 		others = sources
 	}
-	result := combineBits("OR", others, size)
+	text := combineBits("OR", key, others, size)
+	result := text[len(key):]
 	join := map[string]bitJoin{"DIFF": onlyNext, "DIFF1": onlyResult, "ANDOR": and}[name]
-	join.add(result[:len(first.v)], first.v)
+	join.add(result, first.v)
 	if name != "DIFF1" {
 		clear(result[len(first.v):])
 	}
-	return result
+	return text
 }
 
-// bitsInOne returns the bits that are set in exactly one source.
-func bitsInOne(sources []bitSource, size int) []byte {
-	once, seen := make([]byte, size), make([]byte, size)
+// bitsInOne returns a key followed by the bits that are set in exactly one source.
+func bitsInOne(key string, sources []bitSource, size int) []byte {
+	text := make([]byte, len(key)+size)
+	once, seen := text[copy(text, key):], make([]byte, size)
 	for _, src := range sources {
 		for range min(src.times, 2) {
 			for i := range len(src.v) {
@@ -30,5 +32,5 @@ func bitsInOne(sources []bitSource, size int) []byte {
 			}
 		}
 	}
-	return once
+	return text
 }

@@ -207,15 +207,25 @@ func onesAt(b []byte, i int) int { return bits.OnesCount64(wordAt(b, i)) }
 // firstBit finds the first bit of v, from <= i < to, that is bit, or -1.
 func firstBit(v string, from, to int, bit int64) int {
 	none := uint64(bit) - 1 // a word without such a bit: all 0, or all 1
-	for i := from; i < to; {
-		if i%8 == 0 && i/8+8 <= len(v) && wordAt(bytesOf(v), i/8) == none {
-			i += 64
-			continue
+	for i := from; i < to; i++ {
+		if i%8 == 0 {
+			i += 8 * leadingWords(bytesOf(v[i/8:to/8]), none)
 		}
-		if bitAt(v, i) == uint64(bit) {
+		if i < to && bitAt(v, i) == uint64(bit) {
 			return i
 		}
-		i++
 	}
 	return -1
+}
+
+// leadingWords returns the length in bytes of the words at the start of b that equal one.
+func leadingWords(b []byte, word uint64) int {
+	rest := b
+	for len(rest) >= 32 && (wordAt(rest, 0)^word)|(wordAt(rest, 8)^word)|(wordAt(rest, 16)^word)|(wordAt(rest, 24)^word) == 0 {
+		rest = rest[32:]
+	}
+	for len(rest) >= 8 && wordAt(rest, 0) == word {
+		rest = rest[8:]
+	}
+	return len(b) - len(rest)
 }

@@ -14,6 +14,7 @@ import (
 var Group = core.Group{Name: "hyperloglog", Specs: []core.Spec{
 	{
 		Name: "pfadd", Arity: -2, Flags: core.Write | core.DenyOOM | core.Fast, Keys: core.OneKey, KeyMode: core.KeyInsert, Since: "2.8.9", Data: pfAdd,
+		NoOp:    raisesNothing,
 		Syntax:  "key [element [element ...]]",
 		Summary: "Adds elements to a HyperLogLog, creating it if needed.",
 	},
@@ -68,6 +69,13 @@ func pfAdd(tx *store.Tx, args []string) resp.Reply {
 	return resp.Int(1)
 }
 
+// raisesNothing answers a PFADD that changes no register of a dense HyperLogLog, as most do once it has many elements.
+func raisesNothing(tx *store.Tx, args []string) (resp.Reply, bool) {
+	v, _, _ := tx.StringValue(args[1])
+	edits, dense := hll.DenseEdits(v, args[2:])
+	return resp.Int(0), dense && len(edits) == 0
+}
+
 // addToCopy is PFADD for any encoding and number of elements.
 func addToCopy(tx *store.Tx, args []string) resp.Reply {
 	v, ok, refusal := sketchAt(tx, args[1])
@@ -88,14 +96,10 @@ func addToCopy(tx *store.Tx, args []string) resp.Reply {
 	}
 	if changed {
 		sketch.Outdate()
-		putSketch(tx, args[1], sketch)
+		tx.Put(args[1], core.UnsafeString(sketch.Bytes()))
+		core.Notify(tx, core.StringEvents, "pfadd", args[1])
 	}
 	return handler.OneOrZero(changed)
-}
-
-func putSketch(tx *store.Tx, key string, sketch *hll.Sketch) {
-	tx.Put(key, core.UnsafeString(sketch.Bytes()))
-	core.Notify(tx, core.StringEvents, "pfadd", key)
 }
 
 // pfCount is read-only, unlike in Redis.
@@ -148,14 +152,13 @@ func pfMerge(tx *store.Tx, args []string) resp.Reply {
 	if refusal := mergeSketches(tx, &all, args[1:]); refusal.IsError() {
 		return refusal
 	}
-	sketch := hll.New()
-	if v, ok, _ := sketchAt(tx, args[1]); ok {
-		sketch = hll.Of(v)
-	}
-	if all.Into(sketch) != nil {
+	old, _, _ := sketchAt(tx, args[1])
+	text, err := all.Over(args[1], old)
+	if err != nil {
 		return errSketchCorrupt
 	}
-	putSketch(tx, args[1], sketch)
+	tx.PutText(core.UnsafeString(text), len(args[1]))
+	core.Notify(tx, core.StringEvents, "pfadd", args[1])
 	return resp.OK
 }
 

@@ -183,12 +183,15 @@ func smallest(all []weighted, k int, compare func(a, b weighted) int) []weighted
 // Equal numbers are ordered by element; equal strings compare as equal.
 func (o *sortOptions) compare(a, b weighted) int {
 	if !o.alpha {
-		return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.elem, b.elem))
+		if a.number != b.number {
+			return cmp.Compare(a.number, b.number)
+		}
+		return strings.Compare(a.elem, b.elem)
 	}
 	if !a.known || !b.known {
 		return cmp.Compare(handler.OneOrZero(a.known).Int, handler.OneOrZero(b.known).Int)
 	}
-	return cmp.Compare(a.text, b.text)
+	return strings.Compare(a.text, b.text)
 }
 
 // sortNumber reads a number as strtod does in C: spaces may come before it, it ends
