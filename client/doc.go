@@ -46,7 +46,7 @@
 //
 // When a reply is lost, Lock.Fence, Lease.Do, Queue.Push, Pool.Pick and Pool.PickLeast
 // are not sent again and return ErrUnknownOutcome. Queue.Work reports a lost reservation
-// reply to OnError; that item returns after its lease and has used one try. All other
+// reply to OnError; that item returns after its lease, which counts as a crash. All other
 // operations are safe to repeat and are retried.
 //
 // All types are safe for concurrent use.

@@ -150,12 +150,10 @@ func ExampleQueue() {
 func ExampleQueue_Schedule() {
 	ctx := context.Background()
 	queue := client.NewQueue(redis.NewClient(&redis.Options{Addr: addr}), "reports", client.QueueConfig{})
-	// doc: schedule-go
 	id, err := queue.Schedule(ctx, "digest", client.ScheduleConfig{Cron: "30 7 * * *", TZ: "Europe/Berlin", ID: "daily-digest"})
 	if err != nil {
 		log.Fatal(err)
 	}
-	// end
 	fmt.Println(queue.Unschedule(ctx, id))
 }
 
@@ -170,7 +168,6 @@ func ExampleWatchPrefix() {
 		fmt.Println(config)
 		stop() // as an interrupt would
 	}
-	// doc: watch-go
 	config := map[string]string{}
 	for update, err := range client.WatchPrefix(ctx, db, "config:", client.WatchConfig{}) {
 		if err != nil { // ctx has ended, or the server refuses the watch
@@ -189,7 +186,6 @@ func ExampleWatchPrefix() {
 		}
 		use(config)
 	}
-	// end
 }
 
 // The examples do what they say.

@@ -27,6 +27,9 @@ const (
 	largeReply = 64 << 10
 )
 
+// usualReply is enough bytes for the replies to most writes.
+const usualReply = 16
+
 // share is what the commands of a batch or entry have used.
 type share struct{ work, memory int }
 
@@ -48,7 +51,7 @@ type applier struct {
 	// Of the running entry.
 	root    *store.Tx
 	woken   int    // see Engine.wake
-	replies []byte // the buffer that its small replies share
+	replies []byte // of the running request; its spare capacity goes to the next
 	used    share
 
 	heaviest heaviest
@@ -56,7 +59,6 @@ type applier struct {
 
 // apply runs an entry, which may have been decoded already.
 func (a *applier) apply(index uint64, now int64, cmds [][]byte) (replies [][]byte, done Effects) {
-	const usualReply = 16
 	if len(a.requests) == 0 {
 		a.decode(index, cmds)
 	}
@@ -132,8 +134,8 @@ func (a *applier) mayUndo() bool {
 func isInternal(args []string) bool { return strings.HasPrefix(args[0], "coordd.") }
 
 func (a *applier) runRequest(r *request) (reply []byte) {
-	from := len(a.replies)
-	if a.onCommand(a.root.Index(), r.position); r.batch {
+	a.onCommand(a.root.Index(), r.position)
+	if r.batch {
 		a.journal.Origin = r.Origin
 		a.runBatch(r)
 		a.journal.Origin = ""
@@ -141,7 +143,8 @@ func (a *applier) runRequest(r *request) (reply []byte) {
 		a.appendReply(new(a.run(r.from)))
 		a.endLogCommand()
 	}
-	if reply = slices.Clip(a.replies[from:]); len(reply) > largeReply {
+	reply, a.replies = slices.Clip(a.replies), a.replies[len(a.replies):]
+	if len(reply) > largeReply {
 		a.replies = nil // later replies must not keep this one in memory
 	}
 	return reply
@@ -149,7 +152,7 @@ func (a *applier) runRequest(r *request) (reply []byte) {
 
 // runBatch runs as much of a batch as its share and that of the entry allow.
 func (a *applier) runBatch(r *request) {
-	outcome := len(a.replies)
+	const outcome = 0 // its offset in the reply
 	a.replies = r.AppendOutcome(a.replies, a.root.Index())
 	if r.Class == core.SlowBatch && a.used.work >= core.EntryWork || r.Class != core.RenewalBatch && a.used.memory >= entryMemory {
 		return
@@ -236,8 +239,8 @@ func (a *applier) isRead(i int) bool {
 }
 
 func (a *applier) appendReply(reply *resp.Reply) {
-	if size := reply.Size(); size > largeReply {
-		a.replies = slices.Grow(a.replies, size) // growing it in steps would make several copies
+	if size := reply.Size(); size > cap(a.replies)-len(a.replies) { // append would grow it in many small steps
+		a.replies = slices.Grow(a.replies, max(size, usualReply*len(a.cmds), min(len(a.replies), batchMemory)))
 	}
 	a.replies = reply.Append(a.replies, resp.Wire)
 }

@@ -5,7 +5,7 @@ import (
 	"coordd/resp"
 )
 
-// TryLock takes the engine's lock for SeemsNoOp. It reports false, without waiting, while an entry is being
+// TryLock takes the engine's lock for RunNoOp. It reports false, without waiting, while an entry is being
 // applied, and until one from log time since has been. Unlock must follow in any case.
 func (v *Views) TryLock(since int64) bool {
 	if !v.engine.mu.TryRLock() {
@@ -15,15 +15,9 @@ func (v *Views) TryLock(since int64) bool {
 	return v.engine.store.Time() >= since
 }
 
-// SeemsNoOp reports whether a write would change nothing in this replica (Spec.NoOp). It has no effects.
-func (v *Views) SeemsNoOp(spec *Spec, args []string) bool {
-	_, ok := v.RunNoOp(spec, args, false)
-	return ok
-}
-
-// RunNoOp answers a write that changes nothing, and counts it as a use of its keys if touch is set. It reports false
-// if the write needs the log. So does one that meets a deadline up to the time of the views, since it would expire something.
-func (v *Views) RunNoOp(spec *Spec, args []string, touch bool) (reply resp.Reply, ok bool) {
+// RunNoOp answers a write that changes nothing (Spec.NoOp), and has no effects. It reports false if the write needs
+// the log. So does one that meets a deadline up to the time of the views, since it would expire something.
+func (v *Views) RunNoOp(spec *Spec, args []string) (reply resp.Reply, ok bool) {
 	v.lock(0)
 	tx := v.tx
 	if spec.NoOp == nil || refuseView(tx, spec, args).IsError() {
@@ -31,8 +25,11 @@ func (v *Views) RunNoOp(spec *Spec, args []string, touch bool) (reply resp.Reply
 	}
 	tx.CheckDeadlines(v.now)
 	reply, ok = spec.NoOp(tx, args)
-	if ok = !tx.TakeOverdue() && ok; ok && touch {
-		core.NoteWrites(spec, tx, args, tx.Changes())
-	}
-	return reply, ok
+	return reply, !tx.TakeOverdue() && ok
+}
+
+// TouchNoOp counts a write that RunNoOp has answered as a use of its keys. seed decides whether that raises an LFU counter.
+func (v *Views) TouchNoOp(seed uint64, spec *Spec, args []string) {
+	v.lock(seed)
+	core.NoteWrites(spec, v.tx, args, v.tx.Changes())
 }

@@ -20,8 +20,11 @@ var polls = []string{
 	"HSETNX k m v", "HSETNX k other v", "SADD k m", "SADD k m n", "SADD k m other",
 	"LPOP k", "RPOP k", "RPOP k 2", "RPOP k 0", "RPOP k x", "RPOP {k}:dead", "SPOP k", "SPOP k 2", "ZPOPMIN k", "ZPOPMAX k 2",
 	"LMOVE k list LEFT RIGHT", "LMOVE k string LEFT RIGHT", "LMOVE k list UP DOWN", "RPOPLPUSH k list", "RPOPLPUSH list k",
+	"LMPOP 1 k LEFT", "LMPOP 2 k list RIGHT COUNT 2", "LMPOP 2 k absent RIGHT", "LMPOP 1 k UP", "LMPOP 3 k LEFT",
+	"ZMPOP 1 k MIN", "ZMPOP 2 absent k MAX COUNT 2", "ZMPOP 1 k MAX COUNT 0", "PFADD k", "PFADD k m", "PFADD k m other",
 	"LOCK k m 100", "LOCK k other 100", "LOCK k other 100 SHARED", "LOCK k other 100 PERMITS 2", "LOCK k other 0", "LOCK k other 100 TOKEN 1",
 	"RESERVE k w PX 100", "RESERVE k w PX 100 COUNT 2", "RESERVE k w PX 100 MAXTRIES 1", "RESERVE k w PX 0",
+	"LOCK k other 100 SHARED SHARED", "LOCK k other 100 PERMITS", "LOCK k other 100 SOON", "RESERVE k w PX 100 COUNT", "RESERVE k w PX 100 SOON 1",
 }
 
 func noOpRows(table *commands.Table) []*commands.Spec {
@@ -37,7 +40,10 @@ func checkNoOp(t rapid.TB, logged, idle *commands.Engine, index uint64, now int6
 		return false
 	}
 	views := idle.Views(now, 0)
-	reply, answered := views.RunNoOp(spec, args, true)
+	reply, answered := views.RunNoOp(spec, args)
+	if answered {
+		views.TouchNoOp(index, spec, args)
+	}
 	views.Unlock()
 	if !answered {
 		return false
@@ -70,6 +76,7 @@ func TestEveryPollOfEveryStateAroundItsDeadline(t *testing.T) {
 		"polled queue": "RESERVE k w PX 500",
 		"empty queue":  "LPUSH k m; RESERVE k w PX 9000; ACK k 1",
 		"paused queue": "LPUSH k m; RESERVE k w PX 9000; QUEUEPAUSE k",
+		"dense sketch": "PFADD k m; PFDEBUG TODENSE k; PEXPIRE k 500",
 		"semaphore":    "LOCK k m 9000 PERMITS 2; LOCK k n 500 PERMITS 2",
 	}
 	maps.Copy(states, deadlineKinds)

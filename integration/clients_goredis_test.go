@@ -12,7 +12,7 @@ import (
 	"coordd/internal/testing/testrig/cluster"
 )
 
-// What docs/start/CLIENTS.md shows of go-redis runs as it stands there.
+// go-redis works in the modes that docs/start/CLIENTS.md describes.
 func TestGoRedisAsShown(t *testing.T) {
 	t.Parallel()
 	eachGrouping(t, func(t *testing.T, c *cluster.Cluster, _ int) {
@@ -62,14 +62,12 @@ func showGoRedisSentinel(ctx context.Context, nodes []string) error {
 }
 
 func showGoRedisCluster(ctx context.Context, nodes []string) error {
-	// doc: go-redis-cluster
 	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: nodes, ClusterStateReloadInterval: time.Second})
 	defer client.Close()
 	if err := client.Set(ctx, "go:cluster", "hello", 0).Err(); err != nil {
 		return err
 	}
 	value, err := client.Get(ctx, "go:cluster").Result()
-	// end
 	return errors.Join(err, expected(value, "hello"))
 }
 

@@ -8,8 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/bootstrap"
+	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/rpc"
 	"coordd/raftfsm/internal/storage"
@@ -65,6 +68,68 @@ func TestFeatureVersionWaitsForEveryNode(t *testing.T) {
 }
 
 // A step of the wall clocks must not move log time, on which TTLs run.
+func TestRestartedNodeKnowsTheFeatureVersionWithoutALeader(t *testing.T) {
+	t.Parallel()
+	for _, version := range []int{OldestFeatureVersion, LatestFeatureVersion} {
+		nodes := startCluster(t, 3, func(cfg *Config) { cfg.MaxFeatureVersion = version })
+		waitForFeatureVersion(t, nodes, version)
+		for _, n := range nodes {
+			n.stop()
+		}
+		cfg := nodes[0].cfg
+		cfg.MaxFeatureVersion = 0
+		n := start(t, cfg)
+		if applied := n.Group(MetaGroup).FeatureVersion(); applied == version {
+			t.Fatalf("group 0 has applied feature version %d, so the test shows nothing", applied)
+		}
+		if lowest, highest := n.FeatureVersion(), n.ClusterFeatureVersion(); lowest != version || highest != version {
+			t.Errorf("got feature versions %d to %d, want %d", lowest, highest, version)
+		}
+	}
+}
+
+func TestARaiseThatWasNotCommittedIsForgotten(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 3, func(cfg *Config) { cfg.MaxFeatureVersion = OldestFeatureVersion })
+	at := leaderOf(t, nodes, MetaGroup)
+	leader, followers := nodes[at], slices.Concat(nodes[:at], nodes[at+1:])
+	followers[0].stop()
+	followers[1].stop()
+	leader.stop() // last, so that no other log has a further entry of its term
+	n := start(t, leader.cfg)
+	appendRaise(t, n.Group(MetaGroup).replica.Log)
+	n.stop()
+
+	n = start(t, leader.cfg)
+	expected, committed := n.ClusterFeatureVersion(), n.CommittedFeatureVersion()
+	if expected != LatestFeatureVersion || committed != OldestFeatureVersion {
+		t.Errorf("without a leader it expects version %d, and takes %d for committed", expected, committed)
+	}
+	n.stop()
+
+	others := []*testNode{start(t, followers[0].cfg), start(t, followers[1].cfg)}
+	testwait.Until(t, "the others have a leader", others[0].Group(MetaGroup).replica.Loaded)
+	n = start(t, leader.cfg)
+	testwait.Until(t, "the raise is forgotten", func() bool { return n.ClusterFeatureVersion() == OldestFeatureVersion })
+}
+
+// appendRaise adds an entry to a log that no leader is writing to.
+func appendRaise(t *testing.T, log *storage.Log) {
+	t.Helper()
+	var last raft.Log
+	index, err := log.LastIndex()
+	if err == nil {
+		err = log.GetLog(index, &last)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	raise := entry.Entry{Kind: entry.Feature, Value: LatestFeatureVersion}
+	if err := log.StoreLog(&raft.Log{Index: index + 1, Term: last.Term, Type: raft.LogCommand, Data: raise.Encode()}); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestRaiseKeepsLogTime(t *testing.T) {
 	t.Parallel()
 	n := startCluster(t, 1, func(cfg *Config) { withSkewedClock(cfg); cfg.MaxFeatureVersion = OldestFeatureVersion })[0]

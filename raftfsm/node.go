@@ -10,7 +10,6 @@ import (
 
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
-	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/membership"
 	"coordd/raftfsm/internal/registry"
 	"coordd/raftfsm/internal/rpc"
@@ -160,17 +159,25 @@ func (n *Node) SwapMetaWith(ctx context.Context, name, old, value string, others
 	return n.registry.SwapMeta(ctx, name, old, value, others)
 }
 
-// FeatureVersion returns the lowest feature version of this node's groups.
+// FeatureVersion returns the lowest feature version of this node's groups. Until a restarted
+// replica has caught up, the version in its files counts, although that may not be committed.
 func (n *Node) FeatureVersion() int {
-	lowest, _ := n.versions.Range()
+	lowest, _ := n.versions.Expected()
 	return lowest
 }
 
-// RegistryFeatureVersion returns the feature version of group 0. Every node of the cluster
-// supports it, even if some groups have not been raised yet.
-func (n *Node) RegistryFeatureVersion() int {
-	return max(n.routes.MetaFeatureVersion(), entry.OldestFeature)
+// ClusterFeatureVersion returns the highest feature version of any group, by the same rule.
+// Every node of the cluster supports it, even if some groups have not been raised yet.
+func (n *Node) ClusterFeatureVersion() int {
+	_, highest := n.versions.Expected()
+	return highest
 }
+
+// CommittedFeatureVersion is the part of ClusterFeatureVersion that is certain, and so may be remembered or passed on.
+func (n *Node) CommittedFeatureVersion() int { return n.versions.Committed() }
+
+// NoteFeatureVersion tells the node of another node's CommittedFeatureVersion.
+func (n *Node) NoteFeatureVersion(v int) { n.versions.Note(v) }
 
 // SetMaxFeatureVersion changes Config.MaxFeatureVersion on the running node.
 func (n *Node) SetMaxFeatureVersion(v int) { n.versions.Limit.Store(int64(v)) }

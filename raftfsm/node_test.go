@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
-	"net"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/testport"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/bootstrap"
 	"coordd/raftfsm/internal/entry"
@@ -38,26 +37,10 @@ func skipIfShort(t *testing.T) {
 	}
 }
 
-// freeAddr finds an address for a node, below the ports that systems take for
-// outgoing connections. A UDP socket marks it as taken until the test ends.
+// freeAddr reserves an address for a node until the test ends.
 func freeAddr(t *testing.T) string {
 	t.Helper()
-	for range 1000 {
-		addr := fmt.Sprintf("127.0.0.1:%d", 30100+rand.IntN(2600))
-		mark, err := net.ListenPacket("udp", addr)
-		if err != nil {
-			continue
-		}
-		t.Cleanup(func() { mark.Close() })
-		ln, err := net.Listen("tcp", addr)
-		if err != nil {
-			continue
-		}
-		ln.Close()
-		return addr
-	}
-	t.Fatal("no free port")
-	return ""
+	return fmt.Sprintf("127.0.0.1:%d", testport.Free(t, 1))
 }
 
 func testConfig(t *testing.T, dir, addr string) Config {

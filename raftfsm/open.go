@@ -253,10 +253,7 @@ func (n *Node) wireMembership() {
 		Inviter: &membership.Inviter{
 			View: n.view, BootstrapsAlone: cfg.BootstrapExpect == 1 && cfg.FixedPeerAddr, ClusterID: n.Cluster, Link: n.dialer.Link,
 		},
-		FeatureVersion: func() int {
-			_, highest := n.versions.Range()
-			return highest
-		},
+		FeatureVersion: n.versions.Committed,
 		Form: func() bootstrap.Form {
 			f := bootstrap.Form{Cluster: n.Cluster(), Groups: n.InitialGroups()}
 			if n.routes.Placed() {

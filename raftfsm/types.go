@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"context"
+	"time"
 
 	"coordd/raftfsm/internal/batching"
 	"coordd/raftfsm/internal/cluster"
@@ -71,3 +72,8 @@ func Looping(ctx context.Context) context.Context { return batching.WithClosedLo
 // Readers marks the context of a Read or ReadIndex that stands for n clients. The batch delay
 // counts clients, however they are divided among calls.
 func Readers(ctx context.Context, n int) context.Context { return readindex.WithReaders(ctx, n) }
+
+// MaxLag marks the context of a ReadIndex that fails if the local replica is more than lag behind the leader's answer.
+func MaxLag(ctx context.Context, lag time.Duration) context.Context {
+	return readindex.WithMaxLag(ctx, lag)
+}

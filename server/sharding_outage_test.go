@@ -88,23 +88,68 @@ func TestGroupsServeWithoutTheRegistry(t *testing.T) {
 	awaitPage(t, c.Nodes[host].Server(), "/readyz", "200")
 }
 
-// A restarted node has only its snapshot of group 0, which may be older than the upgrade.
+// A restarted node has only its snapshot of group 0, which may be older than the upgrade. It must not take the cluster
+// for one at version 8, where a transaction across groups that exceeds a limit runs in part.
 func TestFeatureVersionIsKnownWithoutTheRegistry(t *testing.T) {
 	t.Parallel()
-	const host, registry = 0, 1
-	c := startPlaced(t, 2, [][]int{{host}, {host}}, servertest.WithSetting("max-feature-version", "8"))
+	const host, registry, outsider = 0, 1, 2
+	c := startPlaced(t, 3, [][]int{{host}, {host}},
+		servertest.WithSetting("max-feature-version", "8"), servertest.WithSetting("request-max-memory", "16mb"))
 	c.isolateRegistry(registry)
+	c.Nodes[outsider].Restart()
+	if got := c.raft(outsider).ClusterFeatureVersion(); got != store.FeatureV8 {
+		t.Fatalf("before the raise, a restarted node knows feature version %d", got)
+	}
 	for _, node := range c.running() {
 		c.raft(node).SetMaxFeatureVersion(store.FeatureV9)
 	}
-	testwait.Until(t, "the raise", func() bool { return c.raft(host).FeatureVersion() == store.FeatureV9 })
-	c.Nodes[registry].Kill()
-	c.Nodes[host].Kill()
-	c.Nodes[host].Restart()
-	if got := c.raft(host).RegistryFeatureVersion(); got != store.FeatureV8 {
-		t.Fatalf("group 0 has feature version %d, so the test shows nothing", got)
+	for _, node := range c.running() {
+		testwait.Until(t, "the raise", func() bool { return c.raft(node).FeatureVersion() == store.FeatureV9 })
 	}
-	must(t, c.client(host).MSet(t.Context(), keyIn(1, 2, "k"), "v", keyIn(2, 2, "k"), "v").Err())
+	c.Nodes[registry].Kill()
+	for _, node := range []int{host, outsider} {
+		c.Nodes[node].Kill()
+		c.Nodes[node].Restart()
+		if got := c.raft(node).Group(raftfsm.MetaGroup).FeatureVersion(); got == store.FeatureV9 {
+			t.Fatalf("group 0 has feature version %d at node %d, so the test shows nothing", got, node)
+		}
+		requireWholeTransactions(t, c.client(node))
+		if got := c.raft(node).FeatureVersion(); got != store.FeatureV9 { // by which a full node admits LMOVE
+			t.Errorf("node %d serves at feature version %d", node, got)
+		}
+	}
+}
+
+// A node may lack the raise in its files too, if it was stopped before the entry arrived.
+func TestFeatureVersionIsPassedOnWithoutTheRegistry(t *testing.T) {
+	t.Parallel()
+	const host, registry, outsider = 0, 1, 2
+	c := startPlaced(t, 3, [][]int{{host}}, servertest.WithSetting("max-feature-version", "8"))
+	c.isolateRegistry(registry)
+	c.Nodes[registry].Kill()
+	c.raft(host).NoteFeatureVersion(store.FeatureV9)
+	c.Nodes[outsider].Restart()
+	must(t, c.client(outsider).Set(t.Context(), "k", "v", 0).Err())
+	if got := c.raft(outsider).ClusterFeatureVersion(); got != store.FeatureV9 {
+		t.Errorf("a node serves, but knows only feature version %d", got)
+	}
+}
+
+// requireWholeTransactions needs two groups, and a request-max-memory of 16 MB.
+func requireWholeTransactions(t *testing.T, db *redis.Client) {
+	t.Helper()
+	ctx, first, second := t.Context(), keyIn(1, 2, "k"), keyIn(2, 2, "k")
+	must(t, db.MSet(ctx, first, "0", second, "0").Err())
+	for _, keys := range [][2]string{{first, second}, {second, first}} {
+		_, err := db.TxPipelined(ctx, func(tx redis.Pipeliner) error {
+			tx.Incr(ctx, keys[0])
+			tx.SetRange(ctx, keys[1], 200_000_000, "x")
+			return nil
+		})
+		if got := db.Get(ctx, keys[0]).Val(); got != "0" || err == nil {
+			t.Errorf("a transaction beyond the limit (error: %v) has left %s at %q, want 0", err, keys[0], got)
+		}
+	}
 }
 
 // runAll runs commands, in which @ stands for a key, and fails if one returns an error.

@@ -37,6 +37,9 @@ func main() {
 	if command == "serve" {
 		bundleTimers()
 	}
+	if command == "import" {
+		limitGarbage()
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	stop()

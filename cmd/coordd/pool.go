@@ -18,8 +18,8 @@ drain was not found or on any other failure, and 2 for a usage error.
 ` + staleListingHelp
 
 const poolExample = `  coordd pool list
-  coordd pool show web
-  coordd pool drain web 10.0.0.5:8080 --reason 'kernel upgrade'`
+  coordd pool show svc:web
+  coordd pool drain svc:web 10.0.0.5:8080 --reason 'kernel upgrade'`
 
 const drainHelp = `The member gets no new requests until "coordd pool undrain", also if it restarts
 or registers only later. Its open requests are not affected. The pool must exist.`

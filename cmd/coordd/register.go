@@ -27,10 +27,10 @@ the member, and --check-passes in a row to add it. Raise those for a service tha
 Standard input, output, signals and the exit status are passed on. The command and
 its children are killed if this process is.`
 
-const registerExample = `  coordd register web 10.0.0.5:8080 --weight 2 --check http://127.0.0.1:8080/healthz -- ./server
+const registerExample = `  coordd register svc:web 10.0.0.5:8080 --weight 2 --check http://127.0.0.1:8080/healthz -- ./server
 
   # Beside a service that something else runs.
-  coordd register web 10.0.0.5:8080 --check http://127.0.0.1:8080/healthz
+  coordd register svc:web 10.0.0.5:8080 --check http://127.0.0.1:8080/healthz
 
   # A service without HTTP, which must pass three checks to return.
   coordd register db 10.0.0.7:5432 --check tcp://127.0.0.1:5432 --check-passes 3`

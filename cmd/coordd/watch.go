@@ -36,9 +36,9 @@ and whenever the live members or their weights change, never twice at once. It g
 them on standard input, as in [{"member":"10.0.0.5:8080","weight":2}]. Members that
 are marked down or drained are left out. A command that fails is run again.`
 
-const watchExample = `  coordd watch web
+const watchExample = `  coordd watch svc:web
   coordd watch --prefix config: --from now | jq -r .key
-  coordd watch web --exec ./update-nginx.sh`
+  coordd watch svc:web --exec ./update-nginx.sh`
 
 // watchTimeout is short because a lost reply delays events for as long.
 const watchTimeout = 5 * time.Second

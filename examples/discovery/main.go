@@ -77,6 +77,9 @@ func serve(ctx context.Context, pool *client.Pool, server *http.Server, listener
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
 	defer stop()
 	member, err := pool.Register(ctx, listener.Addr().String(), client.MemberConfig{Weight: 1, TTL: 10 * time.Second})
+	if errors.Is(err, context.Canceled) {
+		return nil // it was asked to stop while it registered
+	}
 	if err != nil {
 		return err
 	}
@@ -95,7 +98,6 @@ func serve(ctx context.Context, pool *client.Pool, server *http.Server, listener
 
 // awaitSize returns when the pool has n members.
 func awaitSize(ctx context.Context, pool *client.Pool, n int) error {
-	// doc: view-go
 	view, err := pool.View(ctx)
 	if err != nil {
 		return err
@@ -114,7 +116,6 @@ func awaitSize(ctx context.Context, pool *client.Pool, n int) error {
 			return context.Cause(ctx)
 		}
 	}
-	// end
 }
 
 // get sends one request to the pool and returns the response body.

@@ -89,7 +89,7 @@ type Config struct {
 	Keyspace func(groups commands.GroupSet) Keyspace
 	// SetSampler, if set, receives a function to call about twice a second. Otherwise
 	// rates and the memory peak are sampled only when a client asks for them.
-	SetSampler func(sample func(counters Node))
+	SetSampler func(sample func(Traffic))
 	// Stats returns the fields that end a section of INFO, such as "Stats".
 	Stats func(section string) []Stat
 }

@@ -3,6 +3,7 @@ package admin
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -18,13 +19,24 @@ type page struct {
 	strings.Builder
 	client *commands.Client // who asked
 
-	// Several sections need these, which are read once.
-	node   func() Node
-	status func() Status
+	node func() Node // several sections need it, and it is read once
 }
 
 // line writes one field.
-func (p *page) line(field string, value any) { fmt.Fprintf(p, "%s:%v\r\n", field, value) }
+func (p *page) line(field string, value any) {
+	text := append(append(make([]byte, 0, 128), field...), ':') // on the stack
+	switch value := value.(type) {
+	case string:
+		text = append(text, value...)
+	case int:
+		text = strconv.AppendInt(text, int64(value), 10)
+	case uint64:
+		text = strconv.AppendUint(text, value, 10)
+	default:
+		text = append(text, fmt.Sprint(value)...)
+	}
+	p.Write(append(text, "\r\n"...))
+}
 
 // either picks the value of a field that has two.
 func either[T any](condition bool, yes, no T) T {
@@ -73,7 +85,7 @@ func (a *admin) info(c *commands.Client, args []string) resp.Reply {
 			named = append(named, word)
 		}
 	}
-	p := page{client: c, node: sync.OnceValue(a.Node), status: sync.OnceValue(func() Status { return a.statusFor(c) })}
+	p := page{client: c, node: sync.OnceValue(a.Node)}
 	if normal || all {
 		p.Grow(usualPage)
 	}
@@ -107,7 +119,7 @@ func (a *admin) infoKeyspace(p *page) {
 }
 
 func (a *admin) infoRaft(p *page) {
-	st := p.status()
+	st := a.Cluster.RaftStatus(p.client.TLS())
 	p.line("raft_node_id", st.NodeID)
 	p.line("raft_groups", len(st.Groups))
 	for _, g := range st.Groups {

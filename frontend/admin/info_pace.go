@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// sample takes the counters as an argument because Config.Node walks all tracked keys.
-func (a *admin) sample(counters Node) {
+// sample takes the counters as an argument because Config.Stats walks all tracked keys.
+func (a *admin) sample(counters Traffic) {
 	a.seeMemory()
 	a.rates(counters)
 }
 
 // rates returns commands and bytes per second.
-func (a *admin) rates(n Node) (commands, in, out float64) {
+func (a *admin) rates(n Traffic) (commands, in, out float64) {
 	return a.pace.look(traffic{a.Now(), n.Commands, n.BytesIn, n.BytesOut}, n.Started)
 }
 

@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/metrics"
+	"time"
 
 	"coordd/store"
 )
@@ -148,18 +149,29 @@ func (a *admin) infoPersistence(p *page) {
 
 // infoStats adds the fields of Config.Stats to a section. As in Redis, rates follow their totals.
 func (a *admin) infoStats(p *page, section string) {
+	stats := a.Stats(section)
 	var perSecond, in, out float64
-	for _, stat := range a.Stats(section) {
+	for _, stat := range stats {
 		p.line(stat.Name, stat.Value)
 		switch stat.Name {
 		case "total_commands_processed":
-			perSecond, in, out = a.rates(p.node())
+			perSecond, in, out = a.rates(trafficIn(stats, p.node().Started))
 			p.line("instantaneous_ops_per_sec", int64(perSecond))
 		case "total_net_output_bytes":
 			p.line("instantaneous_input_kbps", fmt.Sprintf("%.2f", in/(1<<10)))
 			p.line("instantaneous_output_kbps", fmt.Sprintf("%.2f", out/(1<<10)))
 		}
 	}
+}
+
+func trafficIn(stats []Stat, started time.Time) Traffic {
+	t := Traffic{Started: started}
+	for _, stat := range stats {
+		if counter := t.Counter(stat.Name); counter != nil {
+			*counter = stat.Value
+		}
+	}
+	return t
 }
 
 func (a *admin) infoCPU(p *page) {

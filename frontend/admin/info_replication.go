@@ -8,7 +8,7 @@ import (
 )
 
 func (a *admin) infoReplication(p *page) {
-	st := p.status()
+	st := a.statusFor(p.client)
 	if st.Leads {
 		p.line("role", "master")
 	} else {
@@ -28,17 +28,14 @@ func (a *admin) infoReplication(p *page) {
 
 func infoFollower(p *page, st Status) {
 	host, port := ring.Node{ClientAddr: cmp.Or(st.LeaderAddr, st.StandInAddr)}.Client()
-	up, idle, received := st.LeaderAddr != "", int(st.LeaderLink.Idle.Seconds()), st.Offset
-	if len(st.Groups) > 0 {
-		received = max(received, st.Groups[0].LastLog)
-	}
+	up, idle := st.LeaderAddr != "", int(st.LeaderLink.Idle.Seconds())
 	p.line("role", "slave")
 	p.line("master_host", host)
 	p.line("master_port", port)
 	p.line("master_link_status", either(up, "up", "down"))
 	p.line("master_last_io_seconds_ago", either(up, idle, -1))
 	p.line("master_sync_in_progress", either(st.LeaderLink.Syncing, 1, 0))
-	p.line("slave_read_repl_offset", received)
+	p.line("slave_read_repl_offset", max(st.Offset, st.Received))
 	p.line("slave_repl_offset", st.Offset)
 	if !up {
 		p.line("master_link_down_since_seconds", idle)

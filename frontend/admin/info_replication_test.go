@@ -20,7 +20,7 @@ func TestInfoShowsLinksAndSnapshots(t *testing.T) {
 	link := Link{Idle: 3 * time.Second, Syncing: true}
 	r.status.Replicas, r.status.Links = []Replica{{Addr: "h:1", Offset: 7}}, map[string]Link{"h:1": link}
 	require("slave0:ip=h,port=1,state=send_bulk,offset=7,lag=3")
-	r.status.Leads, r.status.LeaderLink, r.status.Ineligible, r.status.Groups = false, link, true, []GroupStatus{{LastLog: 50}}
+	r.status.Leads, r.status.LeaderLink, r.status.Ineligible, r.status.Received = false, link, true, 50
 	require("master_last_io_seconds_ago:3", "master_sync_in_progress:1", "slave_priority:0", "slave_read_repl_offset:50")
 	r.status.LeaderAddr = ""
 	require("master_last_io_seconds_ago:-1", "master_link_down_since_seconds:3")

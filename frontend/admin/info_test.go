@@ -76,7 +76,6 @@ func TestInfoFields(t *testing.T) {
 func TestInfoPace(t *testing.T) {
 	r := newRig(t)
 	r.SetNow(r.node.Started)
-	r.counters = []Stat{{Name: "total_commands_processed"}, {Name: "total_net_output_bytes"}} // which the rates follow
 	for _, look := range []struct {
 		after         time.Duration
 		commands      uint64
@@ -89,7 +88,7 @@ func TestInfoPace(t *testing.T) {
 		{5 * time.Second, 1500, 30 << 10, "0", "2.00"},
 	} {
 		r.SetNow(r.Now().Add(look.after))
-		r.node.Commands, r.node.BytesIn = look.commands, look.in
+		r.counters = []Stat{{"total_commands_processed", look.commands}, {"total_net_input_bytes", look.in}, {"total_net_output_bytes", 0}}
 		got := fields(t, r.ask(t, "", "INFO stats"))
 		if got["instantaneous_ops_per_sec"] != look.ops || got["instantaneous_input_kbps"] != look.kilobyte {
 			t.Errorf("%s later: %s commands and %s KB a second, want %s and %s", look.after, got["instantaneous_ops_per_sec"], got["instantaneous_input_kbps"], look.ops, look.kilobyte)
@@ -119,7 +118,8 @@ func TestInfoReplication(t *testing.T) {
 // A client that speaks TLS is told where nodes do.
 func TestAddressesOverTLS(t *testing.T) {
 	r := newRig(t)
-	r.secure = Status{LeaderAddr: "10.0.0.1:7000", Groups: []GroupStatus{{ID: 1, LeaderAddr: "10.0.0.1:7000"}}}
+	r.secure = Status{LeaderAddr: "10.0.0.1:7000"}
+	r.secureGroups = []GroupStatus{{ID: 1, LeaderAddr: "10.0.0.1:7000"}}
 	client := commands.NewClient(commands.ClientConfig{TLS: true})
 	ask := func(args ...string) resp.Reply { return r.Table.Lookup(args[0]).Conn(client, args) }
 	if got := ask("role"); got.Elems[2].Int != 7000 {
@@ -134,7 +134,7 @@ func TestAddressesOverTLS(t *testing.T) {
 
 func TestInfoRaft(t *testing.T) {
 	r := newRig(t)
-	r.status.Groups = []GroupStatus{
+	r.groups = []GroupStatus{
 		{ID: 0, Role: "follower", Term: 3, Leader: "n2", LeaderAddr: "10.0.0.2:6379", Applied: 7, Commit: 8, FirstLog: 2, LastLog: 9, Snapshot: 5, LogTime: 1000, StateHash: "00ff", Voters: []string{"n1", "n2"}, NonVoters: []string{"n3"}},
 		{ID: 1, Role: "leader", Leader: "n1"},
 	}

@@ -23,6 +23,8 @@ type rig struct {
 	secure  Status // for those that speak TLS
 	node    Node
 
+	groups, secureGroups []GroupStatus
+
 	reportsMaster bool // report-role master
 
 	save    func() error // what SAVE does
@@ -39,7 +41,7 @@ func newRig(t testing.TB) *rig {
 	r := &rig{
 		save: func() error { return nil }, debug: "no",
 		node:   Node{Version: "0.1", RunID: "0123456789abcdef0123456789abcdef01234567", Started: testStart, Port: 6379, Ready: true, MaxClients: 10000},
-		status: Status{NodeID: "n1", Leads: true, LeaderAddr: "10.0.0.1:6379", Offset: 42},
+		status: Status{Leads: true, LeaderAddr: "10.0.0.1:6379", Offset: 42},
 	}
 	groups, err := Groups(Config{
 		Table:    r.CommandTable,
@@ -111,6 +113,11 @@ func (r *rig) Status(tls bool) Status {
 		return r.secure
 	}
 	return r.status
+}
+
+// RaftStatus implements Cluster.
+func (r *rig) RaftStatus(tls bool) RaftStatus {
+	return RaftStatus{NodeID: "n1", Groups: either(tls, r.secureGroups, r.groups)}
 }
 
 // Pause implements Pauses.

@@ -7,6 +7,8 @@ type Cluster interface {
 	// Status is what is known now, with the addresses for clients that speak TLS or
 	// for those that do not; it does not wait.
 	Status(tls bool) Status
+	// RaftStatus is the state of each group, which takes longer to collect.
+	RaftStatus(tls bool) RaftStatus
 }
 
 // Status is a node's view of the cluster at one moment.
@@ -15,7 +17,6 @@ type Cluster interface {
 // every command. Where Redis asks for the master, the leader of the first group
 // of keys is shown.
 type Status struct {
-	NodeID string
 	// Leads says that this node leads the first group of keys.
 	Leads bool
 	// LeaderAddr is the client address (host:port) of that group's leader, ""
@@ -28,10 +29,8 @@ type Status struct {
 	Replicas []Replica
 	// Offset is the index of the last entry of that group applied here.
 	Offset uint64
-	// Groups are the data groups in use.
-	Groups []GroupStatus
-	// Registry is the group that lists the nodes and holds no keys.
-	Registry GroupStatus
+	// Received is the index of the last entry of that group in this node's log.
+	Received uint64
 
 	// Links holds a leader's link to each of Replicas, by address.
 	Links map[string]Link
@@ -53,6 +52,13 @@ type Link struct {
 type Replica struct {
 	Addr   string // client address, host:port
 	Offset uint64 // the last entry it is known to have
+}
+
+// RaftStatus is INFO's raft section.
+type RaftStatus struct {
+	NodeID   string
+	Groups   []GroupStatus // the data groups in use
+	Registry GroupStatus   // lists the nodes and holds no keys
 }
 
 // GroupStatus is one row of INFO's raft section.
@@ -90,9 +96,6 @@ type Node struct {
 
 	Tracking int // clients that cache
 
-	// Rates derive from these.
-	Commands, BytesIn, BytesOut uint64
-
 	MaxMemoryPolicy string // "" is shown as noeviction
 
 	Ephemeral    bool      // nothing is on disk
@@ -104,6 +107,25 @@ type Node struct {
 	Backups        Backups
 
 	WatchedKeys int // distinct keys of WATCH
+}
+
+// Traffic has the counters from which INFO derives its rates. They were 0 at Started.
+type Traffic struct {
+	Started                     time.Time
+	Commands, BytesIn, BytesOut uint64
+}
+
+// Counter returns the field for one of the section Stats, or nil.
+func (t *Traffic) Counter(name string) *uint64 {
+	switch name {
+	case "total_commands_processed":
+		return &t.Commands
+	case "total_net_input_bytes":
+		return &t.BytesIn
+	case "total_net_output_bytes":
+		return &t.BytesOut
+	}
+	return nil
 }
 
 // Backups describes the backups that this node has written.

@@ -80,19 +80,18 @@ func (w *words) config() []commands.Spec {
 // get answers each setting once, however many patterns it fits, by name. One that
 // is named and not matched is spelled as the client spells it.
 func (w *words) get(_ *commands.Client, args []string) resp.Reply {
-	settings := w.Settings.shown()
-	pairs := []resp.Reply{}
-	for _, name := range slices.Sorted(maps.Keys(settings)) {
-		fits := func(pattern string) bool { return commands.Match(strings.ToLower(pattern), name) }
-		i := slices.IndexFunc(args[2:], fits)
-		if i < 0 {
-			continue
+	found := map[string][2]string{}
+	for _, pattern := range slices.Backward(args[2:]) { // the first that fits decides the spelling
+		for name, value := range w.Settings.matching(pattern) {
+			found[name] = [2]string{name, value}
+			if strings.EqualFold(pattern, name) {
+				found[name] = [2]string{pattern, value}
+			}
 		}
-		shown := name
-		if asked := args[2+i]; strings.EqualFold(asked, name) {
-			shown = asked
-		}
-		pairs = append(pairs, resp.Bulk(shown), resp.Bulk(settings[name]))
+	}
+	pairs := make([]resp.Reply, 0, 2*len(found))
+	for _, name := range slices.Sorted(maps.Keys(found)) {
+		pairs = append(pairs, resp.Bulk(found[name][0]), resp.Bulk(found[name][1]))
 	}
 	return resp.Map(pairs...)
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -8,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"coordd/commands"
 )
 
 // Settings are the values that are in effect on a node. Safe for many
@@ -145,17 +148,29 @@ func (s *Settings) change(values map[string]string) {
 	}
 }
 
-// shown are all settings under all their names.
-func (s *Settings) shown() map[string]string {
+// matching returns the settings whose names, current or older, fit a pattern in any case of letters.
+func (s *Settings) matching(pattern string) map[string]string {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	all := maps.Clone(s.now)
-	for old, name := range aliases {
-		if value, ok := all[name]; ok {
-			all[old] = value
+	found := map[string]string{}
+	add := func(name string) {
+		if value, ok := s.now[cmp.Or(aliases[name], name)]; ok {
+			found[name] = value
 		}
 	}
-	return all
+	pattern = strings.ToLower(pattern)
+	if !strings.ContainsAny(pattern, `*?[\`) {
+		add(pattern)
+		return found
+	}
+	for _, names := range []map[string]string{s.now, aliases} {
+		for name := range names {
+			if commands.Match(pattern, name) {
+				add(name)
+			}
+		}
+	}
+	return found
 }
 
 // unfiled are the settings of this node that do not have the value they

@@ -62,7 +62,7 @@ func TestSettingsAgainstRedis(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	theirs, ours := map[string]string{}, newRig(t, nil).settings.shown()
+	theirs, ours := map[string]string{}, newRig(t, nil).settings.matching("*")
 	for i := 0; i+1 < len(reply.Elems); i += 2 {
 		theirs[reply.Elems[i].Str] = reply.Elems[i+1].Str
 	}

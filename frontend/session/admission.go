@@ -236,7 +236,7 @@ func (a *admission) someReplicaHas(spec *commands.Spec) bool {
 
 // requireVersion does not wait for a leader again during an outage.
 func (a *admission) requireVersion(version int) error {
-	if a.outage.err != nil && a.node.Replication.FeatureVersion() < version {
+	if a.outage.err != nil && a.node.Replication.CommittedFeatureVersion() < version {
 		return a.node.Unavailable
 	}
 	return a.node.Replication.RequireFeatureVersion(version)

@@ -42,7 +42,7 @@ func newBackend(node *Node, routes *routing.Node) *backend {
 		requests: timeouts{after: node.RequestTimeout, looping: node.Replication.Looping},
 		reads:    timeouts{after: min(firstReadAttempt, node.RequestTimeout), looping: node.Replication.Looping},
 		readOnly: timeouts{after: min(commands.StaleAfter, node.RequestTimeout), looping: node.Replication.Looping},
-		noOps:    noOps{routes: routes, timeouts: timeouts{after: min(noOpWait, node.RequestTimeout/4), looping: node.Replication.Looping}},
+		noOps:    noOps{node: node, routes: routes, timeouts: timeouts{after: node.RequestTimeout / 4, looping: node.Replication.Looping}},
 	}
 	for g := range b.bulk {
 		b.bulk[g] = semaphore.NewWeighted(bulkInFlight)

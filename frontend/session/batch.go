@@ -51,7 +51,7 @@ func (b *batch) Add(session resp.Session, cmds []resp.Command) bool {
 	for i := range p.plan.segments {
 		seg := &p.plan.segments[i]
 		j := b.requestFor(requestKind{
-			group: seg.group, writes: seg.writes, noOps: seg.noOps, renewal: seg.class() == commands.RenewalBatch, early: seg.early,
+			group: seg.group, writes: seg.writes, renewal: seg.class() == commands.RenewalBatch, early: seg.early,
 			looping: s.exec.loop.on(), ordered: ordered, readOnly: s.state.ReadOnly && !seg.writes,
 		})
 		seg.joint = true

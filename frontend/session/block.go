@@ -29,15 +29,18 @@ func (n *Node) blockingPart(spec *commands.Spec, args []string) (*commands.Spec,
 	return spec, args
 }
 
-// beforeWait sends the replies so far, since the client may need them to end the wait.
+// beforeWait sends the replies so far, since the client may need them to end the wait. Any number of clients can
+// wait, so it keeps no buffer for them.
 func (s *Session) beforeWait(p *pipeline) {
 	s.sendAll(p)
 	_ = s.wire.Flush() // an error has ended the connection, which Gone reports
+	p.out.FreeBuffer()
 }
 
 // block runs a command that may wait, after the queue.
 func (s *Session) block(p *pipeline, spec *commands.Spec, args []string) {
 	s.execute(p)
+	p.freeLists()
 	b := &blocked{executor: &s.exec}
 	if !s.join(p, spec, args, &extras{blocked: b}) {
 		return

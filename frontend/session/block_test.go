@@ -1,8 +1,12 @@
 package session
 
 import (
+	"reflect"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"coordd/commands"
 	"coordd/frontend/block"
@@ -54,6 +58,35 @@ func TestBlockInPipeline(t *testing.T) {
 	}
 	if got := r.logs[0].Proposed; len(got) != 2 {
 		t.Errorf("proposals of %v commands", got)
+	}
+}
+
+// A waiting client keeps its pipeline, which the pool may have handed on from a client with a long one.
+func TestWaitingClientKeepsNoLargeBuffers(t *testing.T) {
+	for _, last := range []string{"WAITFOR k", "SET paused 1"} {
+		synctest.Test(t, func(t *testing.T) {
+			r, _ := newBlockingRig(t, 1)
+			p := new(pipeline)
+			r.handler.pipelines.New = func() any { return p }
+			checked := make(chan struct{})
+			r.setWaiter(func(block.Request) block.Outcome {
+				<-checked
+				return blockOutcome(resp.OK, nil)
+			})
+			r.serve("SET a " + strings.Repeat("v", 100))
+			if last != "WAITFOR k" {
+				r.node.Pauses.Pause(time.Second, false)
+			}
+			var served sync.WaitGroup
+			served.Go(func() { r.serve(strings.Repeat("GET a\n", 100) + last) })
+			synctest.Wait()
+			if buffer := reflect.ValueOf(&p.out).Elem().FieldByName("buf").Cap(); buffer > 0 || cap(p.ops) > 1 {
+				t.Errorf("%s waits with a buffer of %d bytes and room for %d commands", last, buffer, cap(p.ops))
+			}
+			close(checked)
+			r.node.Pauses.Unpause()
+			served.Wait()
+		})
 	}
 }
 

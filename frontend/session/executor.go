@@ -81,10 +81,6 @@ func (x *executor) runSegment(s *segment) (result outcome) {
 		return x.runPipeline(s, runner == evaluated)
 	case runner == remoteReads:
 		return x.readAcross(s)
-	case s.noOps:
-		noOps := &x.backend.noOps
-		e, now := noOps.confirm(noOps.context(x.loop.on()), s.group)
-		return x.answerNoOps(s, e, now)
 	case s.writes:
 		return x.propose(s)
 	default:

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"runtime/debug"
+	"slices"
 	"sync/atomic"
 
 	"coordd/commands"
@@ -26,7 +27,6 @@ type jointRequest struct {
 type requestKind struct {
 	group    int
 	writes   bool
-	noOps    bool
 	renewal  bool
 	early    bool
 	looping  bool // the batch delay counts closed-loop clients only
@@ -149,15 +149,7 @@ func (j *jointRequest) write(g shard.Group) {
 		}
 		all.await(j.h.backend)
 	}()
-	if !j.noOps {
-		j.propose(g)
-		return
-	}
-	noOps := &j.h.backend.noOps
-	e, now := noOps.confirm(j.forAll(noOps.context(j.looping)), j.group)
-	for _, m := range j.members {
-		m.outcome = m.s.exec.answerNoOps(m.segment, e, now)
-	}
+	j.propose(g)
 }
 
 // propose commits the commands of all members in one call. They share its error, if any.
@@ -166,7 +158,11 @@ func (j *jointRequest) propose(g shard.Group) {
 	for _, m := range j.members {
 		cmds = append(cmds, m.s.exec.encodeProposal(g, m.segment)...)
 	}
-	replies, err := j.submit(cmds).Wait()
+	future := j.submit(g, cmds)
+	if held, ok := future.(*submit.Held); ok && j.answerNoOps(held) {
+		return
+	}
+	replies, err := future.Wait()
 	for _, m := range j.members {
 		n := min(m.logCommands(), len(replies))
 		m.outcome = m.s.exec.accept(m.segment, replies[:n], err)
@@ -174,13 +170,30 @@ func (j *jointRequest) propose(g shard.Group) {
 	}
 }
 
+// answerNoOps reports whether all members have been answered without the log.
+func (j *jointRequest) answerNoOps(held *submit.Held) bool {
+	segments := make([]*segment, len(j.members))
+	for i, m := range j.members {
+		segments[i] = m.segment
+	}
+	noOps := &j.h.backend.noOps
+	if !noOps.answer(j.forAll(noOps.context(j.looping)), held, segments...) {
+		return false
+	}
+	for _, s := range segments {
+		s.outcome = outcome{answered: len(s.ops)}
+	}
+	return true
+}
+
 // submit queues the members' commands. Other connections may then follow them.
-func (j *jointRequest) submit(cmds [][]byte) submit.Future {
+func (j *jointRequest) submit(g shard.Group, cmds [][]byte) submit.Future {
 	if j.ordered {
 		j.h.order.Flush()
 	}
 	first := j.members[0]
-	future := j.h.backend.routes.Cluster.Group(j.group).Submit(first.ctx, cmds, first.options(j.looping))
+	noOps := !slices.ContainsFunc(j.members, func(m member) bool { return !m.noOps })
+	future := submitOrHold(first.ctx, g, cmds, first.options(j.looping), noOps)
 	if j.ordered {
 		for _, m := range j.members {
 			m.s.turn.Pass(math.MaxUint64)

@@ -78,8 +78,10 @@ func (n *Node) validate() error {
 type Replication interface {
 	// HasLeader lets commands without keys avoid a group that stays down.
 	HasLeader(group int) bool
-	// FeatureVersion returns a version that the cluster has reached, without waiting.
+	// FeatureVersion returns the version at which this node's groups serve, without waiting.
 	FeatureVersion() int
+	// CommittedFeatureVersion returns the highest version for which RequireFeatureVersion does not wait.
+	CommittedFeatureVersion() int
 	// RequireFeatureVersion returns why the cluster has not reached a version, or nil.
 	RequireFeatureVersion(version int) error
 
@@ -87,6 +89,8 @@ type Replication interface {
 	Looping(ctx context.Context) context.Context
 	// Readers marks the context of a read confirmation that n clients share.
 	Readers(ctx context.Context, n int) context.Context
+	// MaxLag marks the context of a read confirmation that waits only so long for the local replica to catch up.
+	MaxLag(ctx context.Context, lag time.Duration) context.Context
 }
 
 // Quorum explains the failures of requests.

@@ -53,7 +53,6 @@ const (
 	mustRunAlone               // not together with the ops of other groups
 	unconfirmed                // a read confirmation has failed
 	tooSlow                    // a read that must not go through the log
-	changesData                // a write that was expected to change nothing
 
 	// The op is planned again after the backoff. The first three have the group's refusal as their reply.
 	moved    // its slot

@@ -99,6 +99,7 @@ func (s *Session) pause(p *pipeline, spec *commands.Spec, args []string) (waited
 		return false
 	}
 	s.execute(p)
+	p.freeLists()
 	s.beforeWait(p)
 	s.turn.Release()
 	if !s.node.Pauses.wait(s.client, writes, s.wire.Gone()) {

@@ -2,6 +2,7 @@ package session
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"coordd/internal/logcmd"
 	"coordd/internal/renewal"
 	"coordd/internal/slots"
+	"coordd/internal/submit"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -24,10 +26,21 @@ const overtaken = "TRYAGAIN the slot moved while the pipeline was running; this 
 func (x *executor) propose(s *segment) outcome {
 	g := x.router.Cluster.Group(s.group)
 	cmds := x.encodeProposal(g, s)
-	future := g.Submit(s.ctx, cmds, s.options(x.loop.on()))
+	future := submitOrHold(s.ctx, g, cmds, s.options(x.loop.on()), s.noOps)
 	x.turn.ProposalQueued()
+	if held, ok := future.(*submit.Held); ok && x.backend.noOps.answer(x.backend.noOps.context(x.loop.on()), held, s) {
+		return outcome{answered: len(s.ops)}
+	}
 	replies, err := future.Wait()
 	return x.accept(s, replies, err)
+}
+
+// submitOrHold queues commands for a group. Those that are expected to change nothing are only held.
+func submitOrHold(ctx context.Context, g shard.Group, cmds [][]byte, options submit.Options, noOps bool) submit.Future {
+	if noOps {
+		return g.Hold(ctx, cmds, options)
+	}
+	return g.Submit(ctx, cmds, options)
 }
 
 // encodeProposal returns a segment as the log takes it: one batch, or a command for each early renewal, which

@@ -238,6 +238,13 @@ func (q *queue) reset() {
 	q.ops, q.head, q.scripts = trimmed(q.ops), 0, 0
 }
 
+// freeLists drops the capacity that an empty queue has beyond one op.
+func (q *queue) freeLists() {
+	if cap(q.ops) > 1 {
+		q.ops, q.plan = nil, plan{}
+	}
+}
+
 // trimmed empties a list, and frees it if it is large.
 func trimmed[T any](list []T) []T {
 	if cap(list) > keepOps {

@@ -18,6 +18,8 @@ type Group interface {
 	// Propose applies cmds exactly once and in order, and returns their replies in resp.Wire form.
 	// It keeps cmds. After any error but session.Node.Unavailable the outcome is unknown.
 	Propose(ctx context.Context, cmds [][]byte) (replies [][]byte, err error)
+	// Hold is Submit for commands that may turn out to change nothing; see submit.Holder.
+	Hold(ctx context.Context, cmds [][]byte, options submit.Options) *submit.Held
 	// ReadIndex returns the leader's log time once this node has received the effects of
 	// every write acknowledged before the call. Deadlines up to that time need not have taken
 	// effect; see commands.Views.Confirmed.

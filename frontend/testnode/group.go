@@ -71,6 +71,11 @@ func (l local) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 	return l.Submit(ctx, cmds, submit.Options{}).Wait()
 }
 
+// Hold keeps no order with other commands.
+func (l local) Hold(ctx context.Context, cmds [][]byte, options submit.Options) *submit.Held {
+	return submit.NewHolder(l).Hold(ctx, cmds, options)
+}
+
 func (l local) ReadIndex(ctx context.Context) (int64, error) {
 	if log, ok := l.GroupLog.(indexReader); ok {
 		return log.ReadIndex(ctx)

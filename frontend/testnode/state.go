@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"coordd/commands"
 	"coordd/store"
@@ -33,6 +34,9 @@ func (s *State) HasLeader(int) bool { return true }
 // FeatureVersion implements session.Replication.
 func (s *State) FeatureVersion() int { return cmp.Or(s.Version, store.OldestFeatureVersion) }
 
+// CommittedFeatureVersion implements session.Replication.
+func (s *State) CommittedFeatureVersion() int { return s.FeatureVersion() }
+
 // RequireFeatureVersion implements session.Replication.
 func (s *State) RequireFeatureVersion(version int) error {
 	if s.VersionError == nil {
@@ -46,6 +50,9 @@ func (s *State) Looping(ctx context.Context) context.Context { return ctx }
 
 // Readers implements session.Replication.
 func (s *State) Readers(ctx context.Context, _ int) context.Context { return ctx }
+
+// MaxLag implements session.Replication.
+func (s *State) MaxLag(ctx context.Context, _ time.Duration) context.Context { return ctx }
 
 // Redirect implements session.Topology.
 func (s *State) Redirect(slot uint16, _ bool) string { return s.Elsewhere(slot) }

@@ -127,6 +127,7 @@ func (h *history) startCluster() {
 	}
 	h.load = load.New(h.t, h.seed, kinds, addrs...)
 	h.sim.OnFrozenCommand(h.load.Clock.FrozenCommand)
+	h.sim.Observe(func(s sim.Step) { h.load.Clock.ApplyingCommand(s.ApplyTime()) })
 	h.tracker = load.NewMembers(h.load.Board, 0)
 	h.featureVersion = h.version
 	h.setReplicas(h.replicas)

@@ -30,8 +30,9 @@ func replicasAgreeUnderMixedSettings(t *testing.T, c *sim.Cluster) {
 		}
 	}
 	c.StartAll(t)
+	longLoopReplies := []string{":1", "-ERR Script takes more steps...", ":1"} // by each leader's script-max-steps
 	round := 0
-	for _, leader := range c.Nodes {
+	for i, leader := range c.Nodes {
 		c.MakeLeader(t, leader)
 		for _, n := range c.Nodes {
 			round++
@@ -44,7 +45,9 @@ func replicasAgreeUnderMixedSettings(t *testing.T, c *sim.Cluster) {
 				}
 			}
 		}
+		settle() // a new leader logs its settings shortly after its election, so the commands above may have had either
+		expect(t, leader, `EVAL "for i = 1, 1e6 do end return 1" 0`, longLoopReplies[i])
 		c.RequireEqual(t, 1)
 	}
-	expect(t, c.Nodes[1], "EXISTS s s9 n", ":3")
+	expect(t, c.Nodes[1], "EXISTS s s9", ":2")
 }

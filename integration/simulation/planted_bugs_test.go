@@ -64,7 +64,7 @@ var plantedBugs = []plantedBug{
 		{File: "commands/state/crossgroup/parts.go", Old: "\t\tm.tx.SetPart(p)\n", New: "if !PLANTED { m.tx.SetPart(p) }\n"},
 	}},
 	// A listing holds no group, and does not check that its keys have stayed the same.
-	{"listing-unchecked", byHistories("groups=3 workloads=moments actions=slow-route"), []build.Edit{
+	{"listing-unchecked", byTest("frontend/crossgroup", "TestListingsSeeOneMoment"), []build.Edit{
 		{File: "frontend/crossgroup/read.go", Old: "if s.names != \"\" {", New: "if s.names != \"\" && !PLANTED {"},
 	}},
 	// A script lists keys while other clients write.
@@ -133,7 +133,7 @@ var plantedBugs = []plantedBug{
 	}},
 	// A poll is answered from the local replica, without a read index.
 	{"poll-unconfirmed", byHistories("groups=1 workloads=keys actions=slow-link"), []build.Edit{
-		{File: "frontend/session/noop.go", Old: "\tnow, err := g.ReadIndex(ctx)\n", New: "if PLANTED { return g.Engine(), g.Now() }\nnow, err := g.ReadIndex(ctx)\n"},
+		{File: "frontend/session/noop.go", Old: "\tnow, err := g.ReadIndex(", New: "if PLANTED { return g.Engine(), g.Now() }\nnow, err := g.ReadIndex("},
 	}},
 	// A replica is read before it has applied the read index.
 	{"read-before-apply", byTest("raftfsm/internal/readindex", "TestAReadWaitsForApply"), []build.Edit{

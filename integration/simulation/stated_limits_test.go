@@ -27,21 +27,22 @@ func onSlowDisks(t *testing.T, c *sim.Cluster, seed uint64, crews []load.Crew, d
 	w := load.New(t, seed, []load.Kind{}, addrs...)
 	w.Dialer, w.PerNode, w.ThinkTime = c.DialContext, 0, 100*time.Millisecond
 	w.Layout.SetSeveralGroups(true)
-	setSyncTime := func(d time.Duration) {
-		for _, m := range c.Machines() {
-			m.SetSyncTime(d)
-		}
-	}
-	setSyncTime(50 * time.Millisecond)
+	setSyncTime(c, 50*time.Millisecond)
 	w.Begin()
 	w.Join(crews...)
 	during(w)
-	setSyncTime(time.Millisecond)
+	setSyncTime(c, time.Millisecond)
 	verdict := w.Finish()
 	for _, fault := range verdict.Faults {
 		t.Error(fault)
 	}
 	return verdict.Refused + verdict.Unknown
+}
+
+func setSyncTime(c *sim.Cluster, d time.Duration) {
+	for _, m := range c.Machines() {
+		m.SetSyncTime(d)
+	}
 }
 
 func TestHotKeyDoesNotTimeOut(t *testing.T) {
@@ -158,5 +159,39 @@ func TestFrozenCommandPostponesExpiryInOtherGroups(t *testing.T) {
 		if d := <-reported; d != frozenFor {
 			t.Errorf("the command was reported as frozen for %v, want %v", d, frozenFor)
 		}
+	})
+}
+
+// A replica that was cut off applies a slow command after its reply. A script across groups that waits for
+// that replica holds keys meanwhile, so it postpones expiry like the command itself.
+func TestLaggingReplicaPostponesExpiryInOtherGroups(t *testing.T) {
+	const ttl, applyTime = 600 * time.Millisecond, 3 * time.Second
+	simulate(t, 3, "--groups 3", func(t *testing.T, c *sim.Cluster) {
+		awaitSpreadLeaders()
+		tags, leader, lagging := keysOfGroups(3), leaderOfGroup(t, c, 1), leaderOfGroup(t, c, 2)
+		first, second, third, last := tags[1]+"a", tags[2]+"b", tags[1]+"c", tags[0]+"d"
+		expect(t, leader, fmt.Sprintln("MSET", first, second, second, third, third, last, last, "end"), "OK")
+		heal := c.Isolate(sim.MachineOf(lagging))
+		expect(t, leader, slowScript(tags[0], applyTime), "nil")
+		heal()
+		applying := make(chan bool, 1)
+		defer c.Observe(func(s sim.Step) {
+			if s.ApplyTime() > 0 && s.Machine == sim.MachineOf(lagging) {
+				applying <- true
+			}
+		})()
+		<-applying
+
+		const follow = `"local k = KEYS[1] for i = 1, 4 do k = redis.call('GET', k) end return redis.call('SET', KEYS[1], k)"`
+		script := connect(t, lagging).send("EVAL " + follow + " 1 " + first)
+		client := connect(t, leader)
+		lock := func(owner string) string {
+			return fmt.Sprint("LOCK ", tags[2], "lock ", owner, " ", ttl.Milliseconds())
+		}
+		client.expect(lock("dead"), ":...")
+		requireDuration(t, ttl+time.Second, 2*ttl+applyTime+time.Second, func() {
+			client.expect(lock("next")+" WAIT 10000", ":...")
+		})
+		script.receive("OK")
 	})
 }

@@ -19,7 +19,8 @@
 //	CPU, us per operation   30 % + 20
 //
 // Any election or client error also fails the run, unless the host had just stalled for over 500 ms.
-// Latency is reported but not checked.
+// Latency is reported but not checked. Use an idle machine: the number of keys with a TTL follows the
+// write rate, so uneven load can look like growth.
 //
 // The exit status is 0 if the run passed, 1 if it failed, and 2 for an invalid command line.
 package main

@@ -112,5 +112,5 @@
 //
 // With --mixed, every second node starts on the latest release, and upgrades and rollbacks join the
 // faults. After two thirds of the run all nodes are upgraded, and the feature version rises while the
-// other faults continue.
+// other faults continue. It combines with --sharded.
 package main

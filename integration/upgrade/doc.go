@@ -1,6 +1,10 @@
 // Package upgrade tests the working tree against every release, which it builds from git
 // history: rolling upgrades, rollbacks, data directories, backups and the Go API.
 //
+// The releases' source is cached under ~/.cache/coordd. Without COORDD_RELEASE=1, only the first and the latest
+// release are built, and TestFutureLogTime is skipped. In TestReplay the latest release then stands in for the
+// others, and replicas are restored only at the first feature version and the last two.
+//
 // TestUpgrade has these subtests for each release that has the feature:
 //
 //   - DataDirectory: a single node opens a snapshot and a log tail, with both log stores. Old entries keep their meaning.
@@ -52,4 +56,6 @@
 //   - FollowerAndLeader: one arm64 node of three follows and leads under the checked workload.
 //   - NumbersAndSnapshots: in both roles, all nodes have equal values after those calculations, and each
 //     architecture installs a snapshot sent by the other.
+//
+// It calls qemu-aarch64 directly, so it needs no binfmt registration. Its binaries are built without PGO.
 package upgrade

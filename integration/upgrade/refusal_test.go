@@ -95,6 +95,7 @@ func (b binaries) testMissingMember(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: b.old, Args: []string{"--groups", "2"}})
 	data := b.writeDataset(t, c.Nodes[0], "{kept}")
+	awaitRegistry(t, c)
 	missing := c.Nodes[2]
 	startOthers := func() (logged []int) {
 		c.KillAll(t)
@@ -135,6 +136,21 @@ func (b binaries) testMissingMember(t *testing.T) {
 		data.verify(t, n)
 	}
 	c.RequireEqual(t, 1)
+}
+
+// awaitRegistry waits until the meta group has registered every node. The data groups may serve before that, but a
+// cluster whose meta group has committed nothing is still being founded, and has no old version to keep.
+func awaitRegistry(t *testing.T, c *cluster.Cluster) {
+	t.Helper()
+	cluster.Poll(t, cluster.ReadyWithin, "every node to be registered", func() error {
+		nodes, err := c.Nodes[0].Try("CLUSTER", "NODES")
+		for _, n := range c.Nodes {
+			if err == nil && !strings.Contains(nodes.Str, n.Addr+"@") {
+				err = fmt.Errorf("CLUSTER NODES has no %s:\n%s", n.Addr, nodes.Str)
+			}
+		}
+		return err
+	})
 }
 
 // awaitWarningAbout waits until a node names the member that it waits for, and requires that it takes no clients.

@@ -46,6 +46,13 @@ func gateLogs() []replayLog {
 		// The options and fields of queues that feature version 9 adds.
 		{Entries: entriesOf(`QUEUEPUSH q a b c; RESERVE q w PX 900 CRASHES; RESERVE q w PX 900 WITHID; RESERVE q w PX 900; DEADLETTER q 1;
 			QUEUEDISCARD q DEAD COUNT 1 FINISHED; QUEUEPAUSE q; QUEUEPAUSE q REASON x; QUEUESCAN 0 FULL; RESERVE q w x y; QUEUEDISCARD q x y`)},
+		{Entries: entriesOf("QUEUEPUSH q a; QUEUEPAUSE q PX 900")},
+		// From feature version 9, a renewal passes a hold on all keys.
+		{Entries: []logEntry{
+			{Args: strings.Fields("LOCK l a 900")}, {Args: []string{"coordd.txn-hold", claimOfAllKeys}}, {Args: strings.Fields("LOCK l a 900 TOKEN 1")},
+		}},
+		// From feature version 9, a lock with one holder gets its version before its fence record does.
+		{Entries: entriesOf("LOCK l a 900; FENCE l 1 SET k v; UNLOCK l a; LOCK l a 900; @view coordd.version l")},
 		// From feature version 9, nothing returns to a key that was removed.
 		{Entries: entriesOf("coordd.wait n 1 1 BLPOP k 0; RPUSH k a; DEL k; coordd.unwait n 1 1; LLEN k")},
 		// From feature version 9, a move runs on a full node, but creates no key beyond the headroom.
@@ -65,6 +72,9 @@ func numbers(count int) (arguments string) {
 	}
 	return arguments
 }
+
+// claimOfAllKeys is the argument of a hold step; see argumentMaker.claim.
+var claimOfAllKeys = pack("t", 0, 1, []string{}, v4|allKeys, "", []string{}, 0, 0, 0, 0, 0, 0, 0, 0, 0)
 
 // patchOfV7Parts sets the hidden keys rh, dh, fh, oh and ah to empty strings.
 const patchOfV7Parts = "\x00\x00\x80\x1f" +

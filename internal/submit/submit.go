@@ -2,6 +2,7 @@
 // package raftfsm implements it, and neither imports the other.
 //
 // The Propose methods of both layers are Submit with the default options, followed by [Future.Wait].
+// A [Holder] in front of a log keeps out the commands that turn out to change nothing.
 package submit
 
 import (

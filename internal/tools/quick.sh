@@ -3,6 +3,7 @@
 #
 # Chooses the tests of "make test" among those that -short leaves. "make test-all" runs all of
 # them, and "make race" does not use this list. Names are prefixes, without "Test".
+# Add a test to the exceptions if it needs over a second of CPU time.
 only=()
 except=()
 

@@ -1,6 +1,7 @@
 // Package failover makes a go-redis client outlive the node that it uses. A Monitor chooses the
 // node and closes its connections when it fails. A Sender repeats the commands that were in
-// flight, and wraps writes in ONCE so that they are applied once.
+// flight, and wraps writes in ONCE so that they are applied once. The Monitor probes its node every
+// probeInterval.
 //
 // # Behind a load balancer
 //

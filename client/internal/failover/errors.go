@@ -44,7 +44,7 @@ func replied(err error) bool {
 }
 
 func hasPrefix(err error, prefixes ...string) bool {
-	return slices.ContainsFunc(prefixes, func(prefix string) bool { return redis.HasErrorPrefix(err, prefix) })
+	return err != nil && slices.ContainsFunc(prefixes, func(prefix string) bool { return redis.HasErrorPrefix(err, prefix) })
 }
 
 // connectionFailed reports whether err is an I/O error. go-redis returns the error of a context alone

@@ -169,9 +169,11 @@ func (s *Sender) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Proce
 // runPipeline waits for the reply to each spanning write before it sends the commands after it,
 // which would otherwise overtake one that has to be sent again without ONCE.
 func (s *Sender) runPipeline(ctx context.Context, cmds []redis.Cmder, send redis.ProcessPipelineHook) {
+	requests := make([]request, len(cmds))
 	var part []*request
 	for i, cmd := range cmds {
-		r := &request{cmds: cmds[i : i+1], kind: kindOf(cmd)}
+		r := &requests[i]
+		r.cmds, r.kind = cmds[i:i+1], kindOf(cmd)
 		if part = append(part, r); r.kind != spanningWrite && i < len(cmds)-1 {
 			continue
 		}
@@ -233,7 +235,7 @@ func (s *Sender) pause(ctx context.Context, attempt int) bool {
 }
 
 func (s *Sender) attempt(ctx context.Context, requests []*request, send redis.ProcessPipelineHook) {
-	var batch []redis.Cmder
+	batch := make([]redis.Cmder, 0, len(requests))
 	for _, r := range requests {
 		batch = r.appendTo(batch)
 	}

@@ -18,11 +18,11 @@ type session struct {
 
 // number gives each write its ONCE arguments.
 func (s *session) number(requests []*request) {
-	acked := s.seq
+	var name, acked any = s.name, s.seq // allocated once
 	for _, r := range requests {
 		if r.kind != repeatable && !streams(r.last()) {
 			s.seq++
-			r.once = []any{"ONCE", s.name, s.seq, acked}
+			r.once = []any{"ONCE", name, s.seq, acked}
 		}
 	}
 }

@@ -60,6 +60,9 @@ func ParseInt(s string) (int64, bool) {
 // what does not fit (too large, or so small that it would become 0) are
 // refused.
 func ParseFloat(s string) (float64, bool) {
+	if n, ok := ParseInt(s); ok { // most scores are integers, and the conversion rounds as strtod does
+		return float64(n), true
+	}
 	if strings.IndexByte(s, '_') >= 0 { // Go's digit separator, not C's
 		return 0, false
 	}

@@ -1,6 +1,8 @@
 package handler
 
 import (
+	"slices"
+
 	"coordd/resp"
 	"coordd/store"
 )
@@ -20,3 +22,9 @@ func KeyExists(tx *store.Tx, args []string) bool { return tx.Type(args[1]) != st
 
 // KeyIsAbsent is the opposite of KeyExists.
 func KeyIsAbsent(tx *store.Tx, args []string) bool { return !KeyExists(tx, args) }
+
+// CountedKeysAreAbsent is KeyIsAbsent for all keys of "numkeys key [key ...]".
+func CountedKeysAreAbsent(tx *store.Tx, args []string) bool {
+	keys := CountedKeys(1)(args)
+	return len(keys) > 0 && !slices.ContainsFunc(keys, func(i int) bool { return tx.Type(args[i]) != store.NoneType })
+}

@@ -15,13 +15,18 @@ import (
 func WithUsage(specs []core.Spec, conflicts ...syntax.Conflict) []core.Spec {
 	for i, spec := range specs {
 		usage := syntax.NewUsage(spec.Name, spec.Syntax, spec.OptionsSince, conflicts...)
-		specs[i].Data = func(tx *store.Tx, args []string) resp.Reply {
-			reply := spec.Data(tx, args)
-			isSyntaxError := reply.IsError() && strings.HasPrefix(reply.Str, errs.Syntax.Str)
-			if !isSyntaxError || tx.FeatureVersion() < store.FeatureV6 {
-				return reply
+		explain := func(tx *store.Tx, args []string, reply resp.Reply) resp.Reply {
+			if reply.IsError() && strings.HasPrefix(reply.Str, errs.Syntax.Str) && tx.FeatureVersion() >= store.FeatureV6 {
+				return usage.At(tx.FeatureVersion()).SyntaxError(args)
 			}
-			return usage.At(tx.FeatureVersion()).SyntaxError(args)
+			return reply
+		}
+		specs[i].Data = func(tx *store.Tx, args []string) resp.Reply { return explain(tx, args, spec.Data(tx, args)) }
+		if spec.NoOp != nil {
+			specs[i].NoOp = func(tx *store.Tx, args []string) (resp.Reply, bool) {
+				reply, ok := spec.NoOp(tx, args)
+				return explain(tx, args, reply), ok
+			}
 		}
 	}
 	return specs

@@ -140,9 +140,6 @@ func multiPopOptions(args []string) (end string, count uint64) {
 
 // peekTags returns the tags of the elements that a pop of up to count would take, or nil if none of the list has one.
 func peekTags(tx *store.Tx, key, end string, count uint64) (tags []string) {
-	if tx.FeatureVersion() < store.FeatureV9 {
-		return nil
-	}
 	l, _ := tx.List(key) // nil if the key has another type
 	if !l.HasTags() {
 		return nil

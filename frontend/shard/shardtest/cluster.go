@@ -198,6 +198,11 @@ func (g *group) Propose(_ context.Context, cmds [][]byte) ([][]byte, error) {
 
 func (g *group) Loaded() bool { return true }
 
+// Hold keeps no order with other commands.
+func (g *group) Hold(ctx context.Context, cmds [][]byte, options submit.Options) *submit.Held {
+	return submit.NewHolder(g).Hold(ctx, cmds, options)
+}
+
 func (g *group) ReadIndex(ctx context.Context) (int64, error) {
 	l := g.cluster.logs[g.index]
 	if d := time.Duration(l.readDelay.Load()); d > 0 && !wait.Sleep(ctx, d) {

@@ -80,12 +80,10 @@ async function registering () {
 
 async function picking () {
   const call = async (address) => assert.equal(address, '10.0.0.1:80')
-  // doc: pick-js
   const pool = db.pool('svc:web')
   await call(await pool.pick()) // weighted round robin; NoMemberError if no member is in rotation
   await call(await pool.pick({ subject: 'user:7' })) // always the same member
   await pool.pickLeast((address) => call(address)) // counts as load until the call ends
-  // end
 }
 
 async function calling () {
@@ -104,18 +102,15 @@ async function calling () {
 }
 
 async function viewing () {
-  // doc: view-js
   const view = await db.pool('svc:web').view()
   await view.waitFor((members) => members.size >= 1)
   console.log(view.members) // Map { '10.0.0.1:80' => 1 }, kept current in the background
   view.close()
-  // end
 }
 
 async function watching () {
   const shutdown = new AbortController()
   const use = (config) => config.has('config:mode') ? shutdown.abort() : db.set('config:mode', 'fast')
-  // doc: watch-js
   const config = new Map()
   for await (const update of db.watchPrefix('config:', { signal: shutdown.signal })) {
     if (update.reset) config.clear() // the events are the whole state: at the start and after COMPACTED
@@ -125,7 +120,6 @@ async function watching () {
     }
     use(config)
   }
-  // end
   assert.equal(config.get('config:mode'), 'fast')
 }
 
@@ -144,11 +138,9 @@ async function queueing () {
     }
   }, { concurrency: 4 })
   // end
-  // doc: schedule-js
   const reminder = await queue.schedule('reminder:ann', { delay: 3_600_000 })
   await queue.unschedule(reminder)
   await queue.schedule('digest', { cron: '30 7 * * *', tz: 'Europe/Berlin', id: 'daily-digest' }) // at the start of every host
-  // end
   assert.ok(await queue.unschedule('daily-digest'))
 }
 

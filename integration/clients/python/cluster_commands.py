@@ -6,12 +6,10 @@ from rig import ADDRS, main, require
 
 def leases_and_changes():
     rc = RedisCluster(*ADDRS[0], decode_responses=True)
-    # doc: redis-py-cluster-lease
     lease = rc.execute_command("LEASE", "GRANT", 60000)
     rc.execute_command("LEASE", "DO", lease, "SADD", "py:web", "10.0.0.1:80")
     rc.execute_command("LEASE", "RENEW", lease)
     cursor, events = rc.execute_command("CHANGES", "PREFIX", "py:", "FROM", 0)
-    # end
     while not any(event[3] == "10.0.0.1:80" for event in events):
         require(all(event[1] != "synced" for event in events), "the member is not in the state")
         cursor, events = rc.execute_command("CHANGES", "PREFIX", "py:", "FROM", cursor)

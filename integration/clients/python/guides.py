@@ -34,13 +34,11 @@ def connecting():
 
 
 def connecting_in_asyncio():
-    # doc: connect-asyncio-py
     async def report():
         async with coordd.asyncio.connect(NODES) as db, db.fenced_lock("report", ttl=10) as lock:
             await lock.fence("SET", "report:status", "done")
 
     asyncio.run(report())
-    # end
     require(db.get("report:status") == "done", "the fenced write")
 
 
@@ -240,11 +238,9 @@ def working():
     # end
     require(db.execute_command("QUEUEINFO", "mail")[-2:] == ["scheduled", 1], "the digest is scheduled")
 
-    # doc: unique-py
     queue = db.queue("orders")
     if not queue.push_unique("charge:1234", id="order-1234", window=7 * 86400):
         print("this order was already queued")
-    # end
     require(not queue.push_unique("charge:1234", id="order-1234"), "the ID is taken")
 
     # doc: limits-py
@@ -289,7 +285,6 @@ def working_on_several_queues():
 
         build_report = send_receipt
 
-        # doc: queues-py
         receipts = db.queue("receipts", timeout=20, stop_timeout=25)
         reports = db.queue("reports", timeout=600, stop_timeout=25)
 
@@ -305,7 +300,6 @@ def working_on_several_queues():
             stop()  # if one worker has failed, the process ends too
         for worker in workers:
             worker.result()  # raises that error
-        # end
 
     for stop_signal in signal.SIGTERM, signal.SIGINT:
         db.lpush("receipts", "ann")

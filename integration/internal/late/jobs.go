@@ -126,16 +126,21 @@ var postponementRows = []row{
 		"stop -> stopped"},
 }
 
+// On a busy machine any try can reach a short time limit or TTL. A case that counts must hold even then.
 var timeLimitRows = []row{
-	{"hanging jobs", "jobs", "push NAME hang:0 3; push NAME good:0 1; work NAME 2 tries=2 delay=1 timeout=1500 ttl=3000 -> started; " +
-		"settled NAME -> 0/0/0/3; mentions limit DEADSCAN NAME 0; until failures -> 6; promptly stop -> stopped"},
+	{"hanging jobs", "jobs", "push NAME hang:0 3; work NAME 2 tries=2 delay=1 timeout=1500 ttl=600000 -> started; settled NAME -> 0/0/3/0; " +
+		"hurry NAME; settled NAME -> 0/0/0/3; mentions limit DEADSCAN NAME 0; until failures -> 6; promptly stop -> stopped"},
+	{"hanging jobs starve no good one", "jobs", "push NAME hang:0 3; push NAME good:0 1; work NAME 2 delay=1 timeout=1500 ttl=3000 -> started; " +
+		"field NAME finished -> 1; promptly stop -> stopped"},
+	{"a running try is repeated after its TTL", "jobs", "push NAME hang:0 1; work NAME 2 tries=2 delay=1 timeout=1000 ttl=3000 -> started; " +
+		"settled NAME -> 0/0/0/1; promptly stop -> stopped"},
 	{"giving up at the time limit", "jobs", "push NAME quit:0 40; work NAME 20 tries=1 timeout=1000 -> started; settled NAME -> 0/0/0/40; stop -> stopped"},
 	{"a running try is not repeated at once", "jobs", "push NAME hang:0 1; work NAME 2 delay=1 timeout=1000 ttl=600000 -> started; " +
 		"settled NAME -> 0/0/1/0; sleep; LLEN NAME:log -> 1; logs overdue -> yes; promptly stop -> stopped"},
 	{"a try that gave up is repeated after its delay", "jobs", "push NAME quit:0 1; work NAME 1 tries=2 delay=1 timeout=1000 ttl=600000 -> started; " +
 		"settled NAME -> 0/0/0/1; stop -> stopped"},
 	{"a try that gave up is not repeated before its delay", "jobs", "push NAME quit:0 1; work NAME 1 delay=300000 timeout=1000 ttl=600000 -> started; " +
-		"settled NAME -> 0/0/1/0; sleep; LLEN NAME:log -> 1; stop -> stopped"},
+		"settled NAME -> 0/0/1/0; sleep; field NAME failed -> 1; stop -> stopped"},
 	{"a late failure", "jobs", "push NAME fail:2000 1; work NAME 1 tries=2 delay=1 timeout=1000 ttl=600000 -> started; " +
 		"settled NAME -> 0/0/0/1; sleep; failures -> 2; settled NAME -> 0/0/0/1; stop -> stopped"},
 	lateSuccess,

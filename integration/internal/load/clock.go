@@ -15,10 +15,10 @@ type Clock struct {
 	spans []span
 	cuts  []span // see CutLink
 
-	recorded delays
-	frozen   []slowCommand // see FrozenCommand; they delay expiry, but excuse no timeout
-	probing  bool          // see Workload.ProbeOutages
-	served   int64         // when its last probe succeeded
+	recorded   delays
+	onReplicas []slowCommand // see FrozenCommand and ApplyingCommand; they delay expiry, but excuse no timeout
+	probing    bool          // see Workload.ProbeOutages
+	served     int64         // when its last probe succeeded
 
 	allowed delays // set by forLeases and never changed
 }

@@ -40,7 +40,8 @@
 //     one group counts for all. In a history the probe runs only during operations and faults of nodes or links.
 //   - Slow commands: one more TTL and the longest command, however many there are. While the probe runs, they
 //     count as outages too. A command in which a node was frozen is slow for the second after the node resumes,
-//     in which other groups hear of it.
+//     in which other groups hear of it. A command also counts while a lagging replica applies it, because a
+//     transaction across groups may hold keys and wait for that replica.
 //   - A request with an unknown outcome: one more TTL.
 //   - A cut link between two nodes that serve: a lease's attachments may stay until the end of the episode, or
 //     for 5 s behind a half-open connection.

@@ -34,18 +34,40 @@ func TestFrozenCommandExtendsLocks(t *testing.T) {
 		})
 		return Leases(clock)
 	}
-	held := func(from, to int64) []porcupine.Operation {
-		return []porcupine.Operation{op(from*ms, from*ms, "LOCK k x 300", is(resp.Int(1))), op(to*ms, to*ms, "LOCK k y 300", is(resp.Null))}
-	}
 	slow := resumedAt5s(2 * time.Second)
 	bite(t, []biteCase{
-		{"one more TTL and the command", slow, true, held(4900, 8490)},
-		{"longer than that", slow, false, held(4900, 8510)},
-		{"due before the node resumed", slow, false, held(3690, 5500)},
-		{"granted while groups hear of it", slow, true, held(5990, 7500)},
-		{"granted after they have heard", slow, false, held(6010, 7500)},
-		{"too short to be slow", resumedAt5s(249 * time.Millisecond), false, held(4900, 6210)},
+		{"one more TTL and the command", slow, true, heldBetween(4900, 8490)},
+		{"longer than that", slow, false, heldBetween(4900, 8510)},
+		{"due before the node resumed", slow, false, heldBetween(3690, 5500)},
+		{"granted while groups hear of it", slow, true, heldBetween(5990, 7500)},
+		{"granted after they have heard", slow, false, heldBetween(6010, 7500)},
+		{"too short to be slow", resumedAt5s(249 * time.Millisecond), false, heldBetween(4900, 6210)},
 	})
+}
+
+func TestLaggingReplicaExtendsLocksOnlyWhileItApplies(t *testing.T) {
+	appliedAt5s := func(d time.Duration) Kind {
+		clock := &Clock{}
+		synctest.Test(t, func(*testing.T) {
+			clock.begin(time.Now().Add(-5 * time.Second))
+			clock.ApplyingCommand(d)
+		})
+		return Leases(clock)
+	}
+	slow := appliedAt5s(2 * time.Second)
+	bite(t, []biteCase{
+		{"one more TTL and the command", slow, true, heldBetween(4900, 8490)},
+		{"longer than that", slow, false, heldBetween(4900, 8510)},
+		{"due before the command", slow, false, heldBetween(3690, 5500)},
+		{"granted during the command", slow, true, heldBetween(6990, 8500)},
+		{"granted after the command", slow, false, heldBetween(7010, 8500)},
+		{"too short to be slow", appliedAt5s(249 * time.Millisecond), false, heldBetween(4900, 6210)},
+	})
+}
+
+// heldBetween is a lock with a TTL of 300 ms that is granted at one time and still held at another, both in ms.
+func heldBetween(from, to int64) []porcupine.Operation {
+	return []porcupine.Operation{op(from*ms, from*ms, "LOCK k x 300", is(resp.Int(1))), op(to*ms, to*ms, "LOCK k y 300", is(resp.Null))}
 }
 
 func TestOnlyRecordedDelaysExtendLocks(t *testing.T) {

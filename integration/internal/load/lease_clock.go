@@ -73,7 +73,18 @@ func (c *Clock) FrozenCommand(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := int64(time.Since(c.start))
-	c.frozen = append(c.frozen, slowCommand{span{now, now + int64(renewal.Timeout)}, int64(d)})
+	c.onReplicas = append(c.onReplicas, slowCommand{span{now, now + int64(renewal.Timeout)}, int64(d)})
+}
+
+// ApplyingCommand announces that a replica begins to apply a command that takes d. One that lags does so after the reply.
+func (c *Clock) ApplyingCommand(d time.Duration) {
+	if d < slowAfter {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := int64(time.Since(c.start))
+	c.onReplicas = append(c.onReplicas, slowCommand{span{now, now + int64(d)}, int64(d)})
 }
 
 // forLeases returns a clock whose deadlines allow for the delays so far. The time since the last
@@ -84,7 +95,7 @@ func (c *Clock) forLeases() *Clock {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	allowed := delays{slices.Clone(c.recorded.outages), slices.Concat(c.recorded.slow, c.frozen)}
+	allowed := delays{slices.Clone(c.recorded.outages), slices.Concat(c.recorded.slow, c.onReplicas)}
 	if c.probing {
 		allowed.outages = append(allowed.outages, span{c.served, c.served + openEnded})
 	}

@@ -51,16 +51,13 @@ func (p *process) trace(stage testhook.Stage, group uint32, cmds [][]byte) {
 		defer p.awaitThawInCommand(group) // an observer may have paused the node
 	}
 	for _, cmd := range cmds {
+		step := Step{stage, p.machine, group, cmd}
 		for _, observe := range observers {
 			if !p.dead.Load() {
-				(*observe)(Step{stage, p.machine, group, cmd})
+				(*observe)(step)
 			}
 		}
-		if _, rest, slow := bytes.Cut(cmd, []byte(slowPrefix)); slow && stage == testhook.Committed {
-			text, _, _ := bytes.Cut(rest, []byte(";"))
-			d, _ := time.ParseDuration(string(text)) // Slow has formatted it
-			time.Sleep(d)
-		}
+		time.Sleep(step.ApplyTime())
 	}
 }
 
@@ -83,6 +80,17 @@ const slowPrefix = "simulated apply time "
 
 // Slow returns an argument that makes its write take so long to apply, on every replica.
 func Slow(d time.Duration) string { return slowPrefix + d.String() + ";" }
+
+// ApplyTime returns how long the machine is about to take for a command with a Slow argument, and otherwise 0.
+func (s Step) ApplyTime() time.Duration {
+	_, rest, slow := bytes.Cut(s.Command, []byte(slowPrefix))
+	if !slow || s.Stage != testhook.Committed {
+		return 0
+	}
+	text, _, _ := bytes.Cut(rest, []byte(";"))
+	d, _ := time.ParseDuration(string(text)) // Slow has formatted it
+	return d
+}
 
 // A Hit is the step that Aim has waited for. Step.Machine is the first to reach it.
 type Hit struct {

@@ -29,6 +29,23 @@ type Versions struct {
 	Groups Groups
 	Survey func() monitor.Survey
 	Limit  atomic.Int64 // the highest version that this node allows; 0 for no limit
+
+	noted atomic.Int64 // the highest version given to Note
+}
+
+// Note takes the Committed of another node.
+func (v *Versions) Note(version int) {
+	for {
+		noted := v.noted.Load()
+		if int64(version) <= noted || v.noted.CompareAndSwap(noted, int64(version)) {
+			return
+		}
+	}
+}
+
+// Committed returns the highest version that any group is known to have reached.
+func (v *Versions) Committed() int {
+	return max(v.applied(), int(v.noted.Load()), entry.OldestFeature)
 }
 
 // Allowed returns the highest version that this node allows.
@@ -39,18 +56,24 @@ func (v *Versions) Allowed() int {
 	return entry.LatestFeature
 }
 
-// Range returns the lowest and highest version of this node's groups. A replica that is replaying
-// older entries counts as entry.OldestFeature, since its group serves nothing below that.
-func (v *Versions) Range() (lowest, highest int) {
-	lowest, highest = v.applied()
-	return max(lowest, entry.OldestFeature), max(highest, entry.OldestFeature)
+// Expected returns the lowest version of this node's groups, and the highest of the cluster. Unlike Committed, it
+// counts a raise that a restarted replica has yet to replay. No group serves below entry.OldestFeature.
+func (v *Versions) Expected() (lowest, highest int) {
+	lowest, highest = v.span((*route.Local).ExpectedFeatureVersion)
+	return max(lowest, entry.OldestFeature), max(highest, v.Committed())
 }
 
-// applied returns the lowest and highest version that this node's replicas have applied.
-func (v *Versions) applied() (lowest, highest int) {
+// applied returns the highest version that this node's replicas have applied.
+func (v *Versions) applied() int {
+	_, highest := v.span((*route.Local).FeatureVersion)
+	return highest
+}
+
+// span returns the lowest and highest version of this node's replicas.
+func (v *Versions) span(versionOf func(*route.Local) int) (lowest, highest int) {
 	lowest = entry.LatestFeature
 	for _, g := range v.Groups.Locals() {
-		at := g.FeatureVersion()
+		at := versionOf(g)
 		highest = max(highest, at)
 		if !g.Standby.Load() { // a new replica starts with the first entry
 			lowest = min(lowest, at)
@@ -62,7 +85,7 @@ func (v *Versions) applied() (lowest, highest int) {
 // Next returns the highest version that every node allowed in s, or that another group has
 // reached: from then on no node can roll back anyway.
 func (v *Versions) Next(group uint32, s monitor.Survey) int {
-	_, reached := v.applied()
+	reached := v.applied()
 	// With a placement the meta group goes first. Its leader may not host this group, and
 	// would go on admitting nodes that cannot apply its log.
 	if group != cluster.MetaGroup && v.Groups.Placed() {
@@ -81,7 +104,7 @@ func (v *Versions) Next(group uint32, s monitor.Survey) int {
 
 // Require implements raftfsm.Node.RequireFeatureVersion.
 func (v *Versions) Require(ctx context.Context, version int) error {
-	if _, highest := v.Range(); highest >= version {
+	if v.Committed() >= version {
 		return nil
 	}
 	g := v.Groups.Local(cluster.MetaGroup)

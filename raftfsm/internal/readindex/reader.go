@@ -18,6 +18,13 @@ func WithReaders(ctx context.Context, n int) context.Context {
 	return context.WithValue(ctx, readersKey{}, n)
 }
 
+type maxLagKey struct{}
+
+// WithMaxLag marks the context of a read that fails unless the replica applies its read index within lag of getting it.
+func WithMaxLag(ctx context.Context, lag time.Duration) context.Context {
+	return context.WithValue(ctx, maxLagKey{}, lag)
+}
+
 // closedLoop returns how many closed-loop clients a read stands for.
 func closedLoop(ctx context.Context) int {
 	readers, _ := ctx.Value(readersKey{}).(int)
@@ -90,6 +97,13 @@ func (rd *Reader) reach(ctx context.Context, get func(context.Context) (point, e
 	for r := rd.replica; !r.Closed(); {
 		serving := r.Serving.Next()
 		p, err := get(ctx)
+		if err == nil && r.Applied() < p.index {
+			if lag, ok := ctx.Value(maxLagKey{}).(time.Duration); ok {
+				var cancel context.CancelFunc
+				ctx, cancel = context.WithTimeout(ctx, lag)
+				defer cancel()
+			}
+		}
 		if err == nil && rd.awaitApplied(ctx, p) && !r.Closed() {
 			return p, nil
 		}

@@ -72,6 +72,7 @@ func (r *Replica) Open(file storage.NodeFile, check func(storage.State) error) (
 	for _, b := range found.Broken {
 		e.Log.Warn("moved a damaged snapshot aside; the log covers its contents", "snapshot", b.Path, "error", b.Reason())
 	}
+	r.stored = found.Version
 	if r.replayEnd = found.Last; found.Last > found.Snapshot && !e.Dir.InMemory() {
 		mark := storage.ReadReplayMark(e.Dir.GroupPath(r.ID))
 		if at := mark.Fatal(); at.Index > 0 {

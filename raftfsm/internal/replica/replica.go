@@ -42,6 +42,7 @@ type Replica struct {
 	abstains  atomic.Bool
 	floor     uint64     // the log index at which it stops abstaining
 	replayEnd uint64     // the last index of the log when it was opened
+	stored    int        // the feature version of its files then
 	direct    rpc.Client // for the transport's large requests
 	reloading sync.Mutex // held while raft's settings are changed
 
@@ -136,6 +137,15 @@ func (r *Replica) Loaded() bool {
 		r.loaded.CompareAndSwap(false, replayed)
 	}
 	return r.loaded.Load()
+}
+
+// ExpectedFeatureVersion is FeatureVersion, or the version in the replica's files until it is Loaded.
+// It falls again if the raise in those files turns out not to be committed.
+func (r *Replica) ExpectedFeatureVersion() int {
+	if r.stored > r.FeatureVersion() && !r.Loaded() {
+		return r.stored
+	}
+	return r.FeatureVersion()
 }
 
 // Reload changes raft's settings.

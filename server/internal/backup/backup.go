@@ -3,11 +3,11 @@
 // Both start from one frozen view per group, on this node or at the group's leader, and are paced
 // while the node serves clients. Package offline restores a backup.
 //
-// A file is "COORDDBK", the format version, and frames. A frame is the length of its payload,
-// the payload, and the CRC-32C of the file so far without earlier checksums. These numbers
-// have 32 bits and are big endian. The first payload is the Header as JSON and the last is
+// A file is "COORDDBK", the format version (1), and frames. A frame is the length of its payload
+// (at most 1 MiB), the payload, and the CRC-32C of the file so far without earlier checksums. These
+// numbers have 32 bits and are big endian. The first payload is the Header as JSON and the last is
 // empty. Those in between form a zstd stream of the groups' store snapshots, in order. If
-// Header.Registry is set, a line of JSON with values for the registry precedes them.
+// Header.Registry is set, a line of JSON with the registry's users and settings precedes them.
 package backup
 
 import (

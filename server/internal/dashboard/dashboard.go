@@ -1,5 +1,16 @@
 // Package dashboard serves the read-only web interface and the JSON that it and Prometheus poll.
 // Each request runs ordinary commands as its user, so permissions are those of RESP.
+//
+// The work of a request is bounded. While the overview is open, it searches for problems every five
+// seconds, for up to three seconds in each database. It lists ten of each kind and counts the rest.
+// Locks and pools are found by scanning the database, at most 640,000 keys for each page.
+//
+// Pages of locks, pools, queues and leases follow cursor order, and the first also has the item that
+// the URL selects. Scheduled items are sorted across pages by their next push, and running items
+// come before delayed ones.
+//
+// Invalid UTF-8, invisible characters and backslashes are escaped. A job's error keeps its lines. A
+// queue item that is cut also shows where it begins to differ from the others on its page.
 package dashboard
 
 import (

@@ -38,7 +38,7 @@ type Raft interface {
 	Map() *shard.Map
 	Led() iter.Seq[shards.Replica]
 	Do(ctx context.Context, group int, args ...string) (resp.Reply, error)
-	RegistryFeatureVersion() int
+	ClusterFeatureVersion() int
 }
 
 // Syncer keeps the logged values equal to the settings.
@@ -176,7 +176,7 @@ func (s *Syncer) Propose(name string) {
 
 // ServePrepare answers PrepareCall once the group is at the cluster's feature version, and has logged all settings.
 func (s *Syncer) ServePrepare(ctx context.Context, g *raftfsm.Group, _ string, _ []byte) (_ []byte, err error) {
-	if g.FeatureVersion() < s.Raft.RegistryFeatureVersion() {
+	if g.FeatureVersion() < s.Raft.ClusterFeatureVersion() {
 		return nil, raftfsm.ErrUnavailable // the call is repeated
 	}
 	for _, set := range s.settings() {

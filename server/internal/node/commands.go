@@ -63,7 +63,7 @@ func (n *Node) adminConfig() admin.Config {
 		CachedBytes:   func() (uint64, bool) { return uint64(n.usedMemory()), true },
 		MeasureData:   n.measureNow,
 		Replicas:      shards.Copies{Raft: n.raft}.Replicas,
-		SetSampler:    func(sample func(admin.Node)) { n.sampleInfo = sample },
+		SetSampler:    func(sample func(admin.Traffic)) { n.sampleInfo = sample },
 		ReportsMaster: func() bool { return n.live.Get("report-role") == "master" },
 		DebugCommand:  func() string { return n.live.Get("enable-debug-command") },
 		MasterName:    n.settings.MasterName,
@@ -155,7 +155,7 @@ func (n *Node) transactionConfig() crossgroup.Config {
 		HasLeader:      shards.ByIndex(func(id int) bool { return n.raft.HasLeader(id) }),
 		Leads:          shards.ByIndex(func(id int) bool { return n.raft.Leads(id) }),
 		RequestTimeout: n.settings.RequestTimeout, Unavailable: raftfsm.ErrUnavailable,
-		FeatureVersion: func() int { return n.raft.RegistryFeatureVersion() },
+		FeatureVersion: func() int { return n.raft.ClusterFeatureVersion() },
 		ScriptOrigin:   shard.RelayPrefix + n.observed.Origin(), Log: n.log,
 		Evaluated: func(e *commands.Effects) {
 			n.users.Effects(e)

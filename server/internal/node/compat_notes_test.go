@@ -84,10 +84,10 @@ func (b *book) judge(name string) (support, string) {
 	}
 	var how []string
 	for _, d := range b.differences[name] {
-		how = append(how, d.What+" ("+d.Why+")")
+		how = append(how, d.What)
 	}
 	if how != nil {
-		return differs, strings.Join(how, "; ")
+		return differs, strings.Join(how, " ")
 	}
 	return offered, ""
 }

@@ -26,7 +26,8 @@ func compatibilityText(t *commands.Table, commandsPage string) string {
 		fmt.Fprintf(&w, " %d are still to come.", n)
 	}
 	w.WriteString("\n\nError messages match those of Redis. " +
-		"[DIFFERENCES.md](DIFFERENCES.md) covers the differences that apply to all commands.\n")
+		"[DIFFERENCES.md](DIFFERENCES.md) covers the differences that apply to all commands. " +
+		"[The source of this page](../../commands/differences.go) gives the reason for each difference below.\n")
 	for _, group := range groups(all) {
 		b.writeGroup(&w, group)
 	}
@@ -44,7 +45,7 @@ func (b *book) writeGroup(w *strings.Builder, group string) {
 		case s == offered && note == "":
 			same = append(same, shown(c.name))
 		default:
-			verdict := statusWords[s] + " | " + cell(note)
+			verdict := statusWords[s] + cell(note)
 			if names[verdict] == nil {
 				verdicts = append(verdicts, verdict)
 			}
@@ -59,24 +60,40 @@ func (b *book) writeGroup(w *strings.Builder, group string) {
 		fmt.Fprintf(w, "\nAs in Redis: %s.\n", strings.Join(same, ", "))
 	}
 	if len(rows) > 0 {
-		w.WriteString("\n| command | supported | notes |\n|---|---|---|\n" + strings.Join(rows, ""))
+		w.WriteString("\n| command | difference |\n|---|---|\n" + strings.Join(rows, ""))
 	}
 }
 
-var statusWords = map[support]string{offered: "yes", differs: "differs", refused: "no", missing: "not yet"}
+// statusWords begin the note of a command that is not supported.
+var statusWords = map[support]string{refused: "**Refused:** ", missing: "**Not yet supported.**"}
 
 // writeOwn writes the section on commands that Redis 7.4 does not have, except those whose syntax is on the page of commands.
 func (b *book) writeOwn(w *strings.Builder, commandsPage string) {
 	w.WriteString("\n## Commands not in Redis 7.4\n\n" +
 		"[COMMANDS.md](COMMANDS.md) documents coordd's own commands, which are left out here, and [the next section](#commands-from-redis-8-and-valkey-9) " +
 		"those from Redis 8 and Valkey 9.\n\n| command | arguments | summary |\n|---|---|---|\n")
+	var reasons []string
+	refusedFor := map[string][]string{} // names by reason
 	own := b.own()
 	for _, group := range slices.Sorted(maps.Keys(own)) {
 		for _, s := range own[group] {
-			if container, _, _ := strings.Cut(s.Name, "|"); !strings.Contains(commandsPage, "\n"+shown(container)+" ") {
-				fmt.Fprintf(w, "| %s | %s | %s |\n", shown(s.Name), code(s.Syntax), cell(s.Summary))
+			container, _, _ := strings.Cut(s.Name, "|")
+			if strings.Contains(commandsPage, "\n"+shown(container)+" ") {
+				continue
 			}
+			status, reason := b.judge(s.Name)
+			if status != refused {
+				fmt.Fprintf(w, "| %s | %s | %s |\n", shown(s.Name), code(s.Syntax), cell(s.Summary))
+				continue
+			}
+			if refusedFor[reason] == nil {
+				reasons = append(reasons, reason)
+			}
+			refusedFor[reason] = append(refusedFor[reason], shown(s.Name))
 		}
+	}
+	for _, reason := range reasons {
+		fmt.Fprintf(w, "| %s | | %s |\n", strings.Join(refusedFor[reason], ", "), statusWords[refused]+cell(reason))
 	}
 }
 

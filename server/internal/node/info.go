@@ -32,7 +32,7 @@ func (n *Node) activity() (total uint64) {
 
 // nodeInfo is what INFO shows of this process.
 func (n *Node) nodeInfo() admin.Node {
-	info := n.counters.Traffic()
+	info := admin.Node{Started: n.counters.Started}
 	info.Version, info.RunID, info.Port = Version, n.runID, n.settings.MainPort()
 	info.Executable, info.ConfigFile = executable(), n.settings.Config
 	info.Ready, info.MaxClients, info.Blocked = true, int(n.live.Int("maxclients")), n.blocker.Blocked()+n.pauses.Waiting()

@@ -85,7 +85,7 @@ type Node struct {
 	counters    status.Counters
 	repeats     status.PausedRepeats
 	testClock   *testmode.Clock // nil unless the node is for tests
-	sampleInfo  func(counters admin.Node)
+	sampleInfo  func(admin.Traffic)
 
 	machine  *machine.Machine
 	table    *commands.Table // the machine's

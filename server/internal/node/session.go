@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"time"
 
 	"coordd/commands"
 	"coordd/frontend/acl"
@@ -37,11 +38,17 @@ type sessionReplication struct {
 func (r *sessionReplication) HasLeader(group int) bool { return r.raft.HasLeader(shards.ID(group)) }
 func (r *sessionReplication) FeatureVersion() int      { return r.raft.FeatureVersion() }
 
+func (r *sessionReplication) CommittedFeatureVersion() int { return r.raft.CommittedFeatureVersion() }
+
 func (r *sessionReplication) RequireFeatureVersion(v int) error { return r.raft.RequireVersion(v) }
 
 func (*sessionReplication) Looping(ctx context.Context) context.Context { return raftfsm.Looping(ctx) }
 func (*sessionReplication) Readers(ctx context.Context, n int) context.Context {
 	return raftfsm.Readers(ctx, n)
+}
+
+func (*sessionReplication) MaxLag(ctx context.Context, lag time.Duration) context.Context {
+	return raftfsm.MaxLag(ctx, lag)
 }
 
 // sessionAccess implements session.Access.

@@ -180,6 +180,7 @@ type healthyNode struct {
 func (healthyNode) Ready() bool                                  { return true }
 func (healthyNode) HasLeader(int) bool                           { return true }
 func (healthyNode) FeatureVersion() int                          { return store.LatestFeatureVersion }
+func (healthyNode) CommittedFeatureVersion() int                 { return store.LatestFeatureVersion }
 func (healthyNode) RequireFeatureVersion(int) error              { return nil }
 func (healthyNode) Batches() bool                                { return true }
 func (healthyNode) Redirect(uint16, bool) string                 { return "" }

@@ -52,3 +52,21 @@ func TestABackupThatCannotBePausedIsRefused(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// A backup keeps its feature version, and version 8 would refuse the reason and pause nothing.
+func TestPauseHasAReasonOnlyWhereItIsAccepted(t *testing.T) {
+	for _, test := range []struct {
+		version  int
+		isPaused bool
+		want     []string
+	}{
+		{store.FeatureV8, false, []string{"QUEUEPAUSE", "mail"}},
+		{store.FeatureV9, false, []string{"QUEUEPAUSE", "mail", "REASON", restorePauseReason}},
+		{store.FeatureV9, true, []string{"QUEUEPAUSE", "mail"}},
+	} {
+		cmds, err := pauseAll([]commands.QueueSummary{{DB: 3, Name: "mail", Paused: test.isPaused}}, test.version)
+		if want := commands.EncodeCommand(nil, 3, test.want); err != nil || len(cmds) != 1 || !bytes.Equal(cmds[0], want) {
+			t.Errorf("version %d, paused %v: got %q (error: %v), want %q", test.version, test.isPaused, cmds, err, want)
+		}
+	}
+}

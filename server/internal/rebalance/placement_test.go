@@ -30,7 +30,7 @@ func (*fakeRaft) Silent(string) time.Duration          { return 0 }
 func (*fakeRaft) Zone(string) string                   { return "" }
 func (*fakeRaft) IsDrained(string) bool                { return false }
 func (*fakeRaft) Leads(int) bool                       { return true }
-func (*fakeRaft) RegistryFeatureVersion() int          { return store.LatestFeatureVersion }
+func (*fakeRaft) ClusterFeatureVersion() int           { return store.LatestFeatureVersion }
 func (*fakeRaft) ReadIndex(context.Context, int) error { return nil }
 func (*fakeRaft) Map() *shard.Map                      { return &shard.Map{Ring: ring.New(1), Groups: 1} }
 func (r *fakeRaft) Placement() raftfsm.Placement       { return r.placement }

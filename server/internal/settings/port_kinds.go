@@ -35,7 +35,7 @@ func (s *Settings) warnAboutPorts(log *slog.Logger, values Values) {
 		for _, addr := range addrs {
 			kind, used := kinds[portOf(addr)]
 			if used && kind != wanted && portOf(addr) != own[wanted] && values[setting].Text != "" {
-				log.Warn(fmt.Sprintf("%s needs a %s, but %s is this node's %s; its %s is %s", setting, wanted, portOf(addr), kind, wanted, own[wanted]))
+				log.Warn(fmt.Sprintf("%s needs the %s, but %s is this node's %s; its %s is %s", setting, wanted, portOf(addr), kind, wanted, own[wanted]))
 				return
 			}
 		}

@@ -18,7 +18,19 @@ const referencePath = "../../../docs/reference/SETTINGS.md"
 const referenceIntro = "<!-- Written by `make docs`; a test fails when it is stale. Do not edit. -->\n\n# Settings\n\n" +
 	"Each setting is a flag (`--request-timeout 5s`), an environment variable (`COORDD_REQUEST_TIMEOUT=5s`) and a config file\n" +
 	"line (`request-timeout 5s`). `coordd help serve` prints the same list. [Configuration](../operations/CONFIGURATION.md) covers\n" +
-	"precedence, CONFIG SET and Redis's other directives.\n"
+	"precedence, CONFIG SET and Redis's other directives.\n\n" +
+	"If a setting has one of these marks, CONFIG SET can change it:\n\n" +
+	"- *(node)*: It changes on one node only.\n" +
+	"- *(cluster)*: The new value overrides those of all nodes.\n" +
+	"- *(leader)*: The same, and until then the leader's value applies.\n"
+
+// scopeMarks replace the sentences of scopeHelp, which referenceIntro states once.
+var scopeMarks = map[config.Scope]string{
+	config.Local:      " *(node)*",
+	config.Replicated: " *(cluster)*",
+	config.Password:   " *(cluster)*",
+	config.Logged:     " *(leader)*",
+}
 
 // referencePage renders the settings table as Markdown.
 func referencePage() string {
@@ -31,13 +43,17 @@ func referencePage() string {
 	prose := strings.NewReplacer("|", `\|`, "*", `\*`)
 	var page strings.Builder
 	page.WriteString(referenceIntro)
-	heading := ""
-	for _, d := range Describe() {
-		if d.Section != heading {
-			heading = d.Section
-			fmt.Fprintf(&page, "\n## %s\n\n| setting | value | default | meaning |\n| --- | --- | --- | --- |\n", heading)
+	for _, part := range new(Settings).sections() {
+		fmt.Fprintf(&page, "\n## %s\n\n| setting | value | default | meaning |\n| --- | --- | --- | --- |\n", part.title)
+		for _, row := range part.rows {
+			name := code(row.name) + scopeMarks[config.Lookup(row.redisName()).Scope]
+			byDefault := code(row.defaultValue)
+			meaning, hasNone := strings.CutSuffix(row.doc, defaultInDoc+"none.")
+			if hasNone {
+				byDefault = "none"
+			}
+			fmt.Fprintf(&page, "| %s | %s | %s | %s |\n", name, code(row.syntax), byDefault, prose.Replace(meaning))
 		}
-		fmt.Fprintf(&page, "| %s | %s | %s | %s |\n", code(d.Name), code(d.Syntax), code(d.Default), prose.Replace(d.Doc))
 	}
 	return page.String()
 }

@@ -22,6 +22,7 @@ import (
 	"coordd/commands"
 	"coordd/frontend/shard"
 	"coordd/internal/stall"
+	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/ring"
@@ -70,7 +71,7 @@ func New() *Cluster {
 	c.historyBytes.Store(emittedBytes)
 	for i := range c.groups {
 		g := &c.groups[i]
-		g.cluster, g.id = c, ID(i)
+		g.cluster, g.id, g.Holder = c, ID(i), submit.NewHolder(routedLog{g})
 		g.views = newViewSender(g, viewCall)
 		g.tryViews = newViewSender(g, tryViewCall)
 		g.marks.send = g.sendMarks

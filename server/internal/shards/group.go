@@ -18,6 +18,8 @@ const retryPause = 2 * time.Millisecond
 
 // group implements shard.Group.
 type group struct {
+	*submit.Holder // of routedLog
+
 	cluster *Cluster
 	id      int
 
@@ -54,7 +56,10 @@ func (g *group) local() (*replica, *raftfsm.Group) {
 	return nil, nil
 }
 
-func (g *group) Submit(ctx context.Context, cmds [][]byte, options submit.Options) submit.Future {
+// routedLog is a group's log, wherever its leader is.
+type routedLog struct{ *group }
+
+func (g routedLog) Submit(ctx context.Context, cmds [][]byte, options submit.Options) submit.Future {
 	future := g.route().Submit(ctx, cmds, options)
 	if !options.Early {
 		return future

@@ -83,6 +83,14 @@ type Raft struct {
 // ClusterID is raftfsm.Node.Cluster.
 func (r *Raft) ClusterID() string { return r.Node.Cluster() }
 
+// CommittedFeatureVersion is that of raftfsm.Node, and the oldest version until Raft has opened. Peers may ask that early.
+func (r *Raft) CommittedFeatureVersion() int {
+	if node := r.raft.Load(); node != nil {
+		return node.CommittedFeatureVersion()
+	}
+	return raftfsm.OldestFeatureVersion
+}
+
 // Route returns the way to a group's leader, or nil if there is no such group.
 func (r *Raft) Route(id int) *raftfsm.Route { return r.Node.Route(uint32(id)) }
 
@@ -169,7 +177,7 @@ func (r *Raft) NoLeader() resp.Reply {
 
 // RequireVersion returns why the cluster has not reached a feature version, or nil.
 func (r *Raft) RequireVersion(v int) error {
-	if r.FeatureVersion() >= v {
+	if r.CommittedFeatureVersion() >= v {
 		return nil
 	}
 	ctx, cancel := r.RequestContext()

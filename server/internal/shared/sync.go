@@ -96,12 +96,15 @@ type registryState struct {
 	PlacedGroups int // 0 without a placement
 	MapEpoch     uint64
 	Map          string
+
+	FeatureVersion int // 0 from release 0.8.0
 }
 
 // stateFor returns the versions that this node has, and the parts that are newer than in other.
 func (s *State) stateFor(other *registryState) (own registryState) {
 	c, m := s.snapshot(), s.raft.Map()
 	own.Users.Index, own.Settings.Index, own.MapEpoch = c.Users.Index, c.Settings.Index, m.Epoch
+	own.FeatureVersion = s.raft.CommittedFeatureVersion()
 	if s.raft.Placed() {
 		own.PlacedGroups = m.Groups
 	}
@@ -146,6 +149,7 @@ func (s *State) fetch(ctx context.Context, peer string) error {
 		s.applyUsers(other.Users)
 	}
 	s.applySettings(other.Settings)
+	s.raft.NoteFeatureVersion(other.FeatureVersion)
 	if other.PlacedGroups > own.PlacedGroups {
 		s.raft.NotePlacement(other.PlacedGroups)
 	}

@@ -85,14 +85,13 @@ func (c *Counters) Collect(scrape *metrics.Scrape) {
 }
 
 // Traffic returns the counters from which INFO derives its rates.
-func (c *Counters) Traffic() admin.Node {
-	n := admin.Node{Started: c.Started}
+func (c *Counters) Traffic() admin.Traffic {
+	t := admin.Traffic{Started: c.Started}
 	base, _ := c.base.Load().(map[string]uint64)
-	fields := map[string]*uint64{"total_commands_processed": &n.Commands, "total_net_input_bytes": &n.BytesIn, "total_net_output_bytes": &n.BytesOut}
 	for _, s := range c.Stats() {
-		if field := fields[s.Info]; field != nil {
-			*field = s.Value() - base[s.Info]
+		if counter := t.Counter(s.Info); counter != nil {
+			*counter = s.Value() - base[s.Info]
 		}
 	}
-	return n
+	return t
 }

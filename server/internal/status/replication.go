@@ -13,24 +13,34 @@ import (
 
 // Status implements admin.Cluster.
 func (r *Reporter) Status(tls bool) admin.Status {
-	t, addrs := r.Topology.Current().For(tls), map[string]string{}
-	for _, member := range t.Nodes {
+	t, self, master := r.Topology.Current().For(tls), r.Raft.ID(), r.Topology.MasterGroup()
+	first := r.groupStatus(master)
+	leader := r.Topology.ClientLeader(master)
+	leading, _ := t.Node(leader)
+	out := admin.Status{
+		Leads: first.Role == "leader" || leader == self, HasLeader: leader != "",
+		LeaderAddr: leading.ClientAddr, StandInAddr: standInAddr(t, master),
+		Offset: r.NodeOffset(self), Received: first.LastLog,
+		Ineligible: first.Role == "nonvoter" || first.Role == noReplica || r.Raft.IsDrained(self),
+		LeaderLink: admin.Link{Idle: min(time.Since(first.LastContact), time.Since(r.Started)), Syncing: first.Installing},
+	}
+	if master != shards.First { // offsets are always of that group
+		out.Received = r.groupStatus(shards.First).LastLog
+	}
+	r.setReplicas(&out, master, t.Nodes)
+	return out
+}
+
+// RaftStatus implements admin.Cluster.
+func (r *Reporter) RaftStatus(tls bool) admin.RaftStatus {
+	addrs := map[string]string{}
+	for _, member := range r.Topology.Current().For(tls).Nodes {
 		addrs[member.ID] = member.ClientAddr
 	}
-	out := admin.Status{NodeID: r.Raft.ID(), Registry: groupRow(r.Raft.Local(shards.Registry).Status(), addrs)}
+	out := admin.RaftStatus{NodeID: r.Raft.ID(), Registry: groupRow(r.Raft.Local(shards.Registry).Status(), addrs)}
 	for id := shards.First; id <= r.Raft.Map().Ring.Groups(); id++ {
 		out.Groups = append(out.Groups, groupRow(r.groupStatus(id), addrs))
 	}
-	master := r.Topology.MasterGroup()
-	first := r.groupStatus(master)
-	leader := r.Topology.ClientLeader(master)
-	out.Leads = first.Role == "leader" || leader == out.NodeID
-	out.HasLeader = leader != ""
-	out.LeaderAddr, out.StandInAddr = addrs[leader], standInAddr(t, master)
-	out.Offset = r.NodeOffset(out.NodeID)
-	out.Ineligible = first.Role == "nonvoter" || first.Role == noReplica || r.Raft.IsDrained(out.NodeID)
-	out.LeaderLink = admin.Link{Idle: min(time.Since(first.LastContact), time.Since(r.Started)), Syncing: first.Installing}
-	r.setReplicas(&out, master, t.Nodes)
 	return out
 }
 

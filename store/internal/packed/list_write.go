@@ -184,7 +184,9 @@ func (l *List) Replace(i int, v string) (old string) {
 	case !block.isLone() && len(v) <= maxSharingItem && len(block.text)+len(v) <= blockBytes+maxSharingItem:
 		l.tagBytes -= TagLen(l.TagAt(i))
 		*block, old = block.Items().Replace(index, v)
-		*block = block.Trimmed()
+		if !l.groups[g].isEnd(b) {
+			*block = block.Trimmed()
+		}
 	default:
 		l.Insert(i, Item{Value: v}) // first, so that it is not at an end unless the old item was
 		old = l.Remove(i + 1)

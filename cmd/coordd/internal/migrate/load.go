@@ -45,8 +45,10 @@ func (p *loadPass) library(ctx context.Context, command []string) error {
 
 func (p *loadPass) batch(ctx context.Context, c *clusterConn, keys []*rdb.Record) error {
 	commands := make([][]string, len(keys))
+	var payload []byte
 	for i, rec := range keys {
-		commands[i] = p.restoreCommand(rec)
+		payload = rdb.Append(payload[:0], &rec.Value)
+		commands[i] = p.restoreCommand(rec, payload)
 	}
 	return c.inDatabase(ctx, keys[0].DB, func(repeated bool) error {
 		replies, err := c.pipeline(commands...)
@@ -70,8 +72,8 @@ func (p *loadPass) written(rec *rdb.Record, existed, repeated bool) {
 	}
 }
 
-func (p *loadPass) restoreCommand(rec *rdb.Record) []string {
-	args := []string{"RESTORE", rec.Key, strconv.FormatInt(rec.Deadline, 10), string(rdb.Append(nil, &rec.Value)), "ABSTTL"}
+func (p *loadPass) restoreCommand(rec *rdb.Record, payload []byte) []string {
+	args := []string{"RESTORE", rec.Key, strconv.FormatInt(rec.Deadline, 10), string(payload), "ABSTTL"}
 	if p.replaces(rec.DB, rec.Key) {
 		args = append(args, "REPLACE")
 	}

@@ -167,6 +167,9 @@ func (p *filePass) aux(name, value string) {
 
 // dropExpired reports whether anything is left of a key without its expired parts.
 func dropExpired(rec *rdb.Record) bool {
+	if rec.Deadline == 0 && len(rec.Value.Deadlines) == 0 {
+		return true
+	}
 	v, now := &rec.Value, time.Now().UnixMilli()
 	for i, at := range v.Deadlines {
 		v.Deadlines[i] = min(at, rdb.MaxFieldDeadline)

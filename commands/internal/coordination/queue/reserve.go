@@ -44,15 +44,20 @@ func parseReserve(args []string, now int64, version int) (r reservation, refusal
 		}
 		rest = rest[2:]
 	}
-	switch _, named := core.DeadLetterKey(r.list); {
+	switch {
 	case r.px == 0:
 		return r, errReserve
-	case r.maxTries != 0 && !named:
+	case r.maxTries != 0 && !hasDeadLetterKey(r.list):
 		return r, errDeadName
 	case r.suspects && r.crashes:
 		return r, errCrashRules
 	}
 	return r, resp.Reply{}
+}
+
+func hasDeadLetterKey(list string) bool {
+	_, ok := core.DeadLetterKey(list)
+	return ok
 }
 
 // setFlag reports whether an argument is an option without a value that was not given before.
@@ -231,14 +236,14 @@ func reserveItem(tx *store.Tx, r reservation, i item) resp.Reply {
 // describe returns one item of the reply.
 func (r reservation) describe(ticket uint64, i item, how int64) resp.Reply {
 	const mostElements = 6
-	reply := append(make([]resp.Reply, 0, mostElements), resp.Int(int64(ticket)), resp.Bulk(i.value), resp.Int(int64(i.tries)))
+	reply := append(make([]resp.Reply, 0, mostElements), resp.Int(int64(ticket)), resp.Bulk(i.value), resp.Int(int64(i.tries))) // on the stack
 	if r.concurrent || r.suspects || r.crashes {
 		reply = append(reply, resp.Int(how))
 	}
 	if r.withID {
 		reply = append(reply, resp.Bulk(i.job.id()), resp.Int(i.job.enqueued))
 	}
-	return resp.Array(reply...)
+	return resp.Array(append([]resp.Reply(nil), reply...)...)
 }
 
 // markBatched updates the first item of a batch, which was reserved before it had company.

@@ -137,7 +137,7 @@ func (s scheduled) push(tx *store.Tx, list, id string, clock store.Clock, late i
 		next.postponed = late + wait
 	default:
 		l, _ := tx.MakeList(list)
-		pushJob(tx, l, next.job(list, id, tx.Now()), s.value)
+		pushJob(tx, l, next.job(tx, list, id), s.value)
 		core.Notify(tx, core.ListEvents, "lpush", list)
 		if !s.repeats() {
 			items.Remove(id)

@@ -111,17 +111,17 @@ func (s *scheduled) dueIn(tx *store.Tx, ms int64) {
 	}
 }
 
-// job returns that of a run at wall time now, or the zero value before feature version 9.
-func (s scheduled) job(list, id string, now int64) job {
+// job returns that of a run that begins now, or the zero value before feature version 9.
+func (s scheduled) job(tx *store.Tx, list, id string) job {
 	if s.due == 0 {
 		return job{}
 	}
-	return newJob(list, s.lastDue(now), xxh3.HashStringSeed(id, hashItem(s.value)))
+	return newJob(list, s.lastDue(tx.FeatureVersion(), tx.Now()), xxh3.HashStringSeed(id, hashItem(s.value)))
 }
 
 // lastDue returns the last of the due times that a late run stands for. After a restore the earlier ones may have
 // had their runs, and a handler that knows one of those IDs would skip the others too.
-func (s scheduled) lastDue(now int64) int64 {
+func (s scheduled) lastDue(version int, now int64) int64 {
 	switch late := now - s.due; {
 	case late <= 0 || !s.repeats():
 		return s.due
@@ -130,7 +130,7 @@ func (s scheduled) lastDue(now int64) int64 {
 	default:
 		seconds := sort.Search(int(late/1000), func(n int) bool {
 			at := s.due + int64(n)*1000
-			return at+s.untilNext(store.FeatureV9, at, 0) > now
+			return at+s.untilNext(version, at, 0) > now
 		})
 		return s.due + int64(seconds)*1000
 	}

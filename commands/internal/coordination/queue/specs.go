@@ -47,9 +47,8 @@ var Specs = handler.WithUsage([]core.Spec{
 	},
 	{
 		Name: "queuediscard", Arity: -4, Flags: core.Write, SinceFeature: store.FeatureV7, Traits: trait.Operates, Keys: core.OneKey, KeyMode: core.KeyDelete, Categories: []string{"list"}, Since: "coordd", Data: queueDiscard,
-		Syntax:       "list <RESERVED ticket [ticket ...] | " + selections + "> [FINISHED]",
-		OptionsSince: map[string]int{"FINISHED": store.FeatureV9},
-		Summary:      "Deletes reserved items, delayed items or dead letters of a queue. FINISHED counts dead letters as finished.",
+		Syntax:  "list <RESERVED ticket [ticket ...] | " + selections + "> [FINISHED]",
+		Summary: "Deletes reserved items, delayed items or dead letters of a queue. FINISHED counts dead letters as finished.",
 	},
 	{
 		Name: "queuefind", Arity: 3, Flags: core.Read | core.NonDeterministic, SinceFeature: store.FeatureV9, Keys: core.OneKey, Categories: []string{"list"}, Since: "coordd", Data: queueFind,

@@ -63,6 +63,7 @@ var Group = core.Group{Name: "list", Specs: []core.Spec{
 	},
 	{
 		Name: "lmpop", Arity: -4, Flags: core.Write | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "7.0.0", Data: lmpop,
+		NoOp:      handler.NoOpIf(handler.CountedKeysAreAbsent, lmpop),
 		KeyLayout: []core.KeySpec{core.KeyCountAt(1, core.KeyPop)},
 		Syntax:    "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
 		Summary:   "Pops elements from the first non-empty list.",

@@ -85,6 +85,7 @@ var Group = core.Group{Name: "sorted-set", Specs: []core.Spec{
 	},
 	{
 		Name: "zmpop", Arity: -4, Flags: core.Write | core.Movable, Keys: core.Keys{Find: handler.CountedKeys(1)}, Since: "7.0.0", Data: zmpop,
+		NoOp:      handler.NoOpIf(handler.CountedKeysAreAbsent, zmpop),
 		KeyLayout: []core.KeySpec{core.KeyCountAt(1, core.KeyPop)},
 		Syntax:    "numkeys key [key ...] <MIN | MAX> [COUNT count]",
 		Summary:   "Pops the lowest or highest members from the first non-empty sorted set.",

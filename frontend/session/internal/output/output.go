@@ -168,6 +168,9 @@ func (w *Writer) Flush() {
 	w.empty()
 }
 
+// FreeBuffer may follow Send or Flush.
+func (w *Writer) FreeBuffer() { w.buf = nil }
+
 func (w *Writer) empty() {
 	if w.buf = w.buf[:0]; cap(w.buf) > keepBuffer {
 		w.buf = nil

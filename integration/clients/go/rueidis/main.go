@@ -22,7 +22,6 @@ func open(addr string) (rueidis.Client, error) {
 
 // caching: a value read from the client's own cache follows every change.
 func caching(ctx context.Context) error {
-	// doc: rueidis
 	client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: rig.Addrs[:1], ForceSingleClient: true})
 	if err != nil {
 		return err
@@ -33,7 +32,6 @@ func caching(ctx context.Context) error {
 	}
 	value, err := client.DoCache(ctx, client.B().Get().Key("ru:greeting").Cache(), time.Minute).ToString()
 	fmt.Println(value, err)
-	// end
 	other, err := open(rig.Addrs[1])
 	if err != nil {
 		return err
