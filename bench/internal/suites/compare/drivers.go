@@ -43,6 +43,13 @@ var (
 	schedule = workload{args: []string{"SCHEDULE", "jobs", "item", "DELAY", "3600000", "ID", "__rand_int__"}}
 	addDue   = workload{args: []string{"ZADD", "jobs:due", "__rand_int__", "__rand_int__"}}
 
+	// writes change the data each time. Two random numbers make a name that is new.
+	writes = []workload{
+		{name: "SETNX", args: []string{"SETNX", "new:__rand_int__:__rand_int__", "value"}},
+		{name: "INCR", args: []string{"-t", "incr"}},
+		{name: "LPUSH", args: []string{"-t", "lpush"}},
+		{name: "SADD", args: []string{"SADD", "seen", "__rand_int__:__rand_int__"}},
+	}
 	// polls change nothing.
 	polls = []workload{
 		{name: "SETNX that fails", args: []string{"SETNX", "taken", "mine"}, prepare: [][]string{{"SET", "taken", "theirs"}}},
@@ -128,6 +135,14 @@ func setAndWaitAOF(depth int) load.Work {
 		}
 	}}
 }
+
+// pushAndPop keeps RPOP from finding the list empty.
+var pushAndPop = timed(load.Clients, load.Work{Depth: 1, Open: func(c *load.Conn, _ int) load.Op {
+	return func(int) {
+		c.Exchange([]string{"LPUSH", "jobs", "item"})
+		c.Exchange([]string{"RPOP", "jobs"})
+	}
+}})
 
 // jobs pushes, takes and acknowledges items, in a pipeline of 16 for each step.
 func jobs(take []string, acknowledge func(taken resp.Reply) []string) driver {

@@ -104,6 +104,10 @@ func secondaryRows() (all []row) {
 		on(timed(load.Clients, load.Get(1, 1), load.SetKey(0)), coordd),
 		on(etcdJob("get", load.Clients), etcd))
 	add("one client: SET", on(timed(1, load.Set(1, load.Keyspace)), coordd, redis), on(etcdJob("set", 1), etcd))
+	for _, w := range writes {
+		add("write: "+w.name, on(w.at(1), coordd, redis))
+	}
+	add("write: LPUSH and RPOP", on(pushAndPop, coordd, redis))
 	for _, w := range polls {
 		add("poll: "+w.name, on(w.at(1), coordd, redis))
 	}

@@ -79,6 +79,8 @@ func stringFamilies() []family {
 			{"BITCOUNT after SETBIT", "BITCOUNT k", many, "SETBIT k 1#0 1"},
 			{"BITOP AND of 130 kB", "BITOP AND c a b", 1, bitmaps},
 			{"BITOP XOR of 130 kB", "BITOP XOR c a b", 1, bitmaps},
+			{"BITOP OR of two of 600 kB", "BITOP OR c a b", 1, "SET a " + text(600_000) + "; SET b " + text(600_000)},
+			{"BITPOS in 110 kB", "BITPOS k 1", 1, "SETBIT k 880000 1"},
 		}},
 		{"hyperloglog", []shape{
 			{"PFADD", "PFADD a e#", many, "PFADD a f#"},
@@ -104,6 +106,7 @@ func collectionFamilies() []family {
 		{"list", []shape{
 			{"LPUSH and RPOP", "LPUSH k item#; RPOP k", many, "LPUSH k item#"},
 			{"RPOP of nothing", "RPOP k", 1, ""},
+			{"LPUSH and BRPOP", "LPUSH k item#; BRPOP k 1", many, ""},
 			{"LRANGE of 300", "LRANGE k 100 399", many, "LPUSH k item#"},
 			{"LMOVE and LREM", "LPUSH a item#; LMOVE a b RIGHT LEFT; LREM b 1 item#", many, ""},
 			{"LINDEX, large", "LINDEX k #", many, "LPUSH k item#"},
@@ -142,6 +145,8 @@ func otherFamilies() []family {
 			{"SCAN of 200", "SCAN 0 COUNT 200", many, short},
 			{"KEYS of 7,000", "KEYS k12*", many, short},
 			{"SORT of 700", "SORT_RO k ALPHA LIMIT 0 10", 700, "LPUSH k item#"},
+			{"COPY of a hash of 300", "COPY k other REPLACE", 300, "HSET k f# value"},
+			{"DUMP of a hash of 300", "DUMP k", 300, "HSET k f# value"},
 		}},
 		{"transaction", []shape{
 			{"MULTI of two", "MULTI; INCR k#; EXPIRE k# 600; EXEC", many, ""},
@@ -162,6 +167,7 @@ func otherFamilies() []family {
 			{"SELECT between writes", "SELECT 1; " + short + "; SELECT 0; " + short, many, ""},
 			{"INFO", "INFO", 1, ""},
 			{"INFO replication", "INFO replication", 1, ""},
+			{"CONFIG GET", "CONFIG GET maxmemory", 1, ""},
 		}},
 	}
 }

@@ -49,6 +49,7 @@ func run(b *runner.B) {
 		row(b, "import", "a million strings", ours, theirs)
 	})
 	b.Text("The median ratio is %.1f.", ratios.Median())
+	b.Run("embedded", embedded)
 }
 
 // prepare replaces a server's data, and returns a turn that measures the CPU time of an operation.
