@@ -140,8 +140,8 @@ spec:
             - {name: sentinel, containerPort: 26379}
             {{- end }}
           # With the Parallel policy, a rollout deletes the next pod even if a lower-numbered one is
-          # down. The hook keeps that pod voting until the quorum can spare it, or until the Service
-          # is gone, which means an uninstall.
+          # down, unless the MaxUnavailableStatefulSet feature gate is on. The hook keeps that pod voting
+          # until the quorum can spare it, or until the Service is gone, which means an uninstall.
           lifecycle:
             preStop:
               exec:
