@@ -42,7 +42,7 @@ type explorer struct {
 
 func (e *evaluator) newExplorer(ctx context.Context, p *plan) *explorer {
 	return &explorer{
-		replicas: &replicas{Coordinator: e.Coordinator, ctx: ctx, slots: p.slots},
+		replicas: &replicas{Coordinator: e.Coordinator, ctx: ctx, slots: p.slots, localWait: &e.localWait},
 		previews: map[store.Need]*stateCopy{}, room: e.limit - e.bytes, imported: map[store.Need]bool{},
 	}
 }
@@ -140,7 +140,7 @@ func (e *evaluator) Preload(tx *store.Tx, args []string, keys iter.Seq[int]) {
 func (x *explorer) groupOf(n store.Need) int { return x.slots.Owner(ring.SlotOf(n.Name)) }
 
 func (x *explorer) isRemote(n store.Need) bool {
-	return x.cfg.Cluster.Group(x.groupOf(n)).Engine() == nil
+	return !x.localWait.mayRead(x.cfg.Cluster.Group(x.groupOf(n)))
 }
 
 // preview reads keys from all their groups at once.

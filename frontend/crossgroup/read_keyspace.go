@@ -7,12 +7,13 @@ import (
 
 	"coordd/commands"
 	crossgroupstate "coordd/commands/state/crossgroup"
+	"coordd/frontend/shard"
 	"coordd/resp"
 	"coordd/ring"
 )
 
 // readKeyspace runs the reads of a plan that lists keys, while every group is held for reading. The listing takes no
-// part in apply. Local replicas only take a snapshot, so writers wait for the listing only in a group that this node lacks.
+// part in apply. Local replicas only take a snapshot, so writers wait for the listing only in a group whose leader is read.
 func (t *transaction) readKeyspace(ctx context.Context, p *plan) (crossgroupstate.Replies, error) {
 	a, err := t.begin(p.groups(), p.decider())
 	if err != nil {
@@ -63,20 +64,18 @@ func (t *transaction) readKeyspace(ctx context.Context, p *plan) (crossgroupstat
 	return partsOfReads(p, results)
 }
 
-// snapshotOrRead returns a snapshot of a share's local replica, or without one the reply to its reads.
+// snapshotOrRead returns a snapshot of a share's local replica, or else the leader's reply to its reads.
 func (t *transaction) snapshotOrRead(ctx context.Context, s *share) (*commands.Snapshot, resp.Reply, error) {
 	g := t.cfg.Cluster.Group(s.group)
-	if g.Engine() != nil {
-		now, err := g.ReadIndex(ctx)
-		if err != nil {
-			return nil, resp.Reply{}, err
-		}
-		if e := g.Engine(); e != nil {
-			snapshot, err := e.Snapshot(ctx, now)
-			return snapshot, resp.Reply{}, err
-		}
+	local, err := t.localWait.catchUp(ctx, g)
+	if err != nil {
+		return nil, resp.Reply{}, err
 	}
-	replies, err := g.View(ctx, [][]byte{commands.EncodeCommand(nil, 0, t.viewOf(s))})
+	if local.engine != nil {
+		snapshot, err := local.engine.Snapshot(ctx, local.now)
+		return snapshot, resp.Reply{}, err
+	}
+	replies, err := g.View(shard.AtLeader(ctx), [][]byte{commands.EncodeCommand(nil, 0, t.viewOf(s))})
 	if err != nil {
 		return nil, resp.Reply{}, err
 	}

@@ -13,23 +13,18 @@ import (
 	"coordd/ring"
 )
 
-// replicas reads groups without holding anything. Each read sees at least what its group had at the first one.
+// replicas reads groups without holding further keys. Each read sees at least what its group had at the first one.
 type replicas struct {
 	*Coordinator
 	ctx       context.Context
 	slots     *shard.Map
+	localWait *localWait
 	owned     []slots.Set // by group; see slotsOf
 	stale     bool        // local replicas answer at once instead, on database 0
 	confirmed [ring.MaxGroups]confirmedReplica
 
 	failure error             // for the driver; nothing is read after it
 	failed  commands.GroupSet // the groups of that read
-}
-
-// confirmedReplica is a local replica that has caught up with its leader's log time.
-type confirmedReplica struct {
-	engine *commands.Engine
-	now    int64
 }
 
 // read runs a command in each group at once. After a failure it returns no replies.
@@ -75,11 +70,11 @@ func (r *replicas) readGroup(ctx context.Context, group int, db int, args []stri
 	cmd := commands.EncodeCommand(nil, db, args)
 	g, local := r.cfg.Cluster.Group(group), &r.confirmed[group]
 	if engine := g.Engine(); engine != nil && engine != local.engine {
-		now, err := g.ReadIndex(ctx) // whatever the read consistency, since a listing must see its hold
+		confirmed, err := r.localWait.catchUp(ctx, g)
 		if err != nil {
 			return resp.Reply{}, err
 		}
-		*local = confirmedReplica{g.Engine(), now}
+		*local = confirmed
 	}
 	if local.engine != nil && local.engine == g.Engine() {
 		replies, err := local.engine.ViewConfirmed(ctx, local.now, rand.Uint64(), [][]byte{cmd})
@@ -87,7 +82,7 @@ func (r *replicas) readGroup(ctx context.Context, group int, db int, args []stri
 			return replies[0], nil
 		}
 	}
-	replies, err := g.View(ctx, [][]byte{cmd})
+	replies, err := g.View(shard.AtLeader(ctx), [][]byte{cmd})
 	if err != nil {
 		return resp.Reply{}, err
 	}

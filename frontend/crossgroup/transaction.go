@@ -46,6 +46,7 @@ type transaction struct {
 	reads      int               // attempts that are left without holds
 	listed     bool              // readKeyspace has had its reply
 	busy       commands.GroupSet // where it waits for its turn
+	localWait  localWait
 }
 
 // builder takes one attempt as far as its outcome: it plans, holds and reads.

@@ -92,3 +92,11 @@ func Partial(ctx context.Context) context.Context { return context.WithValue(ctx
 func IsPartial(ctx context.Context) bool { return ctx.Value(partial{}) != nil }
 
 type partial struct{}
+
+// AtLeader marks the context of a Group.View that must not wait for this node's replica.
+func AtLeader(ctx context.Context) context.Context { return context.WithValue(ctx, atLeader{}, true) }
+
+// IsAtLeader reports whether ctx is from AtLeader.
+func IsAtLeader(ctx context.Context) bool { return ctx.Value(atLeader{}) != nil }
+
+type atLeader struct{}

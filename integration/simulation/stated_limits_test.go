@@ -162,10 +162,10 @@ func TestFrozenCommandPostponesExpiryInOtherGroups(t *testing.T) {
 	})
 }
 
-// A replica that was cut off applies a slow command after its reply. A script across groups that waits for
-// that replica holds keys meanwhile, so it postpones expiry like the command itself.
+// A replica that was cut off applies a slow command after its reply. A script across groups holds keys while it
+// waits for that replica, so it postpones expiry. After a second it reads at the leaders instead.
 func TestLaggingReplicaPostponesExpiryInOtherGroups(t *testing.T) {
-	const ttl, applyTime = 600 * time.Millisecond, 3 * time.Second
+	const ttl, applyTime = 600 * time.Millisecond, 6 * time.Second
 	simulate(t, 3, "--groups 3", func(t *testing.T, c *sim.Cluster) {
 		awaitSpreadLeaders()
 		tags, leader, lagging := keysOfGroups(3), leaderOfGroup(t, c, 1), leaderOfGroup(t, c, 2)
@@ -189,8 +189,9 @@ func TestLaggingReplicaPostponesExpiryInOtherGroups(t *testing.T) {
 			return fmt.Sprint("LOCK ", tags[2], "lock ", owner, " ", ttl.Milliseconds())
 		}
 		client.expect(lock("dead"), ":...")
-		requireDuration(t, ttl+time.Second, 2*ttl+applyTime+time.Second, func() {
+		requireDuration(t, time.Second, 2*ttl+2*time.Second, func() {
 			client.expect(lock("next")+" WAIT 10000", ":...")
+			client.expect("GET "+first, "end")
 		})
 		script.receive("OK")
 	})

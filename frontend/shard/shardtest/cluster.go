@@ -92,7 +92,7 @@ func (c *Cluster) OnEntry(group int, f func(index uint64, now int64, cmds, repli
 	l.tap = f
 }
 
-// DelayReads makes each read of a group take d.
+// DelayReads makes each read of a group take d. In a hosted group that is the replica's lag, which shard.AtLeader avoids.
 func (c *Cluster) DelayReads(group int, d time.Duration) { c.logs[group].readDelay.Store(int64(d)) }
 
 // Do applies a command to database 0 of a group.
@@ -203,9 +203,11 @@ func (g *group) Hold(ctx context.Context, cmds [][]byte, options submit.Options)
 	return submit.NewHolder(g).Hold(ctx, cmds, options)
 }
 
-func (g *group) ReadIndex(ctx context.Context) (int64, error) {
+func (g *group) ReadIndex(ctx context.Context) (int64, error) { return g.confirm(ctx, false) }
+
+func (g *group) confirm(ctx context.Context, atOnce bool) (int64, error) {
 	l := g.cluster.logs[g.index]
-	if d := time.Duration(l.readDelay.Load()); d > 0 && !wait.Sleep(ctx, d) {
+	if d := time.Duration(l.readDelay.Load()); d > 0 && !atOnce && !wait.Sleep(ctx, d) {
 		return 0, ctx.Err()
 	}
 	l.mu.Lock()
@@ -224,7 +226,7 @@ func (g *group) Engine() *commands.Engine {
 }
 
 func (g *group) View(ctx context.Context, cmds [][]byte) ([]resp.Reply, error) {
-	now, err := g.ReadIndex(ctx)
+	now, err := g.confirm(ctx, shard.IsAtLeader(ctx) && g.hosted.Load())
 	if err != nil {
 		return nil, err
 	}

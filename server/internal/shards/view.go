@@ -33,8 +33,11 @@ func (g *group) View(ctx context.Context, cmds [][]byte) (replies []resp.Reply, 
 	return replies, g.cluster.cfg.AfterRead(ctx, g.id)
 }
 
-// replicaForView is readLocally, but also returns nil if the replica lags too far for an urgent read.
+// replicaForView is readLocally, but also returns nil if the read is for the leader, or is urgent and the replica lags too far.
 func (g *group) replicaForView(ctx context.Context) (r *replica, now int64, err error) {
+	if shard.IsAtLeader(ctx) {
+		return nil, 0, nil
+	}
 	if !renewal.IsUrgentRead(ctx) {
 		return g.readLocally(ctx)
 	}
