@@ -207,9 +207,6 @@ func (a *admission) enabled(spec *commands.Spec, _ []string) string {
 	if int64(spec.FeatureVersion()) <= a.featureVersion.Load() {
 		return ""
 	}
-	if spec.Is(trait.Listing) && a.someReplicaHas(spec) { // it does not need the registry, whose copy may lag in an outage
-		return ""
-	}
 	switch err := a.requireVersion(spec.FeatureVersion()); {
 	case err == nil:
 	case errors.Is(err, a.node.Unavailable): // a restarted node needs a leader to learn the version
@@ -222,16 +219,6 @@ func (a *admission) enabled(spec *commands.Spec, _ []string) string {
 		a.featureVersion.Store(v) // a lost update is repeated by the next command
 	}
 	return ""
-}
-
-// someReplicaHas reports whether a data group on this node has a command, which shows that every node supports it.
-func (a *admission) someReplicaHas(spec *commands.Spec) bool {
-	for group := range a.router.Groups {
-		if e := a.router.Cluster.Group(group).Engine(); e != nil && e.FeatureVersion() >= spec.FeatureVersion() {
-			return true
-		}
-	}
-	return false
 }
 
 // requireVersion does not wait for a leader again during an outage.

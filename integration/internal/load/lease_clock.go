@@ -66,25 +66,20 @@ const slowAfter = 250 * time.Millisecond
 
 // FrozenCommand announces that a node has just resumed, after it was frozen for d in the middle of a
 // command. If that has made the command slow, the other groups hear of it from now on.
-func (c *Clock) FrozenCommand(d time.Duration) {
-	if d < slowAfter {
-		return
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	now := int64(time.Since(c.start))
-	c.onReplicas = append(c.onReplicas, slowCommand{span{now, now + int64(renewal.Timeout)}, int64(d)})
-}
+func (c *Clock) FrozenCommand(d time.Duration) { c.noteOnReplica(d, renewal.Timeout) }
 
 // ApplyingCommand announces that a replica begins to apply a command that takes d. One that lags does so after the reply.
-func (c *Clock) ApplyingCommand(d time.Duration) {
+func (c *Clock) ApplyingCommand(d time.Duration) { c.noteOnReplica(d, d) }
+
+// noteOnReplica records a command that takes d, if it is slow. It can postpone expiry from now on, for a time.
+func (c *Clock) noteOnReplica(d, postpones time.Duration) {
 	if d < slowAfter {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := int64(time.Since(c.start))
-	c.onReplicas = append(c.onReplicas, slowCommand{span{now, now + int64(d)}, int64(d)})
+	c.onReplicas = append(c.onReplicas, slowCommand{span{now, now + int64(postpones)}, int64(d)})
 }
 
 // forLeases returns a clock whose deadlines allow for the delays so far. The time since the last

@@ -60,7 +60,7 @@ func (v *Versions) Allowed() int {
 // counts a raise that a restarted replica has yet to replay. No group serves below entry.OldestFeature.
 func (v *Versions) Expected() (lowest, highest int) {
 	lowest, highest = v.span((*route.Local).ExpectedFeatureVersion)
-	return max(lowest, entry.OldestFeature), max(highest, v.Committed())
+	return max(lowest, entry.OldestFeature), max(highest, int(v.noted.Load()), entry.OldestFeature)
 }
 
 // applied returns the highest version that this node's replicas have applied.
