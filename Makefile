@@ -4,7 +4,10 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
 
-# Time limit for the tests of one package. On two slow, busy cores ./integration takes 20 minutes.
+# The parts of "make test-all".
+SUITES = test-unit test-processes test-clients test-simulation
+
+# Time limit for the tests of one package. On two slow, busy cores the simulation takes 20 minutes.
 TEST_TIMEOUT ?= 40m
 # The scanners and their database are pinned so that a commit's result does not change
 # over time. Use VULNDB=latest to see new advisories. internal/tools/gosec/go.mod pins gosec.
@@ -16,8 +19,8 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64
 # Seed of the property tests; 0 picks a random one.
 export RAPID_SEED ?= 1
 # Seeds of the fault tests and the random ACL rules. Other targets take them from the clock.
-test test-all race race-all: export COORDD_SEED ?= 1
-test test-all race race-all: export COORDD_ACL_SEED ?= 1
+test $(SUITES) race race-all: export COORDD_SEED ?= 1
+test $(SUITES) race race-all: export COORDD_ACL_SEED ?= 1
 
 # The Redis version that replies are compared with, and where "make redis" installs it.
 REDIS_VERSION = 7.4
@@ -36,7 +39,7 @@ export GOFLAGS := $(filter-out -trimpath,$(USER_GOFLAGS)) -trimpath
 # cost of that library, and of each package that imports it.
 QUICK_BUILD = -pgo=off -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=-dwarf=false -l' $(LESS_GC)
 LESS_GC = '-toolexec=env GOGC=off GOMEMLIMIT=1GiB $(COMPILER_ENV)'
-check lint platforms docs test-all race race-build race-all simulate vuln fuzz-short can-mount release-planted: export GOFLAGS += $(QUICK_BUILD)
+check lint platforms docs $(SUITES) race race-all simulate vuln fuzz-short can-mount release-planted: export GOFLAGS += $(QUICK_BUILD)
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
 MODULES = . bench/etcd bench/workers internal/tools/apidiff integration/clients/go internal/tools/gosec
@@ -50,6 +53,8 @@ LIST_TESTED = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{e
 # Listed first so that they start first, and no core is idle while they finish.
 LONGEST_PACKAGES = ./raftfsm ./server
 SIMULATION = coordd/integration/simulation
+# The tests of client libraries and of the Python and Node packages.
+CLIENT_TESTS = ^($$(grep -ho '^func Test[A-Za-z0-9]*' integration/clients*_test.go | cut -c 6- | paste -s -d '|' -))$$
 
 WEB = server/internal/dashboard/web
 
@@ -60,10 +65,9 @@ UNOPTIMIZED = '-gcflags=coordd/...=-N -l -dwarf=false'
 GO_TEST = go test -vet=off -parallel 4 -timeout $(TEST_TIMEOUT) $(TEST_FLAGS)
 # To cache a result, go test resolves every path that the tests opened. For the simulated
 # clusters of raftfsm, that takes minutes.
-test-all race: GO_TEST += -count=1
-# .ci/run sets COORDD_PASSED, so that "make test-all" leaves out the tests that have already passed in full.
-once = $(if $(COORDD_PASSED),-exec "'$(CURDIR)/internal/tools/once.sh' $(1)")
-test-all: GO_TEST += $(call once,skip)
+$(SUITES) race: GO_TEST += -count=1
+# .ci/run sets COORDD_PASSED, so that "make test-unit" leaves out the tests that have already passed in full.
+test-unit: GO_TEST += $(if $(COORDD_PASSED),-exec "'$(CURDIR)/internal/tools/once.sh' skip")
 
 # These write the pages in bench/, like "make bench".
 PUBLISHED = $(addprefix bench-,failover roundtrips slow watch workers libraries crossgroup scaleout idle survey size cache backup)
@@ -71,7 +75,7 @@ BENCHMARKS = $(PUBLISHED) bench-isolation bench-complexity
 INSTALLERS = redis redis-conda etcd deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx qemu
 RELEASE_TESTS = $(addprefix release-,deploy upgrade arm64 processes memory liveness planted)
 
-.PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all test-bench-etcd test-newest-go-redis test-release can-mount race race-build race-all fuzz fuzz-short vuln differ simulate torture soak
+.PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all $(SUITES) test-bench-etcd test-newest-go-redis test-release can-mount race race-all fuzz fuzz-short vuln differ simulate torture soak
 .PHONY: bench bench-all bench-quick bench-micro pgo test-deps dist $(BENCHMARKS) $(INSTALLERS) $(RELEASE_TESTS) arm64-transcripts
 
 ### help        list the targets
@@ -100,7 +104,7 @@ cluster:
 check: lint
 	@$(GO_TEST) -run '^Test(Imports|Tidy|Forbidden)' ./integration
 
-# The part of "make check" that "make test-all" does not repeat.
+# The part of "make check" that "make test-processes" does not repeat.
 lint:
 	@unformatted=$$(gofmt -l . | grep -v /node_modules/); if [ -n "$$unformatted" ]; then echo "gofmt would change:"; echo "$$unformatted"; exit 1; fi
 	@go tool staticcheck -version
@@ -151,17 +155,28 @@ test:
 	go run -exec true ./cmd/coordd && \
 	$(GO_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -exec "'$(CURDIR)/internal/tools/quick.sh'" $(QUICK_PACKAGES)
 
-### test-all    run every test but those of test-release; installs Redis and client libraries, and needs root for disk faults
-# Three sets of packages run at once: two mostly compute while one mostly waits. The server
-# first goes into Go's build cache, where the tests find it; otherwise each set would compile it.
-# Unit tests make much garbage and keep little. The simulation has its own clock, so it yields the CPU to tests with real deadlines.
-test-all: test-deps
+### test-all    run the next four targets; they install Redis and client libraries, and disk faults need root
+# One runs at a time: on a few cores, clients that share them with everything else miss their deadlines.
+test-all:
+	@$(MAKE) -j 1 -k $(SUITES)
+
+### test-unit   run the tests of all packages that start no server process
+# They make much garbage and keep little.
+test-unit: test-deps
 	@echo "comparing with $$(redis-server --version | cut -d ' ' -f 1-3)"
-	@go run -exec true ./cmd/coordd
-	@GOGC=400 $(GO_TEST) $(LONGEST_PACKAGES) $(UNIT_PACKAGES) & unit=$$!; \
-	nice -n 7 $(GO_TEST) $(SIMULATION) & simulation=$$!; \
-	$(GO_TEST) -p 1 $$(echo "$(PROCESS_PACKAGES)" | grep -vx $(SIMULATION)); status=$$?; \
-	wait $$unit || status=1; wait $$simulation || status=1; exit $$status
+	@GOGC=400 $(GO_TEST) $(LONGEST_PACKAGES) $(UNIT_PACKAGES)
+
+### test-processes test real nodes, upgrades, the Go client and the source rules
+test-processes: test-deps
+	@$(GO_TEST) -p 1 -skip "$(CLIENT_TESTS)" $$(echo "$(PROCESS_PACKAGES)" | grep -vx $(SIMULATION))
+
+### test-clients test the Python and Node packages, and the client libraries of others
+test-clients: test-deps
+	@$(GO_TEST) -run "$(CLIENT_TESTS)" ./integration
+
+### test-simulation test whole clusters in simulated time
+test-simulation:
+	@$(GO_TEST) $(SIMULATION)
 
 # This and the next target compile for minutes and test for seconds, so they are steps of "make test-release".
 test-bench-etcd:
@@ -175,7 +190,7 @@ test-newest-go-redis:
 
 # Fails if the disk fault tests cannot run here.
 can-mount:
-	@$(GO_TEST) $(call once,record) -count=1 -run '^TestMountsArePossible$$' ./integration/internal/faultfs
+	@$(GO_TEST) -count=1 -run '^TestMountsArePossible$$' ./integration/internal/faultfs
 
 ### race        run in-process clusters, the request path and the Go client under the race detector
 RACE_PACKAGES = ./server ./server/servertest ./server/internal/dns ./resp $(addprefix ./frontend/,block crossgroup pubsub session) \
@@ -191,10 +206,6 @@ race:
 	@$(RACE_TEST) -parallel 2 -skip '^Test($(RACE_SKIP))$$' $(RACE_PACKAGES)
 	@COORDD_RACE=1 GORACE=halt_on_error=1 $(RACE_TEST) -count=1 ./client/...
 
-# Compiles what "make race" needs into Go's cache. CI does so while other tests wait.
-race-build:
-	@go list -race -export -deps -test $(RACE_PACKAGES) ./client/... ./cmd/coordd >/dev/null
-
 ### race-all    the same, with simulated clusters and the quick tests of every concurrent package
 # These packages and tests start no goroutines, or only drive other processes.
 race-all: SEQUENTIAL = ^coordd/(bench|commands/internal/(datatype|coordination|handler)|frontend/move|commands/script/codec|internal/rdb|store/|ring)
@@ -203,9 +214,9 @@ race-all: RACE_PACKAGES = $(LONGEST_PACKAGES) $$(grep -Ev '$(SEQUENTIAL)' <<<"$(
 race-all: race
 	@GORACE=halt_on_error=1 COORDD_HISTORY='nodes=3 groups=3 episodes=2' $(RACE_TEST) -run '^Test(Histories|CachesFollow|PushesWithout)' ./integration/simulation
 
-### test-release run the slow checks before a release, and list what was skipped; needs root for containers
+### test-release run what .ci/run leaves out, before a release, and list what was skipped; needs root for containers
 test-release:
-	@COORDD_RELEASE= internal/tools/release.sh test-deps container-tools kubernetes platforms test-bench-etcd test-newest-go-redis $(RELEASE_TESTS) race-all fuzz-short
+	@COORDD_RELEASE= internal/tools/release.sh test-deps container-tools kubernetes platforms vuln test-clients test-simulation test-bench-etcd test-newest-go-redis $(RELEASE_TESTS) race-all fuzz-short
 
 release-deploy: TESTS = -p 1 -timeout 30m -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd)$$' ./integration/deploy
 release-upgrade: TESTS = -skip '^TestARM64$$' ./integration/upgrade ./integration/expiry

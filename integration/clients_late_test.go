@@ -39,10 +39,9 @@ func TestFailingJobsOfThePackagesAtFeatureVersion8(t *testing.T) {
 
 // A holder program reads lines of the form "address step", and answers each with "address answer". It has a client
 // for each address. Each kind of hold has its own process: on a busy machine, one event loop takes longer than a TTL to
-// open the connections of all cases.
+// open the connections of all cases. Together they take a whole core, so these tests are not parallel.
 func runOnThePackages(t *testing.T, cases []late.Case, programs func(*testing.T) map[string]*exec.Cmd, flags ...string) {
 	slow(t)
-	t.Parallel()
 	args := []string{"--groups", "3", "--advertise", "127.0.0.1:1"} // so clients keep to their proxies
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: append(args, flags...)})
 	if len(flags) == 0 { // others hold the version

@@ -103,9 +103,9 @@ func installNodePackage(t *testing.T) string {
 
 // TestNodePackage runs the package's own tests on the oldest and the newest ioredis, the snippets of the manual,
 // and libraries through a node's death. Only a release run takes newer versions than those of the lock files.
+// It is not parallel, because it takes a whole core.
 func TestNodePackage(t *testing.T) {
 	slow(t)
-	t.Parallel()
 	node := requireNodePackage(t)
 	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
 	secure := startTLS(t, 1, "--once-max-memory", "1mb")

@@ -37,9 +37,9 @@ func mustRun(t *testing.T, spec cluster.Spec) string {
 }
 
 // TestPythonPackage runs the package's own tests. PYTEST_ADDOPTS passes options to pytest.
+// It is not parallel, because each Python takes a whole core.
 func TestPythonPackage(t *testing.T) {
 	slow(t)
-	t.Parallel()
 	shared := startPythonNodes(t)
 	secure := startTLS(t, 1)
 	secure.WaitUpgraded(t)
@@ -51,7 +51,6 @@ func TestPythonPackage(t *testing.T) {
 		selections := map[string]string{"waiting": waiting, "routing": routing, "others": "not (" + waiting + " or " + routing + ")"}
 		for name, selection := range selections {
 			t.Run(name, func(t *testing.T) {
-				t.Parallel()
 				nodes := shared
 				if selection == routing { // they pause nodes and change settings
 					nodes = startPythonNodes(t)

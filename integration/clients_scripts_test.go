@@ -142,8 +142,8 @@ func TestRedisPyAfterReshard(t *testing.T) {
 // their module. They run on six groups.
 func TestGoLibraries(t *testing.T) {
 	slow(t)
+	dir := buildGoPrograms(t) // takes every core
 	t.Parallel()
-	dir := buildGoPrograms(t)
 	c := startGroups(t, 3, manyGroups)
 	for _, program := range []string{"rueidis", "redsync", "redislock", "asynq"} {
 		t.Run(program, func(t *testing.T) { runScript(t, c, goPrograms, filepath.Join(dir, program)) })

@@ -1,4 +1,4 @@
-# Runs the checks of .ci/run side by side, and the fuzz targets.
+# Runs the checks of .ci/run side by side, and also the clients, the whole simulation, the race detector, the scanners and the fuzz targets.
 name: CI
 
 on:
@@ -26,7 +26,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [check, lint-web, lint-python, vuln, test, test-all, race, fuzz-short]
+        target: [check, lint-web, lint-python, vuln, test, test-unit, test-processes, test-clients, test-simulation, race, fuzz-short]
     steps:
       - run: mkdir "$COORDD_ARTIFACTS"
       - uses: actions/checkout@v4.2.2
@@ -40,14 +40,14 @@ jobs:
         with:
           node-version: 22.20.0
       # make test-deps installs Redis, Valkey, Python and the deployment tools with micromamba.
-      - if: matrix.target == 'test-all' || matrix.target == 'lint-python'
+      - if: startsWith(matrix.target, 'test-') || matrix.target == 'lint-python'
         uses: mamba-org/setup-micromamba@v2.0.5
         with:
           micromamba-version: 2.9.0-0
-      # The disk fault tests mount a FUSE file system, which needs root.
-      - if: matrix.target == 'test-all'
-        run: sudo env "PATH=$PATH" "COORDD_ARTIFACTS=$COORDD_ARTIFACTS" make test-all 2>&1 | tee "$COORDD_ARTIFACTS/test-all.log"
-      - if: matrix.target != 'test-all'
+      # Installing Debian's packages, and the FUSE mounts of the disk fault tests, need root.
+      - if: startsWith(matrix.target, 'test-')
+        run: sudo env "PATH=$PATH" "COORDD_ARTIFACTS=$COORDD_ARTIFACTS" make ${{ matrix.target }} 2>&1 | tee "$COORDD_ARTIFACTS/${{ matrix.target }}.log"
+      - if: ${{ !startsWith(matrix.target, 'test-') }}
         run: make ${{ matrix.target }} 2>&1 | tee "$COORDD_ARTIFACTS/${{ matrix.target }}.log"
       # Directories are named after tests, and upload-artifact refuses some characters in paths.
       - if: failure() || cancelled()
