@@ -41,7 +41,8 @@ func (c *revoker) operate() {
 		if s == nil {
 			return
 		}
-		if _, ok := s.pipeline(append([][]string{{"AUTH", user, "secret"}}, c.write(numbered("user:permitted:", 6))...)...); !ok {
+		permitted := numbered(fmt.Sprintf("user:%d:permitted:", c.id), 6) // of this client alone, so that no timeout is allowed
+		if _, ok := s.pipeline(append([][]string{{"AUTH", user, "secret"}}, c.write(permitted)...)...); !ok {
 			return
 		}
 		sessions = append(sessions, s)
