@@ -140,7 +140,8 @@ func (e *evaluator) Preload(tx *store.Tx, args []string, keys iter.Seq[int]) {
 func (x *explorer) groupOf(n store.Need) int { return x.slots.Owner(ring.SlotOf(n.Name)) }
 
 func (x *explorer) isRemote(n store.Need) bool {
-	return !x.localWait.mayRead(x.cfg.Cluster.Group(x.groupOf(n)))
+	group := x.groupOf(n)
+	return x.cfg.Cluster.Group(group).Engine() == nil || x.localWait.hasGivenUp(x.catchUps[group])
 }
 
 // preview reads keys from all their groups at once.

@@ -3,6 +3,7 @@ package crossgroup
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"coordd/commands"
 	"coordd/frontend/shard"
@@ -14,29 +15,56 @@ type confirmedReplica struct {
 	now    int64
 }
 
+// A catchUp is a local replica on its way to what its leader had at the start.
+type catchUp struct {
+	done    chan struct{} // closed when the fields below are set
+	replica confirmedReplica
+	err     error
+}
+
+func startCatchUp(ctx context.Context, g shard.Group) *catchUp {
+	c := &catchUp{done: make(chan struct{})}
+	go func() {
+		defer close(c.done)
+		now, err := g.ReadIndex(ctx) // whatever the read consistency, since a listing must see its hold
+		c.replica, c.err = confirmedReplica{g.Engine(), now}, err
+	}()
+	return c
+}
+
+// isDone is false for nil.
+func (c *catchUp) isDone() bool {
+	if c == nil {
+		return false
+	}
+	select {
+	case <-c.done:
+		return true
+	default:
+		return false
+	}
+}
+
 // localWait bounds a transaction's waits for this node's replicas, during which it holds keys.
 // It is safe for concurrent use.
 type localWait struct {
-	over atomic.Bool // a replica has taken more than maxLocalWait, so the leaders are read instead
+	over atomic.Bool // a replica has taken maxLocalWait, so none is waited for again
 }
 
-// catchUp waits for the local replica of a group. The result has no engine if the group must be read at its leader.
-func (w *localWait) catchUp(ctx context.Context, g shard.Group) (confirmedReplica, error) {
-	if !w.mayRead(g) {
+// await returns the replica once it has caught up. The result has no engine if the leader must be read for now.
+func (w *localWait) await(ctx context.Context, c *catchUp) (confirmedReplica, error) {
+	if w.hasGivenUp(c) {
 		return confirmedReplica{}, nil
 	}
-	limited, cancel := context.WithTimeout(ctx, maxLocalWait)
-	defer cancel()
-	now, err := g.ReadIndex(limited) // whatever the read consistency, since a listing must see its hold
-	switch {
-	case err == nil:
-		return confirmedReplica{g.Engine(), now}, nil
-	case limited.Err() != nil && ctx.Err() == nil:
+	select {
+	case <-c.done:
+		return c.replica, c.err
+	case <-ctx.Done():
+		return confirmedReplica{}, ctx.Err()
+	case <-time.After(maxLocalWait):
 		w.over.Store(true)
 		return confirmedReplica{}, nil
 	}
-	return confirmedReplica{}, err
 }
 
-// mayRead reports whether a group has a local replica that is worth waiting for.
-func (w *localWait) mayRead(g shard.Group) bool { return g.Engine() != nil && !w.over.Load() }
+func (w *localWait) hasGivenUp(c *catchUp) bool { return w.over.Load() && !c.isDone() }

@@ -20,7 +20,7 @@ func TestWritersWaitOnlyOnceForLaggingReplicas(t *testing.T) {
 				r.plain("SET @ajob 1")
 				for group := range 3 {
 					r.Host(group, true)
-					r.cluster.DelayReads(group, maxLocalWait*5/4) // a listing without holds reads three times within its timeout
+					r.cluster.DelayReads(group, 2*maxLocalWait)
 				}
 				reply := r.start(line)
 				for end := time.Now().Add(requestTimeout); time.Now().Before(end); time.Sleep(300 * time.Millisecond) {
@@ -35,5 +35,23 @@ func TestWritersWaitOnlyOnceForLaggingReplicas(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestALaggingReplicaIsReadOnceItHasCaughtUp(t *testing.T) {
+	const lag = 3 * maxLocalWait / 2
+	for body, want := range map[string]string{
+		"local k='@c1' for i=1,1000 do k=redis.call('get',k) end return k":                                           "@c1001",
+		"local c,n='0',0 repeat local p=redis.call('scan',c,'COUNT',1) c=p[1] n=n+#p[2] until c=='0' return '@c'..n": "@c1000",
+	} {
+		inRig(t, body, func(r *rig) {
+			r.fill(1000, "SET @c# @c+")
+			for group := range 3 {
+				r.Host(group, true)
+			}
+			r.cluster.DelayReads(2, lag)
+			r.leaderTrip = 10 * time.Millisecond
+			r.check(`EVAL "`+body+`" 1 @a`, want)
+		})
 	}
 }

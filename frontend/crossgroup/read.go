@@ -38,7 +38,7 @@ func (t *transaction) read(ctx context.Context, p *plan) (crossgroupstate.Replie
 		return nil, t.cfg.Unavailable
 	}
 	if p.lists { // a transaction may have changed names in some groups before their versions were taken
-		if err := AwaitCommitted(ctx, t.cfg.Cluster, t.groups); err != nil {
+		if err := AwaitCommitted(shard.AtLeader(ctx), t.cfg.Cluster, t.groups); err != nil { // each poll would wait for a lagging replica
 			return nil, t.cfg.Unavailable
 		}
 	}

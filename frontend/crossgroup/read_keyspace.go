@@ -67,13 +67,15 @@ func (t *transaction) readKeyspace(ctx context.Context, p *plan) (crossgroupstat
 // snapshotOrRead returns a snapshot of a share's local replica, or else the leader's reply to its reads.
 func (t *transaction) snapshotOrRead(ctx context.Context, s *share) (*commands.Snapshot, resp.Reply, error) {
 	g := t.cfg.Cluster.Group(s.group)
-	local, err := t.localWait.catchUp(ctx, g)
-	if err != nil {
-		return nil, resp.Reply{}, err
-	}
-	if local.engine != nil {
-		snapshot, err := local.engine.Snapshot(ctx, local.now)
-		return snapshot, resp.Reply{}, err
+	if g.Engine() != nil {
+		local, err := t.localWait.await(ctx, startCatchUp(ctx, g))
+		if err != nil {
+			return nil, resp.Reply{}, err
+		}
+		if local.engine != nil {
+			snapshot, err := local.engine.Snapshot(ctx, local.now)
+			return snapshot, resp.Reply{}, err
+		}
 	}
 	replies, err := g.View(shard.AtLeader(ctx), [][]byte{commands.EncodeCommand(nil, 0, t.viewOf(s))})
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"coordd/ring"
 )
 
-// replicas reads groups without holding further keys. Each read sees at least what its group had at the first one.
+// replicas reads groups without holding further keys. Each read sees at least what its group had before the first one.
 type replicas struct {
 	*Coordinator
 	ctx       context.Context
@@ -21,7 +21,7 @@ type replicas struct {
 	localWait *localWait
 	owned     []slots.Set // by group; see slotsOf
 	stale     bool        // local replicas answer at once instead, on database 0
-	confirmed [ring.MaxGroups]confirmedReplica
+	catchUps  [ring.MaxGroups]*catchUp
 
 	failure error             // for the driver; nothing is read after it
 	failed  commands.GroupSet // the groups of that read
@@ -68,13 +68,10 @@ func (r *replicas) readGroup(ctx context.Context, group int, db int, args []stri
 		return r.viewOn(ctx, group, false, args)
 	}
 	cmd := commands.EncodeCommand(nil, db, args)
-	g, local := r.cfg.Cluster.Group(group), &r.confirmed[group]
-	if engine := g.Engine(); engine != nil && engine != local.engine {
-		confirmed, err := r.localWait.catchUp(ctx, g)
-		if err != nil {
-			return resp.Reply{}, err
-		}
-		*local = confirmed
+	g := r.cfg.Cluster.Group(group)
+	local, err := r.localReplica(ctx, group)
+	if err != nil {
+		return resp.Reply{}, err
 	}
 	if local.engine != nil && local.engine == g.Engine() {
 		replies, err := local.engine.ViewConfirmed(ctx, local.now, rand.Uint64(), [][]byte{cmd})
@@ -87,4 +84,18 @@ func (r *replicas) readGroup(ctx context.Context, group int, db int, args []stri
 		return resp.Reply{}, err
 	}
 	return replies[0], nil
+}
+
+// localReplica returns a group's local replica. The result has no engine if there is none, or while it lags.
+func (r *replicas) localReplica(ctx context.Context, group int) (confirmedReplica, error) {
+	g, c := r.cfg.Cluster.Group(group), r.catchUps[group]
+	engine := g.Engine()
+	if engine == nil {
+		return confirmedReplica{}, nil
+	}
+	if c == nil || c.isDone() && c.replica.engine != engine {
+		c = startCatchUp(r.ctx, g)
+		r.catchUps[group] = c
+	}
+	return r.localWait.await(ctx, c)
 }

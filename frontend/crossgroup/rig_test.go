@@ -219,6 +219,7 @@ type node struct {
 	*shardtest.Node
 	rig        *rig
 	beforeView func(group int) // of a group without a replica
+	leaderTrip time.Duration   // of a read with shard.AtLeader
 
 	mu        sync.Mutex // guards all below
 	intercept func(step string, group int, apply func() ([][]byte, error)) ([][]byte, error)
@@ -297,6 +298,9 @@ func (g interceptedGroup) Propose(ctx context.Context, cmds [][]byte) ([][]byte,
 func (g interceptedGroup) View(ctx context.Context, cmds [][]byte) ([]resp.Reply, error) {
 	if g.node.beforeView != nil && bytes.Contains(cmds[0], []byte(commands.ViewName)) {
 		g.node.beforeView(g.index)
+	}
+	if shard.IsAtLeader(ctx) {
+		time.Sleep(g.node.leaderTrip)
 	}
 	return g.Group.View(ctx, cmds)
 }
