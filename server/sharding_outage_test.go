@@ -118,6 +118,10 @@ func TestFeatureVersionIsKnownWithoutTheRegistry(t *testing.T) {
 			t.Errorf("node %d serves at feature version %d", node, got)
 		}
 	}
+	// The last command is new in version 9.
+	for _, command := range [][]any{{"LOCKSCAN", 0}, {"POOLSCAN", 0, "FULL"}, {"QUEUESCAN", 0}, {"QUEUEPUSHNX", "queue", "id", "item"}} {
+		must(t, c.client(host).Do(t.Context(), command...).Err())
+	}
 }
 
 // A node may lack the raise in its files too, if it was stopped before the entry arrived.

@@ -2,7 +2,6 @@ package session
 
 import (
 	"errors"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,17 +54,5 @@ func TestNewCommandWaitsForItsGroup(t *testing.T) {
 			}
 			r.check(t, "NOVEL "+name, "+OK|")
 		})
-	}
-}
-
-func TestListingsDoNotNeedTheRegistry(t *testing.T) {
-	novel := *newRig(t, 1).node.Table.Lookup("lockscan")
-	novel.Name, novel.SinceFeature = "novelscan", store.FeatureV9
-	r := newRigOf(t, 2, "", commands.Group{Name: "test", Specs: []commands.Spec{novel}})
-	r.host.VersionError = errUnavailable
-	for _, listing := range []string{"LOCKSCAN 0", "POOLSCAN 0 FULL", "QUEUESCAN 0", "NOVELSCAN 0"} {
-		if got := r.serve(listing); strings.Contains(got, "CLUSTERDOWN") || strings.Contains(got, "ERR") {
-			t.Errorf("%s: %s", listing, got)
-		}
 	}
 }
