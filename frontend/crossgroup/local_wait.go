@@ -53,7 +53,10 @@ type localWait struct {
 
 // await returns the replica once it has caught up. The result has no engine if the leader must be read for now.
 func (w *localWait) await(ctx context.Context, c *catchUp) (confirmedReplica, error) {
-	if w.hasGivenUp(c) {
+	if c.isDone() {
+		return c.replica, c.err
+	}
+	if w.over.Load() {
 		return confirmedReplica{}, nil
 	}
 	select {
