@@ -2,6 +2,7 @@ package changes
 
 import (
 	"context"
+	"errors"
 	"math"
 	"time"
 
@@ -26,6 +27,9 @@ const (
 
 // unknownRevision is the position in an idle group that was down when the cursor started.
 const unknownRevision = math.MaxUint64
+
+// errMissedGroup says that such a group may have had slots since. A client that has the cursor gets errCompacted.
+var errMissedGroup = errors.New("changes: the cursor has no position in a group that got slots")
 
 const downCheckInterval = 50 * time.Millisecond
 
@@ -79,7 +83,7 @@ func (r *reader) findUnknown(ctx context.Context) (map[int]changesstate.Position
 		case err != nil:
 			return nil, err
 		case p.Slots > 0 || r.watch.Pinned():
-			return nil, refusal{errCompacted}
+			return nil, errMissedGroup
 		case ok:
 			found[part] = p.Position
 		}

@@ -1,6 +1,10 @@
 package changes_test
 
-import "testing"
+import (
+	"sync"
+	"testing"
+	"time"
+)
 
 // runShrunk starts with a key that was written in group 1, which has since given all its slots
 // to group 0. Only the watcher called behind has not seen that write.
@@ -68,5 +72,41 @@ func TestOnlyANewCursorWaitsForAnIdleGroupsElection(t *testing.T) {
 		f.do("SET %s new", key)
 		earlier.want("set " + key + " new")
 		f.watch("PREFIX", "k", "$").want("down")
+	})
+}
+
+// The group returns and gets slots at each step of the call that makes the cursor.
+func TestNewCursorStartsAgainIfAnIdleGroupGetsSlots(t *testing.T) {
+	const readTime = 10 * time.Millisecond
+	for _, from := range []string{"$", "0"} {
+		for after := readTime / 2; after < 10*readTime; after += readTime {
+			runShrunk(t, func(f *fixture, key string, _ *watcher, regrow func()) {
+				f.setDown(1, true)
+				f.DelayReads(0, readTime)
+				var returning sync.WaitGroup
+				defer returning.Wait()
+				returning.Go(func() {
+					time.Sleep(after)
+					f.setDown(1, false)
+					regrow()
+				})
+				if _, failure := f.watch("PREFIX", "k", from).next(); failure != "" {
+					t.Errorf("FROM %s, with slots after %v: %s", from, after, failure)
+				}
+			})
+		}
+	}
+}
+
+// Starting again would skip the events for which it has waited.
+func TestBlockedNewCursorIsToldOfAGroupThatGotSlots(t *testing.T) {
+	runShrunk(t, func(f *fixture, _ string, _ *watcher, regrow func()) {
+		f.setDown(1, true)
+		var blocked sync.WaitGroup
+		defer blocked.Wait()
+		blocked.Go(func() { f.watch("PREFIX", "k", "$").want("COMPACTED", "BLOCK", "5000") })
+		time.Sleep(time.Second)
+		f.setDown(1, false)
+		regrow()
 	})
 }

@@ -36,6 +36,7 @@ type reader struct {
 	name string
 
 	cursor     cursor
+	mayRestart bool // the cursor is new, and the client has not waited for events after it
 	found      changesstate.Events
 	unfinished bool  // the last read stopped before the end
 	metPart    bool  // of a transaction across groups
@@ -322,7 +323,7 @@ func (r *reader) read(ctx context.Context) error {
 		case r.found.Count > 0: // the next record does not fit, or has to wait
 			return nil
 		case len(returned) > 0: // one of them may have had slots since the cursor started
-			return refusal{errCompacted}
+			return errMissedGroup
 		default: // slots are on their way, or a replica is behind the source of gained ones
 			if confirmed, err = 0, r.cluster.AwaitMap(ctx, m); err != nil {
 				return err

@@ -105,6 +105,12 @@ func (r refusal) Error() string { return r.Str }
 func (s *Service) Changes(c *commands.Client, db int, spec *commands.Spec, args []string, timeout func() context.Context, gone func() <-chan struct{}) ([]byte, error) {
 	r := reader{cluster: s.cfg.Cluster, state: s.cfg.State, shortage: s.cfg.Shortage, client: c, spec: spec}
 	err := s.serve(&r, db, args, timeout, gone)
+	if errors.Is(err, errMissedGroup) {
+		if r.mayRestart {
+			return s.Changes(c, db, spec, args, timeout, gone)
+		}
+		err = refusal{errCompacted}
+	}
 	if refused, ok := errors.AsType[refusal](err); ok {
 		return refused.Append(nil, resp.Wire), nil
 	} else if err != nil {
@@ -120,6 +126,7 @@ func (s *Service) serve(r *reader, db int, args []string, timeout func() context
 	}
 	r.name = r.watch.Name()
 	if r.from == "0" || r.from == "$" {
+		r.mayRestart = true
 		if err := r.start(timeout()); err != nil {
 			return err
 		}
@@ -134,6 +141,7 @@ func (s *Service) serve(r *reader, db int, args []string, timeout func() context
 	if err := r.read(timeout()); err != nil || r.found.Count > 0 {
 		return err
 	}
+	r.mayRestart = false
 	recheck := time.AfterFunc(r.recheckAfter(), w.doubt)
 	defer recheck.Stop()
 	for {
