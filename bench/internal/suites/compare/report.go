@@ -18,8 +18,8 @@ when two of them have it on disk, and its reads are linearizable. The load goes 
 
 Each row starts new processes, which take turns of at least %s. Figures are geometric means over the rounds. Ratios are
 taken within a round, and have their 95%% interval in parentheses. A row is repeated until that interval is within %.3g%%,
-or it runs out of rounds or time; %s marks a wider one. Rates move by tens of per cent between machines and between rows,
-so compare only ratios.`
+or it runs out of rounds or time; %s marks a wider one. On a shared host, rates can change threefold within an hour, and ratios
+by a third. So compare only the ratios of one row.`
 
 const primaryNotes = `### Commands and scripts
 
