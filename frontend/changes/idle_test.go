@@ -1,6 +1,7 @@
 package changes_test
 
 import (
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -108,5 +109,50 @@ func TestBlockedNewCursorIsToldOfAGroupThatGotSlots(t *testing.T) {
 		time.Sleep(time.Second)
 		f.setDown(1, false)
 		regrow()
+	})
+}
+
+// The call has begun with the group down, and meets a transaction in which the group has a part.
+func TestNoHalfTransactionIfAnIdleGroupGetsSlots(t *testing.T) {
+	const readTime, withoutReplicas = 100 * time.Millisecond, 1
+	runShrunk(t, func(f *fixture, key string, _ *watcher, regrow func()) {
+		transact := f.transactor(func() time.Duration { return 0 })
+		f.setDown(1, true)
+		w := f.follow("PREFIX", "k")
+		f.DelayReads(0, readTime)
+		var returning sync.WaitGroup
+		defer returning.Wait()
+		returning.Go(func() {
+			time.Sleep(time.Millisecond)
+			f.DelayReads(0, 0)
+			f.setDown(1, false)
+			regrow()
+			transact([]string{"SET", key, "1"}, []string{"SET", f.keyIn(0, "k"), "1"})
+		})
+		if events, failure := w.nextAt(withoutReplicas); !strings.Contains(failure, "COMPACTED") {
+			t.Errorf("got %v %s", events, failure)
+		}
+	})
+}
+
+func TestStartingAgainKeepsTheDeadline(t *testing.T) {
+	const readTime, block = 10 * time.Millisecond, time.Second
+	runShrunk(t, func(f *fixture, _ string, _ *watcher, regrow func()) {
+		f.setDown(1, true)
+		f.DelayReads(0, readTime)
+		var returning sync.WaitGroup
+		defer returning.Wait()
+		returning.Go(func() {
+			time.Sleep(readTime / 2)
+			f.setDown(1, false)
+			regrow()
+			time.Sleep(block / 2)
+			f.DelayReads(0, 0)
+		})
+		began := time.Now()
+		f.watch("PREFIX", "k", "$").want("", "BLOCK", "1000")
+		if took := time.Since(began); took != block {
+			t.Errorf("it took %v", took)
+		}
 	})
 }

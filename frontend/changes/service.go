@@ -105,12 +105,6 @@ func (r refusal) Error() string { return r.Str }
 func (s *Service) Changes(c *commands.Client, db int, spec *commands.Spec, args []string, timeout func() context.Context, gone func() <-chan struct{}) ([]byte, error) {
 	r := reader{cluster: s.cfg.Cluster, state: s.cfg.State, shortage: s.cfg.Shortage, client: c, spec: spec}
 	err := s.serve(&r, db, args, timeout, gone)
-	if errors.Is(err, errMissedGroup) {
-		if r.mayRestart {
-			return s.Changes(c, db, spec, args, timeout, gone)
-		}
-		err = refusal{errCompacted}
-	}
 	if refused, ok := errors.AsType[refusal](err); ok {
 		return refused.Append(nil, resp.Wire), nil
 	} else if err != nil {
@@ -125,6 +119,19 @@ func (s *Service) serve(r *reader, db int, args []string, timeout func() context
 		return refusal{bad}
 	}
 	r.name = r.watch.Name()
+	for unused := *r; ; *r = unused {
+		switch err := s.follow(r, args, timeout, gone); {
+		case !errors.Is(err, errMissedGroup):
+			return err
+		case !r.mayRestart:
+			return refusal{errCompacted}
+		}
+	}
+}
+
+// follow reads from the request's cursor, or from a new one, and waits for events if the request blocks.
+func (s *Service) follow(r *reader, args []string, timeout func() context.Context, gone func() <-chan struct{}) error {
+	var bad resp.Reply
 	if r.from == "0" || r.from == "$" {
 		r.mayRestart = true
 		if err := r.start(timeout()); err != nil {

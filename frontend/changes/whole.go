@@ -188,6 +188,11 @@ func (m *merger) load(ctx context.Context, group int) (ok bool, err error) {
 // otherParts returns the parts in other groups of the transaction that is a group's next step. It waits until they have run.
 func (m *merger) otherParts(ctx context.Context, group int) (map[int]changesstate.Step, error) {
 	next := m.pages[group][0].Tag
+	for other, at := range m.cursor.Groups {
+		if at.Revision == unknownRevision && next.Groups.Has(other) {
+			return nil, errMissedGroup
+		}
+	}
 	for pause := time.Duration(0); len(m.unanswered(group, next)) > 0; pause = nextPause(pause) {
 		if !wait.Sleep(ctx, pause) {
 			return nil, refusal{errUnfinished}
