@@ -3,7 +3,6 @@ package crossgroup
 import (
 	"context"
 	"sync/atomic"
-	"time"
 
 	"coordd/commands"
 	"coordd/frontend/shard"
@@ -17,9 +16,11 @@ type confirmedReplica struct {
 
 // A catchUp is a local replica on its way to what its leader had at the start.
 type catchUp struct {
-	done    chan struct{} // closed when the fields below are set
+	done    chan struct{} // closed when replica and err are set
 	replica confirmedReplica
 	err     error
+
+	overtaken bool // the leader has been read meanwhile; only the reader uses this
 }
 
 func startCatchUp(ctx context.Context, g shard.Group) *catchUp {
@@ -45,10 +46,20 @@ func (c *catchUp) isDone() bool {
 	}
 }
 
+// wait has no bound but that of ctx.
+func (c *catchUp) wait(ctx context.Context) (confirmedReplica, error) {
+	select {
+	case <-c.done:
+		return c.replica, c.err
+	case <-ctx.Done():
+		return confirmedReplica{}, ctx.Err()
+	}
+}
+
 // localWait bounds a transaction's waits for this node's replicas, during which it holds keys.
 // It is safe for concurrent use.
 type localWait struct {
-	over atomic.Bool // a replica has taken maxLocalWait, so none is waited for again
+	over atomic.Bool // a replica has taken maxLocalWait, so the leaders are read meanwhile
 }
 
 // await returns the replica once it has caught up. The result has no engine if the leader must be read for now.
@@ -56,18 +67,16 @@ func (w *localWait) await(ctx context.Context, c *catchUp) (confirmedReplica, er
 	if c.isDone() {
 		return c.replica, c.err
 	}
-	if w.over.Load() {
-		return confirmedReplica{}, nil
-	}
-	select {
-	case <-c.done:
-		return c.replica, c.err
-	case <-ctx.Done():
-		return confirmedReplica{}, ctx.Err()
-	case <-time.After(maxLocalWait):
+	if !w.over.Load() {
+		limited, cancel := context.WithTimeout(ctx, maxLocalWait)
+		defer cancel()
+		if replica, err := c.wait(limited); limited.Err() == nil || ctx.Err() != nil {
+			return replica, err
+		}
 		w.over.Store(true)
-		return confirmedReplica{}, nil
 	}
+	c.overtaken = true
+	return confirmedReplica{}, nil
 }
 
 func (w *localWait) hasGivenUp(c *catchUp) bool { return w.over.Load() && !c.isDone() }

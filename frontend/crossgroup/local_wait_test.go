@@ -55,3 +55,29 @@ func TestALaggingReplicaIsReadOnceItHasCaughtUp(t *testing.T) {
 		})
 	}
 }
+
+// Keys that had expired at the leader would return otherwise.
+func TestTheReplicaReachesTheLastReadOfTheLeader(t *testing.T) {
+	const lag = 3 * maxLocalWait / 2
+	inRig(t, "", func(r *rig) {
+		r.cluster.DelayReads(0, lag)
+		reader := replicas{Coordinator: r.Coordinator, ctx: r.Context(), localWait: new(localWait)}
+		if local, err := reader.localReplica(r.Context(), 0); err != nil || local.engine != nil {
+			r.Fatalf("a lagging replica is read (error: %v)", err)
+		}
+		leaderRead := time.Now().UnixMilli()
+		time.Sleep(lag)
+		local, err := reader.localReplica(r.Context(), 0)
+		if err != nil || local.engine == nil || local.now < leaderRead {
+			r.Errorf("the replica is at %d after a read at %d (error: %v)", local.now, leaderRead, err)
+		}
+	})
+}
+
+func TestLargeValuesAreCopiedIfTheReplicaKeepsLagging(t *testing.T) {
+	inRig(t, "", func(r *rig) {
+		r.expect("SETRANGE @abig 100000 x", "100001")
+		r.cluster.DelayReads(0, 5*maxLocalWait/4)
+		r.check(`EVAL "return redis.call('append',KEYS[1],'y')" 2 @abig @bn`, "100002")
+	})
+}

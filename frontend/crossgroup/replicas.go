@@ -93,9 +93,12 @@ func (r *replicas) localReplica(ctx context.Context, group int) (confirmedReplic
 	if engine == nil {
 		return confirmedReplica{}, nil
 	}
-	if c == nil || c.isDone() && c.replica.engine != engine {
-		c = startCatchUp(r.ctx, g)
-		r.catchUps[group] = c
+	switch {
+	case c.isDone() && c.overtaken: // it must reach those reads too, or keys that have expired would return
+		r.catchUps[group] = startCatchUp(r.ctx, g)
+		return r.catchUps[group].wait(ctx)
+	case c == nil, c.isDone() && c.replica.engine != engine:
+		r.catchUps[group] = startCatchUp(r.ctx, g)
 	}
-	return r.localWait.await(ctx, c)
+	return r.localWait.await(ctx, r.catchUps[group])
 }

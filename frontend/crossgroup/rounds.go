@@ -465,6 +465,10 @@ func (e *evaluator) borrow(ctx context.Context, group int, s *stateCopy) error {
 		ctx, cancel := context.WithTimeout(ctx, maxLocalWait)
 		defer cancel()
 		if _, err := g.ReadIndex(ctx); err != nil { // the replica must have applied the hold
+			if e.lagging != nil { // waiting for it once has not helped
+				e.noLoans = true
+				return errAgain
+			}
 			e.lagging = g
 			return errLagging
 		}

@@ -206,13 +206,13 @@ func (g *group) Hold(ctx context.Context, cmds [][]byte, options submit.Options)
 func (g *group) ReadIndex(ctx context.Context) (int64, error) { return g.confirm(ctx, false) }
 
 func (g *group) confirm(ctx context.Context, atOnce bool) (int64, error) {
-	l := g.cluster.logs[g.index]
+	l, now := g.cluster.logs[g.index], g.Now()
 	if d := time.Duration(l.readDelay.Load()); d > 0 && !atOnce && !wait.Sleep(ctx, d) {
 		return 0, ctx.Err()
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return g.Now(), l.err
+	return now, l.err
 }
 
 func (g *group) Read(ctx context.Context) (int64, error) { return g.ReadIndex(ctx) }
