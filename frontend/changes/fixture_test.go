@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,7 +26,7 @@ type fixture struct {
 	table    *commands.Table
 	nodes    []*changes.Service
 	sleeps   int // how often a client was put to sleep
-	down     commands.GroupSet
+	down     [ring.MaxGroups]atomic.Bool
 	electing bool // groups that are down have live voters
 }
 
@@ -64,7 +65,7 @@ func (f *fixture) state(group int) changes.GroupState {
 	switch {
 	case f.Map().Ring.SlotsOf(group+1).Len() > 0:
 		return changes.HasSlots
-	case !f.down.Has(group):
+	case !f.down[group].Load():
 		return changes.Idle
 	case f.electing:
 		return changes.IdleLeaderless
@@ -75,8 +76,7 @@ func (f *fixture) state(group int) changes.GroupState {
 // setDown makes a group fail all requests, or serve again.
 func (f *fixture) setDown(group int, down bool) {
 	f.Fail(group, nil)
-	if f.down &^= 1 << group; down {
-		f.down |= 1 << group
+	if f.down[group].Store(down); down {
 		f.Fail(group, errors.New("down"))
 	}
 }
