@@ -132,7 +132,7 @@ var plantedBugs = []plantedBug{
 			New: "if !PLANTED && r.Abstains() {"},
 	}},
 	// A poll is answered from the local replica, without a read index.
-	{"poll-unconfirmed", byHistories("groups=1 workloads=keys actions=slow-link"), []build.Edit{
+	{"poll-unconfirmed", byTest("integration/simulation", "TestPollsAtALaggingFollowerSeeEarlierWrites"), []build.Edit{
 		{File: "frontend/session/noop.go", Old: "\tnow, err := g.ReadIndex(", New: "if PLANTED { return g.Engine(), g.Now() }\nnow, err := g.ReadIndex("},
 	}},
 	// A replica is read before it has applied the read index.
