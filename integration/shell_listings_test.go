@@ -115,6 +115,20 @@ func TestListingsWithoutACopy(t *testing.T) {
 		}
 		return nil
 	})
+	for _, n := range c.Nodes { // it learns of its removal from a group after the leader has reported that
+		cluster.Poll(t, shellWithin, n.Name+" to delete its other replicas", func() error {
+			var hosted []int
+			for group := 1; group <= len(c.Nodes); group++ {
+				if r, err := n.Raft(group); err != nil || r.Role != "none" {
+					hosted = append(hosted, group)
+				}
+			}
+			if len(hosted) != 1 {
+				return fmt.Errorf("it has groups %v", hosted)
+			}
+			return nil
+		})
+	}
 	seedListings(t, c.Nodes[0])
 	locations, err := report.Locate([]string{"svc:web"})
 	if err != nil {
