@@ -216,7 +216,7 @@ race-all: race
 
 ### test-release run what .ci/run leaves out, before a release, and list what was skipped; needs root for containers
 test-release:
-	@COORDD_RELEASE= internal/tools/release.sh test-deps container-tools kubernetes platforms vuln test-clients test-simulation test-bench-etcd test-newest-go-redis $(RELEASE_TESTS) race-all fuzz-short
+	@COORDD_RELEASE= internal/tools/release.sh test-deps container-tools kubernetes platforms vuln test-unit test-clients test-simulation test-bench-etcd test-newest-go-redis $(RELEASE_TESTS) race-all fuzz-short
 
 release-deploy: TESTS = -p 1 -timeout 30m -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd)$$' ./integration/deploy
 release-upgrade: TESTS = -skip '^TestARM64$$' ./integration/upgrade ./integration/expiry

@@ -1,4 +1,4 @@
-# Runs the checks of .ci/run side by side, and also the clients, the whole simulation, the race detector, the scanners and the fuzz targets.
+# Runs the checks of .ci/run side by side, without -short, and also the clients, the race detector, the scanners and the fuzz targets.
 name: CI
 
 on:
