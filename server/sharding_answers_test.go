@@ -56,6 +56,9 @@ func TestReadOnlyClientsGetWholeTransactionsUntilAnOutage(t *testing.T) {
 		}
 	}
 	<-written
+	for _, key := range keys { // until this node has applied the last MSET, its copies of them are held
+		must(t, c.client(0).Get(t.Context(), key).Err())
+	}
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
 	if got := fmt.Sprint(reader.MGet(t.Context(), keys...).Result()); got != "[99 99 99 99] <nil>" {
