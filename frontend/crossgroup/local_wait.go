@@ -64,7 +64,7 @@ type localWait struct {
 
 // await returns the replica once it has caught up. The result has no engine if the leader must be read for now.
 func (w *localWait) await(ctx context.Context, c *catchUp) (confirmedReplica, error) {
-	if c.isDone() {
+	if c.isDone() && !c.overtaken {
 		return c.replica, c.err
 	}
 	if !w.over.Load() {
