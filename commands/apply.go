@@ -68,7 +68,7 @@ func (a *applier) apply(index uint64, now int64, cmds [][]byte) (replies [][]byt
 	a.root = a.store.Begin(index, now)
 	a.replies, replies = make([]byte, 0, usualReply*len(a.cmds)), make([][]byte, len(cmds))
 	a.store.Batch(func() {
-		a.table.beginEntry(a.root)
+		a.table.BeginEntry(a.root)
 		a.woken, a.used = a.wake(a.root, 0), share{}
 		for i := range a.requests {
 			if r := &a.requests[i]; len(cmds[r.position]) > 0 { // or its client gave up before it was committed
@@ -259,8 +259,8 @@ func emptied[T any](list []T) []T {
 	return list[:0]
 }
 
-// beginEntry runs the groups' BeginEntry hooks.
-func (t *Table) beginEntry(root *store.Tx) {
+// BeginEntry runs the groups' hooks of that name.
+func (t *Table) BeginEntry(root *store.Tx) {
 	for _, f := range t.beginHooks {
 		f(root)
 	}

@@ -43,6 +43,8 @@ func RefuseHeld(tx *store.Tx, spec *Spec, args []string) resp.Reply {
 		return HeldAll() // which a script cannot catch
 	case tx.IsScratch() && spec.Is(trait.Script): // it needs only the keys of its calls
 		return resp.Reply{}
+	case tx.ExpiryStopped() && tx.IsWriter() && spec.Flags&Read != 0: // only a view finds out whether it is overdue
+		return Held(spec.Name)
 	case spec.Flags&NotKeys != 0:
 		// From feature version 5. A message could otherwise overtake the one of a transaction that has caused it.
 		if spec.Is(trait.MayPublish) && tx.FeatureVersion() >= store.FeatureV5 && (tx.Held(args[1]) || tx.KeyspaceHeld(false)) {
@@ -85,6 +87,15 @@ func ReplacesKeyspace(spec *Spec) bool {
 // Defer runs an internal command, on the database of tx, when the hold on a key ends.
 func Defer(tx *store.Tx, key string, args []string) { tx.Defer(key, deferred(tx, args)) }
 
+// DeferIfStopped is for an internal command that may add or remove keys. It reports whether expiry is stopped, and
+// if so runs the command when that ends.
+func DeferIfStopped(tx *store.Tx, args []string) bool {
+	if tx.ExpiryStopped() {
+		tx.DeferToKeyspace(deferred(tx, args))
+	}
+	return tx.ExpiryStopped()
+}
+
 // DeferOnce is Defer unless the same command is deferred already.
 func DeferOnce(tx *store.Tx, key string, args []string) {
 	if text := deferred(tx, args); !strings.Contains(tx.Deferred(key), text) {
@@ -96,7 +107,7 @@ func deferred(tx *store.Tx, args []string) string {
 	return string(varint.AppendBytes(nil, EncodeCommand(nil, tx.DB(), args)))
 }
 
-// RunDeferred runs the commands that store.Tx.Unhold has returned.
+// RunDeferred runs the commands that store.Tx.Unhold or UnholdKeyspace has returned.
 func (t *Table) RunDeferred(tx *store.Tx, deferred string) {
 	for r := (varint.Reader{Rest: []byte(deferred)}); r.More(); tx.Done() {
 		db, args, err := DecodeCommand(r.Bytes())

@@ -119,11 +119,13 @@ type Views struct {
 	proto  resp.Proto
 
 	// See Confirmed.
-	ctx   context.Context
-	until int64 // the log time up to which deadlines count; 0: that of the last entry
-	err   error
+	ctx      context.Context
+	until    int64 // the log time up to which deadlines count; 0: that of the last entry
+	advanced bool  // the log has been asked to reach it
+	err      error
 
 	backlogReply *resp.Reply // see OnBacklog
+	duringStop   int64       // store.Tx.CheckedDuringStop of the last read
 }
 
 // Views returns Views at a log time, on a database.
@@ -167,6 +169,7 @@ func (v *Views) try(seed uint64, spec *Spec, args []string) (reply resp.Reply, o
 	v.lock(seed)
 	v.tx.CheckDeadlines(v.until)
 	reply = viewIfServed(v.tx, spec, args)
+	v.duringStop = v.tx.CheckedDuringStop()
 	return reply, v.tx.TakeOverdue()
 }
 
@@ -230,6 +233,7 @@ func (v *Views) runAlone(seed uint64, spec *Spec, args []string, kind attempt) (
 		tx.CheckDeadlines(v.until)
 	}
 	reply = viewIfServed(tx, spec, args)
+	v.duringStop = tx.CheckedDuringStop()
 	overdue = kind == tentative && tx.TakeOverdue()
 	if wantsMisses && !overdue {
 		missed = tx.Emitted()

@@ -16,6 +16,8 @@ import (
 //
 //  1. An entry takes log time past the deadline. That hides a key, even if others are removed before it.
 //  2. The backlog of expiry ends. Members, counts and the items of queues may need that.
+//
+// While a script has stopped expiry (store/expiry_stop.go), no entry does the first, so a read waits as for a backlog.
 
 // OnOverdue sets how a read asks for an entry, for a log whose read index does not wait for deadlines.
 // advance returns when the engine has reached logTime, or has no deadline up to then. OnOverdue must
@@ -42,11 +44,11 @@ func (v *Views) runAfterExpiry(seed uint64, spec *Spec, args []string) resp.Repl
 	if v.brief {
 		return errs.TooMuchWork
 	}
-	if v.until != 0 {
+	if v.until != 0 && !v.advanced && v.duringStop == 0 {
 		if v.err = v.engine.advance(v.ctx, v.until); v.err != nil {
 			return resp.Reply{}
 		}
-		v.until = 0
+		v.advanced = true // until still counts, since a stop may have come first
 		return v.Run(seed, spec, args)
 	}
 	if v.backlogReply != nil {
@@ -59,23 +61,28 @@ func (v *Views) runAfterExpiry(seed uint64, spec *Spec, args []string) resp.Repl
 	return reply
 }
 
-// expiryStall is how long the log may stand still. A stale read then gives up, and sees the members.
+// expiryStall is how long expiry may stand still. A stale read then gives up, and sees the members.
 const expiryStall = time.Second
 
-// awaitExpiry returns when all that is due by the present log time has been removed. While the log stands
-// still, a confirmed read fails if its context has ended or its replica is gone.
+// awaitExpiry returns when all that is due by the present log time has been removed. While the log or its expiry
+// stands still, a confirmed read fails if its context has ended or its replica is gone.
 func (v *Views) awaitExpiry() error {
 	e := v.engine
-	var first int64 // log time
+	until := v.duringStop // log time
 	for {
-		var now, next int64
+		var now, next, logTime int64
+		var stopped bool
 		applied := e.views.applied.Next()
-		e.Inspect(0, func(tx *store.Tx) { now, next = tx.LogTime(), tx.NextExpiry() })
-		first = cmp.Or(first, now)
-		if next == 0 || next > first || v.ctx == nil && now == e.views.stalledAt.Load() {
+		e.Inspect(0, func(tx *store.Tx) {
+			now, next, logTime, stopped = tx.ExpiryTime(), tx.NextExpiry(), tx.LogTime(), tx.ExpiryStopped()
+		})
+		until = cmp.Or(until, now)
+		done := (next == 0 || next > until) && !(stopped && now < until)
+		stoppedForLong := logTime-now >= expiryStall.Milliseconds()
+		if done || v.ctx == nil && (stoppedForLong || now == e.views.stalledAt.Load()) {
 			return nil
 		}
-		if wait.ClosesWithin(applied, expiryStall) {
+		if wait.ClosesWithin(applied, expiryStall) && !stoppedForLong {
 			continue
 		}
 		if v.ctx == nil {

@@ -66,7 +66,7 @@ func (as Attachments) ofAll(ids []string) (all []Attachment, waiters []string) {
 }
 
 func (as Attachments) expire(all []Attachment) {
-	now := Expiry{LogClock, max(as.tx.s.head.now, 1)}
+	now := Expiry{LogClock, max(as.tx.ExpiryTime(), 1)}
 	// All deadlines of a key are set before it is looked up again, so that they expire in order.
 	all = sortedByKey(all)
 	for fetched := 0; len(all) > 0; {

@@ -104,5 +104,5 @@ func (h *head) precedes(a, b Expiry) bool {
 	return h.convert(h.postponed(a), b.Clock) < h.postponed(b).At
 }
 
-// reached reports whether e is due at the current log time.
-func (h *head) reached(e Expiry) bool { return e.At != 0 && h.due(e) <= h.now }
+// reached reports whether e is due at the current log time, or at the stop of expiry.
+func (h *head) reached(e Expiry) bool { return e.At != 0 && h.due(e) <= h.expiryTime() }

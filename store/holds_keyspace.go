@@ -17,8 +17,8 @@ const (
 // briefHold is how long (ms) the keyspace may be held before that is an outage.
 const briefHold = 250
 
-// HoldKeyspace makes callers refuse commands on any key, or only writes. Unlike Hold it does not suspend expiry,
-// except that the lease clock may stop, since nobody can renew. Some key must be held too.
+// HoldKeyspace makes callers refuse commands on any key, or only writes. Unlike Hold it does not suspend expiry
+// (see StopExpiry), except that the lease clock may stop, since nobody can renew. Some key must be held too.
 func (tx *Tx) HoldKeyspace(forReading bool) {
 	tx.On(Transactions).Set(keyspaceKey, holdMark(forReading))
 	if tx.FeatureVersion() >= FeatureV6 {
@@ -33,10 +33,11 @@ func (tx *Tx) LiftKeyspaceHold() (restore func()) {
 	return func() { tx.On(Transactions).Set(keyspaceKey, mark) }
 }
 
-// UnholdKeyspace ends HoldKeyspace.
-func (tx *Tx) UnholdKeyspace() {
+// UnholdKeyspace ends HoldKeyspace and StopExpiry.
+func (tx *Tx) UnholdKeyspace() (deferred string) {
 	tx.On(Transactions).Delete(keyspaceKey)
 	tx.On(Transactions).Delete(heldAtKey)
+	return tx.resumeExpiry()
 }
 
 // KeyspaceHeld reports whether HoldKeyspace keeps out a read, or a write.

@@ -27,7 +27,7 @@ type deadlineCheck struct {
 }
 
 func (s *Store) checkUntil(logTime int64) deadlineCheck {
-	next, urgent := s.NextDeadline(), s.NextUrgentDeadline()
+	next, urgent := s.nextAny, s.nextUrgent
 	return deadlineCheck{
 		until:  logTime,
 		anyDue: next != 0 && next <= logTime,
@@ -62,9 +62,9 @@ func (tx *Tx) CheckWatch(w Watch) {
 	}
 }
 
-// dependOnTime makes a view overdue if any deadline has passed since the last entry.
+// dependOnTime makes a view overdue if any deadline has passed since the last entry, or the stop of expiry.
 func (tx *Tx) dependOnTime() {
-	if c := &tx.turn.check; c.anyDue && c.until > tx.s.head.now {
+	if c := &tx.turn.check; c.anyDue && c.until > tx.ExpiryTime() {
 		c.met = true
 	}
 }

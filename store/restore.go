@@ -29,6 +29,7 @@ func (s *Store) ReadFrom(r io.Reader) (int64, error) {
 		s.dbs[i] = loaded.dbs[i]
 	}
 	s.loadWindows()
+	s.loadStop()
 	s.deadlinesChanged()
 	return d.n, nil
 }

@@ -32,7 +32,8 @@
 //     group patches. A patch also has the key's accesses and its events for CHANGES. If a command reaches further
 //     keys, they are held too and it runs again, with the same time and seed. A large value is not exported
 //     to a node that has a replica, but cloned there (store.Loan). Runs on previews of keys that are not held find
-//     the further keys in few rounds (explore.go, guess.go). A command that calls SCAN, KEYS or DBSIZE holds every group (listings.go).
+//     the further keys in few rounds (explore.go, guess.go). A command that calls SCAN, KEYS or DBSIZE holds every group,
+//     and stops its expiry (listings.go).
 //   - Batch (batch.go) gives each group the commands of pipelines that each stay in one group.
 //
 // Scripts and pipelines that wait on a node become the members of one transaction

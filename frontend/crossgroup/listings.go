@@ -1,11 +1,14 @@
 package crossgroup
 
 import (
+	"cmp"
+	"context"
 	"slices"
 	"strconv"
 	"strings"
 
 	"coordd/commands"
+	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/commands/trait"
 	"coordd/internal/slots"
 	"coordd/resp"
@@ -13,7 +16,7 @@ import (
 )
 
 // listings has the groups' replies to the SCAN, KEYS and DBSIZE of an evaluation. They are ordinary reads of each
-// group, made while all are held. Each is read only once in an attempt.
+// group, made while all are held and have stopped expiry. Each is read only once in an attempt.
 type listings struct {
 	byCall map[string]store.Listing
 	bytes  int
@@ -21,6 +24,21 @@ type listings struct {
 
 // holdKeyspace makes the next attempts hold every group, so that listings show one moment.
 func (e *evaluator) holdKeyspace() { e.holdsAll, e.reads = true, 0 }
+
+// alignExpiry makes the groups that have stopped expiry agree on the time of that, which is then the evaluation's.
+func (e *evaluator) alignExpiry(ctx context.Context, p *plan) error {
+	if !e.holdsAll || !e.atVersion9 {
+		return nil
+	}
+	e.now, e.joined = e.current.seen.Now, commands.AllGroups
+	_, errs := inParallel(p.shares, func(s *share) (resp.Reply, error) {
+		return e.send(ctx, s.group, crossgroupstate.MoveStop(e.current.terms.ID, e.now))
+	})
+	if cmp.Or(errs...) != nil {
+		return e.cfg.Unavailable
+	}
+	return nil
+}
 
 // List implements store.Originals. Only an explorer may wait for a listing that has not been read.
 func (e *evaluator) List(tx *store.Tx, args []string) store.Listing {

@@ -6,11 +6,13 @@ import (
 	"math/rand/v2"
 
 	"coordd/commands"
+	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/internal/slots"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"
+	"coordd/store"
 )
 
 // replicas reads groups without holding further keys. Each read sees at least what its group had before the first one.
@@ -64,6 +66,9 @@ func (c *Coordinator) WhileLed(ctx context.Context, groups commands.GroupSet) (c
 }
 
 func (r *replicas) readGroup(ctx context.Context, group int, db int, args []string) (resp.Reply, error) {
+	if r.cfg.FeatureVersion() >= store.FeatureV9 { // a stop of expiry is the caller's, or may be waiting for its keys
+		args = crossgroupstate.AtStop(args)
+	}
 	if r.stale {
 		return r.viewOn(ctx, group, false, args)
 	}

@@ -199,7 +199,9 @@ func (e *evaluator) build(ctx context.Context) (d draft, err error) {
 	e.listings = listings{}
 	probes, withKeyless := e.order(p, e.limit, e.mayBorrow), e.probeKeyless(p)
 	if e.holdsAll {
-		p.holdKeyspace()
+		for s := range p.holdKeyspace() {
+			s.StopsExpiry = e.atVersion9
+		}
 	}
 	if e.reads > 0 {
 		copies, err := e.readCopies(ctx, p, probes)
@@ -216,6 +218,9 @@ func (e *evaluator) build(ctx context.Context) (d draft, err error) {
 	}
 	p.escalate()
 	d, err = e.holdAll(ctx, p, nil, func(probed crossgroupstate.Replies, _ *share) (*outcome, error) {
+		if err := e.alignExpiry(ctx, p); err != nil {
+			return nil, err
+		}
 		if err := e.runRounds(ctx, p, probes, probed); err != nil {
 			return nil, err
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	crossgroupstate "coordd/commands/state/crossgroup"
 )
 
 func TestPolicies(t *testing.T) {
@@ -247,5 +248,26 @@ func TestUsedCatchesUpWithOneLargeElement(t *testing.T) {
 		if used := r.leader.Used(); (used > large) != (size == large) {
 			t.Errorf("%d bytes used with a field of %d", used, size)
 		}
+	}
+}
+
+// Each request would be kept until the script ends, while the excess stays.
+func TestEvictionWaitsForAScriptThatListsKeys(t *testing.T) {
+	r := newRig(t, "allkeys-lru", 1)
+	r.each(200, "SET k%d v")
+	claim := &crossgroupstate.Claim{Terms: crossgroupstate.NewTerms("script", 0, 0), StopsExpiry: true}
+	claim.All = true
+	r.propose(0, crossgroupstate.Hold(claim)...)
+	s := *r.leader.settings.Load()
+	s.MaxMemory = r.leader.Used() / 2
+	r.leader.Configure(s)
+	if again, err := r.leader.round(t.Context()); !again || err != nil {
+		t.Fatalf("the round returned %t and %v", again, err)
+	}
+	r.propose(0, crossgroupstate.Drop("script")...)
+	r.want(200, "DBSIZE")
+	r.limit(s.MaxMemory)
+	if used := r.leader.Used(); used > s.MaxMemory {
+		t.Errorf("%d bytes are used of %d", used, s.MaxMemory)
 	}
 }

@@ -195,13 +195,19 @@ func (e *Evictor) round(ctx context.Context) (again bool, err error) {
 	}
 	e.stuck.Store(time.Since(e.stalledSince) > maxStall)
 	e.checkReserve(s)
-	groups := slices.DeleteFunc(e.hosted(), func(g *group) bool { return !g.Log.HasLeader() })
+	groups := slices.DeleteFunc(e.hosted(), func(g *group) bool { return !g.Log.HasLeader() || g.defersEviction() })
 	if !slices.ContainsFunc(groups, e.proposes) {
 		return true, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.cfg.RequestTimeout)
 	defer cancel()
 	return true, e.evictBatch(ctx, groups)
+}
+
+// defersEviction reports whether the group would keep a request for later, and so still have the excess.
+func (g *group) defersEviction() (defers bool) {
+	g.Engine.Inspect(0, func(tx *store.Tx) { defers = tx.ExpiryStopped() })
+	return defers
 }
 
 // proposes reports whether this node evicts from a group. With placement the leader may hold

@@ -12,12 +12,16 @@ import (
 	"coordd/frontend/shard"
 	"coordd/internal/renewal"
 	"coordd/internal/slots"
+	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"
 )
 
 // revokeWait bounds how long LEASE REVOKE waits for other groups, whose leaders catch up anyway.
 const revokeWait = time.Second
+
+// revokePoll separates its checks of a group that has put the release off.
+const revokePoll = 5 * time.Millisecond
 
 // Router does the parts of LEASE commands that concern other groups than the one that runs them.
 // It implements session.Leases.
@@ -58,7 +62,12 @@ func (r Router) Revoked(ctx context.Context, id string) {
 		if err := release(ctx, g, leasestate.MarkRevoked([]string{id})); err != nil {
 			return part{err: err}
 		}
-		return viewSlots(ctx, g, p.covered, leasestate.PresentQuery(id)) // slots may have left before the release
+		for { // a transaction may put the release off, and slots may have left before it
+			p = viewSlots(ctx, g, p.covered, leasestate.PresentQuery(id))
+			if len(leasestate.ParseIDs(p.reply)) == 0 || !wait.Sleep(ctx, revokePoll) {
+				return p
+			}
+		}
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/lease"
 	"coordd/frontend/shard"
 	"coordd/frontend/shard/shardtest"
@@ -114,4 +115,23 @@ func TestRevokeReachesAttachmentsDuringAMove(t *testing.T) {
 			f.want("nil", "GET %s", key)
 		}
 	})
+}
+
+func TestRevokeWaitsForAReleaseThatIsPutOff(t *testing.T) {
+	for hold, want := range map[time.Duration]time.Duration{100 * time.Millisecond: 100 * time.Millisecond, 3 * time.Second: time.Second} {
+		run(t, 2, func(f *fixture) {
+			id := f.grant(0, 9000)
+			f.want("OK", "LEASE DO %s SET %s v", id, f.keyIn(1, "k"))
+			claim := &crossgroupstate.Claim{Terms: crossgroupstate.NewTerms("script", 1, 0), StopsExpiry: true}
+			claim.All = true
+			f.Do(1, crossgroupstate.Hold(claim)...)
+			time.AfterFunc(hold, func() { f.Do(1, crossgroupstate.Drop("script")...) })
+			f.want("OK", "LEASE REVOKE %s", id)
+			began := time.Now()
+			f.router.Revoked(f.t.Context(), id)
+			if took := time.Since(began); took < want || took > want+10*time.Millisecond {
+				f.t.Errorf("it took %v beside a hold of %v", took, hold)
+			}
+		})
+	}
 }

@@ -176,7 +176,7 @@ var plantedBugs = []plantedBug{
 	}},
 	// A read sees members that are due at exactly the present log time, behind a backlog.
 	{"read-skips-expiry-backlog", byTest("commands", "TestReadsAroundTheDeadlineOfABacklog"), []build.Edit{
-		{File: "commands/view_expiry.go", Old: "next > first ||", New: "next > first || PLANTED && next == first ||"},
+		{File: "commands/view_expiry.go", Old: "next > until)", New: "next > until || PLANTED && next == until)"},
 	}},
 	// A queued command runs after its permission was revoked.
 	{"no-second-acl-check", byHistories("groups=1 workloads=revocations episodes=1"), []build.Edit{

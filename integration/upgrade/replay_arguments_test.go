@@ -105,7 +105,12 @@ func (m *argumentMaker) claim() string {
 	const inTurn, ifFree = 0, 1
 	claim += pack(oneOf(m.rng, []int{inTurn, inTurn, ifFree}), m.rng.IntN(50), 0, 1, 0, []string{"TYPE", "k0"})
 	if flags&v4 != 0 {
-		claim += pack(0, 0, m.rng.IntN(4))
+		const stopsExpiry = 8
+		options := m.rng.IntN(4)
+		if flags&allKeys != 0 {
+			options |= stopsExpiry * m.rng.IntN(2)
+		}
+		claim += pack(0, 0, options)
 	}
 	return claim
 }

@@ -70,7 +70,8 @@ const (
 		coordd.txn-record t<8> %reply; coordd.txn-drop t<8> t<8>; coordd.txn-drop t<8> b<2>; coordd.txn-renew t<8>; coordd.txn-resolve t<8> <2>;
 		coordd.txn-expire t<8> <4>; coordd.txn-ready; coordd.txn-within <9999> GET k<3>; coordd.txn-reading k0 l0; coordd.txn-reserve %reservation;
 		coordd.txn-finish b<2> %empty coordd.txn-pipelines %pipeline %pipeline; coordd.txn-part 0-<16384> DBSIZE; INCR k<3>; PEXPIRE k<3> <99>;
-		coordd.txn-try t<8> coordd.exec 0 0 2 INCR k<3>; coordd.txn-admitted INCR k<3>; coordd.txn-among t<8> 3 INCR k<3>; coordd.txn-names; coordd.txn-committed`
+		coordd.txn-try t<8> coordd.exec 0 0 2 INCR k<3>; coordd.txn-admitted INCR k<3>; coordd.txn-among t<8> 3 INCR k<3>; coordd.txn-names; coordd.txn-committed;
+		coordd.txn-move-stop t5 1720000<999999>; coordd.txn-at-stop DBSIZE`
 	copyCommands = `SET k<3> <x9> PX <900>; RPUSH q0 a; coordd.txn-export %needs; coordd.txn-import %copy <99>; coordd.txn-next; LEASE GRANT 900;
 		coordd.txn-event 8 set k<3>; coordd.txn-event 0 hset k<3> f; coordd.txn-remember %once %reply; coordd.txn-used k<3> %patch <2>; PUBLISH c0 x`
 	moves = `@move k<3>; @move q<3>; @move l<2>; @move %lease; @move c<3>; @move x<2>; @move z<2>`
@@ -84,6 +85,7 @@ var featureWorkloads = []string{
 	join(leaseCommands, lockCommands, waiterSteps, changesCommands),
 	join(transactionCommands, waiterCommands, onceCommands),
 	join(transactionCommands, renewalCommands, lockCommands),
+	join(transactionCommands, leaseCommands, serverCommands),
 	join(transactionCommands, scriptCommands, subscriberCommands),
 	join(serverCommands, serverCommands, serverCommands, "coordd.shared.seal"),
 }

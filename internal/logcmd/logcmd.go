@@ -122,6 +122,8 @@ const (
 	TxnReady   = "coordd.txn-ready"   // a read
 
 	TxnCommitted = "coordd.txn-committed" // [id...]; a read
+	TxnMoveStop  = "coordd.txn-move-stop" // id wall-time
+	TxnAtStop    = "coordd.txn-at-stop"   // command; a read
 )
 
 // The calls within a part or a probe of such a transaction, in the same package.

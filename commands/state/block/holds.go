@@ -59,14 +59,17 @@ func (s *serving) scheduleAfterHold(w *waiter) bool {
 	return false
 }
 
-// deferUndo reports whether a key of an undo is held, and if so applies it later. If later writes
-// have made it impossible by then, the elements stay taken, as after a disconnect in Redis.
+// deferUndo reports whether a key of an undo is held or expiry is stopped, and if so applies it later. If
+// later writes have made it impossible by then, the elements stay taken, as after a disconnect in Redis.
 func deferUndo(tx *store.Tx, u *undo) bool {
 	at := slices.IndexFunc(u.keys, tx.Held)
-	if at >= 0 {
-		commands.Defer(tx, u.keys[at], []string{logcmd.AfterHold, undoStep, u.encode()})
+	if at < 0 && !tx.ExpiryStopped() {
+		return false
 	}
-	return at >= 0
+	if step := []string{logcmd.AfterHold, undoStep, u.encode()}; !commands.DeferIfStopped(tx, step) {
+		commands.Defer(tx, u.keys[at], step)
+	}
+	return true
 }
 
 // waitersState tells a transaction that a write to the key may serve blocked clients.

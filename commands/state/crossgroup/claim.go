@@ -32,6 +32,8 @@ type Claim struct {
 	// From feature version 9. Try has the decider run its part on trial, after the others have Used so much.
 	Try  bool
 	Used commands.Usage
+	// StopsExpiry is for a claim on All keys; see expiry_stop.go. From feature version 9.
+	StopsExpiry bool
 }
 
 func (cl *Claim) fields(c *codec) {
@@ -43,7 +45,7 @@ func (cl *Claim) fields(c *codec) {
 	if cl.V4 {
 		number(c, &cl.Seen.Now)
 		number(c, &cl.Seen.Deadline)
-		c.flags(&cl.Timed, &cl.Untorn, &cl.Try)
+		c.flags(&cl.Timed, &cl.Untorn, &cl.Try, &cl.StopsExpiry)
 	}
 	if cl.Try {
 		number(c, &cl.Used.Steps)

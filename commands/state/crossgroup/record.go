@@ -18,7 +18,7 @@ import (
 //	r<ID>     the replies of this group's part, for ONCE and for a coordinator that recovery has overtaken
 //	q<name>   see queue
 //
-// The store keeps "all", "held" and "pause" there.
+// The store keeps "all", "held", "pause", "stopped" and "deferred" there.
 const (
 	recordsKey    = "records"
 	epochKey      = "epoch"

@@ -37,6 +37,8 @@ func Commands(table func() *commands.Table) commands.Group {
 		row(logcmd.TxnAmong, -4, write, store.FeatureV9, "Runs a part, and names its transaction in the history of CHANGES.", applier.among),
 		row(logcmd.TxnNames, -1, read, store.FeatureV9, "Runs a read unless a key has been created or removed.", applier.names),
 		row(logcmd.TxnCommitted, -1, read, store.FeatureV9, "Lists the transactions that have committed, or tells whether some are pending.", applier.committed),
+		row(logcmd.TxnMoveStop, 3, write, store.FeatureV9, "Moves the time at which a transaction has stopped expiry.", applier.moveStop),
+		row(logcmd.TxnAtStop, -2, read, store.FeatureV9, "Runs a read at the time at which expiry has stopped.", applier.atStop),
 		row(logcmd.TxnReading, -1, read, store.FeatureV1, "Returns the time, and the next deadline of keys.", applier.read),
 		row(logcmd.TxnPause, 2, write, store.FeatureV3, "Stops the lease clock during a slow script.", applier.pause),
 		row(logcmd.TxnReserve, 2, write, store.FeatureV3, "Holds the free keys of a batch of pipelines.", applier.reserve),

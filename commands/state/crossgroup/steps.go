@@ -25,13 +25,13 @@ func Hold(c *Claim) []string { return []string{logcmd.TxnHold, encode(c)} }
 type Held struct {
 	Unchanged bool // the watched keys
 	Probes    []resp.Reply
-	Seen      Reading // if the claim is Timed
+	Seen      Reading // if the claim is Timed or StopsExpiry
 }
 
 // ParseHeld decodes it.
 func ParseHeld(c *Claim, reply resp.Reply) Held {
 	h := Held{Unchanged: reply.Elems[0].Int == 1, Probes: reply.Elems[1 : 1+len(c.Probes)]}
-	if c.Timed {
+	if c.Timed || c.StopsExpiry {
 		h.Seen, _ = ParseReading(reply.Elems[1+len(c.Probes)])
 	}
 	return h
@@ -39,6 +39,7 @@ func ParseHeld(c *Claim, reply resp.Reply) Held {
 
 func (m applier) hold(args []string) resp.Reply {
 	c := decode[Claim](args[0])
+	c.StopsExpiry = c.StopsExpiry && m.tx.FeatureVersion() >= store.FeatureV9
 	r, refusal := m.enter(c)
 	if r == nil {
 		return refusal
@@ -50,7 +51,7 @@ func (m applier) hold(args []string) resp.Reply {
 		replies = append(replies, reply)
 	}
 	m.grant(r, c)
-	if c.Timed {
+	if c.Timed || c.StopsExpiry {
 		replies = append(replies, m.read(c.Keys))
 	}
 	return resp.Array(replies...)
@@ -106,6 +107,9 @@ func (m applier) grant(r *Record, c *Claim) {
 		if r.Phase == Waiting {
 			r.Phase = Holding
 			r.HeldAt = m.tx.LogTime()
+			if c.StopsExpiry {
+				m.tx.StopExpiry()
+			}
 		}
 		m.holdKeys(r)
 	}
@@ -115,6 +119,9 @@ func (m applier) grant(r *Record, c *Claim) {
 
 func (m applier) holdKeys(r *Record) {
 	for _, key := range r.heldKeys() {
+		if m.tx.ExpiryStopped() && !m.tx.Held(key) {
+			m.tx.ExpireIfDue(key)
+		}
 		if r.ReadOnly {
 			m.tx.HoldForReading(key)
 		} else {
@@ -284,7 +291,9 @@ func (m applier) release(r *Record, part []string) resp.Reply {
 // unholdKeys reverts holdKeys, and returns the commands that were deferred meanwhile.
 func (m applier) unholdKeys(r *Record) (deferred []string) {
 	if r.All && r.V4 {
-		m.tx.UnholdKeyspace()
+		if text := m.tx.UnholdKeyspace(); text != "" {
+			deferred = append(deferred, text)
+		}
 		if !r.ReadOnly {
 			m.db.Set(flushesKey, strconv.FormatUint(m.counter(flushesKey)+1, 10))
 		}

@@ -65,6 +65,9 @@ func decodeRequest(args []string) (r Request, ok bool) {
 
 // evict checks each key again, since it may have become a lock, a queue, a pool or persistent after it was chosen.
 func evict(tx *store.Tx, args []string) resp.Reply {
+	if commands.DeferIfStopped(tx, args) {
+		return resp.Int(0)
+	}
 	r, ok := decodeRequest(args)
 	if round := Round(tx); !ok || r.Round != round {
 		return resp.Int(0)

@@ -179,6 +179,9 @@ func MarkRevoked(ids []string) []string { return append(slices.Clip(ids), revoke
 func AreRevoked(ids []string) bool { return ids[len(ids)-1] == revokedMark }
 
 func (h *handlers) releaseEnded(tx *store.Tx, args []string) resp.Reply {
+	if commands.DeferIfStopped(tx, args) {
+		return resp.OK
+	}
 	for ids := range slices.Chunk(args[1:], store.WarmAtOnce) {
 		h.release(tx, ids, AreRevoked(args[1:]))
 	}

@@ -163,6 +163,9 @@ func (h *handlers) revoke(tx *store.Tx, args []string) resp.Reply {
 	if _, refusal := h.lookUp(tx, args[2], mayUse); refusal.IsError() {
 		return refusal
 	}
+	if tx.ExpiryStopped() {
+		return commands.Held(args[2])
+	}
 	h.end(tx, args[2:3], true)
 	return resp.OK
 }

@@ -36,11 +36,18 @@ func eligible(tx *store.Tx, args []string) resp.Reply {
 	if !tx.Serves(key) {
 		return commands.WrongGroup()
 	}
+	// Resolvers would not wait for the end of a script that has stopped expiry, so what that has kept is left out here.
+	tx.CheckOnlyToStop()
+	if tx.ExpiryStopped() {
+		if deadline, _ := tx.Deadline(key); tx.KeptByStop(store.Expiry{Clock: store.WallClock, At: deadline}) {
+			return resp.Array()
+		}
+	}
 	var found []resp.Reply
 	examined := 0
 	drains, _ := tx.Reserved().Hash(store.DrainsPrefix + key)
-	visit := func(m string, weight float64, s store.Standing) bool {
-		if _, drained := drains.Get(m); weight > 0 && s.Mark == 0 && !drained && len(m) <= MaxAddressLen {
+	visit := func(m string, weight float64, s store.Standing, end store.Expiry) bool {
+		if _, drained := drains.Get(m); weight > 0 && s.Mark == 0 && !drained && len(m) <= MaxAddressLen && !tx.KeptByStop(end) {
 			found = append(found, resp.Bulk(m), resp.Double(weight))
 		}
 		examined++
@@ -49,10 +56,10 @@ func eligible(tx *store.Tx, args []string) resp.Reply {
 	switch tx.Type(key) {
 	case store.SetType:
 		s, _ := tx.SetOf(key)
-		s.Each(func(m string) bool { return visit(m, 1, s.Standing(m)) })
+		s.Each(func(m string) bool { return visit(m, 1, s.Standing(m), s.MemberExpiry(m)) })
 	case store.ZSetType:
 		z, _ := tx.ZSet(key)
-		z.RangeBack(0, z.Len(), func(m string, score float64) bool { return visit(m, score, z.Standing(m)) })
+		z.RangeBack(0, z.Len(), func(m string, score float64) bool { return visit(m, score, z.Standing(m), z.MemberExpiry(m)) })
 	}
 	return resp.Array(found...)
 }
@@ -62,6 +69,7 @@ func eligible(tx *store.Tx, args []string) resp.Reply {
 func Capitalized(prefix, name string) []string { return []string{logcmd.Capitalized, prefix, name} }
 
 func capitalized(tx *store.Tx, args []string) resp.Reply {
+	tx.CheckOnlyToStop() // eligible follows
 	keys, ok := tx.KeysWithCapitals(args[1], args[2])
 	if !ok {
 		return resp.Null

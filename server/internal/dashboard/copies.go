@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/resp"
 )
@@ -35,10 +36,11 @@ func confirmGroups(ctx context.Context, cluster shard.Cluster) *copies {
 	groups := cluster.Map().Ring.Groups()
 	c := &copies{Cluster: cluster, unconfirmed: 1<<groups - 1}
 	confirmed := make(chan commands.GroupSet, groups)
+	probe := [][]byte{commands.EncodeCommand(nil, 0, crossgroupstate.ReadingQuery())} // which waits for no expiry
 	for i := range groups {
 		go func() {
 			var group commands.GroupSet
-			if _, err := cluster.Group(i).View(ctx, [][]byte{commands.EncodeCommand(nil, 0, []string{"dbsize"})}); err == nil {
+			if _, err := cluster.Group(i).View(ctx, probe); err == nil {
 				group = 1 << i
 			}
 			confirmed <- group

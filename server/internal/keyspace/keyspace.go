@@ -9,6 +9,7 @@ import (
 
 	"coordd/commands"
 	"coordd/raftfsm"
+	"coordd/resp"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/topology"
 	"coordd/store"
@@ -95,21 +96,27 @@ func readSlotForPeer(ctx context.Context, r shards.Replica, q slotQuery) (slotAn
 }
 
 func readSlot(ctx context.Context, r shards.Replica, q slotQuery) (a slotAnswer, err error) {
-	if _, err := r.Raft.Read(ctx); err != nil {
+	now, err := r.Raft.Read(ctx)
+	if err != nil {
 		return a, err
 	}
-	r.Engine.Inspect(0, func(tx *store.Tx) {
+	scan := &commands.Spec{Flags: commands.Read | commands.Internal, Data: func(tx *store.Tx, _ []string) resp.Reply {
 		served, restricted := tx.Slots()
-		if a.Served = !restricted || served.Has(q.Slot); !a.Served {
-			return
+		if a = (slotAnswer{Served: !restricted || served.Has(q.Slot)}); !a.Served { // it runs again if a key is due
+			return resp.OK
 		}
-		tx.On(q.DB).ScanSlots(q.Slot, q.Slot, 0, q.Limit, func(key string, _ store.Type) {
+		tx.ScanSlots(q.Slot, q.Slot, 0, q.Limit, func(key string, _ store.Type) {
 			if a.Count++; q.Names {
 				a.Names = append(a.Names, []byte(key))
 			}
 		})
-	})
-	return a, nil
+		return resp.OK
+	}}
+	views := r.Engine.Views(now, q.DB)
+	defer views.Unlock()
+	views.Confirmed(ctx)
+	views.Run(0, scan, []string{slotKeysCall})
+	return a, views.Err()
 }
 
 // querySlot reads a slot with the usual consistency, following it if it moves.

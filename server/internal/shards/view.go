@@ -64,7 +64,11 @@ func (g *group) forwardReads(ctx context.Context, cmds [][]byte) ([]resp.Reply, 
 	if err != nil || first < 0 {
 		return replies, err
 	}
-	rest, err := g.views.read(ctx, cmds[first:])
+	read := g.views.read
+	if shard.IsAtLeader(ctx) { // its transaction may have stopped expiry, for whose end those batches wait
+		read = g.views.readAlone
+	}
+	rest, err := read(ctx, cmds[first:])
 	return append(replies[:first], rest...), err
 }
 
@@ -84,6 +88,15 @@ func newViewSender(g *group, call string) *viewSender {
 func (s *viewSender) read(ctx context.Context, cmds [][]byte) ([]resp.Reply, error) {
 	body := appendFields(nil, cmds...)
 	return s.batches.do(ctx, views{body, len(cmds), shard.IsPartial(ctx)}, len(body))
+}
+
+// readAlone is read outside the batches.
+func (s *viewSender) readAlone(ctx context.Context, cmds [][]byte) ([]resp.Reply, error) {
+	answers, err := s.send(ctx, []views{{appendFields(nil, cmds...), len(cmds), shard.IsPartial(ctx)}})
+	if err != nil {
+		return nil, err
+	}
+	return answers[0], nil
 }
 
 // views is a copy of one caller's commands, since the caller may give up before they are sent.
