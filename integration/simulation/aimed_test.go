@@ -95,6 +95,7 @@ var aimedNever = []string{
 // aimedHistories each provoke some of the commands. They take turns until none is left.
 var aimedHistories = []struct{ spec, provokes string }{
 	{"workloads=scenarios,leases actions=configure", ""},
+	{"workloads=moments actions=pause", "coordd.txn-move-stop"},
 	{"workloads=across-groups,scenarios actions=reshard,pause", "coordd.txn- coordd.move coordd.slots meta/ placement"},
 	{"workloads=renewals actions=slow-command", "coordd.postpone coordd.renew-late"},
 	{"workloads=cache actions=failover", "coordd.evict"},
