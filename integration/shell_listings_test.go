@@ -116,7 +116,7 @@ func TestListingsWithoutACopy(t *testing.T) {
 		return nil
 	})
 	for _, n := range c.Nodes { // it learns of its removal from a group after the leader has reported that
-		cluster.Poll(t, shellWithin, n.Name+" to delete its other replicas", func() error {
+		cluster.Poll(t, shellWithin, n.Name+" to stop using its other replicas", func() error {
 			var hosted []int
 			for group := 1; group <= len(c.Nodes); group++ {
 				if r, err := n.Raft(group); err != nil || r.Role != "none" {

@@ -18,8 +18,9 @@ type View struct {
 	Term    uint64          `json:"term"`
 	Commit  uint64          `json:"commit"`
 	Applied uint64          `json:"applied"`
-	Fault   string          `json:"fault,omitempty"` // why this replica cannot store entries
-	Members map[string]Peer `json:"members"`         // the Raft configuration, by node ID
+	Fault   string          `json:"fault,omitempty"`   // why this replica cannot store entries
+	Standby bool            `json:"standby,omitempty"` // this replica is arriving or leaving, and serves no reads
+	Members map[string]Peer `json:"members"`           // the Raft configuration, by node ID
 }
 
 // Peer is what a node knows of a member of a group.
@@ -168,7 +169,7 @@ func (g *Group) addReplica(n *Node, best View, views Views) (problem string) {
 	if peer.Voter && n.Role != "leader" {
 		n.Role = "follower"
 	}
-	if g.ID != 0 {
+	if g.ID != 0 && (!n.Up || answered && !own.Standby) {
 		n.Hosts = append(n.Hosts, g.ID)
 	}
 	g.Replicas = append(g.Replicas, replica)

@@ -66,6 +66,20 @@ func TestLagOfUnreachableNodes(t *testing.T) {
 	}
 }
 
+// The configuration that is known in an outage may list a node that has left, or has not caught up.
+func TestANodeThatIsUpHostsOnlyWhatItServes(t *testing.T) {
+	r := assess("down serving standby deleted", func(f fixture) {
+		f.views["down"] = nil
+		f.set("standby", View{Standby: true, Applied: 9000})
+		clear(f.views["deleted"])
+	})
+	for id, want := range map[string]string{"down": "1", "serving": "1", "standby": "", "deleted": ""} {
+		if got := FormatIDs(r.Node(id).Hosts); got != want {
+			t.Errorf("%s hosts %q, want %q", id, got, want)
+		}
+	}
+}
+
 func TestFormatIDs(t *testing.T) {
 	if got := FormatIDs([]int{0, 1, 2, 5, 7, 8}); got != "0-2,5,7-8" {
 		t.Error(got)

@@ -160,7 +160,7 @@ func (r *Reporter) ownHealth(started bool) nodeHealth {
 				h.Groups[id] = r.groupView(g)
 			} else if applied, err := r.Raft.Route(id).AskApplied(raftfsm.Member{ID: r.Raft.ID()}); err == nil {
 				v := r.outsideView(id, nil) // the replica is arriving or leaving
-				v.Applied = applied
+				v.Applied, v.Standby = applied, true
 				h.Groups[id] = v
 			}
 		}
