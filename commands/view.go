@@ -125,7 +125,7 @@ type Views struct {
 	err      error
 
 	backlogReply *resp.Reply // see OnBacklog
-	duringStop   int64       // store.Tx.CheckedDuringStop of the last read
+	duringStop   int64       // store.Tx.CheckedDuringStop of the last overdue read
 }
 
 // Views returns Views at a log time, on a database.
@@ -169,8 +169,15 @@ func (v *Views) try(seed uint64, spec *Spec, args []string) (reply resp.Reply, o
 	v.lock(seed)
 	v.tx.CheckDeadlines(v.until)
 	reply = viewIfServed(v.tx, spec, args)
-	v.duringStop = v.tx.CheckedDuringStop()
-	return reply, v.tx.TakeOverdue()
+	return reply, v.takeOverdue(v.tx)
+}
+
+func (v *Views) takeOverdue(tx *store.Tx) bool {
+	overdue := tx.TakeOverdue()
+	if overdue {
+		v.duringStop = tx.CheckedDuringStop()
+	}
+	return overdue
 }
 
 // lock prepares v.tx for a fast command.
@@ -233,8 +240,7 @@ func (v *Views) runAlone(seed uint64, spec *Spec, args []string, kind attempt) (
 		tx.CheckDeadlines(v.until)
 	}
 	reply = viewIfServed(tx, spec, args)
-	v.duringStop = tx.CheckedDuringStop()
-	overdue = kind == tentative && tx.TakeOverdue()
+	overdue = kind == tentative && v.takeOverdue(tx)
 	if wantsMisses && !overdue {
 		missed = tx.Emitted()
 	}

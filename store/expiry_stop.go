@@ -65,6 +65,13 @@ func (tx *Tx) resumeExpiry() (deferred string) {
 	return deferred
 }
 
+// RunScheduled handles the scheduled members that Begin has left alone during a stop that has now ended. Reads
+// do not wait for them, so they cannot be left to the next entry.
+func (tx *Tx) RunScheduled() {
+	tx.s.deadlinesChanged()
+	tx.s.runScheduled()
+}
+
 // CheckOnlyToStop makes the rest of a read depend on no deadline after the stop, if there is one.
 func (tx *Tx) CheckOnlyToStop() {
 	if c := &tx.turn.check; c.anyDue && tx.ExpiryStopped() {

@@ -3,6 +3,7 @@ package crossgroup
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -35,6 +36,13 @@ func (r *rig) grantLease(group int, ttl string) (id string) {
 	return show(r.cluster.Do(group, "LEASE", "GRANT", ttl))
 }
 
+// holdListing returns the step with which a script stops expiry. Without keys, it only reads.
+func holdListing(id string, keys ...string) []string {
+	claim := &crossgroupstate.Claim{Terms: crossgroupstate.NewTerms(id, 0, 0), StopsExpiry: true}
+	claim.All, claim.Keys, claim.ReadOnly = true, keys, len(keys) == 0
+	return crossgroupstate.Hold(claim)
+}
+
 // keyChange is a way in which a key appears or goes without a command that names it.
 type keyChange struct {
 	name    string
@@ -51,7 +59,7 @@ func byDeadline(line string) func(r *rig) []string {
 	}
 }
 
-var keyChanges = []keyChange{
+var changesByDeadline = []keyChange{
 	{"TTL", "@ak", false, byDeadline("SET @ak 1 PX 100")},
 	{"absolute TTL", "@ak", false, func(r *rig) []string {
 		r.plain(fmt.Sprint("SET @ak 1 PXAT ", time.Now().UnixMilli()+100))
@@ -67,6 +75,9 @@ var keyChanges = []keyChange{
 		r.expect("LEASE DO "+r.grantLease(0, "100")+" SET @ak 1", "OK")
 		return nil
 	}},
+}
+
+var changesByCommand = []keyChange{
 	{"lease of another group", "@ak", false, func(r *rig) []string {
 		id := r.grantLease(1, "9000")
 		r.check(`EVAL "return redis.call('lease','do',ARGV[1],'set',KEYS[1],1)" 1 @ak `+id, "OK")
@@ -84,7 +95,7 @@ var keyChanges = []keyChange{
 }
 
 func TestListingsOfAScriptAgree(t *testing.T) {
-	for _, c := range keyChanges {
+	for _, c := range slices.Concat(changesByDeadline, changesByCommand) {
 		for _, eval := range []string{"EVAL ", "EVAL_RO "} {
 			for _, restarts := range []bool{false, true} {
 				inRig(t, fmt.Sprint(c.name, " ", eval, restarts), func(r *rig) {
@@ -116,13 +127,11 @@ func TestListingsOfAScriptAgree(t *testing.T) {
 
 // expectChange lets the first group have the entries that it asks for, and then counts its keys without a lookup.
 func (r *rig) expectChange(c keyChange, want string) {
-	e := r.cluster.Engine(0)
 	for range 3 {
-		if time.Sleep(10 * time.Millisecond); e.NextDeadline() != 0 && e.NextDeadline() <= time.Now().UnixMilli() {
-			r.pass(0)
-		}
+		time.Sleep(10 * time.Millisecond)
+		r.reachDeadline(0, time.Now().UnixMilli())
 	}
-	if keys, _ := e.Keys(0); fmt.Sprint(keys) != want {
+	if keys, _ := r.cluster.Engine(0).Keys(0); fmt.Sprint(keys) != want {
 		r.Errorf("%d keys after the script, want %s", keys, want)
 	}
 	r.expect("EXISTS "+c.key, want)
@@ -135,11 +144,9 @@ func (r *rig) hasStopped(group int) (stopped bool) {
 
 // The third group is held 300 ms after the others, and so after the change.
 func TestGroupsStopExpiryAtOneTime(t *testing.T) {
-	for _, c := range keyChanges {
+	for _, c := range changesByDeadline {
 		inRig(t, c.name, func(r *rig) {
-			if c.setup(r) != nil {
-				return
-			}
+			c.setup(r)
 			r.on(func(step string, group int, apply func() ([][]byte, error)) ([][]byte, error) {
 				if step == logcmd.TxnHold && group == 2 {
 					time.Sleep(300 * time.Millisecond)
@@ -183,33 +190,32 @@ func (r *rig) confirmedRead(ctx context.Context, line string) <-chan string {
 	return done
 }
 
+// reachDeadline gives a group an entry if it has a deadline up to a log time.
+func (r *rig) reachDeadline(group int, logTime int64) {
+	if next := r.cluster.Engine(group).NextDeadline(); next != 0 && next <= logTime {
+		r.cluster.Do(group, "PING")
+	}
+}
+
 // tick gives the groups the entries that their leaders would commit for deadlines, until the test ends.
 func (r *rig) tick() {
 	for group := range 3 {
-		e := r.cluster.Engine(group)
-		isDue := func(now int64) bool { return e.NextDeadline() != 0 && e.NextDeadline() <= now }
-		e.OnOverdue(func(_ context.Context, logTime int64) error {
-			if isDue(logTime) {
-				r.cluster.Do(group, "PING")
-			}
+		r.cluster.Engine(group).OnOverdue(func(_ context.Context, logTime int64) error {
+			r.reachDeadline(group, logTime)
 			return nil
 		})
 		go func() {
 			for wait.Sleep(r.Context(), 10*time.Millisecond) {
-				if isDue(time.Now().UnixMilli()) {
-					r.cluster.Do(group, "PING")
-				}
+				r.reachDeadline(group, time.Now().UnixMilli())
 			}
 		}()
 	}
 }
 
 func TestOthersSeeNothingThatAStopHasKept(t *testing.T) {
-	for _, c := range keyChanges {
+	for _, c := range changesByDeadline {
 		inRig(t, c.name, func(r *rig) {
-			if c.setup(r) != nil {
-				return
-			}
+			c.setup(r)
 			r.tick()
 			r.plain("SADD @alasting m")
 			resume := r.pauseAt(logcmd.TxnDecide)
@@ -232,12 +238,29 @@ func TestOthersSeeNothingThatAStopHasKept(t *testing.T) {
 			resume()
 			script()
 			for line, reply := range reads {
-				if got := <-reply; strings.HasPrefix(line, "EXISTS") && (got == "1") != c.appears && c.name != "schedule" {
+				if got := <-reply; strings.HasPrefix(line, "EXISTS") && (got == "1") != c.appears {
 					r.Errorf("%s got %s", line, got)
 				}
 			}
 		})
 	}
+}
+
+// The stop ends in the entry that begins the next one.
+func TestScheduledItemsArePushedBetweenTwoStops(t *testing.T) {
+	inRig(t, "", func(r *rig) {
+		r.plain("SCHEDULE @ak x DELAY 100 ; SCHEDULE @ak y DELAY 110 ; SCHEDULE @ak z DELAY 9000")
+		r.plain("coordd.wait node 1 1 BLPOP @ak 0")
+		r.cluster.Do(0, holdListing("first")...)
+		r.pass(200 * time.Millisecond)
+		entry := [][]byte{dropCommand("first"), commands.EncodeCommand(nil, 0, holdListing("second"))}
+		if _, err := r.Group(0).Propose(r.Context(), entry); err != nil || !r.hasStopped(0) {
+			r.Fatal("expiry has not stopped: ", err)
+		}
+		if got := <-r.confirmedRead(r.Context(), "LRANGE @ak 0 -1"); got != "[x]" {
+			r.Errorf("the list is %s; want [x], since y goes to the blocked client", got)
+		}
+	})
 }
 
 func TestDNSNeitherWaitsForAStopNorShowsWhatItHasKept(t *testing.T) {
@@ -308,9 +331,7 @@ func TestAScriptCountsNoHeldKeyThatHasExpired(t *testing.T) {
 		earlier.Keys = argsOf("@ak")
 		r.cluster.Do(0, crossgroupstate.Hold(earlier)...)
 		r.pass(200 * time.Millisecond)
-		listing := &crossgroupstate.Claim{Terms: crossgroupstate.NewTerms("listing", 0, 0), StopsExpiry: true}
-		listing.All, listing.Keys = true, earlier.Keys
-		entry := [][]byte{dropCommand(earlier.ID), commands.EncodeCommand(nil, 0, crossgroupstate.Hold(listing))}
+		entry := [][]byte{dropCommand(earlier.ID), commands.EncodeCommand(nil, 0, holdListing("listing", earlier.Keys...))}
 		if _, err := r.Group(0).Propose(r.Context(), entry); err != nil || !r.hasStopped(0) {
 			r.Fatal("expiry has not stopped: ", err)
 		}
@@ -326,9 +347,7 @@ func TestAPreviewDoesNotWaitForAStop(t *testing.T) {
 	inRig(t, "", func(r *rig) {
 		r.tick()
 		r.plain("SET @ak 1 PX 100")
-		claim := &crossgroupstate.Claim{Terms: crossgroupstate.NewTerms("other", 0, 0), StopsExpiry: true}
-		claim.All, claim.ReadOnly = true, true
-		r.cluster.Do(0, crossgroupstate.Hold(claim)...)
+		r.cluster.Do(0, holdListing("other")...)
 		r.pass(200 * time.Millisecond)
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
 		defer cancel()
@@ -346,16 +365,15 @@ func TestRepliesDuringAStopDoNotDependOnTheIndex(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		inRig(t, fmt.Sprint(restarts), func(r *rig) {
 			r.plain("SET @ak 1 PX 100")
-			claim := &crossgroupstate.Claim{Terms: crossgroupstate.NewTerms("script", 0, 0), StopsExpiry: true}
-			claim.All, claim.Keys = true, argsOf("@ak")
-			r.cluster.Do(0, crossgroupstate.Hold(claim)...)
+			hold := holdListing("script", argsOf("@ak")...)
+			r.cluster.Do(0, hold...)
 			time.Sleep(200 * time.Millisecond)
 			r.cluster.Do(0, crossgroupstate.MoveStop("script", time.Now().UnixMilli())...)
 			if time.Sleep(time.Millisecond); restarts {
 				r.restart()
 			}
 			count := commands.InSlots(r.cluster.Map().Ring.SlotsOf(1), true, []string{"DBSIZE"})
-			replies = append(replies, show(r.cluster.Do(0, crossgroupstate.Hold(claim)...))+show(r.cluster.Do(0, count...)))
+			replies = append(replies, show(r.cluster.Do(0, hold...))+show(r.cluster.Do(0, count...)))
 		})
 	}
 	if replies[0] != replies[1] {

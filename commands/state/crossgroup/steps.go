@@ -269,7 +269,7 @@ func (m applier) release(r *Record, part []string) resp.Reply {
 		m.releaseBatch(r)
 	}
 	var deferred []string
-	asOf := m.tx.LogTime()
+	asOf, wasStopped := m.tx.LogTime(), m.tx.ExpiryStopped()
 	if r.Phase != Waiting {
 		asOf = r.HeldAt
 		deferred = m.unholdKeys(r)
@@ -285,6 +285,9 @@ func (m applier) release(r *Record, part []string) resp.Reply {
 			m.table.RunDeferred(m.tx, text)
 		}
 	})
+	if wasStopped && !m.tx.ExpiryStopped() {
+		m.tx.RunScheduled()
+	}
 	return reply
 }
 
