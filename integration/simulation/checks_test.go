@@ -30,7 +30,8 @@ func (h *history) settle() {
 		}
 		return h.probeAllBut(nil)
 	})
-	h.await(operationLimit, "the cluster to come to rest", func() error {
+	var groups int
+	rests := h.await(operationLimit, "the cluster to come to rest", func() error {
 		h.checkExits()
 		report, err := h.members()[0].node.Report()
 		if err != nil {
@@ -39,9 +40,12 @@ func (h *history) settle() {
 		if err := h.atRest(report); err != nil {
 			return err
 		}
-		h.noteLayout(report)
+		groups = h.noteLayout(report)
 		return nil
 	})
+	if rests {
+		h.awaitWrites(groups)
+	}
 	h.await(recoveryLimit, "all nodes to count as recovered", func() error {
 		if n := h.recovering.Load(); n > 0 {
 			return fmt.Errorf("%d do not", n)
@@ -61,11 +65,19 @@ func (h *history) settle() {
 	h.sim.Logf("recovered, with %d nodes", len(h.members()))
 }
 
-// noteLayout tells the checkers which rules apply to a cluster that is at rest.
-func (h *history) noteLayout(r health.Report) {
+// awaitWrites returns when no failed node's transaction holds a whole group. Until then the outage goes on.
+func (h *history) awaitWrites(groups int) {
+	for _, tag := range keysOfGroups(groups) {
+		h.insist(nil, "DEL", "probe:"+tag)
+	}
+}
+
+// noteLayout tells the checkers which rules apply to a cluster that is at rest. It returns how many groups have slots.
+func (h *history) noteLayout(r health.Report) (groups int) {
 	withSlots := slices.DeleteFunc(slices.Clone(r.Groups), func(g health.Group) bool { return g.SlotCount() == 0 })
 	h.load.Layout.SetSeveralGroups(len(withSlots) > 1)
 	h.load.Layout.SetResharding(false)
+	return len(withSlots)
 }
 
 // checkServiceWithout requires a majority to serve while the other nodes are away.

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/load"
 	"coordd/integration/internal/sim"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
-	"coordd/ring"
 )
 
 const (
@@ -87,18 +87,7 @@ func reshardTo(t *testing.T, c *sim.Cluster, groups int) {
 	})
 }
 
-// keysOfGroups returns a hash tag for each group of a new cluster.
-func keysOfGroups(groups int) []string {
-	r, keys := ring.New(groups), make([]string, groups)
-	for i, found := 0, 0; found < groups; i++ {
-		key := fmt.Sprintf("{k%d}", i)
-		if g := r.Owner(ring.SlotOf(key)) - 1; keys[g] == "" {
-			keys[g] = key
-			found++
-		}
-	}
-	return keys
-}
+var keysOfGroups = load.KeysOfGroups
 
 var argumentPattern = regexp.MustCompile(`"[^"]*"|\S+`)
 

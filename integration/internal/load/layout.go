@@ -1,9 +1,25 @@
 package load
 
 import (
+	"fmt"
 	"sync/atomic"
 	"time"
+
+	"coordd/ring"
 )
+
+// KeysOfGroups returns a hash tag for each group of a cluster at rest. They also cover one with fewer groups.
+func KeysOfGroups(groups int) []string {
+	r, keys := ring.New(groups), make([]string, groups)
+	for i, found := 0, 0; found < groups; i++ {
+		key := fmt.Sprintf("{k%d}", i)
+		if g := r.Owner(ring.SlotOf(key)) - 1; keys[g] == "" {
+			keys[g] = key
+			found++
+		}
+	}
+	return keys
+}
 
 // Layout has the properties of a cluster on which the manual's rules depend. Its zero value stands for one
 // group, for which they are strictest. It is safe for concurrent use.

@@ -1,7 +1,6 @@
 package load
 
 import (
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -17,6 +16,9 @@ const (
 	// such as a leadership transfer, are covered by leaseSlack.
 	outageGap = probeInterval + 250*time.Millisecond
 )
+
+// probeTags cover as many groups as any workload has.
+var probeTags = KeysOfGroups(6)
 
 // ProbeOutages records on the Clock when some group or slot does not serve, until stop is called or
 // the workload halts. No other time counts as an outage.
@@ -52,8 +54,8 @@ func (w *Workload) ProbeOutages() (stop func()) {
 // probeGroups reports whether every group commits a write and every slot can be read. After a
 // failure, the next call uses another node.
 //
-// A listing whose node has failed holds the keyspace against writes of keys only. So each call also deletes a key,
-// and soon one of each group.
+// A listing whose node has failed holds the keyspace against writes of keys only. So each call also deletes a key: of
+// the same group until that succeeds, and then of the next.
 func probeGroups(c *worker) bool {
 	c.held.RLock()
 	defer c.held.RUnlock()
@@ -61,9 +63,10 @@ func probeGroups(c *worker) bool {
 		return false
 	}
 	c.conn.Timeout = probeTimeout
-	c.count++
-	replies, err := c.exchange([]string{"SCRIPT", "LOAD", "return 'probe'"}, []string{"DBSIZE"}, []string{"DEL", fmt.Sprint("probe:", c.count)})
+	key := "probe:" + probeTags[c.count%len(probeTags)]
+	replies, err := c.exchange([]string{"SCRIPT", "LOAD", "return 'probe'"}, []string{"DBSIZE"}, []string{"DEL", key})
 	if err == nil && !slices.ContainsFunc(replies, resp.Reply.IsError) {
+		c.count++
 		return true
 	}
 	c.hangUp()
