@@ -105,3 +105,20 @@ func TestAScriptsForwardedReadPassesThoseThatWaitForIt(t *testing.T) {
 		requireDuration(t, 0, 30*syncTime, func() { script.receive(":1") })
 	})
 }
+
+// The leader's wait ends with an error of its own, which is no reply to the read.
+func TestAForwardedReadThatWaitsOutlastsItsLeader(t *testing.T) {
+	simulateSpread(t, "--request-timeout 30s", func(t *testing.T, first, second, outsider *cluster.Node) {
+		key := keysOfGroups(2)[0]
+		expect(t, outsider, "SET "+key+" 1 PX 500", "OK")
+		sim.MachineOf(second).SetSyncTime(4 * time.Second) // which delays the script's end
+		defer connect(t, outsider).send(`EVAL_RO "return redis.call('dbsize')" 0`).receive(":0")
+		time.Sleep(time.Second)
+		for _, n := range []*cluster.Node{second, outsider} { // one of them will be the next leader
+			defer connect(t, n).send("GET " + key).receive("nil")
+		}
+		time.Sleep(time.Second)
+		sim.MachineOf(second).SetSyncTime(0)
+		first.Do(t, "CLUSTER", "DRAIN", first.Addr)
+	})
+}

@@ -174,7 +174,7 @@ func (c *Cluster) runViews(ctx context.Context, r request, onBacklog *resp.Reply
 	return wire, nil
 }
 
-// view runs one encoded read. Unless the group is unavailable, its failure spares the rest of the batch, and the node.
+// view runs one encoded read. Unless it has given up waiting for the log, its failure spares the rest of the batch, and the node.
 func (c *Cluster) view(v *commands.Views, cmd []byte) (reply resp.Reply, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -184,7 +184,7 @@ func (c *Cluster) view(v *commands.Views, cmd []byte) (reply resp.Reply, err err
 	}()
 	replies, err := v.RunEncoded(rand.Uint64(), [][]byte{cmd})
 	switch {
-	case errors.Is(err, raftfsm.ErrUnavailable):
+	case v.Err() != nil:
 		return reply, err
 	case err != nil:
 		return resp.Error("ERR " + err.Error()), nil
