@@ -1,6 +1,9 @@
 package store
 
-import "strconv"
+import (
+	"slices"
+	"strconv"
+)
 
 // A script that lists keys reads each group several times, and must find the same keys each time. So from feature
 // version 9 its hold on the keyspace also stops expiry, until UnholdKeyspace:
@@ -66,10 +69,18 @@ func (tx *Tx) resumeExpiry() (deferred string) {
 }
 
 // RunScheduled handles the scheduled members that Begin has left alone during a stop that has now ended. Reads
-// do not wait for them, so they cannot be left to the next entry.
+// do not wait for them. They are left to the next entry only if this one has written a key that is due (see AsOf):
+// it must not expire that key too, because subscribers hear of an entry's expired keys first.
 func (tx *Tx) RunScheduled() {
-	tx.s.deadlinesChanged()
-	tx.s.runScheduled()
+	if !slices.ContainsFunc(tx.Touched(), func(t Touch) bool { return tx.On(t.DB).awaitsRemoval(t.Key) }) {
+		tx.s.deadlinesChanged()
+		tx.s.runScheduled()
+	}
+}
+
+func (tx *Tx) awaitsRemoval(key string) bool {
+	e := tx.stored(key)
+	return e != nil && tx.due(e)
 }
 
 // CheckOnlyToStop makes the rest of a read depend on no deadline after the stop, if there is one.
@@ -90,10 +101,8 @@ func (tx *Tx) KeptByStop(e Expiry) bool {
 // nothing else would, and Len would go on counting them.
 func (tx *Tx) ExpireIfDue(key string) {
 	for db := range Databases {
-		if on := tx.On(db); tx.StoredKeys(db) > 0 {
-			if e := on.stored(key); e != nil && on.due(e) {
-				on.live(key)
-			}
+		if on := tx.On(db); tx.StoredKeys(db) > 0 && on.awaitsRemoval(key) {
+			on.live(key)
 		}
 	}
 	tx.Done()

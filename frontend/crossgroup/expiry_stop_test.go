@@ -263,6 +263,25 @@ func TestScheduledItemsArePushedBetweenTwoStops(t *testing.T) {
 	})
 }
 
+// Subscribers hear of an entry's expired keys before its writes, so the script's entry must not expire the list.
+func TestAListThatAScriptWritesExpiresInALaterEntry(t *testing.T) {
+	inRig(t, "", func(r *rig) {
+		r.plain("LPUSH @ak old older ; PEXPIRE @ak 100 ; SCHEDULE @ak item DELAY 150")
+		var expiredFirst atomic.Bool
+		r.cluster.Node(func(_ int, e *commands.Effects) {
+			if i := slices.IndexFunc(e.Touched, func(t store.Touch) bool { return t.Expired }); i >= 0 {
+				expiredFirst.Store(i == 0)
+			}
+		}, 0)
+		r.slowDown()
+		r.check(`EVAL "redis.call('dbsize') return redis.call('lpush', KEYS[1], 'new')" 1 @ak`, "3")
+		r.expect("LRANGE @ak 0 -1", "[item]")
+		if synctest.Wait(); !expiredFirst.Load() {
+			r.Error("the list has not expired at the start of an entry")
+		}
+	})
+}
+
 func TestDNSNeitherWaitsForAStopNorShowsWhatItHasKept(t *testing.T) {
 	for setup, want := range map[string]string{
 		"SADD @apool a b ; PEXPIREMEMBER @apool b 100":     "[a 1]",

@@ -75,7 +75,7 @@ type Node struct {
 
 	Role  string  `json:"role"`  // "leader" of any data group, "follower", "nonvoter", or "unknown" while down
 	Leads []int   `json:"leads"` // group IDs
-	Hosts []int   `json:"hosts"` // the data groups of which it has a usable replica, or is a member if it is down
+	Hosts []int   `json:"hosts"` // the data groups of which it has a replica, except one that it reports as on standby
 	Lag   *uint64 `json:"lag"`   // the highest of its replicas; nil if unknown
 }
 
