@@ -21,7 +21,7 @@ type Effects struct {
 
 // Outlet takes the effects of each entry, in the order of the log, before the
 // entry's replies are on their way. It runs on the goroutine that applies the
-// log, for every group on one of its own, and must not block.
+// log, for every group on one of its own, so any wait holds up that group.
 type Outlet func(*Effects)
 
 // Observe sets the one outlet. It must be called before the first entry.
@@ -29,11 +29,7 @@ func (e *Engine) Observe(o Outlet) { e.outlet = o }
 
 // Settle returns when the Outlet has had the effects of all that a View before
 // can have seen.
-func (e *Engine) Settle() {
-	e.handing.RLock()
-	//lint:ignore SA2001 nothing is to be done: what was under way is over
-	e.handing.RUnlock()
-}
+func (e *Engine) Settle() { e.handing.Wait() }
 
 // Listen says which events somebody wants from now on. Safe for many
 // goroutines.

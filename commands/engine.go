@@ -10,6 +10,7 @@ import (
 	"coordd/commands/internal/coordination/pick"
 	"coordd/commands/internal/coordination/queue"
 	"coordd/commands/internal/rollback"
+	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -35,7 +36,7 @@ type Engine struct {
 
 	// handing is held while an entry is applied and its effects are handed out; it
 	// is taken before mu.
-	handing sync.RWMutex
+	handing wait.Barrier
 
 	onCommand func(index uint64, i int)                      // see OnCommand
 	advance   func(ctx context.Context, logTime int64) error // see OnOverdue; may be nil
