@@ -103,6 +103,13 @@ func DeferOnce(tx *store.Tx, key string, args []string) {
 	}
 }
 
+// DeferOnceToKeyspace is DeferOnce for the hold on the whole keyspace.
+func DeferOnceToKeyspace(tx *store.Tx, args []string) {
+	if text := deferred(tx, args); !strings.Contains(tx.DeferredToKeyspace(), text) {
+		tx.DeferToKeyspace(text)
+	}
+}
+
 func deferred(tx *store.Tx, args []string) string {
 	return string(varint.AppendBytes(nil, EncodeCommand(nil, tx.DB(), args)))
 }

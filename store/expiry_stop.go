@@ -12,11 +12,8 @@ import (
 //   - A view that depends on a later deadline is overdue, and so its read waits for the end of the stop.
 //   - Callers put off the internal commands that add or remove keys (DeferToKeyspace).
 
-// Their keys in Transactions.
-const (
-	stoppedKey  = "stopped"  // the log time of the stop; head.stoppedAt is a copy
-	deferredKey = "deferred" // the text of DeferToKeyspace
-)
+// stoppedKey, in Transactions, has the log time of the stop. head.stoppedAt is a copy.
+const stoppedKey = "stopped"
 
 // expiryTime returns the log time up to which deadlines are reached.
 func (h *head) expiryTime() int64 {
@@ -49,23 +46,14 @@ func (tx *Tx) MoveExpiryStop(wall int64) {
 	tx.s.runScheduled()
 }
 
-// DeferToKeyspace appends to the text that UnholdKeyspace returns. Expiry must be stopped.
-func (tx *Tx) DeferToKeyspace(text string) {
-	before, _ := tx.s.transactionValue(deferredKey)
-	tx.On(Transactions).Set(deferredKey, before+text)
-}
-
-// resumeExpiry ends a stop, if any, and returns the text of DeferToKeyspace.
-func (tx *Tx) resumeExpiry() (deferred string) {
+// resumeExpiry ends a stop, if any.
+func (tx *Tx) resumeExpiry() {
 	if !tx.ExpiryStopped() {
-		return ""
+		return
 	}
-	deferred, _, _ = tx.On(Transactions).Get(deferredKey)
-	tx.On(Transactions).Delete(deferredKey)
 	tx.On(Transactions).Delete(stoppedKey)
 	tx.s.head.stoppedAt = 0
 	tx.turn.timed = true
-	return deferred
 }
 
 // RunScheduled handles the scheduled members that Begin has left alone during a stop that has now ended. Reads

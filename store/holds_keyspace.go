@@ -9,9 +9,10 @@ import (
 
 // The keys of Transactions that the store reads itself, from feature version 4 on.
 const (
-	keyspaceKey = "all"    // exists while the whole keyspace is held; its value is as in Holds
-	pauseKey    = "pause"  // the log time until which the lease clock stands still
-	heldAtKey   = "all at" // the log time of HoldKeyspace, from feature version 6
+	keyspaceKey = "all"      // exists while the whole keyspace is held; its value is as in Holds
+	pauseKey    = "pause"    // the log time until which the lease clock stands still
+	heldAtKey   = "all at"   // the log time of HoldKeyspace, from feature version 6
+	deferredKey = "deferred" // the text of DeferToKeyspace, from feature version 9
 )
 
 // briefHold is how long (ms) the keyspace may be held before that is an outage.
@@ -33,11 +34,26 @@ func (tx *Tx) LiftKeyspaceHold() (restore func()) {
 	return func() { tx.On(Transactions).Set(keyspaceKey, mark) }
 }
 
+// DeferToKeyspace appends to the text that UnholdKeyspace returns. The keyspace must be held.
+func (tx *Tx) DeferToKeyspace(text string) {
+	tx.On(Transactions).Set(deferredKey, tx.DeferredToKeyspace()+text)
+}
+
+// DeferredToKeyspace returns the text of DeferToKeyspace.
+func (tx *Tx) DeferredToKeyspace() string {
+	text, _ := tx.s.transactionValue(deferredKey)
+	return text
+}
+
 // UnholdKeyspace ends HoldKeyspace and StopExpiry.
 func (tx *Tx) UnholdKeyspace() (deferred string) {
 	tx.On(Transactions).Delete(keyspaceKey)
 	tx.On(Transactions).Delete(heldAtKey)
-	return tx.resumeExpiry()
+	if deferred = tx.DeferredToKeyspace(); deferred != "" {
+		tx.On(Transactions).Delete(deferredKey)
+	}
+	tx.resumeExpiry()
+	return deferred
 }
 
 // KeyspaceHeld reports whether HoldKeyspace keeps out a read, or a write.

@@ -45,7 +45,8 @@ func (s *serving) refuseHeld(w *waiter) resp.Reply {
 	return resp.Reply{}
 }
 
-// scheduleAfterHold reports whether a key of a waiter is held, and if so schedules its queues for later.
+// scheduleAfterHold reports whether a key of a waiter is held, and if so schedules its queues for later. Up to
+// feature version 8 a hold on the whole keyspace does not count, and so the waiter loses its place.
 func (s *serving) scheduleAfterHold(w *waiter) bool {
 	tx, args := s.root.On(w.db), commands.DecodeRequest(w.args).Leased
 	for i := range s.table.Lookup(args[0]).Keys.In(args) {
@@ -56,7 +57,13 @@ func (s *serving) scheduleAfterHold(w *waiter) bool {
 			return true
 		}
 	}
-	return false
+	if tx.FeatureVersion() < store.FeatureV9 || !tx.KeyspaceHeld(false) {
+		return false
+	}
+	for _, q := range QueuesOf(s.table, w.db, w.args) {
+		commands.DeferOnceToKeyspace(tx, []string{logcmd.AfterHold, scheduleStep, q.Key})
+	}
+	return true
 }
 
 // deferUndo reports whether a key of an undo is held or expiry is stopped, and if so applies it later. If
