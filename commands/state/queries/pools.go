@@ -38,7 +38,8 @@ func eligible(tx *store.Tx, args []string) resp.Reply {
 	}
 	// Resolvers would not wait for the end of a script that has stopped expiry, so what that has kept is left out here.
 	tx.CheckOnlyToStop()
-	if tx.ExpiryStopped() {
+	stopped := tx.ExpiryStopped()
+	if stopped {
 		if deadline, _ := tx.Deadline(key); tx.KeptByStop(store.Expiry{Clock: store.WallClock, At: deadline}) {
 			return resp.Array()
 		}
@@ -46,8 +47,8 @@ func eligible(tx *store.Tx, args []string) resp.Reply {
 	var found []resp.Reply
 	examined := 0
 	drains, _ := tx.Reserved().Hash(store.DrainsPrefix + key)
-	visit := func(m string, weight float64, s store.Standing, end store.Expiry) bool {
-		if _, drained := drains.Get(m); weight > 0 && s.Mark == 0 && !drained && len(m) <= MaxAddressLen && !tx.KeptByStop(end) {
+	visit := func(m string, weight float64, s store.Standing, due bool) bool {
+		if _, drained := drains.Get(m); weight > 0 && s.Mark == 0 && !drained && len(m) <= MaxAddressLen && !due {
 			found = append(found, resp.Bulk(m), resp.Double(weight))
 		}
 		examined++
@@ -56,10 +57,12 @@ func eligible(tx *store.Tx, args []string) resp.Reply {
 	switch tx.Type(key) {
 	case store.SetType:
 		s, _ := tx.SetOf(key)
-		s.Each(func(m string) bool { return visit(m, 1, s.Standing(m), s.MemberExpiry(m)) })
+		s.Each(func(m string) bool { return visit(m, 1, s.Standing(m), stopped && tx.KeptByStop(s.MemberExpiry(m))) })
 	case store.ZSetType:
 		z, _ := tx.ZSet(key)
-		z.RangeBack(0, z.Len(), func(m string, score float64) bool { return visit(m, score, z.Standing(m), z.MemberExpiry(m)) })
+		z.RangeBack(0, z.Len(), func(m string, score float64) bool {
+			return visit(m, score, z.Standing(m), stopped && tx.KeptByStop(z.MemberExpiry(m)))
+		})
 	}
 	return resp.Array(found...)
 }
