@@ -30,7 +30,6 @@ func (h *history) settle() {
 		}
 		return h.probeAllBut(nil)
 	})
-	var groups int
 	rests := h.await(operationLimit, "the cluster to come to rest", func() error {
 		h.checkExits()
 		report, err := h.members()[0].node.Report()
@@ -40,11 +39,11 @@ func (h *history) settle() {
 		if err := h.atRest(report); err != nil {
 			return err
 		}
-		groups = h.noteLayout(report)
+		h.noteLayout(report)
 		return nil
 	})
 	if rests {
-		h.awaitWrites(groups)
+		h.awaitTransactions()
 	}
 	h.await(recoveryLimit, "all nodes to count as recovered", func() error {
 		if n := h.recovering.Load(); n > 0 {
@@ -65,19 +64,17 @@ func (h *history) settle() {
 	h.sim.Logf("recovered, with %d nodes", len(h.members()))
 }
 
-// awaitWrites returns when no failed node's transaction holds a whole group. Until then the outage goes on.
-func (h *history) awaitWrites(groups int) {
-	for _, tag := range keysOfGroups(groups) {
-		h.insist(nil, "DEL", "probe:"+tag)
-	}
+// awaitTransactions returns when recovery has settled those that a fault has interrupted. Until then the outage
+// goes on. A script that lists keys waits for all earlier ones, whatever they hold or wait for.
+func (h *history) awaitTransactions() {
+	h.insist(nil, "EVAL_RO", "return redis.call('DBSIZE')", "0")
 }
 
-// noteLayout tells the checkers which rules apply to a cluster that is at rest. It returns how many groups have slots.
-func (h *history) noteLayout(r health.Report) (groups int) {
+// noteLayout tells the checkers which rules apply to a cluster that is at rest.
+func (h *history) noteLayout(r health.Report) {
 	withSlots := slices.DeleteFunc(slices.Clone(r.Groups), func(g health.Group) bool { return g.SlotCount() == 0 })
 	h.load.Layout.SetSeveralGroups(len(withSlots) > 1)
 	h.load.Layout.SetResharding(false)
-	return len(withSlots)
 }
 
 // checkServiceWithout requires a majority to serve while the other nodes are away.

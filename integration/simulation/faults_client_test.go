@@ -1,11 +1,13 @@
 package simulation
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testhook"
 	"coordd/resp"
 )
 
@@ -40,9 +42,16 @@ func (e *episode) slowCommands() func() {
 	}
 }
 
+// runSlowly announces each proposal of its command. One that meets a hold is repeated, and stalls the group both times.
 func (e *episode) runSlowly(key string, d time.Duration) {
-	end := e.load.Clock.SlowCommand(d)
+	answered, end := context.WithCancel(context.Background())
+	stop := e.sim.Observe(func(s sim.Step) {
+		if s.Stage == testhook.Proposed && s.Is(sim.Slow(d)) {
+			context.AfterFunc(answered, e.load.Clock.SlowCommand(d))
+		}
+	})
 	reply, err := e.anyMember().node.Try("EVAL", "return redis.call('SET', KEYS[1], #ARGV[1])", "1", key, sim.Slow(d))
+	stop()
 	if err != nil || reply.IsError() { // it may still be running
 		e.atEnd(end)
 	} else {
