@@ -24,6 +24,7 @@ const (
 // checkReadCost requires a GET at any node to take a bounded number of round trips, and no sync.
 // The other workloads pause, so simulated time makes both exact.
 func (h *history) checkReadCost() {
+	defer h.load.HoldRounds()()
 	h.load.Hold()
 	defer h.load.Release()
 	defer h.load.Board.Disturb()()

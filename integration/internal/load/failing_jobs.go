@@ -43,6 +43,8 @@ func (f *failingJobs) join(w *Workload) {
 		operator.run(func() {
 			operator.held.RUnlock() // a round may last as long as a fault
 			defer operator.held.RLock()
+			w.rounds.RLock()
+			defer w.rounds.RUnlock()
 			round := &jobRound{operator: operator, queue: fmt.Sprint("failing:", operator.count), done: map[string]bool{}}
 			if round.run() {
 				f.rounds.Add(1)
@@ -94,7 +96,9 @@ func (r *jobRound) run() bool {
 		return false
 	}
 	if !settled {
-		c.Fault("failing jobs: %s still has jobs after %v without faults", r.queue, roundLimit)
+		info, _ := r.ask("QUEUEINFO", r.queue)
+		hidden, _ := r.ask("RESERVEDSCAN", r.queue, "0")
+		c.Fault("failing jobs: %s still has jobs after %v without faults: %q", r.queue, roundLimit, resp.Array(info, hidden).Append(nil, resp.Wire))
 		return false
 	}
 	return r.check(jobs, c.Board.calmSince(began))

@@ -46,6 +46,7 @@ type Workload struct {
 	done   []atomic.Int64 // operations answered, per node
 	nextID atomic.Int64   // client ids for the history
 	held   gate           // read-locked during an operation, and locked by Hold
+	rounds gate           // read-locked while a queue worker runs by itself, and locked by HoldRounds
 	once   sync.Once      // closes stop
 	wg     sync.WaitGroup
 }
@@ -143,6 +144,13 @@ func (w *Workload) Hold() { w.held.Lock() }
 
 // Release lets the clients go on.
 func (w *Workload) Release() { w.held.Unlock() }
+
+// HoldRounds returns when the queue workers have stopped, which go on writing during Hold. Call it before that,
+// and not during a fault.
+func (w *Workload) HoldRounds() (release func()) {
+	w.rounds.Lock()
+	return w.rounds.Unlock
+}
 
 // Fault notes a broken promise that somebody else has seen.
 func (w *Workload) Fault(format string, args ...any) { w.book.fault(format, args...) }
