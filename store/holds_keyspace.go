@@ -11,19 +11,15 @@ import (
 const (
 	keyspaceKey = "all"      // exists while the whole keyspace is held; its value is as in Holds
 	pauseKey    = "pause"    // the log time until which the lease clock stands still
-	heldAtKey   = "all at"   // the log time of the last HoldKeyspace, from feature version 6
+	heldAtKey   = "all at"   // the log time of HoldKeyspace, from feature version 6
 	deferredKey = "deferred" // the text of DeferToKeyspace, from feature version 9
 )
 
-// A hold on the keyspace is an outage from so long (ms) after the last HoldKeyspace.
-const (
-	briefHold  = 250 // up to feature version 8
-	silentHold = 750 // from version 9, where a live holder repeats the call sooner
-)
+// briefHold is how long (ms) the keyspace may be held before that is an outage.
+const briefHold = 250
 
 // HoldKeyspace makes callers refuse commands on any key, or only writes. Unlike Hold it does not suspend expiry
-// (see StopExpiry), except that the lease clock may stop, since a renewal can wait behind a refused command.
-// Some key must be held too.
+// (see StopExpiry), except that the lease clock may stop, since nobody can renew. Some key must be held too.
 func (tx *Tx) HoldKeyspace(forReading bool) {
 	tx.On(Transactions).Set(keyspaceKey, holdMark(forReading))
 	if tx.FeatureVersion() >= FeatureV6 {
@@ -85,8 +81,7 @@ func (s *Store) skipPause(now int64) {
 }
 
 // outageOfHold returns the log time from which a hold on the keyspace stops the lease clock. From FeatureV6,
-// neither a brief one nor that of a slow command does, because any number of those can follow each other. From
-// FeatureV9, nor does any other whose holder is alive.
+// neither a brief one nor that of a slow command does, because any number of those can follow each other.
 func (s *Store) outageOfHold() int64 {
 	text, known := s.transactionValue(heldAtKey)
 	if !known {
@@ -94,9 +89,6 @@ func (s *Store) outageOfHold() int64 {
 	}
 	heldAt, _ := strconv.ParseInt(text, 10, 64)
 	postponedUntil := s.head.due(Expiry{LeaseClock, s.head.reading(LeaseClock) + 1})
-	if s.head.feature >= FeatureV9 {
-		return max(heldAt+silentHold, postponedUntil-1)
-	}
 	return max(heldAt+briefHold, postponedUntil-1)
 }
 

@@ -60,7 +60,6 @@ func (c *Coordinator) begin(decider int, since time.Time, abandon func()) *attem
 	return a
 }
 
-// renew is silent while a leader is missing, so that the groups which the attempt holds count that time as an outage.
 func (a *attempt) renew() {
 	a.mu.Lock()
 	groups := a.entered
@@ -68,12 +67,11 @@ func (a *attempt) renew() {
 		a.renewal.Reset(renewInterval)
 	}
 	a.mu.Unlock()
+	for group := range members(groups) {
+		a.post(group, commands.EncodeCommand(nil, 0, crossgroupstate.Renew(a.terms.ID)), submit.Options{Renewal: true})
+	}
 	if a.abandon != nil && !a.haveLeaders(groups) {
 		a.abandon()
-	} else {
-		for group := range members(groups) {
-			a.post(group, commands.EncodeCommand(nil, 0, crossgroupstate.Renew(a.terms.ID)), submit.Options{Renewal: true})
-		}
 	}
 	a.turn.Notify()
 }

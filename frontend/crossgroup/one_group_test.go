@@ -80,12 +80,16 @@ func TestReadsPassAReadersHold(t *testing.T) {
 func TestKeyspaceCommandsAreAtomic(t *testing.T) {
 	for _, line := range []string{"SWAPDB 0 1", "FLUSHDB", "FLUSHALL", "INCR @bn ; DBSIZE"} {
 		inRig(t, line, func(r *rig) {
+			r.plain("LOCK @alock me 500")
 			resume := r.pauseAt(logcmd.TxnDecide)
 			reply := r.start(line)
 			r.restart()
 			r.pass(time.Second)
 			for _, plain := range []string{"GET @ak", "SET @bk 1", "INCR @ck ; INCR @ck", "LOCK @alock rival 500", "coordd.wait node 1 1 BLPOP @al 0"} {
 				r.expect(plain, held)
+			}
+			if keys, _ := r.cluster.Engine(0).Keys(0); keys != 1 {
+				r.Error("a lock has expired while nobody could renew it")
 			}
 			placed := false
 			go func() {

@@ -11,7 +11,12 @@ import (
 
 // Whatever makes a group look at a lock's queue during a hold on all its keys, the waiters stay in it.
 func TestLockWaitersKeepTheirPlacesWhileAGroupIsHeld(t *testing.T) {
-	for name, kind := range groupHolds {
+	holds := map[string]func(*crossgroupstate.Claim){
+		"for reading":     func(c *crossgroupstate.Claim) { c.ReadOnly = true },
+		"for writing":     func(*crossgroupstate.Claim) {},
+		"stopping expiry": func(c *crossgroupstate.Claim) { c.StopsExpiry = true },
+	}
+	for name, kind := range holds {
 		for _, c := range []struct{ cause, ttl, line, holder, next string }{
 			{"a waiter leaves", "9000", "coordd.unwait node 1 1", "holder", "second"},
 			{"the lock expires", "100", "PING", "first", "second"},
@@ -21,7 +26,10 @@ func TestLockWaitersKeepTheirPlacesWhileAGroupIsHeld(t *testing.T) {
 				for i, owner := range []string{"first", "second", "third"} {
 					r.cluster.Do(0, argsOf(fmt.Sprintf("coordd.wait node 1 %d LOCK @ak %s 9000 WAIT 9000", i+1, owner))...)
 				}
-				r.holdGroup(kind)
+				claim := &crossgroupstate.Claim{Terms: crossgroupstate.NewTerms("other", 0, 0)}
+				claim.All = true
+				kind(claim)
+				r.cluster.Do(0, crossgroupstate.Hold(claim)...)
 				r.pass(150 * time.Millisecond)
 				r.cluster.Do(0, argsOf(c.line)...)
 				r.cluster.Do(0, crossgroupstate.Drop("other")...)

@@ -359,9 +359,6 @@ func (m applier) renew(args []string) resp.Reply {
 	if r == nil {
 		return resp.Int(0)
 	}
-	if r.All && r.V4 && r.Phase == Holding && m.tx.FeatureVersion() >= store.FeatureV9 {
-		m.tx.HoldKeyspace(r.ReadOnly) // keeps the lease clock running
-	}
 	m.put(r)
 	return resp.Int(1)
 }
