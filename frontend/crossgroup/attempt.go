@@ -109,13 +109,14 @@ func (a *attempt) end() (dropped bool) {
 // enter proposes a step with a share's claim until it is not told to wait. Only errors of the group
 // leave open whether the step was applied.
 func (a *attempt) enter(ctx context.Context, s *share, how crossgroupstate.Entry, step func() (resp.Reply, error)) (resp.Reply, error) {
+	// First of all, so that renew gives up the other groups if this one has no leader.
+	a.setEntered(func(set commands.GroupSet) commands.GroupSet { return set | 1<<s.group })
 	if a.newest != nil && a.raised[s.group].Await(ctx, a.cfg.Cluster.Group(s.group), a.newest) != nil {
 		return resp.Reply{}, a.cfg.Unavailable
 	}
 	s.JoinWith(a.terms)
 	s.Entry, s.Timed, s.Seen = how, a.timed, a.seen
 	s.Age = time.Since(a.since).Milliseconds()
-	a.setEntered(func(set commands.GroupSet) commands.GroupSet { return set | 1<<s.group })
 	for queued := false; ; queued = true {
 		switch reply, err := step(); {
 		case queued && ctx.Err() != nil && err == a.cfg.Unavailable:

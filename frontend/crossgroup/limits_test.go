@@ -196,3 +196,27 @@ func TestTransactionsWaitForAGroupThatIsNotRaisedYet(t *testing.T) {
 		})
 	}
 }
+
+func TestNothingStaysHeldForALostGroupWhoseVersionIsNotKnown(t *testing.T) {
+	for _, line := range []string{
+		"MSET @ak 1 @bk 1 @ck 1",
+		"INCR @ak ; INCR @bk ; INCR @ck",
+		"FLUSHDB",
+		`EVAL "return redis.call('dbsize')" 0`,
+		`EVAL "redis.call('incr',KEYS[1]) return redis.call('incr',ARGV[1])" 2 @ak @bk @ck`,
+	} {
+		inRig(t, line, func(r *rig) {
+			r.cluster.Engine(2).SetFeatureVersion(store.OldestFeatureVersion)
+			reply := r.start(line)
+			r.setDown(1 << 2)
+			time.Sleep(2 * renewInterval)
+			r.expect("SET @ak 1", "OK")
+			r.expect("SET @bk 1", "OK")
+			r.cluster.Engine(2).SetFeatureVersion(store.LatestFeatureVersion)
+			r.setDown(0)
+			if got := reply(); strings.HasPrefix(got, "error") {
+				r.Error(got)
+			}
+		})
+	}
+}
