@@ -180,6 +180,7 @@ func TestVersion8GetsNoNewerSteps(t *testing.T) {
 		}
 		r.check("INCR @an ; INCR @cn", "[1 1]")
 		r.check("KEYS *", "[@an @cn]")
+		r.check(`EVAL "return redis.call('dbsize')" 0`, "2")
 	})
 }
 

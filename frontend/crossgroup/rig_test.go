@@ -296,6 +296,7 @@ func (g interceptedGroup) Propose(ctx context.Context, cmds [][]byte) ([][]byte,
 }
 
 func (g interceptedGroup) View(ctx context.Context, cmds [][]byte) ([]resp.Reply, error) {
+	g.node.rig.checkVersionOf(cmds[0])
 	if g.node.beforeView != nil && bytes.Contains(cmds[0], []byte(commands.ViewName)) {
 		g.node.beforeView(g.index)
 	}
@@ -303,6 +304,15 @@ func (g interceptedGroup) View(ctx context.Context, cmds [][]byte) ([]resp.Reply
 		time.Sleep(g.node.leaderTrip)
 	}
 	return g.Group.View(ctx, cmds)
+}
+
+// checkVersionOf fails for a read that an older leader would not know. An engine serves it at any feature version.
+func (r *rig) checkVersionOf(read []byte) {
+	for _, spec := range r.table.Internal() {
+		if spec.FeatureVersion() > r.version && bytes.Contains(read, []byte(spec.Name)) {
+			r.Errorf("%s was sent at feature version %d", spec.Name, r.version)
+		}
+	}
 }
 
 func (g interceptedGroup) Submit(ctx context.Context, cmds [][]byte, _ submit.Options) submit.Future {
