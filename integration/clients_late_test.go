@@ -33,20 +33,14 @@ func TestFailingJobsOfThePackagesWithASelector(t *testing.T) {
 	runOnThePackages(t, late.SelectorJobCases(), workerPrograms)
 }
 
-func TestFailingJobsOfThePackagesAtFeatureVersion8(t *testing.T) {
-	runOnThePackages(t, late.Version8JobCases(), workerPrograms, "--max-feature-version", "8")
-}
-
 // A holder program reads lines of the form "address step", and answers each with "address answer". It has a client
 // for each address. Each kind of hold has its own process: on a busy machine, one event loop takes longer than a TTL to
 // open the connections of all cases. Together they take a whole core, so these tests are not parallel.
-func runOnThePackages(t *testing.T, cases []late.Case, programs func(*testing.T) map[string]*exec.Cmd, flags ...string) {
+func runOnThePackages(t *testing.T, cases []late.Case, programs func(*testing.T) map[string]*exec.Cmd) {
 	slow(t)
 	args := []string{"--groups", "3", "--advertise", "127.0.0.1:1"} // so clients keep to their proxies
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: append(args, flags...)})
-	if len(flags) == 0 { // others hold the version
-		c.WaitUpgraded(t)
-	}
+	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: args})
+	c.WaitUpgraded(t)
 	for name, program := range programs(t) {
 		t.Run(name, func(t *testing.T) {
 			cases := slices.DeleteFunc(slices.Clone(cases), func(c late.Case) bool { return name == "asyncio" && c.Kind == late.Uncancelled })

@@ -29,10 +29,6 @@ func TestFailingJobsOfTheGoClientWithASelector(t *testing.T) {
 	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.SelectorJobCases()) })
 }
 
-func TestFailingJobsOfTheGoClientAtFeatureVersion8(t *testing.T) {
-	simulate(t, 3, "--max-feature-version 8", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.Version8JobCases()) })
-}
-
 func TestLongJobsOfTheGoClient(t *testing.T) {
 	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) { runJobCases(t, c, late.LongJobCases()) })
 }

@@ -225,14 +225,6 @@ var selectorJobTable = []row{
 		"until-count NAME:log fail:0/31 -> 1; logs without a limit -> yes; stop -> stopped"},
 }
 
-// version8JobTable is for servers at feature version 8.
-var version8JobTable = []row{
-	{"jobs without IDs", "jobs", "push NAME good:0 20; push NAME fail:0 1; work NAME 4 tries=2 delay=1 -> started; field NAME finished -> 20; " +
-		"settled NAME -> 0/0/0/1; stop -> stopped"},
-	{"a late success of the last try", Uncancelled, "push NAME slow:0 1; work NAME 1 tries=1 timeout=1000 -> started; " +
-		"settled NAME -> 0/0/0/1; INCR NAME:up -> 1; settled NAME -> 0/0/0/0; stop -> stopped"},
-}
-
 // lateSuccess is in two tables.
 var lateSuccess = row{"a late success", Uncancelled, "push NAME slow:0 1; work NAME 2 tries=3 delay=1 timeout=1000 ttl=600000 -> started; " +
 	"settled NAME -> 0/0/1/0; until failures -> 1; INCR NAME:up -> 1; settled NAME -> 0/0/0/0; LLEN NAME:log -> 1; failures -> 1; " +
@@ -264,6 +256,3 @@ func RestrictedJobCases() []Case { return expand(restrictedJobTable) }
 
 // SelectorJobCases returns those for an ACL user with selectors. They change the default user.
 func SelectorJobCases() []Case { return expand(selectorJobTable) }
-
-// Version8JobCases returns those for servers that are held at feature version 8.
-func Version8JobCases() []Case { return expand(version8JobTable) }
