@@ -102,7 +102,7 @@ cluster:
 
 ### check       run gofmt, vet, staticcheck and the source rules; do this before a commit
 check: lint
-	@$(GO_TEST) -run '^Test(Imports|Tidy|Forbidden)' ./integration
+	@$(GO_TEST) ./integration/rules
 
 # The part of "make check" that "make test-processes" does not repeat.
 lint:
@@ -222,7 +222,7 @@ release-deploy: TESTS = -p 1 -timeout 30m -run '^Test(Packages|Containers|ChartI
 release-upgrade: TESTS = -skip '^TestARM64$$' ./integration/upgrade ./integration/expiry
 release-arm64: TESTS = -run '^TestARM64$$' ./integration/upgrade
 release-arm64: arm64-transcripts
-release-processes: TESTS = -run '^Test(PowerLossWhileAFolderIsMade|ClusterSecretIsReplaced|NodePackage|ForbiddenFusion)$$' ./integration
+release-processes: TESTS = -run '^Test(PowerLossWhileAFolderIsMade|ClusterSecretIsReplaced|NodePackage|ForbiddenFusion)$$' ./integration ./integration/rules
 release-memory: TESTS = -run '^TestShrunkenCollectionsTakeWhatWasAccounted$$' ./server/internal/node
 release-liveness: TESTS = -run '^TestLiveness$$' ./raftfsm
 release-liveness: export COORDD_LIVENESS_SEEDS = 200

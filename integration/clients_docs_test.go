@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"coordd/integration/internal/rig"
 )
 
 // update has the test write what it would otherwise compare.
@@ -20,7 +22,7 @@ var diagram = regexp.MustCompile("(?m)^```text\n(?s:.*?)^```$")
 
 // The pages of docs/ show parts of programs that the tests run, and nothing else.
 func TestPagesShowWhatIsTested(t *testing.T) {
-	root := moduleRoot(t)
+	root := rig.Path(t)
 	for _, name := range []string{"start/CLIENTS.md", "guides/LOCKS.md", "guides/LOAD-BALANCING.md", "guides/QUEUES.md", "guides/TESTING.md", "guides/SERVICE-DISCOVERY.md", "guides/SERVICE.md"} {
 		page := filepath.Join(root, "docs", name)
 		text, err := os.ReadFile(page)

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -67,7 +68,7 @@ func unpackNodePackage(t *testing.T, project, ioredis string) string {
 	must(err)
 	link := func(name, project, installed string) {
 		must(os.MkdirAll(filepath.Dir(filepath.Join(modules, name)), 0o755))
-		must(os.Symlink(filepath.Join(moduleRoot(t), "integration", project, "node_modules", installed), filepath.Join(modules, name)))
+		must(os.Symlink(rig.Path(t, "integration", project, "node_modules", installed), filepath.Join(modules, name)))
 	}
 	link("ioredis", project, ioredis)
 	for name := range manifest.Dependencies {
@@ -94,7 +95,7 @@ func installNodePackage(t *testing.T) string {
 		cp -r "$CLONE/client/node/test" "$ROOT"/integration/clients/node/*.mjs .
 		npm init --yes
 		` + steps + "npm install " + strings.Join(nodeLibraries, " ")
-	env := []string{"CLONE=" + clone, "ROOT=" + moduleRoot(t), "npm_config_audit=false"}
+	env := []string{"CLONE=" + clone, "ROOT=" + rig.Path(t), "npm_config_audit=false"}
 	if out, diag, code, err := cluster.Run(cluster.Spec{Path: "sh", Args: []string{"-ec", script}, Dir: dir, Env: env}, "", 2*scriptWithin); err != nil || code != 0 {
 		t.Fatalf("the README's steps: exit code %d, %v\n%s%s", code, err, out, diag)
 	}
@@ -120,9 +121,9 @@ func TestNodePackage(t *testing.T) {
 	scratch := func() string {
 		return cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--ephemeral", "yes"}}).Nodes[0].Addr
 	}
-	env = append(env, "TEST_SCRATCH_NODES="+scratch()+","+scratch(), "TEST_TRANSCRIPTS="+filepath.Join(moduleRoot(t), "commands", "testdata"))
+	env = append(env, "TEST_SCRATCH_NODES="+scratch()+","+scratch(), "TEST_TRANSCRIPTS="+rig.Path(t, "commands", "testdata"))
 	env = append(env, "TEST_ROUTED_NODES="+strings.Join(addrs(routed), ","))
-	env = append(env, "TEST_STICKY_PICKS="+filepath.Join(moduleRoot(t), "client", "testdata", "sticky_picks.json"))
+	env = append(env, "TEST_STICKY_PICKS="+rig.Path(t, "client", "testdata", "sticky_picks.json"))
 	var app string
 	if cluster.IsReleaseRun() {
 		app = installNodePackage(t)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -24,7 +25,7 @@ func eachPython(t *testing.T, test func(t *testing.T, python string)) {
 
 // pythonEnv lets a program import the package from the checkout.
 func pythonEnv(t *testing.T) []string {
-	return []string{"PYTHONPATH=" + filepath.Join(moduleRoot(t), "client", "python", "src"), "PYTHONDONTWRITEBYTECODE=1"}
+	return []string{"PYTHONPATH=" + rig.Path(t, "client", "python", "src"), "PYTHONDONTWRITEBYTECODE=1"}
 }
 
 func mustRun(t *testing.T, spec cluster.Spec) string {

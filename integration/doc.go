@@ -1,5 +1,4 @@
-// Package integration tests coordd as real processes on the loopback interface, and
-// checks rules that span the source tree, such as the direction of imports.
+// Package integration tests coordd as real processes on the loopback interface.
 //
 // With -short it skips the tests that are slow or need root, FUSE or other software.
 // docs/internals/TESTING.md says what to run when, and lists the environment variables.

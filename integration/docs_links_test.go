@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"coordd/integration/internal/rig"
 )
 
 var (
@@ -21,7 +23,7 @@ var (
 // repositoryPaths lists all files and directories, relative to the module root.
 func repositoryPaths(t *testing.T) (paths []string) {
 	t.Helper()
-	err := fs.WalkDir(os.DirFS(moduleRoot(t)), ".", func(name string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(rig.Path(t)), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || name == "." {
 			return err
 		}
@@ -40,7 +42,7 @@ func repositoryPaths(t *testing.T) (paths []string) {
 // markdownPages returns the text of every Markdown file by its path.
 func markdownPages(t *testing.T) map[string]string {
 	t.Helper()
-	root, pages := moduleRoot(t), map[string]string{}
+	root, pages := rig.Path(t), map[string]string{}
 	for _, name := range repositoryPaths(t) {
 		if path.Ext(name) != ".md" {
 			continue
@@ -65,7 +67,7 @@ func hasAnchor(page, anchor string) bool {
 }
 
 func TestDocsLinks(t *testing.T) {
-	root, pages := moduleRoot(t), markdownPages(t)
+	root, pages := rig.Path(t), markdownPages(t)
 	for name, text := range pages {
 		for _, link := range relativeLink.FindAllStringSubmatch(markdownFence.ReplaceAllString(text, ""), -1) {
 			file, anchor, _ := strings.Cut(link[1], "#")

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"coordd/integration/internal/rig"
 )
 
 // quotedMessage is the text with which a row of the troubleshooting page begins.
@@ -20,7 +22,7 @@ func TestTroubleshootingQuotesMessagesInOrder(t *testing.T) {
 		if filepath.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
 			continue
 		}
-		text, err := os.ReadFile(filepath.Join(moduleRoot(t), name))
+		text, err := os.ReadFile(rig.Path(t, name))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -3,12 +3,12 @@ package integration
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
@@ -79,7 +79,7 @@ func TestWhyPageIsWhole(t *testing.T) {
 	}
 }
 
-func whyPage(t *testing.T) string { return filepath.Join(moduleRoot(t), "docs", "start", "WHY.md") }
+func whyPage(t *testing.T) string { return rig.Path(t, "docs", "start", "WHY.md") }
 
 func readWhy(t *testing.T) string {
 	t.Helper()

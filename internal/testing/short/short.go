@@ -12,3 +12,12 @@ func Run(t testing.TB) bool {
 	}
 	return testing.Short()
 }
+
+// Skip skips a test under -short, and so leaves it out of "make test". It is for tests that take over a second
+// of CPU time, wait for several seconds, or need more than Go.
+func Skip(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("skipped by -short")
+	}
+}

@@ -1,4 +1,4 @@
-package integration
+package rules
 
 import (
 	"bytes"
@@ -12,6 +12,9 @@ import (
 	"strings"
 	"testing"
 	"unicode"
+
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 )
 
 const (
@@ -137,7 +140,7 @@ func TestTidyText(t *testing.T) {
 
 // gofmt's form, and only it.
 func TestTidyFormat(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	for _, f := range sourceTree(t) {
 		formatted, err := format.Source(f.text)
 		if err != nil {
@@ -162,9 +165,9 @@ func TestTidyNames(t *testing.T) {
 
 // go.mod holds what the source needs, no more and no less.
 func TestTidyModule(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	cmd := exec.Command("go", "mod", "tidy", "-diff")
-	cmd.Dir = moduleRoot(t)
+	cmd.Dir = rig.Path(t)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("go mod tidy would change go.mod or go.sum (%v):\n%s", err, out)
 	}

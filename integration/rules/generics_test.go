@@ -1,23 +1,26 @@
-package integration
+package rules
 
 import (
 	"os/exec"
 	"slices"
 	"strings"
 	"testing"
+
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 )
 
 // Go compiles all methods of a generic type in each package that can reach the type, even through
 // unexported fields. Behind a type as common as store.Tx, that multiplies the build time.
 func TestGenericsAreNotCompiledEverywhere(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	const (
 		manyPackages = 20
 		maxFunctions = 30 // dict.Pair.Name alone has two per value type
 	)
 	run := func(args ...string) string {
 		cmd := exec.Command("go", args...)
-		cmd.Dir, cmd.Stderr = moduleRoot(t), t.Output()
+		cmd.Dir, cmd.Stderr = rig.Path(t), t.Output()
 		out, err := cmd.Output()
 		if err != nil {
 			t.Fatalf("go %s: %v", args[0], err)

@@ -1,4 +1,4 @@
-package integration
+package rules
 
 import (
 	"os"
@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -33,7 +35,7 @@ func fusions(t *testing.T, dir string, args ...string) (places []string) {
 
 // What runs in apply rounds every product.
 func TestForbiddenFusion(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	var args []string
 	if cluster.IsReleaseRun() { // the profile is refreshed then, and more inlining can bring a product and a sum together
 		args = append(args, "-pgo=cmd/coordd/default.pgo")
@@ -41,13 +43,13 @@ func TestForbiddenFusion(t *testing.T) {
 	for dir := range applyPackages(sourceTree(t)) {
 		args = append(args, "./"+dir)
 	}
-	for _, place := range fusions(t, moduleRoot(t), args...) {
+	for _, place := range fusions(t, rig.Path(t), args...) {
 		t.Errorf("a product is not rounded before it is added: %s", place)
 	}
 }
 
 func TestForbiddenFusionLawBites(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	for body, want := range map[string]int{
 		"return a*b + c":             1,
 		"p := a * b; return c - p":   1,

@@ -1,4 +1,4 @@
-package integration
+package rules
 
 import (
 	"go/ast"

@@ -1,4 +1,4 @@
-package integration
+package rules
 
 import (
 	"bytes"
@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"coordd/integration/internal/rig"
 )
 
 // A sourceFile is one Go file of the module, parsed.
@@ -33,30 +35,11 @@ func (f sourceFile) lines(n ast.Node) int {
 	return f.fset.Position(n.End()).Line - f.fset.Position(n.Pos()).Line + 1
 }
 
-// moduleRoot is the folder of go.mod.
-func moduleRoot(t testing.TB) string {
-	t.Helper()
-	dir, err := os.Getwd()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for {
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
-			return dir
-		}
-		up := filepath.Dir(dir)
-		if up == dir {
-			t.Fatal("no go.mod above the test's folder")
-		}
-		dir = up
-	}
-}
-
 // eachFile calls f for every text file of the tree. Folders that a run of the
 // server, of git or of npm makes are left out, and so are binary files.
 func eachFile(t testing.TB, f func(name string, text []byte)) {
 	t.Helper()
-	root := moduleRoot(t)
+	root := rig.Path(t)
 	err := filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err

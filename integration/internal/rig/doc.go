@@ -1,0 +1,2 @@
+// Package rig has the helpers that the tests in integration and its subdirectories share.
+package rig
