@@ -53,8 +53,7 @@ LIST_TESTED = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{e
 # Listed first so that they start first, and no core is idle while they finish.
 LONGEST_PACKAGES = ./raftfsm ./server
 SIMULATION = coordd/integration/simulation
-# The tests of client libraries and of the Python and Node packages.
-CLIENT_TESTS = ^($$(grep -ho '^func Test[A-Za-z0-9]*' integration/clients*_test.go | cut -c 6- | paste -s -d '|' -))$$
+CLIENTS = coordd/integration/clients
 
 WEB = server/internal/dashboard/web
 
@@ -168,11 +167,11 @@ test-unit: test-deps
 
 ### test-processes test real nodes, upgrades, the Go client and the source rules
 test-processes: test-deps
-	@$(GO_TEST) -p 1 -skip "$(CLIENT_TESTS)" $$(echo "$(PROCESS_PACKAGES)" | grep -vx $(SIMULATION))
+	@$(GO_TEST) -p 1 $$(echo "$(PROCESS_PACKAGES)" | grep -vx -e $(SIMULATION) -e $(CLIENTS))
 
 ### test-clients test the Python and Node packages, and the client libraries of others
 test-clients: test-deps
-	@$(GO_TEST) -run "$(CLIENT_TESTS)" ./integration
+	@$(GO_TEST) $(CLIENTS)
 
 ### test-simulation test whole clusters in simulated time
 test-simulation:
@@ -222,7 +221,7 @@ release-deploy: TESTS = -p 1 -timeout 30m -run '^Test(Packages|Containers|ChartI
 release-upgrade: TESTS = -skip '^TestARM64$$' ./integration/upgrade ./integration/expiry
 release-arm64: TESTS = -run '^TestARM64$$' ./integration/upgrade
 release-arm64: arm64-transcripts
-release-processes: TESTS = -run '^Test(PowerLossWhileAFolderIsMade|ClusterSecretIsReplaced|NodePackage|ForbiddenFusion)$$' ./integration ./integration/rules
+release-processes: TESTS = -run '^Test(PowerLossWhileAFolderIsMade|ClusterSecretIsReplaced|NodePackage|ForbiddenFusion)$$' ./integration ./integration/rules $(CLIENTS)
 release-memory: TESTS = -run '^TestShrunkenCollectionsTakeWhatWasAccounted$$' ./server/internal/node
 release-liveness: TESTS = -run '^TestLiveness$$' ./raftfsm
 release-liveness: export COORDD_LIVENESS_SEEDS = 200

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -23,7 +24,7 @@ func requirePrefix(t *testing.T, c *cluster.Client, want string, args ...string)
 // A password appears in no reply, log or file of a node.
 func TestPasswordsAreKeptNowhere(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{
 		"--log-level", "debug", "--slowlog-log-slower-than", "0", "--cluster-secret-file", writeSecret(t, firstSecret),
 	}})
 	const secret = "open-sesame"

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"os"
 	"testing"
+
+	"coordd/integration/internal/rig"
 )
 
 // Executing a template calls methods by name, so the linker would keep all exported methods of all
 // packages. That makes the binary, and the part of it that a node has in memory, a third larger.
 func TestBinaryExecutesNoTemplate(t *testing.T) {
-	program, err := os.ReadFile(binary(t))
+	program, err := os.ReadFile(rig.Binary(t))
 	if err != nil {
 		t.Fatal(err)
 	}

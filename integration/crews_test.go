@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"coordd/integration/internal/load"
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -21,7 +23,7 @@ var crewCases = []struct {
 
 // One redis-server has no fault that they find.
 func TestCrewsAcceptOneRedis(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	for _, c := range crewCases {
 		if !c.plain {
@@ -30,7 +32,7 @@ func TestCrewsAcceptOneRedis(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := load.Start(t, seed(t), plainKinds(), cluster.StartRedis(t))
 			w.Join(c.make())
-			letRun(t, proofRun, w.Failed)
+			rig.LetRun(t, proofRun, w.Failed)
 			if v := finish(t, w); v.Judged[c.judged] == 0 {
 				t.Error("none was judged")
 			}
@@ -40,7 +42,7 @@ func TestCrewsAcceptOneRedis(t *testing.T) {
 
 // Two servers that do not know of one another are found out.
 func TestCrewsRefuseTwoServers(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	for _, c := range crewCases {
 		t.Run(c.name, func(t *testing.T) {
@@ -49,12 +51,12 @@ func TestCrewsRefuseTwoServers(t *testing.T) {
 				if c.plain {
 					addrs = append(addrs, cluster.StartRedis(t))
 				} else {
-					addrs = append(addrs, cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0].Addr)
+					addrs = append(addrs, cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0].Addr)
 				}
 			}
 			w := load.Start(t, seed(t), plainKinds(), addrs...)
 			w.Join(c.make())
-			letRun(t, proofRun, func() bool { return false })
+			rig.LetRun(t, proofRun, func() bool { return false })
 			for _, fault := range w.Finish().Faults {
 				if strings.HasPrefix(fault, c.fault) {
 					t.Log(fault)

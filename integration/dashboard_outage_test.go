@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -47,9 +49,9 @@ func askDashboard(t *testing.T, addr string, paths []string) map[string]dashboar
 
 // Each view shows a node's copy and marks it, or says that the node has none.
 func TestDashboardWithoutAQuorum(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3", "--request-timeout", "5m"}})
+	c := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "3", "--request-timeout", "5m"}})
 	addr, watched := fmt.Sprintf("127.0.0.1:%d", cluster.FreePorts(t, 1)), c.Nodes[2]
 	watched.Args = append(watched.Args, "--http-addr", addr)
 	c.StartAll(t)
@@ -70,7 +72,7 @@ func TestDashboardWithoutAQuorum(t *testing.T) {
 	paths := append(slices.Collect(maps.Keys(views)), "stats", "cluster")
 	await := func(what, stats string, isRight func(dashboardAnswer, string) bool) {
 		t.Helper()
-		cluster.Poll(t, clientsWithin, what, func() error {
+		cluster.Poll(t, time.Minute, what, func() error {
 			answers := askDashboard(t, addr, paths)
 			for path, content := range views {
 				if !isRight(answers[path], content) {
@@ -93,7 +95,7 @@ func TestDashboardWithoutAQuorum(t *testing.T) {
 
 	c.KillAll(t)
 	watched.Start(t)
-	cluster.Poll(t, clientsWithin, "the HTTP port", func() error {
+	cluster.Poll(t, time.Minute, "the HTTP port", func() error {
 		response, err := http.Get("http://" + addr + "/")
 		if err == nil {
 			response.Body.Close()

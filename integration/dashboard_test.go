@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -16,19 +18,19 @@ const dashboardWeb = "../server/internal/dashboard/web"
 // Chromium watches one node while a leader, then the quorum, then that node is lost.
 // COORDD_SCREENSHOTS names an absolute directory for pictures of each step.
 func TestDashboardInBrowser(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	node, chromium := cluster.Require(t, "node", "nodejs"), cluster.Require(t, "chromium", "chromium")
 	cluster.Require(t, "npm", "npm")
 	t.Parallel()
-	if diag := installNodeModules(dashboardWeb); diag != "" {
+	if diag := rig.InstallNodeModules(dashboardWeb); diag != "" {
 		t.Fatal(diag)
 	}
-	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3", "--cluster-secret-file", writeSecret(t, firstSecret)}})
+	c := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "3", "--cluster-secret-file", writeSecret(t, firstSecret)}})
 	addr := fmt.Sprintf("127.0.0.1:%d", cluster.FreePorts(t, 1))
 	watched := c.Nodes[2]
 	watched.Args = append(watched.Args, "--http-addr", addr, "--dns-addr", "127.0.0.1:0", "--backup-dir", t.TempDir())
 	c.StartAll(t)
-	waitKnown(t, c, 3) // every node leads a group
+	rig.WaitKnown(t, c, 3) // every node leads a group
 	c.WaitUpgraded(t)
 	startShell(t, watched, "lock", "--min-hold", "1h", "--wait", "1m", "nightly", "--", "true").expectExit(0)
 
@@ -51,7 +53,7 @@ func TestDashboardInBrowser(t *testing.T) {
 
 	args := []string{"browser-test.js", chromium, "http://" + addr + "/", "viewer-password", os.Getenv("COORDD_SCREENSHOTS")}
 	alive := c.Nodes
-	cluster.Converse(t, cluster.Spec{Name: "browser", Path: node, Args: args, Dir: dashboardWeb}, scriptWithin, func(request string) string {
+	cluster.Converse(t, cluster.Spec{Name: "browser", Path: node, Args: args, Dir: dashboardWeb}, rig.ScriptWithin, func(request string) string {
 		if request == "seed" {
 			seedLongTexts(t, seeder)
 			return ""

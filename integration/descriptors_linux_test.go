@@ -7,13 +7,15 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
 func TestNodeOutlastsADescriptorShortage(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	n := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
 	writer, operator := n.Dial(t), n.Dial(t)
 	writer.Timeout = cluster.ReadyWithin
 	_, writerErr := writer.Do("SET", "k", "small")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/client"
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -71,22 +72,22 @@ func TestDialOutlivesItsNode(t *testing.T) {
 	t.Parallel()
 	t.Run("killed", func(t *testing.T) {
 		t.Parallel()
-		c := cluster.Start(t, cluster.Options{Binary: binary(t)})
-		waitKnown(t, c, 1)
+		c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
+		rig.WaitKnown(t, c, 1)
 		leader := c.Leader(t)
 		outliveNode(t, []string{leader.Addr}, client.DialConfig{}, func() { leader.Kill(t) })
 	})
 	t.Run("frozen, with TLS and without SENTINEL", func(t *testing.T) {
 		t.Parallel()
-		c := startTLS(t, 3)
+		c := rig.StartTLS(t, 3)
 		c.Nodes[0].Do(t, strings.Fields("ACL SETUSER app on >pw ~app:* &app:* +@all -@admin -@dangerous")...)
-		cfg := client.DialConfig{Username: "app", Password: "pw", TLS: c.ca.Client(t, c.own)}
-		outliveNode(t, c.secure[:1], cfg, func() { c.Nodes[0].Pause(t) })
+		cfg := client.DialConfig{Username: "app", Password: "pw", TLS: c.CA.Client(t, c.Own)}
+		outliveNode(t, c.Secure[:1], cfg, func() { c.Nodes[0].Pause(t) })
 	})
 	for name, rules := range map[string]string{"cut off": "+@all", "cut off, without CLUSTER or INFO": "+@read +@write +@pubsub -@dangerous"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, isolate := startBehindProxies(t, "--request-timeout", "10m")
+			c, isolate := rig.StartBehindProxies(t, "--request-timeout", "10m")
 			leader := c.Leader(t)
 			leader.Do(t, strings.Fields("ACL SETUSER app on >pw ~app:* &app:* "+rules)...)
 			addrs := []string{leader.Addr, c.Others(leader)[0].Addr}

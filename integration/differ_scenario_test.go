@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"coordd/integration/internal/differ"
+	"coordd/integration/internal/rig"
 	"coordd/integration/internal/stall"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -59,7 +61,7 @@ var fixedScenario = differ.Scenario{
 }
 
 func TestSameAsRedisAcrossConnections(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	if os.Getenv("COORDD_NO_REDIS") == "1" {
 		t.Log("NOT COMPARED with a real redis-server: COORDD_NO_REDIS=1")
 		return
@@ -69,8 +71,8 @@ func TestSameAsRedisAcrossConnections(t *testing.T) {
 }
 
 func compareScenarios(t *testing.T, groups int, seed, first, count uint64) {
-	c := startGroups(t, 3, groups)
-	leader, redis, clock := c.Leader(t), cluster.StartRedis(t), detectStalls(t)
+	c := rig.StartGroups(t, 3, groups)
+	leader, redis, clock := c.Leader(t), cluster.StartRedis(t), rig.DetectStalls(t)
 	for role, node := range map[string]*cluster.Node{"leader": leader, "follower": c.Others(leader)[0]} {
 		t.Run(role, func(t *testing.T) {
 			if err := runScenario(t, clock, fixedScenario, redis, node, groups); err != nil {

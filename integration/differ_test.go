@@ -10,6 +10,8 @@ import (
 	"coordd/commands"
 	"coordd/commands/transcript"
 	"coordd/integration/internal/differ"
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -30,7 +32,7 @@ const differShown = 12
 // real redis-server, and leave the same keys behind. COORDD_NO_REDIS=1 leaves
 // that out, where nobody can install one.
 func TestSameAsRedis(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	if os.Getenv("COORDD_NO_REDIS") == "1" {
 		t.Log("NOT COMPARED with a real redis-server: COORDD_NO_REDIS=1")
 		return
@@ -53,7 +55,7 @@ func splitDiffer(t *testing.T, total, sharded uint64, compare func(t *testing.T,
 		return
 	}
 	run(1, first, total-sharded)
-	run(manyGroups, first+total-sharded, sharded)
+	run(rig.ManyGroups, first+total-sharded, sharded)
 }
 
 func compareSequences(t *testing.T, groups int, seed, first, sequences uint64) {
@@ -95,7 +97,7 @@ func compareSequences(t *testing.T, groups int, seed, first, sequences uint64) {
 // dialPair starts both servers and connects to them.
 func dialPair(t *testing.T, groups int) *differ.Pair {
 	t.Helper()
-	coordd := startGroups(t, 1, groups).Nodes[0]
+	coordd := rig.StartGroups(t, 1, groups).Nodes[0]
 	redis, _ := cluster.SpawnRedis(t, "--client-output-buffer-limit", "normal 1gb 0 0") // a runaway reply must not take the machine with it
 	pair, err := differ.Dial(redis, coordd.Addr)
 	if err != nil {

@@ -10,31 +10,18 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
 func dnsAddr(t *testing.T, n *cluster.Node) string {
 	return n.Do(t, "CONFIG", "GET", "dns-addr").Elems[1].Str
-}
-
-// writeExample copies a file that the guide shows into dir, and replaces each of the old texts.
-func writeExample(t *testing.T, dir, name string, oldNew ...string) {
-	text := monitoringFile(t, name)
-	for pair := range slices.Chunk(oldNew, 2) {
-		if !strings.Contains(text, pair[0]) {
-			t.Fatalf("%s has no %q", name, pair[0])
-		}
-		text = strings.Replace(text, pair[0], pair[1], 1)
-	}
-	if err := os.WriteFile(filepath.Join(dir, filepath.Base(name)), []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // startBackend returns the address of an HTTP server that replies with body.
@@ -45,9 +32,9 @@ func startBackend(t *testing.T, body string) string {
 }
 
 func TestDNSWithDig(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	node := singleNode(t, "--dns-addr", "127.0.0.1:0")
+	node := rig.SingleNode(t, "--dns-addr", "127.0.0.1:0")
 	node.Do(t, "ZADD", "svc:web", "2", "10.0.0.5:8080", "1", "[fd00::1]:81", "1", "db.example:82")
 	large := []string{"SADD", "svc:large"}
 	for i := range 200 {
@@ -93,9 +80,9 @@ forward-zone:
 // Both resolvers forward every name to the node. They listen on 127.0.0.2, because FreePorts occupies
 // the UDP ports of 127.0.0.1.
 func TestDNSThroughResolvers(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	node, dir, port := singleNode(t, "--dns-addr", "127.0.0.1:0", "--dns-max-answers", "1"), t.TempDir(), cluster.FreePorts(t, 2)
+	node, dir, port := rig.SingleNode(t, "--dns-addr", "127.0.0.1:0", "--dns-max-answers", "1"), t.TempDir(), cluster.FreePorts(t, 2)
 	node.Do(t, "ZADD", "svc:db", "1e15", "10.0.0.2:5432", "1", "10.0.0.1:5432")
 	node.Do(t, "SADD", "svc:alias", "db.coordd:81")
 	node.Do(t, "SADD", "svc:outside", "localhost:82")
@@ -140,10 +127,10 @@ func proxyShares(addr string, requests int) map[string]int {
 
 // The backends keep running throughout, so only DNS can take traffic away from them.
 func TestDNSWithHAProxy(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	const ttl = 2 * time.Second
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--dns-addr", "127.0.0.1:0"}})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--dns-addr", "127.0.0.1:0"}})
 	c.WaitUpgraded(t)
 	leader := c.Leader(t)
 	survivor := c.Others(leader)[0]
@@ -157,7 +144,7 @@ func TestDNSWithHAProxy(t *testing.T) {
 	for i, n := range c.Nodes {
 		replace = append(replace, fmt.Sprintf("10.0.0.%d:8653", i+1), dnsAddr(t, n))
 	}
-	writeExample(t, dir, "examples/discovery/haproxy.cfg", replace...)
+	rig.WriteExample(t, dir, "examples/discovery/haproxy.cfg", replace...)
 	cluster.Spawn(t, cluster.Spec{Name: "haproxy", Path: cluster.Require(t, "haproxy", "haproxy"), Dir: dir, Args: []string{"-db", "-f", "haproxy.cfg"}}, filepath.Join(dir, "log"))
 	expect := func(what string, within time.Duration, want map[string]int) {
 		t.Helper()
@@ -188,14 +175,14 @@ func TestDNSWithHAProxy(t *testing.T) {
 }
 
 func TestPrometheusDiscoversPools(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	c := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--groups", "3"}})
+	c := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1, Args: []string{"--groups", "3"}})
 	node, dir := c.Nodes[0], t.TempDir()
 	httpAddr := enableHTTPPort(t, node)
 	c.StartAll(t)
 	const user = "ACL SETUSER prometheus on >PASSWORD %R~svc:* +scan +pickinfo"
-	if !strings.Contains(monitoringFile(t, "docs/guides/SERVICE-DISCOVERY.md"), user) {
+	if !strings.Contains(rig.ReadFile(t, "docs/guides/SERVICE-DISCOVERY.md"), user) {
 		t.Errorf("the guide does not show %s", user)
 	}
 	node.Do(t, strings.Fields(user)...)
@@ -205,7 +192,7 @@ func TestPrometheusDiscoversPools(t *testing.T) {
 	node.Do(t, "ZADD", "svc:api", "0", startBackend(t, "answer 1\n"))
 	agent := startShell(t, node, "register", "svc:web", startBackend(t, "answer 2\n"))
 	agent.await("registered")
-	writeExample(t, dir, "examples/discovery/prometheus.yml", "10.0.0.1:9379", httpAddr, "10s", "200ms", "scrape_configs:", "global: {scrape_interval: 500ms}\nscrape_configs:")
+	rig.WriteExample(t, dir, "examples/discovery/prometheus.yml", "10.0.0.1:9379", httpAddr, "10s", "200ms", "scrape_configs:", "global: {scrape_interval: 500ms}\nscrape_configs:")
 	hasData := runPrometheus(t, dir, "prometheus.yml")
 	await := func(query string) { cluster.Poll(t, time.Minute, query, func() error { return hasData(query) }) }
 	await(`answer{job="api"} == 1`)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/faultfs"
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
@@ -45,7 +46,7 @@ type sick struct {
 
 func startSick(t *testing.T, args ...string) sick {
 	t.Helper()
-	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: args})
+	c := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Args: args})
 	disks := onDisks(t, c, faultfs.Options{})
 	c.StartAll(t)
 	leader := c.Leader(t)

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"coordd/integration/internal/faultfs"
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -19,7 +21,7 @@ import (
 // on a disk of its own that can be broken, in the order of the nodes.
 func onDisks(t *testing.T, c *cluster.Cluster, o faultfs.Options) []*faultfs.FS {
 	t.Helper()
-	slow(t)
+	short.Skip(t)
 	faultfs.Require(t)
 	var disks []*faultfs.FS
 	for _, n := range c.Nodes {
@@ -61,7 +63,7 @@ func TestPowerLossOfAll(t *testing.T) {
 
 func powerLossOfAll(t *testing.T, o faultfs.Options) {
 	r := rand.New(rand.NewPCG(seed(t), 0))
-	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: often})
+	c := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Args: often})
 	disks := onDisks(t, c, o)
 	c.StartAll(t)
 	var journals []*journal
@@ -104,7 +106,7 @@ func TestWhatAKilledNodeHasLeftSurvivesPowerLoss(t *testing.T) {
 		{"a snapshot", "meta.sum*", 0},
 	} {
 		t.Run(left.what, func(t *testing.T) {
-			c := cluster.New(t, cluster.Options{Binary: binary(t), Args: often})
+			c := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Args: often})
 			disk, n := onDisks(t, c, faultfs.Options{StrictNames: true})[0], c.Nodes[0]
 			c.StartAll(t)
 			hang := disk.SyncHang(left.file, left.synced)
@@ -153,7 +155,7 @@ func TestPowerLossWhileAFolderIsMade(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(seed(t), 0))
 	for at := range sweep {
-		c := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 1})
+		c := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1})
 		disk, n := onDisks(t, c, faultfs.Options{StrictNames: true})[0], c.Nodes[0]
 		hang := disk.SyncHang(faultfs.Everything, at)
 		n.Start(t)
@@ -196,7 +198,7 @@ func TestVotesThatWereNeverMade(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(seed(t), 0))
 	for range halfMade {
-		c := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 1})
+		c := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1})
 		disk, n := onDisks(t, c, faultfs.Options{})[0], c.Nodes[0]
 		disk.SyncError(faultfs.Votes, 1)
 		n.Start(t)

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -20,9 +22,9 @@ func requireRemovedExit(t *testing.T, n *cluster.Node) {
 }
 
 func TestForgetKeepsQuorumAndRemovedNodesExit(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
 	stays, live, dead := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 	liveID, deadID := live.Do(t, "CLUSTER", "MYID").Str, dead.Do(t, "CLUSTER", "MYID").Str
 	dead.Kill(t)
@@ -39,12 +41,12 @@ func TestForgetKeepsQuorumAndRemovedNodesExit(t *testing.T) {
 }
 
 func TestLocalRunsWithoutRemovedNodes(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	dir, port := t.TempDir(), cluster.FreePorts(t, 3)
-	l := startLocal(t, dir, port)
-	for _, n := range l.nodes[1:] {
-		l.nodes[0].Do(t, "CLUSTER", "FORGET", n.Do(t, "CLUSTER", "MYID").Str)
+	l := rig.StartLocal(t, dir, port)
+	for _, n := range l.Nodes[1:] {
+		l.Nodes[0].Do(t, "CLUSTER", "FORGET", n.Do(t, "CLUSTER", "MYID").Str)
 	}
 	requireOneServes := func(p *cluster.Process) {
 		cluster.Poll(t, cluster.ReadyWithin, "one node remains", func() error {
@@ -54,13 +56,43 @@ func TestLocalRunsWithoutRemovedNodes(t *testing.T) {
 			}
 			return nil
 		})
-		l.nodes[0].Do(t, "SET", "k", "v")
+		l.Nodes[0].Do(t, "SET", "k", "v")
 	}
 	requireOneServes(l.Process)
 	if err := l.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
-	l.requireEnd(t)
+	l.RequireEnd(t)
 	args := []string{"local", "--port", fmt.Sprint(port), "--dir", filepath.Join(dir, "data")}
-	requireOneServes(cluster.Spawn(t, cluster.Spec{Name: "coordd local", Path: binary(t), Dir: dir, Args: args}, filepath.Join(dir, "restart.log")))
+	requireOneServes(cluster.Spawn(t, cluster.Spec{Name: "coordd local", Path: rig.Binary(t), Dir: dir, Args: args}, filepath.Join(dir, "restart.log")))
+}
+
+// A node that is forgotten is gone for every node, whichever was told.
+func TestClusterForget(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
+	rig.WaitKnown(t, c, 1)
+	gone := c.Others(c.Leader(t))[0]
+	id := gone.Do(t, "CLUSTER", "MYID").Str
+	gone.Kill(t)
+	for _, n := range c.Others(gone) {
+		n.Do(t, "CLUSTER", "FORGET", id) // as redis-cli does: every node is told
+	}
+	cluster.Poll(t, cluster.LeaderWithin, "two voters", func() error {
+		for _, n := range c.Others(gone) {
+			raft, err := n.Raft(1)
+			if err != nil {
+				return err
+			}
+			page := n.Do(t, "CLUSTER", "NODES").Str
+			if len(raft.Voters) != 2 || strings.Contains(page, id) {
+				return fmt.Errorf("%s: voters %v\n%s", n.Name, raft.Voters, page)
+			}
+		}
+		return nil
+	})
+	n := c.Others(gone)[0]
+	n.Do(t, "SET", "k", "v")
+	out := rig.Tool(t, n, rig.ToolWithin, "", "redis-cli", "--cluster", "check", n.Addr)
+	rig.RequireNoComplaint(t, out)
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"coordd/integration/internal/harm"
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -22,10 +24,10 @@ const harmsOfEach = 3
 // says where, or starts with all that it had; and where it does not start,
 // coordd check knows why.
 func TestHarm(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	r := rand.New(rand.NewPCG(seed(t), 0))
-	whole := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: often}).Nodes[0]
+	whole := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1, Args: often}).Nodes[0]
 	const entries = 350 // more than two snapshots, and a log behind them
 	writeEntries(t, whole, "k:", entries)
 	whole.Stop(t)
@@ -58,7 +60,7 @@ func TestHarm(t *testing.T) {
 func starts(t *testing.T, dir, what string, entries int) bool {
 	t.Helper()
 	_, _, checked := onFolder(t, "", "check", dir)
-	c := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: often})
+	c := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1, Args: often})
 	n := c.Nodes[0]
 	n.Dir = dir
 	n.Start(t)

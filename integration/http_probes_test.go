@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -46,7 +47,7 @@ func TestHTTPSProbesFromBootstrapOn(t *testing.T) {
 	t.Parallel()
 	ca, next, end := cluster.NewCA(t), cluster.NewCA(t), time.Now().Add(time.Hour)
 	cert := ca.Issue(t, end)
-	c := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 2})
+	c := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Nodes: 2})
 	n := c.Nodes[0]
 	base, anonymous := "https://"+enableHTTPPort(t, n), ca.Client(t)
 	n.Args = append(n.Args, "--http-tls", "yes", "--pprof", "yes", "--tls-cert-file", cert.File, "--tls-key-file", cert.KeyFile, "--tls-ca-cert-file", ca.File)

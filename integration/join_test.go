@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -14,14 +15,14 @@ import (
 // another cluster, is refused; and the cluster is none the worse for it.
 func TestJoinRefusals(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1})
 	home := c.Nodes[0]
 	home.Do(t, "SET", "k", "v")
 	start := func(dir string, flags ...string) (string, int) {
 		port := cluster.FreePorts(t, 1)
 		args := append([]string{"serve", "--addr", fmt.Sprintf("127.0.0.1:%d", port),
 			"--peer-addr", fmt.Sprintf("127.0.0.1:%d", port+cluster.PeerOffset), "--dir", dir}, flags...)
-		_, diag, code, err := cluster.Run(cluster.Spec{Path: binary(t), Args: args}, "", refusedWithin)
+		_, diag, code, err := cluster.Run(cluster.Spec{Path: rig.Binary(t), Args: args}, "", refusedWithin)
 		if err != nil {
 			t.Errorf("coordd %s: %v\n%s", strings.Join(args, " "), err, diag)
 		}
@@ -29,7 +30,7 @@ func TestJoinRefusals(t *testing.T) {
 	}
 
 	t.Run("folder of another cluster", func(t *testing.T) {
-		other := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+		other := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
 		other.Do(t, "SET", "k", "other")
 		other.Stop(t)
 		diag, code := start(other.Dir, "--join", home.PeerAddr)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -36,11 +37,11 @@ func plainAddr(t *testing.T) (addr string, env []string) {
 func TestPlainStart(t *testing.T) {
 	dir := t.TempDir()
 	addr, env := plainAddr(t)
-	spec := cluster.Spec{Name: "coordd", Path: binary(t), Dir: dir, Env: env}
+	spec := cluster.Spec{Name: "coordd", Path: rig.Binary(t), Dir: dir, Env: env}
 	node := &cluster.Node{Name: "coordd", Addr: addr, Dir: filepath.Join(dir, "coordd-data")}
 	quickest := time.Hour
 	start := func() *cluster.Process {
-		clock := detectStalls(t)
+		clock := rig.DetectStalls(t)
 		p := cluster.Spawn(t, spec, filepath.Join(dir, "log"))
 		cluster.Poll(t, cluster.ReadyWithin, "a write", func() error {
 			reply, err := cluster.Do(addr, "SET", "first", "write")
@@ -75,7 +76,7 @@ func TestPlainStart(t *testing.T) {
 // SIGTERM ends a node by itself with exit code 0, and its folder is good.
 func TestStopAndStartAgain(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
 	j := startJournal(t, c.Leader(t), "stop", 4, 100)
 	j.waitFor(t, 200)
 	j.end()
@@ -92,7 +93,7 @@ func TestStopAndStartAgain(t *testing.T) {
 // However many groups there are, a node listens on two ports.
 func TestOnePeerPort(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "3"}})
 	for _, n := range c.Nodes {
 		ports, err := cluster.ListeningPorts(n.Process().PID())
 		if err != nil {
@@ -109,7 +110,7 @@ func TestSecondSignalEndsTheWaitToLeave(t *testing.T) {
 		t.Skip("slow test; run make test-all")
 	}
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--leave-on-shutdown", "yes"}})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--leave-on-shutdown", "yes"}})
 	c.Nodes[2].Kill(t)
 	p := c.Nodes[0].Process()
 	for _, line := range []string{"waiting to leave the cluster", "forced to stop"} {

@@ -13,15 +13,17 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
 // Every limit of connections has Redis's name, holds from the CONFIG SET that
 // gives it, and is gone with the next one.
 func TestLimitsOfClients(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	n := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
 	for _, c := range []struct {
 		name, tight, loose string
 		feels              func(t *testing.T, n *cluster.Node, within time.Duration) error // nil if the limit is felt
@@ -66,7 +68,7 @@ func loosen(t *testing.T, n *cluster.Node, name, value string) {
 // set it can still take it back.
 func TestAnOutputLimitOfNothing(t *testing.T) {
 	t.Parallel()
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	n := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
 	const name = "client-output-buffer-limit"
 	n.Do(t, "CONFIG", "SET", name, "normal 1 1 0 pubsub 1 1 0")
 	n.Restart(t)
@@ -76,11 +78,11 @@ func TestAnOutputLimitOfNothing(t *testing.T) {
 // Clients get no descriptor that the node needs for its log: it goes on in new files
 // while more clients come than there is room for.
 func TestClientsLeaveFilesToTheLog(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	const files, room = 600, 600 - 64 - 256 - 64 - 64
 	narrow := filepath.Join(t.TempDir(), "coordd")
-	script := fmt.Sprintf("#!/bin/sh\nulimit -n %d\nexec %s \"$@\"\n", files, binary(t))
+	script := fmt.Sprintf("#!/bin/sh\nulimit -n %d\nexec %s \"$@\"\n", files, rig.Binary(t))
 	if err := os.WriteFile(narrow, []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +125,7 @@ func figure(info, field string) (n int) {
 // Who has not shown the password is believed little, and all else from then on.
 func TestLimitsBeforeAuth(t *testing.T) {
 	t.Parallel()
-	n := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--requirepass", "sesame"}}).Nodes[0]
+	n := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1, Args: []string{"--requirepass", "sesame"}}).Nodes[0]
 	n.Start(t)
 	cluster.Poll(t, cluster.ReadyWithin, "an answer", func() error {
 		_, err := cluster.Do(n.Addr, "PING")

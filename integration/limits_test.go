@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
@@ -25,7 +27,7 @@ func requireError(t *testing.T, n *cluster.Node, begins string, args ...string) 
 // make it grow, all take the rest, and what a script may still do they agree on.
 func TestMaxMemory(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
 	one := c.Nodes[0]
 	one.Do(t, "SET", "there", "1")
 	one.Do(t, "CONFIG", "SET", "maxmemory", "1kb")
@@ -69,7 +71,7 @@ func TestMaxMemory(t *testing.T) {
 // goes on by itself.
 func TestMaxMemoryIsReached(t *testing.T) {
 	const limit, value = 96 << 20, 256 << 10
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--maxmemory", fmt.Sprint(limit)}}).Nodes[0]
+	n := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1, Args: []string{"--maxmemory", fmt.Sprint(limit)}}).Nodes[0]
 	client, err := cluster.Dial(n.Addr)
 	if err != nil {
 		t.Fatal(err)
@@ -133,7 +135,7 @@ func TestProtectedMode(t *testing.T) {
 	if host == "" {
 		t.Skip("this machine has no address but the loopback's; TestProtectedMode of frontend/session needs none")
 	}
-	c := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 1})
+	c := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1})
 	n := c.Nodes[0]
 	_, port, _ := net.SplitHostPort(n.Addr)
 	near, far := n.Addr, net.JoinHostPort(host, port)
@@ -169,8 +171,8 @@ func TestProtectedMode(t *testing.T) {
 // What no entry of the log could hold is refused, whichever way it would get there, and
 // the node starts again.
 func TestWhatNoEntryCanHold(t *testing.T) {
-	slow(t)
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	short.Skip(t)
+	n := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
 	large := strings.Repeat("x", 65<<20)
 	requireError(t, n, "ERR command is larger than a log entry may be", "SUBSCRIBE", large)
 	requireError(t, n, "ERR command is larger than a log entry may be", "WATCH", large)
@@ -189,7 +191,7 @@ func TestWhatNoEntryCanHold(t *testing.T) {
 
 // With the ballast, each kind would fill such a node if it counted.
 func TestHistoryAndCachesDoNotFillANode(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	long := strings.Repeat("x", 100_000)
 	for name, c := range map[string]struct {
@@ -203,7 +205,7 @@ func TestHistoryAndCachesDoNotFillANode(t *testing.T) {
 		"tracked": {"CLIENT TRACKING ON", func(i int) []string { return []string{"GET", fmt.Sprint(long, i)} }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := singleNode(t, "--maxmemory", "14mb")
+			n := rig.SingleNode(t, "--maxmemory", "14mb")
 			commands := [][]string{{"HELLO", "3"}, strings.Fields(c.start)}
 			for i := range 150 {
 				commands = append(commands, c.command(i))

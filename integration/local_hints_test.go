@@ -10,18 +10,20 @@ import (
 	"syscall"
 	"testing"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
 // runHint runs the command that follows the last label in the output of coordd local, as a user who pastes it would.
-func (l *localCluster) runHint(t *testing.T, label, input string) string {
+func runHint(t *testing.T, l *rig.LocalCluster, label, input string) string {
 	t.Helper()
 	hints := regexp.MustCompile(label+`: (.*)\n`).FindAllStringSubmatch(l.Output(), -1)
 	if hints == nil {
 		t.Fatalf("no hint %q in\n%s", label, l.Output())
 	}
 	command := hints[len(hints)-1][1]
-	out, diag, code, err := cluster.Run(cluster.Spec{Path: "/bin/sh", Args: []string{"-c", command}, Dir: t.TempDir()}, input, cliWithin)
+	out, diag, code, err := cluster.Run(cluster.Spec{Path: "/bin/sh", Args: []string{"-c", command}, Dir: t.TempDir()}, input, rig.ToolWithin)
 	if err != nil || code != 0 {
 		t.Fatalf("%s: exit code %d, %v\n%s%s", command, code, err, out, diag)
 	}
@@ -29,7 +31,7 @@ func (l *localCluster) runHint(t *testing.T, label, input string) string {
 }
 
 func TestLocalHintsWorkAsPrinted(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	cluster.Require(t, "redis-cli", "redis-tools")
 	for _, c := range []struct{ args, input, lacks string }{
 		{args: "--groups 1"},
@@ -39,7 +41,7 @@ func TestLocalHintsWorkAsPrinted(t *testing.T) {
 		{args: "--groups 3 -- --redirect yes", lacks: "for plain clients"},
 	} {
 		t.Run(c.args, func(t *testing.T) {
-			l := startLocal(t, spacedDir(t), portsForGroups(t), strings.Fields(c.args)...)
+			l := rig.StartLocal(t, spacedDir(t), portsForGroups(t), strings.Fields(c.args)...)
 			for _, hint := range [][2]string{
 				{"next", `OK\n$`},
 				{"for plain clients", `(?m)^1$`},
@@ -53,7 +55,7 @@ func TestLocalHintsWorkAsPrinted(t *testing.T) {
 					}
 					continue
 				}
-				if out := l.runHint(t, label, c.input); !want.MatchString(out) {
+				if out := runHint(t, l, label, c.input); !want.MatchString(out) {
 					t.Errorf("%s: got %q, want %s", label, out, want)
 				}
 			}
@@ -71,17 +73,17 @@ func spacedDir(t *testing.T) string {
 }
 
 func TestLocalBringsBackAKilledNode(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	for _, ephemeral := range []string{"no", "yes"} {
 		t.Run("ephemeral "+ephemeral, func(t *testing.T) {
-			l := startLocal(t, t.TempDir(), cluster.FreePorts(t, 3), "--", "--ephemeral", ephemeral)
-			l.nodes[0].Do(t, "SET", "greeting", "hello")
-			if err := syscall.Kill(l.children[0], syscall.SIGKILL); err != nil {
+			l := rig.StartLocal(t, t.TempDir(), cluster.FreePorts(t, 3), "--", "--ephemeral", ephemeral)
+			l.Nodes[0].Do(t, "SET", "greeting", "hello")
+			if err := syscall.Kill(l.Children[0], syscall.SIGKILL); err != nil {
 				t.Fatal(err)
 			}
 			l.AwaitOutput(t, " back, run: ")
-			l.runHint(t, "back, run", "")
-			for _, n := range l.nodes {
+			runHint(t, l, "back, run", "")
+			for _, n := range l.Nodes {
 				cluster.Poll(t, cluster.ReadyWithin, n.Name+" to serve", func() error {
 					reply, err := cluster.Do(n.Addr, "GET", "greeting")
 					if reply.Str != "hello" {
@@ -91,10 +93,10 @@ func TestLocalBringsBackAKilledNode(t *testing.T) {
 				})
 			}
 			children, err := cluster.Children(l.PID())
-			if err != nil || len(children) != 3 || slices.Contains(children, l.children[0]) {
-				t.Errorf("coordd local has the children %v, and had %v (%v)", children, l.children, err)
+			if err != nil || len(children) != 3 || slices.Contains(children, l.Children[0]) {
+				t.Errorf("coordd local has the children %v, and had %v (%v)", children, l.Children, err)
 			}
-			l.children = children // which must end with it
+			l.Children = children // which must end with it
 		})
 	}
 }

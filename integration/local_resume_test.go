@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -20,12 +21,12 @@ var (
 func runLocal(t *testing.T, dir string, port int, flags string) (nodes int, resharded bool) {
 	t.Helper()
 	args := append([]string{"local", "--http-port", "0", "--port", strconv.Itoa(port), "--dir", dir}, strings.Fields(flags)...)
-	l := &localCluster{Process: cluster.Spawn(t, cluster.Spec{Name: "coordd local", Path: binary(t), Args: args}, filepath.Join(t.TempDir(), "log"))}
-	defer l.stop(t)
+	l := &rig.LocalCluster{Process: cluster.Spawn(t, cluster.Spec{Name: "coordd local", Path: rig.Binary(t), Args: args}, filepath.Join(t.TempDir(), "log"))}
+	defer l.Stop(t)
 	l.AwaitOutput(t, "\nready\n")
 	advice := reshardNotice.FindStringSubmatch(l.Output())
 	if advice != nil {
-		mustRun(t, cluster.Spec{Path: binary(t), Args: append(strings.Fields(advice[1]), "--yes")})
+		rig.MustRun(t, cluster.Spec{Path: rig.Binary(t), Args: append(strings.Fields(advice[1]), "--yes")})
 	}
 	return len(localRow.FindAllString(l.Output(), -1)), advice != nil
 }
@@ -52,7 +53,7 @@ func TestServePointsToLocalInItsDirectory(t *testing.T) {
 	dir, port := t.TempDir(), cluster.FreePorts(t, 1)
 	runLocal(t, dir, port, "--nodes 1")
 	args := []string{"serve", "--port", strconv.Itoa(port), "--dir", dir}
-	node := cluster.Spawn(t, cluster.Spec{Name: "coordd serve", Path: binary(t), Args: args}, filepath.Join(t.TempDir(), "log"))
+	node := cluster.Spawn(t, cluster.Spec{Name: "coordd serve", Path: rig.Binary(t), Args: args}, filepath.Join(t.TempDir(), "log"))
 	node.AwaitOutput(t, "run: coordd local --dir "+dir)
 }
 

@@ -2,7 +2,6 @@ package integration
 
 import (
 	"fmt"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -10,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
@@ -18,100 +19,16 @@ const localReadyWithin = 5 * time.Second
 
 var nodeOutput = regexp.MustCompile(`^node-\d: `)
 
-// A localCluster is a running `coordd local`.
-type localCluster struct {
-	*cluster.Process
-	nodes    []*cluster.Node // only to talk to
-	took     time.Duration   // until it was ready, without host stalls
-	children []int
-}
-
-// startLocal runs `coordd local` with three nodes and waits for its table.
-func startLocal(t *testing.T, dir string, port int, args ...string) *localCluster {
-	t.Helper()
-	args = append([]string{"local", "--port", strconv.Itoa(port), "--dir", filepath.Join(dir, "data")}, args...)
-	spec := cluster.Spec{Name: "coordd local", Path: binary(t), Dir: dir, Args: args}
-	clock := detectStalls(t)
-	l := &localCluster{Process: cluster.Spawn(t, spec, filepath.Join(t.TempDir(), "local.log"))}
-	t.Cleanup(func() { l.stop(t) })
-	cluster.Poll(t, cluster.ReadyWithin, "the line ready", func() error {
-		if !l.Running() {
-			t.Fatalf("coordd local ended:\n%s", l.Output())
-		}
-		if !strings.Contains("\n"+l.Output(), "\nready\n") {
-			return fmt.Errorf("it said: %s", l.Output())
-		}
-		return nil
-	})
-	l.took = clock.Elapsed()
-	for i := range 3 {
-		l.nodes = append(l.nodes, &cluster.Node{Name: fmt.Sprintf("node %d", i+1), Addr: fmt.Sprintf("127.0.0.1:%d", port+i)})
-	}
-	l.requireTable(t)
-	var err error
-	if l.children, err = cluster.Children(l.PID()); err != nil || len(l.children) != 3 {
-		t.Fatalf("coordd local has children %v, wanted three (%v)", l.children, err)
-	}
-	return l
-}
-
-// stop ends the cluster if it still runs. Kill would wait only for the parent, so a node could
-// create a file while its directory is being removed.
-func (l *localCluster) stop(t *testing.T) {
-	if l.Signal(syscall.SIGINT) == nil {
-		l.requireEnd(t)
-	}
-}
-
-// requireTable checks that before `ready` there is a row per node with its
-// address and role, and that exactly one is called the leader.
-func (l *localCluster) requireTable(t *testing.T) {
-	t.Helper()
-	table, _, _ := strings.Cut(l.Output(), "\nready\n")
-	leaders := 0
-	for _, n := range l.nodes {
-		row := ""
-		for _, line := range strings.Split(table, "\n") {
-			if strings.HasPrefix(line, "node-") && strings.Contains(line, n.Addr) {
-				row = line
-			}
-		}
-		if row == "" {
-			t.Errorf("the table has no row for %s:\n%s", n.Addr, table)
-		}
-		if strings.Contains(row, "leader") {
-			leaders++
-		}
-	}
-	if leaders == 0 {
-		t.Errorf("the table names no leader:\n%s", table)
-	}
-}
-
-// requireEnd waits until the parent has left with exit code 0 and no child is
-// left.
-func (l *localCluster) requireEnd(t *testing.T) {
-	t.Helper()
-	if code, err := l.ExitCode(cluster.StopWithin); err != nil || code != 0 {
-		t.Errorf("exit code %d, %v", code, err)
-	}
-	for _, pid := range l.children {
-		if cluster.Alive(pid) {
-			t.Errorf("child %d outlived its parent", pid)
-		}
-	}
-}
-
 // `coordd local`: a table and `ready`, three nodes each of which takes any
 // command, Ctrl-C ends all, and the same command goes on where it was.
 func TestLocal(t *testing.T) {
 	dir, port := t.TempDir(), cluster.FreePorts(t, 3)
-	l := startLocal(t, dir, port)
-	for i, n := range l.nodes {
+	l := rig.StartLocal(t, dir, port)
+	for i, n := range l.Nodes {
 		key := fmt.Sprintf("key-%d", i)
 		n.Do(t, "SET", key, "v")
 		n.Do(t, "RPUSH", "list", key)
-		for _, o := range l.nodes {
+		for _, o := range l.Nodes {
 			if got := o.Do(t, "GET", key); got.Str != "v" {
 				t.Errorf("%s wrote %s; %s says %q", n.Name, key, o.Name, got.Str)
 			}
@@ -124,26 +41,26 @@ func TestLocal(t *testing.T) {
 	if err := syscall.Kill(-l.PID(), syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
-	l.requireEnd(t)
+	l.RequireEnd(t)
 	for line := range strings.Lines(l.Output()) {
 		if nodeOutput.MatchString(line) && !strings.Contains(line, " level=WARN ") && !strings.Contains(line, " level=ERROR ") {
 			t.Errorf("a node printed more than warnings and errors: %s", line)
 		}
 	}
 
-	again := startLocal(t, dir, port)
-	if got := again.nodes[1].Do(t, "GET", "counter"); got.Str != "9" {
+	again := rig.StartLocal(t, dir, port)
+	if got := again.Nodes[1].Do(t, "GET", "counter"); got.Str != "9" {
 		t.Errorf("after the restart the counter stands at %q, wanted 9", got.Str)
 	}
-	if got := again.nodes[2].Do(t, "LLEN", "list"); got.Int != 3 {
+	if got := again.Nodes[2].Do(t, "LLEN", "list"); got.Int != 3 {
 		t.Errorf("after the restart the list has %d elements, wanted 3", got.Int)
 	}
 	// `kill` and service managers reach the parent alone.
 	if err := again.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
-	again.requireEnd(t)
-	if took := min(l.took, again.took); took > localReadyWithin {
+	again.RequireEnd(t)
+	if took := min(l.Took, again.Took); took > localReadyWithin {
 		t.Errorf("of two starts the quicker took %v, wanted within %v", took, localReadyWithin)
 	}
 }
@@ -153,7 +70,7 @@ func TestLocal(t *testing.T) {
 func TestLocalTLS(t *testing.T) {
 	t.Parallel()
 	dir, port := t.TempDir(), cluster.FreePorts(t, 3)
-	l := startLocal(t, dir, port, "--tls")
+	l := rig.StartLocal(t, dir, port, "--tls")
 	var line []string
 	for text := range strings.Lines(l.Output()) {
 		if command, ok := strings.CutPrefix(text, "next: "); ok {
@@ -166,30 +83,30 @@ func TestLocalTLS(t *testing.T) {
 	path := cluster.Require(t, line[0], "redis-tools")
 	for i := range 3 {
 		args := append(line[1:len(line)-1:len(line)-1], strconv.Itoa(port+i))
-		out, diag, code, err := cluster.Run(cluster.Spec{Path: path, Args: args, Dir: dir}, "INCR n\n", cliWithin)
+		out, diag, code, err := cluster.Run(cluster.Spec{Path: path, Args: args, Dir: dir}, "INCR n\n", rig.ToolWithin)
 		if err != nil || code != 0 || diag != "" || strings.TrimSpace(out) != strconv.Itoa(i+1) {
 			t.Errorf("%v: exit code %d, %v, %q, %q", args, code, err, out, diag)
 		}
-		if reply, err := cluster.Do(l.nodes[i].Addr, "GET", "n"); err == nil {
-			t.Errorf("without TLS %s answers %+v", l.nodes[i].Name, reply)
+		if reply, err := cluster.Do(l.Nodes[i].Addr, "GET", "n"); err == nil {
+			t.Errorf("without TLS %s answers %+v", l.Nodes[i].Name, reply)
 		}
 	}
 	if err := l.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
-	l.requireEnd(t)
+	l.RequireEnd(t)
 }
 
 // Whoever watches may kill the leader: the others go on with every
 // acknowledged write.
 func TestLocalLosesLeader(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	dir, port := t.TempDir(), cluster.FreePorts(t, 3)
-	l := startLocal(t, dir, port)
-	leader := cluster.LeaderOf(t, l.nodes)
+	l := rig.StartLocal(t, dir, port)
+	leader := cluster.LeaderOf(t, l.Nodes)
 	var survivors []*cluster.Node
-	for _, n := range l.nodes {
+	for _, n := range l.Nodes {
 		if n != leader {
 			survivors = append(survivors, n)
 		}
@@ -197,7 +114,7 @@ func TestLocalLosesLeader(t *testing.T) {
 	j := startJournal(t, survivors[0], "watch", 4, 100)
 	j.waitFor(t, 200)
 	killed := false
-	for _, pid := range l.children {
+	for _, pid := range l.Children {
 		ports, err := cluster.ListeningPorts(pid)
 		if err != nil {
 			t.Fatal(err)
@@ -234,13 +151,13 @@ func portsForGroups(t *testing.T) int {
 // Three groups have three leaders on three nodes, and every node still takes
 // every command.
 func TestLocalGroups(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	l := startLocal(t, t.TempDir(), portsForGroups(t), "--groups", "3")
+	l := rig.StartLocal(t, t.TempDir(), portsForGroups(t), "--groups", "3")
 	cluster.Poll(t, cluster.LeaderWithin, "leaders on three nodes", func() error {
 		led := map[string]bool{}
 		for g := 1; g <= 3; g++ {
-			for _, n := range l.nodes {
+			for _, n := range l.Nodes {
 				r, err := n.Raft(g)
 				if err != nil {
 					return err
@@ -257,14 +174,14 @@ func TestLocalGroups(t *testing.T) {
 	})
 	const keys = 300
 	for i := range keys {
-		l.nodes[i%3].Do(t, "SET", fmt.Sprintf("key-%d", i), strconv.Itoa(i))
+		l.Nodes[i%3].Do(t, "SET", fmt.Sprintf("key-%d", i), strconv.Itoa(i))
 	}
 	for i := range keys {
-		if got := l.nodes[(i+1)%3].Do(t, "GET", fmt.Sprintf("key-%d", i)); got.Str != strconv.Itoa(i) {
+		if got := l.Nodes[(i+1)%3].Do(t, "GET", fmt.Sprintf("key-%d", i)); got.Str != strconv.Itoa(i) {
 			t.Fatalf("key-%d is %q", i, got.Str)
 		}
 	}
-	for _, n := range l.nodes {
+	for _, n := range l.Nodes {
 		if got := n.Do(t, "DBSIZE"); got.Int != keys {
 			t.Errorf("%s counts %d keys, wanted %d", n.Name, got.Int, keys)
 		}

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -12,7 +13,7 @@ import (
 // and what was answered is there.
 func TestShutdownCommand(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
 	leader := c.Leader(t)
 	leader.Do(t, "SET", "k", "v")
 	if reply, err := cluster.Do(leader.Addr, "SHUTDOWN"); err == nil {
@@ -37,7 +38,7 @@ func TestConfigRewrite(t *testing.T) {
 	if err := os.WriteFile(conf, []byte("# mine\ntimeout 55\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--config", conf}}).Nodes[0]
+	n := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1, Args: []string{"--config", conf}}).Nodes[0]
 	n.Do(t, "CONFIG", "SET", "timeout", "66", "slowlog-max-len", "7", "hz", "20")
 	n.Do(t, "CONFIG", "REWRITE")
 	content, err := os.ReadFile(conf)

@@ -11,7 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
 	"coordd/integration/internal/stall"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -50,11 +52,11 @@ func overload(t *testing.T) (clients int, run time.Duration) {
 // node takes more and more memory, nobody is taken for dead, and afterwards all
 // is as before.
 func TestOverload(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	count, run := overload(t)
 	raiseFileLimit(t, uint64(3*count+1000))
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
-	term, clock := termOf(t, c), detectStalls(t)
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
+	term, clock := termOf(t, c), rig.DetectStalls(t)
 	othersBefore, totalBefore := otherCPUTime(t, c)
 	c.Nodes[0].Do(t, "SETRANGE", "large", fmt.Sprint(1<<20-1), "x")
 	for i := range slowReaders {

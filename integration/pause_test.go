@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
@@ -20,7 +21,7 @@ const (
 // acknowledged a write, and after the old one has woken up.
 func TestPausedLeaderNeverAnswersStale(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
 	written := 0
 	for round := range pauseRounds {
 		leader := c.Leader(t)

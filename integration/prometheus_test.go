@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -23,25 +25,16 @@ func promtool(t *testing.T, stdin string, args ...string) {
 }
 
 func TestPrometheusAlertRules(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	promtool(t, "", "check", "config", "prometheus.yml")
 	promtool(t, "", "test", "rules", "alerts_test.yml")
 }
 
-func monitoringFile(t *testing.T, path string) string {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join("..", path))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
-}
-
 // shippedQueries returns the Grafana queries, the alert expressions without their
 // thresholds, and each metric that an alert names.
 func shippedQueries(t *testing.T) (queries []string) {
-	rules := monitoringFile(t, "deploy/prometheus/alerts.yml")
+	rules := rig.ReadFile(t, "deploy/prometheus/alerts.yml")
 	for _, m := range regexp.MustCompile(`expr: (.*) (?:>|==) [\d.]+\n`).FindAllStringSubmatch(rules, -1) {
 		queries = append(queries, m[1])
 	}
@@ -51,7 +44,7 @@ func shippedQueries(t *testing.T) (queries []string) {
 	var dashboard struct {
 		Panels []struct{ Targets []struct{ Expr string } }
 	}
-	if err := json.Unmarshal([]byte(monitoringFile(t, "deploy/grafana/coordd.json")), &dashboard); err != nil || len(dashboard.Panels) == 0 {
+	if err := json.Unmarshal([]byte(rig.ReadFile(t, "deploy/grafana/coordd.json")), &dashboard); err != nil || len(dashboard.Panels) == 0 {
 		t.Fatalf("no Grafana panels: %v", err)
 	}
 	variables := strings.NewReplacer("$job", "test/cluster", "$__rate_interval", "1m")
@@ -87,9 +80,9 @@ func runPrometheus(t *testing.T, dir, config string) (hasData func(query string)
 }
 
 func TestPrometheusQueriesHaveData(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	c := newTLS(t, 3, "--maxmemory", "1gb", "--backup-interval", "1s", "--dns-addr", "127.0.0.1:0", "--metrics-queues", "*", "--metrics-pools", "*")
+	c := rig.NewTLS(t, 3, "--maxmemory", "1gb", "--backup-interval", "1s", "--dns-addr", "127.0.0.1:0", "--metrics-queues", "*", "--metrics-pools", "*")
 	var targets []string
 	for _, n := range c.Nodes {
 		targets = append(targets, enableHTTPPort(t, n))
@@ -113,7 +106,7 @@ func TestPrometheusQueriesHaveData(t *testing.T) {
 	}
 	await(shippedQueries(t)...)
 
-	docs := monitoringFile(t, "docs/reference/METRICS.md")
+	docs := rig.ReadFile(t, "docs/reference/METRICS.md")
 	for _, target := range targets {
 		page := awaitHTTPPage(t, nil, "http://"+target+"/metrics", 200, "coordd_serving 1")
 		promtool(t, page, "check", "metrics")

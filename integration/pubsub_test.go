@@ -8,18 +8,20 @@ import (
 	"testing"
 
 	"coordd/commands/transcript"
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
 
 // COMMAND INFO describes these commands as Redis does.
 func TestPubSubRowsAreRedis(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	theirs, ok := transcript.StartRedis(t)
 	if !ok {
 		return
 	}
-	ours := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0].Addr
+	ours := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0].Addr
 	for _, name := range []string{
 		"publish", "spublish", "subscribe", "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe",
 		"pubsub|channels", "pubsub|numsub", "pubsub|numpat", "pubsub|shardchannels", "pubsub|shardnumsub", "pubsub|help",

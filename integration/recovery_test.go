@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	variants "coordd/integration/internal/build"
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -19,7 +21,7 @@ const checkedWithin = refusedWithin
 // onFolder runs coordd check or coordd recover.
 func onFolder(t *testing.T, stdin string, args ...string) (out, diag string, code int) {
 	t.Helper()
-	out, diag, code, err := cluster.Run(cluster.Spec{Path: binary(t), Args: args}, stdin, checkedWithin)
+	out, diag, code, err := cluster.Run(cluster.Spec{Path: rig.Binary(t), Args: args}, stdin, checkedWithin)
 	if err != nil {
 		t.Fatalf("coordd %v: %v\n%s%s", args, err, out, diag)
 	}
@@ -63,9 +65,9 @@ func flipAt(text string, after int) func([]byte) []byte {
 // A node does not start on a folder that has lost what others count on: one
 // line says what is broken, where, and what to do, and coordd check finds the same.
 func TestDamagedFolders(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	n := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
 	writeEntries(t, n, "early:", 100)
 	n.Do(t, "SAVE")
 	n.Do(t, "CONFIG", "SET", "notify-keyspace-events", "K")
@@ -118,7 +120,7 @@ func TestDamagedFolders(t *testing.T) {
 // back on an empty folder, with everything, while the others go on.
 func TestReplaceADamagedNode(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
 	leader := c.Leader(t)
 	victim := c.Others(leader)[0]
 	writeEntries(t, leader, "k:", 200)
@@ -153,7 +155,7 @@ func TestReplaceADamagedNode(t *testing.T) {
 // new nodes in, and shuts the old ones out.
 func TestRecover(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "2"}})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "2"}})
 	leader := c.Leader(t)
 	writeEntries(t, leader, "k:", 300)
 	leader.Do(t, "SAVE")
@@ -217,7 +219,7 @@ func TestRecoveredDecisions(t *testing.T) {
 			}
 		}
 	}
-	n.Binary = binary(t)
+	n.Binary = rig.Binary(t)
 	n.Start(t)
 	n.WaitReady(t)
 	n.Do(t, "ACL", "SETUSER", "new", "on", ">x")

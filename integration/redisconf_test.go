@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
@@ -31,7 +32,7 @@ func TestRedisConfAsDaemon(t *testing.T) {
 	dir, port := socketDir(t), strconv.Itoa(cluster.FreePorts(t, 1))
 	const conf = "daemonize yes\ndir ./\npidfile pid\nlogfile log\nunixsocket sock\nbind 127.0.0.1 -::1\n" +
 		"appendonly no\nuser app on \">a b\" ~app:* +@all\n"
-	spec := cluster.Spec{Path: binary(t), Dir: dir, Env: []string{"NOTIFY_SOCKET="}, Args: []string{"--port", port, "--save", "60", "1", "-"}}
+	spec := cluster.Spec{Path: rig.Binary(t), Dir: dir, Env: []string{"NOTIFY_SOCKET="}, Args: []string{"--port", port, "--save", "60", "1", "-"}}
 	read := func(name string) string {
 		content, _ := os.ReadFile(filepath.Join(dir, name))
 		return strings.TrimSpace(string(content))
@@ -79,7 +80,7 @@ func TestSystemdNotifications(t *testing.T) {
 	defer socket.Close()
 	socket.SetDeadline(time.Now().Add(time.Minute))
 	p := cluster.Spawn(t, cluster.Spec{
-		Name: "coordd", Path: binary(t), Dir: dir, Env: []string{"NOTIFY_SOCKET=" + socket.LocalAddr().String()},
+		Name: "coordd", Path: rig.Binary(t), Dir: dir, Env: []string{"NOTIFY_SOCKET=" + socket.LocalAddr().String()},
 		Args: []string{"--port", strconv.Itoa(cluster.FreePorts(t, 1)), "--daemonize", "yes"},
 	}, filepath.Join(t.TempDir(), "log"))
 	expect := func(want string) {
@@ -101,7 +102,7 @@ func TestAServiceManagerThatReadsNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer socket.Close()
-	n := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	n := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
 	n.Env = []string{"NOTIFY_SOCKET=" + socket.LocalAddr().String()}
 	n.Start(t)
 	n.WaitReady(t)
@@ -121,7 +122,7 @@ func TestAServiceManagerThatReadsNothing(t *testing.T) {
 func TestLocalLogsJSON(t *testing.T) {
 	dir := t.TempDir()
 	p := cluster.Spawn(t, cluster.Spec{
-		Name: "coordd local", Path: binary(t), Dir: dir,
+		Name: "coordd local", Path: rig.Binary(t), Dir: dir,
 		Args: []string{"local", "--port", strconv.Itoa(cluster.FreePorts(t, 3)), "--http-port", "0", "--log-format", "json"},
 	}, filepath.Join(dir, "log"))
 	cluster.Poll(t, cluster.ReadyWithin, "readiness, and the leader in every node's log", func() error {

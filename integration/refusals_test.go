@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -37,7 +38,7 @@ func requireRefusal(t *testing.T, diag string, code, want int, says string) {
 func TestStartRefusals(t *testing.T) {
 	port := cluster.FreePorts(t, 1)
 	addr, peer := fmt.Sprintf("127.0.0.1:%d", port), fmt.Sprintf("127.0.0.1:%d", port+cluster.PeerOffset)
-	busy := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	busy := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -82,7 +83,7 @@ func TestStartRefusals(t *testing.T) {
 		{"local: port taken", []string{"local", "--port", fmt.Sprint(taken.Addr().(*net.TCPAddr).Port), "--dir", t.TempDir()}, "", 1, fmt.Sprint(taken.Addr().(*net.TCPAddr).Port)},
 	} {
 		t.Run(c.what, func(t *testing.T) {
-			spec := cluster.Spec{Path: binary(t), Args: c.args}
+			spec := cluster.Spec{Path: rig.Binary(t), Args: c.args}
 			if c.env != "" {
 				spec.Env = []string{c.env}
 			}
@@ -99,7 +100,7 @@ func TestStartRefusals(t *testing.T) {
 // help knows every command, and help serve every setting with its variable.
 func TestHelp(t *testing.T) {
 	help := func(args ...string) string {
-		out, diag, code, err := cluster.Run(cluster.Spec{Path: binary(t), Args: args}, "", refusedWithin)
+		out, diag, code, err := cluster.Run(cluster.Spec{Path: rig.Binary(t), Args: args}, "", refusedWithin)
 		if err != nil || code != 0 || diag != "" {
 			t.Errorf("coordd %v: exit code %d, %v %s", args, code, err, diag)
 		}
@@ -144,7 +145,7 @@ func TestSettingsThreeWays(t *testing.T) {
 	port := cluster.FreePorts(t, 1)
 	addr := fmt.Sprintf("127.0.0.1:%d", port)
 	p := cluster.Spawn(t, cluster.Spec{
-		Name: "coordd", Path: binary(t), Env: []string{"COORDD_MAXCLIENTS=222", "COORDD_TCP_KEEPALIVE=77", "COORDD_CONFIG=" + conf},
+		Name: "coordd", Path: rig.Binary(t), Env: []string{"COORDD_MAXCLIENTS=222", "COORDD_TCP_KEEPALIVE=77", "COORDD_CONFIG=" + conf},
 		Args: []string{"--addr", addr, "--dir", filepath.Join(t.TempDir(), "d"), "--tcp-keepalive", "88"},
 	}, filepath.Join(t.TempDir(), "log"))
 	var c *cluster.Client

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -41,9 +43,9 @@ func profileText(t *testing.T, url string) string {
 
 // A node's own profiles show what it calls. A build with coverage would compile the server once more.
 func TestDefaultClusterCallsRequiredPackages(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--pprof", "yes", "--http-addr", "127.0.0.1:0"}})
+	c := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--pprof", "yes", "--http-addr", "127.0.0.1:0"}})
 	leader := c.Nodes[0]
 	leader.Env = append(leader.Env, "GODEBUG=memprofilerate=1")
 	c.StartAll(t)

@@ -6,14 +6,16 @@ import (
 	"testing"
 
 	"coordd/integration/internal/load"
+	"coordd/integration/internal/rig"
 	"coordd/internal/reshardplan"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
 func TestGrowAndShrinkUnderLoad(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1})
 	c.WaitUpgraded(t)
 	addr, data := c.Nodes[0].Addr, cluster.Dataset{Prefix: "data", Keys: 2000}
 	data.Write(t, addr)
@@ -29,9 +31,9 @@ func TestGrowAndShrinkUnderLoad(t *testing.T) {
 }
 
 func TestReshardSurvivesKills(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 4, Args: []string{"--replicas", "3"}})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 4, Args: []string{"--replicas", "3"}})
 	c.WaitUpgraded(t)
 	first, data := c.Nodes[0], cluster.Dataset{Prefix: "data", Keys: 10_000}
 	data.Write(t, first.Addr)

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -69,10 +71,10 @@ func requireKeptOut(t *testing.T, c *cluster.Cluster, stranger *cluster.Node, sa
 // Nodes that share a secret are a cluster; a node with another secret or with
 // none stays outside, and a stranger on the peer port hears an alert at most.
 func TestClusterSecret(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--cluster-secret-file", writeSecret(t, firstSecret)}})
-	waitKnown(t, c, 1)
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--cluster-secret-file", writeSecret(t, firstSecret)}})
+	rig.WaitKnown(t, c, 1)
 	c.Nodes[0].Do(t, "SET", "k", "v")
 
 	wrong := c.Add(t)
@@ -120,7 +122,7 @@ func TestClusterSecretIsReplaced(t *testing.T) {
 	cluster.ReleaseOnly(t)
 	t.Parallel()
 	file := writeSecret(t, firstSecret)
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--cluster-secret-file", file}})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--cluster-secret-file", file}})
 	for step, secrets := range [][]string{{firstSecret, secondSecret}, {secondSecret, firstSecret}, {secondSecret}} {
 		if err := os.WriteFile(file, []byte(strings.Join(secrets, "\n")), 0o600); err != nil {
 			t.Fatal(err)
@@ -146,14 +148,14 @@ func TestClusterSecretIsReplaced(t *testing.T) {
 // CA, and one that is for clients alone, are none of them.
 func TestTLSCluster(t *testing.T) {
 	t.Parallel()
-	c := newTLS(t, 3, "--tls-cluster", "yes")
+	c := rig.NewTLS(t, 3, "--tls-cluster", "yes")
 	c.StartAll(t)
-	waitKnown(t, c.Cluster, 1)
+	rig.WaitKnown(t, c.Cluster, 1)
 	c.Nodes[0].Do(t, "SET", "k", "v")
 	for what, cert := range map[string]cluster.Certificate{
-		"of another CA": cluster.NewCA(t).Issue(t, nextHour()),
-		"for clients":   c.ca.Issue(t, nextHour(), x509.ExtKeyUsageClientAuth),
-		"expired":       c.ca.Issue(t, time.Now().Add(-time.Minute)),
+		"of another CA": cluster.NewCA(t).Issue(t, rig.NextHour()),
+		"for clients":   c.CA.Issue(t, rig.NextHour(), x509.ExtKeyUsageClientAuth),
+		"expired":       c.CA.Issue(t, time.Now().Add(-time.Minute)),
 	} {
 		t.Run(what, func(t *testing.T) {
 			stranger := c.Add(t)
@@ -162,7 +164,7 @@ func TestTLSCluster(t *testing.T) {
 		})
 	}
 	// New certificates are taken up between nodes, too.
-	c.ca.Renew(t, c.own, nextHour())
+	c.CA.Renew(t, c.Own, rig.NextHour())
 	c.Nodes[1].Restart(t)
 	if got := c.Nodes[1].Do(t, "GET", "k"); got.Str != "v" {
 		t.Errorf("it says %q", got.Str)

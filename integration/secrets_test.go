@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -21,7 +22,7 @@ func TestPasswordsAreShownToNobody(t *testing.T) {
 	if err := os.WriteFile(file, []byte(first+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	n := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{
+	n := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1, Args: []string{
 		"--requirepass-file", file, "--log-level", "debug", "--slowlog-log-slower-than", "0", "--slowlog-max-len", "1000",
 	}}).Nodes[0]
 	n.Start(t)

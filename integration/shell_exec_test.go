@@ -14,13 +14,14 @@ import (
 	"syscall"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
 // shellGuideExample returns the first group of pattern in the shell guide.
 func shellGuideExample(t *testing.T, pattern string) string {
 	t.Helper()
-	match := regexp.MustCompile(pattern).FindStringSubmatch(markdownPages(t)["docs/guides/SHELL.md"])
+	match := regexp.MustCompile(pattern).FindStringSubmatch(rig.ReadFile(t, "docs/guides/SHELL.md"))
 	if match == nil {
 		t.Fatalf("the shell guide has nothing that matches %s", pattern)
 	}
@@ -42,7 +43,7 @@ func writeScripts(t *testing.T, dir string, files map[string]string) {
 // guideSpec runs a line of the guide in dir, with the programs in dir and coordd on its PATH.
 func guideSpec(t *testing.T, node *cluster.Node, dir, line string) cluster.Spec {
 	bin := t.TempDir()
-	if err := os.Symlink(binary(t), filepath.Join(bin, "coordd")); err != nil {
+	if err := os.Symlink(rig.Binary(t), filepath.Join(bin, "coordd")); err != nil {
 		t.Fatal(err)
 	}
 	spec := shellSpec(t, node, "-c", "exec "+line)
@@ -53,7 +54,7 @@ func guideSpec(t *testing.T, node *cluster.Node, dir, line string) cluster.Spec 
 
 func TestShellExecGetsLiveMembers(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	watch := startShell(t, node, "watch", "web", "--exec", "cat")
 	var want string
 	for _, step := range []struct{ commands, input string }{
@@ -77,7 +78,7 @@ func TestShellExecGetsLiveMembers(t *testing.T) {
 
 func TestShellExecCoalescesChanges(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	watch := startShell(t, node, "watch", "web", "--exec", `trap 'echo end; exit 0' USR1; cat; sleep 600 & echo child $!; echo command $$; wait`)
 	command := watch.awaitPID("command")
 	for i := range 10 {
@@ -96,7 +97,7 @@ func TestShellExecCoalescesChanges(t *testing.T) {
 
 func TestShellExecRepeatsAFailedCommand(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	node.Do(t, "SADD", "web", strings.Repeat("x", 1<<20)) // more than a pipe holds, and the first run reads nothing
 	watch := startShell(t, node, "watch", "web", "--exec", `mkdir once 2>/dev/null && exit 3; wc -c`)
 	watch.await(`^coordd: the command failed with status 3.*\n *1048603\n$`)
@@ -105,8 +106,8 @@ func TestShellExecRepeatsAFailedCommand(t *testing.T) {
 
 func TestShellExecSurvivesItsNode(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
-	waitKnown(t, c, 1)
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
+	rig.WaitKnown(t, c, 1)
 	leader := c.Leader(t)
 	leader.Do(t, "ZADD", "web", "1", "a")
 	watch := startShell(t, leader, "watch", "web", "--exec", "cat")
@@ -138,7 +139,7 @@ func TestShellExecReloadsNginx(t *testing.T) {
 	if err != nil {
 		t.Fatalf(`%v; "make test-all" installs it`, err)
 	}
-	node, dir, addr := singleNode(t), t.TempDir(), fmt.Sprintf("127.0.0.1:%d", cluster.FreePorts(t, 1))
+	node, dir, addr := rig.SingleNode(t), t.TempDir(), fmt.Sprintf("127.0.0.1:%d", cluster.FreePorts(t, 1))
 	writeScripts(t, dir, map[string]string{
 		"nginx":           fmt.Sprintf("#!/bin/sh\nexec '%s' -p '%s' -c nginx.conf -e stderr \"$@\"", nginx, dir),
 		"nginx.conf":      fmt.Sprintf(nginxConfig, addr),

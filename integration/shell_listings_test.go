@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/health"
 	"coordd/internal/testing/testrig/cluster"
 )
@@ -86,7 +87,7 @@ func TestListingsWithoutAQuorum(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			settings := append([]string{"--request-timeout", requestTimeout}, strings.Fields(c.settings)...)
-			nodes := cluster.Start(t, cluster.Options{Binary: binary(t), Args: settings})
+			nodes := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: settings})
 			nodes.WaitUpgraded(t)
 			survivor, flags := nodes.Nodes[0], strings.Fields(c.flags)
 			seedListings(t, survivor)
@@ -105,7 +106,7 @@ func TestListingsWithoutAQuorum(t *testing.T) {
 // With one replica of each group, the loss of a node takes groups of which the others have no copy.
 func TestListingsWithoutACopy(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3", "--replicas", "1", "--request-timeout", requestTimeout}})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "3", "--replicas", "1", "--request-timeout", requestTimeout}})
 	c.WaitUpgraded(t)
 	var report health.Report
 	cluster.Poll(t, shellWithin, "one group on each node", func() error {

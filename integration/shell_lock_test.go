@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -17,7 +19,7 @@ const stubbornScript = `trap '' TERM; sleep 600 & trap 'echo got TERM' TERM; ech
 
 func TestShellLockRunsTheCommand(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	node.Do(t, "LOCK", "held", "other", "3600000")
 	node.Do(t, "SET", "text", "v")
 	for _, c := range []struct {
@@ -29,7 +31,7 @@ func TestShellLockRunsTheCommand(t *testing.T) {
 		{[]string{"--wait", "0", "a b", "--", "printf", "%s,", "-h", "--help", "$HOME", "--"}, 0, `^-h,--help,\$HOME,--,$`, `^$`},
 		{[]string{"job", "--", "sh", "-c", "kill -KILL $$"}, 137, `^$`, `^$`},
 		{[]string{"job", "--", "sh", "-c", "sleep 600 & echo left"}, 0, `^left\n$`, `^$`},
-		{[]string{"job", "--", binary(t), "lock", "inner", "--", "printenv", "COORDD_LOCK_NAME"}, 0, `^inner\n$`, `^$`},
+		{[]string{"job", "--", rig.Binary(t), "lock", "inner", "--", "printenv", "COORDD_LOCK_NAME"}, 0, `^inner\n$`, `^$`},
 		{[]string{"--db", "3", "--wait", "0", "held", "--", "true"}, 0, `^$`, `^$`},
 		{[]string{"--wait", "0", "held", "--", "echo", "ran"}, 75, `^$`, "held by another owner"},
 		{[]string{"--min-hold", "1m", "--conflict-exit-code", "0", "held", "--", "echo", "ran"}, 0, `^$`, "held by another owner"},
@@ -51,7 +53,7 @@ func TestShellLockRunsTheCommand(t *testing.T) {
 
 func TestShellLockWaitsAndPassesSignals(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	script := `trap 'echo got USR1' USR1; trap 'echo got HUP' HUP; trap 'exit 3' TERM; sleep 600 & echo child $!; echo token $COORDD_LOCK_TOKEN; while :; do wait; done`
 	holder := startShell(t, node, "lock", "--ttl", "1h", "job", "--", "sh", "-c", script)
 	child := holder.awaitPID("child")
@@ -84,7 +86,7 @@ func TestShellLockWaitsAndPassesSignals(t *testing.T) {
 
 func TestShellLockLost(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	for name, lose := range map[string]func(){
 		"deleted": func() { node.Do(t, "DEL", "deleted") },
 		"revoked": func() { revokeLease(t, node, "lock revoked") },
@@ -107,9 +109,9 @@ func TestShellLockLost(t *testing.T) {
 
 // The next holder's command looks for the previous one.
 func TestShellLockStopsTheCommandBeforeTheNextHolder(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	holders, waiters := map[string]shellCommand{}, map[string]shellCommand{}
 	for _, fault := range []string{"killed", "suspended"} {
 		holders[fault] = startShell(t, node, "lock", "--ttl", "4s", fault, "--", "sh", "-c", stubbornScript)
@@ -128,9 +130,9 @@ func TestShellLockStopsTheCommandBeforeTheNextHolder(t *testing.T) {
 }
 
 func TestShellLockRenewsUntilTheClusterIsSilent(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	holder := startShell(t, node, "lock", "--ttl", "8s", "job", "--", "sh", "-c", "sleep 8; "+stubbornScript)
 	command, child := holder.awaitPID("command"), holder.awaitPID("child")
 	node.Pause(t)
@@ -141,9 +143,9 @@ func TestShellLockRenewsUntilTheClusterIsSilent(t *testing.T) {
 
 func TestShellLockAroundAServer(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	inner := &cluster.Node{Addr: fmt.Sprintf("127.0.0.1:%d", cluster.FreePorts(t, 1))}
-	holder := startShell(t, node, "lock", "--ttl", "1h", "job", "--", binary(t), "serve", "--addr", inner.Addr, "--dir", filepath.Join(t.TempDir(), "data"))
+	holder := startShell(t, node, "lock", "--ttl", "1h", "job", "--", rig.Binary(t), "serve", "--addr", inner.Addr, "--dir", filepath.Join(t.TempDir(), "data"))
 	awaitReply(t, inner, "PING", "PONG")
 	holder.signal(syscall.SIGTERM)
 	holder.expectExit(0)
@@ -154,10 +156,10 @@ func TestShellLockAroundAServer(t *testing.T) {
 
 // script(1) provides the terminal. Both the command and, after it, its caller must be able to read.
 func TestShellLockSharesTheTerminal(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	script := cluster.Require(t, "script", "bsdutils")
 	t.Parallel()
-	spec := shellSpec(t, singleNode(t), "-qec", binary(t)+` lock job -- sh -c 'read a; echo inner $a'; read b; echo outer $b`, os.DevNull)
+	spec := shellSpec(t, rig.SingleNode(t), "-qec", rig.Binary(t)+` lock job -- sh -c 'read a; echo inner $a'; read b; echo outer $b`, os.DevNull)
 	spec.Path, spec.Env = script, append(spec.Env, "SHELL=/bin/sh")
 	stdout, stderr, status, err := cluster.Run(spec, "one\ntwo\n", shellWithin)
 	if err != nil || status != 0 || !strings.Contains(stdout, "inner one") || !strings.Contains(stdout, "outer two") {

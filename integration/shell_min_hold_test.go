@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -22,7 +23,7 @@ func expectHeldFor(t *testing.T, node *cluster.Node, name string, start time.Tim
 
 func TestShellCronJobRunsOnce(t *testing.T) {
 	t.Parallel()
-	node, dir, start := singleNode(t), t.TempDir(), time.Now()
+	node, dir, start := rig.SingleNode(t), t.TempDir(), time.Now()
 	writeScripts(t, dir, map[string]string{"report.sh": "#!/bin/sh\necho ran >> runs; exit 7"})
 	spec := guideSpec(t, node, dir, shellGuideExample(t, "```crontab\n(?:\\S+ ){5}(.*)"))
 	cron := func(hosts int) (statuses []int) {
@@ -52,7 +53,7 @@ func TestShellCronJobRunsOnce(t *testing.T) {
 
 func TestShellMinHold(t *testing.T) {
 	t.Parallel()
-	node, start := singleNode(t), time.Now()
+	node, start := rig.SingleNode(t), time.Now()
 	lock := func(name, ttl, minHold string) shellCommand {
 		holder := startShell(t, node, "lock", "--ttl", ttl, "--min-hold", minHold, name, "--", "sh", "-c", "echo started; exec sleep 600")
 		holder.await("started")

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -12,7 +13,7 @@ import (
 func TestReplicasAsksAtATerminal(t *testing.T) {
 	script := cluster.Require(t, "script", "bsdutils")
 	t.Parallel()
-	node := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 2}).Nodes[0]
+	node := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 2}).Nodes[0]
 	for _, c := range []struct {
 		args, answer, want string
 		status             int
@@ -21,7 +22,7 @@ func TestReplicasAsksAtATerminal(t *testing.T) {
 		{"3", "", "3 per group", 0},
 		{"1", "y\n", "replicas: 1 per group", 0},
 	} {
-		spec := shellSpec(t, node, "-qec", binary(t)+" cluster replicas "+c.args, os.DevNull)
+		spec := shellSpec(t, node, "-qec", rig.Binary(t)+" cluster replicas "+c.args, os.DevNull)
 		spec.Path, spec.Env = script, append(spec.Env, "SHELL=/bin/sh")
 		stdout, _, status, err := cluster.Run(spec, c.answer, shellWithin)
 		if asked := strings.Contains(stdout, "Continue?"); err != nil || status != c.status || !strings.Contains(stdout, c.want) || asked != (c.answer != "") {
@@ -32,7 +33,7 @@ func TestReplicasAsksAtATerminal(t *testing.T) {
 
 func TestShellLockSaysWhatItWaitsFor(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	node.Do(t, "LOCK", "nightly", "worker-1", "3600000")
 	waiter := startShell(t, node, "lock", "nightly", "--", "echo", "ran")
 	waiter.await("waiting for lock nightly, which is held by worker-1\n")

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/resputil"
 	"coordd/internal/testing/testrig/cluster"
 )
@@ -137,7 +138,7 @@ func TestEveryEndOfARegistration(t *testing.T) {
 }
 
 func startRegistration(t *testing.T, script string) registration {
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	service, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", cluster.FreePorts(t, 1)))
 	if err != nil {
 		t.Fatal(err)
@@ -157,7 +158,7 @@ func startRegistration(t *testing.T, script string) registration {
 
 func TestRegistrationOfACommandThatCannotStart(t *testing.T) {
 	t.Parallel()
-	node, dir := singleNode(t), t.TempDir()
+	node, dir := rig.SingleNode(t), t.TempDir()
 	for name, mode := range map[string]os.FileMode{"not-executable": 0o600, "not-a-program": 0o700} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte{0}, mode); err != nil {
 			t.Fatal(err)

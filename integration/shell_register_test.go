@@ -9,12 +9,13 @@ import (
 	"syscall"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
 func TestShellRegisterFollowsHealth(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	var status atomic.Int64
 	status.Store(http.StatusServiceUnavailable)
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(int(status.Load())) }))
@@ -38,7 +39,7 @@ func TestShellRegisterFollowsHealth(t *testing.T) {
 
 func TestShellRegisterWaitsForPasses(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	statuses := make(chan int)
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		select {
@@ -62,14 +63,14 @@ func TestShellRegisterWaitsForPasses(t *testing.T) {
 
 func TestShellRegisterWithoutPoolfail(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	node.Do(t, "ACL", "SETUSER", "default", "-poolfail")
 	startShell(t, node, "register", "web", "a", "--", "false").await("will not show why")
 }
 
 func TestShellRegisterKeepsADrain(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	var status atomic.Int64
 	status.Store(http.StatusOK)
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(int(status.Load())) }))
@@ -89,7 +90,7 @@ func TestShellRegisterKeepsADrain(t *testing.T) {
 
 func TestShellRegisterRecovers(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	member := startShell(t, node, "register", "--ttl", "2s", "web", "a", "--", "sh", "-c", stubbornScript)
 	command, child := member.awaitPID("command"), member.awaitPID("child")
 	member.await("registered")
@@ -116,7 +117,7 @@ func TestShellRegisterRecovers(t *testing.T) {
 
 func TestShellRegisterWithCommand(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	node.Do(t, "SADD", "plain", "other")
 	member := startShell(t, node, "register", "--ttl", "1h", "plain", "a", "--", "sh", "-c", "trap 'exit 4' USR1; "+strings.ReplaceAll(stubbornScript, "trap '' TERM;", ""))
 	member.awaitPID("command")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -33,7 +34,7 @@ func runSlowScript(t *testing.T, node *cluster.Node, d time.Duration) {
 func TestShellHoldsOutlastASlowCommand(t *testing.T) {
 	cluster.ReleaseOnly(t) // it occupies a core, and its TTL is too short for a busy machine
 	const ttl = 2 * time.Second
-	node := singleNode(t, "--script-max-steps", "10000000000", "--request-timeout", "1m")
+	node := rig.SingleNode(t, "--script-max-steps", "10000000000", "--request-timeout", "1m")
 	start := func(args ...string) shellCommand {
 		return startShell(t, node, slices.Concat(args, []string{"--ttl", ttl.String(), "--", "sh", "-c", "echo started; exec sleep 600"})...)
 	}

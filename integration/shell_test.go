@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -23,15 +24,11 @@ type shellCommand struct {
 }
 
 func shellSpec(t *testing.T, node *cluster.Node, args ...string) cluster.Spec {
-	return cluster.Spec{Name: args[0], Path: binary(t), Args: args, Dir: t.TempDir(), Env: []string{"COORDD_ADDR=" + node.Addr}}
+	return cluster.Spec{Name: args[0], Path: rig.Binary(t), Args: args, Dir: t.TempDir(), Env: []string{"COORDD_ADDR=" + node.Addr}}
 }
 
 func startShell(t *testing.T, node *cluster.Node, args ...string) shellCommand {
 	return shellCommand{cluster.Spawn(t, shellSpec(t, node, args...), filepath.Join(t.TempDir(), "output")), t}
-}
-
-func singleNode(t *testing.T, args ...string) *cluster.Node {
-	return cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: args}).Nodes[0]
 }
 
 // await waits for output that matches pattern, and returns the pattern's last group.
@@ -115,8 +112,8 @@ func revokeLease(t *testing.T, node *cluster.Node, suffix string) {
 // Each subcommand is given only the leader's address, and must outlive that node.
 func TestShellCommandsSurviveTheirNode(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "2"}})
-	waitKnown(t, c, 2)
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "2"}})
+	rig.WaitKnown(t, c, 2)
 	leader := c.Leader(t)
 	survivor := c.Others(leader)[0]
 	watch := startShell(t, leader, "watch", "--prefix", "n:")
@@ -161,8 +158,8 @@ func TestShellCommandsSurviveTheirNode(t *testing.T) {
 // A frozen node keeps its connections open, so only probes can reveal it.
 func TestShellCommandsLeaveAFrozenNode(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
-	waitKnown(t, c, 1)
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
+	rig.WaitKnown(t, c, 1)
 	leader := c.Leader(t)
 	frozen := c.Others(leader)[0]
 	leader.Do(t, "LOCK", "job", "other", "3600000")
@@ -179,7 +176,7 @@ func TestShellCommandsLeaveAFrozenNode(t *testing.T) {
 
 func TestShellCommandsLogIn(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	node.Do(t, strings.Fields("ACL SETUSER app on >pw ~app:* +lease +lock +changes +zadd +sadd +pttl")...)
 	for line, want := range map[string]string{
 		"lock -a pw app:l -- echo ran":         "ran",
@@ -207,7 +204,7 @@ func TestShellCommandsLogIn(t *testing.T) {
 
 func TestShellCommandsWaitOutPressure(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	node.Do(t, "LOCK", "held", "other", "3600000")
 	waiter := startShell(t, node, "lock", "held", "--", "echo", "ran")
 	awaitReply(t, node, "LOCKINFO held", "waiting 1")

@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -29,7 +30,7 @@ func (c shellCommand) stopWatching() string {
 
 func TestShellWatch(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t)
+	node := rig.SingleNode(t)
 	node.Do(t, "SET", "app:a", "<é>\n")
 	watch := startShell(t, node, "watch", "--prefix", "app:")
 	watch.await("synced")
@@ -62,7 +63,7 @@ func TestShellWatch(t *testing.T) {
 
 func TestShellWatchResynchronises(t *testing.T) {
 	t.Parallel()
-	node := singleNode(t, "--changes-max-bytes", "1mb")
+	node := rig.SingleNode(t, "--changes-max-bytes", "1mb")
 	watch := startShell(t, node, "watch", "k")
 	watch.await("synced")
 	cursor := watch.stopWatching()

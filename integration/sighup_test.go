@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -24,8 +25,8 @@ func sighupUntilLogged(t *testing.T, p *cluster.Process, text string) {
 
 func TestSIGHUPReloadsCertificates(t *testing.T) {
 	t.Parallel()
-	c := newTLS(t, 2, "--log-level", "info")
-	n, config := c.Nodes[0], c.ca.Client(t, c.own)
+	c := rig.NewTLS(t, 2, "--log-level", "info")
+	n, config := c.Nodes[0], c.CA.Client(t, c.Own)
 	n.Env = append(n.Env, "COORDD_MISSPELT=1") // its warning shows that main has begun
 	n.Start(t)
 	n.Process().AwaitOutput(t, "COORDD_MISSPELT")
@@ -33,25 +34,25 @@ func TestSIGHUPReloadsCertificates(t *testing.T) {
 	c.StartAll(t)
 	n.WaitReady(t)
 
-	open := c.dial(t, 0, config)
-	c.ca.Renew(t, c.own, nextHour())
+	open := c.Dial(t, 0, config)
+	c.CA.Renew(t, c.Own, rig.NextHour())
 	sighupUntilLogged(t, n.Process(), "reloaded TLS certificates")
-	if c.dial(t, 0, config).ShownBy().Equal(open.ShownBy()) {
+	if c.Dial(t, 0, config).ShownBy().Equal(open.ShownBy()) {
 		t.Error("the old certificate is still in use")
 	}
-	if err := os.Remove(c.own.File); err != nil {
+	if err := os.Remove(c.Own.File); err != nil {
 		t.Fatal(err)
 	}
 	sighupUntilLogged(t, n.Process(), "cannot reload")
-	requireReply(t, c.dial(t, 0, config), "PONG", "PING")
-	requireReply(t, open, "PONG", "PING")
+	rig.RequireReply(t, c.Dial(t, 0, config), "PONG", "PING")
+	rig.RequireReply(t, open, "PONG", "PING")
 }
 
 func TestSIGHUPReachesLocalNodes(t *testing.T) {
 	t.Parallel()
-	l := startLocal(t, t.TempDir(), cluster.FreePorts(t, 3), "--", "--log-level", "info")
+	l := rig.StartLocal(t, t.TempDir(), cluster.FreePorts(t, 3), "--", "--log-level", "info")
 	sighupUntilLogged(t, l.Process, "no certificates to reload")
-	for _, n := range l.nodes {
+	for _, n := range l.Nodes {
 		n.Do(t, "SET", "k", "v")
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -40,9 +42,9 @@ func directoryMegabytes(dir string) (megabytes int64) {
 }
 
 func TestSnapshotsAndTheLogFollowTheSizeOfTheData(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
 	leader := c.Leader(t)
 	away := c.Others(leader)[0]
 	raft := func(node *cluster.Node) cluster.Raft {
@@ -80,9 +82,9 @@ func TestSnapshotsAndTheLogFollowTheSizeOfTheData(t *testing.T) {
 
 // No group has much of the data, and the node has nothing else to do.
 func TestMemoryAndDiskSpaceReturnAfterADeletion(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	node := singleNode(t, "--groups", "8")
+	node := rig.SingleNode(t, "--groups", "8")
 	megabytes := func() (disk, resident int64) { // without commands, whose garbage could cause a GC
 		resident, err := cluster.ResidentBytes(node.Process().PID())
 		if err != nil {
@@ -105,9 +107,9 @@ func TestMemoryAndDiskSpaceReturnAfterADeletion(t *testing.T) {
 
 // A savepoint keeps the old value of each key that is written within a second: here, all of them.
 func TestTransactionsCauseNoOOM(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	node := singleNode(t, "--maxmemory", "16mb")
+	node := rig.SingleNode(t, "--maxmemory", "16mb")
 	c, fields := node.Dial(t), []string{}
 	for i := range 100 {
 		fields = append(fields, fmt.Sprint(i), strings.Repeat("v", 48))
@@ -130,9 +132,9 @@ func TestTransactionsCauseNoOOM(t *testing.T) {
 }
 
 func TestSnapshotsCauseNoOOM(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	node := singleNode(t, "--maxmemory", "128mb", "--snapshot-bytes", "8mb") // one snapshot after another
+	node := rig.SingleNode(t, "--maxmemory", "128mb", "--snapshot-bytes", "8mb") // one snapshot after another
 	for range 4 {
 		writeMegabytes(t, node, 100)
 	}

@@ -3,13 +3,14 @@ package integration
 import (
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/health"
 	"coordd/internal/testing/testrig/cluster"
 )
 
 func TestStatusThroughFailures(t *testing.T) {
 	t.Parallel()
-	bin := binary(t)
+	bin := rig.Binary(t)
 	c := cluster.Start(t, cluster.Options{Binary: bin, Args: []string{"--groups", "2"}})
 	c.Nodes[0].Args = append(c.Nodes[0].Args, "--groups", "5")
 	c.Nodes[0].Restart(t)

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -18,7 +20,7 @@ func TestAFirstStartLooksWhereRedisWould(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(volume, "dump.rdb"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	addr := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0].Addr
+	addr := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0].Addr
 	ownDir := []string{"COORDD_DIR=" + filepath.Join(volume, "node")}
 	for _, c := range []struct {
 		workingDir, config string
@@ -28,7 +30,7 @@ func TestAFirstStartLooksWhereRedisWould(t *testing.T) {
 		{workingDir: volume, env: ownDir},
 		{workingDir: t.TempDir(), env: ownDir, config: "dir " + volume},
 	} {
-		spec := cluster.Spec{Path: binary(t), Args: []string{"-", "--addr", addr}, Dir: c.workingDir, Env: c.env}
+		spec := cluster.Spec{Path: rig.Binary(t), Args: []string{"-", "--addr", addr}, Dir: c.workingDir, Env: c.env}
 		if _, stderr, code, err := cluster.Run(spec, c.config, cluster.ReadyWithin); code != 1 || !strings.Contains(stderr, "coordd import") {
 			t.Errorf("%+v: exit code %d (%v): %s", c, code, err, stderr)
 		}
@@ -37,14 +39,14 @@ func TestAFirstStartLooksWhereRedisWould(t *testing.T) {
 
 func TestANodeOutlivesTheReaderOfItsLog(t *testing.T) {
 	t.Parallel()
-	n := cluster.New(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	n := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
 	reader, writer, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
 	reader.Close()
 	defer writer.Close()
-	node := exec.CommandContext(t.Context(), binary(t), "--addr", n.Addr, "--dir", n.Dir)
+	node := exec.CommandContext(t.Context(), rig.Binary(t), "--addr", n.Addr, "--dir", n.Dir)
 	node.Stdout, node.Stderr = writer, writer
 	if err := node.Start(); err != nil {
 		t.Fatal(err)
@@ -60,9 +62,9 @@ func TestANodeOutlivesTheReaderOfItsLog(t *testing.T) {
 }
 
 func TestAFrozenMachineDoesNotBlameTheNetwork(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "3"}})
 	for _, n := range c.Nodes {
 		n.Pause(t)
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"coordd/commands/transcript"
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
@@ -51,8 +53,8 @@ func conversation(t *testing.T, addr, pipeline string) string {
 // What a client changes itself it is told behind the reply to the command, and
 // before the next one, as Redis does it.
 func TestOwnChangesAsInRedis(t *testing.T) {
-	slow(t)
-	addrs := []string{cluster.StartRedis(t), cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0].Addr}
+	short.Skip(t)
+	addrs := []string{cluster.StartRedis(t), cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0].Addr}
 	for _, pipeline := range []string{
 		"SET k 1",
 		"SET k 1|GET k|SET k 2|GET k|SET other 1|GET j|DEL j",
@@ -79,7 +81,7 @@ func TestOwnChangesAsInRedis(t *testing.T) {
 // invalidation is already in the first connection's socket, also at a follower.
 func TestInvalidationPrecedesTheReplyToAnotherConnection(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
 	follower := c.Others(c.Leader(t))[0]
 	reader, writer := follower.Dial(t), follower.Dial(t)
 	requirePrefix(t, reader, "", "HELLO", "3")

@@ -3,9 +3,12 @@ package integration
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"coordd/commands/transcript"
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
@@ -33,16 +36,16 @@ const (
 var wallClock = transcript.Rules{WallClock: true}
 
 func TestTranscriptsOnOneNode(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	n := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
 	playBoth(t, transcript.NewTCP(n.Addr), transcript.NewTCP(n.Addr), wallClock)
 }
 
 // The corpus itself is held against a real redis-server. COORDD_NO_REDIS=1
 // leaves that out, where nobody can install one.
 func TestTranscriptsOnRedis(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	if os.Getenv("COORDD_NO_REDIS") == "1" {
 		t.Log("NOT COMPARED with a real redis-server: COORDD_NO_REDIS=1")
@@ -83,4 +86,17 @@ func (p withoutScripts) Reset() error {
 		}
 	}
 	return nil
+}
+
+// What the pages of one node look like stands in transcripts.
+func TestTranscriptsOfFaces(t *testing.T) {
+	t.Parallel()
+	n := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
+	player := transcript.NewTCP(n.Addr)
+	t.Cleanup(player.Close)
+	for _, face := range []string{"cluster", "sentinel"} {
+		t.Run(face, func(t *testing.T) {
+			transcript.PlayAll(t, player, filepath.Join("..", "frontend", face, "testdata"), wallClock)
+		})
+	}
 }

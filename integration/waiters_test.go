@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
@@ -69,8 +71,8 @@ func residentBytes(t *testing.T, c *cluster.Cluster) (total int) {
 
 // With very many clients blocked on one key, a push to another key or for one client is still quick.
 func TestManyBlocked(t *testing.T) {
-	slow(t)
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
+	short.Skip(t)
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
 	n := c.Others(c.Leader(t))[0]
 	waiters := blockMany(t, c, []*cluster.Node{n}, func(int) []string { return []string{"BLPOP", "k", "0"} })
 	served := map[string]bool{}
@@ -81,7 +83,7 @@ func TestManyBlocked(t *testing.T) {
 		}
 		served[reply.Elems[1].Str] = true
 	}
-	clock, unrelated, single := detectStalls(t), time.Hour, time.Hour // the quickest of each
+	clock, unrelated, single := rig.DetectStalls(t), time.Hour, time.Hour // the quickest of each
 	for i, w := range waiters[:orderedWaiters] {
 		began := clock.Elapsed()
 		n.Do(t, "RPUSH", "other", "x")
@@ -105,9 +107,9 @@ func TestManyBlocked(t *testing.T) {
 
 // Very many clients that wait for one lock cost no CPU time, and UNLOCK serves the first.
 func TestManyLocked(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	const idle = 2 * time.Second
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
 	n := c.Nodes[0]
 	n.Do(t, "LOCK", "k", "holder", "600000")
 	waiters := blockMany(t, c, c.Nodes, func(i int) []string { return []string{"LOCK", "k", fmt.Sprint("o", i), "600000", "WAIT", "0"} })

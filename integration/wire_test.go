@@ -12,7 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
 	"coordd/integration/internal/stall"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -36,7 +38,7 @@ type witness struct {
 
 func startWitness(t *testing.T, n *cluster.Node) *witness {
 	t.Helper()
-	w := &witness{clock: detectStalls(t), stop: make(chan struct{}), ended: make(chan error, 1)}
+	w := &witness{clock: rig.DetectStalls(t), stop: make(chan struct{}), ended: make(chan error, 1)}
 	c := n.Dial(t)
 	go func() { w.ended <- w.work(c) }() // ends with require, or with the connection
 	return w
@@ -109,7 +111,7 @@ var attacks = []struct {
 
 // Bad input does no harm but to its own connection (promise P9).
 func TestAttacks(t *testing.T) {
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	n := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
 	pid := n.Process().PID()
 	before, err := cluster.ResidentBytes(pid)
 	if err != nil {
@@ -163,7 +165,7 @@ func requireEnd(t *testing.T, conn net.Conn, says string) {
 func TestNoise(t *testing.T) {
 	s := seed(t)
 	r := rand.New(rand.NewPCG(s, s))
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	n := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
 	w := startWitness(t, n)
 	pieces := []string{"*", "$", "\r\n", "1", "3", "-", "9999999999", "SET", "k", "\"", "'", "\x00", "\xff", " ", "*3\r\n$3\r\nSET\r\n", "$1\r\nk\r\n", "PING\r\n", "+", ":"}
 	for range 300 {
@@ -190,7 +192,7 @@ func TestNoise(t *testing.T) {
 // Clients that send a byte now and then hold up nobody, and are served when
 // their command is whole.
 func TestSlowLoris(t *testing.T) {
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	n := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
 	w := startWitness(t, n)
 	var conns []*cluster.Client
 	for range lorises {
@@ -218,9 +220,9 @@ func TestSlowLoris(t *testing.T) {
 
 // Ten thousand connections that do nothing harm nobody, and still work.
 func TestIdleClients(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	raiseFileLimit(t, idleClients+2000)
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--maxclients", "20000"}}).Nodes[0]
+	n := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1, Args: []string{"--maxclients", "20000"}}).Nodes[0]
 	w := startWitness(t, n)
 	idle := make([]*cluster.Client, idleClients)
 	for i := range idle {

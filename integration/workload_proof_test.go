@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"coordd/integration/internal/load"
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -20,10 +22,10 @@ func plainKinds() []load.Kind {
 // nobody hurts is linearizable. What was seen last can be kept all the same, for who has
 // found something else.
 func TestWorkloadAcceptsOneRedis(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Setenv("COORDD_ARTIFACTS", t.TempDir())
 	w := load.Start(t, seed(t), plainKinds(), cluster.StartRedis(t))
-	letRun(t, proofRun, w.Failed)
+	rig.LetRun(t, proofRun, w.Failed)
 	v := finish(t, w)
 	for _, k := range plainKinds() {
 		if v.Judged[k.Name] == 0 {
@@ -44,9 +46,9 @@ func TestWorkloadAcceptsOneRedis(t *testing.T) {
 // And it finds every fault at once where there are two servers that do not
 // know of one another.
 func TestWorkloadRefusesTwoRedises(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	w := load.Start(t, seed(t), plainKinds(), cluster.StartRedis(t), cluster.StartRedis(t))
-	letRun(t, proofRun, w.Failed)
+	rig.LetRun(t, proofRun, w.Failed)
 	if v := w.Finish(); len(v.Faults) < len(plainKinds())*load.KeysPerKind {
 		t.Errorf("only these keys were found out: %q", v.Faults)
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -19,10 +20,10 @@ func TestWrongKindOfPortIsNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for https, peerFlags := range map[string][]string{"no": nil, "yes": {"--cluster-secret-file", secret}} {
-		c := startTLS(t, 1, append(peerFlags, "--http-addr", "127.0.0.1:0", "--http-tls", https, "--dns-addr", "127.0.0.1:0")...)
+		c := rig.StartTLS(t, 1, append(peerFlags, "--http-addr", "127.0.0.1:0", "--http-tls", https, "--dns-addr", "127.0.0.1:0")...)
 		n := c.Nodes[0]
 		addrs := map[string]string{
-			"a client port": n.Addr, "a TLS client port": c.secure[0], "a peer port": n.PeerAddr,
+			"a client port": n.Addr, "a TLS client port": c.Secure[0], "a peer port": n.PeerAddr,
 			"an HTTP port": n.Do(t, "CONFIG", "GET", "http-addr").Elems[1].Str, "a DNS port": dnsAddr(t, n),
 		}
 		var notPeers, messages []string
@@ -41,7 +42,7 @@ func TestWrongKindOfPortIsNamed(t *testing.T) {
 		}
 		requireComplaint(t, "import --dry-run --from "+n.PeerAddr+" --addr "+n.Addr, n.PeerAddr+" is a peer port")
 		args := append(peerFlags, "--port", fmt.Sprint(cluster.FreePorts(t, 1)), "--join", strings.Join(notPeers, ","))
-		joiner := cluster.Spawn(t, cluster.Spec{Name: "joiner", Path: binary(t), Dir: t.TempDir(), Args: args}, filepath.Join(t.TempDir(), "log"))
+		joiner := cluster.Spawn(t, cluster.Spec{Name: "joiner", Path: rig.Binary(t), Dir: t.TempDir(), Args: args}, filepath.Join(t.TempDir(), "log"))
 		for _, message := range messages {
 			joiner.AwaitOutput(t, message)
 		}
@@ -51,7 +52,7 @@ func TestWrongKindOfPortIsNamed(t *testing.T) {
 
 func requireComplaint(t *testing.T, line string, wanted ...string) {
 	t.Helper()
-	_, diag, code, err := cluster.Run(cluster.Spec{Path: binary(t), Args: strings.Fields(line)}, "", time.Minute)
+	_, diag, code, err := cluster.Run(cluster.Spec{Path: rig.Binary(t), Args: strings.Fields(line)}, "", time.Minute)
 	for _, text := range wanted {
 		if err != nil || code == 0 || !strings.Contains(diag, text) {
 			t.Errorf("coordd %s: exit status %d, %v, %q; want %q", line, code, err, diag, text)

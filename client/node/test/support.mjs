@@ -9,7 +9,7 @@ import { connect } from "coordd";
 
 export { assert, once, sleep };
 export const { env } = process;
-assert(env.TEST_NODES, "run these tests with: go test ./integration -run TestNodePackage");
+assert(env.TEST_NODES, "run these tests with: go test ./integration/clients -run TestNodePackage");
 
 /** Three nodes with three groups. */
 export const nodes = env.TEST_NODES.split(",");

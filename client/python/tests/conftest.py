@@ -28,7 +28,7 @@ def time_limit():
 def nodes():
     """The addresses of three nodes with three groups."""
     if "TEST_NODES" not in os.environ:
-        pytest.exit("run these tests with: go test ./integration -run TestPythonPackage")
+        pytest.exit("run these tests with: go test ./integration/clients -run TestPythonPackage")
     return os.environ["TEST_NODES"].split(",")
 
 

@@ -1,4 +1,4 @@
-// The Node driver of TestClientsSurviveFaults. integration/clients_drivers_test.go says what it does.
+// The Node driver of TestClientsSurviveFaults. integration/clients/drivers_test.go says what it does.
 //
 // Usage: node driver.mjs NAME ADDRESS TTL STEP
 import { once } from 'node:events'

@@ -1,4 +1,4 @@
-"""The Python drivers of TestClientsSurviveFaults. integration/clients_drivers_test.go says what they do.
+"""The Python drivers of TestClientsSurviveFaults. integration/clients/drivers_test.go says what they do.
 
 Usage: driver.py sync|asyncio ADDRESS TTL STEP
 """

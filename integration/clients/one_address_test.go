@@ -1,6 +1,6 @@
 //go:build linux
 
-package integration
+package clients
 
 import (
 	"fmt"
@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -35,7 +37,7 @@ func startHAProxy(t *testing.T, c *cluster.Cluster, backends []string, oldNew ..
 		_, httpPort, _ := net.SplitHostPort(n.Do(t, "CONFIG", "GET", "http-addr").Elems[1].Str)
 		replace = append(replace, fmt.Sprintf("10.0.0.%d:6379 port 9379", i+1), backends[i]+" port "+httpPort)
 	}
-	writeExample(t, dir, "deploy/haproxy.cfg", replace...)
+	rig.WriteExample(t, dir, "deploy/haproxy.cfg", replace...)
 	haproxy := cluster.Spec{Name: "haproxy", Path: cluster.Require(t, "haproxy", "haproxy"), Dir: dir, Args: []string{"-db", "-f", "haproxy.cfg"}}
 	process := cluster.Spawn(t, haproxy, filepath.Join(dir, "log"))
 	cluster.Poll(t, cluster.ReadyWithin, "HAProxy", func() error {
@@ -78,7 +80,7 @@ func leadAt(t *testing.T, c *cluster.Cluster, leader *cluster.Node) {
 
 func TestOneAddressKeepsAHostAtOneNode(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: oneAddressFlags})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: oneAddressFlags})
 	front := startLoadBalancer(t, c)
 	nodeOf := map[string]*cluster.Node{}
 	requireSameNodes := func() {
@@ -109,7 +111,7 @@ func TestOneAddressKeepsAHostAtOneNode(t *testing.T) {
 // haproxyTLSOptions returns what the recipe says to add to default-server for nodes with http-tls.
 func haproxyTLSOptions(t *testing.T) string {
 	t.Helper()
-	advice := regexp.MustCompile(`(?m)^# .* add to default-server: (.+)$`).FindStringSubmatch(monitoringFile(t, "deploy/haproxy.cfg"))
+	advice := regexp.MustCompile(`(?m)^# .* add to default-server: (.+)$`).FindStringSubmatch(rig.ReadFile(t, "deploy/haproxy.cfg"))
 	if advice == nil {
 		t.Fatal("deploy/haproxy.cfg does not say what to add for http-tls")
 	}
@@ -117,7 +119,7 @@ func haproxyTLSOptions(t *testing.T) string {
 }
 
 func TestOneAddressTLSOptionsAreInTheManual(t *testing.T) {
-	manual := strings.Join(strings.Fields(monitoringFile(t, "docs/start/CLIENTS.md")), " ")
+	manual := strings.Join(strings.Fields(rig.ReadFile(t, "docs/start/CLIENTS.md")), " ")
 	if want := "`" + haproxyTLSOptions(t) + "`"; !strings.Contains(manual, want) {
 		t.Errorf("docs/start/CLIENTS.md lacks %s, which deploy/haproxy.cfg has", want)
 	}
@@ -125,14 +127,14 @@ func TestOneAddressTLSOptionsAreInTheManual(t *testing.T) {
 
 // The nodes require client certificates, as they do by default. HAProxy has none.
 func TestOneAddressWithTLS(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	c := newTLS(t, 3, slices.Concat(oneAddressFlags, []string{"--http-tls", "yes"})...)
+	c := rig.NewTLS(t, 3, slices.Concat(oneAddressFlags, []string{"--http-tls", "yes"})...)
 	c.StartAll(t)
 	// HAProxy uses a server before its first check, so a served client does not show that checks pass.
 	startAndAwaitChecks := func(caFile, result string) string {
 		options := regexp.MustCompile(`ca-file \S+`).ReplaceAllLiteralString(haproxyTLSOptions(t), "ca-file "+caFile)
-		front, haproxy := startHAProxy(t, c.Cluster, c.secure, "    default-server ", "    option log-health-checks\n    default-server "+options+" ")
+		front, haproxy := startHAProxy(t, c.Cluster, c.Secure, "    default-server ", "    option log-health-checks\n    default-server "+options+" ")
 		for _, server := range []string{"a", "b", "c"} {
 			haproxy.AwaitOutput(t, "Health check for server coordd/"+server+" "+result)
 		}
@@ -140,19 +142,19 @@ func TestOneAddressWithTLS(t *testing.T) {
 	}
 	startAndAwaitChecks(cluster.NewCA(t).File, "failed, reason: Layer6 invalid response")
 
-	front := startAndAwaitChecks(c.ca.File, "succeeded, reason: Layer7 check passed, code: 200")
-	client, err := cluster.DialTLS(front, c.ca.Client(t, c.own))
+	front := startAndAwaitChecks(c.CA.File, "succeeded, reason: Layer7 check passed, code: 200")
+	client, err := cluster.DialTLS(front, c.CA.Client(t, c.Own))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	requireReply(t, client, "OK", "SET", "key", "value")
-	requireReply(t, client, "value", "GET", "key")
+	rig.RequireReply(t, client, "OK", "SET", "key", "value")
+	rig.RequireReply(t, client, "value", "GET", "key")
 }
 
 // The programs that expect one Redis lose the leader, which has all their connections.
 func TestApplicationsBehindOneAddress(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	node, python, built := cluster.Require(t, "node", "nodejs"), requirePython(t), buildGoPrograms(t)
 	if diag := nodeModules(); diag != "" {
@@ -170,7 +172,7 @@ func TestApplicationsBehindOneAddress(t *testing.T) {
 	} {
 		name := filepath.Base(program[len(program)-1])
 		t.Run(name, func(t *testing.T) {
-			c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: oneAddressFlags})
+			c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: oneAddressFlags})
 			c.WaitUpgraded(t)
 			front := startLoadBalancer(t, c)
 			leader := reachedNode(t, c, front, "127.0.0.1")
@@ -185,7 +187,7 @@ func TestApplicationsBehindOneAddress(t *testing.T) {
 
 // A leader that is cut off still answers PING, so only the check of /readyz takes its clients away.
 func TestClientsBehindOneAddress(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	node := cluster.Require(t, "node", "nodejs")
 	cluster.Require(t, "npm", "npm")
@@ -194,13 +196,13 @@ func TestClientsBehindOneAddress(t *testing.T) {
 	}
 	for _, fault := range []string{"kill", "partition"} {
 		t.Run(fault, func(t *testing.T) {
-			c, isolate := newBehindProxies(t, oneAddressFlags...)
+			c, isolate := rig.NewBehindProxies(t, oneAddressFlags...)
 			c.StartAll(t)
 			front := startLoadBalancer(t, c)
 			leader := reachedNode(t, c, front, "127.0.0.1")
 			leadAt(t, c, leader)
-			program := cluster.Spec{Name: "one-address", Path: node, Dir: nodePrograms, Args: []string{"one-address.mjs", masterName, front}}
-			out := cluster.Converse(t, program, scriptWithin, func(string) string {
+			program := cluster.Spec{Name: "one-address", Path: node, Dir: nodePrograms, Args: []string{"one-address.mjs", rig.MasterName, front}}
+			out := cluster.Converse(t, program, rig.ScriptWithin, func(string) string {
 				if fault == "kill" {
 					leader.Kill(t)
 				} else {

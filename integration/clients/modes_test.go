@@ -1,18 +1,17 @@
-package integration
+package clients
 
 import (
 	"context"
 	"fmt"
 	"net"
-	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
-	"coordd/commands/transcript"
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -21,96 +20,11 @@ const (
 	clientKeys    = 200 // written by each client, enough to reach every group
 )
 
-// masterName is the default of --master-name.
-const masterName = "mymaster"
-
 // eachGrouping runs a test on three nodes with one group of keys, and with six.
 func eachGrouping(t *testing.T, test func(t *testing.T, c *cluster.Cluster, groups int)) {
-	for _, groups := range []int{1, manyGroups} {
-		t.Run(fmt.Sprint(groups, " groups"), func(t *testing.T) { test(t, startGroups(t, 3, groups), groups) })
+	for _, groups := range []int{1, rig.ManyGroups} {
+		t.Run(fmt.Sprint(groups, " groups"), func(t *testing.T) { test(t, rig.StartGroups(t, 3, groups), groups) })
 	}
-}
-
-// manyGroups is enough groups that untagged keys are rarely in the same one.
-const manyGroups = 6
-
-// startGroups starts a cluster, and waits until its commands may span groups and its leaders stay put.
-func startGroups(t *testing.T, nodes, groups int) *cluster.Cluster {
-	t.Helper()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: nodes, Args: []string{"--groups", fmt.Sprint(groups)}})
-	c.WaitUpgraded(t)
-	waitKnown(t, c, groups)
-	return c
-}
-
-// waitKnown waits until every node knows all of them, and the leaders of the groups:
-// they move to different nodes soon after the start.
-func waitKnown(t *testing.T, c *cluster.Cluster, groups int) {
-	t.Helper()
-	waitNodes(t, c, groups, 1, func(n *cluster.Node) string { return n.Addr })
-}
-
-// waitMasters is waitKnown for nodes that redirect, and announce localhost.
-func waitMasters(t *testing.T, c *cluster.Cluster, masters int) {
-	t.Helper()
-	waitNodes(t, c, masters, masters, func(n *cluster.Node) string {
-		_, port, _ := net.SplitHostPort(n.Addr)
-		return "localhost:" + port
-	})
-}
-
-func waitNodes(t *testing.T, c *cluster.Cluster, groups, masters int, name func(n *cluster.Node) string) {
-	t.Helper()
-	cluster.Poll(t, cluster.LeaderWithin, "all nodes to know one another", func() error {
-		for _, n := range c.Nodes {
-			page, err := cluster.Do(n.Addr, "CLUSTER", "NODES")
-			if err != nil {
-				return err
-			}
-			for _, other := range c.Nodes {
-				if !strings.Contains(page.Str, " "+name(other)+"@") {
-					return fmt.Errorf("%s does not know %s", n.Name, other.Name)
-				}
-			}
-			info, err := cluster.Do(n.Addr, "CLUSTER", "INFO")
-			if err != nil {
-				return err
-			}
-			if !strings.Contains(info.Str, "cluster_state:ok\r\n") || !strings.Contains(info.Str, fmt.Sprintf("cluster_size:%d\r\n", masters)) {
-				return fmt.Errorf("%s: %s", n.Name, info.Str)
-			}
-			if min(groups, len(c.Nodes)) > 1 {
-				if err := leadersPlaced(n, groups); err != nil {
-					return err
-				}
-			}
-		}
-		return nil
-	})
-}
-
-// leadersPlaced checks that n sees each group led by its preferred voter. The first
-// elections can yield distinct leaders by chance, and those still move seconds later.
-func leadersPlaced(n *cluster.Node, groups int) error {
-	for g := 1; g <= groups; g++ {
-		raft, err := n.Raft(g)
-		if err != nil {
-			return err
-		}
-		slices.Sort(raft.Voters)
-		if len(raft.Voters) == 0 || raft.Leader != raft.Voters[g%len(raft.Voters)] {
-			return fmt.Errorf("%s: group %d is not led by its preferred voter: %+v", n.Name, g, raft)
-		}
-	}
-	return nil
-}
-
-func addrs(c *cluster.Cluster) []string {
-	var all []string
-	for _, n := range c.Nodes {
-		all = append(all, n.Addr)
-	}
-	return all
 }
 
 // goClient is what the kinds of client of go-redis share.
@@ -149,10 +63,10 @@ func requireWritesSeen(t *testing.T, writer, reader goClient) {
 }
 
 func TestGoRedis(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	eachGrouping(t, func(t *testing.T, c *cluster.Cluster, _ int) {
-		all := addrs(c)
+		all := rig.Addrs(c)
 		plain := redis.NewClient(&redis.Options{Addr: all[0]})
 		defer plain.Close()
 		t.Run("plain", func(t *testing.T) {
@@ -161,9 +75,9 @@ func TestGoRedis(t *testing.T) {
 			requireWritesSeen(t, plain, other)
 		})
 		t.Run("failover", func(t *testing.T) {
-			master := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: masterName, SentinelAddrs: all})
+			master := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: rig.MasterName, SentinelAddrs: all})
 			defer master.Close()
-			replica := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: masterName, SentinelAddrs: all, ReplicaOnly: true})
+			replica := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: rig.MasterName, SentinelAddrs: all, ReplicaOnly: true})
 			defer replica.Close()
 			requireWritesSeen(t, master, replica)
 			requireRole(t, master, "master")
@@ -214,9 +128,9 @@ func requireRole(t *testing.T, client goClient, want string) {
 func TestGoRedisLosesTheMaster(t *testing.T) {
 	t.Parallel()
 	eachGrouping(t, func(t *testing.T, c *cluster.Cluster, _ int) {
-		all := addrs(c)
+		all := rig.Addrs(c)
 		clients := map[string]goClient{
-			"failover": redis.NewFailoverClient(&redis.FailoverOptions{MasterName: masterName, SentinelAddrs: all}),
+			"failover": redis.NewFailoverClient(&redis.FailoverOptions{MasterName: rig.MasterName, SentinelAddrs: all}),
 			"cluster":  redis.NewClusterClient(&redis.ClusterOptions{Addrs: all, ClusterStateReloadInterval: time.Second}),
 		}
 		for _, client := range clients {
@@ -258,16 +172,16 @@ func requirePython(t *testing.T) string {
 // With --redirect a node sends clients to the leader of their keys, under the
 // name that the leader announces.
 func TestRedirect(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	c := cluster.New(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3", "--redirect", "yes"}})
+	c := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "3", "--redirect", "yes"}})
 	for _, n := range c.Nodes {
 		_, port, _ := net.SplitHostPort(n.Addr)
 		n.Args = append(n.Args, "--advertise", "localhost:"+port)
 	}
 	c.StartAll(t)
-	waitMasters(t, c, 3)
-	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: addrs(c), MaxRedirects: 8})
+	rig.WaitMasters(t, c, 3)
+	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: rig.Addrs(c), MaxRedirects: 8})
 	t.Cleanup(func() { client.Close() })
 	requireWritesSeen(t, client, client)
 
@@ -294,12 +208,12 @@ func TestRedirect(t *testing.T) {
 	if moved == 0 || moved == 20 {
 		t.Errorf("%d of 20 keys were moved", moved)
 	}
-	if got := tool(t, c.Nodes[0], cliWithin, "SET k v\nGET k\nSET key:1 w\nGET key:1\n", "redis-cli", "-c"); strings.Count(got, "OK") != 2 {
+	if got := rig.Tool(t, c.Nodes[0], rig.ToolWithin, "SET k v\nGET k\nSET key:1 w\nGET key:1\n", "redis-cli", "-c"); strings.Count(got, "OK") != 2 {
 		t.Errorf("redis-cli -c printed %q", got)
 	}
 	// It refuses a cluster with a single master.
-	out := tool(t, c.Nodes[0], benchWithin, "", "redis-benchmark", "--cluster", "--csv", "-t", "set,get,incr,lpush", "-n", "5000", "-r", "1000")
-	requireNoComplaint(t, out)
+	out := rig.Tool(t, c.Nodes[0], rig.ToolWithin, "", "redis-benchmark", "--cluster", "--csv", "-t", "set,get,incr,lpush", "-n", "5000", "-r", "1000")
+	rig.RequireNoComplaint(t, out)
 	if rows := strings.Count(out, "\n\""); rows < 4 {
 		t.Errorf("redis-benchmark --cluster printed\n%s", out)
 	}
@@ -307,65 +221,22 @@ func TestRedirect(t *testing.T) {
 
 // The tools of Redis Cluster take coordd for one.
 func TestClusterTools(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	eachGrouping(t, func(t *testing.T, c *cluster.Cluster, _ int) {
 		n := c.Others(c.Leader(t))[0]
-		if got := tool(t, n, cliWithin, "SET k v\nGET k\n", "redis-cli", "-c"); got != "OK\nv\n" {
+		if got := rig.Tool(t, n, rig.ToolWithin, "SET k v\nGET k\n", "redis-cli", "-c"); got != "OK\nv\n" {
 			t.Errorf("redis-cli -c printed %q", got)
 		}
 		for _, words := range []string{"check", "info"} {
-			out := tool(t, n, cliWithin, "", "redis-cli", "--cluster", words, n.Addr)
-			requireNoComplaint(t, out)
+			out := rig.Tool(t, n, rig.ToolWithin, "", "redis-cli", "--cluster", words, n.Addr)
+			rig.RequireNoComplaint(t, out)
 			if words == "check" && !strings.Contains(out, "All nodes agree about slots configuration") || !strings.Contains(out, "[OK]") {
 				t.Errorf("redis-cli --cluster %s printed\n%s", words, out)
 			}
 		}
-		if out := tool(t, n, cliWithin, "", "redis-cli", "--cluster", "call", n.Addr, "ECHO", "x"); strings.Count(out, ": x\n") != 3 {
+		if out := rig.Tool(t, n, rig.ToolWithin, "", "redis-cli", "--cluster", "call", n.Addr, "ECHO", "x"); strings.Count(out, ": x\n") != 3 {
 			t.Errorf("redis-cli --cluster call printed\n%s", out)
 		}
 	})
-}
-
-// What the pages of one node look like stands in transcripts.
-func TestTranscriptsOfFaces(t *testing.T) {
-	t.Parallel()
-	n := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
-	player := transcript.NewTCP(n.Addr)
-	t.Cleanup(player.Close)
-	for _, face := range []string{"cluster", "sentinel"} {
-		t.Run(face, func(t *testing.T) {
-			transcript.PlayAll(t, player, filepath.Join("..", "frontend", face, "testdata"), wallClock)
-		})
-	}
-}
-
-// A node that is forgotten is gone for every node, whichever was told.
-func TestClusterForget(t *testing.T) {
-	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
-	waitKnown(t, c, 1)
-	gone := c.Others(c.Leader(t))[0]
-	id := gone.Do(t, "CLUSTER", "MYID").Str
-	gone.Kill(t)
-	for _, n := range c.Others(gone) {
-		n.Do(t, "CLUSTER", "FORGET", id) // as redis-cli does: every node is told
-	}
-	cluster.Poll(t, cluster.LeaderWithin, "two voters", func() error {
-		for _, n := range c.Others(gone) {
-			raft, err := n.Raft(1)
-			if err != nil {
-				return err
-			}
-			page := n.Do(t, "CLUSTER", "NODES").Str
-			if len(raft.Voters) != 2 || strings.Contains(page, id) {
-				return fmt.Errorf("%s: voters %v\n%s", n.Name, raft.Voters, page)
-			}
-		}
-		return nil
-	})
-	n := c.Others(gone)[0]
-	n.Do(t, "SET", "k", "v")
-	out := tool(t, n, cliWithin, "", "redis-cli", "--cluster", "check", n.Addr)
-	requireNoComplaint(t, out)
 }

@@ -1,4 +1,4 @@
-package integration
+package manual
 
 import (
 	"io/fs"
@@ -7,13 +7,15 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"coordd/integration/internal/rig"
 )
 
 // Every test that these pages name is there.
 func TestNamedTestsAreThere(t *testing.T) {
 	there := map[string]bool{}
 	declared := regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w+)\(`)
-	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
+	err := filepath.WalkDir(rig.Path(t), func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, "_test.go") {
 			return err
 		}
@@ -26,8 +28,8 @@ func TestNamedTestsAreThere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, path := range []string{"../SECURITY.md", "../docs/internals/TESTING.md", "../docs/reference/GUARANTEES.md", "../raftfsm/PITFALLS.md"} {
-		page, err := os.ReadFile(path)
+	for _, path := range []string{"SECURITY.md", "docs/internals/TESTING.md", "docs/reference/GUARANTEES.md", "raftfsm/PITFALLS.md"} {
+		page, err := os.ReadFile(rig.Path(t, path))
 		if err != nil {
 			t.Fatal(err)
 		}

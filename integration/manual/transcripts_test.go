@@ -1,4 +1,4 @@
-package integration
+package manual
 
 import (
 	"encoding/csv"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -38,7 +39,7 @@ func TestDocsTranscripts(t *testing.T) {
 }
 
 func replayDocTranscript(t *testing.T, want string) {
-	node := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	node := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
 	var got strings.Builder
 	lease := docLease
 	for line := range strings.Lines(want) {
@@ -49,7 +50,7 @@ func replayDocTranscript(t *testing.T, want string) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			output := tool(t, node, time.Minute, "", "redis-cli", args...)
+			output := rig.Tool(t, node, time.Minute, "", "redis-cli", args...)
 			if strings.HasPrefix(command, "LEASE GRANT") {
 				lease = strings.Trim(output, "\"\n")
 			}

@@ -1,10 +1,11 @@
-package integration
+package manual
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -20,7 +21,7 @@ return members[redis.call('INCR', KEYS[2]) % #members + 1]`
 func compareChangingPool(t *testing.T) table {
 	const picks = 40
 	redis := cluster.StartRedis(t)
-	node := cluster.Start(t, cluster.Options{Binary: binary(t)}).Nodes[0].Addr
+	node := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)}).Nodes[0].Addr
 	recipe := pickWhilePoolChanges(t, redis, picks, "EVAL", turnScript, "2", "pool", "turn")
 	ours := pickWhilePoolChanges(t, node, picks, "PICK", "pool")
 

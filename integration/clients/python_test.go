@@ -1,4 +1,4 @@
-package integration
+package clients
 
 import (
 	"os"
@@ -8,10 +8,11 @@ import (
 	"testing"
 
 	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
-const pythonPackage = "../client/python"
+const pythonPackage = "../../client/python"
 
 // eachPython runs a test with the oldest supported redis-py and with a recent one.
 func eachPython(t *testing.T, test func(t *testing.T, python string)) {
@@ -28,24 +29,15 @@ func pythonEnv(t *testing.T) []string {
 	return []string{"PYTHONPATH=" + rig.Path(t, "client", "python", "src"), "PYTHONDONTWRITEBYTECODE=1"}
 }
 
-func mustRun(t *testing.T, spec cluster.Spec) string {
-	t.Helper()
-	out, diag, code, err := cluster.Run(spec, "", scriptWithin)
-	if err != nil || code != 0 {
-		t.Fatalf("%s %s: exit code %d, %v\n%s%s", spec.Path, strings.Join(spec.Args, " "), code, err, out, diag)
-	}
-	return out
-}
-
 // TestPythonPackage runs the package's own tests. PYTEST_ADDOPTS passes options to pytest.
 // It is not parallel, because each Python takes a whole core.
 func TestPythonPackage(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	shared := startPythonNodes(t)
-	secure := startTLS(t, 1)
+	secure := rig.StartTLS(t, 1)
 	secure.WaitUpgraded(t)
-	env := append(pythonEnv(t), "TEST_TLS_NODE="+secure.secure[0],
-		"TEST_CA="+secure.ca.File, "TEST_CERT="+secure.own.File, "TEST_KEY="+secure.own.KeyFile)
+	env := append(pythonEnv(t), "TEST_TLS_NODE="+secure.Secure[0],
+		"TEST_CA="+secure.CA.File, "TEST_CERT="+secure.Own.File, "TEST_KEY="+secure.Own.KeyFile)
 	eachPython(t, func(t *testing.T, python string) {
 		const waiting = "test_processes.py or test_waiters.py" // they take half of the time
 		const routing = "test_routing.py"
@@ -57,7 +49,7 @@ func TestPythonPackage(t *testing.T) {
 					nodes = startPythonNodes(t)
 				}
 				args := []string{"-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", "-k", selection}
-				t.Log(mustRun(t, cluster.Spec{Path: python, Args: args, Dir: pythonPackage, Env: append(slices.Clip(env), nodes)}))
+				t.Log(rig.MustRun(t, cluster.Spec{Path: python, Args: args, Dir: pythonPackage, Env: append(slices.Clip(env), nodes)}))
 			})
 		}
 	})
@@ -65,49 +57,49 @@ func TestPythonPackage(t *testing.T) {
 
 // startPythonNodes starts three nodes with three groups, and returns the environment variable that names them.
 func startPythonNodes(t *testing.T) string {
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "3"}})
 	c.WaitUpgraded(t)
-	waitKnown(t, c, 3)
-	return "TEST_NODES=" + strings.Join(addrs(c), ",")
+	rig.WaitKnown(t, c, 3)
+	return "TEST_NODES=" + strings.Join(rig.Addrs(c), ",")
 }
 
 // The Python snippets of the manual, and redis-py's RedisCluster with coordd's commands.
 func TestPythonGuides(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "3"}})
 	c.WaitUpgraded(t)
-	waitKnown(t, c, 3)
+	rig.WaitKnown(t, c, 3)
 	for _, python := range []string{requirePython(t), cluster.CondaPython(t)} {
 		for _, program := range []string{"guides.py", "cluster_commands.py"} {
 			c.Nodes[0].Do(t, "FLUSHALL")
-			args := append([]string{program, masterName}, addrs(c)...)
-			mustRun(t, cluster.Spec{Path: python, Args: args, Dir: pythonPrograms, Env: pythonEnv(t)})
+			args := append([]string{program, rig.MasterName}, rig.Addrs(c)...)
+			rig.MustRun(t, cluster.Spec{Path: python, Args: args, Dir: pythonPrograms, Env: pythonEnv(t)})
 		}
 	}
 }
 
 // Django's cache under gunicorn's gevent worker, and RQ, keep exact counts while their node is killed.
 func TestPythonFrameworks(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
 	c.WaitUpgraded(t)
-	waitKnown(t, c, 1)
+	rig.WaitKnown(t, c, 1)
 	runScript(t, c, pythonPrograms, slices.Concat([]string{"env"}, pythonEnv(t), []string{cluster.CondaPython(t), "frameworks.py"})...)
 }
 
 // The package works outside the checkout, installed from a wheel or from a git URL.
 func TestPythonPackageInstalls(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	python := cluster.CondaPython(t)
-	node := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1}).Nodes[0]
+	node := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
 	dir := t.TempDir()
 	pip := func(command string, args ...string) {
 		t.Helper()
 		args = append([]string{"-m", "pip", command, "--quiet", "--no-index", "--no-build-isolation", "--no-deps", "--no-cache-dir"}, args...)
-		mustRun(t, cluster.Spec{Path: python, Args: args, Dir: dir})
+		rig.MustRun(t, cluster.Spec{Path: python, Args: args, Dir: dir})
 	}
 
 	// A repository of its own has the files as they are now, committed or not.
@@ -116,7 +108,7 @@ func TestPythonPackageInstalls(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, args := range []string{"init", "add .", "-c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -m package"} {
-		mustRun(t, cluster.Spec{Path: "git", Args: strings.Fields(args), Dir: repository})
+		rig.MustRun(t, cluster.Spec{Path: "git", Args: strings.Fields(args), Dir: repository})
 	}
 	pip("install", "--target", "from-git", "git+file://"+repository+"#subdirectory=client/python")
 	pip("wheel", "--wheel-dir", "wheels", filepath.Join(repository, "client", "python"))
@@ -129,14 +121,14 @@ with coordd.connect(sys.argv[1]) as db, db.fenced_lock("report", ttl=10) as lock
     assert lock.fence("SET", "status", "done") == b"OK"
 `
 	for _, target := range []string{"from-git", "from-wheel"} {
-		mustRun(t, cluster.Spec{Path: python, Args: []string{"-c", program, node.Addr, target}, Dir: dir, Env: []string{"PYTHONPATH=" + target}})
+		rig.MustRun(t, cluster.Spec{Path: python, Args: []string{"-c", program, node.Addr, target}, Dir: dir, Env: []string{"PYTHONPATH=" + target}})
 	}
 }
 
 func TestPytestGuide(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	env := append(pythonEnv(t), "PATH="+filepath.Dir(binary(t)))
+	env := append(pythonEnv(t), "PATH="+filepath.Dir(rig.Binary(t)))
 	args := []string{"-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", "test_guide.py"}
-	mustRun(t, cluster.Spec{Path: requirePython(t), Args: args, Dir: pythonPrograms, Env: env})
+	rig.MustRun(t, cluster.Spec{Path: requirePython(t), Args: args, Dir: pythonPrograms, Env: env})
 }

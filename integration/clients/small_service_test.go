@@ -1,4 +1,4 @@
-package integration
+package clients
 
 import (
 	"fmt"
@@ -9,18 +9,20 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
 
 // The programs of docs/guides/SERVICE.md end as that page says.
 func TestSmallService(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	for language, program := range map[string]func(*testing.T) cluster.Spec{
 		"Go": func(t *testing.T) cluster.Spec {
 			path := filepath.Join(t.TempDir(), "service")
-			if err := cluster.BuildProgram(".", "./clients/smallservice", path); err != nil {
+			if err := cluster.BuildProgram(".", "./smallservice", path); err != nil {
 				t.Fatal(err)
 			}
 			return cluster.Spec{Path: path}
@@ -35,7 +37,7 @@ func TestSmallService(t *testing.T) {
 	} {
 		t.Run(language, func(t *testing.T) {
 			t.Parallel()
-			spec, node := program(t), singleNode(t)
+			spec, node := program(t), rig.SingleNode(t)
 			address := fmt.Sprint("127.0.0.1:", cluster.FreePorts(t, 1))
 			spec.Name, spec.Args = language, append(spec.Args, node.Addr, address)
 			stopService(t, node, spec, address)

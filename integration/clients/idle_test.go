@@ -1,11 +1,13 @@
 //go:build linux
 
-package integration
+package clients
 
 import (
 	"path/filepath"
 	"testing"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -33,10 +35,10 @@ require("../../../client/node/dist").connect(process.argv[1]).then(async (db) =>
 
 // A client that did not would be lost once all nodes were replaced.
 func TestIdleClientsLearnOfNewNodes(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 2})
-	waitKnown(t, c, 1)
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 2})
+	rig.WaitKnown(t, c, 1)
 	seed := c.Nodes[0].Addr
 	var programs []*cluster.Process
 	for _, spec := range []cluster.Spec{

@@ -1,6 +1,6 @@
 //go:build linux
 
-package integration
+package clients
 
 import (
 	"cmp"
@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -32,7 +34,7 @@ type service struct {
 
 func services(t *testing.T) []service {
 	program := filepath.Join(t.TempDir(), "service")
-	if err := cluster.BuildProgram(".", "./clients/service", program); err != nil {
+	if err := cluster.BuildProgram(".", "./service", program); err != nil {
 		t.Fatal(err)
 	}
 	return []service{
@@ -103,14 +105,14 @@ func (r runningService) awaitExpiry(t *testing.T) {
 }
 
 func startServiceNode(t *testing.T) *cluster.Node {
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1})
 	c.WaitUpgraded(t)
 	return c.Nodes[0]
 }
 
 // Each way in which a registration ends leaves the right record: none, failed with the cause, or expired.
 func TestRegistrationEnds(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	const (
 		python  = "sync asyncio"
@@ -167,7 +169,7 @@ func TestRegistrationEnds(t *testing.T) {
 
 // What happens around a service: its death, a successor, and a server that does not take its failure.
 func TestRegistrationEndsAmidFaults(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	node, restricted := startServiceNode(t), startServiceNode(t)
 	restricted.Do(t, "ACL", "SETUSER", "default", "-poolfail")
@@ -212,7 +214,7 @@ func TestRegistrationEndsAmidFaults(t *testing.T) {
 
 // A service that loses its registration logs why, and registers again.
 func TestRegistrationLossIsLogged(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	node := startServiceNode(t)
 	runEach(t, services(t), map[string]func(*testing.T, service){

@@ -1,4 +1,4 @@
-package integration
+package manual
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -28,7 +29,7 @@ func TestDocsTutorial(t *testing.T) {
 	if blocks := len(markdownFence.FindAllString(page, -1)); len(steps) != blocks-1 {
 		t.Fatalf("the test can run %d of the tutorial's %d blocks", len(steps), blocks)
 	}
-	var local *localCluster
+	var local *rig.LocalCluster
 	for _, step := range steps {
 		if transcript := step[1]; transcript != "" {
 			replayShellTranscript(t, cli, ports.Replace(transcript))
@@ -38,9 +39,9 @@ func TestDocsTutorial(t *testing.T) {
 			if err := local.Signal(syscall.SIGINT); err != nil {
 				t.Fatal(err)
 			}
-			local.requireEnd(t)
+			local.RequireEnd(t)
 		}
-		local = startLocal(t, dir, port)
+		local = rig.StartLocal(t, dir, port)
 	}
 }
 
@@ -56,7 +57,7 @@ func replayShellTranscript(t *testing.T, cli, want string) {
 			fmt.Fprintf(&script, "cat <<'END'\n%sEND\n%s", line, command)
 		}
 	}
-	env := []string{"CLI=" + cli, "SERVER=" + binary(t), "LOG=" + filepath.Join(t.TempDir(), "stderr")}
+	env := []string{"CLI=" + cli, "SERVER=" + rig.Binary(t), "LOG=" + filepath.Join(t.TempDir(), "stderr")}
 	spec := cluster.Spec{Path: "bash", Args: []string{"-ec", script.String()}, Env: env}
 	got, stderr, code, err := cluster.Run(spec, "", time.Minute)
 	if err != nil || code != 0 || stderr != "" || !transcriptPattern(want).MatchString(got) {

@@ -1,4 +1,4 @@
-package integration
+package manual
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -15,7 +16,7 @@ import (
 func comparePausedHolder(t *testing.T) table {
 	one := []string{cluster.StartRedis(t)}
 	three := []string{cluster.StartRedis(t), cluster.StartRedis(t), cluster.StartRedis(t)}
-	node := cluster.Start(t, cluster.Options{Binary: binary(t)}).Nodes[0].Addr
+	node := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)}).Nodes[0].Addr
 	data := cluster.StartRedis(t)
 
 	columns := []struct {

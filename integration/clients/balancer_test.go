@@ -1,6 +1,6 @@
 //go:build linux
 
-package integration
+package clients
 
 import (
 	"errors"
@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -44,7 +46,7 @@ func hideFirstNode(n int, nodes []*cluster.Node) *cluster.Node {
 
 // Each client has calls, renewals, a view, a watch, a worker and all kinds of waiters at the node that fails.
 func TestClientsLeaveAFailedNodeBehindABalancer(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	for name, policies := range map[string]struct{ before, after policy }{
 		"random":      {hideFirstNode, atRandom},
@@ -100,7 +102,7 @@ func runBalancerFault(t *testing.T, fault string, before, after policy) {
 }
 
 func TestClientsKeepTheirConnectionsBehindAHealthyBalancer(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	// The Node driver has two clients. Python's subscriber probes too while it connects.
 	probesPerNode := map[string]int64{"go": 1, "node": 2, "sync": 2, "asyncio": 2}
@@ -126,7 +128,7 @@ func TestClientsKeepTheirConnectionsBehindAHealthyBalancer(t *testing.T) {
 				}
 			}
 
-			c.Leader(t).Do(t, "SENTINEL", "FAILOVER", masterName)
+			c.Leader(t).Do(t, "SENTINEL", "FAILOVER", rig.MasterName)
 			requireNoDials(t, b)
 			requireWoken(t, c.Nodes[0], drivers, cluster.LeaderWithin)
 			for name, front := range b.fronts {
@@ -142,7 +144,7 @@ func TestClientsKeepTheirConnectionsBehindAHealthyBalancer(t *testing.T) {
 // While no node answers, new connections can do no better than the old ones. The user is restricted,
 // and the probes on new connections must not try again what it was denied.
 func TestClientsDialSlowlyBehindABalancerInAnOutage(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	const outage, maxDials = 3 * time.Second, 30
 	c, _ := startUnreachable(t)
@@ -187,7 +189,7 @@ func TestClientsDialSlowlyBehindABalancerInAnOutage(t *testing.T) {
 }
 
 func startUnreachable(t *testing.T) (*cluster.Cluster, func(*cluster.Node)) {
-	c, isolate := newBehindProxies(t, "--advertise", unreachable)
+	c, isolate := rig.NewBehindProxies(t, "--advertise", unreachable)
 	c.StartAll(t)
 	c.WaitUpgraded(t)
 	return c, isolate

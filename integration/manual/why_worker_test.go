@@ -1,4 +1,4 @@
-package integration
+package manual
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -14,7 +15,7 @@ import (
 // all the time; one that takes the second is killed with it.
 func compareKilledWorker(t *testing.T) table {
 	redis := cluster.StartRedis(t)
-	node := cluster.Start(t, cluster.Options{Binary: binary(t)}).Nodes[0].Addr
+	node := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)}).Nodes[0].Addr
 	rows := table{{"", "`RPOP`", "`BLMOVE` to a list `busy`", "coordd `RESERVE`"}}
 
 	queue := func(addr, list string) {

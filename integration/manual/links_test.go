@@ -1,4 +1,4 @@
-package integration
+package manual
 
 import (
 	"io/fs"

@@ -1,8 +1,7 @@
-package integration
+package clients
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -10,35 +9,22 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
 // Where the programs are that drive clients of other languages. What each
 // requires stands in it; docs/start/CLIENTS.md shows parts of them.
 const (
-	goPrograms     = "clients/go"
-	nodePrograms   = "clients/node"
-	pythonPrograms = "clients/python"
+	goPrograms     = "go"
+	nodePrograms   = "node"
+	pythonPrograms = "python"
 )
-
-// scriptWithin is the longest that one of them may take.
-const scriptWithin = 3 * time.Minute
 
 // nodeModules installs what the programs for Node need, once per run of the
 // tests, as the lock file says.
-var nodeModules = sync.OnceValue(func() string { return installNodeModules(nodePrograms) })
-
-func installNodeModules(dir string) (diag string) {
-	if _, err := os.Stat(filepath.Join(dir, "node_modules", ".package-lock.json")); err == nil {
-		return ""
-	}
-	npm := cluster.Spec{Name: "npm", Path: "npm", Args: []string{"ci", "--ignore-scripts", "--no-audit", "--no-fund"}, Dir: dir}
-	out, diag, code, err := cluster.Run(npm, "", 5*time.Minute)
-	if err != nil || code != 0 {
-		return "npm ci failed: " + out + diag
-	}
-	return ""
-}
+var nodeModules = sync.OnceValue(func() string { return rig.InstallNodeModules(nodePrograms) })
 
 // runScript has a program drive three nodes. It is given the leader last, and
 // may ask for its death; the node is started again when the program has ended.
@@ -56,9 +42,9 @@ func runScript(t *testing.T, c *cluster.Cluster, dir string, command ...string) 
 func runScriptAt(t *testing.T, c *cluster.Cluster, leader *cluster.Node, addrs []string, dir string, command ...string) {
 	t.Helper()
 	program := filepath.Base(command[len(command)-1])
-	args := slices.Concat(command[1:], []string{masterName}, addrs)
+	args := slices.Concat(command[1:], []string{rig.MasterName}, addrs)
 	killed := false
-	out := cluster.Converse(t, cluster.Spec{Name: program, Path: command[0], Args: args, Dir: dir}, scriptWithin, func(request string) string {
+	out := cluster.Converse(t, cluster.Spec{Name: program, Path: command[0], Args: args, Dir: dir}, rig.ScriptWithin, func(request string) string {
 		switch request {
 		case "freeze-leader":
 			leader.Pause(t)
@@ -86,7 +72,7 @@ func runScriptAt(t *testing.T, c *cluster.Cluster, leader *cluster.Node, addrs [
 
 // The clients for Node that know all three kinds of endpoint.
 func TestNodeClients(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	node := cluster.Require(t, "node", "nodejs")
 	cluster.Require(t, "npm", "npm")
@@ -95,7 +81,7 @@ func TestNodeClients(t *testing.T) {
 	}
 	eachGrouping(t, func(t *testing.T, c *cluster.Cluster, groups int) {
 		for _, program := range []string{"discovery.mjs", "ioredis.mjs", "noderedis.mjs"} {
-			waitKnown(t, c, groups) // leaders move back after a program has killed one
+			rig.WaitKnown(t, c, groups) // leaders move back after a program has killed one
 			t.Run(program, func(t *testing.T) { runScript(t, c, nodePrograms, node, program) })
 		}
 	})
@@ -103,14 +89,14 @@ func TestNodeClients(t *testing.T) {
 
 // The libraries on top of them, on six groups.
 func TestNodeLibraries(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	node := cluster.Require(t, "node", "nodejs")
 	cluster.Require(t, "npm", "npm")
 	if diag := nodeModules(); diag != "" {
 		t.Fatal(diag)
 	}
-	c := startGroups(t, 3, manyGroups)
+	c := rig.StartGroups(t, 3, rig.ManyGroups)
 	for _, program := range []string{"redlock.mjs", "bullmq.mjs", "socketio.mjs"} {
 		t.Run(program, func(t *testing.T) { runScript(t, c, nodePrograms, node, program) })
 	}
@@ -118,12 +104,12 @@ func TestNodeLibraries(t *testing.T) {
 
 // Debian's redis-py.
 func TestRedisPy(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	python := requirePython(t)
 	eachGrouping(t, func(t *testing.T, c *cluster.Cluster, groups int) {
 		for _, program := range []string{"modes.py", "recipes.py"} {
-			waitKnown(t, c, groups) // leaders move back after a program has killed one
+			rig.WaitKnown(t, c, groups) // leaders move back after a program has killed one
 			t.Run(program, func(t *testing.T) { runScript(t, c, pythonPrograms, python, program) })
 		}
 	})
@@ -131,20 +117,20 @@ func TestRedisPy(t *testing.T) {
 
 // Code written for one Redis keeps working after a reshard.
 func TestRedisPyAfterReshard(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	python, c := requirePython(t), startGroups(t, 3, 1)
-	c.Nodes[0].Admin(t, "reshard", "--groups", fmt.Sprint(manyGroups), "--yes")
+	python, c := requirePython(t), rig.StartGroups(t, 3, 1)
+	c.Nodes[0].Admin(t, "reshard", "--groups", fmt.Sprint(rig.ManyGroups), "--yes")
 	runScript(t, c, pythonPrograms, python, "unchanged.py")
 }
 
 // The libraries for Go that stand on a client of their own choice, built from
 // their module. They run on six groups.
 func TestGoLibraries(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	dir := buildGoPrograms(t) // takes every core
 	t.Parallel()
-	c := startGroups(t, 3, manyGroups)
+	c := rig.StartGroups(t, 3, rig.ManyGroups)
 	for _, program := range []string{"rueidis", "redsync", "redislock", "asynq"} {
 		t.Run(program, func(t *testing.T) { runScript(t, c, goPrograms, filepath.Join(dir, program)) })
 	}

@@ -1,4 +1,4 @@
-package integration
+package rig
 
 import (
 	"os"
@@ -12,8 +12,8 @@ import (
 
 const stallTick = 20 * time.Millisecond
 
-// detectStalls watches the scheduler and the disk until the test ends.
-func detectStalls(t *testing.T) *stall.Detector {
+// DetectStalls watches the scheduler and the disk until the test ends.
+func DetectStalls(t *testing.T) *stall.Detector {
 	t.Helper()
 	file, err := os.OpenFile(filepath.Join(t.TempDir(), "probe"), os.O_CREATE|os.O_WRONLY|os.O_SYNC, 0o600)
 	if err != nil {
@@ -33,10 +33,10 @@ func detectStalls(t *testing.T) *stall.Detector {
 	return detector
 }
 
-// letRun gives a workload d without host stalls, or until done reports true.
-func letRun(t *testing.T, d time.Duration, done func() bool) {
+// LetRun gives a workload d without host stalls, or until done reports true.
+func LetRun(t *testing.T, d time.Duration, done func() bool) {
 	t.Helper()
-	for clock := detectStalls(t); clock.Elapsed() < d && !done() && !t.Failed(); {
+	for clock := DetectStalls(t); clock.Elapsed() < d && !done() && !t.Failed(); {
 		time.Sleep(stallTick)
 	}
 }

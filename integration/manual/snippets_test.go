@@ -1,4 +1,4 @@
-package integration
+package manual
 
 import (
 	"flag"
@@ -42,7 +42,7 @@ func TestPagesShowWhatIsTested(t *testing.T) {
 			continue
 		}
 		if !*update {
-			t.Errorf("docs/%s differs from the programs it shows: go test ./integration -run TestPagesShow -update", name)
+			t.Errorf("docs/%s differs from the programs it shows: go test ./integration/manual -run TestPagesShow -update", name)
 			continue
 		}
 		if err := os.WriteFile(page, fresh, 0o644); err != nil {

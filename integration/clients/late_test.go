@@ -1,4 +1,4 @@
-package integration
+package clients
 
 import (
 	"bufio"
@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"coordd/integration/internal/late"
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -37,9 +39,9 @@ func TestFailingJobsOfThePackagesWithASelector(t *testing.T) {
 // for each address. Each kind of hold has its own process: on a busy machine, one event loop takes longer than a TTL to
 // open the connections of all cases. Together they take a whole core, so these tests are not parallel.
 func runOnThePackages(t *testing.T, cases []late.Case, programs func(*testing.T) map[string]*exec.Cmd) {
-	slow(t)
+	short.Skip(t)
 	args := []string{"--groups", "3", "--advertise", "127.0.0.1:1"} // so clients keep to their proxies
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: args})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1, Args: args})
 	c.WaitUpgraded(t)
 	for name, program := range programs(t) {
 		t.Run(name, func(t *testing.T) {
@@ -70,9 +72,9 @@ func runOnThePackages(t *testing.T, cases []late.Case, programs func(*testing.T)
 
 // It is not parallel, because its scripts take a whole core.
 func TestSlowCommandsBesideThePackages(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	args := []string{"--groups", "3", "--advertise", "127.0.0.1:1", "--script-max-steps", "100000000000", "--request-timeout", "1m"}
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: args})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1, Args: args})
 	c.WaitUpgraded(t)
 	busy, loops := c.Nodes[0].Dial(t), 10e6
 	busy.Timeout = time.Minute

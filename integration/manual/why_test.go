@@ -1,4 +1,4 @@
-package integration
+package manual
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
@@ -46,7 +47,7 @@ var seenTable = regexp.MustCompile(`(?m)^<!-- seen: (\S+) -->\n((?:\|.*\n)*)`)
 
 // COORDD_NO_REDIS=1 leaves it out.
 func TestWhy(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	if os.Getenv("COORDD_NO_REDIS") == "1" {
 		t.Log("NOT COMPARED with a real redis-server: COORDD_NO_REDIS=1")
@@ -105,7 +106,7 @@ func requireShown(t *testing.T, name, seen string) {
 	case fresh == page:
 		return
 	case !*update:
-		t.Fatalf("docs/start/WHY.md shows something else (go test ./integration -run TestWhy -update) than what was seen:\n%s", seen)
+		t.Fatalf("docs/start/WHY.md shows something else (go test ./integration/manual -run TestWhy -update) than what was seen:\n%s", seen)
 	}
 	if err := os.WriteFile(whyPage(t), []byte(fresh), 0o644); err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package integration
+package clients
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -23,7 +24,7 @@ func TestGoRedisAsShown(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), clientsWithin)
 				defer cancel()
-				if err := show(ctx, addrs(c)); err != nil {
+				if err := show(ctx, rig.Addrs(c)); err != nil {
 					t.Error(err)
 				}
 			})

@@ -1,4 +1,4 @@
-package integration
+package manual
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"coordd/integration/internal/network"
+	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -108,7 +109,7 @@ func waitAfterWrite(t *testing.T, addr string) string {
 
 func failCoorddOver(t *testing.T) (before, after outcomes) {
 	t.Helper()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
 	leader := c.Leader(t)
 	others := c.Others(leader)
 	deaf, node := others[0], others[1].Addr

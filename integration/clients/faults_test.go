@@ -1,6 +1,6 @@
 //go:build linux
 
-package integration
+package clients
 
 import (
 	"bytes"
@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -37,7 +39,7 @@ type faultRig struct {
 // Each client has five kinds of write applied but not answered when the fault strikes. They
 // must return their own results, and its lock, registration, view, watch and worker carry on.
 func TestClientsSurviveFaults(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	for name, fault := range map[string]func(*testing.T, faultRig){
 		"kill":       func(t *testing.T, r faultRig) { r.victim.Kill(t) },
@@ -61,7 +63,7 @@ func TestClientsSurviveFaults(t *testing.T) {
 }
 
 func runFault(t *testing.T, fault func(*testing.T, faultRig)) {
-	c, isolate := startBehindProxies(t)
+	c, isolate := rig.StartBehindProxies(t)
 	c.WaitUpgraded(t)
 	victim := c.Leader(t)
 	witness := c.Others(victim)[0]
@@ -228,11 +230,11 @@ func (p *muteProxy) closeMuted() {
 
 // The clients' probes have their connections, so the node still answers those.
 func TestClientsLeaveAFullNode(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: binary(t)})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
 	c.WaitUpgraded(t)
-	waitKnown(t, c, 1)
+	rig.WaitKnown(t, c, 1)
 	full, witness := c.Nodes[0], c.Nodes[1]
 	drivers, operator := startDrivers(t, full.Addr), full.Dial(t)
 	ask := func(args ...string) string {

@@ -1,4 +1,4 @@
-package integration
+package clients
 
 import (
 	"encoding/json"
@@ -10,18 +10,19 @@ import (
 	"testing"
 
 	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
-const nodePackage = "../client/node"
+const nodePackage = "../../client/node"
 
 var nodeLibraries = []string{"bullmq", "socket.io", "socket.io-client", "@socket.io/redis-adapter"}
 
 var buildNodePackage = sync.OnceValue(func() (diag string) {
-	if diag := nodeModules() + installNodeModules(nodePackage); diag != "" {
+	if diag := nodeModules() + rig.InstallNodeModules(nodePackage); diag != "" {
 		return diag
 	}
-	out, diag, code, err := cluster.Run(cluster.Spec{Path: "npm", Args: []string{"run", "build"}, Dir: nodePackage}, "", scriptWithin)
+	out, diag, code, err := cluster.Run(cluster.Spec{Path: "npm", Args: []string{"run", "build"}, Dir: nodePackage}, "", rig.ScriptWithin)
 	if err != nil || code != 0 {
 		return fmt.Sprintf("npm run build: exit code %d, %v\n%s%s", code, err, out, diag)
 	}
@@ -54,8 +55,8 @@ func unpackNodePackage(t *testing.T, project, ioredis string) string {
 	must(os.CopyFS(filepath.Join(dir, "test"), os.DirFS(filepath.Join(nodePackage, "test"))))
 	must(os.MkdirAll(filepath.Join(modules, "coordd"), 0o755))
 	// The prepack script would rebuild files that other tests are using.
-	tarball := mustRun(t, cluster.Spec{Path: "npm", Args: []string{"pack", "--silent", "--ignore-scripts", "--pack-destination", dir}, Dir: nodePackage})
-	mustRun(t, cluster.Spec{Path: "tar", Args: []string{"-xzf", strings.TrimSpace(tarball), "--strip-components=1", "-C", "node_modules/coordd"}, Dir: dir})
+	tarball := rig.MustRun(t, cluster.Spec{Path: "npm", Args: []string{"pack", "--silent", "--ignore-scripts", "--pack-destination", dir}, Dir: nodePackage})
+	rig.MustRun(t, cluster.Spec{Path: "tar", Args: []string{"-xzf", strings.TrimSpace(tarball), "--strip-components=1", "-C", "node_modules/coordd"}, Dir: dir})
 
 	text, err := os.ReadFile(filepath.Join(modules, "coordd", "package.json"))
 	must(err)
@@ -68,7 +69,7 @@ func unpackNodePackage(t *testing.T, project, ioredis string) string {
 	must(err)
 	link := func(name, project, installed string) {
 		must(os.MkdirAll(filepath.Dir(filepath.Join(modules, name)), 0o755))
-		must(os.Symlink(rig.Path(t, "integration", project, "node_modules", installed), filepath.Join(modules, name)))
+		must(os.Symlink(rig.Path(t, "integration/clients", project, "node_modules", installed), filepath.Join(modules, name)))
 	}
 	link("ioredis", project, ioredis)
 	for name := range manifest.Dependencies {
@@ -77,7 +78,7 @@ func unpackNodePackage(t *testing.T, project, ioredis string) string {
 	for _, name := range nodeLibraries {
 		link(name, nodePrograms, name)
 	}
-	mustRun(t, cluster.Spec{Path: "cp", Args: []string{"bullmq-failover.mjs", "small-service.mjs", "rig.mjs", dir}, Dir: nodePrograms})
+	rig.MustRun(t, cluster.Spec{Path: "cp", Args: []string{"bullmq-failover.mjs", "small-service.mjs", "rig.mjs", dir}, Dir: nodePrograms})
 	return dir
 }
 
@@ -96,7 +97,7 @@ func installNodePackage(t *testing.T) string {
 		npm init --yes
 		` + steps + "npm install " + strings.Join(nodeLibraries, " ")
 	env := []string{"CLONE=" + clone, "ROOT=" + rig.Path(t), "npm_config_audit=false"}
-	if out, diag, code, err := cluster.Run(cluster.Spec{Path: "sh", Args: []string{"-ec", script}, Dir: dir, Env: env}, "", 2*scriptWithin); err != nil || code != 0 {
+	if out, diag, code, err := cluster.Run(cluster.Spec{Path: "sh", Args: []string{"-ec", script}, Dir: dir, Env: env}, "", 2*rig.ScriptWithin); err != nil || code != 0 {
 		t.Fatalf("the README's steps: exit code %d, %v\n%s%s", code, err, out, diag)
 	}
 	return dir
@@ -106,23 +107,23 @@ func installNodePackage(t *testing.T) string {
 // and libraries through a node's death. Only a release run takes newer versions than those of the lock files.
 // It is not parallel, because it takes a whole core.
 func TestNodePackage(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	node := requireNodePackage(t)
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
-	secure := startTLS(t, 1, "--once-max-memory", "1mb")
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "3"}})
+	secure := rig.StartTLS(t, 1, "--once-max-memory", "1mb")
 	// The routing tests pause a node of this cluster, and switch on its keyspace events.
-	routed := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--groups", "3"}})
+	routed := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "3"}})
 	c.WaitUpgraded(t)
 	routed.WaitUpgraded(t)
 	secure.WaitUpgraded(t)
-	waitKnown(t, c, 3)
-	env := []string{"TEST_NODES=" + strings.Join(addrs(c), ","), "TEST_TLS_NODE=" + secure.secure[0], "TEST_CA=" + secure.ca.File,
-		"TEST_CERT=" + secure.own.File, "TEST_KEY=" + secure.own.KeyFile}
+	rig.WaitKnown(t, c, 3)
+	env := []string{"TEST_NODES=" + strings.Join(rig.Addrs(c), ","), "TEST_TLS_NODE=" + secure.Secure[0], "TEST_CA=" + secure.CA.File,
+		"TEST_CERT=" + secure.Own.File, "TEST_KEY=" + secure.Own.KeyFile}
 	scratch := func() string {
-		return cluster.Start(t, cluster.Options{Binary: binary(t), Nodes: 1, Args: []string{"--ephemeral", "yes"}}).Nodes[0].Addr
+		return cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1, Args: []string{"--ephemeral", "yes"}}).Nodes[0].Addr
 	}
 	env = append(env, "TEST_SCRATCH_NODES="+scratch()+","+scratch(), "TEST_TRANSCRIPTS="+rig.Path(t, "commands", "testdata"))
-	env = append(env, "TEST_ROUTED_NODES="+strings.Join(addrs(routed), ","))
+	env = append(env, "TEST_ROUTED_NODES="+strings.Join(rig.Addrs(routed), ","))
 	env = append(env, "TEST_STICKY_PICKS="+rig.Path(t, "client", "testdata", "sticky_picks.json"))
 	var app string
 	if cluster.IsReleaseRun() {
@@ -133,27 +134,27 @@ func TestNodePackage(t *testing.T) {
 	for name, dir := range map[string]string{"newest": app, "oldest": unpackNodePackage(t, nodePackage, "ioredis5")} {
 		t.Run(name, func(t *testing.T) {
 			for _, program := range []string{"test/all.mjs", "test/clock.mjs", "test/transcripts.mjs"} {
-				t.Log(mustRun(t, cluster.Spec{Path: node, Args: []string{"--expose-gc", "--test-reporter=spec", program}, Dir: dir, Env: env}))
+				t.Log(rig.MustRun(t, cluster.Spec{Path: node, Args: []string{"--expose-gc", "--test-reporter=spec", program}, Dir: dir, Env: env}))
 			}
 		})
 	}
 	t.Run("guides", func(t *testing.T) { runScript(t, c, nodePrograms, node, "guides.mjs") })
 	t.Run("libraries", func(t *testing.T) {
 		// After a failover, a queue and its worker may each choose another node.
-		c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--client-list-scope", "cluster"}})
+		c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--client-list-scope", "cluster"}})
 		c.WaitUpgraded(t)
-		waitKnown(t, c, 1)
+		rig.WaitKnown(t, c, 1)
 		runScript(t, c, app, node, "bullmq-failover.mjs")
 	})
 }
 
 // A frozen node that MOVED has named.
 func TestNodePackageFailover(t *testing.T) {
-	slow(t)
+	short.Skip(t)
 	t.Parallel()
 	node := requireNodePackage(t)
-	c := cluster.Start(t, cluster.Options{Binary: binary(t), Args: []string{"--redirect", "yes", "--client-list-scope", "cluster"}})
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--redirect", "yes", "--client-list-scope", "cluster"}})
 	c.WaitUpgraded(t)
-	waitKnown(t, c, 1)
+	rig.WaitKnown(t, c, 1)
 	runScript(t, c, nodePrograms, node, "redirect.mjs")
 }

@@ -1,0 +1,9 @@
+package clients
+
+import (
+	"testing"
+
+	"coordd/integration/internal/rig"
+)
+
+func TestMain(m *testing.M) { rig.Main(m) }

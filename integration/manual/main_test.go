@@ -1,0 +1,9 @@
+package manual
+
+import (
+	"testing"
+
+	"coordd/integration/internal/rig"
+)
+
+func TestMain(m *testing.M) { rig.Main(m) }
