@@ -65,8 +65,6 @@ GO_TEST = go test -vet=off -parallel 4 -timeout $(TEST_TIMEOUT) $(TEST_FLAGS)
 # To cache a result, go test resolves every path that the tests opened. For the simulated
 # clusters of raftfsm, that takes minutes.
 $(SUITES) race: GO_TEST += -count=1
-# .ci/run sets COORDD_PASSED, so that "make test-unit" leaves out the tests that have already passed in full.
-test-unit: GO_TEST += $(if $(COORDD_PASSED),-exec "'$(CURDIR)/internal/tools/once.sh' skip")
 
 # These write the pages in bench/, like "make bench".
 PUBLISHED = $(addprefix bench-,failover roundtrips slow watch workers libraries crossgroup scaleout idle survey size cache backup)
@@ -150,9 +148,9 @@ TEST_GOFLAGS = $(or $(call if-cached,$(CHECK_GOFLAGS)),$(call if-cached,$(INSTAL
 QUICK_PACKAGES = $$($(LIST_TESTED) | grep -Ev '^coordd/(bench|examples|integration/|internal/testing/testrig)')
 # Tests often wait, so more packages run at once than there are cores.
 test:
-	@export GOFLAGS="$(TEST_GOFLAGS)" COORDD_NO_REDIS=1; \
+	@export GOFLAGS="$(TEST_GOFLAGS)"; \
 	go run -exec true ./cmd/coordd && \
-	$(GO_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -exec "'$(CURDIR)/internal/tools/quick.sh'" $(QUICK_PACKAGES)
+	$(GO_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) $(QUICK_PACKAGES)
 
 ### test-all    run the next four targets; they install Redis and client libraries, and disk faults need root
 # One runs at a time: on a few cores, clients that share them with everything else miss their deadlines.

@@ -16,7 +16,7 @@ import (
 func TestKindsOfConnection(t *testing.T) {
 	t.Parallel()
 	ctx := bounded(t)
-	binary := must[string](t)(build())
+	binary := serverBinary(t)
 	c := cluster.Start(t, cluster.Options{Binary: binary, Args: []string{"--groups", "3"}})
 	var all []string
 	for _, n := range c.Nodes {

@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -43,6 +44,7 @@ func TestDialAcknowledgesItsLastReplies(t *testing.T) {
 }
 
 func TestDialRepeatsXReadFromWhereItBegan(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	ctx, n := bounded(t), start(t, 1).Nodes[0]
 	r, db := dialLossy(t, n.Addr)

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -31,6 +32,7 @@ func dialLossy(t *testing.T, addr string) (*lossyRig, *client.Client) {
 }
 
 func TestDialRepeatsAWriteOnce(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	ctx := bounded(t)
 	r, db := dialLossy(t, start(t, 1).Nodes[0].Addr)
@@ -96,6 +98,7 @@ func TestDialKeepsConnectionState(t *testing.T) {
 
 // The client's lists of commands must agree with the server's flags.
 func TestDialWrapsEveryWriteAndNoRead(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	ctx := bounded(t)
 	var wrapped atomic.Bool
@@ -122,7 +125,7 @@ func TestDialWrapsEveryWriteAndNoRead(t *testing.T) {
 func TestDialSpansGroupsWithoutOnce(t *testing.T) {
 	t.Parallel()
 	ctx := bounded(t)
-	c := cluster.Start(t, cluster.Options{Binary: must[string](t)(build()), Nodes: 1, Args: []string{"--groups", "3", "--redirect", "yes"}})
+	c := cluster.Start(t, cluster.Options{Binary: serverBinary(t), Nodes: 1, Args: []string{"--groups", "3", "--redirect", "yes"}})
 	c.WaitUpgraded(t)
 	db := dial(t, client.DialConfig{}, c.Nodes[0].Addr)
 	if err := errors.Join(db.Del(ctx, strings.Fields("a b c d e f")...).Err(), db.FlushAll(ctx).Err()); err != nil {
@@ -133,7 +136,7 @@ func TestDialSpansGroupsWithoutOnce(t *testing.T) {
 func TestDialWithSeveralGroups(t *testing.T) {
 	t.Parallel()
 	ctx := bounded(t)
-	c := cluster.Start(t, cluster.Options{Binary: must[string](t)(build()), Args: []string{"--groups", "3"}})
+	c := cluster.Start(t, cluster.Options{Binary: serverBinary(t), Args: []string{"--groups", "3"}})
 	db := dial(t, client.DialConfig{}, c.Nodes[0].Addr)
 	keys := strings.Fields("a b c d e f")
 	_, err := db.Pipelined(ctx, func(p redis.Pipeliner) error {
@@ -155,7 +158,7 @@ func TestDialWithSeveralGroups(t *testing.T) {
 
 func TestDialFollowsRedirects(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Binary: must[string](t)(build()), Args: []string{"--redirect", "yes"}})
+	c := cluster.Start(t, cluster.Options{Binary: serverBinary(t), Args: []string{"--redirect", "yes"}})
 	ctx, leader := bounded(t), c.Leader(t)
 	db := dial(t, client.DialConfig{ReadTimeout: -1}, c.Others(leader)[0].Addr)
 	useAll(ctx, t, db, "x")

@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -125,6 +126,7 @@ func TestDiscoveryThroughALeaderKill(t *testing.T) {
 }
 
 func TestLeaseAttachments(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	ctx, db := bounded(t), connect(t, start(t, 1).Nodes[0])
 	grant := func() *client.Lease {

@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
+	"coordd/internal/testing/short"
 )
 
 // addr is where the server of the examples is; TestExamples sets it.
@@ -190,6 +191,7 @@ func ExampleWatchPrefix() {
 
 // The examples do what they say.
 func TestExamples(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	addr = start(t, 1).Nodes[0].Addr
 	for _, c := range []struct {

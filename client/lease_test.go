@@ -16,6 +16,8 @@ import (
 	"weak"
 
 	"github.com/redis/go-redis/v9"
+
+	"coordd/internal/testing/short"
 )
 
 // script stands in for a server: it answers requests as a test says.
@@ -254,7 +256,10 @@ func contextIsForgotten(t *testing.T) {
 
 // A candidate stands again when the servers were away for longer than a TTL, and
 // no more when they refuse it or its connection was closed.
-func TestElectionOutlivesAnOutage(t *testing.T) { synctest.Test(t, electionOutlivesAnOutage) }
+func TestElectionOutlivesAnOutage(t *testing.T) {
+	short.Keep(t)
+	synctest.Test(t, electionOutlivesAnOutage)
+}
 
 func electionOutlivesAnOutage(t *testing.T) {
 	const ttl, outage = 2 * time.Second, 7 * time.Second
@@ -285,6 +290,7 @@ func electionOutlivesAnOutage(t *testing.T) {
 }
 
 func TestElectionOutlivesAFailedFence(t *testing.T) {
+	short.Keep(t)
 	refused := &net.OpError{Op: "dial", Err: errors.New("connection refused")}
 	for _, failure := range []error{io.EOF, refused, errorReply("CLUSTERDOWN no leader"), errorReply("UNKNOWN outcome")} {
 		s := play(func(_ int, request string) (any, error) {

@@ -11,11 +11,13 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
 // Who waits gets it, one at a time, in the order of tokens.
 func TestLockExcludes(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	ctx, n := bounded(t), start(t, 1).Nodes[0]
 	var inside, last atomic.Int64
@@ -311,6 +313,7 @@ func TestAcquireFails(t *testing.T) {
 
 // Readers share a lock, and so do as many as there are permits.
 func TestSharedAndPermits(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	ctx, n := bounded(t), start(t, 1).Nodes[0]
 	db := connect(t, n)
@@ -365,6 +368,7 @@ func TestLockOutlivesALeader(t *testing.T) {
 
 // Who would wait for somebody that waits for it is told.
 func TestDeadlock(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	ctx, n := bounded(t), start(t, 1).Nodes[0]
 	db := connect(t, n)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/client"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -57,6 +58,7 @@ func TestMemberThatDiesLeaves(t *testing.T) {
 // Members are picked in turn by weight, or for a subject, or by what they have to
 // do; a weight that was changed by hand stays.
 func TestPoolPicks(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	ctx, n := bounded(t), start(t, 1).Nodes[0]
 	db := connect(t, n)

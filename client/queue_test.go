@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -230,6 +231,7 @@ func TestItemIsLost(t *testing.T) {
 
 // What the server refuses ends Work; a server that is away does not.
 func TestWorkEnds(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	ctx, n := bounded(t), start(t, 1).Nodes[0]
 	db := connect(t, n)

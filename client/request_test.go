@@ -8,6 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client/internal/failover"
+	"coordd/internal/testing/short"
 )
 
 // No request waits for as long as its connection waits for a reply.
@@ -36,6 +37,7 @@ func TestRequestsWaitLessThanTheirConnection(t *testing.T) {
 }
 
 func TestWhichErrorsAreRetried(t *testing.T) {
+	short.Keep(t)
 	type retried struct{ atMostOnce, blockingWrite, idempotent bool }
 	for err, want := range map[error]retried{
 		errorReply("CLUSTERDOWN no leader"):             {true, true, true},

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -88,14 +89,17 @@ var build = sync.OnceValues(func() (string, error) {
 	return cluster.Build("..", buildDir())
 })
 
+// serverBinary returns the path of the server under test.
+func serverBinary(t *testing.T) string {
+	t.Helper()
+	short.Skip(t)
+	return must[string](t)(build())
+}
+
 // start runs a cluster of so many nodes.
 func start(t *testing.T, nodes int, args ...string) *cluster.Cluster {
 	t.Helper()
-	binary, err := build()
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := cluster.Start(t, cluster.Options{Binary: binary, Nodes: nodes, Args: args})
+	c := cluster.Start(t, cluster.Options{Binary: serverBinary(t), Nodes: nodes, Args: args})
 	// For a moment after the first election a node lists only itself, and a client that asks
 	// then has no other node to turn to.
 	cluster.Poll(t, within, "every node to list the others", func() error {
@@ -121,9 +125,7 @@ func connect(t *testing.T, n *cluster.Node) *redis.Client {
 // which may take minutes, is no part of it.
 func bounded(t *testing.T) context.Context {
 	t.Helper()
-	if _, err := build(); err != nil {
-		t.Fatal(err)
-	}
+	serverBinary(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*within)
 	t.Cleanup(cancel)
 	return ctx

@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"coordd/client"
+	"coordd/internal/testing/short"
 )
 
 func TestQueueSchedule(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	ctx, db := bounded(t), connect(t, start(t, 1).Nodes[0])
 	q := client.NewQueue(db, "jobs", client.QueueConfig{})

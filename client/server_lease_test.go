@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"coordd/internal/testing/short"
 )
 
 // errorReply is an error reply of a scripted server.
@@ -39,6 +41,7 @@ func grantScripted(t *testing.T, answer func(n int, request string) (any, error)
 }
 
 func TestLeaseLoss(t *testing.T) {
+	short.Keep(t)
 	for name, c := range map[string]struct {
 		failure error
 		want    time.Duration

@@ -22,6 +22,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
+	"coordd/internal/testing/short"
 )
 
 // These tests send each request through a Transport, and through http.DefaultTransport straight to the member.
@@ -258,6 +259,7 @@ func testLikeDefaultTransport(t *testing.T, db *redis.Client) {
 
 // It changes http.DefaultTransport, so it is not parallel.
 func TestTransportFindsTheDefaultProxyInAWrapper(t *testing.T) {
+	short.Keep(t)
 	compareWithDefaultTransport(t, connect(t, start(t, 1).Nodes[0]), []network{{proxy: true, wrapped: true}})
 }
 
@@ -271,6 +273,7 @@ func (b tunnelingTransport) RoundTrip(req *http.Request) (*http.Response, error)
 }
 
 func TestTransportLeavesTheRequestLineToATunnel(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	var target string
 	b := newBalancer(t, connect(t, start(t, 1).Nodes[0]), client.TransportConfig{Base: tunnelingTransport{&target}}, "127.0.0.1:8080")

@@ -12,9 +12,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"coordd/internal/testing/short"
 )
 
 func TestTransportReturnsTheTicketOfAnAbandonedPick(t *testing.T) {
+	short.Keep(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := play(func(int, string) (any, error) {
 			time.Sleep(2 * time.Second)
@@ -44,6 +47,7 @@ func (failingBase) RoundTrip(*http.Request) (*http.Response, error) {
 }
 
 func TestTransportReportsPoolErrors(t *testing.T) {
+	short.Keep(t)
 	synctest.Test(t, func(t *testing.T) {
 		denied := errorReply("NOPERM denied")
 		s := play(func(_ int, request string) (any, error) {

@@ -17,6 +17,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -100,6 +101,7 @@ func (b balancer) awaitTickets(member string, want int64) {
 }
 
 func TestTransport(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	c := start(t, 1)
 	c.WaitUpgraded(t)

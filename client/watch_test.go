@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"coordd/internal/testing/short"
 )
 
 const errCompacted = errorReply("COMPACTED the cursor is too old")
@@ -50,6 +52,7 @@ func queued(replies ...any) chan any {
 }
 
 func TestWatchRequestsAndUpdates(t *testing.T) {
+	short.Keep(t)
 	a, b, denied := memberEvent("set", "a"), memberEvent("set", "b"), errorReply("NOPERM denied")
 	for name, c := range map[string]struct {
 		from     string
@@ -115,6 +118,7 @@ func TestWatchEndsWithItsContext(t *testing.T) {
 }
 
 func TestPoolViewIsNeverHalfLoaded(t *testing.T) {
+	short.Keep(t)
 	synctest.Test(t, func(t *testing.T) {
 		replies := queued(page("p1", memberEvent("set", "a")), page("c1", memberEvent("set", "b"), syncedEvent))
 		view, err := NewPool(replay(t, replies), "web").View(t.Context())
@@ -160,6 +164,7 @@ func isClosed(c <-chan struct{}) bool {
 }
 
 func TestPoolViewReportsWhyItCannotLoad(t *testing.T) {
+	short.Keep(t)
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

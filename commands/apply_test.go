@@ -10,6 +10,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/internal/errs"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -56,6 +57,7 @@ func applyBatches(e *commands.Engine, batches ...[]byte) (got []string) {
 }
 
 func TestApplyStopsAndDefersBatches(t *testing.T) {
+	short.Skip(t)
 	var slow, fast, renewal, senior commands.BatchHeader
 	fast.Class, renewal.Class, senior.Deferrals = commands.FastBatch, commands.RenewalBatch, 1
 	grow := func(key string) []byte { return batchOf(fast, "SETRANGE "+key+" 1499999 x", "INCR n") }

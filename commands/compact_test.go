@@ -7,6 +7,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/transcript"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 )
 
@@ -36,6 +37,7 @@ func (p *coldPlayer) Do(conn string, proto resp.Proto, args []string) (resp.Repl
 }
 
 func TestTranscriptsOnColdKeys(t *testing.T) {
+	short.Skip(t)
 	for _, path := range dataTranscripts(t, commands.NewTable(commands.DataGroups()...)) {
 		for name, restore := range map[string]bool{"frozen": false, "compact": true} {
 			t.Run(fileName(path)+"/"+name, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/enginetest"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -236,6 +237,7 @@ func TestViewsTellOfMisses(t *testing.T) {
 
 // A command may miss very many keys.
 func TestManyMissesAreToldSoon(t *testing.T) {
+	short.Skip(t)
 	e := commands.NewEngine(commands.NewTable(commands.DataGroups()...), store.New(enginetest.Slot))
 	told := 0
 	e.OnMiss(func(missed []any) { told += len(missed) })

@@ -11,6 +11,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/transcript"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 )
 
@@ -95,9 +96,7 @@ func (e *redisEvents) taken(t *testing.T) []string {
 // Every command of the transcripts causes the same keyspace events here as in a
 // real Redis, in the same order, as far as Redis knows the commands.
 func TestEventsAreRedis(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: replays every transcript on a real Redis")
-	}
+	short.Skip(t)
 	addr, ok := transcript.StartRedis(t, "--notify-keyspace-events", "KEAnm")
 	if !ok {
 		return

@@ -10,6 +10,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/internal/errs"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -121,6 +122,7 @@ func TestSlowReadLetsWritesPassAndKeepsItsState(t *testing.T) {
 
 // A node with maxmemory 256mb must serve these on a million elements. The test scales all by a twentieth.
 func TestDefaultLimitsAdmitOrdinaryCommands(t *testing.T) {
+	short.Skip(t)
 	const scale = 20
 	e := enginetest.NewEngine()
 	var numbers, pairs strings.Builder

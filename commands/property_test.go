@@ -15,6 +15,7 @@ import (
 	"coordd/commands/internal/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/internal/rdb"
+	"coordd/internal/testing/short"
 	"coordd/store"
 )
 
@@ -338,9 +339,7 @@ func TestReadsOnlyRead(t *testing.T) {
 // The generator is worth something only if it gets past the parsers: over a
 // fixed number of commands each row must have answered more than errors.
 func TestGeneratorReachesEveryRow(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: generates commands until all are covered")
-	}
+	short.Skip(t)
 	table := commands.NewTable(commands.DataGroups()...)
 	specs := dataSpecs(table)
 	good := make(map[string]int)

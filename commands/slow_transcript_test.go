@@ -8,6 +8,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/transcript"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 )
 
@@ -28,6 +29,7 @@ func (p *slowPlayer) Do(conn string, proto resp.Proto, args []string) (resp.Repl
 // A transcript that fails here would be flaky against real servers. The
 // documentation of package transcript says how to mark short durations.
 func TestTranscriptsOnASlowServer(t *testing.T) {
+	short.Skip(t)
 	for _, path := range dataTranscripts(t, commands.NewTable(commands.DataGroups()...)) {
 		t.Run(fileName(path), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

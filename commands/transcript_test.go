@@ -9,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/transcript"
+	"coordd/internal/testing/short"
 )
 
 // After an update the replies are those of a real Redis wherever that is
@@ -52,9 +53,7 @@ func TestTranscriptsInProcess(t *testing.T) {
 }
 
 func TestTranscriptsAgainstRedis(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: waits for expiry on a real Redis")
-	}
+	short.Skip(t)
 	player, ok := transcript.RedisPlayer(t)
 	if !ok {
 		return

@@ -14,6 +14,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/enginetest"
 	leasestate "coordd/commands/state/lease"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -156,6 +157,7 @@ func (l *deadlineLog) start(calls [][]string) []atomic.Pointer[string] {
 
 // A read at a deadline that the log has not reached replies as it does once expiry has caught up.
 func TestEveryReadAtEveryDeadline(t *testing.T) {
+	short.Skip(t)
 	succeeded := map[string]bool{}
 	for kind, setup := range deadlineKinds {
 		for _, c := range []struct{ version, backlog int }{
@@ -192,6 +194,7 @@ func TestEveryReadAtEveryDeadline(t *testing.T) {
 }
 
 func TestReadsOfOtherKeysWaitForNoDeadline(t *testing.T) {
+	short.Skip(t)
 	for kind, setup := range deadlineKinds {
 		synctest.Test(t, func(t *testing.T) {
 			l := newDeadlineLog(t, setup+";LEASE GRANT 9000; LEASE DO ID SADD leased m", 0)
@@ -227,6 +230,7 @@ func TestListingsDoNotWaitForABacklogThatTheyCanHide(t *testing.T) {
 
 // The entry that reaches a deadline is enough for every read, except counts of keys and reads of a hash with a relative field TTL.
 func TestWhichReadsWaitForABacklogOfTTLs(t *testing.T) {
+	short.Skip(t)
 	for kind, setup := range deadlineKinds {
 		synctest.Test(t, func(t *testing.T) {
 			l := newDeadlineLog(t, setup, 2*store.MaxExpirePerEntry)

@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"coordd/commands/internal/enginetest"
+	"coordd/internal/testing/short"
 	"coordd/store"
 )
 
 // More is due at one deadline than a log entry expires. A read counts all of it before the deadline,
 // and none of it from then on.
 func TestReadsAroundTheDeadlineOfABacklog(t *testing.T) {
+	short.Skip(t)
 	const (
 		created  = 1000
 		deadline = created + 500

@@ -11,6 +11,7 @@ import (
 
 	"coordd/client"
 	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -69,6 +70,7 @@ func countThrough(ctx context.Context, db *client.Client, counting, faulty chan 
 }
 
 func TestDialOutlivesItsNode(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	t.Run("killed", func(t *testing.T) {
 		t.Parallel()

@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"os"
 	"testing"
 	"time"
 
@@ -62,10 +61,6 @@ var fixedScenario = differ.Scenario{
 
 func TestSameAsRedisAcrossConnections(t *testing.T) {
 	short.Skip(t)
-	if os.Getenv("COORDD_NO_REDIS") == "1" {
-		t.Log("NOT COMPARED with a real redis-server: COORDD_NO_REDIS=1")
-		return
-	}
 	total := max(1, numberSetting(t, "COORDD_DIFFER_SEQUENCES", differSequences)/sequencesPerScenario)
 	splitDiffer(t, total, total/2, compareScenarios)
 }

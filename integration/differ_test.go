@@ -29,14 +29,9 @@ const differBatch = 16
 const differShown = 12
 
 // Random sequences of commands get the same replies from coordd and from a
-// real redis-server, and leave the same keys behind. COORDD_NO_REDIS=1 leaves
-// that out, where nobody can install one.
+// real redis-server, and leave the same keys behind.
 func TestSameAsRedis(t *testing.T) {
 	short.Skip(t)
-	if os.Getenv("COORDD_NO_REDIS") == "1" {
-		t.Log("NOT COMPARED with a real redis-server: COORDD_NO_REDIS=1")
-		return
-	}
 	total := numberSetting(t, "COORDD_DIFFER_SEQUENCES", differSequences)
 	splitDiffer(t, total, total/10, compareSequences) // a sequence takes three times as long on six groups
 }

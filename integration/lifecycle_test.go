@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -35,6 +36,7 @@ func plainAddr(t *testing.T) (addr string, env []string) {
 // A plain `coordd` on an empty folder is a durable server at once: kill -9 and
 // the same command again, and every acknowledged write is there.
 func TestPlainStart(t *testing.T) {
+	short.Keep(t)
 	dir := t.TempDir()
 	addr, env := plainAddr(t)
 	spec := cluster.Spec{Name: "coordd", Path: rig.Binary(t), Dir: dir, Env: env}
@@ -75,6 +77,7 @@ func TestPlainStart(t *testing.T) {
 
 // SIGTERM ends a node by itself with exit code 0, and its folder is good.
 func TestStopAndStartAgain(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t)})
 	j := startJournal(t, c.Leader(t), "stop", 4, 100)
@@ -106,9 +109,7 @@ func TestOnePeerPort(t *testing.T) {
 }
 
 func TestSecondSignalEndsTheWaitToLeave(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow test; run make test-all")
-	}
+	short.Skip(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--leave-on-shutdown", "yes"}})
 	c.Nodes[2].Kill(t)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -99,6 +100,7 @@ func TestStartRefusals(t *testing.T) {
 
 // help knows every command, and help serve every setting with its variable.
 func TestHelp(t *testing.T) {
+	short.Keep(t)
 	help := func(args ...string) string {
 		out, diag, code, err := cluster.Run(cluster.Spec{Path: rig.Binary(t), Args: args}, "", refusedWithin)
 		if err != nil || code != 0 || diag != "" {
@@ -138,6 +140,7 @@ func TestHelp(t *testing.T) {
 // A setting means the same as flag, variable and line of a config file, and
 // the first of these that has it counts.
 func TestSettingsThreeWays(t *testing.T) {
+	short.Keep(t)
 	conf := filepath.Join(t.TempDir(), "coordd.conf")
 	if err := os.WriteFile(conf, []byte("# for this test\nmaxclients 111\ntimeout 55\nrequirepass \"pass word\"\n"), 0o644); err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -132,9 +133,7 @@ http {
 
 func TestShellExecReloadsNginx(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs nginx and jq")
-	}
+	short.Skip(t)
 	nginx, err := exec.LookPath("nginx")
 	if err != nil {
 		t.Fatalf(`%v; "make test-all" installs it`, err)

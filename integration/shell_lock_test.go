@@ -18,6 +18,7 @@ import (
 const stubbornScript = `trap '' TERM; sleep 600 & trap 'echo got TERM' TERM; echo child $!; echo command $$; while :; do wait; done`
 
 func TestShellLockRunsTheCommand(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	node := rig.SingleNode(t)
 	node.Do(t, "LOCK", "held", "other", "3600000")

@@ -2,7 +2,6 @@ package integration
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -42,15 +41,10 @@ func TestTranscriptsOnOneNode(t *testing.T) {
 	playBoth(t, transcript.NewTCP(n.Addr), transcript.NewTCP(n.Addr), wallClock)
 }
 
-// The corpus itself is held against a real redis-server. COORDD_NO_REDIS=1
-// leaves that out, where nobody can install one.
+// The corpus itself is held against a real redis-server.
 func TestTranscriptsOnRedis(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	if os.Getenv("COORDD_NO_REDIS") == "1" {
-		t.Log("NOT COMPARED with a real redis-server: COORDD_NO_REDIS=1")
-		return
-	}
 	addr := cluster.StartRedis(t)
 	t.Logf("compared with Redis %s", transcript.RedisVersion())
 	rules := wallClock

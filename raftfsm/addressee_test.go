@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/storage"
 )
@@ -31,7 +32,7 @@ func startUnknown(t *testing.T, addr, cluster string) *testNode {
 // of them is lost for good, and a new node runs at its address before the others'
 // configurations know of it. With the third, which was away, it must not make a majority.
 func TestANewNodeDoesNotVoteForTheOldOne(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	propose(t, nodes[0], "k before")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/internal/transport"
@@ -31,7 +32,7 @@ func hangWrite(t *testing.T, leader *testNode, disk *brokenLog) (resume func()) 
 }
 
 func TestLeaderReplicatesWhileItSyncsButCommitsAfterwards(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes, diskOf := startBreakable(t, func(c *Config) { c.HeartbeatTimeout = time.Second })
 	leader := nodes[leaderOf(t, nodes, 1)]
@@ -76,6 +77,7 @@ func breakGroupOne(disk *brokenLog) func(uint32, storage.Backend) storage.Backen
 }
 
 func TestFormerLeaderAcknowledgesOnlyDurableEntries(t *testing.T) {
+	short.Keep(t)
 	cfg, disk := testConfig(t, t.TempDir(), freeAddr(t)), &brokenLog{}
 	cfg.breakLog = breakGroupOne(disk)
 	g := startScripted(t, cfg).node.Group(1)

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testing/short"
 	"coordd/internal/testing/simnet"
 )
 
@@ -53,7 +52,7 @@ func fewSnapshotEntries(c *Config) { c.SnapshotEntries = 20 }
 
 func TestAReturningNodeIsServedAtOnce(t *testing.T) {
 	absences := []time.Duration{15 * time.Second, 400 * time.Second}
-	if short.Run(t) {
+	if testing.Short() {
 		absences = absences[:1]
 	}
 	for name, meanwhile := range map[string]func(leader *simHost){

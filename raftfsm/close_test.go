@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/replica"
@@ -54,6 +55,7 @@ func listenForPeers(t *testing.T, cfg *Config) {
 }
 
 func TestCloseReleasesEverything(t *testing.T) {
+	short.Keep(t)
 	requireNoLeaks(t)
 	for _, n := range startCluster(t, 3, func(c *Config) { listenForPeers(t, c) }) {
 		propose(t, n, "k v")

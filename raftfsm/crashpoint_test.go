@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 
+	"coordd/internal/testing/short"
 	"coordd/raftfsm/internal/crashpoint"
 	"coordd/raftfsm/internal/storage"
 )
@@ -143,7 +144,7 @@ func snapshotAndCompact(t *testing.T, n *testNode) {
 
 // A single node bootstraps, elects itself, writes, rotates segments, takes a snapshot and stops.
 func TestCrashPointsOfALeader(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	var values []string
 	for i := range uint64(7) {
 		values = append(values, paddedValue(i, 0))
@@ -230,7 +231,7 @@ func (s followerStep) run(p scriptedPeers) {
 // With scripted peers, a follower votes, appends, rotates segments, truncates its log, takes and installs
 // snapshots, and sees membership changes.
 func TestCrashPointsOfAFollower(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	script := followerScript()
 	forEachCrashPoint(t, func(t *testing.T, cfg Config, ack func()) {
 		p := startScripted(t, cfg)

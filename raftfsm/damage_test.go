@@ -350,7 +350,7 @@ var harms = []harm{
 func onEachHarm(t *testing.T, f func(t *testing.T, h harm, cfg Config)) {
 	folders := map[string]Config{"wal": wholeFolder(t, "wal"), "bolt": wholeFolder(t, "bolt")}
 	for i, h := range harms {
-		if i%8 != 0 && short.Run(t) {
+		if i%8 != 0 && testing.Short() {
 			continue
 		}
 		if h.kind == "" {
@@ -476,7 +476,7 @@ func cutShort(t *testing.T, dir string, terms map[uint32]uint64) {
 // TestARemovalMayBeCutShort: a crash while an old snapshot is removed leaves a part
 // of it. Nothing is damaged, and the next start removes the rest.
 func TestARemovalMayBeCutShort(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	whole := wholeFolder(t, "wal")
 	for _, file := range []string{"meta.json", "state.bin"} {
 		t.Run(file, func(t *testing.T) {

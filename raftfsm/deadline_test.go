@@ -5,12 +5,13 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 )
 
 // What falls due does so under a new leader, too, though nobody reads or writes.
 func TestDeadlinesOutliveTheirLeader(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	nodes := startCluster(t, 3, nil)
 	l := leaderOf(t, nodes, 1)
 	propose(t, nodes[l], "until "+fmt.Sprint(time.Now().Add(3*time.Second).UnixMilli()))

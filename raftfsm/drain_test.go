@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/storage"
 )
@@ -22,7 +23,7 @@ func leadsAll(n *testNode) bool {
 }
 
 func TestDrainLeavesOneEligibleNode(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, func(c *Config) { c.Groups = 2 })
 	drainNode(t, nodes[0], nodes[0].ID())
@@ -61,7 +62,7 @@ func TestDrainLeavesOneEligibleNode(t *testing.T) {
 }
 
 func TestDrainedNodeWithTheOnlyCompleteLog(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	drainNode(t, nodes[1], nodes[0].ID())

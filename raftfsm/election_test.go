@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/simnet"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/monitor"
@@ -58,6 +59,7 @@ func TestAnInterruptedRemovalLeavesAnElectableMajority(t *testing.T) {
 
 // Raft alone would refuse until the follower's own timer, which is random, has fired too.
 func TestVoteAgainstASilentLeader(t *testing.T) {
+	short.Keep(t)
 	simulate(t, 3, nil, func(s *sim) {
 		leader, followers := s.roles()
 		voter, g := followers[0], followers[0].group(1)
@@ -364,7 +366,7 @@ func TestAReplayingNodeDoesNotStallTheGroup(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if c.entries > 0 && !c.longest {
-				skipIfShort(t) // "both" also fills the queue
+				short.Skip(t) // "both" also fills the queue
 			}
 			simulate(t, 3, nil, func(s *sim) {
 				leader, followers := s.roles()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
@@ -136,7 +137,7 @@ func TestFailStopOnLogReadError(t *testing.T) {
 }
 
 func TestFailStopWithAStuckWrite(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	cfg, requireStopped := failingConfig(t)
 	var logs [2]brokenLog
 	cfg.breakLog = func(group uint32, s storage.Backend) storage.Backend {
@@ -171,6 +172,7 @@ func TestFailStopWithAStuckWrite(t *testing.T) {
 }
 
 func TestAbortedLeaderIsReplaced(t *testing.T) {
+	short.Keep(t)
 	requireNoLeaks(t)
 	nodes := startCluster(t, 3, nil)
 	at := leaderOf(t, nodes, 1)

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/storage"
 )
@@ -68,7 +69,7 @@ func startBreakable(t *testing.T, change func(*Config)) ([]*testNode, func(*test
 // waits for the disk; the others must get another leader all the same, and
 // clients of the hanging node too.
 func TestALeaderWhoseDiskHangsIsDeposed(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	nodes, logOf := startBreakable(t, nil)
 	propose(t, nodes[0], "k before")
 	sick := nodes[leaderOf(t, nodes, 1)]
@@ -113,6 +114,7 @@ func requireEqualHashes(t *testing.T, nodes []*testNode) {
 // TestAnFsyncThatFailsStopsTheNode: nothing that was not written is
 // acknowledged, the node is told to stop at the first failure, and another leads.
 func TestAnFsyncThatFailsStopsTheNode(t *testing.T) {
+	short.Keep(t)
 	told := make(chan error, 3)
 	nodes, logOf := startBreakable(t, func(c *Config) { c.Fatal = func(err error) { told <- err } })
 	propose(t, nodes[0], "k before")
@@ -162,7 +164,7 @@ func (s *slowToy) Restore(r io.Reader) error {
 // others write more than the log keeps behind one. It must not be given another
 // snapshot then, and another, without end.
 func TestAFollowerCatchesUpUnderLoad(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	var slow atomic.Pointer[slowToy]
 	nodes := startCluster(t, 3, func(c *Config) {
 		// A log of bolt's lets go of what it is told to at once; raft-wal only of whole files.

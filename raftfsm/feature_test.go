@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/bootstrap"
 	"coordd/raftfsm/internal/entry"
@@ -26,6 +27,7 @@ func waitForFeatureVersion(t *testing.T, nodes []*testNode, v int) {
 }
 
 func TestNewClusterStartsAtLatestFeatureVersion(t *testing.T) {
+	short.Keep(t)
 	if v := startCluster(t, 1, nil)[0].FeatureVersion(); v != LatestFeatureVersion {
 		t.Errorf("feature version %d", v)
 	}

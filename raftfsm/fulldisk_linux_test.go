@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/storage"
 )
@@ -58,7 +59,7 @@ func fill(t *testing.T, dir string) (free func()) {
 // TestAFullDiskForTheLog: the node stops and says why; nothing acknowledged is
 // lost; with room it goes on.
 func TestAFullDiskForTheLog(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	for _, kind := range []string{"wal", "bolt"} {
 		t.Run(kind, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "disk")
@@ -108,7 +109,7 @@ func TestAFullDiskForTheLog(t *testing.T) {
 // TestAFullDiskForSnapshots: writes and reads go on, what could not be written
 // leaves no rubbish, and snapshots are taken again when there is room.
 func TestAFullDiskForSnapshots(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	cfg := testConfig(t, t.TempDir(), freeAddr(t))
 	disk := filepath.Join(cfg.Dir, "group-1", "snapshots")
 	mountSmall(t, disk, 4<<20)
@@ -220,6 +221,7 @@ func TestNodeStartsOnAFullDisk(t *testing.T) {
 
 // A snapshot stops short of the end of the disk, and its size still counts as required.
 func TestSnapshotLeavesSpaceForTheLog(t *testing.T) {
+	short.Keep(t)
 	n, disk := startOnSmallDisk(t)
 	allocateAllBut(t, disk, 9<<20) // first, or the node may snapshot the value while the disk fills
 	propose(t, n, "k "+strings.Repeat("x", 3<<20))

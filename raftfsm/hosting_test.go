@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/storage"
 	"coordd/raftfsm/internal/transport"
@@ -67,7 +68,7 @@ func TestMissingReplicaIsDamageOnlyIfHosted(t *testing.T) {
 }
 
 func TestCrashPointsOfDeletingAndCreatingAReplica(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	log := bootstrapLog().withWrites(2, 1)
 	forEachCrashPoint(t, func(t *testing.T, cfg Config, ack func()) {
 		p := startScripted(t, cfg)
@@ -97,7 +98,7 @@ func TestCrashPointsOfDeletingAndCreatingAReplica(t *testing.T) {
 
 // A group is created at run time.
 func TestCrashPointsOfAddingAGroup(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	forEachCrashPoint(t, func(t *testing.T, cfg Config, ack func()) {
 		cfg.HeartbeatTimeout = patience // tracing is slow
 		n := start(t, cfg)

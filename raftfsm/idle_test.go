@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/entry"
 )
@@ -23,6 +24,7 @@ func contactsIn(d time.Duration, follower *raft.Raft) (count int) {
 }
 
 func TestAnIdleGroupSendsFewRequests(t *testing.T) {
+	short.Keep(t)
 	simulate(t, 3, nil, func(s *sim) {
 		time.Sleep(2 * time.Second)
 		leader, followers := s.roles()
@@ -39,6 +41,7 @@ func TestAnIdleGroupSendsFewRequests(t *testing.T) {
 
 // The leader's pipeline does not notice a restart between two of its requests.
 func TestAnIdleGroupTellsARestartedFollowerWhatIsCommitted(t *testing.T) {
+	short.Keep(t)
 	simulate(t, 3, nil, func(s *sim) {
 		leader, followers := s.roles()
 		leader.mustWrite("k word", time.Second)
@@ -53,6 +56,7 @@ func TestAnIdleGroupTellsARestartedFollowerWhatIsCommitted(t *testing.T) {
 }
 
 func TestAnIdleGroupCommitsAtOnce(t *testing.T) {
+	short.Keep(t)
 	simulate(t, 3, nil, func(s *sim) {
 		for _, h := range s.hosts {
 			time.Sleep(2300 * time.Millisecond)
@@ -62,6 +66,7 @@ func TestAnIdleGroupCommitsAtOnce(t *testing.T) {
 }
 
 func TestAnIdleGroupSurvivesARestartAndANewMember(t *testing.T) {
+	short.Keep(t)
 	simulate(t, 3, nil, func(s *sim) {
 		leader, followers := s.roles()
 		leader.mustWrite("k word", time.Second)

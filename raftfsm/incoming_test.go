@@ -7,13 +7,14 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 )
 
 // TestALeaderThatVanishesMidwayIsReplaced: of three nodes one is lost while another waits
 // for a snapshot that it sends; that one's vote is needed.
 func TestALeaderThatVanishesMidwayIsReplaced(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	at := leaderOf(t, nodes, 1)

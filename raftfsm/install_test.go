@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
@@ -137,7 +138,7 @@ func (d diverged) requireCaughtUp(t *testing.T) (back *testNode, restored int32)
 // TestASnapshotOverALogThatDiverged: raft alone goes on to compare what the leader sends
 // with entries that the snapshot has overruled, and is sent the snapshot again, for ever.
 func TestASnapshotOverALogThatDiverged(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	for _, kind := range []string{"wal", "bolt"} {
 		for _, beyond := range []uint64{0, 1, 40} {
@@ -159,7 +160,7 @@ func TestASnapshotOverALogThatDiverged(t *testing.T) {
 // TestACrashBetweenASnapshotAndItsLog: the snapshot is on disk, and the log that it has
 // overruled still is, too.
 func TestACrashBetweenASnapshotAndItsLog(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	for _, kind := range []string{"wal", "bolt"} {
 		t.Run(kind, func(t *testing.T) {
@@ -187,7 +188,7 @@ func TestACrashBetweenASnapshotAndItsLog(t *testing.T) {
 // TestASnapshotThatComesAgain: one that waited while the node was stopped must not take
 // the state back, nor entries that the node has acknowledged.
 func TestASnapshotThatComesAgain(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	d := divergedCluster(t, "wal", 0)
 	back, restored := d.requireCaughtUp(t)
 	leader := d.others[leaderOf(t, d.others, 1)].Group(1)
@@ -229,7 +230,7 @@ func TestASnapshotThatComesAgain(t *testing.T) {
 // TestASnapshotOfASnapshot: a node that was just given a snapshot has an empty log, and
 // may be asked for a snapshot of its own before anything comes after it.
 func TestASnapshotOfASnapshot(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	d := divergedCluster(t, "wal", 0)
 	d.cfg.SnapshotEntries = 10 // so that it would cut its log, too
 	back := start(t, d.cfg)

@@ -17,7 +17,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"coordd/internal/testing/short"
 	"coordd/internal/testing/simnet"
 	"coordd/raftfsm/internal/cluster"
 )
@@ -45,7 +44,7 @@ const (
 //     acknowledged write once. The check is repeated 3 s later.
 func TestLiveness(t *testing.T) {
 	seeds := 25
-	if short.Run(t) {
+	if testing.Short() {
 		seeds = 8
 	}
 	if text := os.Getenv("COORDD_LIVENESS_SEEDS"); text != "" {

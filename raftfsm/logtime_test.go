@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/clock"
 	"coordd/raftfsm/internal/entry"
@@ -55,7 +56,7 @@ func (n *testNode) waitForSurveys(t *testing.T, count int) {
 }
 
 func TestWallTimeFollowsOnlyTheMajority(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, withSkewedClock)
 	waitForFeatureVersion(t, nodes, LatestFeatureVersion)
@@ -174,6 +175,7 @@ func TestSurveysCompleteAndKeepAFastForward(t *testing.T) {
 }
 
 func TestSnapshotKeepsSkippedTime(t *testing.T) {
+	short.Keep(t)
 	from, to, store := fsm.NewOffline(1, newToy()), fsm.NewOffline(1, newToy()), raft.NewInmemSnapshotStore()
 	skip := entry.Entry{Kind: entry.Skip, Now: 1, Value: hourMillis}
 	errApply := from.Apply([]*raft.Log{{Index: 1, Data: skip.Encode()}})

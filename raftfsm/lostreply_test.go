@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/transport"
 )
@@ -112,7 +113,7 @@ func runLifecycle(t *testing.T, filter replyFilter) {
 
 // TestEachLostReply records the replies of one run, then repeats the run without each in turn.
 func TestEachLostReply(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	seen := runLifecycleDropping(t, "", 0)
 	for _, kind := range []string{"AppendEntries", "InstallSnapshot", "RequestPreVote", "RequestVote", "Forward"} {
 		if seen["group1-"+kind] == 0 {
@@ -163,7 +164,7 @@ func TestLostReplyAfterSnapshotAndRestart(t *testing.T) {
 }
 
 func TestTwoVotersOnASlowLink(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	runLifecycle(t, func(string) bool {
 		time.Sleep(20 * time.Millisecond) // twice the time after which a read asks other voters

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 )
 
@@ -30,7 +31,7 @@ func (j *journal) String() string {
 
 // Who has lost the majority is told so, who is missing, and where to read on.
 func TestTheLossOfTheMajorityIsSaid(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	var log journal
 	nodes := startCluster(t, 3, func(cfg *Config) { cfg.Log = slog.New(slog.NewTextHandler(&log, nil)) })

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/rpc"
@@ -18,6 +19,7 @@ import (
 // A transfer may be asked of any node, and the old leader knows it has happened
 // when it is told so.
 func TestTransferFromAnyNode(t *testing.T) {
+	short.Keep(t)
 	nodes := startCluster(t, 3, nil)
 	ctx := patientContext(t)
 	for _, ahead := range []int{0, 1} { // asked of the leader itself, then of another
@@ -46,6 +48,7 @@ func TestTransferNeedsASuccessor(t *testing.T) {
 }
 
 func TestRemoveIsForGoodAndTwiceIsNoError(t *testing.T) {
+	short.Keep(t)
 	nodes := startCluster(t, 3, nil)
 	testwait.Until(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
 	ctx := patientContext(t)
@@ -65,7 +68,7 @@ func TestRemoveIsForGoodAndTwiceIsNoError(t *testing.T) {
 }
 
 func TestASilentNodeIsNoticed(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	propose(t, nodes[0], "k w")
@@ -86,7 +89,7 @@ func TestASilentNodeIsNoticed(t *testing.T) {
 // A founder that was lost before it registered is a voter all the same: its address
 // is taken, and it can be removed.
 func TestAFounderThatNeverRegistered(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	nodes := startCluster(t, 3, nil)
 	leader := leaderOf(t, nodes, MetaGroup)
 	n, lost := nodes[leader], nodes[(leader+1)%3]
@@ -122,7 +125,7 @@ func TestWhoRegistersWhileItIsRemovedIsGone(t *testing.T) {
 // A node that comes back at another address knows no leader, and the leader looks for it
 // at the old one: the others are told by it.
 func TestANodeComesBackAtAnotherAddress(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	nodes := startCluster(t, 3, nil)
 	testwait.Until(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })
 	at := leaderOf(t, nodes, 1)
@@ -185,7 +188,7 @@ func TestAMajorityMoves(t *testing.T) {
 
 // Two nodes that come back at each other's addresses, or on each other's folders, are found.
 func TestTwoNodesChangePlaces(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	testwait.Until(t, "all are registered", func() bool { return len(nodes[0].Members()) == 3 })

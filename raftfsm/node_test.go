@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testport"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/bootstrap"
@@ -29,13 +30,6 @@ type testNode struct {
 
 // patience bounds every wait of these tests.
 const patience = 20 * time.Second
-
-func skipIfShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("waits for real timeouts or sweeps many cases")
-	}
-}
 
 // freeAddr reserves an address for a node until the test ends.
 func freeAddr(t *testing.T) string {
@@ -80,6 +74,7 @@ func tryStart(t *testing.T, cfg Config) (*testNode, error) {
 
 func tryStartWith(t *testing.T, cfg Config, wrap func(*toy) Machine) (*testNode, error) {
 	t.Helper()
+	short.Skip(t)
 	n := &testNode{cfg: cfg, toys: map[uint32]*toy{}}
 	cfg.NewMachine = func(id uint32, _ int) Machine {
 		n.toys[id] = newToy()
@@ -108,6 +103,7 @@ func (n *testNode) stop() {
 // startCluster starts nodes that found one cluster together.
 func startCluster(t *testing.T, size int, change func(*Config)) []*testNode {
 	t.Helper()
+	short.Skip(t)
 	addrs := make([]string, size)
 	for i := range addrs {
 		addrs[i] = freeAddr(t)
@@ -195,6 +191,7 @@ func read(t *testing.T, n *testNode, key string) []string {
 }
 
 func TestEveryNodeTakesWritesAndReadsThemAtOnce(t *testing.T) {
+	short.Keep(t)
 	nodes := startCluster(t, 3, nil)
 	for i := range 30 {
 		key := fmt.Sprintf("key%d", i)
@@ -210,7 +207,7 @@ func TestEveryNodeTakesWritesAndReadsThemAtOnce(t *testing.T) {
 // TestStaleReadsAskNobody: only Read may be content with less than all that was
 // acknowledged; a node's own decisions (who may log in, what is set) use ReadIndex.
 func TestStaleReadsAskNobody(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	nodes := startCluster(t, 3, func(c *Config) { c.Reads = ReadStale })
 	leader := leaderOf(t, nodes, 1)
 	follower := nodes[(leader+1)%3]
@@ -256,6 +253,7 @@ func TestAReadWaitsForAllThatIsDue(t *testing.T) {
 // TestExactlyOnceInOrderAcrossLeaders: writers on all surviving nodes see no
 // error and no write twice, lost or out of order while leaders die.
 func TestExactlyOnceInOrderAcrossLeaders(t *testing.T) {
+	short.Keep(t)
 	nodes := startCluster(t, 3, nil)
 	const words = 300
 	stopAt := make(chan struct{})
@@ -331,7 +329,7 @@ func TestAFolderIsHeldByOneProcess(t *testing.T) {
 }
 
 func TestLeadersOfSeveralGroupsSpread(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, func(c *Config) { c.Groups = 3 })
 	testwait.Until(t, "three leaders on three nodes", func() bool {
@@ -344,6 +342,7 @@ func TestLeadersOfSeveralGroupsSpread(t *testing.T) {
 }
 
 func TestCheckpointHashesAgree(t *testing.T) {
+	short.Keep(t)
 	nodes := startCluster(t, 3, nil)
 	propose(t, nodes[0], "k a", "k b")
 	testwait.Until(t, "a leader makes a checkpoint", func() bool {
@@ -401,7 +400,7 @@ func TestALeaseServesReadsAndEnds(t *testing.T) {
 // TestReplayIsAnsweredFromTheRecord: what was applied once is not applied again,
 // though a leader that knows nothing of it proposes it once more.
 func TestReplayIsAnsweredFromTheRecord(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	nodes := startCluster(t, 3, func(c *Config) { c.SnapshotEntries = 20 })
 	origin := nodes[(leaderOf(t, nodes, 1)+1)%3]
 	for i := range 60 {

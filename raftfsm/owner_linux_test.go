@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"coordd/internal/testing/short"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -50,7 +51,7 @@ func asSomebody(f func()) {
 
 // What belongs to another user is no damage, and who is told that it is throws good data away.
 func TestAForeignFileIsNoDamage(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	whole := wholeFolder(t, "wal")
 	for _, locked := range []string{".", storage.NodeFileName, "group-1", "group-1/log/wal-meta.db", "stable/stable.db"} {
 		t.Run(locked, func(t *testing.T) {
@@ -75,7 +76,7 @@ func TestAForeignFileIsNoDamage(t *testing.T) {
 }
 
 func TestCheckNeedsNoWritePermission(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	onEachLayout(t, func(t *testing.T, dir string) {
 		want := requireHealthy(t, dir)

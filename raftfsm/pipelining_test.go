@@ -6,11 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 )
 
 func TestEntriesInFlightApplyOnceAfterAFailover(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes, diskOf := startBreakable(t, func(c *Config) { c.HeartbeatTimeout = time.Second })
 	at := leaderOf(t, nodes, 1)

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/membership"
 	"coordd/raftfsm/internal/monitor"
@@ -13,7 +14,7 @@ import (
 )
 
 func TestRouteLeavesALeaderThatFallsSilent(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	var frozen, proxied atomic.Bool
 	nodes := startCluster(t, 3, func(c *Config) {
@@ -52,6 +53,7 @@ func TestRouteLeavesALeaderThatFallsSilent(t *testing.T) {
 }
 
 func TestVoterStaysWhileItsReplacementIsDown(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	placeOn(t, nodes[0], 2, nodes[:2]...)
@@ -66,7 +68,7 @@ func TestVoterStaysWhileItsReplacementIsDown(t *testing.T) {
 }
 
 func TestDrainAndSelfRepairWithPartialHosting(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 4, nil)
 	outsider, lost := nodes[3], nodes[0].ID()
@@ -85,7 +87,7 @@ func TestDrainAndSelfRepairWithPartialHosting(t *testing.T) {
 }
 
 func TestOnlyReplicaHasAWitness(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 2, nil)
 	placeOn(t, nodes[0], 1, nodes[0])

@@ -14,6 +14,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"go.etcd.io/bbolt"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
@@ -121,7 +122,7 @@ func onEachLayout(t *testing.T, f func(t *testing.T, dir string)) {
 }
 
 func TestCheckAndAnUnconfirmedRecoveryChangeNothing(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	onEachLayout(t, func(t *testing.T, dir string) {
 		other := copyOf(t, Config{Dir: dir}).Dir
@@ -153,7 +154,7 @@ func TestCheckAndAnUnconfirmedRecoveryChangeNothing(t *testing.T) {
 
 // A crash can leave a bbolt file that raft-boltdb has not opened yet.
 func TestCheckTakesABoltFileWithoutBucketsAsEmpty(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	cfg := Config{Dir: killedNode(t, "bolt", 1)}
 	for file, want := range map[string]string{stableDB: "terms and votes were lost", boltLog: "no entries after the snapshot"} {
@@ -174,7 +175,7 @@ func TestCheckTakesABoltFileWithoutBucketsAsEmpty(t *testing.T) {
 }
 
 func TestReadersAndNodesExcludeEachOther(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	requireInUse := func(t *testing.T, err error, want string) {
 		t.Helper()

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/offline"
 	"coordd/raftfsm/internal/storage"
@@ -99,7 +100,7 @@ func TestCheckSaysWhatThereIs(t *testing.T) {
 // TestRecoverAfterTheMajorityIsLost: one folder of three goes on as a cluster
 // of its own, takes new nodes in, and knows the old ones no more.
 func TestRecoverAfterTheMajorityIsLost(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	for _, kind := range []string{"wal", "bolt"} {
 		t.Run(kind, func(t *testing.T) {
@@ -148,7 +149,7 @@ func TestRecoverAfterTheMajorityIsLost(t *testing.T) {
 // TestRecoverSavesWhatCanBeRead: where the log is broken, all before is kept,
 // and what is lost is told.
 func TestRecoverSavesWhatCanBeRead(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	whole := wholeFolder(t, "wal")
 	for _, h := range []struct {
 		what  string
@@ -200,7 +201,7 @@ func TestRecoverSavesWhatCanBeRead(t *testing.T) {
 // TestRecoveryMayBeInterrupted: after a crash at any point of a recovery the
 // folder starts as it was, or refuses to start until recovery has been repeated.
 func TestRecoveryMayBeInterrupted(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	whole := wholeFolder(t, "wal")
 	for steps := 0; ; steps++ {

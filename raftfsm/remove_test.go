@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/rpc"
@@ -34,7 +35,7 @@ func requireLeft(t *testing.T, n *Node) {
 }
 
 func TestRemoveReturnsOnceTheNodeCanBeStopped(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, func(c *Config) { c.Groups = 2 })
 	for _, group := range []uint32{MetaGroup, 1} {
@@ -53,7 +54,7 @@ func TestRemoveReturnsOnceTheNodeCanBeStopped(t *testing.T) {
 }
 
 func TestRemoveRefusesToLoseTheQuorum(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	dead := nodes[2].ID()
@@ -75,7 +76,7 @@ func TestRemoveRefusesToLoseTheQuorum(t *testing.T) {
 
 // With one of four nodes dead, either of two removals is safe, but not both.
 func TestConcurrentRemovalsKeepTheQuorum(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 4, func(c *Config) { c.HeartbeatTimeout = quietHeartbeat })
 	nodes[3].stop()
@@ -92,7 +93,7 @@ func TestConcurrentRemovalsKeepTheQuorum(t *testing.T) {
 }
 
 func TestUncheckedRemovalWaitsUntilItIsSafe(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	var log journal
 	nodes := startCluster(t, 3, func(c *Config) { c.Log = slog.New(slog.NewTextHandler(&log, nil)) })
@@ -117,7 +118,7 @@ func TestUncheckedRemovalWaitsUntilItIsSafe(t *testing.T) {
 }
 
 func TestUncommittedRemovalDoesNotCount(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes, logOf := startBreakable(t, func(c *Config) { c.HeartbeatTimeout = quietHeartbeat })
 	at := leaderOf(t, nodes, 1)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/cluster"
 )
@@ -31,7 +32,7 @@ func awaitVoter(t *testing.T, n *testNode, voters int) {
 }
 
 func TestSelfRepair(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	propose(t, nodes[0], "k w")
@@ -53,7 +54,7 @@ func TestSelfRepair(t *testing.T) {
 }
 
 func TestSelfRepairWithoutJoinList(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	cfg := loseVolume(t, nodes[0])
@@ -83,7 +84,7 @@ func startWaiting(t *testing.T, cfg Config, reason string) (logged func() bool) 
 }
 
 func TestSelfRepairWaitsWithoutQuorum(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	a, b := loseVolume(t, nodes[0]), loseVolume(t, nodes[1])

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/raftfsm/internal/cluster"
 )
 
@@ -103,7 +104,7 @@ func placeGroups(s *sim, meta, data []string) {
 }
 
 func TestReplaceAndScaleUnderLoad(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	for name, c := range map[string]struct {
 		change func(*Config)
 		stop   func(s *sim, hosts ...*simHost)
@@ -189,7 +190,7 @@ func TestLeaveWaitsForTheReplacementToVote(t *testing.T) {
 }
 
 func TestPartitionDoesNotShrinkIntoTwoClusters(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	simulate(t, 3, removeDead, func(s *sim) {
 		addHosts(s, 3, 6)
 		split := func(at int, cut bool) {

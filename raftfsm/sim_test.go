@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"coordd/internal/testhook"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/simnet"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/storage"
@@ -56,6 +57,7 @@ type simHost struct {
 
 // simulate runs a test on a bootstrapped cluster. change, if not nil, adjusts every node.
 func simulate(t *testing.T, size int, change func(*Config), test func(s *sim)) {
+	short.Skip(t)
 	dir := memoryDir(t)
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.Background())

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -68,6 +69,7 @@ func requireFindings(t *testing.T, findings []Finding, want ...string) {
 }
 
 func TestRecoverySkipsCommandsThatPanic(t *testing.T) {
+	short.Keep(t)
 	dirs, index := poisonedCluster(t, false)
 	panics := fragile(func() { panic("boom") })
 	findings, err := Check(dirs[1], panics)

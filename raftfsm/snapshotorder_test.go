@@ -4,6 +4,8 @@ import (
 	"io"
 	"path/filepath"
 	"testing"
+
+	"coordd/internal/testing/short"
 )
 
 // pausingMachine calls pause before each snapshot is written.
@@ -25,6 +27,7 @@ func (s pausingState) WriteTo(w io.Writer) (int64, error) {
 }
 
 func TestSnapshotOrderDiscardsALateLocalSnapshot(t *testing.T) {
+	short.Keep(t)
 	first := startScripted(t, crashConfig(t, t.TempDir(), "wal")).node
 	first.stop()
 	writing, installed, result := make(chan struct{}), make(chan struct{}), make(chan error, 1)

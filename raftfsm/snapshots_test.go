@@ -7,12 +7,14 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"coordd/internal/testing/short"
 )
 
 // A node that stops leaves a snapshot where that is less to read than the log
 // that it spares: not for a little log, nor for one smaller than the state.
 func TestStopLeavesASnapshot(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	cfg := testConfig(t, t.TempDir(), freeAddr(t))
 	cfg.SnapshotBytes = 1 << 30
 	megabyte := strings.Repeat("x", 1<<20)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/entry"
 )
@@ -57,7 +58,7 @@ func TestOnlyWhatWasComparedIsCommitted(t *testing.T) {
 
 // Leadership is not handed to a node whose disk hangs, and failed transfers do not block the log.
 func TestWhoMayTakeOver(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	nodes, logOf := startBreakable(t, nil)
 	l := leaderOf(t, nodes, 1)
 	lead, sick := nodes[l], nodes[(l+1)%3]

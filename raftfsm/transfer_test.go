@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/simnet"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/peer"
@@ -13,7 +14,7 @@ import (
 
 // In an idle group all logs are equally long, and raft would pick the first voter.
 func TestShutdownTransfersToALiveVoter(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 5, func(c *Config) { c.HeartbeatTimeout = quietHeartbeat })
 	for _, n := range nodes {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/entry"
 )
@@ -75,7 +76,7 @@ func TestTheUpgradeIsAnOutageAtEveryVersion(t *testing.T) {
 
 // At version 1, a wall clock that was ahead once has left log time there.
 func TestFutureLogTimeOfVersion1Heals(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	future := time.Now().Add(time.Hour)
 	n := start(t, oldDirectory(t, "bolt", 1, entry.FeatureV1, future, fmt.Sprint("until ", future.UnixMilli()+100)))

@@ -3,12 +3,15 @@ package raftfsm
 import (
 	"errors"
 	"testing"
+
+	"coordd/internal/testing/short"
 )
 
 // Raft's keys in the stable store.
 var keyTerm, keyVoteTerm, keyVoteFor = []byte("CurrentTerm"), []byte("LastVoteTerm"), []byte("LastVoteCand")
 
 func TestVoteDoesNotFollowAnAddressToAnotherNode(t *testing.T) {
+	short.Keep(t)
 	p := startScripted(t, crashConfig(t, t.TempDir(), "wal"))
 	a, b := scriptedHeader("a"), scriptedHeader("b")
 	if !p.requestVote(a, 2, bootstrapLog()) {
@@ -25,6 +28,7 @@ func TestVoteDoesNotFollowAnAddressToAnotherNode(t *testing.T) {
 
 // Earlier releases could crash with a vote's term stored and the previous candidate beside it.
 func TestVoteThatWasHalfStoredIsNotGranted(t *testing.T) {
+	short.Keep(t)
 	cfg := crashConfig(t, t.TempDir(), "wal")
 	p := startScripted(t, cfg)
 	if !p.requestVote(scriptedHeader("a"), 2, bootstrapLog()) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 )
 
@@ -32,7 +33,7 @@ func goesOn(t *testing.T, n *testNode) (old Config, again *testNode) {
 // An old copy of a folder has forgotten what others count on. Nothing in it shows that, but
 // the others remember how far the node had come.
 func TestAnOldCopyOfAFolder(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	old, again := goesOn(t, nodes[0])
@@ -58,7 +59,7 @@ func TestAnOldCopyOfAFolder(t *testing.T) {
 // Where nobody remembers, the log does: it has commands under the node's name that this
 // folder knows nothing of, and whose answers would be given to others.
 func TestAnOldCopyThatNobodyRemembers(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, nil)
 	old, again := goesOn(t, nodes[0])

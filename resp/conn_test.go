@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 )
 
@@ -231,6 +232,7 @@ func (c *slowConn) Write(p []byte) (int, error) {
 
 // Pushes from many goroutines, beside replies, stay whole and in order.
 func TestWriteFromManyGoroutines(t *testing.T) {
+	short.Skip(t)
 	ln := &slowWriter{Listener: listen(t)}
 	p := &player{serve: echo}
 	s := start(t, ln, Limits{}, p)

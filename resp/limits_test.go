@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"coordd/internal/testing/short"
 )
 
 // Limits may change while connections are open.
@@ -66,6 +68,7 @@ func TestSetIdleTimeout(t *testing.T) {
 }
 
 func TestMoreThanAMillionArguments(t *testing.T) {
+	short.Skip(t)
 	const n = 1<<20 + 1
 	s, _ := play(t, Limits{}, AppendCommand(nil, "AUTH"), AppendCommand(nil, make([]string, n)...))
 	if got := s.commands(); len(got) != 2 || len(got[1]) != n {

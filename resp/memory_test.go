@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 )
 
@@ -65,6 +66,7 @@ func TestIdleConnectionIsCheap(t *testing.T) {
 // What a connection needed once for a large command or a large reply it does
 // not keep.
 func TestLargeBuffersAreGivenBack(t *testing.T) {
+	short.Skip(t)
 	large := strings.Repeat("x", 4<<20)
 	s, p := serving(t, Limits{}, func(c *Conn, cmds []Command) {
 		c.SetAuthenticated(true)

@@ -6,6 +6,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/commands"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
@@ -15,6 +16,7 @@ import (
 // With two groups the decider is idle, and the backup must wait. With one, the backup is like those that release
 // 0.3.0 took in that case: it has the hold, but not the decider.
 func TestBackupBesideATransactionWhoseDeciderHasNoSlots(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	const claim = "\x01x\x01\x00\x01\x01k\x00\x00\x00\x00\x00\x00\x00" // of the key k, decided by the second group
 	for _, groups := range []string{"1", "2"} {

@@ -3,11 +3,13 @@ package server_test
 import (
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/server/servertest"
 )
 
 // The scripts are those of playOrderCase; "s" is the client that blocks.
 func TestBlockingCommandsKeepArrivalOrder(t *testing.T) {
+	short.Skip(t)
 	checkOrderCases(t, servertest.StartCluster(t, 3), map[string][]string{
 		"list":        {"s> BLPOP # 0", "p> LPUSH # v; DEL #", "p= :1", "p= :0", "s= v"},
 		"twice":       {"s> BLPOP # 0", "p> LPUSH # u", "p= :1", "s= u", "s> BLPOP # 0", "p> LPUSH # v; DEL #", "p= :1", "p= :0", "s= v"},

@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/commands/transcript"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testport"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
@@ -169,6 +170,7 @@ func checkFanOut(t *testing.T, seed string, masters int) {
 }
 
 func TestClusterClientsSeeEachKeyOnce(t *testing.T) {
+	short.Skip(t)
 	events := servertest.WithSetting("notify-keyspace-events", "E$")
 	t.Run("Redis Cluster", func(t *testing.T) {
 		t.Parallel()
@@ -205,6 +207,7 @@ func TestClusterPortIsAdvertisedOverTLS(t *testing.T) {
 }
 
 func TestClientListOfAllNodes(t *testing.T) {
+	short.Skip(t)
 	ctx, nodes := t.Context(), servertest.StartCluster(t, 3).Nodes
 	db, worker := dial(t, nodes[0].Server()), connect(t, redis.Options{Addr: nodes[1].Addr(), ClientName: "worker"})
 	id, err := worker.ClientID(ctx).Result()

@@ -16,10 +16,12 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/server"
 )
 
 func TestInvalidConfig(t *testing.T) {
+	short.Keep(t)
 	checkDescriptors(t)
 	for want, cfg := range map[string]server.Config{
 		`Config.Settings["gruops"]: unknown setting`: {Settings: map[string]string{"gruops": "2"}},
@@ -40,6 +42,7 @@ func TestInvalidConfig(t *testing.T) {
 }
 
 func TestListenersAndLogger(t *testing.T) {
+	short.Keep(t)
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	must(t, err)
 	defer log.Close()
@@ -81,6 +84,7 @@ func loopbackTLS() *tls.Config {
 }
 
 func TestTLSConfigs(t *testing.T) {
+	short.Skip(t)
 	cfg := loopbackTLS()
 	first := start(t, server.Config{TLSConfig: cfg, PeerTLSConfig: cfg})
 	must(t, connect(t, redis.Options{Addr: first.Addr(), TLSConfig: cfg}).Set(t.Context(), "k", "v", 0).Err())

@@ -11,6 +11,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/ring"
 	"coordd/server"
@@ -39,6 +40,7 @@ func expectAddresses(t *testing.T, srv *server.Server, name, want string) {
 }
 
 func TestDNSShowsEligibleMembers(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	srv := start(t, server.Config{DNSAddr: anyPort, HTTPAddr: anyPort, Settings: map[string]string{"dns-prefix": "p[:"}})
 	db := dial(t, srv)
@@ -136,6 +138,7 @@ func TestDNSFindsPoolsWithCapitalsInAnyGroup(t *testing.T) {
 }
 
 func TestDiscoveryWithoutQuorum(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	set := servertest.WithSetting
 	c := servertest.StartCluster(t, 2, set("dns-addr", anyPort), set("http-addr", anyPort), set("request-timeout", "2s"))
@@ -165,6 +168,7 @@ func TestDiscoveryWithoutQuorum(t *testing.T) {
 }
 
 func TestStaleAnswersEnd(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := servertest.StartCluster(t, 2, servertest.Ephemeral(), servertest.WithSetting("dns-addr", anyPort), servertest.WithSetting("dns-max-stale", "1s"))
 	c.Partition(c.Nodes[0])
@@ -176,6 +180,7 @@ func TestStaleAnswersEnd(t *testing.T) {
 }
 
 func TestPoolsThatAnotherNodeServesAreNotEvicted(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := servertest.StartCluster(t, 1, servertest.Ephemeral(), servertest.WithSetting("maxmemory-policy", "allkeys-lru"))
 	serving, db := c.AddNode(servertest.WithSetting("dns-addr", anyPort)), dial(t, c.Nodes[0].Server())

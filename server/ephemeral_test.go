@@ -12,12 +12,14 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 )
 
 func TestEphemeralClusterTouchesNoFiles(t *testing.T) {
+	short.Skip(t)
 	dir := t.TempDir()
 	t.Chdir(dir)
 	c := servertest.StartCluster(t, 3, servertest.Ephemeral(), servertest.WithSetting("groups", "2"), servertest.WithSetting("snapshot-entries", "8"),
@@ -41,6 +43,7 @@ func TestEphemeralClusterTouchesNoFiles(t *testing.T) {
 }
 
 func TestEphemeralNodeIgnoresItsDirectory(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	durable := servertest.Start(t)
 	db := dial(t, durable.Server())
@@ -50,6 +53,7 @@ func TestEphemeralNodeIgnoresItsDirectory(t *testing.T) {
 }
 
 func TestEphemeralAndDurableNodesDoNotMix(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	for _, ephemeral := range []bool{false, true} {
 		first := start(t, server.Config{Ephemeral: ephemeral})
@@ -59,6 +63,7 @@ func TestEphemeralAndDurableNodesDoNotMix(t *testing.T) {
 }
 
 func TestEphemeralNodeRunsOnSimulatedTime(t *testing.T) {
+	short.Keep(t)
 	for _, groups := range []string{"1", "3"} {
 		synctest.Test(t, func(t *testing.T) {
 			began, ctx := time.Now(), t.Context()
@@ -103,6 +108,7 @@ func (r fatalRecorder) Fatal(args ...any) {
 }
 
 func TestNodesWithSocketsAreRefusedOnSimulatedTime(t *testing.T) {
+	short.Skip(t)
 	for size, opts := range map[int][]servertest.Option{1: nil, 3: {servertest.Ephemeral()}} {
 		synctest.Test(t, func(t *testing.T) {
 			r := fatalRecorder{t, make(chan string)}
@@ -115,6 +121,7 @@ func TestNodesWithSocketsAreRefusedOnSimulatedTime(t *testing.T) {
 }
 
 func TestEphemeralNodesMoveReplicasAndSlots(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	c := servertest.StartCluster(t, 1, servertest.Ephemeral(), servertest.WithSetting("request-timeout", "1m"))
 	db := dial(t, c.AddNode().Server())
@@ -125,6 +132,7 @@ func TestEphemeralNodesMoveReplicasAndSlots(t *testing.T) {
 }
 
 func TestKillDoesNotWaitForClients(t *testing.T) {
+	short.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		for range 20 { // Kill races with the end of the connection
 			node := servertest.Start(t, servertest.Ephemeral())

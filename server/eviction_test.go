@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/internal/testing/redistest"
+	"coordd/internal/testing/short"
 	"coordd/server/servertest"
 )
 
@@ -27,6 +28,7 @@ func cacheStat(t *testing.T, db *redis.Client, section, name string) int {
 }
 
 func TestExpiredKeysAreCounted(t *testing.T) {
+	short.Skip(t)
 	ctx := t.Context()
 	db := cacheClient(t, servertest.Start(t).Addr())
 	for _, command := range []string{"SET deleted v EX 1000", "DEL deleted", "SET a v PX 1", "SADD b m", "PEXPIRE b 1", "DEBUG FAST-FORWARD 1"} {
@@ -41,6 +43,7 @@ func TestExpiredKeysAreCounted(t *testing.T) {
 }
 
 func TestCacheStatisticsMatchRedis(t *testing.T) {
+	short.Skip(t)
 	const freq = "return(redis.call('object','freq',KEYS[1]))"
 	script := strings.Split("CONFIG SET maxmemory-policy allkeys-lfu lfu-log-factor 0 lfu-decay-time 0;SET k 1;GET k;GET x;"+
 		"MGET k k x;EXISTS k x;TYPE k;TTL x;TOUCH k x;INCR k;GETEX k;GETDEL x;SADD s a;SINTER s s;SUNIONSTORE d s x;HGET x f;"+

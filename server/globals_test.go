@@ -18,10 +18,12 @@ import (
 
 	"go.uber.org/goleak"
 
+	"coordd/internal/testing/short"
 	"coordd/server/testdata/host"
 )
 
 func TestImportKeepsTheStandardLogger(t *testing.T) {
+	short.Keep(t)
 	if _, isFile := log.Writer().(*os.File); !isFile || log.Flags() != log.LstdFlags {
 		t.Errorf("the standard logger writes to a %T with flags %d", log.Writer(), log.Flags())
 	}
@@ -29,6 +31,7 @@ func TestImportKeepsTheStandardLogger(t *testing.T) {
 
 // TestImportChangesNothingGlobal examines a new process, in which no node has run.
 func TestImportChangesNothingGlobal(t *testing.T) {
+	short.Keep(t)
 	if os.Getenv(host.Env) == "" {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
 		cmd.Env = []string{host.Env + "=1"}

@@ -7,12 +7,14 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server/servertest"
 	"coordd/store"
 )
 
 func TestDeliveriesOnAFullNode(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	for _, policy := range []string{"noeviction", "volatile-lru"} {
 		t.Run(policy, func(t *testing.T) {

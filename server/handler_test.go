@@ -6,11 +6,13 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/server"
 	"coordd/server/servertest"
 )
 
 func TestHandlerUnderAnyPrefix(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	check := func(h http.Handler, path, password string, status int, text string) {
 		t.Helper()

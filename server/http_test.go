@@ -14,6 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
@@ -68,6 +69,7 @@ func runLine(db *redis.Client, line string) *redis.Cmd {
 }
 
 func TestHTTPAccess(t *testing.T) {
+	short.Keep(t)
 	srv := start(t, server.Config{HTTPAddr: anyPort, Password: "pw", Settings: map[string]string{"pprof": "yes", "metrics-auth": "yes", "http-hosts": "db.example"}})
 	db := connect(t, redis.Options{Dialer: srv.Dial, Password: "pw"})
 	for _, user := range []string{"app on >pw +@all -@admin", "none on >pw", "gone off >pw +@all"} {
@@ -112,6 +114,7 @@ func TestHTTPWithTLSConfig(t *testing.T) {
 }
 
 func TestHTTPInvalidSettings(t *testing.T) {
+	short.Skip(t)
 	for name, value := range map[string]string{"http-addr": "9379", "http-hosts": "http://db", "http-tls": "yes", "pprof": "yes"} {
 		srv, err := server.Start(t.Context(), server.Config{Dir: t.TempDir(), Addr: anyPort, Settings: map[string]string{name: value}})
 		if err == nil {
@@ -124,6 +127,7 @@ func TestHTTPInvalidSettings(t *testing.T) {
 }
 
 func TestHTTPPortInUse(t *testing.T) {
+	short.Skip(t)
 	cfg := server.Config{Dir: t.TempDir(), Addr: anyPort, HTTPAddr: listen(t, anyPort).Addr().String(), Logger: slog.New(slog.DiscardHandler)}
 	if _, err := server.Start(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), "HTTP port") {
 		t.Errorf("got %v", err)
@@ -131,6 +135,7 @@ func TestHTTPPortInUse(t *testing.T) {
 }
 
 func TestHTTPReadinessNeedsAQuorum(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := servertest.StartCluster(t, 2, servertest.WithSetting("http-addr", anyPort), servertest.WithSetting("reads", "stale"))
 	srv := c.Nodes[0].Server()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/standalone"
@@ -50,6 +51,7 @@ func grant(t *testing.T, db *redis.Client, ttl int64) string {
 }
 
 func TestLeasesSurviveABackupAndCursorsDoNot(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	c := startPlaced(t, 1, [][]int{nil, nil})
 	db, keys := c.client(0), []string{keyIn(1, 2, "k"), keyIn(2, 2, "k")}

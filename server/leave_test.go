@@ -7,12 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 )
 
 func TestNodesLeaveDownToTheLast(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	nodes := servertest.StartCluster(t, 4, servertest.WithSetting("leave-on-shutdown", "yes"), servertest.WithSetting("request-timeout", "1m")).Nodes
 	ctx, last := t.Context(), nodes[3]
@@ -38,6 +40,7 @@ func TestNodesLeaveDownToTheLast(t *testing.T) {
 
 // Without a quorum, Close waits for ever. The program can end that wait.
 func TestEmbedderBoundsTheWaitToLeave(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	for name, end := range map[string]func(*server.Server) error{
 		"Kill": (*server.Server).Kill,

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
@@ -32,6 +33,7 @@ func (h scriptLogHook) Enabled(context.Context, slog.Level) bool {
 
 // The replay is held inside a script, by a logger that blocks on the script's message.
 func TestInfoShowsLoadingDuringReplay(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	const message = "hold the replay"
 	var runs atomic.Int32

@@ -17,6 +17,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
+	"coordd/internal/testing/short"
 	"coordd/server"
 	"coordd/server/servertest"
 )
@@ -30,6 +31,7 @@ func dialLocal(t *testing.T, node client.LocalNode, cfg client.DialConfig) *clie
 }
 
 func TestLocalClientSeesAllGroupsDespiteRedirects(t *testing.T) {
+	short.Keep(t)
 	ctx := t.Context()
 	cluster := servertest.StartCluster(t, 2, servertest.WithSetting("groups", "2"),
 		servertest.WithSetting("redirect", "yes"), servertest.WithSetting("requirepass", "secret"))
@@ -72,6 +74,7 @@ func (c lossyConn) Write(b []byte) (int, error) {
 }
 
 func TestLocalClientAppliesItsFirstWriteOnce(t *testing.T) {
+	short.Keep(t)
 	node := &lossyNode{Server: start(t, server.Config{})}
 	if got := dialLocal(t, node, client.DialConfig{}).Incr(t.Context(), "n"); got.Val() != 1 || !node.lost.Load() {
 		t.Errorf("%v; reply lost: %v", got, node.lost.Load())
@@ -79,6 +82,7 @@ func TestLocalClientAppliesItsFirstWriteOnce(t *testing.T) {
 }
 
 func TestLocalClientErrors(t *testing.T) {
+	short.Keep(t)
 	srv := start(t, server.Config{Password: "secret"})
 	for want, cfg := range map[string]client.DialConfig{
 		"NOAUTH": {}, "WRONGPASS": {Password: "wrong"}, "TLS": {TLS: &tls.Config{}}, "Dialer": {Dialer: srv.Dial}, "DB": {DB: -1},
@@ -134,6 +138,7 @@ func TestCanceledWaiterIsNeverGranted(t *testing.T) {
 }
 
 func TestLocalClientUnderSynctest(t *testing.T) {
+	short.Keep(t)
 	for _, clientFirst := range []bool{true, false} { // nothing may be shared between bubbles
 		synctest.Test(t, func(t *testing.T) {
 			srv, err := server.Start(t.Context(), server.Config{Ephemeral: true, NoClientPort: true})

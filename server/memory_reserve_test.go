@@ -7,6 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server/servertest"
 	"coordd/store"
@@ -14,6 +15,7 @@ import (
 
 // Each kind of coordination state is accepted on a full node, but not without end.
 func TestCoordinationReserve(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	long := func(i int) string { return fmt.Sprint(i, strings.Repeat("x", 4000)) }
 	kinds := map[string]func(i int, lease any) []any{

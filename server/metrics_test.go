@@ -6,11 +6,13 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 )
 
 func TestMetricsValues(t *testing.T) {
+	short.Keep(t)
 	cfg := server.Config{HTTPAddr: anyPort, Dir: t.TempDir()}
 	srv := start(t, cfg)
 	db := dial(t, srv)
@@ -65,6 +67,7 @@ func TestMetricsValues(t *testing.T) {
 }
 
 func TestMetricsNameTheSelectedQueues(t *testing.T) {
+	short.Keep(t)
 	srv := start(t, server.Config{HTTPAddr: anyPort, Ephemeral: true, Settings: map[string]string{"metrics-queues": "mail*", "groups": "2"}})
 	db := dial(t, srv)
 	for _, line := range []string{

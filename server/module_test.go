@@ -7,14 +7,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"coordd/internal/testing/short"
 )
 
 // TestOutsideModule follows docs/guides/EMBEDDING.md in a new module next to a clone of HEAD:
 // it saves every Go block and runs every shell block.
 func TestOutsideModule(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles the server again, as a dependency")
-	}
+	short.Skip(t)
 	root, err := filepath.Abs("..")
 	must(t, err)
 	guide, err := os.ReadFile("../docs/guides/EMBEDDING.md")

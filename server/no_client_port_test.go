@@ -13,6 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
@@ -20,6 +21,7 @@ import (
 )
 
 func TestNoClientPortRefusesEveryOtherWayIn(t *testing.T) {
+	short.Skip(t)
 	configs := []server.Config{{Addr: anyPort}, {Listener: listen(t, anyPort)}, {ClusterListener: listen(t, anyPort)}, {Advertise: "db:1"}}
 	for name, value := range map[string]string{"port": "1", "bind": "127.0.0.1", "tls-port": "1", "cluster-port": "1", "cluster-tls-port": "1", "sentinel-port": "1", "sentinel-tls-port": "1", "unixsocket": "s"} {
 		configs = append(configs, server.Config{Settings: map[string]string{name: value}})
@@ -33,6 +35,7 @@ func TestNoClientPortRefusesEveryOtherWayIn(t *testing.T) {
 }
 
 func TestNoClientPortKeepsDataAndPeerPort(t *testing.T) {
+	short.Skip(t)
 	cfg := server.Config{NoClientPort: true, Dir: t.TempDir(), HTTPAddr: anyPort, DNSAddr: anyPort}
 	peerAddr := ""
 	for _, want := range []string{"1", "2"} {
@@ -49,6 +52,7 @@ func TestNoClientPortKeepsDataAndPeerPort(t *testing.T) {
 }
 
 func TestDiscoveryAvoidsALeaderWithoutClientPort(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	ctx := t.Context()
 	c := servertest.StartCluster(t, 1, servertest.Ephemeral(), servertest.WithSetting("redirect", "yes"), func(cfg *server.Config) { cfg.NoClientPort = true })
@@ -95,6 +99,7 @@ func backUp(ctx context.Context, srv *server.Server, file io.Writer) error {
 }
 
 func TestAProgramWithoutClientPortsFollowsTheAdvice(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := servertest.StartCluster(t, 3, func(cfg *server.Config) { cfg.NoClientPort = true })
 	srv, dead := c.Nodes[0].Server(), c.Nodes[2].Server()

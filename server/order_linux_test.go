@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/server/servertest"
 )
@@ -36,6 +37,7 @@ var orderCases = map[string][]string{
 }
 
 func TestSubscriptionChangesKeepArrivalOrder(t *testing.T) {
+	short.Skip(t)
 	c := servertest.StartCluster(t, 3, servertest.WithSetting("groups", "2"), servertest.WithSetting("notify-keyspace-events", "Ks"))
 	checkOrderCases(t, c, orderCases)
 }

@@ -9,11 +9,13 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 )
 
 func TestANodeWithAPasswordNeverStartsOpen(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	for _, c := range []struct {
 		setting, users  string

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/server"
 )
 
@@ -22,6 +23,7 @@ func joinerOf(t *testing.T, srv *server.Server) server.Config {
 }
 
 func TestASingleNodeWithAPasswordAdmitsNoPeer(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	for _, command := range append([]string{""}, closingCommands...) {
 		t.Run(command, func(t *testing.T) {
@@ -50,6 +52,7 @@ func TestASingleNodeWithAPasswordAdmitsNoPeer(t *testing.T) {
 }
 
 func TestAClusterWithoutPeerAuthenticationGetsNoPassword(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	cfg := server.Config{Dir: t.TempDir(), Addr: anyPort}
 	srv := start(t, cfg)

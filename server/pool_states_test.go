@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 )
@@ -128,6 +129,7 @@ func (p sweptPool) check(t *testing.T, srv *server.Server, db *redis.Client) {
 }
 
 func TestMetricsShowAPoolThatServesNobody(t *testing.T) {
+	short.Keep(t)
 	srv := start(t, server.Config{HTTPAddr: anyPort, Ephemeral: true, Settings: map[string]string{"metrics-pools": "web"}})
 	db := dial(t, srv)
 	for _, step := range []struct {

@@ -8,11 +8,13 @@ import (
 	"testing"
 
 	"coordd/internal/testhook"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 )
 
 func TestBusyNodeIsReady(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	var applying sync.WaitGroup
 	finish := make(chan struct{})

@@ -5,12 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/raftfsm"
 	"coordd/server"
 	"coordd/server/standalone"
 )
 
 func TestRecoverDropsKeys(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	c := startPlaced(t, 1, make([][]int, 1))
 	db, dir := c.client(0), c.Nodes[0].Dir()

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands/transcript"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server/servertest"
@@ -14,6 +15,7 @@ import (
 
 // besideRedis74 runs a story on a node and on a real Redis 7.4, which must both pass it.
 func besideRedis74(t *testing.T, story func(t *testing.T, dial func() *resp.Client)) {
+	short.Skip(t)
 	t.Parallel()
 	node := servertest.Start(t)
 	testwait.Until(t, "feature version 3", func() bool { return node.Server().Node().Raft().FeatureVersion() >= store.FeatureV3 })

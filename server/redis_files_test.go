@@ -7,10 +7,12 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/server"
 )
 
 func TestAFirstStartRefusesTheFilesOfRedis(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	for name, settings := range map[string]map[string]string{
 		"dump.rdb": nil, "other.rdb": nil, "appendonly.aof": nil, "appendonlydir": nil,

@@ -9,12 +9,14 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
 )
 
 func TestRevokedPasswordOverHTTPAfterARestart(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := servertest.StartCluster(t, 3, servertest.WithSetting("http-addr", anyPort), servertest.WithSetting("request-timeout", "1m"))
 	late := c.Nodes[2]

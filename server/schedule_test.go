@@ -13,6 +13,7 @@ import (
 
 	"coordd/client"
 	"coordd/commands"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
@@ -85,6 +86,7 @@ func TestScheduledItemsArePushedOnce(t *testing.T) {
 }
 
 func TestScheduledItemWakesAWorker(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	db := cacheClient(t, servertest.Start(t).Addr())
 	must(t, runLine(db, "SCHEDULE jobs tick DELAY 200 EVERY 200").Err())
@@ -97,6 +99,7 @@ func TestScheduledItemWakesAWorker(t *testing.T) {
 
 // Under an evicting policy, the limit applies to this node's data and not to the heap of all tests.
 func TestRepeatsPauseAtMaxmemory(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	ctx := t.Context()
 	n := servertest.Start(t, servertest.WithSetting("maxmemory", "1mb"), servertest.WithSetting("maxmemory-policy", "allkeys-lru"))
@@ -118,6 +121,7 @@ func TestRepeatsPauseAtMaxmemory(t *testing.T) {
 }
 
 func TestCalendarSchedulesOnEveryPath(t *testing.T) {
+	short.Skip(t)
 	synctest.Test(t, func(t *testing.T) { // begins at midnight UTC
 		node := servertest.Start(t, servertest.Ephemeral(), servertest.WithSetting("groups", "3"))
 		db := connect(t, redis.Options{Dialer: node.Dial, Addr: anyPort, PoolSize: 1})

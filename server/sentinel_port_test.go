@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server"
@@ -114,6 +115,7 @@ func TestSentinelPortHasTheUsersAndLimitsOfTheNode(t *testing.T) {
 
 // A client that checks the kind of server follows SENTINEL SENTINELS, and finds the master on an ordinary port.
 func TestSentinelPortsLeadToEachOtherThroughAFailover(t *testing.T) {
+	short.Skip(t)
 	c := servertest.StartCluster(t, 3, withSentinelPort(t), servertest.WithSetting("groups", "3"), servertest.WithSetting("replicas", "3"))
 	portless := c.AddNode(func(cfg *server.Config) { cfg.SentinelListener = nil })
 	if srv := portless.Server(); srv.SentinelAddr() != srv.Addr() {
@@ -141,6 +143,7 @@ func TestSentinelPortsLeadToEachOtherThroughAFailover(t *testing.T) {
 }
 
 func TestSentinelPortSubscribesWithoutAQuorumAndHearsNoData(t *testing.T) {
+	short.Skip(t)
 	c := servertest.StartCluster(t, 3, withSentinelPort(t), servertest.WithSetting("request-timeout", "10m"))
 	srv := c.Nodes[0].Server()
 	events := dialRESP(t, srv.SentinelAddr(), "PSUBSCRIBE news*")
@@ -163,6 +166,7 @@ func TestSentinelPortSubscribesWithoutAQuorumAndHearsNoData(t *testing.T) {
 }
 
 func TestSentinelPortIsAdvertisedOverTLS(t *testing.T) {
+	short.Skip(t)
 	cfg := loopbackTLS()
 	c := servertest.StartCluster(t, 2, withSentinelPort(t), servertest.WithSetting("advertise-sentinel-port", "443"), func(c *server.Config) { c.TLSConfig = cfg })
 	ln := listen(t, anyPort)
@@ -176,6 +180,7 @@ func TestSentinelPortIsAdvertisedOverTLS(t *testing.T) {
 }
 
 func TestSentinelPortsForPlainAndTLSClients(t *testing.T) {
+	short.Skip(t)
 	freePort := func() string {
 		ln := listen(t, anyPort)
 		defer ln.Close()
@@ -195,6 +200,7 @@ func TestSentinelPortsForPlainAndTLSClients(t *testing.T) {
 }
 
 func TestAPauseSparesTheSentinelPort(t *testing.T) {
+	short.Skip(t)
 	srv := servertest.Start(t, withSentinelPort(t)).Server()
 	sentinel := dialRESP(t, srv.SentinelAddr())
 	dialRESP(t, srv.Addr(), "CLIENT PAUSE 3600000 ALL")

@@ -18,6 +18,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"go.uber.org/goleak"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server"
@@ -37,6 +38,7 @@ func must(t *testing.T, err error) {
 // start cancels the context afterwards, which must not stop the node.
 func start(t *testing.T, cfg server.Config) *server.Server {
 	t.Helper()
+	short.Skip(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cfg.Dir, cfg.Logger = cmp.Or(cfg.Dir, t.TempDir()), cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
@@ -126,6 +128,7 @@ func stopReason(t *testing.T, srv *server.Server) error {
 }
 
 func TestCloseWithBusyClients(t *testing.T) {
+	short.Keep(t)
 	checkDescriptors(t)
 	srv := start(t, server.Config{Groups: 2})
 	for _, line := range []string{"BLPOP list 0", "SUBSCRIBE news", "MONITOR", "MULTI", "BGSAVE", "*2"} {
@@ -152,6 +155,7 @@ func TestCloseWithBusyClients(t *testing.T) {
 }
 
 func TestRestartWithPortZero(t *testing.T) {
+	short.Skip(t)
 	dir := t.TempDir()
 	first := start(t, server.Config{Dir: dir})
 	must(t, dial(t, first).Set(t.Context(), "k", "v", 0).Err())
@@ -199,6 +203,7 @@ func TestStorageErrorReachesTheCaller(t *testing.T) {
 }
 
 func TestCanceledStartReleasesEverything(t *testing.T) {
+	short.Skip(t)
 	checkDescriptors(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

@@ -21,6 +21,7 @@ import (
 	"coordd/frontend/crossgroup"
 	"coordd/frontend/move"
 	"coordd/internal/rdb"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm"
 	"coordd/resp"
@@ -347,6 +348,7 @@ func TestRecoverDuringMove(t *testing.T) {
 }
 
 func TestRecoverKeepsUsersWithoutTheRegistry(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	n := servertest.Start(t, servertest.WithSetting("request-timeout", "30s"), servertest.WithSetting("raft-log", savedLog))
 	awaitMigration(t, n.Server())

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm"
 	"coordd/ring"
@@ -27,6 +28,7 @@ type placedCluster struct {
 // startPlaced starts a cluster whose group i+1 is on the nodes hosts[i], or on all if that is nil.
 func startPlaced(t *testing.T, nodes int, hosts [][]int, opts ...servertest.Option) *placedCluster {
 	t.Helper()
+	short.Skip(t)
 	defaults := []servertest.Option{
 		servertest.WithSetting("groups", strconv.Itoa(len(hosts))), servertest.WithSetting("request-timeout", "30s"),
 	}

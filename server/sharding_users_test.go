@@ -14,6 +14,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/state/decided"
 	"coordd/internal/logcmd"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm"
 	"coordd/server"
@@ -39,6 +40,7 @@ func wantRefusal(t *testing.T, err error, text string) {
 }
 
 func TestUsersMigrateWhileTheyChange(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := servertest.StartCluster(t, 3, servertest.WithSetting("request-timeout", "30s"))
 	ctx, first := t.Context(), c.Nodes[0].Server()

@@ -8,11 +8,13 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server/servertest"
 )
 
 func TestStopAnswersEveryAppliedWrite(t *testing.T) {
+	short.Keep(t)
 	node := servertest.Start(t)
 	for name, stop := range map[string]func(db *redis.Client){
 		"Close": func(*redis.Client) {},

@@ -8,10 +8,12 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/commands"
+	"coordd/internal/testing/short"
 	"coordd/server/servertest"
 )
 
 func TestClusterEnabledNo(t *testing.T) {
+	short.Skip(t)
 	srv := servertest.Start(t, servertest.WithSetting("cluster-enabled", "no"), servertest.WithSetting("groups", "2")).Server()
 	ordinary, clusterPort := connect(t, redis.Options{Addr: srv.Addr()}), connect(t, redis.Options{Addr: srv.ClusterAddr()})
 	const disabled = "ERR This instance has cluster support disabled"
@@ -41,6 +43,7 @@ func TestClusterEnabledNo(t *testing.T) {
 }
 
 func TestReportRoleSparesClusterPorts(t *testing.T) {
+	short.Skip(t)
 	c := servertest.StartCluster(t, 3, servertest.WithSetting("report-role", "master"), servertest.WithSetting("groups", "2"))
 	var ordinary, clusterPorts string
 	for _, n := range c.Nodes {
@@ -55,6 +58,7 @@ func TestReportRoleSparesClusterPorts(t *testing.T) {
 // A plain client that follows CLUSTER NODES writes at a cluster port. The manual has it skip that
 // command, or has the nodes refuse it. It then writes at the master's ordinary port.
 func TestPlainClientIsNotLedToAClusterPort(t *testing.T) {
+	short.Skip(t)
 	c := servertest.StartCluster(t, 3, servertest.WithSetting("groups", "6"), servertest.WithSetting("cluster-enabled", "no"))
 	seed := dialRESP(t, c.Nodes[0].Addr(), "DBSIZE")
 	if reply := sendEach(t, seed, "CLUSTER NODES"); !reply.IsError() {

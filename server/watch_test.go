@@ -5,11 +5,13 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/server"
 	"coordd/server/servertest"
 )
 
 func TestWatchReportsLeadersAndMembers(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"coordd/internal/testing/short"
 	"coordd/store/internal/packed"
 )
 
@@ -83,6 +84,7 @@ func observe(s *Store, key string) string {
 // A key grows and shrinks across both limits in two stores, of which one compacts it
 // after every command.
 func TestCompactionIsInvisible(t *testing.T) {
+	short.Skip(t)
 	for name, typ := range smallTypes {
 		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {
 			cold, hot := New(testSlot), New(testSlot)

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/store/internal/seq"
 )
 
@@ -94,6 +95,7 @@ var changes = map[string]func(tx *Tx, i int){
 // is copied is allocated first. (At a million members the bound below is 0.6 MB,
 // a fraction of a millisecond.)
 func TestFreezeDoesNotHoldUpTheWriter(t *testing.T) {
+	short.Skip(t)
 	const n = 50_000
 	const bound = 64*n/seq.ChunkSize + 64<<10
 	s := large(n)

@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/internal/slots"
+	"coordd/internal/testing/short"
 )
 
 // smallChunkMove copies a store in chunks that end inside values. One replica of the
@@ -105,6 +106,7 @@ func TestLockChangesHolderAcrossChunks(t *testing.T) {
 }
 
 func TestChunksMayEndAnywhere(t *testing.T) {
+	short.Skip(t)
 	rapid.Check(t, func(t *rapid.T) {
 		m := &machine{real: New(testSlot), twin: New(testSlot), model: newModel()}
 		m.begin(t, 1000)

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"coordd/internal/testing/short"
 )
 
 // modelStream is a stream without nodes, and with everything spelled out.
@@ -32,6 +34,7 @@ type modelGroup struct {
 
 // Among all types, streams would seldom have much in them.
 func TestStreamsAgainstModel(t *testing.T) {
+	short.Skip(t)
 	rapid.Check(t, func(t *rapid.T) {
 		m := &machine{real: New(testSlot), twin: New(testSlot), model: newModel()}
 		m.begin(t, 1000)

@@ -11,10 +11,9 @@ import (
 	"testing"
 	"unsafe"
 
-	"coordd/internal/testing/short"
-	"coordd/store/internal/trie"
-
 	"pgregory.net/rapid"
+
+	"coordd/store/internal/trie"
 )
 
 // machine runs the same commands on a store that is frozen and restored all
@@ -49,7 +48,6 @@ func FuzzStore(f *testing.F) {
 		rand.NewChaCha8([32]byte{seed}).Read(data)
 		f.Add(data)
 	}
-	short.Run(f) // rapid then takes fewer steps
 	f.Fuzz(rapid.MakeFuzz(storeAgainstModel))
 }
 

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"coordd/internal/testing/short"
 )
 
 // The estimate is no more than a third off what the runtime says for many keys
@@ -87,6 +89,7 @@ func heap() int64 {
 
 // Where the large elements of a long collection are must not matter.
 func TestMeterFindsLargeElementsAnywhere(t *testing.T) {
+	short.Skip(t)
 	const small, large, size = 1 << 17, 10_000, 2000
 	for name, add := range map[string]func(tx *Tx, i int, v string){
 		"list":       func(tx *Tx, _ int, v string) { l, _ := tx.MakeList("k"); l.PushBack(v) },

@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"coordd/internal/testing/short"
 )
 
 func measureAll(m *Meter, s *Store, now int64) (bytes int64) {
@@ -15,6 +17,7 @@ func measureAll(m *Meter, s *Store, now int64) (bytes int64) {
 
 // A sample would miss a few large elements among very many, or count them several times.
 func TestMeterCountsRareLargeElements(t *testing.T) {
+	short.Skip(t)
 	const small, large, size = 20_000, 3, 1 << 20
 	stream := func(tx *Tx) *Stream { s, _ := tx.MakeStream("k"); return s }
 	for name, add := range map[string]func(tx *Tx, i int, v string){

@@ -4,11 +4,14 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"coordd/internal/testing/short"
 )
 
 // A patched string must be indistinguishable from one that is rewritten whole, and must
 // leave snapshots and earlier reads unchanged.
 func TestPatchStringMatchesPut(t *testing.T) {
+	short.Skip(t)
 	slot := func(string) uint16 { return 0 }
 	patched, rewritten := New(slot), New(slot)
 	rng := rand.New(rand.NewPCG(1, 2))

@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/cespare/xxhash/v2"
+
+	"coordd/internal/testing/short"
 )
 
 // sample is a store with a bit of everything.
@@ -149,6 +151,7 @@ func TestReadFromStopsAtTheEnd(t *testing.T) {
 }
 
 func TestReadFromRefusesDamage(t *testing.T) {
+	short.Skip(t)
 	data := snapshotOf(t, sampleWithStreams(t))
 	s := New(testSlot)
 	s.Begin(1, 1).Set("kept", "v")

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server"
@@ -56,6 +57,7 @@ func TestBackupOfAFollowerRestoresACluster(t *testing.T) {
 
 // Every later release must restore these files.
 func TestBackupFixtures(t *testing.T) {
+	short.Skip(t)
 	for version := store.FeatureV1; version <= store.LatestFeatureVersion; version++ {
 		file, raftLog := fmt.Sprintf("testdata/feature-%d.backup", version), []string{"wal", "bolt"}[version%2]
 		if *writeFixture && version == store.LatestFeatureVersion {
@@ -96,6 +98,7 @@ func TestBackupFixtures(t *testing.T) {
 }
 
 func TestTokensGrowAcrossRestoreAndRecover(t *testing.T) {
+	short.Skip(t)
 	var last int64
 	grant := func(when string, c backupClient) {
 		for range 5 {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/server/servertest"
@@ -40,6 +41,7 @@ func TestClusterDrain(t *testing.T) {
 }
 
 func TestClusterRemoveKeepsTheQuorum(t *testing.T) {
+	short.Skip(t)
 	c := servertest.StartCluster(t, 3)
 	dead := c.Nodes[0]
 	dead.Stop()

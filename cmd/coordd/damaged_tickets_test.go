@@ -6,6 +6,7 @@ import (
 	"os"
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
 	"coordd/store"
@@ -13,6 +14,7 @@ import (
 
 // Release 0.3.0 wrote these files and cannot open them. make.sh beside them has the commands.
 func TestDamagedTicketsAreRepaired(t *testing.T) {
+	short.Skip(t)
 	for _, name := range []string{"log.zip", "snapshot.zip", "backup"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

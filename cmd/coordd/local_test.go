@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server/standalone"
@@ -374,6 +375,7 @@ func TestLocalStopsWhenANodeCannotStart(t *testing.T) {
 }
 
 func TestLocalGivesUp(t *testing.T) {
+	short.Skip(t)
 	for _, c := range []struct{ behaviour, want string }{
 		{"orphan@node-2", "the cluster was not ready within 2s: node-2: group 1 has no leader yet"},
 		{"mute@node-2", "the cluster was not ready within 2s: node-2: does not answer"},

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server"
@@ -65,6 +66,7 @@ func founders(t *testing.T) (args [3][]string, peers [3]string) {
 // A node that waits for others says for how many, and which addresses do not help and why;
 // its clients are refused meanwhile.
 func TestWaitingIsTold(t *testing.T) {
+	short.Skip(t)
 	args, peers := founders(t)
 	for i := range 2 {
 		secret := writeFile(t, "secret", fmt.Sprintf("secret number %d of this test", i))

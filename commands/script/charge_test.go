@@ -5,14 +5,13 @@ import (
 	"testing"
 
 	. "coordd/commands/script"
+	"coordd/internal/testing/short"
 )
 
 // What a command takes long for is counted, also where its keys or its reply do
 // not show it.
 func TestLongCommandsAreCounted(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: CPU-bound")
-	}
+	short.Skip(t)
 	r := newRig(t)
 	r.expect(`for i = 1, 20000 do
 			redis.call('set', 'k' .. i, i) redis.call('rpush', 'list', i) redis.call('sadd', 'set', i)

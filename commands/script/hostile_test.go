@@ -8,8 +8,8 @@ import (
 	"time"
 
 	. "coordd/commands/script"
-
 	"coordd/commands/script/lua"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 )
 
@@ -109,9 +109,7 @@ func (r *rig) lower(steps, bytes int) {
 }
 
 func TestHostileScriptsEnd(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: CPU-bound")
-	}
+	short.Skip(t)
 	r := newRig(t)
 	before := runtime.NumGoroutine()
 	for _, c := range hostile {

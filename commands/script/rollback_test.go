@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/commands"
 	. "coordd/commands/script"
 	"coordd/frontend/testnode"
-
-	"coordd/commands"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -110,6 +110,7 @@ func restore(t *testing.T, to, from *commands.Engine) {
 }
 
 func TestScriptOverLimitChangesNothing(t *testing.T) {
+	short.Skip(t)
 	r := newRig(t)
 	r.lower(150_000, 1<<20)
 	var seen [2]recorder

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"coordd/internal/testing/short"
 	"coordd/resp"
 )
 
@@ -150,9 +149,8 @@ func Files(t *testing.T, folder string) []string {
 // players of transcripts that another test plays in full.
 func Sample(t *testing.T, folder string) (paths []string) {
 	t.Helper()
-	isShort := short.Run(t)
 	for i, path := range Files(t, folder) {
-		if i%4 == 0 || !isShort {
+		if i%4 == 0 || !testing.Short() {
 			paths = append(paths, path)
 		}
 	}

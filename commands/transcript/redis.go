@@ -2,9 +2,7 @@ package transcript
 
 import (
 	"context"
-	"os"
 	"os/exec"
-	"strings"
 	"testing"
 
 	"coordd/internal/testing/redistest"
@@ -13,27 +11,18 @@ import (
 
 // StartRedis starts a real redis-server on a free port of the loopback
 // interface, without persistence, and returns its address. It ends with the
-// test. Where none is installed the test fails, unless COORDD_NO_REDIS=1 says
-// that this is known: then ok is false, and the log says what was left out.
-// Under go test -short the same happens with that variable, or without Redis 7.
+// test. Where none is installed the test fails. Under go test -short it starts
+// none: then ok is false, and the log says what was left out.
 // args come first on its command line, such as the name of a config file.
 func StartRedis(t *testing.T, args ...string) (addr string, ok bool) {
 	t.Helper()
-	if redistest.Disabled() {
-		t.Log("NOT COMPARED with a real Redis: COORDD_NO_REDIS=1")
-		return "", false
-	}
-	if v := RedisVersion(); testing.Short() && !strings.HasPrefix(v, "7.") {
-		t.Log("NOT COMPARED with a real Redis: Redis 7 is not installed")
+	if testing.Short() {
+		t.Log("NOT COMPARED with a real Redis under -short")
 		return "", false
 	}
 	program, err := exec.LookPath("redis-server")
 	if err != nil {
-		if os.Getenv("COORDD_NO_REDIS") == "1" {
-			t.Log("NOT COMPARED with a real Redis: COORDD_NO_REDIS=1")
-			return "", false
-		}
-		t.Fatalf("%v: install redis-server, or set COORDD_NO_REDIS=1 to leave the comparison out", err)
+		t.Fatalf("%v: run make redis, or leave the comparison out with -short", err)
 	}
 	t.Logf("compared with Redis %s", RedisVersion())
 	return redistest.StartProgram(t, program, args...), true

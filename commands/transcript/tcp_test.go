@@ -1,7 +1,6 @@
 package transcript
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -83,13 +82,5 @@ func TestRefusalsAreErrors(t *testing.T) {
 	}
 	if _, err := p.Do("", resp.RESP3, []string{"PING"}); err == nil || !strings.Contains(err.Error(), "NOAUTH") {
 		t.Errorf("HELLO 3: %v", err)
-	}
-}
-
-func TestKnownAbsenceOfRedis(t *testing.T) {
-	t.Setenv("PATH", filepath.Join(t.TempDir(), "empty"))
-	t.Setenv("COORDD_NO_REDIS", "1")
-	if addr, ok := StartRedis(t); ok {
-		t.Errorf("found one at %s", addr)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"coordd/commands"
 	blockstate "coordd/commands/state/block"
 	"coordd/internal/logcmd"
-	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -44,7 +43,7 @@ type lockClient struct {
 // behind, all nodes agree.
 func TestLockStories(t *testing.T) {
 	seeds := 60
-	if short.Run(t) {
+	if testing.Short() {
 		seeds = 6
 	}
 	for seed := range uint64(seeds) {

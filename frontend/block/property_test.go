@@ -13,7 +13,6 @@ import (
 	"coordd/commands"
 	blockstate "coordd/commands/state/block"
 	"coordd/internal/logcmd"
-	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -52,7 +51,7 @@ var storyKeys = []string{"k", "l", "m"}
 // nobody waits for what is there or is told that there is nothing, all nodes agree.
 func TestStories(t *testing.T) {
 	seeds := 60
-	if short.Run(t) {
+	if testing.Short() {
 		seeds = 6
 	}
 	for seed := range uint64(seeds) {

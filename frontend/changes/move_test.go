@@ -16,6 +16,7 @@ import (
 	"coordd/frontend/changes"
 	"coordd/frontend/shard"
 	"coordd/frontend/shard/shardtest"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -103,6 +104,7 @@ func (r *replica) step(count int) (events int) {
 }
 
 func TestWatchersRebuildTheStateThroughRandomMoves(t *testing.T) {
+	short.Skip(t)
 	for seed := range uint64(20) {
 		run(t, 2, func(f *fixture) {
 			random := rand.New(rand.NewPCG(seed, 0))

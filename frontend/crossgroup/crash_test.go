@@ -11,6 +11,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/logcmd"
+	"coordd/internal/testing/short"
 )
 
 // crash stops a node at one of its proposals.
@@ -81,6 +82,7 @@ func (r *rig) setUp(lines []string) *rig {
 // The coordinator stops at each of its steps, before or after the step is applied. So does the first
 // leader that recovers. Every group restarts from a snapshot in between, and the lost steps arrive last.
 func TestCrashAtEveryStep(t *testing.T) {
+	short.Skip(t)
 	for _, c := range crashCases {
 		t.Run(c.line, func(t *testing.T) {
 			var before, after string

@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/logcmd"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -42,6 +43,7 @@ func (n *node) setDown(groups commands.GroupSet) {
 }
 
 func TestUndeclaredKeysTakeFewRounds(t *testing.T) {
+	short.Skip(t)
 	const (
 		sum       = `"local n=0 for i=1,ARGV[1] do n=n+redis.call('get','k'..i) end return n" 1 @a `
 		mostHolds = 4 * 3 // rounds in three groups, if the copies fit at the first attempt
@@ -145,6 +147,7 @@ func TestPreviewsFromDifferentMomentsEndTheirRun(t *testing.T) {
 }
 
 func TestLongScriptIsExploredToItsEnd(t *testing.T) {
+	short.Skip(t)
 	const work = `for i=1,1e7 do end `
 	for line, want := range map[string]string{
 		`EVAL "` + work + `local n=0 for i=1,100 do n=n+redis.call('get','k'..i) end return n" 1 @a`:                                       "200",
@@ -265,6 +268,7 @@ func TestListingWaitsForMovingSlots(t *testing.T) {
 }
 
 func TestListingsCountAsCopies(t *testing.T) {
+	short.Skip(t)
 	inRig(t, "", func(r *rig) {
 		const count = `EVAL "redis.call('incr',KEYS[1]) return #redis.call('keys','*k*')" 1 @an`
 		name := strings.Repeat("k", MaxCopyBytes/20)

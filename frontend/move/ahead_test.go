@@ -14,6 +14,7 @@ import (
 	movestate "coordd/commands/state/move"
 	"coordd/internal/resputil"
 	"coordd/internal/slots"
+	"coordd/internal/testing/short"
 	"coordd/ring"
 	"coordd/store"
 )
@@ -143,6 +144,7 @@ func TestWorkInThePauseDoesNotGrow(t *testing.T) {
 }
 
 func TestLeasesAndHistorySurviveEveryStep(t *testing.T) {
+	short.Skip(t)
 	events := map[string]func(w *world) error{
 		"snapshot": func(w *world) error {
 			for _, g := range []*group{w.a, w.b} {

@@ -13,6 +13,7 @@ import (
 	"coordd/commands"
 	movestate "coordd/commands/state/move"
 	"coordd/internal/slots"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -160,6 +161,7 @@ func (m *model) disturb(g *group, step string) error {
 }
 
 func TestMovesMatchOneEngine(t *testing.T) {
+	short.Skip(t)
 	for seed := range *seeds {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			m := &model{world: newWorld(t), rng: rand.New(rand.NewPCG(uint64(seed), 0))}

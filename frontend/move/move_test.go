@@ -11,6 +11,7 @@ import (
 	"coordd/commands"
 	movestate "coordd/commands/state/move"
 	"coordd/internal/slots"
+	"coordd/internal/testing/short"
 	"coordd/store"
 )
 
@@ -110,6 +111,7 @@ func TestMovingKeysAreInvisible(t *testing.T) {
 }
 
 func TestOnlyChangesAreSentDuringThePause(t *testing.T) {
+	short.Skip(t)
 	w := newWorld(t)
 	w.a.expect("XGROUP CREATE {m}x g 0 MKSTREAM", "+OK")
 	templates := []string{

@@ -17,6 +17,7 @@ import (
 	"coordd/frontend/shard/shardtest"
 	"coordd/frontend/testnode"
 	"coordd/internal/submit"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 )
 
@@ -100,6 +101,7 @@ func (g observedGroup) View(ctx context.Context, cmds [][]byte) ([]resp.Reply, e
 }
 
 func TestCrossingPipelinesAgreeWithOneGroup(t *testing.T) {
+	short.Skip(t)
 	forms := strings.Split("INCR A,INCR B,INCR A\nINCR B\nINCR A\nINCR B\nGET A\nINCR B,GET A,GET A\nGET B\nSTRLEN A,DEL A B,MGET A B,MSET A 1 B 2,"+
 		"MSETNX A 3 B 4,RENAME A B,DBSIZE,FLUSHDB,select 1,select 0,MULTI\nINCR A\nGET B\nEXEC,MULTI\nGET A\nDBSIZE\nEXEC,nonsense,"+
 		"MULTI\nPING\nINCR A\nselect 0\nINCR B\nEXEC,WATCH A\nINCR B\nMULTI\nINCR B\nEXEC,SETRANGE A 70000 x,"+

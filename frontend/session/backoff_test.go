@@ -20,6 +20,7 @@ import (
 	"coordd/frontend/testnode"
 	"coordd/internal/slots"
 	"coordd/internal/submit"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -112,6 +113,7 @@ func (g steppingGroup) View(ctx context.Context, cmds [][]byte) ([]resp.Reply, e
 }
 
 func TestPipelinesAcrossMovesAgreeWithOneGroup(t *testing.T) {
+	short.Skip(t)
 	forms := strings.Split("INCR A,INCR A,INCR B,APPEND A 1,GET A,DEL A B,EXISTS A B A,MGET A B,DBSIZE,KEYS A,"+
 		"FLUSHDB,SWAPDB 0 1,select 1,select 0,proto 3,proto 2,MULTI\nINCR A\nGET A\nEXEC,MULTI\nGET A\nEXEC,MULTI\nPING\nINCR A\nEXEC,"+
 		"SETRANGE A 70000 x,SETRANGE B 1100000 x,GETEX B,GET B", ",") // these end a chunk

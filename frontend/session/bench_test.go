@@ -10,6 +10,7 @@ import (
 	"coordd/commands/commandtest"
 	"coordd/frontend/testnode"
 	"coordd/internal/submit"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 )
 
@@ -70,6 +71,7 @@ func BenchmarkGet16(b *testing.B)            { benchmarkPipeline(b, 1, 16, get) 
 // the hand-over, whatever its length, and the engine takes one for each view.
 // (The race detector makes pools forget, hence some room.)
 func TestAllocationsOfAPipeline(t *testing.T) {
+	short.Skip(t)
 	const n = 100
 	for _, c := range []struct {
 		name    string

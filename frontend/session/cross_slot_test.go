@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/frontend/session/internal/stats"
+	"coordd/internal/testing/short"
 )
 
 func TestCrossSlotCounts(t *testing.T) {
@@ -28,6 +29,7 @@ func TestCrossSlotCounts(t *testing.T) {
 }
 
 func TestAllocationsOfCrossSlotCounts(t *testing.T) {
+	short.Skip(t)
 	r := newRig(t, 1)
 	for _, command := range []string{"MSET a 1 b 1", "LMPOP 2 a b LEFT", "XREADGROUP GROUP g c STREAMS a >", "FENCE a 1 SET b 1"} {
 		args := strings.Fields(command)

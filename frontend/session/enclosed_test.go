@@ -13,6 +13,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/output"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -154,6 +155,7 @@ func TestReadsOfOtherGroupsShareEntries(t *testing.T) {
 }
 
 func TestLargeEnclosedReadsLeaveTheLog(t *testing.T) {
+	short.Skip(t)
 	eachLayout(t, func(t *testing.T, r *enclosingRig) {
 		r.fill(4000)
 		for _, read := range enclosedReads {
@@ -194,6 +196,7 @@ func TestEnclosedReadsOfAnEntryAreLimited(t *testing.T) {
 
 // Replicas keep a value in different forms, and would diverge if that decided where a batch stops.
 func TestReplicasStopAtTheSameReads(t *testing.T) {
+	short.Skip(t)
 	table := newRig(t, 1).node.Table
 	edited, restored := commands.NewEngine(table, store.New(ring.SlotOf)), commands.NewEngine(table, store.New(ring.SlotOf))
 	var reads, writes [][]byte

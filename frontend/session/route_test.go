@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/commands"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 )
 
@@ -193,6 +194,7 @@ func TestScanPassesEmptyGroups(t *testing.T) {
 
 // Every key of every group can be drawn, and nothing else.
 func TestRandomKeyOverGroups(t *testing.T) {
+	short.Skip(t)
 	r := newRig(t, 3)
 	r.expect(t, "RANDOMKEY", "$-1|")
 	for _, key := range []string{keyIn(r, 0, 0), keyIn(r, 1, 0), keyIn(r, 2, 0), keyIn(r, 2, 1)} {

@@ -45,14 +45,9 @@ func (rows table) String() string {
 // What a comparison saw stands in the page behind its name.
 var seenTable = regexp.MustCompile(`(?m)^<!-- seen: (\S+) -->\n((?:\|.*\n)*)`)
 
-// COORDD_NO_REDIS=1 leaves it out.
 func TestWhy(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	if os.Getenv("COORDD_NO_REDIS") == "1" {
-		t.Log("NOT COMPARED with a real redis-server: COORDD_NO_REDIS=1")
-		return
-	}
 	for _, c := range comparisons {
 		t.Run(c.name, func(t *testing.T) {
 			seen := c.run(t).String()

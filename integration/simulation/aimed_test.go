@@ -9,6 +9,7 @@ import (
 
 	"coordd/integration/internal/sim"
 	"coordd/internal/testhook"
+	"coordd/internal/testing/short"
 )
 
 // aimedRegistryKeys are the changes of the registry, which has no command table.
@@ -117,9 +118,7 @@ func aimedHistoryFor(name string) int {
 
 // A new internal command fails this test until some workload or operation provokes it.
 func TestFaultAtEveryInternalCommand(t *testing.T) {
-	if testing.Short() {
-		t.Skip("injects a fault for each command")
-	}
+	short.Skip(t)
 	t.Parallel()
 	left, seed := []string{"all"}, uint64(environmentNumber(t, "COORDD_SEED", float64(time.Now().Unix())))
 	for range 12 {

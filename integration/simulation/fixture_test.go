@@ -10,6 +10,7 @@ import (
 
 	"coordd/integration/internal/load"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
@@ -25,9 +26,7 @@ func settle() { time.Sleep(settleTime) }
 
 func skipIfShort(t *testing.T) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("slow test; run make test-all")
-	}
+	short.Skip(t)
 }
 
 // simulate runs a test on a new cluster that has reached its feature version and placed its replicas.

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -15,9 +16,7 @@ const shortRun = 15 * time.Second
 
 // The short form of a run: some of each sort of fault, over two groups.
 func TestTorture(t *testing.T) {
-	if testing.Short() {
-		t.Skip("injects faults for 30 seconds")
-	}
+	short.Skip(t)
 	c := config{
 		seed: uint64(time.Now().UnixNano()), limit: shortRun, nodes: 3, groups: 2,
 		faults: []string{

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 )
 
@@ -134,6 +135,7 @@ func TestProof(t *testing.T) {
 // A cluster goes from one secret to the next node by node: first all believe
 // both, then all use the new one, then all forget the old one.
 func TestSecretsRotate(t *testing.T) {
+	short.Skip(t)
 	steps := []*Proof{proofOf(t, secretOne), proofOf(t, secretOne, secretTwo), proofOf(t, secretTwo, secretOne), proofOf(t, secretTwo)}
 	for i, ahead := range steps[1:] {
 		for _, pair := range [][2]*Proof{{steps[i], ahead}, {ahead, steps[i]}} {
@@ -299,9 +301,7 @@ func TestARecordedConnectionIsOfNoUse(t *testing.T) {
 // However many connections say nothing, a node gets in, and no more of them
 // than seats are kept.
 func TestSilentStrangersKeepNobodyOut(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for handshake timeouts")
-	}
+	short.Skip(t)
 	addr, entered := serveEcho(t, proofOf(t, secretOne), slog.New(slog.DiscardHandler))
 	var silent []net.Conn
 	for range seats + 20 {

@@ -5,6 +5,8 @@ import (
 	"crypto/x509"
 	"slices"
 	"testing"
+
+	"coordd/internal/testing/short"
 )
 
 func chainOf(t *testing.T, p *Proof) []*x509.Certificate {
@@ -18,6 +20,7 @@ func chainOf(t *testing.T, p *Proof) []*x509.Certificate {
 }
 
 func TestSecretWithByteOrderMark(t *testing.T) {
+	short.Skip(t)
 	marked, plain := proofOf(t, "\uFEFF"+secretOne), proofOf(t, secretOne)
 	chain := chainOf(t, marked)
 	if plain.Verify(chain) != nil || marked.Verify(chainOf(t, plain)) != nil {

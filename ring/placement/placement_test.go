@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"coordd/internal/testing/short"
 )
 
 // forRandomClusters runs f on settled clusters.
@@ -41,6 +43,7 @@ func (s *simulation) disturb(r *rand.Rand) {
 }
 
 func TestConvergesAfterRandomEvents(t *testing.T) {
+	short.Skip(t)
 	forRandomClusters(t, 4, func(s *simulation, r *rand.Rand) {
 		for range 25 {
 			s.disturb(r)

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"coordd/internal/testing/short"
 )
 
 // simulation applies plans as the Raft layer would, and checks each for safety.
@@ -142,6 +144,7 @@ func (s *simulation) fewestCopies() int {
 
 // With -v, this prints the copies that each event takes.
 func TestHundredNodes(t *testing.T) {
+	short.Skip(t)
 	s := simulate(t, 5, 5, 64, 3)
 	setZone := func(h Health) {
 		for i := 1; i < len(s.Nodes); i += s.zones {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"coordd/client"
+	"coordd/internal/testing/short"
 	"coordd/server/servertest"
 )
 
@@ -34,6 +35,7 @@ func TestSessionExpires(t *testing.T) {
 
 // doc: partition-go
 func TestWriteDuringPartition(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	cluster := servertest.StartCluster(t, 3)
 	isolated := cluster.Leader()

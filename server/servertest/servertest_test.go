@@ -8,6 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"go.uber.org/goleak"
 
+	"coordd/internal/testing/short"
 	"coordd/server"
 	"coordd/server/servertest"
 )
@@ -55,6 +56,7 @@ func TestWholeClusterRestartsOneByOne(t *testing.T) {
 }
 
 func TestKillEndsCommandsThatWaitForALeader(t *testing.T) {
+	short.Skip(t)
 	cluster := servertest.StartCluster(t, 2, servertest.WithSetting("request-timeout", "2m"))
 	cluster.Nodes[1].Kill()
 	// The first round waits in Raft. By the second, the node's lease on its ACL users has expired,

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/server/servertest"
 )
 
@@ -124,6 +125,7 @@ func TestFastForwardLeavesNoBacklog(t *testing.T) {
 }
 
 func TestFastForwardLasts(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := servertest.StartCluster(t, 3, patient)
 	var steps sync.WaitGroup

@@ -45,7 +45,7 @@ func same(t *testing.T, what string, x, got float64, want *big.Float) {
 
 func TestPowersAreTheNearestDoubles(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
-	for range samples(t, 1000) {
+	for range samples(1000) {
 		x := (r.Float64()*2 - 1) * math.Ldexp(700, -r.IntN(30))
 		e := bigExp(precise(x))
 		back := bigExp(precise(-x))

@@ -5,8 +5,6 @@ import (
 	"math/big"
 	"math/rand/v2"
 	"testing"
-
-	"coordd/internal/testing/short"
 )
 
 // exactly is far more than two doubles hold.
@@ -31,7 +29,7 @@ func bigSinCos(x *big.Float) (sine, cosine *big.Float) {
 
 func TestSinAndCosAreTheNearestDoubles(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	for range samples(t, 5000) {
+	for range samples(5000) {
 		x := (r.Float64()*2 - 1) * math.Pi * math.Pow(2, -float64(r.IntN(20)))
 		s, c := bigSinCos(new(big.Float).SetPrec(exactly).SetFloat64(x))
 		if want, _ := s.Float64(); Sin(x) != want {
@@ -53,7 +51,7 @@ func TestAsinIsTheNearestDouble(t *testing.T) {
 		s, _ := bigSinCos(x.Quo(x, new(big.Float).SetFloat64(2)))
 		return s
 	}
-	for i := range samples(t, 5000) {
+	for i := range samples(5000) {
 		x := r.Float64() * math.Pow(2, -float64(r.IntN(20)))
 		if i%5 == 0 {
 			x = 1 - x*0.001
@@ -103,7 +101,7 @@ func TestOtherArcsAreTheNearestDoubles(t *testing.T) {
 	}
 	tangent := func(x *big.Float) *big.Float { s, c := bigSinCos(x); return s.Quo(s, c) }
 	cosine := func(x *big.Float) *big.Float { _, c := bigSinCos(x); return c }
-	for range samples(t, 2000) {
+	for range samples(2000) {
 		x := math.Exp(r.Float64()*40 - 20)
 		if a := Atan(x); a < 1.57 {
 			if tangent(between(math.Nextafter(a, 0), a)).Cmp(precise(x)) > 0 || tangent(between(a, math.Nextafter(a, 2))).Cmp(precise(x)) < 0 {
@@ -122,8 +120,8 @@ func TestOtherArcsAreTheNearestDoubles(t *testing.T) {
 }
 
 // samples returns n, or a fifth of it under go test -short.
-func samples(t *testing.T, n int) int {
-	if short.Run(t) {
+func samples(n int) int {
+	if testing.Short() {
 		return n / 5
 	}
 	return n

@@ -7,6 +7,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/internal/glob"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -14,9 +15,7 @@ import (
 // A pattern that fits a long name nearly everywhere ends in an error. Others of the same
 // entry go on if they are quick.
 func TestAPatternThatTakesTooLong(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: exhausts the pattern budget")
-	}
+	short.Skip(t)
 	// SPEND uses most of the entry's budget at once, and leaves enough for the hard command below.
 	spend := commands.Spec{Name: "spend", Since: "1.0.0", Summary: "Spends.", Arity: 1, Flags: commands.Write, Data: func(tx *store.Tx, _ []string) resp.Reply {
 		tx.Toil().Beyond += glob.MaxExtraSteps - 1<<20

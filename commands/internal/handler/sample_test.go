@@ -11,6 +11,7 @@ import (
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -78,6 +79,7 @@ func TestRandomMembersAreEven(t *testing.T) {
 
 // A client cannot ask for a reply that the node has no memory for.
 func TestRepeatsAreBounded(t *testing.T) {
+	short.Skip(t)
 	l := enginetest.NewLog(t)
 	l.Do(1, "SADD", "small", "a")
 	l.Do(1, "ZADD", "smallz", "1", "a")

@@ -5,6 +5,8 @@ import (
 	"runtime/debug"
 	"strings"
 	"testing"
+
+	"coordd/internal/testing/short"
 )
 
 // A coroutine may be left in the middle of calls and go on from another depth:
@@ -141,9 +143,7 @@ func TestHashedTableWorkIsCounted(t *testing.T) {
 // Go ends the process when a stack gets longer than a gigabyte. The deepest
 // calls that programs may make stay far from that.
 func TestStacksStayShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("grows very large stacks")
-	}
+	short.Skip(t)
 	defer debug.SetMaxStack(debug.SetMaxStack(512 << 20))
 	m := newTestMachine()
 	for before, after := range map[string]string{"id(1, 2, 3, ": ")", "{": "}", "{[1] = ": "}", "#{id{": "}}"} {

@@ -13,6 +13,7 @@ import (
 
 	"coordd/commands"
 	"coordd/internal/logcmd"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -166,6 +167,7 @@ var modelNames = []string{"k", "l", "m"}
 // served, leases that end, deadlocks found, exactly those; and a state that
 // survives a snapshot at any time.
 func TestLocksAgainstModel(t *testing.T) {
+	short.Skip(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		lt := newLockTest(rt, 4, 5, 20, 1000)
 		rt.Repeat(map[string]func(*rapid.T){
@@ -187,6 +189,7 @@ func TestLocksAgainstModel(t *testing.T) {
 // each other. Nobody gives up waiting: a client that asked for what it holds in
 // another mode may leave a deadlock behind when it goes, which no newcomer has made.
 func TestDeadlocksAgainstModel(t *testing.T) {
+	short.Skip(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		lt := newLockTest(rt, 6, 1_000_000)
 		for range 60 {

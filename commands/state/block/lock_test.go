@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -221,9 +222,7 @@ func TestLockWaitIsTold(t *testing.T) {
 // The search for deadlocks goes through each line once. This many waits would keep the
 // cube of that busy for hours, and hold up every node.
 func TestLockDeadlockSearchOfManyWaits(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: CPU-bound")
-	}
+	short.Skip(t)
 	s := newScript(t)
 	const owners = 1500
 	s.run("LOCK k x 100000", "LOCK l x 100000")

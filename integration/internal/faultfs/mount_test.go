@@ -15,14 +15,13 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 )
 
 func requireMounts(t *testing.T) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs FUSE")
-	}
+	short.Skip(t)
 	Require(t)
 }
 

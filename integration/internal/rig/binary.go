@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -43,9 +44,10 @@ var build = sync.OnceValues(func() (string, error) {
 	return cluster.Build(root, buildDir())
 })
 
-// Binary returns the path of the server under test.
+// Binary returns the path of the server under test. Under -short it skips a test that has not called short.Keep.
 func Binary(t testing.TB) string {
 	t.Helper()
+	short.Skip(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("the process tests need Linux's /proc")
 	}

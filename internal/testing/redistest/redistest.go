@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/testing/short"
 	"coordd/resp"
 )
 
@@ -45,24 +46,14 @@ func (s Server) Path() (string, error) {
 	return path, nil
 }
 
-// Disabled reports whether tests must leave any installed Redis alone, as in "make test".
-func Disabled() bool { return testing.Short() && os.Getenv("COORDD_NO_REDIS") == "1" }
-
-// SkipIfDisabled skips a test that needs one of Redis's programs, if Disabled says so.
-func SkipIfDisabled(t testing.TB) {
-	t.Helper()
-	if Disabled() {
-		t.Skip("needs Redis; run make test-all")
-	}
-}
-
 // Start runs a server as StartProgram does. A missing server fails the test, or skips
-// it under go test -short or if there is no micromamba to install it with.
+// it if there is no micromamba to install it with.
 func Start(t testing.TB, s Server, args ...string) string {
 	t.Helper()
+	short.Skip(t)
 	path, err := s.Path()
 	if err != nil {
-		if _, noInstaller := exec.LookPath("micromamba"); testing.Short() || noInstaller != nil {
+		if _, noInstaller := exec.LookPath("micromamba"); noInstaller != nil {
 			t.Skip(err)
 		}
 		t.Fatal(err)
@@ -71,10 +62,10 @@ func Start(t testing.TB, s Server, args ...string) string {
 }
 
 // StartProgram runs a server without persistence on a free loopback port until the test
-// ends, and returns its address. args come first on its command line.
+// ends, and returns its address. args come first on its command line. Under -short it skips the test.
 func StartProgram(t testing.TB, program string, args ...string) string {
 	t.Helper()
-	SkipIfDisabled(t)
+	short.Skip(t)
 	const attempts = 5 // another process may take the port first
 	for range attempts {
 		if addr := freeAddr(t); run(t, program, addr, args) {

@@ -1,23 +1,24 @@
-// Package short lets a test do less under go test -short, and says so in its log.
+// Package short decides which tests run under go test -short, and so in "make test".
 package short
 
-import "testing"
+import (
+	"strings"
+	"sync"
+	"testing"
+)
 
-// Run reports whether t must do less. internal/tools/once.sh looks for the line that it then logs, so that CI
-// runs the test again in full.
-func Run(t testing.TB) bool {
-	t.Helper()
-	if testing.Short() {
-		t.Log("SHORTENED by -short")
-	}
-	return testing.Short()
-}
+// kept has the names of the tests that have called Keep.
+var kept sync.Map
 
-// Skip skips a test under -short, and so leaves it out of "make test". It is for tests that take over a second
-// of CPU time, wait for several seconds, or need more than Go.
+// Skip skips a test under -short. It is for tests that take over a second of CPU time, wait for several
+// seconds, or need more than Go. Where nearly all tests of a package start nodes, the helpers that start them call it.
 func Skip(t testing.TB) {
 	t.Helper()
-	if testing.Short() {
+	test, _, _ := strings.Cut(t.Name(), "/")
+	if _, isKept := kept.Load(test); testing.Short() && !isKept {
 		t.Skip("skipped by -short")
 	}
 }
+
+// Keep makes a top-level test and its subtests run under -short, although their helpers call Skip.
+func Keep(t testing.TB) { kept.Store(t.Name(), true) }

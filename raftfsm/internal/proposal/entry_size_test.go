@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/testing/short"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
 )
@@ -14,9 +15,7 @@ import (
 // The largest entry is one command that just fits, behind as many others as are
 // packed with it. The log must give it back.
 func TestTheLargestEntryCanBeRead(t *testing.T) {
-	if testing.Short() {
-		t.Skip("writes 64 MB")
-	}
+	short.Skip(t)
 	p := testProposer()
 	s := sec("origin", 1)
 	for range entry.BatchCommands - 1 {

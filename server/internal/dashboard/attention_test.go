@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"coordd/internal/testing/short"
 )
 
 // expectAttention compares the findings, as "KIND DB/NAME", and then the notices.
@@ -59,6 +61,7 @@ func TestAttention(t *testing.T) {
 }
 
 func TestAttentionIsBounded(t *testing.T) {
+	short.Skip(t)
 	r := start(t, "1")
 	r.run(numbered("POOLFAIL pool:%d a refused", 25)...)
 	if body := r.get("/api/attention", 200); strings.Count(body, `"db"`) != 10 || !strings.Contains(body, `"total":25`) {

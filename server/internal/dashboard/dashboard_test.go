@@ -14,6 +14,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server/servertest"
 )
@@ -123,9 +124,7 @@ func numbered(format string, n int) (lines []string) {
 func id(key string) string { return "id=" + base64.RawURLEncoding.EncodeToString([]byte(key)) }
 
 func TestPagingThrough100000Locks(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes 100,000 locks")
-	}
+	short.Skip(t)
 	r := start(t, "3")
 	for batch := range slices.Chunk(numbered("LOCK job:%d w 3600000", 100_000), 5000) {
 		r.run(batch...)

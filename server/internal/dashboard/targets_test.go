@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"coordd/internal/testing/short"
 )
 
 func (r *rig) expectTargets(query string, want ...string) {
@@ -24,6 +26,7 @@ func (r *rig) expectTargets(query string, want ...string) {
 }
 
 func TestPrometheusTargets(t *testing.T) {
+	short.Skip(t)
 	r := start(t, "6")
 	r.run("ZADD svc:web 2.5 a:1 0 http://b/x 1 ::1 1 no/address", "PICKMARK svc:web ::1 DOWN", "SADD svc:db c:1", "SET svc:text x", "SADD other d:1")
 	r.run(numbered("SADD many:%[1]d h%[1]d:1", 7000)...)

@@ -13,6 +13,7 @@ import (
 	"coordd/commands/script/lua"
 	"coordd/internal/budget"
 	"coordd/internal/slots"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -45,6 +46,7 @@ var (
 )
 
 func TestCostSweepCoversEveryCommand(t *testing.T) {
+	short.Skip(t)
 	table, covered := fullTable(t), map[string]bool{}
 	for _, cases := range costCases(t) {
 		for _, c := range cases {
@@ -84,9 +86,7 @@ func sweep(t *testing.T, shapes []shape, start func(*testing.T, *sweepStore, sha
 }
 
 func skipLargeValues(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds large values")
-	}
+	short.Skip(t)
 }
 
 func allocatedBy(f func()) int {
@@ -150,6 +150,7 @@ func setSweepLimits(r *sweepStore) {
 }
 
 func TestCostSweepBoundsAllocation(t *testing.T) {
+	short.Skip(t)
 	skipLargeValues(t)
 	sweep(t, []shape{manyElements, largeElements}, func(t *testing.T, r *sweepStore, _ shape) func(costCase) {
 		setSweepLimits(r)
@@ -179,6 +180,7 @@ func TestCostSweepBoundsAllocation(t *testing.T) {
 }
 
 func TestCostSweepBoundsWork(t *testing.T) {
+	short.Skip(t)
 	skipLargeValues(t)
 	sweep(t, []shape{manyElements}, func(t *testing.T, r *sweepStore, _ shape) func(costCase) {
 		setSweepLimits(r)
@@ -196,6 +198,7 @@ func TestCostSweepBoundsWork(t *testing.T) {
 
 // One replica has caches and expanded values. The other has just loaded a snapshot, and emits all events.
 func TestCostSweepChargesReplicasAlike(t *testing.T) {
+	short.Skip(t)
 	skipLargeValues(t)
 	sweep(t, []shape{fewElements, {300, 70}}, func(t *testing.T, r *sweepStore, s shape) func(costCase) {
 		snapshot := r.snapshot(t)
@@ -213,6 +216,7 @@ func TestCostSweepChargesReplicasAlike(t *testing.T) {
 }
 
 func TestCostSweepEncodesRepliesAlike(t *testing.T) {
+	short.Skip(t)
 	sweep(t, []shape{{20, 0}, {3, 2000}}, func(t *testing.T, r *sweepStore, _ shape) func(costCase) {
 		return func(c costCase) {
 			args := replaced(c.args, "-1000000", "-100")
@@ -230,6 +234,7 @@ func TestCostSweepEncodesRepliesAlike(t *testing.T) {
 
 // The race detector also checks this test.
 func TestCostSweepReadsBesideWrites(t *testing.T) {
+	short.Skip(t)
 	table := machine.Standalone(1).Table()
 	for kind, cases := range costCases(t) {
 		r := newSweepStore(t, table, kind, shape{20, 70})
@@ -261,6 +266,7 @@ func heapAfterReload(t *testing.T, r *sweepStore, snapshot []byte) int {
 }
 
 func TestCostSweepAccountsForGrowth(t *testing.T) {
+	short.Skip(t)
 	skipLargeValues(t)
 	const noise = 128 << 10
 	sweep(t, []shape{{4000, 0}, {16, 32 << 10}}, func(t *testing.T, r *sweepStore, _ shape) func(costCase) {
@@ -282,6 +288,7 @@ func TestCostSweepAccountsForGrowth(t *testing.T) {
 
 // A restart, a snapshot install, a backup and a restore all use WriteTo and ReadFrom. Garbage counts.
 func TestCostSweepBoundsLoading(t *testing.T) {
+	short.Skip(t)
 	skipLargeValues(t)
 	const slack = 1 << 20
 	table := machine.Standalone(1).Table()
@@ -309,6 +316,7 @@ func TestCostSweepBoundsLoading(t *testing.T) {
 }
 
 func TestCostSweepValuesDoNotGrowInARestart(t *testing.T) {
+	short.Skip(t)
 	skipLargeValues(t)
 	table := machine.Standalone(1).Table()
 	for kind := range valueKinds {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -228,7 +229,10 @@ func difference(got, want string) string {
 // invalidations, access times and hit counts after each step. Filler commands force each runner in turn.
 // It leaves out the differences under "Calls that fail" in SHARDING.md, random results, memory estimates, the accesses
 // of repeated or conditional attempts, and the values of tokens. Tickets must rise.
-func TestGroupsSweep(t *testing.T) { eachSequence(t, isRepeatable, compareGroups) }
+func TestGroupsSweep(t *testing.T) {
+	short.Skip(t)
+	eachSequence(t, isRepeatable, compareGroups)
+}
 
 func compareGroups(t *testing.T, steps []sequenceStep) {
 	one, six := transcribe(t, 1, steps), transcribe(t, sweepGroups, steps)
@@ -242,6 +246,7 @@ func compareGroups(t *testing.T, steps []sequenceStep) {
 
 // Each of these commands is within the limits of a request, but a few together are not.
 func TestPipelineAcrossGroupsHasLimitsPerCommand(t *testing.T) {
+	short.Skip(t)
 	for _, lines := range []string{
 		"SETRANGE k 600000 v; DEL k", "SETBIT k 4800000 1; DEL k", "BITFIELD k SET u8 4800000 1; DEL k", "SETRANGE k 500000000 v; LRANGE k 0 -1",
 		"SADD k m; SRANDMEMBER k -18000", "SETRANGE k 300 v; LCS k k LEN", "SETRANGE k 100000 v; GET k",

@@ -11,6 +11,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/machine"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -186,6 +187,7 @@ func runningFactorOf(kind string) float64 {
 }
 
 func TestReloadedStateTakesWhatWasAccounted(t *testing.T) {
+	short.Skip(t)
 	const (
 		elements = 3000
 		stream   = "XADD k #-1 f v; XGROUP CREATE k g 0;"
@@ -258,6 +260,7 @@ func TestReloadedStateTakesWhatWasAccounted(t *testing.T) {
 
 // A new kind of hidden state must have a sample, and so is covered.
 func TestHiddenStateTakesWhatWasAccounted(t *testing.T) {
+	short.Skip(t)
 	for _, s := range readHiddenSamples(t) {
 		t.Run(s.prefix, func(t *testing.T) {
 			version := store.LatestFeatureVersion

@@ -10,6 +10,7 @@ import (
 	"coordd/commands/machine"
 	"coordd/commands/script"
 	"coordd/commands/script/lua"
+	"coordd/internal/testing/short"
 	"coordd/store"
 )
 
@@ -37,6 +38,7 @@ var removals = map[string][]string{
 
 // The limits admit about a thousand elements without the refund. The memory is that of a script's effects.
 func TestCostSweepAdmitsEveryRemoval(t *testing.T) {
+	short.Skip(t)
 	skipLargeValues(t)
 	table := machine.Standalone(1).Table()
 	for kind, cases := range removals {
@@ -69,6 +71,7 @@ func TestCostSweepAdmitsEveryRemoval(t *testing.T) {
 
 // Each round of the script restores the value and runs one case on it. Only the first can be prepaid.
 func TestCostSweepEndsEndlessScripts(t *testing.T) {
+	short.Skip(t)
 	const endless = `redis.pcall('COPY', 'k', 'original') for round = 1, 200 do
 		redis.pcall('COPY', 'original', 'k', 'REPLACE')
 		redis.pcall(unpack(ARGV))
@@ -117,6 +120,7 @@ func (r *sweepStore) refunds(calls ...[]string) int {
 
 // This covers the commands that create from a source, such as COPY, RESERVE and XREADGROUP.
 func TestCostSweepRefundsEndWithTheOldData(t *testing.T) {
+	short.Skip(t)
 	skipLargeValues(t)
 	const rounds = 8 // exhaust the value
 	table := machine.Standalone(1).Table()
@@ -142,6 +146,7 @@ func TestCostSweepRefundsEndWithTheOldData(t *testing.T) {
 }
 
 func TestCostSweepRefundsNothingThatTheRequestCreated(t *testing.T) {
+	short.Skip(t)
 	table := machine.Standalone(1).Table()
 	r := newSweepStore(t, table, "keys", shape{})
 	writes := map[string][]string{}

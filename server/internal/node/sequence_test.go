@@ -14,7 +14,6 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
-	"coordd/internal/testing/short"
 	"coordd/ring"
 )
 
@@ -82,7 +81,7 @@ func eachSequence(t *testing.T, keep func(args []string) bool, test func(*testin
 	seeds := 3
 	if n, err := strconv.Atoi(os.Getenv("COORDD_SWEEP_SEEDS")); err == nil {
 		seeds = n
-	} else if short.Run(t) {
+	} else if testing.Short() {
 		seeds = 1
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the heap is small, and its garbage is not
@@ -91,7 +90,7 @@ func eachSequence(t *testing.T, keep func(args []string) bool, test func(*testin
 	for seed := range seeds {
 		for i, kind := range kinds {
 			t.Run(fmt.Sprint(kind, "-", seed), func(t *testing.T) {
-				g := sequencer{rand.New(rand.NewPCG(uint64(seed), uint64(i))), table, cases, kinds, kind, keep, short.Run(t)}
+				g := sequencer{rand.New(rand.NewPCG(uint64(seed), uint64(i))), table, cases, kinds, kind, keep, testing.Short()}
 				test(t, g.sequence())
 			})
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -188,6 +189,7 @@ func (s *stateSweep) checkEnd() {
 // restarting from its snapshot, and must have the same replies, charges and state as one that never does.
 // At the end every deadline must expire.
 func TestStateSweep(t *testing.T) {
+	short.Skip(t)
 	eachSequence(t, func([]string) bool { return true }, func(t *testing.T, steps []sequenceStep) {
 		synctest.Test(t, func(t *testing.T) {
 			s, begun := newStateSweep(t), 0

@@ -20,6 +20,7 @@ import (
 	"coordd/frontend/move"
 	"coordd/frontend/shard/shardtest"
 	"coordd/internal/slots"
+	"coordd/internal/testing/short"
 	"coordd/ring"
 	"coordd/server/internal/shards"
 )
@@ -166,6 +167,7 @@ func (l stallingLog) Propose(ctx context.Context, cmds [][]byte) ([][]byte, erro
 // The leader stops before each write in turn, and another takes over from snapshots. The
 // first wakes up after the slots have moved back, and must do no harm.
 func TestTakeoverAtEveryStep(t *testing.T) {
+	short.Skip(t)
 	for _, cancelled := range []bool{false, true} {
 		for step, stalled := int32(0), true; stalled; step++ {
 			synctest.Test(t, func(t *testing.T) {

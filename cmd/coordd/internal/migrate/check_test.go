@@ -13,6 +13,7 @@ import (
 
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/rdb"
+	"coordd/internal/testing/short"
 	"coordd/server/servertest"
 )
 
@@ -153,6 +154,7 @@ func keyCases() []dryRunCase {
 
 // Check must refuse exactly the imports that Load refuses, and otherwise report the same.
 func TestCheckPredictsLoad(t *testing.T) {
+	short.Skip(t)
 	for _, c := range slices.Concat(libraryCases(), keyCases()) {
 		t.Run(c.name, func(t *testing.T) {
 			admin := startCoordd(t, c.settings)
@@ -190,6 +192,7 @@ func TestCheckPredictsLoad(t *testing.T) {
 }
 
 func TestTryLibraryAgreesWithFunctionLoad(t *testing.T) {
+	short.Skip(t)
 	libraries := []string{
 		library(1),
 		valkeyLibrary,

@@ -13,6 +13,7 @@ import (
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/internal/rdb"
 	"coordd/internal/testing/redistest"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 )
 
@@ -81,12 +82,8 @@ func (p *peer) export(target string) ([]byte, *rdb.Summary) {
 }
 
 func onPath(t *testing.T, program string) string {
-	redistest.SkipIfDisabled(t)
-	path, err := exec.LookPath(program)
-	if err != nil && testing.Short() {
-		t.Skip(err)
-	}
-	return must(path, err)
+	short.Skip(t)
+	return must(exec.LookPath(program))
 }
 
 // startRedis starts a real server; "" is the Redis 7 on PATH.

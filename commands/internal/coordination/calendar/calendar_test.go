@@ -9,6 +9,8 @@ import (
 	_ "time/tzdata"
 
 	"pgregory.net/rapid"
+
+	"coordd/internal/testing/short"
 )
 
 const layout = "2006-01-02T15:04Z07:00"
@@ -104,6 +106,7 @@ func TestAnyAcceptedInputFiresLater(t *testing.T) {
 
 // Every range and step of every field means the list that counting gives. A range that wraps keeps its step.
 func TestRangesAndSteps(t *testing.T) {
+	short.Skip(t)
 	for field, r := range fieldRanges() {
 		parse := func(part string) (Cron, error) {
 			fields := strings.Fields("* * * * *")

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/internal/rendezvous"
+	"coordd/internal/testing/short"
 )
 
 const subjects = 100_000
@@ -32,9 +33,7 @@ func choices(p *pool, format string) []string {
 
 // Shares follow weights, and a member that leaves moves its own subjects only.
 func TestHashSharesAndMoves(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: hashes 100,000 subjects for each pool")
-	}
+	short.Skip(t)
 	for _, c := range []struct {
 		member, subject string // formats
 		weights         []float64

@@ -23,8 +23,9 @@ func largePool(t *testing.T, n, heaviest int) (*picker, map[string]int) {
 }
 
 func TestUpdatedPoolMatchesRebuiltPool(t *testing.T) {
+	short.Skip(t)
 	steps := 2000
-	if short.Run(t) {
+	if testing.Short() {
 		steps = 400
 	}
 	for _, version := range []int{store.FeatureV1, store.FeatureV2} {

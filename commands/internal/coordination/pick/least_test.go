@@ -12,6 +12,7 @@ import (
 
 	"coordd/commands/internal/coordination/pick"
 	"coordd/commands/internal/enginetest"
+	"coordd/internal/testing/short"
 	"coordd/store"
 )
 
@@ -111,9 +112,7 @@ func TestLeastWithAnyWeights(t *testing.T) {
 
 // A pool has so many tickets and no more, until some are given back.
 func TestTicketsAreLimited(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: fills a pool to the ticket limit")
-	}
+	short.Skip(t)
 	l := enginetest.NewLog(t)
 	l.Do(1, "SADD", "pool", "a", "b")
 	tx := l.Store.Begin(l.Index, 1)

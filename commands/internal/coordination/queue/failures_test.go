@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/internal/coordination/queue"
+	"coordd/internal/testing/short"
 	"coordd/store"
 )
 
@@ -76,6 +77,7 @@ func TestDeadLettersKeepTheirErrorsWhenOthersLeave(t *testing.T) {
 }
 
 func TestFailuresAreLimitedInNumber(t *testing.T) {
+	short.Skip(t)
 	r := newRig(t)
 	for i := range queue.MaxDeadFailures + 1 {
 		r.fail("q", fmt.Sprint(i), "MAXTRIES 1", "e")

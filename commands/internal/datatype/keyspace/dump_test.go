@@ -11,6 +11,7 @@ import (
 
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/transcript"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 )
 
@@ -66,9 +67,7 @@ var readers = map[string][]string{
 // What a Redis dumps loads here, and the other way round, whatever the Redis
 // was told of the sizes at which it changes the form.
 func TestDumpsGoBothWays(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: exchanges many payloads with a real Redis")
-	}
+	short.Skip(t)
 	redis, ok := transcript.RedisPlayer(t)
 	if !ok {
 		return

@@ -6,16 +6,18 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"coordd/internal/testing/short"
 )
 
-// Require returns the path of a program. If it is missing the test fails, or is skipped under
-// go test -short.
+// Require returns the path of a program. If it is missing the test fails.
+// Under go test -short it skips the test.
 func Require(t T, program, debianPackage string) string {
 	t.Helper()
-	path, err := exec.LookPath(program)
-	if test, ok := t.(testing.TB); err != nil && ok && testing.Short() {
-		test.Skipf("%s is not installed (package %s)", program, debianPackage)
+	if test, ok := t.(testing.TB); ok {
+		short.Skip(test)
 	}
+	path, err := exec.LookPath(program)
 	if err != nil {
 		t.Fatalf("%s is missing: run make test-deps, or install the package %s", program, debianPackage)
 	}
