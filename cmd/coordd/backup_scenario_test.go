@@ -208,3 +208,21 @@ func verifyFilledSinceV8(c backupClient) {
 	c.expect("disk full", "PICKINFO declared FULL")
 	c.expect("*1 $2 up", "PICK declared COUNT 2")
 }
+
+// fillSinceV9 adds a job with a chosen ID, a queue's limits and a pause with a reason. It follows fillSinceV8.
+func fillSinceV9(c backupClient) {
+	c.expect("+OK", "AUTH secret")
+	c.expect(":1", "QUEUEPUSHNX limited invoice-7 first PX 3000000000000")
+	c.expect(":2", "QUEUEPUSH limited second")
+	c.expect("+OK", "QUEUELIMIT limited CONCURRENCY 1")
+	c.expect(":1", "QUEUEPAUSE limited REASON", "database upgrade")
+}
+
+// verifyFilledSinceV9 checks the state of fillSinceV9. The client must be logged in.
+func verifyFilledSinceV9(c backupClient) {
+	c.expect("database upgrade", "QUEUESCAN 0 MATCH limited COUNT 1000 FULL")
+	c.expect(":1", "QUEUERESUME limited")
+	c.expect(":0", "QUEUEPUSHNX limited invoice-7 again")
+	c.expect("invoice-7", "RESERVE limited worker PX 3600000 WITHID")
+	c.expect("-1", "RESERVE limited worker PX 3600000")
+}

@@ -68,6 +68,7 @@ func TestBackupFixtures(t *testing.T) {
 			fillForBackup(t, addr)
 			fillSinceV7(dialBackupClient(t, addr))
 			fillSinceV8(dialBackupClient(t, addr))
+			fillSinceV9(dialBackupClient(t, addr))
 			output(t, "backup", "--addr", addr, "-a", "secret", file)
 		}
 		dir := restoreToNewDir(t, file, "--raft-log", raftLog)
@@ -93,6 +94,9 @@ func TestBackupFixtures(t *testing.T) {
 		}
 		if version >= store.FeatureV8 {
 			verifyFilledSinceV8(c)
+		}
+		if version >= store.FeatureV9 {
+			verifyFilledSinceV9(c)
 		}
 	}
 }
