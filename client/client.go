@@ -50,8 +50,9 @@ var (
 	// lost, or the server answered UNKNOWN. The error also wraps that cause. A Client
 	// avoids it by asking again, with the exceptions that its documentation lists.
 	ErrUnknownOutcome = failover.ErrUnknownOutcome
-	// ErrServerTooOld means that the server must be upgraded to coordd 0.8.0 or later. Dial
+	// ErrServerTooOld means that the server must be upgraded to coordd 0.9.0 or later. Dial
 	// returns it. With another go-redis client, each call does until the server has been upgraded.
+	// Queue.Work also returns it if the cluster is held below feature version 9.
 	ErrServerTooOld = minserver.ErrTooOld
 )
 

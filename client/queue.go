@@ -116,8 +116,7 @@ type Item struct {
 	Tries  int64 // its failures so far, plus one
 	Ticket int64 // identifies this delivery in logs and in coordd queue
 
-	// ID is the same in every delivery of the job. Below feature version 9, each delivery has a random one,
-	// and Enqueued is zero.
+	// ID is the same in every delivery of the job.
 	ID string
 	// Enqueued is when the job was pushed, or when its schedule was due. For one that LPUSH has added, it is
 	// the time of the first delivery.

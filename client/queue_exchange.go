@@ -102,7 +102,7 @@ func (x *exchange) send(working context.Context, batch []*settlement) {
 	}
 	if request.count > 0 {
 		items, err := x.read(request, results[len(results)-1])
-		x.options.adapt(request.options, err)
+		x.dropMaxTries(request, err)
 		if errors.Is(err, ErrUnknownOutcome) { // the next wait meets any other error again
 			x.cfg.OnError(err)
 		}

@@ -17,7 +17,7 @@ type QueueLimits struct {
 	Concurrency int
 }
 
-// SetLimits replaces the queue's limits, which the servers keep and enforce. It needs feature version 9.
+// SetLimits replaces the queue's limits, which the servers keep and enforce.
 func (q *Queue) SetLimits(ctx context.Context, limits QueueLimits) error {
 	if err := checkDuration("QueueLimits.Per", limits.Per); err != nil {
 		return err

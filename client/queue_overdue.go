@@ -30,11 +30,7 @@ func (j *job) failOverdue(working context.Context, call *handlerCall) {
 func (j *job) succeedLate() {
 	done := j.sendIfAllowed("ACK", j.Ticket, "FORCE")
 	if !done && j.isLastTry(j.Item) {
-		selection := []any{"DEAD", "TICKET", j.Ticket}
-		if !j.Enqueued.IsZero() { // the server has feature version 9
-			selection = append(selection, "FINISHED")
-		}
-		done = j.sendIfAllowed("QUEUEDISCARD", selection...)
+		done = j.sendIfAllowed("QUEUEDISCARD", "DEAD", "TICKET", j.Ticket, "FINISHED")
 	}
 	if done {
 		j.logf("ticket %d, try %d succeeded late, so its job is done", j.Ticket, j.Tries)

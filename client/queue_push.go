@@ -30,7 +30,7 @@ func (q *Queue) Push(ctx context.Context, items ...string) error {
 
 // PushUnique adds an item whose ID the caller chooses, and reports true. For the time of window, or a day if
 // that is 0, further calls with this ID add nothing and report false, even if the job has finished. So it is safe
-// to call it again after ErrUnknownOutcome. It needs feature version 9.
+// to call it again after ErrUnknownOutcome.
 func (q *Queue) PushUnique(ctx context.Context, item, id string, window time.Duration) (added bool, err error) {
 	args := []any{"QUEUEPUSHNX", q.list, id, item}
 	if err := checkDuration("the window of PushUnique", window); err != nil {

@@ -2,10 +2,10 @@ package client
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,7 +31,6 @@ const markCrashed int64 = 2
 type worker struct {
 	*Queue
 	handle   func(ctx context.Context, item Item) error
-	options  reserveOptions
 	exchange exchange
 	idle     chan struct{} // has an element for each idle slot
 	most     atomic.Int64  // items in one RESERVE
@@ -52,7 +51,6 @@ type reservation struct {
 func newWorker(q *Queue, handle func(context.Context, Item) error, concurrency int) *worker {
 	w := &worker{Queue: q, handle: handle, idle: make(chan struct{}, concurrency)}
 	w.exchange.worker = w
-	w.options.queue = q
 	w.timeLimitError = fmt.Errorf("%w of %v", ErrTimeLimit, q.cfg.Timeout)
 	w.most.Store(1)
 	w.release(concurrency)
@@ -158,20 +156,22 @@ func (w *worker) reserve(ctx context.Context, count int, wait time.Duration) ([]
 	request := w.newRequest(count, wait)
 	items, err := w.read(request, doOnce(ctx, w.db, request.args...))
 	switch {
-	case w.options.adapt(request.options, err):
+	case w.dropMaxTries(request, err):
 		return w.reserve(ctx, count, wait)
 	case count > 1 && isRefusal(err):
 		return w.reserve(ctx, 1, wait)
+	case isRefusal(err) && strings.HasPrefix(err.Error(), "ERR syntax error"): // the cluster does not allow CRASHES yet
+		return nil, ErrServerTooOld
 	}
 	return items, err
 }
 
 // reserveRequest is a RESERVE that is about to be sent.
 type reserveRequest struct {
-	args    []any
-	count   int
-	options optionSet
-	sent    time.Time
+	args        []any
+	count       int
+	hasMaxTries bool
+	sent        time.Time
 }
 
 func (w *worker) newRequest(count int, wait time.Duration) reserveRequest {
@@ -182,9 +182,26 @@ func (w *worker) newRequest(count int, wait time.Duration) reserveRequest {
 	if count > 1 {
 		args = append(args, "COUNT", count)
 	}
-	options := w.options.choose()
-	args = slices.Concat(args, w.cfg.position(), w.options.args(options))
-	return reserveRequest{args: args, count: count, options: options, sent: time.Now()}
+	hasMaxTries := !w.maxTries().isRefused()
+	if hasMaxTries {
+		args = append(args, "MAXTRIES", w.cfg.MaxTries)
+	}
+	args = slices.Concat(args, w.cfg.position(), []any{"CONCURRENT", "CRASHES", "WITHID"})
+	return reserveRequest{args: args, count: count, hasMaxTries: hasMaxTries, sent: time.Now()}
+}
+
+// maxTries is the option of RESERVE that needs a dead-letter list, which the ACL or the queue's name can rule out.
+func (w *worker) maxTries() feature { return feature{w, "MAXTRIES"} }
+
+// dropMaxTries reports whether an error has refused a request's default MAXTRIES, which later ones then leave out.
+func (w *worker) dropMaxTries(request reserveRequest, err error) bool {
+	lacksDeadLetters := isDenied(err) || isRefusal(err) && strings.HasPrefix(err.Error(), "ERR a queue with MAXTRIES")
+	if !lacksDeadLetters || !request.hasMaxTries || !w.hasDefaultTries {
+		return false
+	}
+	w.maxTries().noteRefusal()
+	w.logf("it cannot have dead letters, so its jobs are retried without a limit: %v", err)
+	return true
 }
 
 // read returns the items in a reply. Their size limits the next request.
@@ -203,7 +220,7 @@ func (w *worker) read(request reserveRequest, cmd *redis.Cmd) (items []*reservat
 	for _, element := range reply {
 		fields, _ := element.([]any)
 		r := &reservation{sent: request.sent}
-		if err := r.scan(fields, request.options.version9); err != nil {
+		if err := r.scan(fields); err != nil {
 			return nil, err
 		}
 		largest = max(largest, len(r.Value))
@@ -214,19 +231,10 @@ func (w *worker) read(request reserveRequest, cmd *redis.Cmd) (items []*reservat
 }
 
 // scan reads one item of the reply to RESERVE.
-func (r *reservation) scan(fields []any, hasID bool) error {
+func (r *reservation) scan(fields []any) error {
 	var mark, enqueued int64
-	targets := []any{&r.Ticket, &r.Value, &r.Tries, &mark}
-	if hasID {
-		targets = append(targets, &r.ID, &enqueued)
-	}
-	err := scan(fields, targets...)
-	r.crashed = mark == markCrashed
-	if hasID {
-		r.Enqueued = time.UnixMilli(enqueued)
-	} else {
-		r.ID = rand.Text() // a handler that records IDs would take all jobs for one
-	}
+	err := scan(fields, &r.Ticket, &r.Value, &r.Tries, &mark, &r.ID, &enqueued)
+	r.crashed, r.Enqueued = mark == markCrashed, time.UnixMilli(enqueued)
 	return err
 }
 

@@ -18,7 +18,7 @@ func TestAClientChecksItsServerOnce(t *testing.T) {
 		}
 	}
 	stats := must[map[string]string](t)(n.Info("commandstats"))
-	if got := stats["cmdstat_queueresume"]; !strings.Contains(got, "rejected_calls=2,") {
+	if got := stats["cmdstat_queuefind"]; !strings.Contains(got, "rejected_calls=2,") {
 		t.Errorf("two clients have asked: %s", got)
 	}
 }

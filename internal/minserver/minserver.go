@@ -7,13 +7,15 @@ import (
 	"strings"
 )
 
-// Probe is a command that came with coordd 0.8.0. Sent without arguments, it runs nothing, and its
+// Probe is a command that came with coordd 0.9.0. Sent without arguments, it runs nothing, and its
 // refusal says whether the server's binary has it. Unlike INFO, that needs no permission and leaves
 // no entry in ACL LOG. Nor does it depend on a leader, or on how far a node has replayed its log.
-const Probe = "QUEUERESUME"
+const Probe = "QUEUEFIND"
 
-// ErrTooOld means that a server does not know Probe. A Sentinel port answers in the same way.
-var ErrTooOld = errors.New("the server is not coordd 0.8.0 or later; upgrade it (or, if this is a Sentinel port, use the ordinary port)")
+// ErrTooOld means that a server does not know Probe, or that its cluster does not allow what came with it.
+// A Sentinel port does not know Probe either.
+var ErrTooOld = errors.New("the server is not coordd 0.9.0 or later, or is held below feature version 9; " +
+	"upgrade it (or, if this is a Sentinel port, use the ordinary port)")
 
 // Verdict turns the error of Probe into nil or ErrTooOld. An error that tells neither is returned as it is.
 func Verdict(err error) error {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"iter"
 	"math/rand/v2"
-	"regexp"
 	"strings"
 	"time"
 
@@ -40,9 +39,6 @@ const (
 // MaxClients is the reply to a connection that a node has no room for.
 const MaxClients = "ERR max number of clients"
 
-// onceNotEnabled matches how a new cluster of coordd 0.8.0 refuses ONCE until all its members have answered.
-var onceNotEnabled = regexp.MustCompile(`^(ERR|EXECABORT Transaction discarded because of:) 'once' requires `)
-
 // Matches reports whether an error reply, which begins with its code, is of a kind in k.
 func (k Kind) Matches(reply string) bool {
 	switch code, _, _ := strings.Cut(reply, " "); code {
@@ -59,7 +55,7 @@ func (k Kind) Matches(reply string) bool {
 	case "OOM", "DISKFULL":
 		return k&Full != 0
 	}
-	return k&Unavailable != 0 && (strings.HasPrefix(reply, MaxClients) || onceNotEnabled.MatchString(reply))
+	return k&Unavailable != 0 && strings.HasPrefix(reply, MaxClients)
 }
 
 // Backoff is a delay between attempts that doubles from Min to Max.

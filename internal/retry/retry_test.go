@@ -17,7 +17,6 @@ func TestKindOfReply(t *testing.T) {
 		"NOMASTERLINK no link":                           Unavailable,
 		"READONLY replica":                               Unavailable,
 		"ERR max number of clients reached":              Unavailable,
-		"ERR 'once' requires cluster feature version 3":  Unavailable,
 		"ERR 'later' requires cluster feature version 9": 0,
 		"MOVED 1 a:1":                                    Moved,
 		"UNKNOWN outcome":                                Unknown,

@@ -64,7 +64,7 @@ func serveAs(c net.Conn, process int) {
 			fmt.Fprintf(c, "*2\r\n$2\r\nid\r\n:%d\r\n", process<<processShift+1)
 		case "ROLE", "GET":
 			fmt.Fprintf(c, "+%d\r\n", process)
-		case "QUEUERESUME":
+		case "QUEUEFIND":
 			io.WriteString(c, "-ERR wrong number of arguments\r\n")
 		case "SENTINEL", "CLUSTER":
 			io.WriteString(c, "-NOPERM hidden\r\n")

@@ -17,7 +17,6 @@ var (
 	errDown    = errorReply("CLUSTERDOWN no leader")
 	errUnknown = errorReply("UNKNOWN outcome")
 	errNoWrap  = errorReply("ERR ONCE cannot wrap 'publish'")
-	errNotYet  = errorReply("ERR 'once' requires cluster feature version 3, but the cluster is at version 1: the version is being raised, try again")
 )
 
 // play runs a pipeline. The commands get the errors in turn, and the last one from then on.
@@ -51,8 +50,6 @@ func TestRepeats(t *testing.T) {
 		"recorded error":      {"incr", []error{io.EOF, errorReply("WRONGTYPE")}, []string{incr, incr}, false},
 		"refused repeat":      {"incr", []error{io.EOF, errorReply("NOPERM")}, []string{incr, incr}, true},
 		"read":                {"get", []error{io.EOF, nil}, []string{"get", "get"}, false},
-		"new cluster":         {"incr", []error{errNotYet, nil}, []string{incr, incr}, false},
-		"new cluster, script": {"eval", []error{errNotYet, nil}, []string{"ONCE s 1 0 eval", "ONCE s 1 0 eval"}, false},
 		"read at a shutdown":  {"xread", []error{errorReply("UNBLOCKED force unblock"), nil}, []string{"xread", "xread"}, false},
 		"not wrapped":         {"incr", []error{errNoWrap, nil}, []string{incr, "incr"}, false},
 		"not wrapped, lost":   {"incr", []error{io.EOF, errNoWrap}, []string{incr, incr}, true},

@@ -17,7 +17,7 @@ export class UnknownOutcomeError extends Error {
   override name = "UnknownOutcomeError";
 }
 
-/** The server must be upgraded to coordd 0.8.0 or later. The command did not run. */
+/** The server must be upgraded to coordd 0.9.0 or later, and reach feature version 9. The command did not run. */
 export class ServerTooOldError extends Error {
   override name = "ServerTooOldError";
 }

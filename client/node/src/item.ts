@@ -4,10 +4,10 @@ import type { Delivery } from "./reserver";
 export interface Item {
   readonly value: string;
   readonly valueBuffer: Buffer;
-  /** The same in every delivery of the job. Below feature version 9, each delivery has a random one. */
+  /** The same in every delivery of the job. */
   readonly id: string;
-  /** When the job was pushed or its schedule was due, or after LPUSH, first delivered. Absent below version 9. */
-  readonly enqueued?: Date;
+  /** When the job was pushed or its schedule was due, or after LPUSH, first delivered. */
+  readonly enqueued: Date;
   /** Its failures so far, plus one. */
   readonly tries: number;
   /** Identifies this delivery in logs and in coordd queue. */
@@ -41,7 +41,7 @@ export class JobItem implements Item {
   readonly value: string;
   readonly valueBuffer: Buffer;
   readonly id: string;
-  readonly enqueued?: Date;
+  readonly enqueued: Date;
   readonly tries: number;
   readonly ticket: number;
   declare readonly lost: boolean;
@@ -52,7 +52,7 @@ export class JobItem implements Item {
     this.value = value.toString();
     this.valueBuffer = value;
     this.id = id;
-    this.enqueued = enqueued === undefined ? undefined : new Date(enqueued);
+    this.enqueued = new Date(enqueued);
     this.tries = tries;
     this.ticket = ticket;
     this.#state = state;

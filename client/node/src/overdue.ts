@@ -18,10 +18,9 @@ async function sendIfAllowed({ sender, config, refusals }: Workplace, name: stri
 }
 
 /** Removes a job that its time limit has delayed or dead-lettered. */
-export async function succeedLate(place: Workplace, { ticket, isLastTry, enqueued }: Delivery): Promise<void> {
-  const finished = enqueued ? ["FINISHED"] : []; // the server has feature version 9
+export async function succeedLate(place: Workplace, { ticket, isLastTry }: Delivery): Promise<void> {
   let done = await sendIfAllowed(place, "ACK", ticket, "FORCE");
-  if (!done && isLastTry) done = await sendIfAllowed(place, "QUEUEDISCARD", "DEAD", "TICKET", ticket, ...finished);
+  if (!done && isLastTry) done = await sendIfAllowed(place, "QUEUEDISCARD", "DEAD", "TICKET", ticket, "FINISHED");
   reportEvent(place, ticket, "succeeded late", done ? "its job is done" : "its job could not be removed");
 }
 

@@ -1,8 +1,9 @@
-import { randomUUID } from "node:crypto";
+import { ServerTooOldError } from "./errors";
+import { TOO_OLD } from "./failover/connection";
 import { type Arg, codeOf } from "./failover/protocol";
 import type { Sender } from "./failover/sender";
 import { processName } from "./names";
-import { RefusableOptions, type TriesConfig } from "./refusable";
+import { Refusals } from "./refusals";
 import { now } from "./time";
 
 const BLOCK = 1000; // also how long an idle worker takes to stop
@@ -11,7 +12,11 @@ const MAX_COUNT = 10_000; // the server's limit
 
 const CRASHED = 2; // the fourth element of an item in the reply
 
-export interface ReserverConfig extends TriesConfig {
+export interface ReserverConfig {
+  key: string;
+  maxTries: number;
+  /** The worker fails if the queue cannot have dead letters. */
+  requiresDeadLetters: boolean;
   ttl: number;
   retryFirst: boolean;
   worker?: string;
@@ -22,10 +27,9 @@ export interface Delivery {
   ticket: number;
   value: Buffer;
   tries: number;
-  /** Random below feature version 9, since a handler that records IDs would take all jobs for one. */
   id: string;
   /** In Unix ms. */
-  enqueued?: number;
+  enqueued: number;
   /** Nothing is reserved: this reports a job that was dead-lettered after a crash. */
   crashed: boolean;
   isLastTry: boolean;
@@ -36,14 +40,16 @@ export interface Delivery {
 /** A free loop. It is called once, with an item or without. */
 export type Taker = (delivery?: Delivery) => void;
 
-type Reserved = [ticket: number, value: Buffer, tries: number, mark: number, id?: Buffer, enqueued?: number];
+type Reserved = [ticket: number, value: Buffer, tries: number, mark: number, id: Buffer, enqueued: number];
+
+const replyOf = (error: unknown): string => (codeOf(error) ? (error as Error).message : "");
 
 /** Sends the RESERVE commands of one worker. */
 export class Reserver {
   /** The most items that one command should ask for, by the size of the last ones. */
   limit = 1;
   private readonly command: Arg[];
-  private readonly options: RefusableOptions;
+  private readonly refusals = new Refusals();
 
   /** signal ends the wait for replies. recover is awaited after a failure. */
   constructor(
@@ -53,8 +59,7 @@ export class Reserver {
     private readonly recover: (error: unknown) => Promise<void>,
   ) {
     const { key, worker = processName(), ttl, retryFirst } = config;
-    this.options = new RefusableOptions(sender, config);
-    this.command = ["RESERVE", key, worker, "PX", ttl];
+    this.command = ["RESERVE", key, worker, "PX", ttl, "CONCURRENT", "CRASHES", "WITHID"];
     if (!retryFirst) this.command.push("BACK");
   }
 
@@ -70,26 +75,38 @@ export class Reserver {
 
   private async reserve(command: Arg[], count: number, routeBy?: string): Promise<Delivery[]> {
     const sent = now();
-    const options = this.options.choose();
-    const args = [...command, ...(count > 1 ? ["COUNT", count] : []), ...options];
+    const hasMaxTries = !this.refusals.has("MAXTRIES");
+    const args = [...command];
+    if (count > 1) args.push("COUNT", count);
+    if (hasMaxTries) args.push("MAXTRIES", this.config.maxTries);
     let reply: unknown;
     try {
       reply = await this.sender.call(args, { routeBy, unordered: true, signal: this.signal });
     } catch (error) {
-      if (this.options.adapt(options, error)) return this.reserve(command, count, routeBy);
+      if (hasMaxTries && this.dropMaxTries(error)) return this.reserve(command, count, routeBy);
       if (count > 1 && codeOf(error)) {
         this.limit = 1;
         return this.reserve(command, 1, routeBy);
       }
-      await this.recover(error);
+      const lacksOptions = replyOf(error).startsWith("ERR syntax error"); // the cluster does not allow CRASHES yet
+      await this.recover(lacksOptions ? new ServerTooOldError(TOO_OLD, { cause: error }) : error);
     }
     if (!reply) return [];
     const items = (count > 1 ? reply : [reply]) as Reserved[];
     const largest = items.reduce((most, [, value]) => Math.max(most, value.length), 1);
     this.limit = Math.min(Math.floor(REPLY_BYTES / largest) || 1, MAX_COUNT);
-    return items.map(([ticket, value, tries, mark, id = randomUUID(), enqueued]) => {
+    return items.map(([ticket, value, tries, mark, id, enqueued]) => {
       const isLastTry = tries >= this.config.maxTries;
       return { ticket, value, tries, id: id.toString(), enqueued, crashed: mark === CRASHED, isLastTry, sent };
     });
+  }
+
+  /** Returns whether error has refused the default MAXTRIES, which later commands then leave out. */
+  private dropMaxTries(error: unknown): boolean {
+    const { key, requiresDeadLetters } = this.config;
+    if (requiresDeadLetters || !/^(NOPERM|ERR a queue with MAXTRIES)/.test(replyOf(error))) return false;
+    this.refusals.note("MAXTRIES");
+    this.sender.report(`"${key}" cannot have dead letters, so its jobs are retried without a limit`, error);
+    return true;
   }
 }

@@ -46,7 +46,7 @@ test("users, URLs and AUTH", async ({ db, key, open, proxied }) => {
 
 test("an old server is refused until it is upgraded", async ({ key, open, proxyOf, closing }) => {
   const proxy = await proxyOf(nodes[0]);
-  proxy.intercept = (data) => data.replace("QUEUERESUME", "UNKNOWN-ONE");
+  proxy.intercept = (data) => data.replace("QUEUEFIND", "UNKNOWN-ONE");
   await assert.rejects(open({}, proxy.address), { name: "ServerTooOldError", message: /upgrade it/ });
   const lazy = closing(new coordd.Client(proxy.address, { lazyConnect: true })).on("error", () => {});
   for (const call of [
@@ -62,16 +62,16 @@ test("an old server is refused until it is upgraded", async ({ key, open, proxyO
   proxy.intercept = (data) => data;
   await eventually(() => lazy.status === "ready");
   assert.equal(await lazy.incr(key), 1);
-  const asked = count(proxy, "QUEUERESUME");
+  const asked = count(proxy, "QUEUEFIND");
   await lazy.withLock(`${key}lock`, () => {});
-  assert.equal(count(proxy, "QUEUERESUME"), asked);
+  assert.equal(count(proxy, "QUEUEFIND"), asked);
 });
 
-test("a write waits until a new cluster has ONCE", async ({ key, proxied }) => {
+test("a worker is refused below feature version 9", async ({ key, proxied }) => {
   const [client, proxy] = await proxied();
-  proxy.refuse("ONCE", "ERR 'once' requires cluster feature version 3, but the cluster is at version 1");
-  assert.equal(await client.incr(key), 1);
-  assert.match(proxy.seen, /(ONCE[^*]*incr[^]*){2}/);
+  proxy.intercept = (data) => data.replace("CRASHES", "UNKNOWN");
+  const working = client.queue(key).work(() => {});
+  await assert.rejects(working, { name: "ServerTooOldError", message: /feature version 9/ });
 });
 
 test("TLS", async ({ key, open }) => {

@@ -9,7 +9,7 @@ import threading
 
 import pytest
 import redis
-from support import WITHIN, bulk, eventually, info, is_blocked
+from support import WITHIN, eventually, info, is_blocked
 
 import coordd
 
@@ -89,7 +89,7 @@ def test_a_transaction_under_watch_is_not_repeated(proxy, proxied, key):
 
 
 def test_an_old_server_is_refused_until_it_is_upgraded(proxy, key):
-    proxy.intercept = lambda data: data.replace(b"QUEUERESUME", b"UNKNOWN-ONE")
+    proxy.intercept = lambda data: data.replace(b"QUEUEFIND", b"UNKNOWN-ONE")
     with pytest.raises(coordd.ServerTooOldError, match="upgrade it"):
         coordd.connect(proxy.address)
     with coordd.Client.from_url(f"redis://{proxy.address}") as lazy:
@@ -109,16 +109,15 @@ def test_an_old_server_is_refused_until_it_is_upgraded(proxy, key):
         proxy.intercept = lambda data: data
         assert lazy.incr(key) == 1
         eventually(lambda: not lazy._background.thread.sender.nodes.connections.busy)  # a probe may be asking too
-        asked = proxy.count("QUEUERESUME")
+        asked = proxy.count("QUEUEFIND")
         with lazy.fenced_lock(key + "lock"):
-            assert proxy.count("QUEUERESUME") == asked
+            assert proxy.count("QUEUEFIND") == asked
 
 
-@pytest.mark.parametrize("name", ["INCRBY", "EVAL"])
-def test_a_write_waits_until_a_new_cluster_has_once(proxy, proxied, key, name):
-    proxy.answer(name, "-ERR 'once' requires cluster feature version 3, but the cluster is at version 1")
-    assert (proxied.incr(key) if name == "INCRBY" else proxied.eval("return 1", 0)) == 1
-    assert sum(bulk("ONCE") in data and bulk(name) in data for data in proxy.requests) == 2
+def test_a_worker_is_refused_below_feature_version_9(proxy, proxied, key):
+    proxy.intercept = lambda data: data.replace(b"CRASHES", b"UNKNOWN")
+    with pytest.raises(coordd.ServerTooOldError, match="feature version 9"):
+        proxied.queue(key).work(print)
 
 
 @pytest.mark.parametrize("error", ["CLUSTERDOWN", "UNKNOWN", "TRYAGAIN", "LOADING", "BUSY"])

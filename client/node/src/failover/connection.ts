@@ -24,20 +24,21 @@ export async function identify(redis: Redis): Promise<number> {
   return Math.floor(Number(id) / IDS_PER_PROCESS) || 0;
 }
 
-const TOO_OLD =
-  "the server is not coordd 0.8.0 or later; upgrade it (or, if this is a Sentinel port, use the ordinary port)";
+export const TOO_OLD =
+  "the server is not coordd 0.9.0 or later, or is held below feature version 9; " +
+  "upgrade it (or, if this is a Sentinel port, use the ordinary port)";
 
 /** Asks on each new connection of a client whether the server is recent enough, until one is. */
 export class ServerCheck {
   private passed = false;
 
   /**
-   * QUEUERESUME came with coordd 0.8.0. Without arguments it runs nothing, and its refusal says whether the server has
+   * QUEUEFIND came with coordd 0.9.0. Without arguments it runs nothing, and its refusal says whether the server has
    * it. Unlike INFO, that needs no permission, and does not depend on how far the node has replayed its log.
    */
   async run({ redis, address }: Connection): Promise<void> {
     if (this.passed) return;
-    const refusal = await redis.call("QUEUERESUME").then(String, (error: Error) => error.message);
+    const refusal = await redis.call("QUEUEFIND").then(String, (error: Error) => error.message);
     if (refusal.startsWith("ERR unknown command")) {
       throw new ServerTooOldError(`${address}: ${TOO_OLD}`);
     }

@@ -19,8 +19,6 @@ import type { Route } from "./route";
 
 // Replies that say only that this attempt did not run.
 const TEMPORARY = /^(BUSY|CLUSTERDOWN|LOADING|MOVED|TRYAGAIN|OOM ONCE|UNBLOCKED force unblock) /;
-// How a new cluster of coordd 0.8.0 refuses ONCE until all its members have answered.
-const ONCE_NOT_ENABLED = /^(ERR|EXECABORT Transaction discarded because of:) 'once' requires /;
 
 export interface RequestOptions {
   /** Whether it is sent with ONCE. */
@@ -140,8 +138,6 @@ export class Request {
       this.wrap = this.mayHaveRun = false; // earlier attempts were refused too
     } else if (this.wrap && (this.refusedOnce || (this.idempotent && error.message.startsWith("OOM ONCE ")))) {
       this.wrap = false;
-    } else if (this.wrap && ONCE_NOT_ENABLED.test(error.message)) {
-      return; // it did not run, and is repeated
     } else if (code && (TEMPORARY.test(error.message) || (code === "UNBLOCKED" && this.name === "CHANGES"))) {
       this.mayHaveRun ||= this.name === "XREAD" && code !== "MOVED"; // it may have waited
     } else if (this.uncertain && (codeOf(reply) === "EXECABORT" || ["NOAUTH", "NOPERM", "STALE"].includes(code))) {

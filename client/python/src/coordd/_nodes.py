@@ -18,17 +18,16 @@ from ._config import Address, Config
 from ._connection import Connection
 from ._connections import Connections
 from ._log import log
-from ._protocol import Args, code_of, fields, is_full, message_of, text
+from ._protocol import TOO_OLD, Args, code_of, fields, is_full, message_of, text
 from .errors import ClosedError, ServerTooOldError, UnavailableError
 
 T = TypeVar("T")
 
 # The first that the user may run is the probe. Each answer depends on the node's contact with a leader.
 _PROBES = (("ROLE",), ("LEASE", "INFO", "9007199254740991"), ("DBSIZE",))
-# It came with coordd 0.8.0. Without arguments it runs nothing, and its refusal says whether the server has it.
+# It came with coordd 0.9.0. Without arguments it runs nothing, and its refusal says whether the server has it.
 # Unlike INFO, that needs no permission, and does not depend on how far the node has replayed its log.
-_VERSION_PROBE = ("QUEUERESUME",)
-_TOO_OLD = "the server is not coordd 0.8.0 or later; upgrade it (or, if this is a Sentinel port, use the ordinary port)"
+_VERSION_PROBE = ("QUEUEFIND",)
 _PROBE_EVERY = 0.2
 _SLOW_CALL = 0.05  # a node that answers sooner needs no probe
 _SUSPECT_AFTER = 0.4  # then the other nodes are probed too
@@ -206,7 +205,7 @@ class Nodes:
         finally:
             conn.sent = False  # none of the caller's commands
         if message_of(replies[0]).startswith("ERR unknown command"):
-            raise ServerTooOldError(f"{conn.address}: {_TOO_OLD}")
+            raise ServerTooOldError(f"{conn.address}: {TOO_OLD}")
         self._server_checked = True
 
     async def _first(self, ask: Callable[[Address], Coroutine[Any, Any, None]], addresses: list[Address]) -> Address:

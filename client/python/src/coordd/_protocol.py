@@ -55,6 +55,10 @@ CLUSTER_ERRORS = (
     "UNKNOWN the outcome ",
     "UNKNOWN this write was applied",
 )
+TOO_OLD = (
+    "the server is not coordd 0.9.0 or later, or is held below feature version 9; "
+    "upgrade it (or, if this is a Sentinel port, use the ordinary port)"
+)
 
 _ALL_GROUPS = {"FLUSHALL", "FLUSHDB", "FUNCTION", "SCRIPT", "SWAPDB"}
 _TIMEOUT_INDEX = {

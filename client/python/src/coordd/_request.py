@@ -10,9 +10,6 @@ from . import _protocol as protocol
 from ._protocol import Args, code_of, message_of
 from .errors import ClosedError, UnavailableError, UnknownOutcomeError
 
-# How a new cluster of coordd 0.8.0 refuses ONCE until all its members have answered.
-_ONCE_NOT_ENABLED = "ERR 'once' requires ", "EXECABORT Transaction discarded because of: 'once' requires "
-
 
 @dataclasses.dataclass(slots=True)
 class Request:
@@ -88,7 +85,7 @@ class Request:
         elif (
             code in protocol.TEMPORARY
             or (code == "UNBLOCKED" and self.args[0] == "CHANGES")
-            or (self.wrap and message_of(reply).startswith(("OOM ONCE ", *_ONCE_NOT_ENABLED)))
+            or (self.wrap and message_of(reply).startswith("OOM ONCE "))
         ):
             self.fail(reply, may_have_run=False)
         elif code == "UNKNOWN":

@@ -250,12 +250,12 @@ class Item(_Held[aio.Item]):
 
     @property
     def id(self) -> str:
-        """The same in every delivery of the job. Below feature version 9, each delivery has a random one."""
+        """The same in every delivery of the job."""
         return self._inner.id
 
     @property
-    def enqueued(self) -> datetime | None:
-        """When the job was pushed or its schedule was due, or after LPUSH, first delivered. None below version 9."""
+    def enqueued(self) -> datetime:
+        """When the job was pushed or its schedule was due, or after LPUSH, first delivered."""
         return self._inner.enqueued
 
     @property

@@ -28,7 +28,7 @@ class UnknownOutcomeError(redis.RedisError):
 
 
 class ServerTooOldError(redis.RedisError):
-    """The server must be upgraded to coordd 0.8.0 or later. The command did not run."""
+    """The server must be upgraded to coordd 0.9.0 or later, and reach feature version 9. The command did not run."""
 
 
 class ClosedError(redis.RedisError):

@@ -54,7 +54,7 @@ func (c *Conn) checkFeatureVersion() error {
 	if version, err := strconv.Atoi(c.Info["feature_version"]); err != nil || version >= store.OldestFeatureVersion {
 		return nil
 	}
-	replies, err := c.exchange([][]string{{"MULTI"}, {minserver.Probe, "coordd:version-check"}, {"DISCARD"}})
+	replies, err := c.exchange([][]string{{"MULTI"}, {minserver.Probe, "coordd:version-check", "id"}, {"DISCARD"}})
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 """A reserved job, as its handler sees it."""
 
 import asyncio
-import secrets
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime
@@ -23,16 +22,16 @@ class Item(Held):
         ticket: int,
         value: bytes,
         tries: int,
-        mark: int = 0,
-        id: bytes = b"",
-        enqueued: int = 0,
+        mark: int,
+        id: bytes,
+        enqueued: int,
         *,
         requested_at: float = 0,
     ) -> None:
         sender, settings = queue._sender, queue._settings
         super().__init__(sender, f"the reservation of an item in {settings.name!r}", settings.ttl)
-        self._list, self._value, self._enqueued = settings.name, value, enqueued
-        self._id = id or secrets.token_hex().encode()  # a handler that records IDs would take all jobs for one
+        self._list, self._value = settings.name, value
+        self._id, self._enqueued = id, enqueued
         self._requested_at = requested_at
         self._is_report = mark == _REPORT  # of a job that crashes have dead-lettered; nothing is reserved
         self._asking: asyncio.Task[None] | None = None
@@ -49,13 +48,13 @@ class Item(Held):
 
     @property
     def id(self) -> str:
-        """The same in every delivery of the job. Below feature version 9, each delivery has a random one."""
+        """The same in every delivery of the job."""
         return text(self._id)
 
     @property
-    def enqueued(self) -> datetime | None:
-        """When the job was pushed or its schedule was due, or after LPUSH, first delivered. None below version 9."""
-        return datetime.fromtimestamp(self._enqueued / 1000, UTC) if self._enqueued else None
+    def enqueued(self) -> datetime:
+        """When the job was pushed or its schedule was due, or after LPUSH, first delivered."""
+        return datetime.fromtimestamp(self._enqueued / 1000, UTC)
 
     def _renewal(self) -> Args:
         return "EXTEND", self._list, self.ticket, "PX", self._ttl_ms

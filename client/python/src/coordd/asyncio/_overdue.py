@@ -31,8 +31,7 @@ async def conclude_overdue(
 async def _succeed_late(item: Item) -> None:
     is_done = await _attempt(item, "ACK", item.ticket, "FORCE")
     if not is_done:
-        finished = ("FINISHED",) if item.enqueued else ()  # the server has feature version 9
-        is_done = await _attempt(item, "QUEUEDISCARD", "DEAD", "TICKET", item.ticket, *finished)
+        is_done = await _attempt(item, "QUEUEDISCARD", "DEAD", "TICKET", item.ticket, "FINISHED")
     result = "so its job is done" if is_done else "but its job could not be removed"
     log.warning("the handler of ticket %d in %r succeeded late, %s", item.ticket, item._list, result)
 
