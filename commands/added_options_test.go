@@ -6,15 +6,17 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // passesArity reports whether an engine takes the number of a command's arguments.
 func passesArity(e *commands.Engine, args []string) bool {
-	replies := e.Apply(1, 1, [][]byte{commands.EncodeCommand(nil, 0, args)})
+	replies := e.Apply(1, 1, [][]byte{core.EncodeCommand(nil, 0, args)})
 	return !strings.Contains(string(replies[0]), "wrong number of arguments")
 }
 
@@ -25,18 +27,18 @@ func engineAt(table *commands.Table, version int) *commands.Engine {
 }
 
 func TestAFixedArityAdmitsOptionsFromTheirVersion(t *testing.T) {
-	const never = store.LatestFeatureVersion + 1
-	table := commands.NewTable(commands.Group{Name: "test", Specs: []commands.Spec{{
-		Name: "novel", Arity: 4, Flags: commands.Write, Keys: commands.Keys{First: 1, Last: 1, Step: 1}, Since: "coordd", Summary: "Has gained options.",
+	const never = features.Latest + 1
+	table := commands.NewTable(core.Group{Name: "test", Specs: []core.Spec{{
+		Name: "novel", Arity: 4, Flags: core.Write, Keys: core.Keys{First: 1, Last: 1, Step: 1}, Since: "coordd", Summary: "Has gained options.",
 		Syntax:       "key <PX ms | AT ms> [LIMIT n] [FULL | BRIEF]",
-		OptionsSince: map[string]int{"AT": store.FeatureV8, "LIMIT": store.FeatureV8, "FULL": store.FeatureV9, "BRIEF": store.FeatureV9},
+		OptionsSince: map[string]int{"AT": features.V8, "LIMIT": features.V8, "FULL": features.V9, "BRIEF": features.V9},
 		Data:         func(*store.Tx, []string) resp.Reply { return resp.OK },
 	}}})
 	for line, since := range map[string]int{
-		"NOVEL k PX 1":                 store.FeatureV1,
-		"NOVEL k PX 1 LIMIT 2":         store.FeatureV8,
-		"NOVEL k PX 1 full":            store.FeatureV9,
-		"NOVEL k AT 1 BRIEF LIMIT 2":   store.FeatureV9,
+		"NOVEL k PX 1":                 features.V1,
+		"NOVEL k PX 1 LIMIT 2":         features.V8,
+		"NOVEL k PX 1 full":            features.V9,
+		"NOVEL k AT 1 BRIEF LIMIT 2":   features.V9,
 		"NOVEL k FULL":                 never,
 		"NOVEL k PX 1 LIMIT":           never,
 		"NOVEL k PX 1 LIMIT 2 3":       never,
@@ -45,7 +47,7 @@ func TestAFixedArityAdmitsOptionsFromTheirVersion(t *testing.T) {
 		"NOVEL k PX 1 OTHER":           never,
 		"NOVEL k PX 1 AT 1":            never,
 	} {
-		for version := store.FeatureV1; version <= store.LatestFeatureVersion; version++ {
+		for version := features.V1; version <= features.Latest; version++ {
 			if got := passesArity(engineAt(table, version), strings.Fields(line)); got != (version >= since) {
 				t.Errorf("%s at feature version %d: accepted is %v", line, version, got)
 			}
@@ -62,9 +64,9 @@ func TestReleasedAritiesOfAddedOptions(t *testing.T) {
 		since   int
 		options []string
 	}{
-		{"UNLOCK l me", 5, store.FeatureV5, []string{"TOKEN"}},
-		{"PICKINFO p", 3, store.FeatureV7, []string{"FULL", "MARKED"}},
-		{"PEXPIREMEMBER p m 100", 6, store.FeatureV6, []string{"LEASE"}},
+		{"UNLOCK l me", 5, features.V5, []string{"TOKEN"}},
+		{"PICKINFO p", 3, features.V7, []string{"FULL", "MARKED"}},
+		{"PEXPIREMEMBER p m 100", 6, features.V6, []string{"LEASE"}},
 		{head: "EXTEND q 1 PX 100"},
 	} {
 		head := strings.Fields(c.head)
@@ -72,7 +74,7 @@ func TestReleasedAritiesOfAddedOptions(t *testing.T) {
 		for option := range table.Lookup(head[0]).OptionsSince {
 			words = append(words, option, strings.ToLower(option[:2])+option[2:])
 		}
-		for version := store.FeatureV1; version <= store.LatestFeatureVersion; version++ {
+		for version := features.V1; version <= features.Latest; version++ {
 			e := engineAt(table, version)
 			eachExtension(head, words, 4, func(args []string) {
 				isOption := func(option string) bool { return handler.IsKeyword(args[len(head)], option) }

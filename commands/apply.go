@@ -7,9 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"coordd/commands/core"
 	"coordd/commands/internal/coordination/fence"
-	"coordd/commands/internal/core"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -79,7 +80,7 @@ func (a *applier) apply(index uint64, now int64, cmds [][]byte) (replies [][]byt
 			a.wake(a.root, a.woken) // looking a lock up expires its overdue leases
 		}
 	})
-	emitted := core.ExpiryEvents(a.root.Emitted(), EventClass(a.root.Wanted()))
+	emitted := core.ExpiryEvents(a.root.Emitted(), core.EventClass(a.root.Wanted()))
 	return replies, Effects{Index: index, Now: a.store.Time(), Touched: a.root.Touched(), Emitted: emitted}
 }
 
@@ -118,7 +119,7 @@ func (a *applier) decodeRequest(r *request, b []byte) (err error) {
 
 // mayUndo reports whether the decoded entry may have a request that can be undone.
 func (a *applier) mayUndo() bool {
-	limited := a.store.FeatureVersion() >= store.FeatureV4
+	limited := a.store.FeatureVersion() >= features.V4
 	var last []string
 	for _, c := range a.cmds {
 		if len(c.Args) == 0 || len(c.Args) == len(last) && c.Args[0] == last[0] && !isInternal(last) {
@@ -215,7 +216,7 @@ func (a *applier) run(i int) resp.Reply {
 	if spec == nil {
 		return refusal
 	}
-	if spec.Flags&Read != 0 && tx.Cost().Brief && !spec.Is(trait.Script) { // runBatch may stop at it
+	if spec.Flags&core.Read != 0 && tx.Cost().Brief && !spec.Is(trait.Script) { // runBatch may stop at it
 		tx.BeginTrialRead()
 	}
 	return a.table.runResolved(tx, spec, a.cmds[i].Args)
@@ -235,7 +236,7 @@ func (a *applier) endLogCommand() {
 // isRead reports whether a.cmds[i] can run again on the read path.
 func (a *applier) isRead(i int) bool {
 	spec, _ := a.table.resolvePublic(a.cmds[i].Args, a.root.FeatureVersion())
-	return spec != nil && spec.Flags&Read != 0
+	return spec != nil && spec.Flags&core.Read != 0
 }
 
 func (a *applier) appendReply(reply *resp.Reply) {

@@ -7,9 +7,10 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/enginetest"
-	"coordd/commands/internal/errs"
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
@@ -20,24 +21,24 @@ const testBudget = 2 << 20
 // batchEngine has the keys "big", of 100 KB, and "list", of 200,000 elements. Its command WORK
 // uses up the work of an entry.
 func batchEngine() *commands.Engine {
-	work := row("work", func(s *commands.Spec) {
-		s.Arity, s.Flags, s.Keys = 1, commands.Write, commands.Keys{}
+	work := row("work", func(s *core.Spec) {
+		s.Arity, s.Flags, s.Keys = 1, core.Write, core.Keys{}
 		s.Data = func(tx *store.Tx, _ []string) resp.Reply {
 			core.Worked(tx, 1, core.EntryWork)
 			return resp.OK
 		}
 	})
-	table := commands.NewTable(append(commands.DataGroups(), commands.Group{Name: "test", Specs: []commands.Spec{work}})...)
+	table := commands.NewTable(append(commands.DataGroups(), core.Group{Name: "test", Specs: []core.Spec{work}})...)
 	e := commands.NewEngine(table, store.New(enginetest.Slot))
 	enginetest.Apply(e, 1, "SETRANGE big 99999 x", "RPUSH list"+strings.Repeat(" 1", 200_000), "RPUSH short"+strings.Repeat(" 1", 60_000), "SADD set a")
 	return e
 }
 
-func batchOf(h commands.BatchHeader, lines ...string) []byte {
+func batchOf(h core.BatchHeader, lines ...string) []byte {
 	h.Budget = testBudget
 	batch := h.Append(nil)
 	for _, line := range lines {
-		batch = commands.EncodeCommand(batch, 0, strings.Fields(line))
+		batch = core.EncodeCommand(batch, 0, strings.Fields(line))
 	}
 	return batch
 }
@@ -45,7 +46,7 @@ func batchOf(h commands.BatchHeader, lines ...string) []byte {
 // applyBatches returns the outcome and the start of each reply of each batch.
 func applyBatches(e *commands.Engine, batches ...[]byte) (got []string) {
 	for _, reply := range e.Apply(2, 2, batches) {
-		outcome, replies := commands.CutBatchReplies(nil, reply)
+		outcome, replies := core.CutBatchReplies(nil, reply)
 		text := fmt.Sprint(outcome)
 		for _, r := range replies {
 			line, _, _ := strings.Cut(string(r), "\r\n")
@@ -58,8 +59,8 @@ func applyBatches(e *commands.Engine, batches ...[]byte) (got []string) {
 
 func TestApplyStopsAndDefersBatches(t *testing.T) {
 	short.Skip(t)
-	var slow, fast, renewal, senior commands.BatchHeader
-	fast.Class, renewal.Class, senior.Deferrals = commands.FastBatch, commands.RenewalBatch, 1
+	var slow, fast, renewal, senior core.BatchHeader
+	fast.Class, renewal.Class, senior.Deferrals = core.FastBatch, core.RenewalBatch, 1
 	grow := func(key string) []byte { return batchOf(fast, "SETRANGE "+key+" 1499999 x", "INCR n") }
 	for _, c := range []struct {
 		why     string
@@ -96,14 +97,14 @@ func TestApplyStopsAndDefersBatches(t *testing.T) {
 
 func TestCommandsOverTheBudgetChangeNothingAtVersion3(t *testing.T) {
 	e := batchEngine()
-	e.SetFeatureVersion(store.FeatureV3)
+	e.SetFeatureVersion(features.V3)
 	enginetest.Apply(e, 1, "RPUSH names"+strings.Repeat(" ig", 100))
 	for _, line := range []string{
 		"SETRANGE k 3000000 x", "SETBIT k 24000000 1", "BITFIELD k SET u8 24000000 1", "SORT list STORE k",
 		"LPOP list 200000", "LMPOP 1 list LEFT COUNT 200000", "LRANGE list 0 -1", "SRANDMEMBER set -100000",
 		"SORT names BY nosort GET b* STORE k",
 	} {
-		_, replies := commands.CutBatchReplies(nil, e.Apply(2, 2, [][]byte{batchOf(commands.BatchHeader{}, line)})[0])
+		_, replies := core.CutBatchReplies(nil, e.Apply(2, 2, [][]byte{batchOf(core.BatchHeader{}, line)})[0])
 		if want := "-" + errs.OverBudget.Str + "\r\n"; len(replies) != 1 || string(replies[0]) != want {
 			t.Errorf("%s: %.100q", line, replies)
 		}
@@ -115,7 +116,7 @@ func TestCommandsOverTheBudgetChangeNothingAtVersion3(t *testing.T) {
 
 func TestAWriteCannotRepeatValuesBeyondTheBudgetAtVersion3(t *testing.T) {
 	e, value := batchEngine(), strings.Repeat("v", 100_000)
-	e.SetFeatureVersion(store.FeatureV3)
+	e.SetFeatureVersion(features.V3)
 	enginetest.Apply(e, 1, "RPUSH names"+strings.Repeat(" ig", 100), "HSET h f "+value, "XADD s 1-1 f "+value,
 		"XGROUP CREATE s g 0", "XREADGROUP GROUP g c STREAMS s >", "RPUSH large"+strings.Repeat(" "+value, 100))
 	for line, refused := range map[string]bool{
@@ -126,7 +127,7 @@ func TestAWriteCannotRepeatValuesBeyondTheBudgetAtVersion3(t *testing.T) {
 		"HGETEX h FIELDS 2 f f":                                                                false,
 		"LPOP large 100":                                                                       false, // the data would be lost
 	} {
-		_, replies := commands.CutBatchReplies(nil, e.Apply(2, 2, [][]byte{batchOf(commands.BatchHeader{}, line)})[0])
+		_, replies := core.CutBatchReplies(nil, e.Apply(2, 2, [][]byte{batchOf(core.BatchHeader{}, line)})[0])
 		if got := string(replies[0]); (got == "-"+errs.RepeatedReply.Str+"\r\n") != refused || !refused && got[0] != '*' {
 			t.Errorf("%.30s: %.100q", line, got)
 		}
@@ -155,15 +156,15 @@ func TestBudgetsBelongToOneTransaction(t *testing.T) {
 		lines []string
 		want  int
 	}{{append(gets, "GETDEL big", "SET k v"), 6}, {grows, 1}} {
-		batch := commands.EncodeCommand(batchOf(commands.BatchHeader{}), 0, transaction(false, c.lines...))
+		batch := core.EncodeCommand(batchOf(core.BatchHeader{}), 0, transaction(false, c.lines...))
 		e := batchEngine()
-		e.SetFeatureVersion(store.FeatureV3)
-		replies := e.Apply(2, 2, [][]byte{batch, batchOf(commands.BatchHeader{Class: commands.RenewalBatch}, "INCR n")})
-		_, own := commands.CutBatchReplies(nil, replies[0])
+		e.SetFeatureVersion(features.V3)
+		replies := e.Apply(2, 2, [][]byte{batch, batchOf(core.BatchHeader{Class: core.RenewalBatch}, "INCR n")})
+		_, own := core.CutBatchReplies(nil, replies[0])
 		if reply, _, _ := resp.ParseDeep(own[0]); refused(reply) != c.want || reply.Elems[len(reply.Elems)-1].IsError() {
 			t.Errorf("%s: %d commands were refused, want %d and not the last", c.lines[0], refused(reply), c.want)
 		}
-		if _, other := commands.CutBatchReplies(nil, replies[1]); string(other[0]) != ":1\r\n" {
+		if _, other := core.CutBatchReplies(nil, replies[1]); string(other[0]) != ":1\r\n" {
 			t.Errorf("%s: the next client got %q", c.lines[0], other[0])
 		}
 	}
@@ -171,8 +172,8 @@ func TestBudgetsBelongToOneTransaction(t *testing.T) {
 	e := batchEngine()
 	e.LimitViews(func() int { return testBudget })
 	views, err := e.ViewEncoded(2, 0, [][]byte{
-		commands.EncodeCommand(nil, 0, transaction(true, slices.Repeat(gets, 4)...)),
-		commands.EncodeCommand(nil, 0, append([]string{"MGET"}, slices.Repeat([]string{"big"}, 100)...)),
+		core.EncodeCommand(nil, 0, transaction(true, slices.Repeat(gets, 4)...)),
+		core.EncodeCommand(nil, 0, append([]string{"MGET"}, slices.Repeat([]string{"big"}, 100)...)),
 	})
 	if err != nil || views[0].Str != errs.OverBudget.Str || views[1].Str != errs.OverBudget.Str {
 		t.Errorf("views: %v, transaction %.40q, MGET %.40q", err, views[0].Str, views[1].Str)

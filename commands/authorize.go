@@ -3,6 +3,7 @@ package commands
 import (
 	"strings"
 
+	"coordd/commands/core"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
 	"coordd/internal/logcmd"
@@ -24,7 +25,7 @@ const AsHead = 5
 
 // RunsProgram reports whether a command runs a script, whose calls need
 // authorization.
-func (t *Table) RunsProgram(spec *Spec, args []string) bool {
+func (t *Table) RunsProgram(spec *core.Spec, args []string) bool {
 	if spec.Is(trait.Fence) {
 		spec, _ = t.Resolve(args[fencedAt:])
 	}
@@ -33,9 +34,9 @@ func (t *Table) RunsProgram(spec *Spec, args []string) bool {
 
 // Caller is the user that a script runs as (store.Tx.Caller).
 type Caller interface {
-	Judge
+	core.Judge
 	// Refused records that a call of the script was denied.
-	Refused(tx *store.Tx, why Denial)
+	Refused(tx *store.Tx, why core.Denial)
 }
 
 // RunAs runs a command in the name of a caller.
@@ -47,7 +48,7 @@ func (t *Table) RunAs(tx *store.Tx, caller Caller, args []string) resp.Reply {
 
 // SortPatterns returns the BY and GET patterns through which SORT or SORT_RO, also
 // inside FENCE, reads undeclared keys. It returns nil for other commands.
-func SortPatterns(spec *Spec, args []string) (patterns []string) {
+func SortPatterns(spec *core.Spec, args []string) (patterns []string) {
 	if inner := Fenced(spec, args); len(inner) > 0 {
 		args = inner
 	}

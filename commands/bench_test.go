@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/internal/datatype/strs"
 	"coordd/commands/internal/enginetest"
 	"coordd/store"
@@ -14,18 +15,18 @@ import (
 // BenchmarkEncodeCommand is the log form of one command, made and read.
 func BenchmarkEncodeCommand(b *testing.B) {
 	args := []string{"SET", "key:000000012345", "value-of-16-byte"}
-	encoded := commands.EncodeCommand(nil, 0, args)
+	encoded := core.EncodeCommand(nil, 0, args)
 	b.Run("encode", func(b *testing.B) {
 		var buf []byte
 		b.ReportAllocs()
 		for b.Loop() {
-			buf = commands.EncodeCommand(buf[:0], 0, args)
+			buf = core.EncodeCommand(buf[:0], 0, args)
 		}
 	})
 	b.Run("decode", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			if _, _, err := commands.DecodeCommand(encoded); err != nil {
+			if _, _, err := core.DecodeCommand(encoded); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -41,7 +42,7 @@ func BenchmarkApplyEntry(b *testing.B) {
 			cmds := make([][]byte, 512)
 			fill := func(next func(i int) int) {
 				for i := range cmds {
-					cmds[i] = commands.EncodeCommand(nil, 0, []string{"SET", fmt.Sprintf("key:%012d", next(i)), "value-of-16-byte"})
+					cmds[i] = core.EncodeCommand(nil, 0, []string{"SET", fmt.Sprintf("key:%012d", next(i)), "value-of-16-byte"})
 				}
 			}
 			index := uint64(0)

@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"coordd/commands/core"
 	"coordd/commands/internal/coordination/lock"
 	"coordd/commands/internal/coordination/queue"
 	"coordd/commands/internal/datatype/streams"
@@ -19,7 +20,7 @@ import (
 
 // BlockTimeout tells whether a command whose row says Blocking would wait, and
 // how long at most; 0 is for ever. What the attempt refuses does not wait.
-func BlockTimeout(spec *Spec, args []string) (limit time.Duration, waits bool) {
+func BlockTimeout(spec *core.Spec, args []string) (limit time.Duration, waits bool) {
 	var ms int64
 	var refusal resp.Reply
 	switch spec.Name {
@@ -56,7 +57,7 @@ type Turns struct {
 }
 
 // TurnsOf tells whether the clients of a command are served in turn, and how.
-func TurnsOf(spec *Spec) (t Turns, inTurn bool) {
+func TurnsOf(spec *core.Spec) (t Turns, inTurn bool) {
 	if spec.Name != "lock" {
 		return Turns{}, false
 	}
@@ -91,7 +92,7 @@ func DiscardReserved(tx *store.Tx, list string, tickets []string) bool {
 
 // ClaimProbe returns a read-only check of whether an XREADGROUP with CLAIM would claim
 // an entry, or nil for any other command.
-func ClaimProbe(spec *Spec, args []string) func(*store.Tx) bool {
+func ClaimProbe(spec *core.Spec, args []string) func(*store.Tx) bool {
 	if spec.Name != "xreadgroup" {
 		return nil
 	}

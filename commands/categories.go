@@ -3,6 +3,8 @@ package commands
 import (
 	"slices"
 	"strings"
+
+	"coordd/commands/core"
 )
 
 // ACLCategories are the categories of commands that permissions know, without
@@ -20,14 +22,14 @@ var categoryOfGroup = map[string]string{
 }
 
 // Categories are a command's ACL categories, in the order of ACLCategories.
-func (t *Table) Categories(s *Spec) []string {
+func (t *Table) Categories(s *core.Spec) []string {
 	container, _, _ := strings.Cut(s.Name, "|")
 	group, shown := t.GroupOf(s), s.Shown()
 	switch {
 	case strings.HasSuffix(s.Name, "|help"):
-		shown &^= Read // a row with a data handler is a read or a write
+		shown &^= core.Read // a row with a data handler is a read or a write
 	case group == "scripting": // the calls of a script are authorized one by one
-		shown &^= Read | Write
+		shown &^= core.Read | core.Write
 	}
 	var in []string
 	switch parent := t.byName[container]; {
@@ -47,14 +49,14 @@ func (t *Table) Categories(s *Spec) []string {
 		in = append(in, "scripting")
 	}
 	in = append(in, "slow")
-	if shown&Fast != 0 {
+	if shown&core.Fast != 0 {
 		in[len(in)-1] = "fast"
 	}
 	for _, c := range []struct {
-		flags Flags
+		flags core.Flags
 		name  string
 	}{
-		{Read, "read"}, {Write, "write"}, {PubSub, "pubsub"}, {Admin, "admin"}, {Blocking, "blocking"}, {Admin | Dangerous, "dangerous"},
+		{core.Read, "read"}, {core.Write, "write"}, {core.PubSub, "pubsub"}, {core.Admin, "admin"}, {core.Blocking, "blocking"}, {core.Admin | core.Dangerous, "dangerous"},
 	} {
 		if shown&c.flags != 0 {
 			in = append(in, c.name)

@@ -1,6 +1,9 @@
 package commands
 
-import "coordd/resp"
+import (
+	"coordd/commands/core"
+	"coordd/resp"
+)
 
 // ClusterDisabled is the error of a standalone Redis for the commands of Redis Cluster.
 const ClusterDisabled = "ERR This instance has cluster support disabled"
@@ -11,8 +14,8 @@ const ToolClientName = "coordd-tool"
 
 // UnlessStandalone returns a handler that answers ClusterDisabled to the clients for which
 // standalone is true, and calls handler for the others.
-func UnlessStandalone(standalone func(*Client) bool, handler func(*Client, []string) resp.Reply) func(*Client, []string) resp.Reply {
-	return func(c *Client, args []string) resp.Reply {
+func UnlessStandalone(standalone func(*core.Client) bool, handler func(*core.Client, []string) resp.Reply) func(*core.Client, []string) resp.Reply {
+	return func(c *core.Client, args []string) resp.Reply {
 		if standalone(c) {
 			return resp.Error(ClusterDisabled)
 		}

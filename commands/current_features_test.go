@@ -6,8 +6,8 @@ import (
 
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/transcript"
+	"coordd/internal/features"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // expectReply runs a command at log time now and compares its reply, rendered on one line.
@@ -26,7 +26,7 @@ func expectReply(l *enginetest.Log, now int64, line, want string) {
 func TestNewOptionsNeedFeatureVersion2(t *testing.T) {
 	const syntax, badID = "ERR syntax error", "ERR Invalid stream ID specified as stream command argument"
 	l := enginetest.NewLog(t)
-	l.Engine.SetFeatureVersion(store.FeatureV1)
+	l.Engine.SetFeatureVersion(features.V1)
 	expectReply(l, 1, "XGROUP CREATE s g 0 MKSTREAM", "OK")
 	expectReply(l, 1, "ZADD z 1 a", "(integer) 1")
 	for line, want := range map[string]string{

@@ -1,18 +1,19 @@
 // Package commands is the command table and the engine that applies log entries
 // to a store.
 //
-// A command is one row of the [Table] (a [Spec]) and one handler. COMMAND, ACL
+// A command is one row of the [Table] (a [core.Spec]) and one handler. COMMAND, ACL
 // categories, routing and the compatibility page are derived from the row. A
 // [Request] is a command with the metadata that travels with it through the log.
 //
 // This package holds the table, the [Engine] and the commands that wrap other
 // commands, such as transactions and FENCE. To read it, start with table.go, engine.go,
-// apply.go and view.go. The rest is under internal, and api.go re-exports its public names:
+// apply.go and view.go. These packages are below it:
 //
 //   - core, errs: Spec, connection state, events, log encoding and error replies.
-//   - handler, glob: helpers for handlers.
-//   - datatype: one package for each of Redis's data types, and keyspace.
-//   - coordination: lock, fence, pick and queue.
+//   - glob: key and channel patterns.
+//   - internal/handler: helpers for handlers.
+//   - internal/datatype: one package for each of Redis's data types, and keyspace.
+//   - internal/coordination: lock, fence, pick and queue.
 //
 // A data handler, func(tx, args) Reply, must follow these rules:
 //

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"coordd/commands/core"
 	"coordd/commands/internal/coordination/fence"
 	"coordd/store"
 )
@@ -33,16 +34,18 @@ func (e *Engine) Settle() { e.handing.Wait() }
 
 // Listen says which events somebody wants from now on. Safe for many
 // goroutines.
-func (e *Engine) Listen(classes EventClass) { e.wanted.Store(uint32(classes)) }
+func (e *Engine) Listen(classes core.EventClass) { e.wanted.Store(uint32(classes)) }
 
 // listen passes on what Listen was told, for the entry that begins.
 func (e *Engine) listen() {
-	wanted := EventClass(e.wanted.Load())
-	if wanted&NewKeyEvents == 0 {
+	wanted := core.EventClass(e.wanted.Load())
+	if wanted&core.NewKeyEvents == 0 {
 		e.store.Listen(uint32(wanted), nil)
 		return
 	}
-	e.store.Listen(uint32(wanted), func(db int, key string) any { return Event{Class: NewKeyEvents, Name: "new", DB: db, Key: key} })
+	e.store.Listen(uint32(wanted), func(db int, key string) any {
+		return core.Event{Class: core.NewKeyEvents, Name: "new", DB: db, Key: key}
+	})
 }
 
 // Waker serves clients that wait for keys. It runs as a part of applying, after

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/internal/testing/short"
 	"coordd/resp"
@@ -62,20 +62,20 @@ func TestEffectsTellExpiredKeys(t *testing.T) {
 func TestEffectsTellOfMembersAndPools(t *testing.T) {
 	for _, c := range []struct {
 		lines  []string // and then time passes
-		wanted commands.EventClass
+		wanted core.EventClass
 		want   []string
 	}{
-		{[]string{"SADD s x y z", "PEXPIREMEMBER s x 5", "PEXPIREMEMBER s y 6"}, commands.SetEvents, []string{"sadd", "srem"}},
-		{[]string{"ZADD z 1 x", "PEXPIREMEMBER z x 5"}, commands.ZSetEvents | commands.GenericEvents, []string{"zadd", "expiremember", "zrem", "del"}},
-		{[]string{"HSET h x 1", "PEXPIREMEMBER h x 5"}, commands.HashEvents | commands.GenericEvents, []string{"hset", "expiremember", "hexpired", "del"}},
-		{[]string{"HSET h x 1", "PEXPIREMEMBER h x 5"}, commands.StringEvents, nil},
-		{[]string{"SADD s x y", "PEXPIREMEMBER s x 0", "PEXPIREMEMBER s y -1"}, commands.SetEvents | commands.GenericEvents, []string{"sadd", "srem", "srem", "del"}},
-		{[]string{"HSET h x 1", "PEXPIREMEMBER h x 0", "PEXPIREMEMBER h x 0"}, commands.HashEvents, []string{"hset", "hdel"}},
-		{[]string{"ZADD z 1 x", "PEXPIREMEMBER z x 500", "PERSIST z x", "PERSIST z x"}, commands.GenericEvents, []string{"expiremember", "persist"}},
-		{[]string{"CL.THROTTLE t 0 1 60", "CL.THROTTLE t 0 1 60", "CL.THROTTLE t 0 1 60 0"}, commands.StringEvents, []string{"cl.throttle"}},
-		{[]string{"SADD s x", "PICK s", "PICK s LEAST", "PICK s RANDOM", "PICK nosuch"}, commands.GenericEvents, []string{"pick", "pick"}},
-		{[]string{"SADD s x", "PICK s LEAST", "PICKDONE s 1", "PICKDONE s 1"}, commands.GenericEvents, []string{"pick", "pickdone"}},
-		{[]string{"SADD s x", "PICKMARK s x DOWN", "PICKMARK s y DOWN", "PICKMARK s x UP", "PICKMARK s x UP"}, commands.GenericEvents, []string{"pickmark", "pickmark"}},
+		{[]string{"SADD s x y z", "PEXPIREMEMBER s x 5", "PEXPIREMEMBER s y 6"}, core.SetEvents, []string{"sadd", "srem"}},
+		{[]string{"ZADD z 1 x", "PEXPIREMEMBER z x 5"}, core.ZSetEvents | core.GenericEvents, []string{"zadd", "expiremember", "zrem", "del"}},
+		{[]string{"HSET h x 1", "PEXPIREMEMBER h x 5"}, core.HashEvents | core.GenericEvents, []string{"hset", "expiremember", "hexpired", "del"}},
+		{[]string{"HSET h x 1", "PEXPIREMEMBER h x 5"}, core.StringEvents, nil},
+		{[]string{"SADD s x y", "PEXPIREMEMBER s x 0", "PEXPIREMEMBER s y -1"}, core.SetEvents | core.GenericEvents, []string{"sadd", "srem", "srem", "del"}},
+		{[]string{"HSET h x 1", "PEXPIREMEMBER h x 0", "PEXPIREMEMBER h x 0"}, core.HashEvents, []string{"hset", "hdel"}},
+		{[]string{"ZADD z 1 x", "PEXPIREMEMBER z x 500", "PERSIST z x", "PERSIST z x"}, core.GenericEvents, []string{"expiremember", "persist"}},
+		{[]string{"CL.THROTTLE t 0 1 60", "CL.THROTTLE t 0 1 60", "CL.THROTTLE t 0 1 60 0"}, core.StringEvents, []string{"cl.throttle"}},
+		{[]string{"SADD s x", "PICK s", "PICK s LEAST", "PICK s RANDOM", "PICK nosuch"}, core.GenericEvents, []string{"pick", "pick"}},
+		{[]string{"SADD s x", "PICK s LEAST", "PICKDONE s 1", "PICKDONE s 1"}, core.GenericEvents, []string{"pick", "pickdone"}},
+		{[]string{"SADD s x", "PICKMARK s x DOWN", "PICKMARK s y DOWN", "PICKMARK s x UP", "PICKMARK s x UP"}, core.GenericEvents, []string{"pickmark", "pickmark"}},
 	} {
 		var seen enginetest.Recorder
 		e := enginetest.NewEngine()
@@ -85,7 +85,7 @@ func TestEffectsTellOfMembersAndPools(t *testing.T) {
 		e.Apply(2, e.LogTime()+10, nil)
 		var names []string
 		for _, effect := range seen.Emitted {
-			names = append(names, effect.(commands.Event).Name)
+			names = append(names, effect.(core.Event).Name)
 		}
 		if !slices.Equal(names, c.want) {
 			t.Errorf("%q told %q, want %q", c.lines, names, c.want)
@@ -99,13 +99,13 @@ func TestNothingIsLostBehindALapse(t *testing.T) {
 	var seen enginetest.Recorder
 	e := enginetest.NewEngine()
 	e.Observe(seen.Record)
-	e.Listen(commands.SetEvents | commands.StringEvents | commands.GenericEvents)
+	e.Listen(core.SetEvents | core.StringEvents | core.GenericEvents)
 	enginetest.Apply(e, 1, "SADD s x", "PEXPIREMEMBER s x 5")
 	seen.Emitted = nil
 	enginetest.Apply(e, 2, "SET a 1", "SET b 1", "SET c 1") // a second later
 	var told []string
 	for _, effect := range seen.Emitted {
-		told = append(told, effect.(commands.Event).Name+" "+effect.(commands.Event).Key)
+		told = append(told, effect.(core.Event).Name+" "+effect.(core.Event).Key)
 	}
 	if want := []string{"srem s", "del s", "set a", "set b", "set c"}; !slices.Equal(told, want) {
 		t.Errorf("told %q, want %q", told, want)
@@ -116,12 +116,12 @@ func TestNothingIsLostBehindALapse(t *testing.T) {
 // no command on whole databases reaches it.
 func TestHiddenDatabases(t *testing.T) {
 	var seen enginetest.Recorder
-	keep := commands.Spec{Name: "keep", Arity: 2, Flags: commands.Write, Keys: core.OneKey, Since: "coordd", Summary: "Writes to the hidden databases."}
+	keep := core.Spec{Name: "keep", Arity: 2, Flags: core.Write, Keys: core.OneKey, Since: "coordd", Summary: "Writes to the hidden databases."}
 	keep.Data = func(tx *store.Tx, args []string) resp.Reply {
 		tx.On(store.System).Set(args[1], "kept")
 		return resp.OK
 	}
-	e := commands.NewEngine(commands.NewTable(append(commands.DataGroups(), commands.Group{Name: "test", Specs: []commands.Spec{keep}})...), store.New(enginetest.Slot))
+	e := commands.NewEngine(commands.NewTable(append(commands.DataGroups(), core.Group{Name: "test", Specs: []core.Spec{keep}})...), store.New(enginetest.Slot))
 	e.Observe(seen.Record)
 	enginetest.Apply(e, 1, "keep k", "FLUSHALL")
 	seen.Touched = nil
@@ -149,19 +149,19 @@ func TestHiddenDatabases(t *testing.T) {
 // Events are recorded only while somebody wants their class.
 func TestNotifyOnlyWhatIsWanted(t *testing.T) {
 	var seen enginetest.Recorder
-	say := commands.Spec{Name: "say", Arity: 2, Flags: commands.Write, Keys: core.OneKey, Since: "coordd", Summary: "Notifies."}
+	say := core.Spec{Name: "say", Arity: 2, Flags: core.Write, Keys: core.OneKey, Since: "coordd", Summary: "Notifies."}
 	say.Data = func(tx *store.Tx, args []string) resp.Reply {
-		commands.Notify(tx, commands.StringEvents, "said", args[1])
+		core.Notify(tx, core.StringEvents, "said", args[1])
 		return resp.OK
 	}
-	e := commands.NewEngine(commands.NewTable(commands.Group{Name: "test", Specs: []commands.Spec{say}}), store.New(enginetest.Slot))
+	e := commands.NewEngine(commands.NewTable(core.Group{Name: "test", Specs: []core.Spec{say}}), store.New(enginetest.Slot))
 	e.Observe(seen.Record)
 	enginetest.Apply(e, 1, "say a")
-	e.Listen(commands.ListEvents)
+	e.Listen(core.ListEvents)
 	enginetest.Apply(e, 2, "say b")
-	e.Listen(commands.StringEvents | commands.EventsByKey)
+	e.Listen(core.StringEvents | core.EventsByKey)
 	enginetest.Apply(e, 3, "say c")
-	if want := []any{commands.Event{Class: commands.StringEvents, Name: "said", Key: "c"}}; !reflect.DeepEqual(seen.Emitted, want) {
+	if want := []any{core.Event{Class: core.StringEvents, Name: "said", Key: "c"}}; !reflect.DeepEqual(seen.Emitted, want) {
 		t.Errorf("emitted %v, want %v", seen.Emitted, want)
 	}
 }
@@ -170,12 +170,12 @@ func TestNotifyOnlyWhatIsWanted(t *testing.T) {
 // touches itself.
 func TestWaker(t *testing.T) {
 	var told []string
-	enroll := commands.Spec{Name: "enroll", Arity: 1, Flags: commands.Write, Since: "coordd", Summary: "Puts somebody among the waiting."}
+	enroll := core.Spec{Name: "enroll", Arity: 1, Flags: core.Write, Since: "coordd", Summary: "Puts somebody among the waiting."}
 	enroll.Data = func(tx *store.Tx, _ []string) resp.Reply {
 		tx.On(store.Waiting).Set("somebody", "x")
 		return resp.OK
 	}
-	e := commands.NewEngine(commands.NewTable(append(commands.DataGroups(), commands.Group{Name: "test", Specs: []commands.Spec{enroll}})...), store.New(enginetest.Slot))
+	e := commands.NewEngine(commands.NewTable(append(commands.DataGroups(), core.Group{Name: "test", Specs: []core.Spec{enroll}})...), store.New(enginetest.Slot))
 	e.Wake(func(tx *store.Tx, touched []store.Touch) {
 		for _, touch := range touched {
 			told = append(told, touch.Key)
@@ -196,9 +196,9 @@ func TestWaker(t *testing.T) {
 
 // A read that panics leaves no lock behind, whether misses are wanted or not.
 func TestPanicsInViewsKeepNoLock(t *testing.T) {
-	broken := &commands.Spec{Name: "broken", Flags: commands.Read, Data: func(*store.Tx, []string) resp.Reply { panic("on purpose") }}
+	broken := &core.Spec{Name: "broken", Flags: core.Read, Data: func(*store.Tx, []string) resp.Reply { panic("on purpose") }}
 	e := commands.NewEngine(commands.NewTable(commands.DataGroups()...), store.New(enginetest.Slot))
-	for _, wanted := range []commands.EventClass{0, commands.MissEvents} {
+	for _, wanted := range []core.EventClass{0, core.MissEvents} {
 		e.Listen(wanted)
 		func() {
 			defer func() { _ = recover() }()
@@ -221,14 +221,14 @@ func TestViewsTellOfMisses(t *testing.T) {
 		e.View(1, 1, 3, e.Table().Lookup(args[0]), args)
 	}
 	view("GET a")
-	e.Listen(commands.StringEvents)
+	e.Listen(core.StringEvents)
 	view("GET a")
-	e.Listen(commands.MissEvents)
+	e.Listen(core.MissEvents)
 	enginetest.Apply(e, 1, "SET there 1")
 	view("EXISTS a b a")
 	view("DBSIZE")
 	miss := func(key string) any {
-		return commands.Event{Class: commands.MissEvents, Name: "keymiss", DB: 3, Key: key}
+		return core.Event{Class: core.MissEvents, Name: "keymiss", DB: 3, Key: key}
 	}
 	if want := []any{miss("a"), miss("b"), miss("a")}; !reflect.DeepEqual(told, want) {
 		t.Errorf("told of %v, want %v", told, want)
@@ -241,7 +241,7 @@ func TestManyMissesAreToldSoon(t *testing.T) {
 	e := commands.NewEngine(commands.NewTable(commands.DataGroups()...), store.New(enginetest.Slot))
 	told := 0
 	e.OnMiss(func(missed []any) { told += len(missed) })
-	e.Listen(commands.MissEvents)
+	e.Listen(core.MissEvents)
 	enginetest.Apply(e, 1, "SET there 1")
 	args := []string{"MGET"}
 	for i := range 300_000 {
@@ -255,17 +255,17 @@ func TestManyMissesAreToldSoon(t *testing.T) {
 
 func TestOnCommandPrecedesEachCommand(t *testing.T) {
 	var got []string
-	mark := row("mark", func(s *commands.Spec) {
-		s.Arity, s.Flags, s.Keys = 1, commands.Write, commands.Keys{}
+	mark := row("mark", func(s *core.Spec) {
+		s.Arity, s.Flags, s.Keys = 1, core.Write, core.Keys{}
 		s.Data = func(*store.Tx, []string) resp.Reply {
 			got = append(got, "run")
 			return resp.OK
 		}
 	})
-	e := commands.NewEngine(commands.NewTable(commands.Group{Name: "test", Specs: []commands.Spec{mark}}), store.New(enginetest.Slot))
+	e := commands.NewEngine(commands.NewTable(core.Group{Name: "test", Specs: []core.Spec{mark}}), store.New(enginetest.Slot))
 	e.OnCommand(func(index uint64, i int) { got = append(got, fmt.Sprint(index, ":", i)) })
-	single := commands.EncodeCommand(nil, 0, []string{"MARK"})
-	e.Apply(7, 1, [][]byte{single, nil, batchOf(commands.BatchHeader{}, "MARK", "MARK")})
+	single := core.EncodeCommand(nil, 0, []string{"MARK"})
+	e.Apply(7, 1, [][]byte{single, nil, batchOf(core.BatchHeader{}, "MARK", "MARK")})
 	if fmt.Sprint(got) != "[7:0 run 7:2 run run]" {
 		t.Errorf("got %v", got)
 	}

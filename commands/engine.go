@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"coordd/commands/core"
 	"coordd/commands/internal/coordination/pick"
 	"coordd/commands/internal/coordination/queue"
 	"coordd/commands/internal/rollback"
@@ -85,7 +86,7 @@ func (e *Engine) Apply(index uint64, now int64, cmds [][]byte) [][]byte {
 // View runs a Read on what has been applied so far; seed feeds the random
 // choices of the command. Whether that state is recent enough is the caller's
 // concern (a read index). To view a Write is a fault of the program.
-func (e *Engine) View(now int64, seed uint64, db int, spec *Spec, args []string) resp.Reply {
+func (e *Engine) View(now int64, seed uint64, db int, spec *core.Spec, args []string) resp.Reply {
 	reply, _ := new(e.Views(now, db)).runAlone(seed, spec, args, final)
 	return reply
 }

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/enginetest"
-	"coordd/commands/internal/errs"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -49,7 +49,7 @@ func TestApplyAnswersInOrder(t *testing.T) {
 // A reply must stay whole when a neighbour's owner appends to his.
 func TestRepliesDoNotOverlap(t *testing.T) {
 	e := enginetest.NewEngine()
-	replies := e.Apply(1, 1000, [][]byte{commands.EncodeCommand(nil, 0, []string{"INCR", "n"}), commands.EncodeCommand(nil, 0, []string{"INCR", "n"})})
+	replies := e.Apply(1, 1000, [][]byte{core.EncodeCommand(nil, 0, []string{"INCR", "n"}), core.EncodeCommand(nil, 0, []string{"INCR", "n"})})
 	_ = append(replies[0], "xxxx"...)
 	if string(replies[1]) != ":2\r\n" {
 		t.Errorf("the second reply became %q", replies[1])
@@ -59,7 +59,7 @@ func TestRepliesDoNotOverlap(t *testing.T) {
 // What the store keeps must not be the log's bytes.
 func TestStateOutlivesTheEntry(t *testing.T) {
 	for _, spec := range dataSpecs(enginetest.NewEngine().Table()) {
-		if spec.Flags&commands.Write == 0 {
+		if spec.Flags&core.Write == 0 {
 			continue
 		}
 		e := enginetest.NewEngine()
@@ -76,7 +76,7 @@ func TestStateOutlivesTheEntry(t *testing.T) {
 			for at := range spec.Keys.In(args) {
 				args[at] = key
 			}
-			cmd := commands.EncodeCommand(nil, 0, args)
+			cmd := core.EncodeCommand(nil, 0, args)
 			e.Apply(uint64(i)+2, 3000, [][]byte{cmd})
 			before := e.Hash()
 			clear(cmd)
@@ -93,18 +93,18 @@ func TestUndecodableCommandPanics(t *testing.T) {
 }
 
 func TestHandlersPanicIsNotSwallowed(t *testing.T) {
-	boom := row("boom", func(s *commands.Spec) { s.Data = func(*store.Tx, []string) resp.Reply { panic("boom") } })
-	e := commands.NewEngine(commands.NewTable(commands.Group{Name: "test", Specs: []commands.Spec{boom}}), store.New(enginetest.Slot))
+	boom := row("boom", func(s *core.Spec) { s.Data = func(*store.Tx, []string) resp.Reply { panic("boom") } })
+	e := commands.NewEngine(commands.NewTable(core.Group{Name: "test", Specs: []core.Spec{boom}}), store.New(enginetest.Slot))
 	mustPanic(t, "a handler that panics", func() { enginetest.Apply(e, 1, "BOOM") })
 }
 
 // A session command in the log, from another version perhaps, is refused.
 func TestLocalCommandIsUnknownInTheLog(t *testing.T) {
-	local := row("local", func(s *commands.Spec) {
+	local := row("local", func(s *core.Spec) {
 		s.Data, s.Flags = nil, 0
-		s.Conn = func(*commands.Client, []string) resp.Reply { return resp.OK }
+		s.Conn = func(*core.Client, []string) resp.Reply { return resp.OK }
 	})
-	e := commands.NewEngine(commands.NewTable(commands.Group{Name: "test", Specs: []commands.Spec{local}}), store.New(enginetest.Slot))
+	e := commands.NewEngine(commands.NewTable(core.Group{Name: "test", Specs: []core.Spec{local}}), store.New(enginetest.Slot))
 	if got := enginetest.Apply(e, 1, "LOCAL")[0]; !strings.HasPrefix(got, "-ERR unknown command 'LOCAL'") {
 		t.Error(got)
 	}
@@ -221,7 +221,7 @@ func BenchmarkApply(b *testing.B) {
 			for i := range entries {
 				for k := range batch {
 					line := fmt.Sprintf(c.line, i*batch+k)
-					entries[i] = append(entries[i], commands.EncodeCommand(nil, 0, strings.Split(line, " ")))
+					entries[i] = append(entries[i], core.EncodeCommand(nil, 0, strings.Split(line, " ")))
 				}
 				e.Apply(uint64(i+1), 1, entries[i])
 			}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/transcript"
 	"coordd/internal/testing/short"
@@ -31,7 +32,7 @@ func (p *eventPlayer) Reset() error {
 	p.Engine.Listen(enginetest.AllClasses)
 	p.Engine.Observe(func(e *commands.Effects) {
 		for _, effect := range e.Emitted {
-			if event, ok := effect.(commands.Event); ok && !elsewhen[event.Name] {
+			if event, ok := effect.(core.Event); ok && !elsewhen[event.Name] {
 				p.events = append(p.events, fmt.Sprintf("%d %s %s", event.DB, event.Name, event.Key))
 			}
 		}
@@ -195,23 +196,23 @@ func TestEventClasses(t *testing.T) {
 		}
 	}
 	for _, c := range []struct {
-		classes commands.EventClass
+		classes core.EventClass
 		line    string
 		want    string
 	}{
-		{commands.StringEvents, "SET k v PX 1000", "0 set k"},
-		{commands.GenericEvents, "SET k v PX 1000", "0 expire k"},
-		{commands.ListEvents, "DEL k", ""},
+		{core.StringEvents, "SET k v PX 1000", "0 set k"},
+		{core.GenericEvents, "SET k v PX 1000", "0 expire k"},
+		{core.ListEvents, "DEL k", ""},
 		{0, "SET k v", ""},
-		{commands.GenericEvents, "GETDEL k", "0 del k"},
-		{commands.HashEvents, "HSET k a b", "0 hset k"},
-		{commands.HashEvents, "HDEL k a", "0 hdel k"},
-		{commands.NewKeyEvents, "SET n v", "0 new n"},
-		{commands.NewKeyEvents, "SET n w", ""},
-		{commands.NewKeyEvents, "RPUSH l a", "0 new l"},
-		{commands.NewKeyEvents, "RPUSH l b", ""},
-		{commands.NewKeyEvents | commands.GenericEvents, "RENAME l m", "0 new m,0 rename_from l,0 rename_to m"},
-		{commands.NewKeyEvents | commands.StringEvents, "COPY n o", "0 new o"},
+		{core.GenericEvents, "GETDEL k", "0 del k"},
+		{core.HashEvents, "HSET k a b", "0 hset k"},
+		{core.HashEvents, "HDEL k a", "0 hdel k"},
+		{core.NewKeyEvents, "SET n v", "0 new n"},
+		{core.NewKeyEvents, "SET n w", ""},
+		{core.NewKeyEvents, "RPUSH l a", "0 new l"},
+		{core.NewKeyEvents, "RPUSH l b", ""},
+		{core.NewKeyEvents | core.GenericEvents, "RENAME l m", "0 new m,0 rename_from l,0 rename_to m"},
+		{core.NewKeyEvents | core.StringEvents, "COPY n o", "0 new o"},
 	} {
 		p.Engine.Listen(c.classes)
 		do(c.line)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -17,11 +18,11 @@ func (l *deadlineLog) storedKeys() int { return l.Store.View(dueAt).Len() }
 func TestWhatAnEntryExpiresOfABacklog(t *testing.T) {
 	const limit = store.MaxExpirePerEntry
 	for _, c := range []struct{ version, locks, lockTTL, removed int }{
-		{store.FeatureV5, 10, 500, limit},
-		{store.FeatureV6, 10, 500, limit + 10},
-		{store.FeatureV6, 10, 501, limit},
-		{store.FeatureV6, limit + 10, 500, 2 * limit},
-		{store.FeatureV6, limit + 10, 400, limit},
+		{features.V5, 10, 500, limit},
+		{features.V6, 10, 500, limit + 10},
+		{features.V6, 10, 501, limit},
+		{features.V6, limit + 10, 500, 2 * limit},
+		{features.V6, limit + 10, 400, limit},
 	} {
 		l := newDeadlineLogAt(t, c.version, "SET k 1", limit+100)
 		for i := range c.locks {
@@ -63,7 +64,7 @@ func TestABacklogDoesNotChangeTheResultOfExpiry(t *testing.T) {
 }
 
 func TestLeaseInfoInTheLogListsADueKeyUpToVersion5(t *testing.T) {
-	for version, want := range map[int]bool{store.FeatureV5: true, store.FeatureV6: false} {
+	for version, want := range map[int]bool{features.V5: true, features.V6: false} {
 		l := newDeadlineLogAt(t, version, "LEASE GRANT 9000; LEASE DO ID SET overdue 1 PX 500", store.MaxExpirePerEntry)
 		reply := string(l.Do(dueAt, "LEASE", "INFO", l.lease).Append(nil, resp.Wire))
 		if strings.Contains(reply, "overdue") != want {

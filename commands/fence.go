@@ -3,10 +3,10 @@ package commands
 import (
 	"strings"
 
+	"coordd/commands/core"
 	"coordd/commands/internal/coordination/fence"
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -19,20 +19,20 @@ const fencedAt = 3
 //
 // As LOCK it is not refused when memory is short (DenyOOM): the command in it
 // may be the one that makes room.
-func (t *Table) fences() Group {
-	return Group{Name: "coordination", Specs: []Spec{
+func (t *Table) fences() core.Group {
+	return core.Group{Name: "coordination", Specs: []core.Spec{
 		{
-			Name: "fence", Arity: -fencedAt - 1, Flags: Write | Movable, Traits: trait.MayPublish | trait.Fence, Keys: Keys{First: 1, Last: 1, Step: 1, Find: t.fenceKeys}, KeyMode: "RW update", Since: "coordd", Data: t.fence,
+			Name: "fence", Arity: -fencedAt - 1, Flags: core.Write | core.Movable, Traits: trait.MayPublish | trait.Fence, Keys: core.Keys{First: 1, Last: 1, Step: 1, Find: t.fenceKeys}, KeyMode: "RW update", Since: "coordd", Data: t.fence,
 			Syntax:  "name token command [arg ...]",
 			Summary: "Runs a write only if the fencing token is still valid for the lock.",
 		},
 		{
-			Name: FenceTrimName, Arity: -1, Flags: Write | Internal, SinceFeature: store.FeatureV2, Since: "coordd", Data: fence.Trim,
+			Name: logcmd.FenceTrim, Arity: -1, Flags: core.Write | core.Internal, SinceFeature: features.V2, Since: "coordd", Data: fence.Trim,
 			Syntax:  "[limit]",
 			Summary: "Trims the fence records of released locks.",
 		},
 		{
-			Name: CheckFenceName, Arity: 3, Flags: Write | Internal, SinceFeature: store.FeatureV3, Since: "coordd", Data: checkFence,
+			Name: CheckFenceName, Arity: 3, Flags: core.Write | core.Internal, SinceFeature: features.V3, Since: "coordd", Data: checkFence,
 			Summary: "Checks the token of a FENCE whose command runs in other groups.",
 		},
 	}}
@@ -53,13 +53,13 @@ func checkFence(tx *store.Tx, args []string) resp.Reply {
 }
 
 func parseFenceToken(text string) (token uint64, ok bool) {
-	n, ok := handler.ParseInt(text)
+	n, ok := core.ParseInt(text)
 	return uint64(n), ok && n > 0
 }
 
 // Fenced is the command in the arguments of FENCE, or nil where spec, which has
 // let them pass, is another one. Whoever judges commands judges that one as well.
-func Fenced(spec *Spec, args []string) []string {
+func Fenced(spec *core.Spec, args []string) []string {
 	if spec.Name != "fence" {
 		return nil
 	}
@@ -69,7 +69,7 @@ func Fenced(spec *Spec, args []string) []string {
 // fenceKeys are the name and the keys of the command. Channels of PUBLISH are
 // among them: they have to be of the same group.
 func (t *Table) fenceKeys(args []string) []int {
-	return t.fenceKeysAt(args, store.LatestFeatureVersion)
+	return t.fenceKeysAt(args, features.Latest)
 }
 
 func (t *Table) fenceKeysAt(args []string, featureVersion int) []int {
@@ -87,7 +87,7 @@ func (t *Table) fenceKeysAt(args []string, featureVersion int) []int {
 
 // fenced finds the row of a command that FENCE is to carry out, or says why it
 // may not.
-func (t *Table) fenced(args []string, featureVersion int) (*Spec, resp.Reply) {
+func (t *Table) fenced(args []string, featureVersion int) (*core.Spec, resp.Reply) {
 	spec, refusal := t.resolvePublic(args, featureVersion)
 	switch {
 	case spec == nil:
@@ -98,12 +98,12 @@ func (t *Table) fenced(args []string, featureVersion int) (*Spec, resp.Reply) {
 		return nil, errNotFenced(spec.Name, "write LEASE DO id FENCE ... instead")
 	case spec.Data == nil:
 		return nil, errNotFenced(spec.Name, "it is no command on data")
-	case spec.Flags&(Write|MayRead) == 0:
+	case spec.Flags&(core.Write|core.MayRead) == 0:
 		return nil, errNotFenced(spec.Name, "it only reads")
-	case spec.Flags&AllShards != 0:
+	case spec.Flags&core.AllShards != 0:
 		return nil, errNotFenced(spec.Name, "it concerns all groups of keys")
-	case featureVersion < store.FeatureV2 && hasClaimOption(spec, args): // fails instead of waiting
-	case spec.Flags&Blocking != 0:
+	case featureVersion < features.V2 && hasClaimOption(spec, args): // fails instead of waiting
+	case spec.Flags&core.Blocking != 0:
 		if _, waits := BlockTimeout(spec, args); waits {
 			return nil, errNotFenced(spec.Name, "it would wait")
 		}
@@ -136,3 +136,12 @@ func (e *Engine) FenceStatus() FenceStatus {
 	defer tx.Release()
 	return fence.StatusOf(tx)
 }
+
+// DefaultFenceMaxReleased is how many records of released locks a group keeps until logcmd.FenceTrim sets another limit.
+const DefaultFenceMaxReleased = fence.DefaultMaxReleased
+
+// FenceStatus describes the trimming of one group's fence records.
+type FenceStatus = fence.Status
+
+// FenceRecordCount returns how many lock names FENCE remembers.
+func FenceRecordCount(tx *store.Tx) int { return fence.RecordCount(tx) }

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/resp"
 	"coordd/store"
@@ -90,8 +91,8 @@ func TestFenceModel(t *testing.T) {
 // What FENCE carries out does and answers as it does alone, in the same state.
 func TestFenceCarriesOut(t *testing.T) {
 	table := commands.NewTable(commands.DataGroups()...)
-	writes := slices.DeleteFunc(dataSpecs(table), func(s *commands.Spec) bool {
-		return s.Flags&commands.Write == 0 || s.Flags&commands.AllShards != 0 || s.Name == "fence"
+	writes := slices.DeleteFunc(dataSpecs(table), func(s *core.Spec) bool {
+		return s.Flags&core.Write == 0 || s.Flags&core.AllShards != 0 || s.Name == "fence"
 	})
 	rapid.Check(t, func(t *rapid.T) {
 		alone, fenced := enginetest.NewLog(t), enginetest.NewLog(t)
@@ -104,7 +105,7 @@ func TestFenceCarriesOut(t *testing.T) {
 			now += rapid.SampledFrom([]int64{0, 1, 400}).Draw(t, "ms")
 			spec := enginetest.OneOf(t, writes)
 			args := drawArgs(t, table, spec)
-			if spec.Flags&commands.Blocking != 0 {
+			if spec.Flags&core.Blocking != 0 {
 				if _, waits := commands.BlockTimeout(spec, args); waits {
 					continue
 				}

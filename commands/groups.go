@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"coordd/commands/core"
 	"coordd/commands/internal/coordination/lock"
 	"coordd/commands/internal/coordination/pick"
 	"coordd/commands/internal/coordination/queue"
@@ -22,8 +23,8 @@ import (
 
 // DataGroups are all commands that run behind the log. Whoever builds a table
 // starts with them and adds the groups of local commands.
-func DataGroups() []Group {
-	return []Group{
+func DataGroups() []core.Group {
+	return []core.Group{
 		strs.Group, bitmaps.Group, hashes.Group, lists.Group, sets.Group, zsets.Group, geospatial.Group, hyperloglog.Group,
 		streams.Group, Coordination, keyspace.GenericGroup, keyspace.ServerGroup,
 	}
@@ -31,10 +32,10 @@ func DataGroups() []Group {
 
 // Coordination are the commands that Redis does not have: locks, load balancing,
 // queues, rate limits and KeyDB's member expiry.
-var Coordination = Group{Name: "coordination", Specs: sortedSpecs(lock.Specs, pick.Specs, queue.Specs, throttle.Specs, keyspace.MemberExpirySpecs)}
+var Coordination = core.Group{Name: "coordination", Specs: sortedSpecs(lock.Specs, pick.Specs, queue.Specs, throttle.Specs, keyspace.MemberExpirySpecs)}
 
-func sortedSpecs(parts ...[]Spec) []Spec {
+func sortedSpecs(parts ...[]core.Spec) []core.Spec {
 	specs := slices.Concat(parts...)
-	slices.SortFunc(specs, func(a, b Spec) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(specs, func(a, b core.Spec) int { return strings.Compare(a.Name, b.Name) })
 	return specs
 }

@@ -3,8 +3,9 @@ package commands
 import (
 	"strings"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/internal/varint"
 	"coordd/resp"
@@ -17,15 +18,12 @@ import (
 // AllKeys is the HoldName that stands for every key of a group.
 const AllKeys = "*"
 
-// HoldName returns the short name under which requests wait for a key.
-func HoldName(key string) string { return core.HoldName(key) }
-
 // renewalGrace is the time (ms) that is left after a hold for a renewal that it has kept out.
 const renewalGrace = 1000
 
-func (t *Table) holdsGroup() Group {
-	return Group{Name: "holds", Specs: []Spec{{
-		Name: logcmd.Grace, Arity: 3, Flags: Write | Internal, SinceFeature: store.FeatureV3, Since: "coordd",
+func (t *Table) holdsGroup() core.Group {
+	return core.Group{Name: "holds", Specs: []core.Spec{{
+		Name: logcmd.Grace, Arity: 3, Flags: core.Write | core.Internal, SinceFeature: features.V3, Since: "coordd",
 		Summary: "Extends a lease whose renewal has met a held key.",
 		Data: func(tx *store.Tx, args []string) resp.Reply {
 			tx.ExtendLease(args[1], args[2], renewalGrace)
@@ -35,53 +33,53 @@ func (t *Table) holdsGroup() Group {
 }
 
 // RefuseHeld returns the refusal of a command that needs a held key, or the zero Reply.
-func RefuseHeld(tx *store.Tx, spec *Spec, args []string) resp.Reply {
+func RefuseHeld(tx *store.Tx, spec *core.Spec, args []string) resp.Reply {
 	switch {
-	case !tx.Guarded() || spec.Flags&Internal != 0:
+	case !tx.Guarded() || spec.Flags&core.Internal != 0:
 		return resp.Reply{}
 	case tx.OutOfRoom():
 		return HeldAll() // which a script cannot catch
 	case tx.IsScratch() && spec.Is(trait.Script): // it needs only the keys of its calls
 		return resp.Reply{}
-	case tx.ExpiryStopped() && tx.IsWriter() && spec.Flags&Read != 0: // only a view finds out whether it is overdue
-		return Held(spec.Name)
-	case spec.Flags&NotKeys != 0:
+	case tx.ExpiryStopped() && tx.IsWriter() && spec.Flags&core.Read != 0: // only a view finds out whether it is overdue
+		return core.Held(spec.Name)
+	case spec.Flags&core.NotKeys != 0:
 		// From feature version 5. A message could otherwise overtake the one of a transaction that has caused it.
-		if spec.Is(trait.MayPublish) && tx.FeatureVersion() >= store.FeatureV5 && (tx.Held(args[1]) || tx.KeyspaceHeld(false)) {
-			return Held(args[1])
+		if spec.Is(trait.MayPublish) && tx.FeatureVersion() >= features.V5 && (tx.Held(args[1]) || tx.KeyspaceHeld(false)) {
+			return core.Held(args[1])
 		}
 		return resp.Reply{}
 	case ReplacesKeyspace(spec) && tx.AnyHeld():
 		return HeldAll()
 	}
-	reading := spec.Flags&Read != 0
+	reading := spec.Flags&core.Read != 0
 	for i := range spec.Keys.In(args) {
 		if (tx.Use(args[i]) || reading && tx.Readable(args[i])) && !tx.KeyspaceHeld(reading) {
 			continue
 		}
-		if tx.FeatureVersion() >= store.FeatureV9 && !tx.Held(args[i]) && onlyRenews(tx, spec, args) {
+		if tx.FeatureVersion() >= features.V9 && !tx.Held(args[i]) && onlyRenews(tx, spec, args) {
 			continue // past a hold on the whole keyspace
 		}
 		if spec.Is(trait.Renews) && tx.IsWriter() && tx.Held(args[1]) && tx.HasLease(args[1], args[2]) {
 			DeferOnce(tx, args[1], []string{logcmd.Grace, args[1], args[2]})
 		}
-		return Held(args[i])
+		return core.Held(args[i])
 	}
 	return resp.Reply{}
 }
 
 // onlyRenews reports whether a command gives a holder more time, and so creates and removes no key.
-func onlyRenews(tx *store.Tx, spec *Spec, args []string) bool {
+func onlyRenews(tx *store.Tx, spec *core.Spec, args []string) bool {
 	if spec.Renewal == nil || spec.Renewal.TTLAt >= len(args) {
 		return false
 	}
-	ttl, _ := ParseInt(args[spec.Renewal.TTLAt])
+	ttl, _ := core.ParseInt(args[spec.Renewal.TTLAt])
 	return ttl > 0 && tx.HasLease(args[1], args[2])
 }
 
 // ReplacesKeyspace reports whether a command writes to all keys, as FLUSHALL and SWAPDB do.
-func ReplacesKeyspace(spec *Spec) bool {
-	return spec.Data != nil && spec.Flags&(AllShards|Write) == AllShards|Write && !spec.Is(trait.StoresScript|trait.ReplacesScripts)
+func ReplacesKeyspace(spec *core.Spec) bool {
+	return spec.Data != nil && spec.Flags&(core.AllShards|core.Write) == core.AllShards|core.Write && !spec.Is(trait.StoresScript|trait.ReplacesScripts)
 }
 
 // Defer runs an internal command, on the database of tx, when the hold on a key ends.
@@ -111,13 +109,13 @@ func DeferOnceToKeyspace(tx *store.Tx, args []string) {
 }
 
 func deferred(tx *store.Tx, args []string) string {
-	return string(varint.AppendBytes(nil, EncodeCommand(nil, tx.DB(), args)))
+	return string(varint.AppendBytes(nil, core.EncodeCommand(nil, tx.DB(), args)))
 }
 
 // RunDeferred runs the commands that store.Tx.Unhold or UnholdKeyspace has returned.
 func (t *Table) RunDeferred(tx *store.Tx, deferred string) {
 	for r := (varint.Reader{Rest: []byte(deferred)}); r.More(); tx.Done() {
-		db, args, err := DecodeCommand(r.Bytes())
+		db, args, err := core.DecodeCommand(r.Bytes())
 		if err != nil {
 			panic("commands: corrupt deferred command: " + err.Error())
 		}

@@ -7,9 +7,10 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/transcript"
+	"coordd/internal/features"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // What every command of the transcripts does with its keys is what the real
@@ -41,20 +42,20 @@ func TestKeyUsesAgainstRedis(t *testing.T) {
 		}
 	}
 	for _, spec := range table.All() {
-		if len(spec.KeySpecs()) > 0 && spec.Since != "coordd" && spec.FeatureVersion() == store.FeatureV1 && !compared[spec.Name] {
+		if len(spec.KeySpecs()) > 0 && spec.Since != "coordd" && spec.FeatureVersion() == features.V1 && !compared[spec.Name] {
 			t.Errorf("%s was never compared", spec.Name)
 		}
 	}
 }
 
-func resolveStep(table *commands.Table, args []string) (*commands.Spec, resp.Reply) {
+func resolveStep(table *commands.Table, args []string) (*core.Spec, resp.Reply) {
 	if len(args) == 0 {
 		return nil, resp.Reply{}
 	}
 	return table.Resolve(args)
 }
 
-func usesHere(spec *commands.Spec, args []string) string {
+func usesHere(spec *core.Spec, args []string) string {
 	var uses []string
 	for _, use := range spec.KeyUses(args) {
 		uses = append(uses, fmt.Sprintf("%q:%d", args[use.At], use.Access))
@@ -66,13 +67,13 @@ func usesHere(spec *commands.Spec, args []string) string {
 func usesThere(reply resp.Reply) string {
 	var uses []string
 	for _, key := range reply.Elems {
-		access := commands.Access(0)
+		access := core.Access(0)
 		for _, flag := range key.Elems[1].Elems {
 			switch flag.Str {
 			case "access":
-				access |= commands.AccessRead
+				access |= core.AccessRead
 			case "insert", "update", "delete":
-				access |= commands.AccessWrite
+				access |= core.AccessWrite
 			}
 		}
 		uses = append(uses, fmt.Sprintf("%q:%d", key.Elems[0].Str, access))

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/commands/internal/handler"
 	"coordd/internal/logcmd"
 	"coordd/resp"
@@ -21,9 +21,6 @@ const (
 	leaseDoHead = 3 // LEASE DO id
 )
 
-// MaxLeaseTTL is the longest TTL of a lease, in milliseconds. Under LEASE DO it stands for a TTL of 0.
-const MaxLeaseTTL = core.MaxLeaseTTL
-
 // LeaseUser is on whose behalf a LEASE command runs.
 type LeaseUser struct {
 	Name     string
@@ -38,7 +35,7 @@ type LeaseUser struct {
 
 // NewLeaseUser describes a user with the given authorizer, which is nil without restrictions.
 // Whoever may change ACL rules could give itself any right, and so counts as an administrator.
-func (t *Table) NewLeaseUser(name string, j Judge) LeaseUser {
+func (t *Table) NewLeaseUser(name string, j core.Judge) LeaseUser {
 	user := LeaseUser{Name: name, Admin: j == nil}
 	if j == nil {
 		return user
@@ -46,7 +43,7 @@ func (t *Table) NewLeaseUser(name string, j Judge) LeaseUser {
 	if setUser := t.Lookup("acl|setuser"); setUser != nil {
 		_, user.Admin = j.Judge(setUser, []string{"ACL", "SETUSER", name})
 	}
-	_, user.ReadsAll = j.Judge(&Spec{Flags: NoAuth | Exports}, []string{""}) // only an export's keys are checked
+	_, user.ReadsAll = j.Judge(&core.Spec{Flags: core.NoAuth | core.Exports}, []string{""}) // only an export's keys are checked
 	return user
 }
 
@@ -83,11 +80,11 @@ func UnwrapLease(wrapped []string) (u LeaseUser, args []string) {
 }
 
 // FilterLeaseInfo removes from a reply of LEASE INFO, in place, the attachments whose keys a user may not read.
-func FilterLeaseInfo(info resp.Reply, user Judge) resp.Reply {
+func FilterLeaseInfo(info resp.Reply, user core.Judge) resp.Reply {
 	if info.IsError() {
 		return info
 	}
-	readKey := &Spec{Flags: NoAuth | Read, Keys: Keys{First: 1, Last: 1, Step: 1}} // only its key is checked
+	readKey := &core.Spec{Flags: core.NoAuth | core.Read, Keys: core.Keys{First: 1, Last: 1, Step: 1}} // only its key is checked
 	attached := &info.Elems[len(info.Elems)-1]
 	attached.Elems = slices.DeleteFunc(attached.Elems, func(row resp.Reply) bool {
 		_, allowed := user.Judge(readKey, []string{"", row.Elems[2].Str})
@@ -97,7 +94,7 @@ func FilterLeaseInfo(info resp.Reply, user Judge) resp.Reply {
 }
 
 // Inner returns the command inside FENCE or LEASE DO, or nil. The arity must have been checked.
-func Inner(spec *Spec, args []string) []string {
+func Inner(spec *core.Spec, args []string) []string {
 	if spec.Name == "lease|do" {
 		return args[leaseDoHead:]
 	}
@@ -112,7 +109,7 @@ func UnderLease(args []string) []string {
 		return args
 	}
 	args = slices.Clone(args)
-	args[at] = strconv.Itoa(MaxLeaseTTL)
+	args[at] = strconv.Itoa(core.MaxLeaseTTL)
 	return args
 }
 
@@ -142,7 +139,7 @@ func ttlPosition(args []string) int {
 		case "HASH", "IFEQ", "IFNE", "IFDEQ", "IFDNE": // followed by the user's text
 			i++
 		case "EXCLUDE":
-			n, _ := handler.ParseInt(args[i+1])
+			n, _ := core.ParseInt(args[i+1])
 			i += 1 + int(max(0, min(n, int64(len(args)))))
 		}
 	}

@@ -3,8 +3,8 @@ package commands
 import (
 	"math"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/internal/datatype/streams"
 	"coordd/commands/internal/rollback"
 	"coordd/commands/trait"
 	"coordd/internal/budget"
@@ -13,50 +13,21 @@ import (
 	"coordd/store"
 )
 
-// MaxBudget is the memory budget, in bytes, of a request on a node without memory limits.
-const MaxBudget = core.MaxBudget
-
-// DefaultMaxSteps is the default of request-max-steps.
-const DefaultMaxSteps = core.DefaultMaxSteps
-
-// RequestLimits are the limits of one request, as a group's log has set them. They require feature version 4.
-type RequestLimits = core.RequestLimits
-
-// RequestLimitsOf returns the limits of a transaction's group.
-func RequestLimitsOf(tx *store.Tx) RequestLimits { return core.LimitsOf(tx) }
-
-// ErrOverBudget is the reply to a request that needs more memory than it may use.
-var ErrOverBudget = errs.OverBudget
-
-// ErrTooMuchWork is the reply to a request that needs more steps than it may take.
-var ErrTooMuchWork = errs.TooMuchWork
-
-// ExceededRequestLimit reports whether a reply is one of those two.
-func ExceededRequestLimit(reply resp.Reply) bool { return core.IsLimitError(reply) }
-
-// NeedsLimits reports whether the cost of a call depends on the data.
-func NeedsLimits(spec *Spec, args []string) bool { return core.NeedsLimits(spec, args) }
-
 // RunRead calls a function that only reads, under the limits of a request.
 func RunRead(tx *store.Tx, read func() resp.Reply) resp.Reply {
-	return core.RunRequest(&Spec{Flags: Read}, tx, read)
+	return core.RunRequest(&core.Spec{Flags: core.Read}, tx, read)
 }
 
-// RunUntracked is Spec.Run without statistics and keymiss events.
-func RunUntracked(spec *Spec, tx *store.Tx, args []string) resp.Reply {
-	return core.RunUntracked(spec, tx, args)
-}
-
-func limitsGroup() Group {
-	return Group{Name: "server", Specs: []Spec{{
-		Name: logcmd.RequestLimits, Arity: 3, Flags: Write | Internal, Since: "coordd", Data: core.SetLimits,
+func limitsGroup() core.Group {
+	return core.Group{Name: "server", Specs: []core.Spec{{
+		Name: logcmd.RequestLimits, Arity: 3, Flags: core.Write | core.Internal, Since: "coordd", Data: core.SetLimits,
 		Summary: "Sets the limits of a request.",
 	}}}
 }
 
 // isRequest reports whether limits apply to a command as a whole. Internal wrappers stay outside
 // them, so that ONCE records a refusal like any other reply.
-func (t *Table) isRequest(spec *Spec, args []string) bool {
+func (t *Table) isRequest(spec *core.Spec, args []string) bool {
 	if spec.Is(trait.Fence | trait.LeaseDo) {
 		inner := DecodeRequest(args).Inner
 		if wrapped, _ := t.Resolve(inner); wrapped != nil {
@@ -70,7 +41,7 @@ func (t *Table) isRequest(spec *Spec, args []string) bool {
 func (t *Table) mayBeUndone(args []string) bool {
 	args = DecodeRequest(args).Command
 	spec, _ := t.Resolve(args)
-	return args[0] == ExecName || args[0] == ViewName || spec != nil && spec.Flags&Write != 0 && t.isRequest(spec, args)
+	return args[0] == ExecName || args[0] == ViewName || spec != nil && spec.Flags&core.Write != 0 && t.isRequest(spec, args)
 }
 
 // RunPerCommand is Run for a transaction that cannot be refused as a whole, as when other groups
@@ -82,7 +53,7 @@ func (t *Table) RunPerCommand(tx *store.Tx, args []string) resp.Reply {
 }
 
 // MayExceedLimits reports whether a command of a transaction can use much more than its size shows.
-func MayExceedLimits(spec *Spec, args []string) bool {
+func MayExceedLimits(spec *core.Spec, args []string) bool {
 	return core.NeedsLimits(spec, args) || !core.OnlyWrites(spec, args) && !spec.Is(trait.Counter)
 }
 
@@ -122,3 +93,7 @@ func (t *Table) RunAdmitted(tx *store.Tx, args []string) resp.Reply {
 	}
 	return t.Run(tx, args)
 }
+
+// SetStreamLimits returns the log command that sets a group's limits for streams.
+// It requires feature version 3.
+func SetStreamLimits(l store.StreamLimits) []string { return streams.SetLimits(l) }

@@ -8,8 +8,9 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/enginetest"
-	"coordd/commands/internal/errs"
 	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
@@ -24,7 +25,7 @@ func transactionOf(readOnly bool, lines ...string) string {
 }
 
 func lowerSteps(e *commands.Engine) *commands.Engine {
-	enginetest.Apply(e, 1, strings.Join(commands.RequestLimits{Steps: 20_000_000, Budget: testBudget}.Command(), " "))
+	enginetest.Apply(e, 1, strings.Join(core.RequestLimits{Steps: 20_000_000, Budget: testBudget}.Command(), " "))
 	return e
 }
 
@@ -34,7 +35,7 @@ func TestRefusedRequestLeavesNoTrace(t *testing.T) {
 		"-ERR the": slices.Repeat([]string{"LPOS list x"}, 10),
 		"-OOM the": slices.Repeat([]string{"GET big"}, 30),
 	} {
-		fast := commands.BatchHeader{Class: commands.FastBatch}
+		fast := core.BatchHeader{Class: core.FastBatch}
 		refused := batchOf(fast, transactionOf(false, slices.Concat(writes, tail)...))
 		run := func(middle []byte) (replies []string, state string) {
 			e, effects := lowerSteps(batchEngine()), &enginetest.Recorder{}
@@ -56,8 +57,8 @@ func TestLimitsStopAHandlerThatChecksNothing(t *testing.T) {
 		errs.OverBudget.Str:  func(l *store.List) { l.PushBack(strings.Repeat("x", 1000)) },
 		errs.TooMuchWork.Str: func(l *store.List) { l.PushBack("x"); l.PopBack() },
 	} {
-		careless := row("careless", func(s *commands.Spec) {
-			s.Arity, s.Flags = 2, commands.Write
+		careless := row("careless", func(s *core.Spec) {
+			s.Arity, s.Flags = 2, core.Write
 			s.Data = func(tx *store.Tx, args []string) resp.Reply {
 				l, _ := tx.MakeList(args[1])
 				for range 100_000 {
@@ -66,7 +67,7 @@ func TestLimitsStopAHandlerThatChecksNothing(t *testing.T) {
 				return resp.OK
 			}
 		})
-		table := commands.NewTable(append(commands.DataGroups(), commands.Group{Name: "test", Specs: []commands.Spec{careless}})...)
+		table := commands.NewTable(append(commands.DataGroups(), core.Group{Name: "test", Specs: []core.Spec{careless}})...)
 		got := enginetest.Apply(lowerSteps(commands.NewEngine(table, store.New(enginetest.Slot))), 2, "CARELESS k", "EXISTS k")
 		if got[0] != "-"+want+"\r\n" || got[1] != ":0\r\n" {
 			t.Errorf("got %q, want %s", got, want)
@@ -75,7 +76,7 @@ func TestLimitsStopAHandlerThatChecksNothing(t *testing.T) {
 }
 
 func TestSlowReadInAPipelineLeavesTheLog(t *testing.T) {
-	if got := applyBatches(batchEngine(), batchOf(commands.BatchHeader{}, "INCR n", "LPOS list x", "INCR n")); got[0] != "1 :1" {
+	if got := applyBatches(batchEngine(), batchOf(core.BatchHeader{}, "INCR n", "LPOS list x", "INCR n")); got[0] != "1 :1" {
 		t.Errorf("got %q, want the batch to stop at the read", got)
 	}
 }
@@ -83,7 +84,7 @@ func TestSlowReadInAPipelineLeavesTheLog(t *testing.T) {
 func TestBitPosInAPipelineSearchesAsFarAsItsLimit(t *testing.T) {
 	for offset, want := range map[int]string{190_000: "0 :0 :0 :1520001", 210_000: "1 :0 :0"} {
 		set := fmt.Sprint("SETBIT bits ", 8*offset+1, " 1")
-		if got := applyBatches(batchEngine(), batchOf(commands.BatchHeader{}, "SETBIT bits 4000000 0", set, "BITPOS bits 1")); got[0] != want {
+		if got := applyBatches(batchEngine(), batchOf(core.BatchHeader{}, "SETBIT bits 4000000 0", set, "BITPOS bits 1")); got[0] != want {
 			t.Errorf("with a bit in byte %d: got %q, want %q", offset, got, want)
 		}
 	}
@@ -93,8 +94,8 @@ func TestBitPosInAPipelineSearchesAsFarAsItsLimit(t *testing.T) {
 func TestSlowReadLetsWritesPassAndKeepsItsState(t *testing.T) {
 	l := enginetest.NewLog(t)
 	enginetest.Apply(l.Engine, 1, "RPUSH list"+strings.Repeat(" 1", 100_000), "HSET compact f old", "SET s old PX 500", "SADD pool old", "PICK pool", "SET moved old", "MOVE moved 1")
-	slow := row("slow", func(s *commands.Spec) {
-		s.Flags = commands.Read
+	slow := row("slow", func(s *core.Spec) {
+		s.Flags = core.Read
 		s.Data = func(tx *store.Tx, _ []string) resp.Reply {
 			list, _ := tx.List("list")
 			hash, _ := tx.Hash("compact")
@@ -134,7 +135,7 @@ func TestDefaultLimitsAdmitOrdinaryCommands(t *testing.T) {
 		entries = append(entries, "XADD x"+n+" field"+n)
 	}
 	enginetest.Apply(e, 1, append(entries, "RPUSH l"+numbers.String(), "SADD s"+numbers.String(), "ZADD z"+pairs.String(), "HSET h"+pairs.String(), "MSET"+pairs.String())...)
-	limits := commands.RequestLimits{Steps: commands.DefaultMaxSteps / scale, Budget: 64 << 20 / scale}
+	limits := core.RequestLimits{Steps: core.DefaultMaxSteps / scale, Budget: 64 << 20 / scale}
 	enginetest.Apply(e, 1, strings.Join(limits.Command(), " "))
 	for _, line := range []string{
 		"KEYS *", "KEYS 1*", "SCAN 0 COUNT 1000000", "LRANGE l 0 -1", "SMEMBERS s", "HGETALL h", "ZRANGE z 0 -1 WITHSCORES", "XRANGE x - +", "SORT_RO l", "SORT l",
@@ -142,13 +143,13 @@ func TestDefaultLimitsAdmitOrdinaryCommands(t *testing.T) {
 		transactionOf(false, "LRANGE l 0 -1", "DEL l"), "ZREMRANGEBYRANK z 0 -1", "SPOP s 1000000", transactionOf(false, "DEL"+numbers.String()),
 	} {
 		args, reply := strings.Fields(line), ""
-		if spec, _ := e.Table().Resolve(args); spec != nil && spec.Flags&commands.Read != 0 {
+		if spec, _ := e.Table().Resolve(args); spec != nil && spec.Flags&core.Read != 0 {
 			views := e.Views(0, 0)
 			views.EncodeFor(resp.RESP2)
 			reply = string(views.Run(0, spec, args).Append(nil, resp.RESP2))
 		} else {
-			batch := commands.EncodeCommand(commands.BatchHeader{Budget: limits.Budget}.Append(nil), 0, args)
-			_, replies := commands.CutBatchReplies(nil, e.Apply(2, 2, [][]byte{batch})[0])
+			batch := core.EncodeCommand(core.BatchHeader{Budget: limits.Budget}.Append(nil), 0, args)
+			_, replies := core.CutBatchReplies(nil, e.Apply(2, 2, [][]byte{batch})[0])
 			reply = string(replies[0])
 		}
 		if reply[0] == '-' {

@@ -6,24 +6,25 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/datatype/keyspace"
 	"coordd/commands/internal/datatype/strs"
 	"coordd/commands/internal/enginetest"
-	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // grown are commands of tests: one tells by how much its entry has made the data grow,
 // and the other makes that as much as an entry may.
-func grown() commands.Group {
+func grown() core.Group {
 	tells := func(tx *store.Tx, _ []string) resp.Reply { return resp.Int(int64(tx.Grown(0))) }
 	swells := func(tx *store.Tx, _ []string) resp.Reply { return resp.Int(int64(tx.Grown(core.MaxEntryGrowth + 1))) }
-	return commands.Group{Name: "test", Specs: []commands.Spec{
-		row("grown", func(s *commands.Spec) { s.Flags, s.Data = commands.Write|commands.DenyOOM|commands.AllShards, tells }),
-		row("swell", func(s *commands.Spec) { s.Flags, s.Data = commands.Write, swells }),
+	return core.Group{Name: "test", Specs: []core.Spec{
+		row("grown", func(s *core.Spec) { s.Flags, s.Data = core.Write|core.DenyOOM|core.AllShards, tells }),
+		row("swell", func(s *core.Spec) { s.Flags, s.Data = core.Write, swells }),
 	}}
 }
 
@@ -33,7 +34,7 @@ func TestAnEntryThatHasGrown(t *testing.T) {
 	e := commands.NewEngine(commands.NewTable(strs.Group, keyspace.GenericGroup, commands.Coordination, grown()), store.New(enginetest.Slot))
 	enginetest.Apply(e, 1, "LOCK f me 60000")
 	work := commands.Transaction{Calls: []commands.Call{{Args: []string{"APPEND", "a", "2"}}, {Args: []string{"GET", "a"}}}}
-	oom := "-" + commands.ErrOOM.Str + "\r\n"
+	oom := "-" + errs.OOM.Str + "\r\n"
 	for _, c := range []struct{ command, behind, alone string }{
 		{"SET a 1", oom, "+OK\r\n"},
 		{"GET a", "$1\r\n1\r\n", "$1\r\n1\r\n"},
@@ -54,10 +55,10 @@ func TestAnEntryThatHasGrown(t *testing.T) {
 // The patterns of SORT can ask for one value any number of times.
 func TestSortMakesNoMoreThanFitsAtVersion3(t *testing.T) {
 	e := enginetest.NewEngine()
-	e.SetFeatureVersion(store.FeatureV3)
+	e.SetFeatureVersion(features.V3)
 	enginetest.Apply(e, 1, "RPUSH l 1 2", "SET b1 "+strings.Repeat("v", 1<<20))
 	got := enginetest.Apply(e, 2, "SORT l BY nosort"+strings.Repeat(" GET b*", 1024)+" STORE d", "EXISTS d")
-	if got[0] != "-"+commands.ErrOOM.Str+"\r\n" || got[1] != ":0\r\n" {
+	if got[0] != "-"+errs.OOM.Str+"\r\n" || got[1] != ":0\r\n" {
 		t.Errorf("1 GB stored: %.80q, EXISTS %q", got[0], got[1])
 	}
 	enginetest.Apply(e, 3, "RPUSH l"+strings.Repeat(" x", 4094))

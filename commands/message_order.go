@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/internal/varint"
 	"coordd/resp"
@@ -48,7 +49,7 @@ func DecodeOrdered(b []byte) (any, error) {
 	o := Ordered{Sender: string(in.Bytes()), Step: in.Uint()}
 	for in.More() {
 		group := in.Uint()
-		if AllGroups>>group == 0 {
+		if core.AllGroups>>group == 0 {
 			return nil, varint.ErrMalformed
 		}
 		o.After = append(o.After, Predecessor{int(group), in.Uint(), in.Uint(), in.Uint() == 1})
@@ -85,14 +86,14 @@ func By(author string, args []string) []string {
 	return Request{Author: author, Command: args}.Encode()
 }
 
-func (t *Table) authors() Group {
-	return Group{Name: "authors", Specs: []Spec{
+func (t *Table) authors() core.Group {
+	return core.Group{Name: "authors", Specs: []core.Spec{
 		{
-			Name: ByName, Arity: -3, Flags: Write | Internal, Since: "coordd", Data: t.by,
+			Name: ByName, Arity: -3, Flags: core.Write | core.Internal, Since: "coordd", Data: t.by,
 			Summary: "Runs a command and tags its effects with their author.",
 		},
 		{
-			Name: logcmd.After, Arity: -3, Flags: Write | Internal, Since: "coordd", Data: t.after,
+			Name: logcmd.After, Arity: -3, Flags: core.Write | core.Internal, Since: "coordd", Data: t.after,
 			Summary: "Runs a command whose messages follow earlier ones of its connection.",
 		},
 	}}
@@ -112,13 +113,13 @@ func (t *Table) by(tx *store.Tx, args []string) resp.Reply {
 func sign(effects []any, author string) {
 	for i, e := range effects {
 		switch e := e.(type) {
-		case Message:
+		case core.Message:
 			e.Author = author
 			effects[i] = e
-		case SubkeyEvent:
+		case core.SubkeyEvent:
 			e.Author = author
 			effects[i] = e
-		case Event:
+		case core.Event:
 			e.Author = author
 			effects[i] = e
 		}

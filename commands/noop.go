@@ -1,7 +1,7 @@
 package commands
 
 import (
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -17,7 +17,7 @@ func (v *Views) TryLock(since int64) bool {
 
 // RunNoOp answers a write that changes nothing (Spec.NoOp), and has no effects. It reports false if the write needs
 // the log. So does one that meets a deadline up to the time of the views, since it would expire something.
-func (v *Views) RunNoOp(spec *Spec, args []string) (reply resp.Reply, ok bool) {
+func (v *Views) RunNoOp(spec *core.Spec, args []string) (reply resp.Reply, ok bool) {
 	v.lock(0)
 	tx := v.tx
 	if spec.NoOp == nil || refuseView(tx, spec, args).IsError() {
@@ -29,7 +29,7 @@ func (v *Views) RunNoOp(spec *Spec, args []string) (reply resp.Reply, ok bool) {
 }
 
 // TouchNoOp counts a write that RunNoOp has answered as a use of its keys. seed decides whether that raises an LFU counter.
-func (v *Views) TouchNoOp(seed uint64, spec *Spec, args []string) {
+func (v *Views) TouchNoOp(seed uint64, spec *core.Spec, args []string) {
 	v.lock(seed)
 	core.NoteWrites(spec, v.tx, args, v.tx.Changes())
 }

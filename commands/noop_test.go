@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/resp"
 	"coordd/store"
@@ -27,8 +28,8 @@ var polls = []string{
 	"LOCK k other 100 SHARED SHARED", "LOCK k other 100 PERMITS", "LOCK k other 100 SOON", "RESERVE k w PX 100 COUNT", "RESERVE k w PX 100 SOON 1",
 }
 
-func noOpRows(table *commands.Table) []*commands.Spec {
-	return slices.DeleteFunc(dataSpecs(table), func(s *commands.Spec) bool { return s.NoOp == nil })
+func noOpRows(table *commands.Table) []*core.Spec {
+	return slices.DeleteFunc(dataSpecs(table), func(s *core.Spec) bool { return s.NoOp == nil })
 }
 
 // checkNoOp takes two engines in the same state. If a write is answered without the log, an entry
@@ -56,7 +57,7 @@ func checkNoOp(t rapid.TB, logged, idle *commands.Engine, index uint64, now int6
 		e.Observe(effects[i].Record)
 		e.Listen(enginetest.AllClasses)
 	}
-	want := logged.Apply(index, now, [][]byte{commands.EncodeCommand(nil, 0, args)})[0]
+	want := logged.Apply(index, now, [][]byte{core.EncodeCommand(nil, 0, args)})[0]
 	idle.Apply(index, now, nil)
 	if got := reply.Append(nil, resp.Wire); string(got) != string(want) {
 		t.Errorf("%q replies %q, but %q in the log", args, got, want)

@@ -1,8 +1,10 @@
 package commands
 
 import (
+	"coordd/commands/core"
 	"coordd/commands/internal/coordination/once"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -57,20 +59,20 @@ func CutOnce(args []string) (head, command []string) {
 }
 
 // onceGroup has the row that describes ONCE to clients, and those that a session turns it into.
-func (t *Table) onceGroup() Group {
-	const internal = Write | Internal
-	return Group{Name: "coordination", BeginEntry: once.Expire, Specs: []Spec{
+func (t *Table) onceGroup() core.Group {
+	const internal = core.Write | core.Internal
+	return core.Group{Name: "coordination", BeginEntry: once.Expire, Specs: []core.Spec{
 		{
-			Name: "once", Arity: -onceHead - 1, Flags: Write | InSession | NoScript | Movable, SinceFeature: store.FeatureV3, Keys: Keys{Find: t.onceKeys}, Since: "coordd",
+			Name: "once", Arity: -onceHead - 1, Flags: core.Write | core.InSession | core.NoScript | core.Movable, SinceFeature: features.V3, Keys: core.Keys{Find: t.onceKeys}, Since: "coordd",
 			Syntax:  "session seq acked command [arg ...]",
 			Summary: "Runs a write exactly once, and answers its repeats with the same reply.",
 		},
-		{Name: logcmd.Once, Arity: -3, Flags: internal, SinceFeature: store.FeatureV3, Since: "coordd", Data: t.runOnce, Summary: "Runs a command unless it has a record."},
+		{Name: logcmd.Once, Arity: -3, Flags: internal, SinceFeature: features.V3, Since: "coordd", Data: t.runOnce, Summary: "Runs a command unless it has a record."},
 		{
-			Name: logcmd.Refuse, Arity: 2, Flags: internal, SinceFeature: store.FeatureV3, Since: "coordd", Summary: "Replies with an error.",
+			Name: logcmd.Refuse, Arity: 2, Flags: internal, SinceFeature: features.V3, Since: "coordd", Summary: "Replies with an error.",
 			Data: func(_ *store.Tx, args []string) resp.Reply { return resp.Error(args[1]) },
 		},
-		{Name: logcmd.OnceLimits, Arity: 3, Flags: internal, SinceFeature: store.FeatureV3, Since: "coordd", Data: once.SetLimits, Summary: "Sets the limits of ONCE."},
+		{Name: logcmd.OnceLimits, Arity: 3, Flags: internal, SinceFeature: features.V3, Since: "coordd", Data: once.SetLimits, Summary: "Sets the limits of ONCE."},
 	}}
 }
 
@@ -97,7 +99,7 @@ func (t *Table) runOnce(tx *store.Tx, args []string) resp.Reply {
 		}
 	}
 	if tx.AnyHeld() && tx.Held(r.ID()) { // by an attempt across groups that has not recorded its reply yet
-		return Held(r.ID())
+		return core.Held(r.ID())
 	}
 	if r.Waits && t.endWait != nil {
 		t.endWait(tx, r.ID())

@@ -3,7 +3,7 @@ package commands
 import (
 	"strings"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/commands/internal/rollback"
 	"coordd/resp"
 	"coordd/store"

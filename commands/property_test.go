@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/commands"
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/internal/rdb"
 	"coordd/internal/testing/short"
@@ -77,7 +77,7 @@ var (
 )
 
 // drawArgs makes one command out of a row.
-func drawArgs(t *rapid.T, table *commands.Table, spec *commands.Spec) []string {
+func drawArgs(t *rapid.T, table *commands.Table, spec *core.Spec) []string {
 	name, sub, isSub := strings.Cut(spec.Name, "|")
 	start := []string{name}
 	if isSub {
@@ -194,8 +194,8 @@ func drawKey(t *rapid.T, group string) string {
 // fenced is a lock with token 1, so that some writes pass its fence.
 const fenced = "fenced"
 
-func dataSpecs(table *commands.Table) []*commands.Spec {
-	var specs []*commands.Spec
+func dataSpecs(table *commands.Table) []*core.Spec {
+	var specs []*core.Spec
 	for _, s := range table.All() {
 		for _, sub := range append(table.Subs(s.Name), s) {
 			if sub.Data != nil {
@@ -211,28 +211,28 @@ func dataSpecs(table *commands.Table) []*commands.Spec {
 // grow.
 func drawEntries(t *rapid.T, table *commands.Table, atLeast int) []anEntry {
 	specs := dataSpecs(table)
-	keeps := slices.DeleteFunc(slices.Clone(specs), func(s *commands.Spec) bool { return strings.HasPrefix(s.Name, "flush") })
+	keeps := slices.DeleteFunc(slices.Clone(specs), func(s *core.Spec) bool { return strings.HasPrefix(s.Name, "flush") })
 	liked := table.GroupOf(enginetest.OneOf(t, keeps))
-	home := slices.DeleteFunc(slices.Clone(keeps), func(s *commands.Spec) bool { return table.GroupOf(s) != liked })
+	home := slices.DeleteFunc(slices.Clone(keeps), func(s *core.Spec) bool { return table.GroupOf(s) != liked })
 	entries := make([]anEntry, rapid.IntRange(atLeast, 60).Draw(t, "entries"))
 	now := int64(1_720_000_000_000)
 	for i := range entries {
 		now += enginetest.OneOf(t, []int64{0, 0, 1, 10, 400, -50})
 		e := anEntry{index: uint64(i) + 1, now: now}
 		if i == 0 {
-			e.cmds = append(e.cmds, commands.EncodeCommand(nil, 0, []string{"LOCK", fenced, "x", "100000000"}))
+			e.cmds = append(e.cmds, core.EncodeCommand(nil, 0, []string{"LOCK", fenced, "x", "100000000"}))
 			if liked == "stream" { // few random logs create a consumer group
-				e.cmds = append(e.cmds, commands.EncodeCommand(nil, 0, []string{"XGROUP", "CREATE", "stream1", "x", "0", "MKSTREAM"}))
+				e.cmds = append(e.cmds, core.EncodeCommand(nil, 0, []string{"XGROUP", "CREATE", "stream1", "x", "0", "MKSTREAM"}))
 			}
 		}
 		for range rapid.IntRange(1, 5).Draw(t, "commands") {
-			from := enginetest.OneOf(t, [][]*commands.Spec{keeps, home})
+			from := enginetest.OneOf(t, [][]*core.Spec{keeps, home})
 			if i%40 == 39 {
 				from = specs
 			}
 			args := drawArgs(t, table, enginetest.OneOf(t, from))
 			db := enginetest.OneOf(t, []int{0, 0, 0, 1})
-			e.cmds = append(e.cmds, commands.EncodeCommand(nil, db, args))
+			e.cmds = append(e.cmds, core.EncodeCommand(nil, db, args))
 			e.text += fmt.Sprintf("%d: %q\n", db, args)
 		}
 		entries[i] = e
@@ -310,7 +310,7 @@ func TestFrozenStays(t *testing.T) {
 // A read changes nothing and answers the same on a view as in the log.
 func TestReadsOnlyRead(t *testing.T) {
 	table := commands.NewTable(commands.DataGroups()...)
-	reads := slices.DeleteFunc(dataSpecs(table), func(s *commands.Spec) bool { return s.Flags&commands.Read == 0 })
+	reads := slices.DeleteFunc(dataSpecs(table), func(s *core.Spec) bool { return s.Flags&core.Read == 0 })
 	rapid.Check(t, func(t *rapid.T) {
 		engine := commands.NewEngine(table, store.New(enginetest.Slot))
 		last := anEntry{}
@@ -327,7 +327,7 @@ func TestReadsOnlyRead(t *testing.T) {
 			if engine.Hash() != before {
 				t.Fatalf("%q changed the state", args)
 			}
-			wire := engine.Apply(last.index, now, [][]byte{commands.EncodeCommand(nil, 0, args)})[0]
+			wire := engine.Apply(last.index, now, [][]byte{core.EncodeCommand(nil, 0, args)})[0]
 			// Access times are node-local: only a session attaches them to a logged command.
 			if spec.Name != "object|idletime" && !bytes.Equal(view, wire) {
 				t.Fatalf("%q answers %q on a view, %q in the log", args, view, wire)
@@ -344,7 +344,7 @@ func TestGeneratorReachesEveryRow(t *testing.T) {
 	specs := dataSpecs(table)
 	good := make(map[string]int)
 	entries := rapid.Custom(func(t *rapid.T) []anEntry { return drawEntries(t, table, 60) })
-	unreached := func(s *commands.Spec) bool { return good[s.Name] == 0 }
+	unreached := func(s *core.Spec) bool { return good[s.Name] == 0 }
 	for seed := 0; seed < 600 && slices.ContainsFunc(specs, unreached); seed++ {
 		engine := commands.NewEngine(table, store.New(enginetest.Slot))
 		for _, e := range entries.Example(seed + 1) {
@@ -352,7 +352,7 @@ func TestGeneratorReachesEveryRow(t *testing.T) {
 				if reply[0] == '-' {
 					continue
 				}
-				_, args, err := commands.DecodeCommand(e.cmds[i])
+				_, args, err := core.DecodeCommand(e.cmds[i])
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 )
 
 const writeBuckets = 1 << 13
@@ -66,7 +66,7 @@ func (e *Engine) ReadMark() ReadMark {
 }
 
 // UnchangedSince reports whether what a read shows is as it was at a mark; see AppendMarkedNames. It can be wrongly false.
-func (e *Engine) UnchangedSince(m ReadMark, spec *Spec, args []string) bool {
+func (e *Engine) UnchangedSince(m ReadMark, spec *core.Spec, args []string) bool {
 	switch w := &e.writes; {
 	case m.engine != e:
 		return false
@@ -82,7 +82,7 @@ func (e *Engine) UnchangedSince(m ReadMark, spec *Spec, args []string) bool {
 
 // AppendMarkedNames appends the names under which an engine notes every change to what a read shows. The read
 // must have keys, and be no LEASE command.
-func (t *Table) AppendMarkedNames(names []string, spec *Spec, args []string) []string {
+func (t *Table) AppendMarkedNames(names []string, spec *core.Spec, args []string) []string {
 	unversioned := t.ReadsUnversioned(spec)
 	for i := range spec.Keys.In(args) {
 		names = append(names, args[i])
@@ -95,6 +95,6 @@ func (t *Table) AppendMarkedNames(names []string, spec *Spec, args []string) []s
 }
 
 // ReadsUnversioned reports whether a read shows state that changes without a new version of its key.
-func (t *Table) ReadsUnversioned(spec *Spec) bool {
+func (t *Table) ReadsUnversioned(spec *core.Spec) bool {
 	return spec.Since == "coordd" || spec.Name == "xpending" || spec.Name == "dump" || spec.Keys.First == 2 && t.GroupOf(spec) == "stream"
 }

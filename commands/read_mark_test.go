@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/resp"
 	"coordd/ring"
@@ -16,11 +17,11 @@ import (
 )
 
 func TestUnchangedSince(t *testing.T) {
-	moved := commands.Spec{Name: "moved", Arity: 1, Flags: commands.Write, Since: "coordd", Summary: "Gains slots.", Data: func(tx *store.Tx, _ []string) resp.Reply {
+	moved := core.Spec{Name: "moved", Arity: 1, Flags: core.Write, Since: "coordd", Summary: "Gains slots.", Data: func(tx *store.Tx, _ []string) resp.Reply {
 		tx.Emit(commands.SlotsChanged{})
 		return resp.OK
 	}}
-	table := commands.NewTable(append(commands.DataGroups(), commands.Group{Name: "test", Specs: []commands.Spec{moved}})...)
+	table := commands.NewTable(append(commands.DataGroups(), core.Group{Name: "test", Specs: []core.Spec{moved}})...)
 	for _, c := range []struct {
 		write, read string
 		unchanged   bool
@@ -45,7 +46,7 @@ func TestUnchangedSince(t *testing.T) {
 		{"restore", "GET k", false},
 	} {
 		e := commands.NewEngine(table, store.New(ring.SlotOf))
-		encode := func(line string) []byte { return commands.EncodeCommand(nil, 0, strings.Fields(line)) }
+		encode := func(line string) []byte { return core.EncodeCommand(nil, 0, strings.Fields(line)) }
 		e.Apply(1, 1000, [][]byte{encode("SET k 1"), encode("SADD pool a b"), encode("SET brief 1 PX 10")})
 		mark, read, snapshot := e.ReadMark(), strings.Fields(c.read), new(bytes.Buffer)
 		if c.write != "restore" {

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // NotOffered begins the summary of a row that is there only to say why the
@@ -62,13 +62,13 @@ func (t *Table) refusal(name string, version int) (reply resp.Reply, ok bool) {
 		return resp.Reply{}, false
 	}
 	r, ok := t.refused[string(handler.AppendLower(folded[:0], name))]
-	if !ok && version < store.FeatureV2 {
+	if !ok && version < features.V2 {
 		r, ok = refusedOnlyInV1[string(folded[:len(name)])]
 	}
 	if !ok {
 		return resp.Reply{}, false
 	}
-	if version < store.FeatureV2 {
+	if version < features.V2 {
 		r.Why = cmp.Or(refusalsV1[r.Name], r.Why)
 	}
 	return r.Error(), true

@@ -6,15 +6,16 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
-	"coordd/store"
+	"coordd/internal/features"
 )
 
 // What is refused is told so, with the reason and the way out, and is no
 // command in any other respect.
 func TestRefusals(t *testing.T) {
-	box := func(s *commands.Spec) { s.Data = nil; s.Flags = 0; s.Arity = -2 }
-	table := commands.NewTable(commands.Group{Name: "test", Specs: []commands.Spec{row("module", box), row("module|list", func(s *commands.Spec) { s.Arity = 2 })}})
+	box := func(s *core.Spec) { s.Data = nil; s.Flags = 0; s.Arity = -2 }
+	table := commands.NewTable(core.Group{Name: "test", Specs: []core.Spec{row("module", box), row("module|list", func(s *core.Spec) { s.Arity = 2 })}})
 	for line, want := range map[string]string{
 		"PSYNC ? -1":            "ERR PSYNC is not offered: coordd replicates through Raft; add a node with coordd serve --join",
 		"psync":                 "ERR PSYNC is not offered: coordd replicates through Raft; add a node with coordd serve --join",
@@ -56,13 +57,13 @@ func TestARefusedRowPanics(t *testing.T) {
 			t.Error("NewTable took it")
 		}
 	}()
-	commands.NewTable(commands.Group{Name: "test", Specs: []commands.Spec{row("psync", nil)}})
+	commands.NewTable(core.Group{Name: "test", Specs: []core.Spec{row("psync", nil)}})
 }
 
 func TestRefusalTextFollowsFeatureVersion(t *testing.T) {
 	for version, want := range map[int]string{
-		store.FeatureV1: "keys do not wander between servers one by one;",
-		store.FeatureV2: "individual keys cannot be migrated;",
+		features.V1: "keys do not wander between servers one by one;",
+		features.V2: "individual keys cannot be migrated;",
 	} {
 		e := enginetest.NewEngine()
 		e.SetFeatureVersion(version)
@@ -83,7 +84,7 @@ func TestRefusalsOfFeatureV1NeverChange(t *testing.T) {
 		"PSYNC": raft, "REPLCONF": raft, "REPLICAOF": raft, "SLAVEOF": raft, "SYNC": raft,
 	} {
 		e := enginetest.NewEngine()
-		e.SetFeatureVersion(store.FeatureV1)
+		e.SetFeatureVersion(features.V1)
 		want := "-ERR " + name + " is not offered: " + reason
 		if got := enginetest.Apply(e, 1, "FENCE name 1 "+name)[0]; strings.TrimSpace(got) != want {
 			t.Errorf("got %q, want %q", got, want)

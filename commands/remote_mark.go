@@ -3,6 +3,7 @@ package commands
 import (
 	"strconv"
 
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 )
@@ -17,7 +18,7 @@ type RemoteMark struct {
 func (m RemoteMark) Check(keys []string) []byte {
 	args := make([]string, 0, 3+len(keys))
 	args = append(args, logcmd.CheckMark, strconv.FormatUint(m.engine, 10), strconv.FormatUint(m.entry, 10))
-	return EncodeCommand(nil, 0, append(args, keys...))
+	return core.EncodeCommand(nil, 0, append(args, keys...))
 }
 
 // MarkCheck is the reply to RemoteMark.Check.

@@ -3,6 +3,8 @@ package commands
 import (
 	"strconv"
 
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/internal/renewal"
 	"coordd/resp"
@@ -10,25 +12,25 @@ import (
 )
 
 // renewalsGroup has the internal commands that keep locks and leases through a slow command.
-func (t *Table) renewalsGroup() Group {
-	return Group{Name: "renewals", Specs: []Spec{{
-		Name: logcmd.Renew, Arity: -2, Flags: Write | Internal, SinceFeature: store.FeatureV5, Since: "coordd",
+func (t *Table) renewalsGroup() core.Group {
+	return core.Group{Name: "renewals", Specs: []core.Spec{{
+		Name: logcmd.Renew, Arity: -2, Flags: core.Write | core.Internal, SinceFeature: features.V5, Since: "coordd",
 		Summary: "Runs a renewal that its client may have been promised.", Data: t.renewEarly,
 	}, {
-		Name: logcmd.RenewAt, Arity: -3, Flags: Write | Internal, SinceFeature: store.FeatureV6, Since: "coordd",
+		Name: logcmd.RenewAt, Arity: -3, Flags: core.Write | core.Internal, SinceFeature: features.V6, Since: "coordd",
 		Summary: "Runs an early renewal that has waited for a held key.", Data: t.renewAt,
 	}, {
-		Name: logcmd.RenewLate, Arity: -3, Flags: Write | Internal, SinceFeature: store.FeatureV6, Since: "coordd",
+		Name: logcmd.RenewLate, Arity: -3, Flags: core.Write | core.Internal, SinceFeature: features.V6, Since: "coordd",
 		Summary: "Gives a renewal back the time for which its reply was delayed.", Data: t.renewLate,
 	}, {
-		Name: logcmd.Postpone, Arity: 3, Flags: Write | Internal, SinceFeature: store.FeatureV6, Since: "coordd",
+		Name: logcmd.Postpone, Arity: 3, Flags: core.Write | core.Internal, SinceFeature: features.V6, Since: "coordd",
 		Summary: "Postpones the expiry of locks and leases during a slow command.", Data: postpone,
 	}}}
 }
 
 func postpone(tx *store.Tx, args []string) resp.Reply {
-	id, _ := ParseInt(args[1])
-	ms, _ := ParseInt(args[2])
+	id, _ := core.ParseInt(args[1])
+	ms, _ := core.ParseInt(args[2])
 	tx.PostponeLeases(uint64(id), ms)
 	return resp.OK
 }
@@ -42,7 +44,7 @@ func (t *Table) renewEarly(tx *store.Tx, args []string) resp.Reply {
 	reply := t.Run(tx, args[1:])
 	inner := DecodeRequest(args[1:]).Inner
 	if _, held := HeldName(reply); held {
-		if tx.FeatureVersion() >= store.FeatureV6 {
+		if tx.FeatureVersion() >= features.V6 {
 			args = append([]string{logcmd.RenewAt, strconv.FormatInt(tx.LeaseTime(), 10)}, args...)
 		}
 		DeferOnce(tx, inner[1], args)
@@ -55,7 +57,7 @@ func (t *Table) renewEarly(tx *store.Tx, args []string) resp.Reply {
 }
 
 // recordOutcome keeps a refusal for EarlyReply. Apply never reads those, since each node has others.
-func (t *Table) recordOutcome(id renewal.ID, facts *Renewal, reply resp.Reply) {
+func (t *Table) recordOutcome(id renewal.ID, facts *core.Renewal, reply resp.Reply) {
 	switch {
 	case facts.Lost(reply):
 		t.refusedRenewals.Add(id, reply.Append(nil, resp.Wire))
@@ -66,7 +68,7 @@ func (t *Table) recordOutcome(id renewal.ID, facts *Renewal, reply resp.Reply) {
 
 // renewAt counts the TTL from the time at which the renewal was confirmed, since its holder may have died then.
 func (t *Table) renewAt(tx *store.Tx, args []string) resp.Reply {
-	confirmed, _ := ParseInt(args[1])
+	confirmed, _ := core.ParseInt(args[1])
 	defer tx.SetNow(tx.Now())
 	tx.SetNow(tx.Now() + confirmed - tx.LeaseTime())
 	return t.Run(tx, args[2:])
@@ -75,7 +77,7 @@ func (t *Table) renewAt(tx *store.Tx, args []string) resp.Reply {
 // renewLate follows a renewal that has succeeded. Its client could not send the next one while it waited for
 // the reply, so that time does not count if a slow command was the cause.
 func (t *Table) renewLate(tx *store.Tx, args []string) resp.Reply {
-	waited, _ := ParseInt(args[1])
+	waited, _ := core.ParseInt(args[1])
 	inner := DecodeRequest(args[2:]).Inner
 	facts := t.renewalOf(inner)
 	switch {
@@ -85,7 +87,7 @@ func (t *Table) renewLate(tx *store.Tx, args []string) resp.Reply {
 	case tx.Held(inner[1]):
 		DeferOnce(tx, inner[1], args)
 	default:
-		ttl, _ := ParseInt(inner[facts.TTLAt])
+		ttl, _ := core.ParseInt(inner[facts.TTLAt])
 		if facts.Unit != nil {
 			ttl *= facts.Unit(inner)
 		}
@@ -95,7 +97,7 @@ func (t *Table) renewLate(tx *store.Tx, args []string) resp.Reply {
 }
 
 // renewalOf returns the Spec.Renewal of a command without wrappers, or nil.
-func (t *Table) renewalOf(args []string) *Renewal {
+func (t *Table) renewalOf(args []string) *core.Renewal {
 	spec, _ := t.Resolve(args)
 	if spec == nil {
 		return nil
@@ -113,7 +115,7 @@ func (e *Engine) EarlyReply(cmd []byte) []byte {
 }
 
 func (t *Table) lastRefusal(cmd []byte) (reply []byte, found bool) {
-	db, args, err := DecodeCommand(cmd)
+	db, args, err := core.DecodeCommand(cmd)
 	if err != nil || len(args) < 2 {
 		return nil, false
 	}

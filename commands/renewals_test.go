@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/testnode"
 	"coordd/resp"
@@ -55,11 +55,11 @@ func (r *renewalRig) args(line string) []string {
 func (r *renewalRig) do(line string) resp.Reply { return r.Apply(r.args(line)) }
 
 func (r *renewalRig) earlyReply(renewal string) string {
-	return string(r.Engine.EarlyReply(commands.EncodeCommand(nil, 0, r.args("coordd.renew "+renewal))))
+	return string(r.Engine.EarlyReply(core.EncodeCommand(nil, 0, r.args("coordd.renew "+renewal))))
 }
 
 func TestEveryRenewalHasItsFactsAndACase(t *testing.T) {
-	r, tested := newRenewalRig(t, "LOCK k me 1000"), map[*commands.Spec]bool{}
+	r, tested := newRenewalRig(t, "LOCK k me 1000"), map[*core.Spec]bool{}
 	for _, c := range renewalCases {
 		spec, _ := r.Table.Resolve(r.args(c.renew))
 		tested[spec] = true

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/internal/renewal"
 )
 

@@ -5,20 +5,21 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/datatype/keyspace"
 	"coordd/commands/internal/datatype/lists"
 	"coordd/commands/internal/datatype/strs"
 	"coordd/commands/internal/enginetest"
-	"coordd/commands/internal/errs"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // crowd is a command after which the replies of an entry are many.
-func crowd() commands.Spec {
-	return row("crowd", func(s *commands.Spec) {
-		s.Arity, s.Flags, s.Keys = 1, commands.Write, commands.Keys{}
+func crowd() core.Spec {
+	return row("crowd", func(s *core.Spec) {
+		s.Arity, s.Flags, s.Keys = 1, core.Write, core.Keys{}
 		s.Data = func(tx *store.Tx, _ []string) resp.Reply {
 			tx.Answered(core.MaxEntryReplyBytes)
 			return resp.OK
@@ -29,7 +30,7 @@ func crowd() commands.Spec {
 // Behind many replies, what only writes is carried out, and nothing else is: not on
 // its own, nor in a transaction, nor with words before it. The next entry is as any.
 func TestAnEntryWithManyReplies(t *testing.T) {
-	e := commands.NewEngine(commands.NewTable(strs.Group, commands.Coordination, lists.Group, keyspace.ServerGroup, commands.Group{Name: "test", Specs: []commands.Spec{crowd()}}), store.New(enginetest.Slot))
+	e := commands.NewEngine(commands.NewTable(strs.Group, commands.Coordination, lists.Group, keyspace.ServerGroup, core.Group{Name: "test", Specs: []core.Spec{crowd()}}), store.New(enginetest.Slot))
 	work := commands.Transaction{Calls: []commands.Call{{Args: []string{"SET", "a", "2"}}, {Args: []string{"GET", "a"}}}}
 	enginetest.Apply(e, 1, "LOCK f x 60000") // with token 1
 	tooMuch := "-" + errs.ManyReplies.Str + "\r\n"
@@ -58,7 +59,7 @@ func TestAnEntryWithManyReplies(t *testing.T) {
 // answers for a view.
 func TestRepliesTooLargeAtVersion3(t *testing.T) {
 	e := enginetest.NewEngine()
-	e.SetFeatureVersion(store.FeatureV3)
+	e.SetFeatureVersion(features.V3)
 	enginetest.Apply(e, 1, "SET k "+strings.Repeat("v", 1<<20))
 	keys := func(n int) []string { return strings.Fields("MGET" + strings.Repeat(" k", n)) }
 	read := func(calls ...int) string {

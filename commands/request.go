@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"coordd/commands/core"
 	"coordd/commands/internal/handler"
 	"coordd/internal/logcmd"
 )
@@ -26,18 +27,18 @@ const (
 // A new wrapper needs a field here, a case in decodeWrapper and Encode, and a row. One that is logged
 // as the client sent it, like FENCE, is decoded in DecodeRequest instead, and is added to Inner.
 type Request struct {
-	Origin    string   // FromName: the process that reports the calls of a script
-	After     string   // logcmd.After: an encoded Ordered
-	Shortage  Shortage // what the group's nodes have run out of
-	Full      bool     // FullName: the node was above maxmemory
-	NoTouch   bool     // NoTouchName: CLIENT NO-TOUCH
-	Usage     []string // UsageName: its arguments
-	Author    string   // ByName
-	Slots     string   // SlotsName: the slots to run on
-	Once      string   // logcmd.Once: the session and seq of ONCE
-	User      []string // AsName: name, rules, origin and client ID
-	LeaseUser []string // LeaseAsName: name and flags
-	View      bool     // the wrappers are in their read-only form
+	Origin    string        // FromName: the process that reports the calls of a script
+	After     string        // logcmd.After: an encoded Ordered
+	Shortage  core.Shortage // what the group's nodes have run out of
+	Full      bool          // FullName: the node was above maxmemory
+	NoTouch   bool          // NoTouchName: CLIENT NO-TOUCH
+	Usage     []string      // UsageName: its arguments
+	Author    string        // ByName
+	Slots     string        // SlotsName: the slots to run on
+	Once      string        // logcmd.Once: the session and seq of ONCE
+	User      []string      // AsName: name, rules, origin and client ID
+	LeaseUser []string      // LeaseAsName: name and flags
+	View      bool          // the wrappers are in their read-only form
 
 	// Command is what the client sent, or an encoded Transaction. Encode also accepts a
 	// command that already has the later wrappers.
@@ -78,7 +79,7 @@ func (r *Request) decodeWrapper(args []string) (n int) {
 		n, r.After = 2, args[1]
 	case name == logcmd.Short && left >= 2:
 		shortage, _ := strconv.ParseUint(args[1], 10, 8)
-		n, r.Shortage = 2, Shortage(shortage)
+		n, r.Shortage = 2, core.Shortage(shortage)
 	case name == FullName:
 		n, r.Full = 1, true
 	case name == NoTouchName || name == NoTouchViewName:

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // The encodings are in logs, and must never change.
@@ -15,7 +16,7 @@ func TestRequestEncoding(t *testing.T) {
 	for text, want := range map[string]commands.Request{
 		"SET k v": {},
 		"coordd.from o coordd.short 4 coordd.full coordd.notouch coordd.usage lru 1 0 k 5 0 coordd.by me coordd.as u r o 7 SET k v": {
-			Origin: "o", Shortage: commands.ReserveFull, Full: true, NoTouch: true, Usage: words("lru 1 0 k 5 0"), Author: "me", User: words("u r o 7"),
+			Origin: "o", Shortage: core.ReserveFull, Full: true, NoTouch: true, Usage: words("lru 1 0 k 5 0"), Author: "me", User: words("u r o 7"),
 		},
 		"coordd.after a SET k v":      {After: "a"},
 		"coordd.slots 0-9 SET k v":    {Slots: "0-9"},

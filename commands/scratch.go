@@ -3,26 +3,23 @@ package commands
 import (
 	"cmp"
 
+	"coordd/commands/core"
 	"coordd/commands/internal/coordination/fence"
 	"coordd/commands/internal/coordination/lock"
 	"coordd/commands/internal/coordination/queue"
-	"coordd/commands/internal/core"
 	"coordd/commands/internal/datatype/streams"
 	"coordd/resp"
 	"coordd/store"
 )
 
-// KeyState copies a feature's hidden state into a store.Scratch; see Group.KeyStates.
-type KeyState = core.KeyState
-
 // WaitersState names the KeyState of a key on which clients are blocked.
 const WaitersState = "waiters"
 
 // KeyStates returns the hooks of all features. The caller must not change the slice.
-func (t *Table) KeyStates() []KeyState { return t.keyStates }
+func (t *Table) KeyStates() []core.KeyState { return t.keyStates }
 
-func keyStatesOf(groups []Group) []KeyState {
-	all := []KeyState{fence.KeyState, lock.KeyState, queue.KeyState, streams.LimitsState, core.LimitsState}
+func keyStatesOf(groups []core.Group) []core.KeyState {
+	all := []core.KeyState{fence.KeyState, lock.KeyState, queue.KeyState, streams.LimitsState, core.LimitsState}
 	for _, g := range groups {
 		all = append(all, g.KeyStates...)
 	}
@@ -46,7 +43,7 @@ type ScratchRun struct {
 	Call
 }
 
-const everyEvent = ^EventClass(0)
+const everyEvent = ^core.EventClass(0)
 
 // RunScratch calls load to fill a Scratch, and runs a command in it. It returns the effects
 // with the keyspace events, and a transaction for reading the result.

@@ -6,10 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
-	"coordd/commands/internal/glob"
+	"coordd/commands/core"
+	"coordd/commands/errs"
+	"coordd/commands/glob"
 	"coordd/commands/internal/rollback"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -28,10 +29,6 @@ func MarkScripts(cmds [][]byte, origin string) {
 		}
 	}
 }
-
-// ScriptPosition returns where a command, or one that it wraps, has the text, digest or
-// function name of a script, or 0.
-func ScriptPosition(spec *Spec, args []string) int { return core.ScriptPosition(spec, args) }
 
 // ScriptLimitPrefix is in the error of a script that exceeded script-max-steps or script-max-memory.
 const ScriptLimitPrefix = " (script-max-"
@@ -77,7 +74,7 @@ func Replaying(tx *store.Tx) bool {
 // RunUndoable runs a script and returns its reply. From feature version 2 on, an Engine
 // discards the script's writes and effects if it returns undo.
 func RunUndoable(tx *store.Tx, script func() (reply resp.Reply, undo bool)) resp.Reply {
-	if j := rollback.Of(tx); j != nil && tx.FeatureVersion() >= store.FeatureV2 {
+	if j := rollback.Of(tx); j != nil && tx.FeatureVersion() >= features.V2 {
 		return j.Run(tx, script)
 	}
 	reply, _ := script()
@@ -144,12 +141,12 @@ func (r ScriptReads) AppendBinary(b []byte) ([]byte, error) {
 	if r.Overflow {
 		overflow = "1"
 	}
-	return EncodeCommand(b, 0, append([]string{r.Author, overflow}, r.Keys...)), nil
+	return core.EncodeCommand(b, 0, append([]string{r.Author, overflow}, r.Keys...)), nil
 }
 
 // DecodeScriptReads is the inverse of ScriptReads.AppendBinary.
 func DecodeScriptReads(b []byte) (any, error) {
-	_, fields, err := DecodeCommand(slices.Clone(b))
+	_, fields, err := core.DecodeCommand(slices.Clone(b))
 	if err != nil || len(fields) < 2 {
 		return nil, errors.New("commands: malformed script.reads effect")
 	}
@@ -158,8 +155,8 @@ func DecodeScriptReads(b []byte) (any, error) {
 
 // WithScriptReads returns a variant of a read that is signed by author, and calls report for
 // each of its scripts before anything else can change the keys.
-func WithScriptReads(spec *Spec, author string, report func(ScriptReads)) *Spec {
-	return &Spec{Name: spec.Name, Flags: spec.Flags | Internal, Traits: spec.Traits, Data: func(tx *store.Tx, args []string) resp.Reply {
+func WithScriptReads(spec *core.Spec, author string, report func(ScriptReads)) *core.Spec {
+	return &core.Spec{Name: spec.Name, Flags: spec.Flags | core.Internal, Traits: spec.Traits, Data: func(tx *store.Tx, args []string) resp.Reply {
 		tx.By(author)
 		reply := viewIfServed(tx, spec, args)
 		for _, effect := range tx.Emitted() {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -14,7 +15,7 @@ var sentinelCommands = []string{
 }
 
 // InSentinel reports whether a command or subcommand exists on the Sentinel port.
-func InSentinel(s *Spec) bool {
+func InSentinel(s *core.Spec) bool {
 	container, _, _ := strings.Cut(s.Name, "|")
 	return slices.Contains(sentinelCommands, container)
 }

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/resp"
 	"coordd/store"
@@ -132,7 +133,7 @@ func TestNoCommandOnABorrowedValueChangesItsLoan(t *testing.T) {
 		t.Fatalf("%d keys can be lent", len(loans))
 	}
 	before := borrowAll(table, loans).Freeze().Hash()
-	writes := slices.DeleteFunc(dataSpecs(table), func(s *commands.Spec) bool { return s.Flags&commands.Write == 0 })
+	writes := slices.DeleteFunc(dataSpecs(table), func(s *core.Spec) bool { return s.Flags&core.Write == 0 })
 	rapid.Check(t, func(t *rapid.T) {
 		s := borrowAll(table, loans)
 		tx := s.Begin(3, 0)

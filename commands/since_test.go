@@ -5,15 +5,17 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
 
 func TestACommandIsUnknownBeforeItsFeatureVersion(t *testing.T) {
-	for since := store.FeatureV2; since <= store.LatestFeatureVersion; since++ {
-		table := commands.NewTable(commands.Group{Name: "test", Specs: []commands.Spec{{
-			Name: "novel", Arity: 1, Flags: commands.Write, SinceFeature: since, Since: "coordd", Summary: "Is new.",
+	for since := features.V2; since <= features.Latest; since++ {
+		table := commands.NewTable(core.Group{Name: "test", Specs: []core.Spec{{
+			Name: "novel", Arity: 1, Flags: core.Write, SinceFeature: since, Since: "coordd", Summary: "Is new.",
 			Data: func(*store.Tx, []string) resp.Reply { return resp.OK },
 		}}})
 		for version, want := range map[int]string{since - 1: "unknown command", since: "OK"} {

@@ -4,29 +4,27 @@ import (
 	"slices"
 	"strings"
 
+	"coordd/commands/core"
 	"coordd/commands/internal/coordination/fence"
 	"coordd/commands/internal/coordination/once"
 	"coordd/commands/internal/coordination/queue"
-	"coordd/commands/internal/core"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/store"
 )
 
-// SlotState moves a feature's hidden state along with slots; see Group.SlotStates.
-type SlotState = core.SlotState
-
 // SlotStates returns the hooks of fences, queues and ONCE, then those of the table's groups. The
 // caller must not change the slice.
-func (t *Table) SlotStates() []SlotState { return t.slotStates }
+func (t *Table) SlotStates() []core.SlotState { return t.slotStates }
 
 // SlotStates returns the hooks of the engine's table.
-func (e *Engine) SlotStates() []SlotState { return e.table.slotStates }
+func (e *Engine) SlotStates() []core.SlotState { return e.table.slotStates }
 
-func slotStatesOf(groups []Group) []SlotState {
-	all := []SlotState{fence.SlotState, queue.SlotState, once.SlotState}
+func slotStatesOf(groups []core.Group) []core.SlotState {
+	all := []core.SlotState{fence.SlotState, queue.SlotState, once.SlotState}
 	for _, g := range groups {
 		all = append(all, g.SlotStates...)
 	}
@@ -67,10 +65,10 @@ func Covered(reply resp.Reply) (set slots.Set, inner resp.Reply, ok bool) {
 	return set, reply.Elems[1], err == nil
 }
 
-func (t *Table) slotsGroup() Group {
-	return Group{Name: "slots", Specs: []Spec{
-		{Name: SlotsName, Arity: -3, Flags: Write | Internal, SinceFeature: store.FeatureV2, Since: "coordd", Data: t.inSlots, Summary: "Runs a command on some slots."},
-		{Name: SlotsViewName, Arity: -3, Flags: Read | Internal, SinceFeature: store.FeatureV2, Since: "coordd", Data: t.inSlots, Summary: "Runs a read on some slots."},
+func (t *Table) slotsGroup() core.Group {
+	return core.Group{Name: "slots", Specs: []core.Spec{
+		{Name: SlotsName, Arity: -3, Flags: core.Write | core.Internal, SinceFeature: features.V2, Since: "coordd", Data: t.inSlots, Summary: "Runs a command on some slots."},
+		{Name: SlotsViewName, Arity: -3, Flags: core.Read | core.Internal, SinceFeature: features.V2, Since: "coordd", Data: t.inSlots, Summary: "Runs a read on some slots."},
 	}}
 }
 
@@ -89,11 +87,11 @@ func (t *Table) inSlots(tx *store.Tx, args []string) resp.Reply {
 
 // Serves reports whether the group serves all slots that a command names. Outside InSlots, a
 // keyspace-wide command names every slot.
-func Serves(tx *store.Tx, spec *Spec, args []string) bool {
+func Serves(tx *store.Tx, spec *core.Spec, args []string) bool {
 	return tx.ServesAll() || servesKeys(tx, spec, args)
 }
 
-func servesKeys(tx *store.Tx, spec *Spec, args []string) bool {
+func servesKeys(tx *store.Tx, spec *core.Spec, args []string) bool {
 	for i := range spec.Keys.In(args) {
 		if !tx.Serves(args[i]) {
 			return false
@@ -109,14 +107,14 @@ func servesKeys(tx *store.Tx, spec *Spec, args []string) bool {
 			return strings.IndexByte(tagged, '}') < 1 || !tx.Serves(prefix)
 		})
 	}
-	return spec.Flags&AllShards == 0 || tx.Scoped()
+	return spec.Flags&core.AllShards == 0 || tx.Scoped()
 }
 
 // runServedPart answers a command that Serves rejects. One that adds up a result per key runs
 // on the served keys, or else the next command of a pipeline could overtake it on those. A
 // batch, which is what has a budget, stops instead. Nodes now send such commands only in batches.
-func runServedPart(tx *store.Tx, spec *Spec, args []string) resp.Reply {
-	if spec.Flags&(MultiShard|AggSum) != MultiShard|AggSum || tx.Cost().Budget > 0 || tx.AnyHeld() {
+func runServedPart(tx *store.Tx, spec *core.Spec, args []string) resp.Reply {
+	if spec.Flags&(core.MultiShard|core.AggSum) != core.MultiShard|core.AggSum || tx.Cost().Budget > 0 || tx.AnyHeld() {
 		return WrongGroup()
 	}
 	keys := slices.DeleteFunc(slices.Clone(args[1:]), func(key string) bool { return !tx.Serves(key) })
@@ -128,7 +126,7 @@ func runServedPart(tx *store.Tx, spec *Spec, args []string) resp.Reply {
 }
 
 // viewIfServed runs a read, or refuses it.
-func viewIfServed(tx *store.Tx, spec *Spec, args []string) resp.Reply {
+func viewIfServed(tx *store.Tx, spec *core.Spec, args []string) resp.Reply {
 	if refusal := refuseView(tx, spec, args); refusal.IsError() {
 		return refusal
 	}
@@ -139,7 +137,7 @@ func viewIfServed(tx *store.Tx, spec *Spec, args []string) resp.Reply {
 }
 
 // refuseView returns the refusal of a command whose keys are not served or are held, or the zero Reply.
-func refuseView(tx *store.Tx, spec *Spec, args []string) resp.Reply {
+func refuseView(tx *store.Tx, spec *core.Spec, args []string) resp.Reply {
 	switch {
 	case !Serves(tx, spec, args):
 		return WrongGroup()
@@ -178,7 +176,7 @@ func (t *Table) refuseHeldIn(tx *store.Tx, work *Transaction) resp.Reply {
 	}
 	for _, w := range work.Watched {
 		if tx.Held(w.Key) && !tx.On(w.DB).Readable(w.Key) || tx.KeyspaceHeld(true) {
-			return Held(w.Key)
+			return core.Held(w.Key)
 		}
 	}
 	return resp.Reply{}
@@ -194,9 +192,6 @@ func WrongGroup() resp.Reply { return resp.Error(wrongGroup) }
 
 // From feature version 3 there are two more such refusals, and apply stops a batch at any of the three.
 const spansPrefix = "WRONGGROUP other groups are needed: "
-
-// Held returns the refusal of a command that needs a held key.
-func Held(key string) resp.Reply { return core.Held(key) }
 
 // HeldAll returns the refusal of a command that cannot run while any key is held.
 func HeldAll() resp.Reply { return resp.Error(core.HeldPrefix + AllKeys) }

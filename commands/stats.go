@@ -1,11 +1,15 @@
 package commands
 
-import "strings"
+import (
+	"strings"
+
+	"coordd/commands/core"
+)
 
 // Tally is how often one command was carried out in a stretch of a connection's
 // work.
 type Tally struct {
-	Spec          *Spec
+	Spec          *core.Spec
 	Calls, Failed uint64
 }
 

@@ -9,6 +9,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/transcript"
+	"coordd/internal/features"
 	"coordd/internal/testing/redistest"
 	"coordd/resp"
 	"coordd/store"
@@ -16,7 +17,7 @@ import (
 
 func TestIdempotencyNeedsFeatureVersion3(t *testing.T) {
 	l := enginetest.NewLog(t)
-	l.Engine.SetFeatureVersion(store.FeatureV2)
+	l.Engine.SetFeatureVersion(features.V2)
 	expectReply(l, 1, "XADD s IDMP p a * f v", "(error) ERR Invalid stream ID specified as stream command argument")
 	expectReply(l, 1, "XCFGSET s", "(error) ERR unknown command 'XCFGSET', with args beginning with: 's'")
 }

@@ -6,9 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/internal/renewal"
 	"coordd/internal/syntax"
 	"coordd/resp"
@@ -22,20 +23,20 @@ const maxName = 64
 // Table is every command that a node knows, fixed at start. It is read by
 // all connections and by the state machine without a lock.
 type Table struct {
-	byName  map[string]*Spec   // lower case; a subcommand under "container|sub"
-	simple  map[string]*Spec   // commands without subcommands, in lower and in upper case
-	subs    map[string][]*Spec // of a container, sorted by name
-	group   map[*Spec]string
-	sorted  []*Spec            // without subcommands
-	hidden  []*Spec            // the Internal ones, in the order of their groups
-	reads   map[*Spec]*Spec    // of a row that may read: the same as a Read
-	v1      map[*Spec]*Spec    // replacements at feature version 1; see addV1
-	refused map[string]Refusal // what Refusals say, by name
+	byName  map[string]*core.Spec   // lower case; a subcommand under "container|sub"
+	simple  map[string]*core.Spec   // commands without subcommands, in lower and in upper case
+	subs    map[string][]*core.Spec // of a container, sorted by name
+	group   map[*core.Spec]string
+	sorted  []*core.Spec              // without subcommands
+	hidden  []*core.Spec              // the Internal ones, in the order of their groups
+	reads   map[*core.Spec]*core.Spec // of a row that may read: the same as a Read
+	v1      map[*core.Spec]*core.Spec // replacements at feature version 1; see addV1
+	refused map[string]Refusal        // what Refusals say, by name
 
 	addedOptions map[string]*syntax.Usage // of the rows with a fixed arity and OptionsSince, by name
 
-	slotStates []SlotState
-	keyStates  []KeyState
+	slotStates []core.SlotState
+	keyStates  []core.KeyState
 	beginHooks []func(*store.Tx)
 	commitHook func(*store.Tx)
 	endWait    func(tx *store.Tx, id string)
@@ -45,18 +46,18 @@ type Table struct {
 
 // NewTable builds the table. A duplicate or incomplete row is a fault of the
 // program, not of its user, and panics.
-func NewTable(groups ...Group) *Table {
+func NewTable(groups ...core.Group) *Table {
 	rows := 0
 	for _, g := range groups {
 		rows += len(g.Specs)
 	}
 	t := &Table{
-		byName:  make(map[string]*Spec, rows),
-		simple:  make(map[string]*Spec, rows),
-		subs:    make(map[string][]*Spec),
-		group:   make(map[*Spec]string, rows),
-		reads:   make(map[*Spec]*Spec),
-		v1:      make(map[*Spec]*Spec),
+		byName:  make(map[string]*core.Spec, rows),
+		simple:  make(map[string]*core.Spec, rows),
+		subs:    make(map[string][]*core.Spec),
+		group:   make(map[*core.Spec]string, rows),
+		reads:   make(map[*core.Spec]*core.Spec),
+		v1:      make(map[*core.Spec]*core.Spec),
 		refused: make(map[string]Refusal, len(Refusals)),
 
 		addedOptions: make(map[string]*syntax.Usage),
@@ -89,7 +90,7 @@ func NewTable(groups ...Group) *Table {
 		}
 		t.refused[r.Name] = r
 	}
-	byName := func(a, b *Spec) int { return cmp.Compare(a.Name, b.Name) }
+	byName := func(a, b *core.Spec) int { return cmp.Compare(a.Name, b.Name) }
 	slices.SortFunc(t.sorted, byName)
 	for _, list := range t.subs {
 		slices.SortFunc(list, byName)
@@ -97,7 +98,7 @@ func NewTable(groups ...Group) *Table {
 	return t
 }
 
-func (t *Table) add(s *Spec, group string) {
+func (t *Table) add(s *core.Spec, group string) {
 	if t.byName[s.Name] != nil {
 		panic(fmt.Sprintf("commands: two rows for %q", s.Name))
 	}
@@ -107,14 +108,14 @@ func (t *Table) add(s *Spec, group string) {
 	if s.Arity > 0 && len(s.OptionsSince) > 0 {
 		t.addedOptions[s.Name] = syntax.NewUsage(s.Name, s.Syntax, s.OptionsSince)
 	}
-	if s.Flags&MayRead != 0 {
+	if s.Flags&core.MayRead != 0 {
 		reading := *s
-		reading.Flags = s.Flags&^Write | Read
+		reading.Flags = s.Flags&^core.Write | core.Read
 		t.reads[s], t.group[&reading] = &reading, group
 	}
 	if container, _, isSub := strings.Cut(s.Name, "|"); isSub {
 		t.subs[container] = append(t.subs[container], s)
-	} else if s.Flags&Internal == 0 {
+	} else if s.Flags&core.Internal == 0 {
 		t.sorted = append(t.sorted, s)
 	} else {
 		t.hidden = append(t.hidden, s)
@@ -122,7 +123,7 @@ func (t *Table) add(s *Spec, group string) {
 }
 
 // fault says what is wrong with a row, or "".
-func (t *Table) fault(s *Spec) string {
+func (t *Table) fault(s *core.Spec) string {
 	container, _, isSub := strings.Cut(s.Name, "|")
 	triple := s.Keys.First != 0 && s.Keys.Last != 0 && s.Keys.Step > 0
 	switch {
@@ -134,19 +135,19 @@ func (t *Table) fault(s *Spec) string {
 		return "group, since or summary is missing"
 	case s.Data != nil && s.Conn != nil:
 		return "both Data and Conn"
-	case s.Flags&InSession != 0 && (s.Data != nil || s.Conn != nil):
+	case s.Flags&core.InSession != 0 && (s.Data != nil || s.Conn != nil):
 		return "InSession, and yet Data or Conn"
-	case s.Flags&InSession == 0 && s.Data == nil && s.Conn == nil && len(t.subs[s.Name]) == 0:
+	case s.Flags&core.InSession == 0 && s.Data == nil && s.Conn == nil && len(t.subs[s.Name]) == 0:
 		return "neither Data nor Conn, and no subcommands"
-	case s.Data != nil && s.Flags&(Write|Read) != Write && s.Flags&(Write|Read) != Read:
+	case s.Data != nil && s.Flags&(core.Write|core.Read) != core.Write && s.Flags&(core.Write|core.Read) != core.Read:
 		return "a data command is either Write or Read"
-	case s.Flags&MayRead != 0 && (s.Flags&Write == 0 || s.OnlyReads == nil):
+	case s.Flags&core.MayRead != 0 && (s.Flags&core.Write == 0 || s.OnlyReads == nil):
 		return "MayRead requires Write and OnlyReads"
 	case slices.ContainsFunc(s.Categories, func(c string) bool { return !slices.Contains(ACLCategories, c) }):
 		return "unknown ACL category"
 	case s.Keys.First == 0 && (s.Keys.Last != 0 || s.Keys.Step != 0), s.Keys.First != 0 && !triple:
 		return "first, last and step of keys belong together"
-	case (s.Keys.Find != nil) != (s.Flags&Movable != 0) && s.Flags&NotKeys == 0:
+	case (s.Keys.Find != nil) != (s.Flags&core.Movable != 0) && s.Flags&core.NotKeys == 0:
 		return "Movable and Keys.Find belong together"
 	case isSub && t.byName[container] == nil:
 		return "its container has no row"
@@ -156,7 +157,7 @@ func (t *Table) fault(s *Spec) string {
 
 // Lookup finds a command by its name in any case of letters, or nil. A
 // subcommand is found under "container|sub".
-func (t *Table) Lookup(name string) *Spec {
+func (t *Table) Lookup(name string) *core.Spec {
 	if s := t.byName[name]; s != nil {
 		return s
 	}
@@ -168,7 +169,7 @@ func (t *Table) Lookup(name string) *Spec {
 }
 
 // LookupSub finds a container's subcommand, both in any case, or nil.
-func (t *Table) LookupSub(container, sub string) *Spec {
+func (t *Table) LookupSub(container, sub string) *core.Spec {
 	var folded [maxName]byte
 	if len(container)+1+len(sub) > len(folded) {
 		return nil
@@ -180,20 +181,20 @@ func (t *Table) LookupSub(container, sub string) *Spec {
 // Resolve is the first gate of every command: it finds the row, or the
 // subcommand's row, that args (at least the name) will run, and checks the
 // number of arguments. Where it finds none it returns nil and Redis's error.
-func (t *Table) Resolve(args []string) (*Spec, resp.Reply) {
-	return t.resolvePublic(args, store.LatestFeatureVersion)
+func (t *Table) Resolve(args []string) (*core.Spec, resp.Reply) {
+	return t.resolvePublic(args, features.Latest)
 }
 
-func (t *Table) resolvePublic(args []string, version int) (*Spec, resp.Reply) {
+func (t *Table) resolvePublic(args []string, version int) (*core.Spec, resp.Reply) {
 	s, refusal := t.resolve(args, version)
-	if s != nil && s.Flags&Internal != 0 {
+	if s != nil && s.Flags&core.Internal != 0 {
 		return nil, errUnknownCommand(args)
 	}
 	return s, refusal
 }
 
 // resolve knows the internal commands too.
-func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
+func (t *Table) resolve(args []string, version int) (*core.Spec, resp.Reply) {
 	s := t.simple[args[0]]
 	if s == nil || s.FeatureVersion() > version {
 		var refusal resp.Reply
@@ -204,10 +205,10 @@ func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
 	if s.Arity > 0 && len(args) != s.Arity && !t.hasAddedOptions(s, args, version) || len(args) < -s.Arity {
 		return nil, errs.Arity(s.Name)
 	}
-	if s.Flags&MayRead != 0 && s.OnlyReads(args) {
+	if s.Flags&core.MayRead != 0 && s.OnlyReads(args) {
 		s = t.reads[s]
 	}
-	if version < store.FeatureV2 && s.Keys.Find != nil && t.v1[s] != nil {
+	if version < features.V2 && s.Keys.Find != nil && t.v1[s] != nil {
 		s = t.v1[s]
 	}
 	return s, resp.Reply{}
@@ -215,13 +216,13 @@ func (t *Table) resolve(args []string, version int) (*Spec, resp.Reply) {
 
 // hasAddedOptions reports whether a command with a fixed arity ends with options that it has gained. The arity
 // stays, because transactions and scripts report a wrong one in their own ways.
-func (t *Table) hasAddedOptions(s *Spec, args []string, version int) bool {
+func (t *Table) hasAddedOptions(s *core.Spec, args []string, version int) bool {
 	usage := t.addedOptions[s.Name]
 	return usage != nil && len(args) > s.Arity && usage.At(version).AreLaterOptions(args[s.Arity:])
 }
 
 // findRow finds the row of any command or subcommand, in any case of letters.
-func (t *Table) findRow(args []string, version int) (*Spec, resp.Reply) {
+func (t *Table) findRow(args []string, version int) (*core.Spec, resp.Reply) {
 	s := t.Lookup(args[0])
 	if s == nil || s.FeatureVersion() > version || strings.IndexByte(args[0], '|') >= 0 {
 		return nil, t.unknown(args, version)
@@ -247,15 +248,15 @@ func (t *Table) Run(tx *store.Tx, args []string) resp.Reply {
 	return t.runResolved(tx, spec, args)
 }
 
-func (t *Table) runResolved(tx *store.Tx, spec *Spec, args []string) resp.Reply {
+func (t *Table) runResolved(tx *store.Tx, spec *core.Spec, args []string) resp.Reply {
 	switch {
 	case spec.Data == nil: // never proposed by a session
 		return errUnknownCommand(args)
 	case !Serves(tx, spec, args):
 		return runServedPart(tx, spec, args)
 	case t.Overgrown(tx, spec, args):
-		return ErrOOM
-	case !core.MayGrowV3(tx, tx.Grown(0)) && spec.Flags&AllShards == 0 && t.Grows(spec, args):
+		return errs.OOM
+	case !core.MayGrowV3(tx, tx.Grown(0)) && spec.Flags&core.AllShards == 0 && t.Grows(spec, args):
 		return errs.OverBudget
 	case tx.Guarded():
 		if refusal := RefuseHeld(tx, spec, args); refusal.IsError() {
@@ -270,14 +271,14 @@ func (t *Table) runResolved(tx *store.Tx, spec *Spec, args []string) resp.Reply 
 
 // All returns every command but the subcommands, sorted by name. The caller
 // must not change the slice.
-func (t *Table) All() []*Spec { return t.sorted }
+func (t *Table) All() []*core.Spec { return t.sorted }
 
 // Internal returns the commands that only nodes send, which All leaves out. The caller must not change the slice.
-func (t *Table) Internal() []*Spec { return t.hidden }
+func (t *Table) Internal() []*core.Spec { return t.hidden }
 
 // Subs returns the subcommands of a container (lower case), sorted by name.
 // The caller must not change the slice.
-func (t *Table) Subs(container string) []*Spec { return t.subs[container] }
+func (t *Table) Subs(container string) []*core.Spec { return t.subs[container] }
 
 // Help returns the reply to a container's HELP, made of the rows of its subcommands.
 func (t *Table) Help(container string) resp.Reply {
@@ -291,15 +292,15 @@ func (t *Table) Help(container string) resp.Reply {
 }
 
 // GroupOf returns the name of the group a row of this table came with.
-func (t *Table) GroupOf(s *Spec) string { return t.group[s] }
+func (t *Table) GroupOf(s *core.Spec) string { return t.group[s] }
 
 // ResolveAt is Resolve for code that runs in apply: a command that is newer than the
 // feature version of tx is unknown, as it is to an older node.
-func (t *Table) ResolveAt(tx *store.Tx, args []string) (*Spec, resp.Reply) {
+func (t *Table) ResolveAt(tx *store.Tx, args []string) (*core.Spec, resp.Reply) {
 	return t.resolvePublic(args, tx.FeatureVersion())
 }
 
-func (t *Table) addHooks(g Group) {
+func (t *Table) addHooks(g core.Group) {
 	if g.BeginEntry != nil {
 		t.beginHooks = append(t.beginHooks, g.BeginEntry)
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -12,8 +13,8 @@ import (
 
 func nothing(*store.Tx, []string) resp.Reply { return resp.OK }
 
-func row(name string, change func(s *commands.Spec)) commands.Spec {
-	s := commands.Spec{Name: name, Arity: 1, Flags: commands.Read, Since: "1.0.0", Summary: "Does nothing.", Data: nothing}
+func row(name string, change func(s *core.Spec)) core.Spec {
+	s := core.Spec{Name: name, Arity: 1, Flags: core.Read, Since: "1.0.0", Summary: "Does nothing.", Data: nothing}
 	if change != nil {
 		change(&s)
 	}
@@ -21,25 +22,25 @@ func row(name string, change func(s *commands.Spec)) commands.Spec {
 }
 
 func TestIncompleteRowsPanic(t *testing.T) {
-	for name, specs := range map[string][]commands.Spec{
+	for name, specs := range map[string][]core.Spec{
 		"duplicate":          {row("a", nil), row("a", nil)},
 		"no name":            {row("", nil)},
 		"upper case":         {row("A", nil)},
 		"long name":          {row(strings.Repeat("a", commands.MaxName), nil)},
-		"no arity":           {row("a", func(s *commands.Spec) { s.Arity = 0 })},
-		"no since":           {row("a", func(s *commands.Spec) { s.Since = "" })},
-		"no summary":         {row("a", func(s *commands.Spec) { s.Summary = "" })},
-		"no handler":         {row("a", func(s *commands.Spec) { s.Data = nil })},
-		"two handlers":       {row("a", func(s *commands.Spec) { s.Conn = func(*commands.Client, []string) resp.Reply { return resp.OK } })},
-		"read and write":     {row("a", func(s *commands.Spec) { s.Flags = commands.Read | commands.Write })},
-		"neither":            {row("a", func(s *commands.Spec) { s.Flags = commands.Fast })},
-		"unknown category":   {row("a", func(s *commands.Spec) { s.Categories = []string{"lists"} })},
-		"keys without step":  {row("a", func(s *commands.Spec) { s.Keys = commands.Keys{First: 1, Last: 1} })},
-		"keys without first": {row("a", func(s *commands.Spec) { s.Keys = commands.Keys{Last: 1, Step: 1} })},
-		"find, not movable":  {row("a", func(s *commands.Spec) { s.Keys.Find = handler.CountedKeys(1) })},
-		"movable, no find":   {row("a", func(s *commands.Spec) { s.Flags |= commands.Movable })},
-		"may read, unruled":  {row("a", func(s *commands.Spec) { s.Flags = commands.Write | commands.MayRead })},
-		"may read, a read":   {row("pick", func(s *commands.Spec) { s.Flags = commands.Read | commands.MayRead })},
+		"no arity":           {row("a", func(s *core.Spec) { s.Arity = 0 })},
+		"no since":           {row("a", func(s *core.Spec) { s.Since = "" })},
+		"no summary":         {row("a", func(s *core.Spec) { s.Summary = "" })},
+		"no handler":         {row("a", func(s *core.Spec) { s.Data = nil })},
+		"two handlers":       {row("a", func(s *core.Spec) { s.Conn = func(*core.Client, []string) resp.Reply { return resp.OK } })},
+		"read and write":     {row("a", func(s *core.Spec) { s.Flags = core.Read | core.Write })},
+		"neither":            {row("a", func(s *core.Spec) { s.Flags = core.Fast })},
+		"unknown category":   {row("a", func(s *core.Spec) { s.Categories = []string{"lists"} })},
+		"keys without step":  {row("a", func(s *core.Spec) { s.Keys = core.Keys{First: 1, Last: 1} })},
+		"keys without first": {row("a", func(s *core.Spec) { s.Keys = core.Keys{Last: 1, Step: 1} })},
+		"find, not movable":  {row("a", func(s *core.Spec) { s.Keys.Find = handler.CountedKeys(1) })},
+		"movable, no find":   {row("a", func(s *core.Spec) { s.Flags |= core.Movable })},
+		"may read, unruled":  {row("a", func(s *core.Spec) { s.Flags = core.Write | core.MayRead })},
+		"may read, a read":   {row("pick", func(s *core.Spec) { s.Flags = core.Read | core.MayRead })},
 		"sub alone":          {row("a|b", nil)},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -48,7 +49,7 @@ func TestIncompleteRowsPanic(t *testing.T) {
 					t.Error("NewTable took it")
 				}
 			}()
-			commands.NewTable(commands.Group{Name: "test", Specs: specs})
+			commands.NewTable(core.Group{Name: "test", Specs: specs})
 		})
 	}
 }
@@ -59,13 +60,13 @@ func TestGroupNeedsAName(t *testing.T) {
 			t.Error("NewTable took it")
 		}
 	}()
-	commands.NewTable(commands.Group{Name: "", Specs: []commands.Spec{row("a", nil)}})
+	commands.NewTable(core.Group{Name: "", Specs: []core.Spec{row("a", nil)}})
 }
 
 func TestLookup(t *testing.T) {
 	table := commands.NewTable(
-		commands.Group{Name: "one", Specs: []commands.Spec{row("beta", nil), row("box|b", nil), row("alpha", nil)}},
-		commands.Group{Name: "two", Specs: []commands.Spec{row("box", func(s *commands.Spec) { s.Data = nil; s.Flags = 0 }), row("box|a", nil)}},
+		core.Group{Name: "one", Specs: []core.Spec{row("beta", nil), row("box|b", nil), row("alpha", nil)}},
+		core.Group{Name: "two", Specs: []core.Spec{row("box", func(s *core.Spec) { s.Data = nil; s.Flags = 0 }), row("box|a", nil)}},
 	)
 	for _, name := range []string{"beta", "BETA", "bEtA"} {
 		if s := table.Lookup(name); s == nil || s.Name != "beta" {
@@ -104,27 +105,27 @@ func TestResolveTellsReads(t *testing.T) {
 		"PICK pool HASH s BOUND 5": true, "PICK pool what": true,
 	} {
 		spec, _ := table.Resolve(strings.Fields(line))
-		want := commands.Write
+		want := core.Write
 		if read {
-			want = commands.Read
+			want = core.Read
 		}
-		if spec == nil || spec.Name != "pick" || spec.Flags&(commands.Read|commands.Write) != want || table.GroupOf(spec) != "coordination" {
+		if spec == nil || spec.Name != "pick" || spec.Flags&(core.Read|core.Write) != want || table.GroupOf(spec) != "coordination" {
 			t.Errorf("%s: %+v", line, spec)
 		}
 	}
-	if spec := table.Lookup("pick"); spec.Flags&(commands.Read|commands.Write) != commands.Write {
+	if spec := table.Lookup("pick"); spec.Flags&(core.Read|core.Write) != core.Write {
 		t.Errorf("PICK is shown with flags %b", spec.Flags)
 	}
 }
 
 func TestResolve(t *testing.T) {
-	table := commands.NewTable(commands.Group{Name: "test", Specs: []commands.Spec{
-		row("one", func(s *commands.Spec) { s.Arity = 2 }),
-		row("many", func(s *commands.Spec) { s.Arity = -2 }),
-		row("box", func(s *commands.Spec) { s.Data = nil; s.Flags = 0; s.Arity = -2 }),
-		row("box|sub", func(s *commands.Spec) { s.Arity = 3 }),
-		row("both", func(s *commands.Spec) { s.Arity = -1 }),
-		row("both|sub", func(s *commands.Spec) { s.Arity = 2 }),
+	table := commands.NewTable(core.Group{Name: "test", Specs: []core.Spec{
+		row("one", func(s *core.Spec) { s.Arity = 2 }),
+		row("many", func(s *core.Spec) { s.Arity = -2 }),
+		row("box", func(s *core.Spec) { s.Data = nil; s.Flags = 0; s.Arity = -2 }),
+		row("box|sub", func(s *core.Spec) { s.Arity = 3 }),
+		row("both", func(s *core.Spec) { s.Arity = -1 }),
+		row("both|sub", func(s *core.Spec) { s.Arity = 2 }),
 	}})
 	long := strings.Repeat("x", 200)
 	for _, c := range []struct{ line, want string }{

@@ -5,8 +5,9 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -111,14 +112,14 @@ func (p *argReader) number(most int) int {
 }
 
 // transactions are the rows that carry out transactions through a table.
-func (t *Table) transactions() Group {
-	return Group{Name: "transactions", Specs: []Spec{
+func (t *Table) transactions() core.Group {
+	return core.Group{Name: "transactions", Specs: []core.Spec{
 		{
-			Name: ExecName, Arity: -2, Flags: Write | Internal, Since: "coordd", Data: t.transact,
+			Name: ExecName, Arity: -2, Flags: core.Write | core.Internal, Since: "coordd", Data: t.transact,
 			Summary: "Runs a transaction.",
 		},
 		{
-			Name: ViewName, Arity: -2, Flags: Read | Internal, Since: "coordd", Data: t.transact,
+			Name: ViewName, Arity: -2, Flags: core.Read | core.Internal, Since: "coordd", Data: t.transact,
 			Summary: "Runs a transaction that only reads.",
 		},
 	}}
@@ -159,7 +160,7 @@ func Unchanged(tx *store.Tx, watched []Watched) bool {
 // mayBeRefusedLater reports whether a call after the first may reach a key that it does not declare,
 // and find it held or in another group.
 func (t *Table) mayBeRefusedLater(tx *store.Tx, calls []Call) bool {
-	if len(calls) < 2 || tx.FeatureVersion() < store.FeatureV3 || !tx.AnyHeld() && tx.OwnsAll() {
+	if len(calls) < 2 || tx.FeatureVersion() < features.V3 || !tx.AnyHeld() && tx.OwnsAll() {
 		return false
 	}
 	return slices.ContainsFunc(calls[1:], func(c Call) bool {
@@ -195,14 +196,14 @@ func (t *Table) runCalls(tx *store.Tx, calls []Call) (reply resp.Reply, undo boo
 // endsTransaction reports whether a call's reply is a refusal that holds for all calls. That of
 // LEASE GRANT in a group without slots does not.
 func endsTransaction(tx *store.Tx, reply resp.Reply) bool {
-	return IsWrongGroup(reply) && reply.Str != wrongGroup && tx.FeatureVersion() >= store.FeatureV3 ||
+	return IsWrongGroup(reply) && reply.Str != wrongGroup && tx.FeatureVersion() >= features.V3 ||
 		failsWholeIfFull(tx) && reply.IsError() && strings.Contains(reply.Str, FullError(tx).Str)
 }
 
 // failsWholeIfFull reports whether a transaction is undone if a full node refuses one of its calls. Whether a script
 // adds data is known only then, and the calls before it may have removed what it was to store.
 func failsWholeIfFull(tx *store.Tx) bool {
-	return tx.Full() && !tx.Cost().PerCommand && tx.FeatureVersion() >= store.FeatureV9
+	return tx.Full() && !tx.Cost().PerCommand && tx.FeatureVersion() >= features.V9
 }
 
 // TransactionCalls returns the queued commands of an encoded Transaction.

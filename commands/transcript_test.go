@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/transcript"
 	"coordd/internal/testing/short"
@@ -92,7 +93,7 @@ func TestEveryRowHasATranscript(t *testing.T) {
 				t.Errorf("testdata/%s.txt does not call %s", spec.Name, strings.ReplaceAll(sub.Name, "|", " "))
 			}
 		}
-		if len(subs) == 0 && !called[spec.Name] && spec.Flags&commands.InSession == 0 { // those need a session
+		if len(subs) == 0 && !called[spec.Name] && spec.Flags&core.InSession == 0 { // those need a session
 			t.Errorf("testdata/%s.txt is missing or does not call %s", spec.Name, spec.Name)
 		}
 	}

@@ -3,18 +3,19 @@ package commands
 import (
 	"strings"
 
-	"coordd/store"
+	"coordd/commands/core"
+	"coordd/internal/features"
 )
 
 // Scripts check the permissions and the group of a command's keys during apply. At feature
 // version 1 they must therefore find no keys in syntax that an older node cannot parse.
 
 // addV1 derives the version 1 row of a command whose key positions depend on the version.
-func (t *Table) addV1(s *Spec) {
+func (t *Table) addV1(s *core.Spec) {
 	var find func(args []string) []int
 	switch s.Name {
 	case "fence":
-		find = func(args []string) []int { return t.fenceKeysAt(args, store.FeatureV1) }
+		find = func(args []string) []int { return t.fenceKeysAt(args, features.V1) }
 	case "xread", "xreadgroup":
 		find = func(args []string) []int {
 			if hasClaimOption(s, args) {
@@ -32,10 +33,10 @@ func (t *Table) addV1(s *Spec) {
 
 // ResolveFenced resolves the command inside FENCE at the feature version at which fence
 // itself was resolved. It returns nil if that fails.
-func (t *Table) ResolveFenced(fence *Spec, inner []string) *Spec {
-	version := store.LatestFeatureVersion
+func (t *Table) ResolveFenced(fence *core.Spec, inner []string) *core.Spec {
+	version := features.Latest
 	if fence == t.v1[t.byName["fence"]] {
-		version = store.FeatureV1
+		version = features.V1
 	}
 	spec, _ := t.resolvePublic(inner, version)
 	return spec
@@ -43,7 +44,7 @@ func (t *Table) ResolveFenced(fence *Spec, inner []string) *Spec {
 
 // hasClaimOption reports whether a command is a stream read with CLAIM, which is a syntax
 // error at version 1.
-func hasClaimOption(s *Spec, args []string) bool {
+func hasClaimOption(s *core.Spec, args []string) bool {
 	if s.Name != "xread" && s.Name != "xreadgroup" {
 		return false
 	}

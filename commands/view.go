@@ -6,9 +6,10 @@ import (
 	"errors"
 	"fmt"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/internal/budget"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -19,8 +20,8 @@ import (
 const NoTouchViewName = logcmd.NoTouchView
 
 // KeyVersion reads the version of a key for WATCH. It runs only in views, and is in no table.
-var KeyVersion = &Spec{
-	Name: logcmd.Version, Arity: 2, Flags: Read | Internal, Keys: core.OneKey,
+var KeyVersion = &core.Spec{
+	Name: logcmd.Version, Arity: 2, Flags: core.Read | core.Internal, Keys: core.OneKey,
 	Data: func(tx *store.Tx, args []string) resp.Reply { return resp.Int(int64(tx.WatchVersion(args[1]))) },
 }
 
@@ -39,7 +40,7 @@ func (e *Engine) beginView(now int64, seed uint64, db int) *store.Tx {
 
 // ViewInTurn is View for a client's read. Only a few slow ones run at once, because each may build a
 // large reply.
-func (e *Engine) ViewInTurn(now int64, seed uint64, db int, spec *Spec, args []string) resp.Reply {
+func (e *Engine) ViewInTurn(now int64, seed uint64, db int, spec *core.Spec, args []string) resp.Reply {
 	views := e.Views(now, db)
 	defer views.Unlock()
 	return views.Run(seed, spec, args)
@@ -64,7 +65,7 @@ func (v *Views) RunEncoded(seed uint64, cmds [][]byte) ([]resp.Reply, error) {
 	defer v.Unlock() // a read may panic
 	replies := make([]resp.Reply, len(cmds))
 	for i, cmd := range cmds {
-		db, args, err := DecodeCommand(cmd)
+		db, args, err := core.DecodeCommand(cmd)
 		if err != nil {
 			return nil, fmt.Errorf("commands: view: %w", err)
 		}
@@ -78,12 +79,12 @@ func (v *Views) RunEncoded(seed uint64, cmds [][]byte) ([]resp.Reply, error) {
 		}
 		spec := KeyVersion
 		if len(args) != spec.Arity || args[0] != spec.Name {
-			spec, replies[i] = e.table.resolve(args, store.LatestFeatureVersion)
+			spec, replies[i] = e.table.resolve(args, features.Latest)
 		}
 		switch {
 		case spec == nil:
 			continue
-		case spec.Flags&Write != 0 || spec.Data == nil:
+		case spec.Flags&core.Write != 0 || spec.Data == nil:
 			return nil, errors.New("commands: view: " + spec.Name + " is not a read")
 		case noTouch:
 			spec = WithoutTouch(spec)
@@ -147,7 +148,7 @@ func (v *Views) EncodeFor(p resp.Proto) { v.direct, v.proto = true, p }
 func (v *Views) KeepBrief() { v.brief = true }
 
 // Run is Engine.ViewInTurn.
-func (v *Views) Run(seed uint64, spec *Spec, args []string) resp.Reply {
+func (v *Views) Run(seed uint64, spec *core.Spec, args []string) resp.Reply {
 	onSnapshot := v.snapshot != nil
 	reply, overdue := v.try(seed, spec, args)
 	if overdue && onSnapshot {
@@ -160,9 +161,9 @@ func (v *Views) Run(seed uint64, spec *Spec, args []string) resp.Reply {
 }
 
 // try runs a read whose reply holds unless it is overdue, which means that it depends on a deadline that has passed.
-func (v *Views) try(seed uint64, spec *Spec, args []string) (reply resp.Reply, overdue bool) {
+func (v *Views) try(seed uint64, spec *core.Spec, args []string) (reply resp.Reply, overdue bool) {
 	e := v.engine
-	if spec.Flags&(Fast|Write) != Fast || spec.Data == nil || core.NeedsLimits(spec, args) || EventClass(e.wanted.Load())&MissEvents != 0 {
+	if spec.Flags&(core.Fast|core.Write) != core.Fast || spec.Data == nil || core.NeedsLimits(spec, args) || core.EventClass(e.wanted.Load())&core.MissEvents != 0 {
 		v.Unlock()
 		return v.takeTurn(seed, spec, args, tentative)
 	}
@@ -199,8 +200,8 @@ const (
 	final     attempt = false
 )
 
-func (v *Views) takeTurn(seed uint64, spec *Spec, args []string, kind attempt) (reply resp.Reply, overdue bool) {
-	if spec.Flags&Fast == 0 && !v.brief {
+func (v *Views) takeTurn(seed uint64, spec *core.Spec, args []string, kind attempt) (reply resp.Reply, overdue bool) {
+	if spec.Flags&core.Fast == 0 && !v.brief {
 		turns := v.engine.views.turns()
 		turns <- struct{}{}
 		defer func() { <-turns }()
@@ -209,8 +210,8 @@ func (v *Views) takeTurn(seed uint64, spec *Spec, args []string, kind attempt) (
 }
 
 // runAlone runs a read in a view of its own.
-func (v *Views) runAlone(seed uint64, spec *Spec, args []string, kind attempt) (reply resp.Reply, overdue bool) {
-	if spec.Flags&Write != 0 || spec.Data == nil {
+func (v *Views) runAlone(seed uint64, spec *core.Spec, args []string, kind attempt) (reply resp.Reply, overdue bool) {
+	if spec.Flags&core.Write != 0 || spec.Data == nil {
 		panic("commands: View of " + spec.Name + ", which is no read of data")
 	}
 	e := v.engine
@@ -232,7 +233,7 @@ func (v *Views) runAlone(seed uint64, spec *Spec, args []string, kind attempt) (
 		cost.Proto = int8(v.proto)
 	}
 	wanted := e.wanted.Load()
-	wantsMisses := EventClass(wanted)&MissEvents != 0
+	wantsMisses := core.EventClass(wanted)&core.MissEvents != 0
 	if wantsMisses {
 		tx.Want(wanted)
 	}
@@ -271,8 +272,8 @@ func (e *Engine) Inspect(now int64, f func(tx *store.Tx)) {
 }
 
 // WithoutTouch returns a read command for Engine.View that leaves key usage alone.
-func WithoutTouch(spec *Spec) *Spec {
-	return &Spec{Name: spec.Name, Flags: spec.Flags | Internal, Traits: spec.Traits, Data: func(tx *store.Tx, args []string) resp.Reply {
+func WithoutTouch(spec *core.Spec) *core.Spec {
+	return &core.Spec{Name: spec.Name, Flags: spec.Flags | core.Internal, Traits: spec.Traits, Data: func(tx *store.Tx, args []string) resp.Reply {
 		tx.SetNoTouch(true)
 		return viewIfServed(tx, spec, args)
 	}}

@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
 	leasestate "coordd/commands/state/lease"
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
@@ -69,7 +71,7 @@ type deadlineLog struct {
 }
 
 func newDeadlineLog(t *testing.T, setup string, backlog int) *deadlineLog {
-	return newDeadlineLogAt(t, store.LatestFeatureVersion, setup, backlog)
+	return newDeadlineLogAt(t, features.Latest, setup, backlog)
 }
 
 func newDeadlineLogAt(t *testing.T, version int, setup string, backlog int) *deadlineLog {
@@ -107,7 +109,7 @@ func (l *deadlineLog) fields(line string) []string {
 
 func (l *deadlineLog) read(now int64, args []string) string {
 	noTouch := append([]string{commands.NoTouchViewName}, args...)
-	replies, err := l.Engine.ViewConfirmed(context.Background(), now, 1, [][]byte{commands.EncodeCommand(nil, 0, noTouch)})
+	replies, err := l.Engine.ViewConfirmed(context.Background(), now, 1, [][]byte{core.EncodeCommand(nil, 0, noTouch)})
 	if err != nil {
 		return err.Error()
 	}
@@ -127,8 +129,8 @@ func (l *deadlineLog) catchUp() {
 func (l *deadlineLog) reads(key string) (calls [][]string) {
 	table := l.Engine.Table()
 	for _, top := range table.All() {
-		for _, spec := range append([]*commands.Spec{top}, table.Subs(top.Name)...) {
-			if spec.Data == nil || spec.Flags&(commands.Read|commands.Internal) != commands.Read {
+		for _, spec := range append([]*core.Spec{top}, table.Subs(top.Name)...) {
+			if spec.Data == nil || spec.Flags&(core.Read|core.Internal) != core.Read {
 				continue
 			}
 			for _, arguments := range readArguments {
@@ -161,9 +163,9 @@ func TestEveryReadAtEveryDeadline(t *testing.T) {
 	succeeded := map[string]bool{}
 	for kind, setup := range deadlineKinds {
 		for _, c := range []struct{ version, backlog int }{
-			{store.LatestFeatureVersion, 0},
-			{store.LatestFeatureVersion, store.MaxExpirePerEntry + 1},
-			{store.FeatureV5, store.MaxExpirePerEntry + 1},
+			{features.Latest, 0},
+			{features.Latest, store.MaxExpirePerEntry + 1},
+			{features.V5, store.MaxExpirePerEntry + 1},
 		} {
 			synctest.Test(t, func(t *testing.T) {
 				l := newDeadlineLogAt(t, c.version, setup, c.backlog)
@@ -217,7 +219,7 @@ func TestReadsOfOtherKeysWaitForNoDeadline(t *testing.T) {
 
 func TestListingsDoNotWaitForABacklogThatTheyCanHide(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newDeadlineLogAt(t, store.FeatureV5, "LEASE GRANT 9000; LEASE DO ID SET leased 1; LOCK k m 500", 2*store.MaxExpirePerEntry)
+		l := newDeadlineLogAt(t, features.V5, "LEASE GRANT 9000; LEASE DO ID SET leased 1; LOCK k m 500", 2*store.MaxExpirePerEntry)
 		l.Do(dueAt, "GET", "string")
 		defer l.catchUp()
 		for _, line := range []string{"SCAN 0", "KEYS *", "LOCKSCAN 0", "POOLSCAN 0", "LOCKINFO k", "LEASE INFO ID", "GET earlier1"} {
@@ -315,7 +317,7 @@ func TestAReadShowsNothingExpiredWhileTheLogStalls(t *testing.T) {
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), timeout)
 				defer cancel()
-				replies, err := l.Engine.ViewConfirmed(ctx, dueAt, 1, [][]byte{commands.EncodeCommand(nil, 0, l.fields(read))})
+				replies, err := l.Engine.ViewConfirmed(ctx, dueAt, 1, [][]byte{core.EncodeCommand(nil, 0, l.fields(read))})
 				if !errors.Is(err, want) || err == nil && replies[0].Int != 1 {
 					t.Errorf("%s: got %v (error: %v), want 1 or the error %v", read, replies, err, want)
 				}
@@ -337,7 +339,7 @@ func TestAReadOutlastsItsTimeoutWhileTheLogAdvances(t *testing.T) {
 		}()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		replies, err := l.Engine.ViewConfirmed(ctx, dueAt, 1, [][]byte{commands.EncodeCommand(nil, 0, l.fields("HLEN k"))})
+		replies, err := l.Engine.ViewConfirmed(ctx, dueAt, 1, [][]byte{core.EncodeCommand(nil, 0, l.fields("HLEN k"))})
 		if err != nil || replies[0].Int != 1 {
 			t.Errorf("got %v (error: %v), want 1", replies, err)
 		}

@@ -5,7 +5,8 @@ import (
 	"context"
 	"time"
 
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
@@ -40,7 +41,7 @@ func (v *Views) OnBacklog(reply *resp.Reply) { v.backlogReply = reply }
 // Err is not nil if the last read has no reply, because this replica could not reach a deadline.
 func (v *Views) Err() error { return v.err }
 
-func (v *Views) runAfterExpiry(seed uint64, spec *Spec, args []string) resp.Reply {
+func (v *Views) runAfterExpiry(seed uint64, spec *core.Spec, args []string) resp.Reply {
 	if v.brief {
 		return errs.TooMuchWork
 	}

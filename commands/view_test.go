@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/resp"
 	"coordd/store"
@@ -17,7 +18,7 @@ func TestViewsThatShareTheLockHaveBudgetsOfTheirOwn(t *testing.T) {
 	e.LimitViews(func() int { return 1000 })
 	enginetest.Apply(e, 1, "SET k v")
 	exists := table.Lookup("exists")
-	spend := &commands.Spec{Name: "spend", Flags: commands.Read | commands.Fast, Data: func(tx *store.Tx, args []string) resp.Reply {
+	spend := &core.Spec{Name: "spend", Flags: core.Read | core.Fast, Data: func(tx *store.Tx, args []string) resp.Reply {
 		tx.Cost().Replies += 600
 		return resp.Int(int64(tx.Cost().Budget - tx.Cost().Replies))
 	}}
@@ -39,7 +40,7 @@ func TestScanSlotSeesOneSlotOfOneDatabase(t *testing.T) {
 	slotOf := func(key string) uint16 { return uint16(key[0] - 'a') }
 	e := commands.NewEngine(commands.NewTable(commands.DataGroups()...), store.New(slotOf))
 	set := func(db int, args ...string) []byte {
-		return commands.EncodeCommand(nil, db, append([]string{"SET"}, args...))
+		return core.EncodeCommand(nil, db, append([]string{"SET"}, args...))
 	}
 	var cmds [][]byte
 	for i := range 5 {

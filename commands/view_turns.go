@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"sync/atomic"
 
+	"coordd/commands/core"
 	"coordd/internal/wait"
 	"coordd/store"
 )
@@ -30,7 +31,7 @@ func newViewLimits() viewLimits {
 
 // turns returns the semaphore for a read that may be slow.
 func (l *viewLimits) turns() chan struct{} {
-	if l.budget != nil && l.budget() < MaxBudget {
+	if l.budget != nil && l.budget() < core.MaxBudget {
 		return l.limited
 	}
 	return l.unlimited

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/resp"
 	"coordd/store"
@@ -49,11 +50,11 @@ func mirrorOf(view *store.Tx) mirror {
 
 // watchingTable has "watch-all", "under lease command..." and "end lease".
 func watchingTable(commit func(*store.Tx)) (table *commands.Table) {
-	row := func(name string, run func(tx *store.Tx, args []string)) commands.Spec {
-		return commands.Spec{Name: name, Arity: -1, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: name,
+	row := func(name string, run func(tx *store.Tx, args []string)) core.Spec {
+		return core.Spec{Name: name, Arity: -1, Flags: core.Write | core.Internal, Since: "coordd", Summary: name,
 			Data: func(tx *store.Tx, args []string) resp.Reply { run(tx, args); return resp.OK }}
 	}
-	table = commands.NewTable(append(commands.DataGroups(), commands.Group{Name: "test", CommitChanges: commit, Specs: []commands.Spec{
+	table = commands.NewTable(append(commands.DataGroups(), core.Group{Name: "test", CommitChanges: commit, Specs: []core.Spec{
 		row("watch-all", func(tx *store.Tx, _ []string) {
 			for db := range store.Databases {
 				tx.AddWatch(store.Watch{DB: db, Prefix: true}, 0)
@@ -74,22 +75,22 @@ var someLeases = []string{"1", "2"}
 // drawLeased runs some of an entry's commands under leases, and may end one.
 func drawLeased(t *rapid.T, e anEntry) (cmds [][]byte, ended string) {
 	for _, cmd := range e.cmds {
-		db, args, _ := commands.DecodeCommand(cmd)
+		db, args, _ := core.DecodeCommand(cmd)
 		if slices.Contains([]string{"set", "sadd", "zadd", "hset", "lock", "reserve", "pick"}, strings.ToLower(args[0])) && rapid.Bool().Draw(t, "leased") {
 			args = append([]string{"under", enginetest.OneOf(t, someLeases)}, args...)
 		}
-		cmds = append(cmds, commands.EncodeCommand(nil, db, args))
+		cmds = append(cmds, core.EncodeCommand(nil, db, args))
 	}
 	for _, seed := range [][]string{ // random commands alone attach too little
 		{"SET", "string1", "1"}, {"SADD", "set1", "x", "y"}, {"ZADD", "sorted-set1", "1", "x", "2", "z"}, {"HSET", "hash1", "x", "1"},
 		{"LOCK", "coordination1", "x", "600"}, {"RESERVE", "list1", "x", "PX", "600"}, {"PICK", "set1", "LEAST", "PX", "600"},
 	} {
 		if rapid.IntRange(0, 7).Draw(t, "seed") == 0 {
-			cmds = append(cmds, commands.EncodeCommand(nil, 0, append([]string{"under", enginetest.OneOf(t, someLeases)}, seed...)))
+			cmds = append(cmds, core.EncodeCommand(nil, 0, append([]string{"under", enginetest.OneOf(t, someLeases)}, seed...)))
 		}
 	}
 	if ended = enginetest.OneOf(t, append([]string{"", "", "", "", "", "", "", ""}, someLeases...)); ended != "" {
-		cmds = append(cmds, commands.EncodeCommand(nil, 0, []string{"end", ended}))
+		cmds = append(cmds, core.EncodeCommand(nil, 0, []string{"end", ended}))
 	}
 	return cmds, ended
 }
@@ -125,7 +126,7 @@ func TestChangesAndAttachmentsFollowEveryCommand(t *testing.T) {
 		})
 		engine := commands.NewEngine(table, store.New(enginetest.Slot))
 		replica := commands.NewEngine(watchingTable(func(tx *store.Tx) { tx.TakeChanges() }), store.New(enginetest.Slot))
-		engine.Apply(0, 1, [][]byte{commands.EncodeCommand(nil, 0, []string{"watch-all"})})
+		engine.Apply(0, 1, [][]byte{core.EncodeCommand(nil, 0, []string{"watch-all"})})
 		for i, e := range drawEntries(t, commands.NewTable(commands.DataGroups()...), 20) {
 			if i%10 == 0 {
 				if err := replica.Restore(bytes.NewReader(enginetest.FrozenSnapshot(t, engine))); err != nil {
@@ -161,7 +162,7 @@ func TestKeyThatOneCommandFillsAndEmptiesIsReportedAsDeleted(t *testing.T) {
 		}
 	}), store.New(enginetest.Slot))
 	for i, line := range []string{"watch-all", "HSETEX h PXAT 1 FIELDS 1 f v", "ZADD z XX 1 m"} {
-		engine.Apply(uint64(i), 9, [][]byte{commands.EncodeCommand(nil, 0, strings.Fields(line))})
+		engine.Apply(uint64(i), 9, [][]byte{core.EncodeCommand(nil, 0, strings.Fields(line))})
 	}
 	if len(rebuilt) != 0 || changes != 3 {
 		t.Errorf("%d changes give %v", changes, rebuilt)

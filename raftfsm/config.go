@@ -85,7 +85,7 @@ type Config struct {
 	DataSize func(group uint32) (bytes int64, ok bool)
 
 	// MaxFeatureVersion keeps the cluster from raising its feature version above this
-	// value, so that nodes can return to an older binary. It is 0 for no limit, or else at least OldestFeatureVersion.
+	// value, so that nodes can return to an older binary. It is 0 for no limit, or else at least features.Oldest.
 	MaxFeatureVersion int
 
 	// Queries are the handlers for other nodes' QueryPeers calls, by name.

@@ -16,9 +16,9 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/metadb"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
-	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -172,7 +172,7 @@ func withStorage(t *testing.T, dir, kind string, work func(*storage.Log, *storag
 	}
 }
 
-var futureVersion = fmt.Sprintf("version %d, this binary supports %d", entry.LatestFeature+1, entry.LatestFeature)
+var futureVersion = fmt.Sprintf("version %d, this binary supports %d", features.Latest+1, features.Latest)
 
 // futureEntry adds an entry that only a newer program can read.
 func futureEntry(t *testing.T, dir string) {
@@ -180,7 +180,7 @@ func futureEntry(t *testing.T, dir string) {
 		last, _ := logs.LastIndex()
 		var l raft.Log
 		if err := errors.Join(logs.GetLog(last, &l), logs.StoreLog(&raft.Log{
-			Index: last + 1, Term: l.Term, Type: raft.LogCommand, Data: []byte{entry.LatestFeature + 1, 'b'},
+			Index: last + 1, Term: l.Term, Type: raft.LogCommand, Data: []byte{features.Latest + 1, 'b'},
 		})); err != nil {
 			t.Fatal(err)
 		}

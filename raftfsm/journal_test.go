@@ -7,15 +7,15 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/testwait"
-	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
 )
 
 // crashedWithJournal returns a copy of a running node's directory, as kill -9 would leave it.
 // Its first value was written before the migration, and only the journal has the second.
 func crashedWithJournal(t *testing.T) Config {
-	cfg := oldDirectory(t, "bolt", 2, entry.FeatureV1, time.Now(), "k old") // small files
+	cfg := oldDirectory(t, "bolt", 2, features.V1, time.Now(), "k old") // small files
 	n := start(t, cfg)
 	waitReady(t, n)
 	testwait.Until(t, "the journal is created", func() bool { return n.dir.File().Format == storage.JournalDirFormat })

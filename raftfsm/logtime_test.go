@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/clock"
@@ -59,7 +60,7 @@ func TestWallTimeFollowsOnlyTheMajority(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
 	nodes := startCluster(t, 3, withSkewedClock)
-	waitForFeatureVersion(t, nodes, LatestFeatureVersion)
+	waitForFeatureVersion(t, nodes, features.Latest)
 	at := leaderOf(t, nodes, 1)
 	leader := nodes[at]
 	leader.skewClock(hourMillis)
@@ -105,7 +106,7 @@ func TestGapsInTheLogAreOutages(t *testing.T) {
 		outage, wallOffset int64
 	}{
 		{"version 1 has no outages", entry.Entry{Kind: entry.Start, Now: 5000}, 0, 0},
-		{"nor before the raise", entry.Entry{Kind: entry.Feature, Now: 10_000, Value: entry.FeatureV2}, 0, 0},
+		{"nor before the raise", entry.Entry{Kind: entry.Feature, Now: 10_000, Value: features.V2}, 0, 0},
 		{"a regular tick", entry.Entry{Kind: entry.Tick, Now: 10_250}, 0, 0},
 		{"an election", entry.Entry{Kind: entry.Start, Now: 17_250}, 7000, 0},
 		{"a late stamp", entry.Entry{Kind: entry.Start, Now: 17_000}, 0, 0},

@@ -60,7 +60,7 @@ func (n *Node) WaitReady(ctx context.Context) error {
 	return nil
 }
 
-// AwaitUpgrade returns once the data of an old release has been raised to OldestFeatureVersion, which needs every
+// AwaitUpgrade returns once the data of an old release has been raised to features.Oldest, which needs every
 // member, or once this node has left. It does not wait in any other cluster. A node that has just joined knows after
 // its first read of the meta group.
 func (n *Node) AwaitUpgrade(ctx context.Context) error {

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 	"coordd/internal/testing/testport"
 	"coordd/internal/testing/testwait"
@@ -430,7 +431,7 @@ func setRegistry(t *testing.T, n *testNode, name string, value any) {
 
 // askToJoin returns a node's answer to a request to join.
 func askToJoin(n *testNode, m Member, replace bool) error {
-	body, _ := json.Marshal(bootstrap.JoinRequest{Member: m, FeatureVersion: LatestFeatureVersion, Replace: replace})
+	body, _ := json.Marshal(bootstrap.JoinRequest{Member: m, FeatureVersion: features.Latest, Replace: replace})
 	_, err := n.joiner.Serve(rpc.Request{Body: body})
 	return err
 }

@@ -10,11 +10,11 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"coordd/internal/features"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/bootstrap"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/compaction"
-	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/eventlog"
 	"coordd/raftfsm/internal/feature"
 	"coordd/raftfsm/internal/leadership"
@@ -117,7 +117,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 			}
 		},
 		func() { // the oldest release cannot read a journal
-			n.env.EnableJournal(n.ctx, func() bool { return len(n.routes.Locals()) > 2 && n.routes.MetaFeatureVersion() >= entry.OldestFeature })
+			n.env.EnableJournal(n.ctx, func() bool { return len(n.routes.Locals()) > 2 && n.routes.MetaFeatureVersion() >= features.Oldest })
 		},
 		func() { n.env.UpgradeStable(n.ctx, n.routes.MetaFeatureVersion) },
 		func() { n.drain.Enforce(n.ctx, &n.activity, n.leaderships) },

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/storage"
@@ -118,7 +119,7 @@ func TestWritesApplyOnceWhileAGroupMovesAwayAndBack(t *testing.T) {
 		placeOn(t, nodes[2], 2, host)
 		awaitHosts(t, nodes, 2, host)
 	}
-	if v := nodes[0].Group(2).FeatureVersion(); v != LatestFeatureVersion {
+	if v := nodes[0].Group(2).FeatureVersion(); v != features.Latest {
 		t.Errorf("the new group has feature version %d", v)
 	}
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"go.etcd.io/bbolt"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
-	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
 )
 
@@ -107,12 +107,12 @@ func onEachLayout(t *testing.T, f func(t *testing.T, dir string)) {
 		kind            string
 		groups, version int
 	}{
-		{"wal", 1, 1}, {"wal", 2, entry.FeatureV5}, {"wal", 1, entry.LatestFeature}, {"wal", 2, entry.LatestFeature},
-		{"bolt", 1, 1}, {"bolt", 2, entry.FeatureV5}, {"bolt", 1, entry.LatestFeature}, {"bolt", 2, entry.LatestFeature},
+		{"wal", 1, 1}, {"wal", 2, features.V5}, {"wal", 1, features.Latest}, {"wal", 2, features.Latest},
+		{"bolt", 1, 1}, {"bolt", 2, features.V5}, {"bolt", 1, features.Latest}, {"bolt", 2, features.Latest},
 	} {
 		t.Run(fmt.Sprintf("%s, %d groups, version %d", c.kind, c.groups, c.version), func(t *testing.T) {
 			t.Parallel()
-			if c.version < OldestFeatureVersion {
+			if c.version < features.Oldest {
 				f(t, oldDirectory(t, c.kind, c.groups, c.version, time.Now(), "k old", "k new").Dir)
 			} else {
 				f(t, killedNode(t, c.kind, c.groups))

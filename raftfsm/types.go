@@ -24,10 +24,6 @@ const (
 	MetaGroup = cluster.MetaGroup
 	// MaxEntryBytes is the size of the largest command.
 	MaxEntryBytes = entry.MaxCommandBytes
-	// OldestFeatureVersion is the lowest feature version at which a node serves.
-	OldestFeatureVersion = entry.OldestFeature
-	// LatestFeatureVersion is the highest feature version that this build supports.
-	LatestFeatureVersion = entry.LatestFeature
 )
 
 // The operations that a group reports to ObserveTimings, if they succeed.

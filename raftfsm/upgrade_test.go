@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
-	"coordd/raftfsm/internal/entry"
 )
 
 // oldDirectory returns the configuration of a single node whose files have the formats of an old release. Each group
@@ -40,18 +40,18 @@ func oldDirectory(t *testing.T, kind string, groups, version int, logTime time.T
 
 func TestOldGroupsAreRaisedBeforeTheyServe(t *testing.T) {
 	t.Parallel()
-	for version := entry.FeatureV1; version < OldestFeatureVersion; version++ {
+	for version := features.V1; version < features.Oldest; version++ {
 		cfg := oldDirectory(t, "bolt", 2, version, time.Now(), "k saved", "k logged")
-		cfg.MaxFeatureVersion = OldestFeatureVersion
+		cfg.MaxFeatureVersion = features.Oldest
 		n := start(t, cfg)
 		if err := n.AwaitUpgrade(patientContext(t)); err != nil {
 			t.Fatal(err)
 		}
-		if got := n.Group(MetaGroup).FeatureVersion(); got != OldestFeatureVersion {
+		if got := n.Group(MetaGroup).FeatureVersion(); got != features.Oldest {
 			t.Errorf("from version %d: group 0 is at %d after AwaitUpgrade", version, got)
 		}
 		requireValues(t, n, []string{"saved", "logged"})
-		if got := n.Group(1).FeatureVersion(); got != OldestFeatureVersion {
+		if got := n.Group(1).FeatureVersion(); got != features.Oldest {
 			t.Errorf("from version %d: group 1 has served at %d", version, got)
 		}
 		n.stop()
@@ -60,7 +60,7 @@ func TestOldGroupsAreRaisedBeforeTheyServe(t *testing.T) {
 
 func TestTheUpgradeIsAnOutageAtEveryVersion(t *testing.T) {
 	t.Parallel()
-	for version := entry.FeatureV1; version < OldestFeatureVersion; version++ {
+	for version := features.V1; version < features.Oldest; version++ {
 		var machine *leaseToy
 		n := startWith(t, oldDirectory(t, "bolt", 1, version, time.Now().Add(-time.Hour), "k v"), func(inner *toy) Machine {
 			machine = &leaseToy{toy: inner}
@@ -79,7 +79,7 @@ func TestFutureLogTimeOfVersion1Heals(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
 	future := time.Now().Add(time.Hour)
-	n := start(t, oldDirectory(t, "bolt", 1, entry.FeatureV1, future, fmt.Sprint("until ", future.UnixMilli()+100)))
+	n := start(t, oldDirectory(t, "bolt", 1, features.V1, future, fmt.Sprint("until ", future.UnixMilli()+100)))
 	waitReady(t, n)
 	testwait.Until(t, "the deadline passes", func() bool { return n.toys[1].NextDeadline() == 0 })
 	n.waitForClocks(t, 1, 0)

@@ -5,7 +5,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
@@ -23,13 +24,13 @@ func TestBackupBesideATransactionWhoseDeciderHasNoSlots(t *testing.T) {
 		t.Run(groups, func(t *testing.T) {
 			node := servertest.Start(t, servertest.WithSetting("groups", groups), servertest.WithSetting("request-timeout", "30s"))
 			ctx, cluster := t.Context(), node.Server().Node().Shards()
-			testwait.Until(t, "feature version 4", func() bool { return node.Server().Node().Raft().FeatureVersion() >= store.FeatureV4 })
+			testwait.Until(t, "feature version 4", func() bool { return node.Server().Node().Raft().FeatureVersion() >= features.V4 })
 			if groups == "2" {
 				must(t, cacheClient(t, node.Addr()).Do(ctx, "CLUSTER", "RESHARD", "START", 1).Err())
 				testwait.Until(t, "one group", func() bool { return cluster.Map().Ring.Groups() == 1 })
 			}
 			writeSaved(t, cacheClient(t, node.Addr()), "v")
-			_, err := cluster.Group(0).Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, []string{"coordd.txn-hold", claim})})
+			_, err := cluster.Group(0).Propose(ctx, [][]byte{core.EncodeCommand(nil, 0, []string{"coordd.txn-hold", claim})})
 			must(t, err)
 			file, err := dumpAll(ctx, node.Addr())
 			must(t, err)

@@ -7,10 +7,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server/servertest"
-	"coordd/store"
 )
 
 func TestDeliveriesOnAFullNode(t *testing.T) {
@@ -20,7 +20,7 @@ func TestDeliveriesOnAFullNode(t *testing.T) {
 		t.Run(policy, func(t *testing.T) {
 			node := servertest.Start(t, servertest.WithSetting("groups", "2"), servertest.WithSetting("request-timeout", "30s"))
 			ctx, db := t.Context(), cacheClient(t, node.Addr())
-			testwait.Until(t, "feature version 4", func() bool { return node.Server().Node().Raft().FeatureVersion() >= store.FeatureV4 })
+			testwait.Until(t, "feature version 4", func() bool { return node.Server().Node().Raft().FeatureVersion() >= features.V4 })
 			must(t, db.Eval(ctx, "for i = 1, 15000 do redis.call('XADD', KEYS[1], i, 'f', 'v') end return 1", []string{"s"}).Err())
 			keys, ids := "", ""
 			for _, key := range []string{"s", "a", "b", "c", "d", "e"} { // of both groups
@@ -51,7 +51,7 @@ func TestDeliveriesOnAFullNode(t *testing.T) {
 func TestMovesOnAFullNode(t *testing.T) {
 	t.Parallel()
 	c := startPlaced(t, 2, [][]int{{0}, {1}})
-	testwait.Until(t, "feature version 9", func() bool { return c.raft(0).FeatureVersion() >= store.FeatureV9 })
+	testwait.Until(t, "feature version 9", func() bool { return c.raft(0).FeatureVersion() >= features.V9 })
 	db, from := c.client(0), keyIn(1, 2, "from")
 	const call = "EVAL return(redis.call(unpack(ARGV))) 0 "
 	// moveInAllWays returns the error of every move, alone, in a script and in a transaction.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/shard"
 	"coordd/internal/testing/testwait"
 )
@@ -20,7 +20,7 @@ func TestOnlyAPartialRemoteViewStopsEarly(t *testing.T) {
 	must(t, c.client(0).Set(t.Context(), "k", strings.Repeat("v", size), 0).Err())
 	var reads [][]byte
 	for i := range 5 {
-		reads = append(reads, commands.EncodeCommand(nil, 0, []string{"GETRANGE", "k", fmt.Sprint(i), "-1"}))
+		reads = append(reads, core.EncodeCommand(nil, 0, []string{"GETRANGE", "k", fmt.Sprint(i), "-1"}))
 	}
 	group := c.Nodes[1].Server().Node().Shards().Group(0)
 	for want, ctx := range map[int]context.Context{5: t.Context(), 2: shard.Partial(t.Context())} {

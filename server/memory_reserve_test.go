@@ -7,10 +7,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server/servertest"
-	"coordd/store"
 )
 
 // Each kind of coordination state is accepted on a full node, but not without end.
@@ -32,7 +32,7 @@ func TestCoordinationReserve(t *testing.T) {
 			t.Run(kind+"/"+policy, func(t *testing.T) {
 				ctx, node := t.Context(), servertest.Start(t)
 				db := cacheClient(t, node.Addr())
-				testwait.Until(t, "feature version 3", func() bool { return node.Server().Node().Raft().FeatureVersion() >= store.FeatureV3 })
+				testwait.Until(t, "feature version 3", func() bool { return node.Server().Node().Raft().FeatureVersion() >= features.V3 })
 				must(t, runLine(db, "SADD pool a b c d e f g h").Err())
 				must(t, db.Set(ctx, "cached", "v", 0).Err())
 				must(t, db.Do(ctx, "CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", limit).Err())

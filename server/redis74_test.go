@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"coordd/commands/transcript"
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server/servertest"
-	"coordd/store"
 )
 
 // besideRedis74 runs a story on a node and on a real Redis 7.4, which must both pass it.
@@ -18,7 +18,7 @@ func besideRedis74(t *testing.T, story func(t *testing.T, dial func() *resp.Clie
 	short.Skip(t)
 	t.Parallel()
 	node := servertest.Start(t)
-	testwait.Until(t, "feature version 3", func() bool { return node.Server().Node().Raft().FeatureVersion() >= store.FeatureV3 })
+	testwait.Until(t, "feature version 3", func() bool { return node.Server().Node().Raft().FeatureVersion() >= features.V3 })
 	servers := map[string]string{"coordd": node.Addr()}
 	if !transcript.OldRedis() {
 		if addr, ok := transcript.StartRedis(t); ok {

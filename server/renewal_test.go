@@ -9,6 +9,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/internal/testing/testwait"
 	"coordd/server/servertest"
 	"coordd/store"
@@ -19,7 +20,7 @@ func TestRenewalsPassAStalledReplica(t *testing.T) {
 	// The request timeout would end a wait, so it is longer than the client's.
 	c := startPlaced(t, 3, [][]int{nil}, servertest.WithSetting("request-timeout", "10m"))
 	follower := slices.IndexFunc(c.Nodes, func(n *servertest.Node) bool { return n != c.Leader() })
-	testwait.Until(t, "feature version 3", func() bool { return c.raft(follower).FeatureVersion() >= store.FeatureV3 })
+	testwait.Until(t, "feature version 3", func() bool { return c.raft(follower).FeatureVersion() >= features.V3 })
 	plain, tracking := cacheClient(t, c.Nodes[follower].Addr()), cacheClient(t, c.Nodes[follower].Addr())
 	lease := runLine(plain, "LEASE GRANT 600000").Val().(string)
 	renewals := []string{

@@ -12,7 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/client"
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
@@ -107,7 +107,7 @@ func TestRepeatsPauseAtMaxmemory(t *testing.T) {
 	must(t, runLine(db, "SCHEDULE once a DELAY 0").Err())
 	must(t, db.Do(ctx, "SCHEDULE", "jobs", strings.Repeat("x", 50_000), "DELAY", 0, "EVERY", 10).Err())
 	testwait.Until(t, "repeats to pause", func() (paused bool) {
-		n.Server().Node().Shards().Group(0).Engine().Inspect(0, func(tx *store.Tx) { paused = commands.RepeatsPaused(tx) })
+		n.Server().Node().Shards().Group(0).Engine().Inspect(0, func(tx *store.Tx) { paused = core.IsGroupFull(tx) })
 		return paused
 	})
 	testwait.Until(t, "the pause to be counted", func() bool { return cacheStat(t, db, "Stats", "paused_repeats") > 0 })

@@ -18,6 +18,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/crossgroup"
 	"coordd/frontend/move"
 	"coordd/internal/rdb"
@@ -168,7 +169,7 @@ type stepRefuser struct {
 }
 
 func (l stepRefuser) Propose(ctx context.Context, cmds [][]byte) ([][]byte, error) {
-	if _, args, _ := commands.DecodeCommand(cmds[len(cmds)-1]); args[1] == l.step {
+	if _, args, _ := core.DecodeCommand(cmds[len(cmds)-1]); args[1] == l.step {
 		return nil, errStepRefused
 	}
 	return l.Log.Propose(ctx, cmds)
@@ -291,7 +292,7 @@ func TestRecoverEndsOpenTransactions(t *testing.T) {
 		return held
 	}
 	barrier, err := crossgroup.New(crossgroup.Config{
-		Cluster: c.Nodes[1].Server().Node().Shards(), Budget: func() int { return commands.MaxBudget }, MaxStep: 1 << 20, RequestTimeout: time.Minute,
+		Cluster: c.Nodes[1].Server().Node().Shards(), Budget: func() int { return core.MaxBudget }, MaxStep: 1 << 20, RequestTimeout: time.Minute,
 	}).Await(t.Context(), time.Now(), 1<<1, commands.AllKeys)
 	must(t, err)
 	first := keyIn(1, 2, "k")

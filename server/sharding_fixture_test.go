@@ -10,12 +10,12 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/servertest"
-	"coordd/store"
 )
 
 // placedCluster is an in-process cluster for tests of placement and resharding. Nodes are
@@ -33,7 +33,7 @@ func startPlaced(t *testing.T, nodes int, hosts [][]int, opts ...servertest.Opti
 		servertest.WithSetting("groups", strconv.Itoa(len(hosts))), servertest.WithSetting("request-timeout", "30s"),
 	}
 	c := &placedCluster{servertest.StartCluster(t, nodes, append(defaults, opts...)...), t}
-	testwait.Until(t, "feature version 2", func() bool { return c.raft(0).FeatureVersion() >= store.FeatureV2 })
+	testwait.Until(t, "feature version 2", func() bool { return c.raft(0).FeatureVersion() >= features.V2 })
 	for _, n := range c.Nodes {
 		awaitMigration(t, n.Server())
 	}

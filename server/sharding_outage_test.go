@@ -10,11 +10,11 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"coordd/internal/features"
 	"coordd/internal/health"
 	"coordd/internal/testing/testwait"
 	"coordd/raftfsm"
 	"coordd/server/servertest"
-	"coordd/store"
 )
 
 // isolateRegistry makes one node the only voter of group 0, so that killing it costs no other quorum.
@@ -97,24 +97,24 @@ func TestFeatureVersionIsKnownWithoutTheRegistry(t *testing.T) {
 		servertest.WithSetting("max-feature-version", "8"), servertest.WithSetting("request-max-memory", "16mb"))
 	c.isolateRegistry(registry)
 	c.Nodes[outsider].Restart()
-	if got := c.raft(outsider).ClusterFeatureVersion(); got != store.FeatureV8 {
+	if got := c.raft(outsider).ClusterFeatureVersion(); got != features.V8 {
 		t.Fatalf("before the raise, a restarted node knows feature version %d", got)
 	}
 	for _, node := range c.running() {
-		c.raft(node).SetMaxFeatureVersion(store.FeatureV9)
+		c.raft(node).SetMaxFeatureVersion(features.V9)
 	}
 	for _, node := range c.running() {
-		testwait.Until(t, "the raise", func() bool { return c.raft(node).FeatureVersion() == store.FeatureV9 })
+		testwait.Until(t, "the raise", func() bool { return c.raft(node).FeatureVersion() == features.V9 })
 	}
 	c.Nodes[registry].Kill()
 	for _, node := range []int{host, outsider} {
 		c.Nodes[node].Kill()
 		c.Nodes[node].Restart()
-		if got := c.raft(node).Group(raftfsm.MetaGroup).FeatureVersion(); got == store.FeatureV9 {
+		if got := c.raft(node).Group(raftfsm.MetaGroup).FeatureVersion(); got == features.V9 {
 			t.Fatalf("group 0 has feature version %d at node %d, so the test shows nothing", got, node)
 		}
 		requireWholeTransactions(t, c.client(node))
-		if got := c.raft(node).FeatureVersion(); got != store.FeatureV9 { // by which a full node admits LMOVE
+		if got := c.raft(node).FeatureVersion(); got != features.V9 { // by which a full node admits LMOVE
 			t.Errorf("node %d serves at feature version %d", node, got)
 		}
 	}
@@ -131,10 +131,10 @@ func TestFeatureVersionIsPassedOnWithoutTheRegistry(t *testing.T) {
 	c := startPlaced(t, 3, [][]int{{host}}, servertest.WithSetting("max-feature-version", "8"))
 	c.isolateRegistry(registry)
 	c.Nodes[registry].Kill()
-	c.raft(host).NoteFeatureVersion(store.FeatureV9)
+	c.raft(host).NoteFeatureVersion(features.V9)
 	c.Nodes[outsider].Restart()
 	must(t, c.client(outsider).Set(t.Context(), "k", "v", 0).Err())
-	if got := c.raft(outsider).ClusterFeatureVersion(); got != store.FeatureV9 {
+	if got := c.raft(outsider).ClusterFeatureVersion(); got != features.V9 {
 		t.Errorf("a node serves, but knows only feature version %d", got)
 	}
 }

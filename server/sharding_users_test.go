@@ -11,7 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/state/decided"
 	"coordd/internal/logcmd"
 	"coordd/internal/testing/short"
@@ -68,7 +68,7 @@ func TestUsersMigrateWhileTheyChange(t *testing.T) {
 	awaitMigration(t, first)
 	writers.Wait()
 
-	late := commands.EncodeCommand(nil, 0, []string{logcmd.ConfigSet, "maxmemory-samples", "1"})
+	late := core.EncodeCommand(nil, 0, []string{logcmd.ConfigSet, "maxmemory-samples", "1"})
 	if replies, err := first.Node().Raft().Route(1).Propose(ctx, [][]byte{late}); err != nil || !strings.Contains(string(replies[0]), decided.SealedError) {
 		t.Errorf("a late change in group 1: %q, %v", replies, err)
 	}

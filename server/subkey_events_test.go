@@ -4,10 +4,10 @@ import (
 	"slices"
 	"testing"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/redistest"
 	"coordd/internal/testing/testwait"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // subkeyMessages returns what a story of hash commands publishes.
@@ -46,7 +46,7 @@ func TestSubkeyNotificationsAreThoseOfRedis(t *testing.T) {
 	t.Parallel()
 	want, c := subkeyMessages(t, redistest.Start(t, redistest.Redis8)), startPlaced(t, 2, [][]int{{0}})
 	for i, node := range c.Nodes { // the second has no replica
-		testwait.Until(t, "feature version 3", func() bool { return node.Server().Node().Raft().FeatureVersion() >= store.FeatureV3 })
+		testwait.Until(t, "feature version 3", func() bool { return node.Server().Node().Raft().FeatureVersion() >= features.V3 })
 		if got := subkeyMessages(t, node.Addr()); !slices.Equal(got, want) {
 			t.Errorf("node %d:\n got %q\nwant %q", i, got, want)
 		}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"coordd/internal/features"
 )
 
 // Expire ends the attachments of up to WarmAtOnce leases with the effects of a deadline, and returns their number. It
@@ -125,7 +127,7 @@ func (tx *Tx) expireIn(key string, all []Attachment, now Expiry) {
 		return
 	}
 	intact := tx.s.head.changes == before // none has just expired by itself
-	if intact && tx.FeatureVersion() >= FeatureV4 && !slices.ContainsFunc(all, func(a Attachment) bool { return a.Kind != AttachedMember }) {
+	if intact && tx.FeatureVersion() >= features.V4 && !slices.ContainsFunc(all, func(a Attachment) bool { return a.Kind != AttachedMember }) {
 		tx.removeAttached(pos, e, all)
 		return
 	}

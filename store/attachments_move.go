@@ -1,6 +1,10 @@
 package store
 
-import "strings"
+import (
+	"strings"
+
+	"coordd/internal/features"
+)
 
 // The index of attachments is ordered by lease, so it cannot be cut by slot. From feature version 3
 // on, the destination of a move indexes attachments as it loads them, and the source removes them
@@ -9,7 +13,7 @@ import "strings"
 // moving reports whether the index may have attachments in slots that are not served.
 func (as Attachments) moving() bool {
 	s := as.tx.s
-	return (s.slots.staged != nil || s.slots.released != nil) && s.head.feature >= FeatureV3
+	return (s.slots.staged != nil || s.slots.released != nil) && s.head.feature >= features.V3
 }
 
 // filtered reports whether readers must skip some of the index.
@@ -75,7 +79,7 @@ func (s *Store) indexAttachments(data *slotData, update func(id string, a Attach
 
 // indexes reports whether a key of the loader's database is a record that the index follows.
 func (l *loader) indexes(e *entry) bool {
-	return l.db.isReserved() && l.data == l.s.slots.staged && l.s.head.feature >= FeatureV3 && e.obj != nil && isRecord(e.Name())
+	return l.db.isReserved() && l.data == l.s.slots.staged && l.s.head.feature >= features.V3 && e.obj != nil && isRecord(e.Name())
 }
 
 // unindex precedes the removal of all that a key holds.

@@ -1,6 +1,10 @@
 package store
 
-import "math"
+import (
+	"math"
+
+	"coordd/internal/features"
+)
 
 // Clock is a time scale for deadlines. Each is log time plus a replicated offset, so
 // moving all deadlines of one clock takes constant time. The values are part of the
@@ -46,7 +50,7 @@ type Expiry struct {
 
 // AdjustClocks takes effect with the next Begin: outage milliseconds of the log time
 // that it advances do not count against leases, and wall time is log time plus
-// wallOffset. It requires FeatureV2. Writer only, between entries.
+// wallOffset. It requires features.V2. Writer only, between entries.
 func (s *Store) AdjustClocks(outage, wallOffset int64) {
 	s.nextOffsets[LeaseClock] -= outage
 	s.nextOffsets[WallClock] = wallOffset
@@ -59,7 +63,7 @@ func (s *Store) HasLeases() bool { return s.leased.Load() }
 // ExpiryAt converts a wall time (0: never) to a deadline on clock c.
 func (tx *Tx) ExpiryAt(c Clock, wall int64) Expiry {
 	h := &tx.s.head
-	if wall == 0 || h.feature < FeatureV2 { // version 1 has a single clock
+	if wall == 0 || h.feature < features.V2 { // version 1 has a single clock
 		return Expiry{At: wall}
 	}
 	return Expiry{c, h.convert(Expiry{WallClock, wall}, c)}

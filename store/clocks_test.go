@@ -5,6 +5,8 @@ import (
 	"maps"
 	"math"
 	"testing"
+
+	"coordd/internal/features"
 )
 
 const clockStart = 10_000_000
@@ -65,7 +67,7 @@ func TestDeadlinesFollowTheirClocks(t *testing.T) {
 		"both":               {outage: 400, wallOffset: 100, lease: 1000, log: 600, wall: 500},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := oneDeadlineOfEachKind(FeatureV2)
+			s := oneDeadlineOfEachKind(features.V2)
 			s.AdjustClocks(c.outage, c.wallOffset)
 			s.Begin(2, clockStart+400)
 			replica := reloaded(t, s)
@@ -94,20 +96,20 @@ func TestDeadlinesFollowTheirClocks(t *testing.T) {
 
 // A replica that loads a version 1 snapshot must not lose anything that matters later.
 func TestFeatureV1KeepsNoClocks(t *testing.T) {
-	s := oneDeadlineOfEachKind(FeatureV1)
+	s := oneDeadlineOfEachKind(features.V1)
 	replica := reloaded(t, s)
-	if v := replica.View(0).FeatureVersion(); v != FeatureV1 {
+	if v := replica.View(0).FeatureVersion(); v != features.V1 {
 		t.Fatalf("feature version %d after loading", v)
 	}
-	s.SetFeatureVersion(FeatureV2)
-	replica.SetFeatureVersion(FeatureV2)
+	s.SetFeatureVersion(features.V2)
+	replica.SetFeatureVersion(features.V2)
 	if s.Hash() != replica.Hash() {
 		t.Error("the replicas differ after the version was raised")
 	}
 }
 
 func TestDistantDeadlinesDoNotOverflow(t *testing.T) {
-	s := oneDeadlineOfEachKind(FeatureV2)
+	s := oneDeadlineOfEachKind(features.V2)
 	tx := s.Begin(2, clockStart)
 	tx.SetDeadline("lock", math.MaxInt64)
 	tx.SetAbsoluteDeadline("key", math.MaxInt64)

@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"coordd/internal/features"
 	"coordd/store/internal/packed"
 )
 
@@ -62,7 +63,7 @@ func TestSetFieldsIsMakeHashAndSet(t *testing.T) {
 
 // A wrapper such as ONCE writes its record before Done. Versions must not depend on the hash's form.
 func TestSetFieldsGivesVersionsInOneOrder(t *testing.T) {
-	for version, hashFirst := range map[int]bool{FeatureV2: false, FeatureV3: true} {
+	for version, hashFirst := range map[int]bool{features.V2: false, features.V3: true} {
 		for _, compact := range []bool{false, true} {
 			s := New(testSlot)
 			s.head.feature = version

@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 	"coordd/store/internal/packed"
 )
@@ -88,7 +89,7 @@ func TestCompactionIsInvisible(t *testing.T) {
 	for name, typ := range smallTypes {
 		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {
 			cold, hot := New(testSlot), New(testSlot)
-			cold.head.feature = rapid.IntRange(FeatureV1, FeatureV2).Draw(t, "feature")
+			cold.head.feature = rapid.IntRange(features.V1, features.V2).Draw(t, "feature")
 			hot.head.feature = cold.head.feature
 			key := strings.Repeat("k", rapid.SampledFrom([]int{0, 8, packed.MaxBytes - 20}).Draw(t, "key"))
 			prefix := rapid.SampledFrom([]string{"", "-", "-92233720368547758", "m", strings.Repeat("\xff", 63), strings.Repeat("x", 200)}).Draw(t, "prefix")

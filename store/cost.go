@@ -2,6 +2,7 @@ package store
 
 import (
 	"coordd/internal/budget"
+	"coordd/internal/features"
 	"coordd/store/internal/dict"
 	"coordd/store/internal/seq"
 )
@@ -129,7 +130,7 @@ const passSteps, rewriteSteps = 30, 500
 // indexWork counts work on watches, attachments and deadlines, which even a fast command can cause. It makes a
 // pipeline yield, and a transaction reach its limit.
 func (tx *Tx) indexWork(steps int) {
-	if tx.FeatureVersion() >= FeatureV4 {
+	if tx.FeatureVersion() >= features.V4 {
 		tx.turn.cost.Work += steps
 		tx.account().Spend(steps)
 	}

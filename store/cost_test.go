@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"coordd/internal/budget"
+	"coordd/internal/features"
 )
 
 // Limits depend on prices, and replicas differ in the forms of their keys.
@@ -27,7 +28,7 @@ func TestPriceIsTheSameInEveryForm(t *testing.T) {
 	}
 	for name, add := range kinds {
 		s := New(testSlot)
-		s.head.feature = LatestFeatureVersion
+		s.head.feature = features.Latest
 		tx := s.Begin(1, 1)
 		for i := range 9 {
 			add(tx, strconv.Itoa(i*i*i))

@@ -3,6 +3,7 @@ package store
 import (
 	"slices"
 
+	"coordd/internal/features"
 	"coordd/store/internal/trie"
 )
 
@@ -66,7 +67,7 @@ func (tx *Tx) noteSwapped(other *Tx) {
 	change := tx.nextVersion()
 	keys := trie.Len(&tx.db.keys) + trie.Len(&other.db.keys)
 	switch {
-	case tx.FeatureVersion() < FeatureV6:
+	case tx.FeatureVersion() < features.V6:
 		tx.s.remadeAll(change)
 	case tx.db.number >= Databases: // its keys cannot be watched
 	case keys > creationBuckets:

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
+
+	"coordd/internal/features"
 )
 
 // An absent key that was made and removed has another version than before, in
@@ -106,7 +108,7 @@ func TestBadCreationsAreRefused(t *testing.T) {
 }
 
 func TestSwapKeepsTheVersionOfAKeyInNeitherDatabase(t *testing.T) {
-	for feature, changes := range map[int]bool{FeatureV5: true, FeatureV6: false} {
+	for feature, changes := range map[int]bool{features.V5: true, features.V6: false} {
 		s := New(testSlot)
 		s.SetFeatureVersion(feature)
 		tx := s.Begin(1, 10)

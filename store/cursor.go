@@ -1,8 +1,11 @@
 package store
 
-import "coordd/store/internal/trie"
+import (
+	"coordd/internal/features"
+	"coordd/store/internal/trie"
+)
 
-// Lua prints 14 digits and a position has 16, so from FeatureV2 on a client's cursor is
+// Lua prints 14 digits and a position has 16, so from features.V2 on a client's cursor is
 // only the leading bits of a position. A larger number is still read as a position, so
 // that a scan continues across the upgrade.
 const (
@@ -12,7 +15,7 @@ const (
 
 // CursorOf returns the cursor that clients are given for a position of Tx.Scan.
 func CursorOf(position uint64, featureVersion int) uint64 {
-	if featureVersion < FeatureV2 {
+	if featureVersion < features.V2 {
 		return position
 	}
 	return position >> cursorShift
@@ -20,7 +23,7 @@ func CursorOf(position uint64, featureVersion int) uint64 {
 
 // PositionOf returns the first position that a client's cursor stands for.
 func PositionOf(cursor uint64, featureVersion int) uint64 {
-	if featureVersion < FeatureV2 || cursor >= 1<<cursorBits {
+	if featureVersion < features.V2 || cursor >= 1<<cursorBits {
 		return cursor
 	}
 	return cursor << cursorShift

@@ -3,6 +3,7 @@ package store
 import (
 	"strings"
 
+	"coordd/internal/features"
 	"coordd/internal/hiddenkey"
 )
 
@@ -32,16 +33,16 @@ var hiddenKinds = []hiddenKind{
 	{prefix: reservedRecordPrefix, owner: recordOfHiddenKey},
 	{prefix: hiddenkey.UndoPrefix, owner: ownedByGroup},
 	{prefix: hiddenkey.QueueRegistry, owner: ownedByGroup},
-	{prefix: ReturnedPrefix, owner: ownedByKey, traits: countsAsData, since: FeatureV7},
-	{prefix: DeadPrefix, owner: ownedByKey, traits: countsAsData, since: FeatureV7},
-	{prefix: RecordsPrefix, owner: ownedByKey, traits: countsAsData, since: FeatureV7},
-	{prefix: DrainsPrefix, owner: ownedByKey, since: FeatureV7},
-	{prefix: AbsencesPrefix, owner: ownedByKey, traits: countsAsData, since: FeatureV7},
+	{prefix: ReturnedPrefix, owner: ownedByKey, traits: countsAsData, since: features.V7},
+	{prefix: DeadPrefix, owner: ownedByKey, traits: countsAsData, since: features.V7},
+	{prefix: RecordsPrefix, owner: ownedByKey, traits: countsAsData, since: features.V7},
+	{prefix: DrainsPrefix, owner: ownedByKey, since: features.V7},
+	{prefix: AbsencesPrefix, owner: ownedByKey, traits: countsAsData, since: features.V7},
 	{prefix: AbsenceIndex, owner: ownedByGroup, traits: countsAsData}, // and the indexes that begin with it
 	{prefix: hiddenkey.FailureIndex, owner: ownedByGroup, traits: countsAsData},
-	{prefix: permitsPrefix, owner: ownedByKey, since: FeatureV9},
-	{prefix: JobIDsPrefix, owner: ownedByKey, traits: countsAsData, since: FeatureV9},
-	{prefix: FlowPrefix, owner: ownedByKey, since: FeatureV9},
+	{prefix: permitsPrefix, owner: ownedByKey, since: features.V9},
+	{prefix: JobIDsPrefix, owner: ownedByKey, traits: countsAsData, since: features.V9},
+	{prefix: FlowPrefix, owner: ownedByKey, since: features.V9},
 }
 
 // hiddenKind describes the keys of a Reserved database that begin with a prefix.
@@ -60,7 +61,7 @@ const (
 	// ownedByKey is for a prefix that is followed by a client's key.
 	ownedByKey hiddenOwner = iota + 1
 	// ownedByGroup is for keys that the store neither moves, holds nor copies. Their feature may move or copy
-	// what is in them, with a commands.SlotState or KeyState. A flush or swap of only some slots leaves them,
+	// what is in them, with a core.SlotState or KeyState. A flush or swap of only some slots leaves them,
 	// except for the index of OnReservedKey.
 	ownedByGroup
 	// recordOfKey is for the attachments of a client's key, which follows the prefix.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"coordd/internal/features"
 )
 
 // sampleHeader returns the line with which the sample of a kind begins.
@@ -62,10 +64,10 @@ func TestHiddenPrefixesDoNotCollide(t *testing.T) {
 func TestOrderOfKeyParts(t *testing.T) {
 	const upToV6 = "ik &ik(record) tk &tk(record) sk @k(record) k(visible)"
 	for version, want := range map[int]string{
-		FeatureV3: upToV6,
-		FeatureV6: upToV6,
-		FeatureV7: upToV6 + " rk dk fk ok ak",
-		FeatureV9: upToV6 + " rk dk fk ok ak uk jk lk",
+		features.V3: upToV6,
+		features.V6: upToV6,
+		features.V7: upToV6 + " rk dk fk ok ak",
+		features.V9: upToV6 + " rk dk fk ok ak uk jk lk",
 	} {
 		s := New(testSlot)
 		s.SetFeatureVersion(version)

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"coordd/internal/features"
 	"coordd/store/internal/trie"
 )
 
@@ -22,7 +23,7 @@ const briefHold = 250
 // (see StopExpiry), except that the lease clock may stop, since nobody can renew. Some key must be held too.
 func (tx *Tx) HoldKeyspace(forReading bool) {
 	tx.On(Transactions).Set(keyspaceKey, holdMark(forReading))
-	if tx.FeatureVersion() >= FeatureV6 {
+	if tx.FeatureVersion() >= features.V6 {
 		tx.On(Transactions).Set(heldAtKey, strconv.FormatInt(tx.LogTime(), 10))
 	}
 }
@@ -80,7 +81,7 @@ func (s *Store) skipPause(now int64) {
 	}
 }
 
-// outageOfHold returns the log time from which a hold on the keyspace stops the lease clock. From FeatureV6,
+// outageOfHold returns the log time from which a hold on the keyspace stops the lease clock. From features.V6,
 // neither a brief one nor that of a slow command does, because any number of those can follow each other.
 func (s *Store) outageOfHold() int64 {
 	text, known := s.transactionValue(heldAtKey)

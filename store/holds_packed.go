@@ -18,7 +18,7 @@ func appendHashes(b []byte, keys ...string) []byte {
 }
 
 // HoldMany is a cheaper Hold for up to a few thousand keys that are not held. Some other key must be held
-// too. It requires FeatureV4.
+// too. It requires features.V4.
 func (tx *Tx) HoldMany(keys []string) {
 	packed, _ := tx.s.transactionValue(packedKey)
 	tx.setPacked(packed + string(appendHashes(make([]byte, 0, 8*len(keys)), keys...)))

@@ -6,6 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"coordd/internal/features"
 	"coordd/internal/slots"
 	"coordd/internal/testing/short"
 )
@@ -80,7 +81,7 @@ type storeContents struct {
 
 func contentsOf(s *Store) storeContents {
 	f := s.Freeze()
-	c := storeContents{hash: (&Frozen{head: head{feature: FeatureV2}, keys: f.keys}).Hash(), next: s.NextDeadline()}
+	c := storeContents{hash: (&Frozen{head: head{feature: features.V2}, keys: f.keys}).Hash(), next: s.NextDeadline()}
 	for i := range s.dbs {
 		for clock := range numClocks {
 			c.deadlines += s.dbs[i].due[clock].Len() + s.dbs[i].lapses[clock].Len()

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"coordd/internal/features"
 	"coordd/store/internal/dict"
 	"coordd/store/internal/packed"
 	"coordd/store/internal/trie"
@@ -14,7 +15,7 @@ const maxPackedLockNames = packed.MaxBytes - 64
 
 // MayPackLock reports whether PutLock and DeleteLock apply to a lock of one owner. They tell no watch or lease.
 func (tx *Tx) MayPackLock(key, owner string) bool {
-	return tx.FeatureVersion() >= FeatureV9 && len(key)+len(owner) <= maxPackedLockNames && tx.newTap(key, &markers[LockType]) == nil
+	return tx.FeatureVersion() >= features.V9 && len(key)+len(owner) <= maxPackedLockNames && tx.newTap(key, &markers[LockType]) == nil
 }
 
 // PutLock makes an absent key a lock that has one holder from now on. It requires MayPackLock.

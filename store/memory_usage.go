@@ -1,6 +1,9 @@
 package store
 
-import "coordd/store/internal/packed"
+import (
+	"coordd/internal/features"
+	"coordd/store/internal/packed"
+)
 
 // The limits of the compact form in the releases of earlier feature versions.
 const (
@@ -31,7 +34,7 @@ func (tx *Tx) Memory(key string, samples int) int64 {
 // canonicalText is compacted without what depends on history: the capacity of the text, and the width
 // of integers. Only the length and the count of the result are meaningful.
 func (e *entry) canonicalText(db *database, feature int) (text string, marker *object) {
-	if e.kind() == ListType && feature < FeatureV8 {
+	if e.kind() == ListType && feature < features.V8 {
 		return e.listTextV7()
 	}
 	text, marker = e.compacted(db)
@@ -62,13 +65,13 @@ func (e *entry) listTextV7() (text string, marker *object) {
 // countsAsCompact reports whether e is compact, and would be in the release of a feature version.
 func (e *entry) countsAsCompact(feature int) bool {
 	switch {
-	case !e.compact() || feature < FeatureV2:
+	case !e.compact() || feature < features.V2:
 		return false
-	case feature >= FeatureV8:
+	case feature >= features.V8:
 		return true
 	case e.isCompactTable():
 		return false
-	case feature >= FeatureV7:
+	case feature >= features.V7:
 		return e.isWithin(maxElementsV7, maxBytesV7)
 	}
 	return e.obj != &timedHashMarker && e.isWithin(maxElementsV6, maxBytesV6)

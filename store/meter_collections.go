@@ -1,6 +1,7 @@
 package store
 
 import (
+	"coordd/internal/features"
 	"coordd/store/internal/dict"
 	"coordd/store/internal/seq"
 )
@@ -20,7 +21,7 @@ const (
 // reply, so it can change. It takes no samples: every collection without a small limit counts its own bytes.
 func (e *entry) size() int64 {
 	o := e.obj
-	bytes := e.ownBytes(LatestFeatureVersion)
+	bytes := e.ownBytes(features.Latest)
 	switch {
 	case o == nil:
 		return bytes
@@ -30,7 +31,7 @@ func (e *entry) size() int64 {
 		text, _ := o.packed.Text()
 		return bytes + objectBytes + int64(max(textBytes(len(text)), o.packed.Capacity()))
 	}
-	return bytes + objectBytes + rootBytes + int64(o.elementBytes()+o.indexBytes()) + o.sideBytes(LatestFeatureVersion)
+	return bytes + objectBytes + rootBytes + int64(o.elementBytes()+o.indexBytes()) + o.sideBytes(features.Latest)
 }
 
 // elementBytes is the size of the elements of an unpacked collection.

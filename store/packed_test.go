@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/internal/budget"
+	"coordd/internal/features"
 	"coordd/store/internal/trie"
 )
 
@@ -187,7 +188,7 @@ func TestPackedCollectionsAreLikeUnpackedOnes(t *testing.T) {
 	for name, steps := range packedSteps {
 		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {
 			packed, unpacked := New(testSlot), New(testSlot)
-			feature := rapid.SampledFrom([]int{FeatureV1, FeatureV6, FeatureV7, FeatureV8}).Draw(t, "feature")
+			feature := rapid.SampledFrom([]int{features.V1, features.V6, features.V7, features.V8}).Draw(t, "feature")
 			packed.head.feature, unpacked.head.feature = feature, feature
 			prefix := rapid.SampledFrom([]string{"", "", "m", strings.Repeat("m", 51)}).Draw(t, "prefix")
 			size := rapid.SampledFrom([]int{1, 3, 3, maxTimedFields, maxPackedTableFields - 2, listMax - 1, listMax, compactListItems - 1, hashListMax - 1}).Draw(t, "size")

@@ -1,6 +1,9 @@
 package store
 
-import "coordd/store/internal/trie"
+import (
+	"coordd/internal/features"
+	"coordd/store/internal/trie"
+)
 
 // From feature version 7, a pool has two hashes in the Reserved database, which outlive its key: its drains and
 // the records of its absent members. Package pick writes them. The store tells it of expiries, and drops
@@ -52,7 +55,7 @@ func (tx *Tx) newestAbsence(name string) string {
 
 // DeclarePool declares the set or sorted set at a key as a pool, if there is one. Below feature version 8 it does nothing.
 func (tx *Tx) DeclarePool(key string) {
-	if tx.FeatureVersion() < FeatureV8 {
+	if tx.FeatureVersion() < features.V8 {
 		return
 	}
 	switch tx.Type(key) {
@@ -67,7 +70,7 @@ func (tx *Tx) DeclarePool(key string) {
 
 // ForgetAbsences deletes the records of a name, and reports whether it had any. Below feature version 8 it does nothing.
 func (tx *Tx) ForgetAbsences(name string) bool {
-	return tx.FeatureVersion() >= FeatureV8 && tx.hasAbsences(name, SetType) && tx.Reserved().Delete(AbsencesPrefix+name)
+	return tx.FeatureVersion() >= features.V8 && tx.hasAbsences(name, SetType) && tx.Reserved().Delete(AbsencesPrefix+name)
 }
 
 // IsDrained reports whether a member has a drain. It costs a request nothing.
@@ -92,7 +95,7 @@ type ExpiredMembers struct {
 func (s *Store) OnExpiredMembers(f func(*Tx, ExpiredMembers)) { s.onExpiredMembers = f }
 
 func (tx *Tx) keepsAbsences(kind Type) bool {
-	return isPool(kind) && tx.db.number < Databases && tx.FeatureVersion() >= FeatureV7
+	return isPool(kind) && tx.db.number < Databases && tx.FeatureVersion() >= features.V7
 }
 
 func (tx *Tx) reportsExpiries(kind Type) bool {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// From FeatureV6 the lease clock runs during a slow command, and only expiry waits: a deadline that falls
+// From features.V6 the lease clock runs during a slow command, and only expiry waits: a deadline that falls
 // into the command's window is due when that window ends. Later windows do not move it again, so slow
 // commands do not add up.
 
@@ -48,7 +48,7 @@ func (ws windows) postponed(deadline int64) int64 {
 }
 
 // PostponeLeases keeps what would expire on the lease clock within ms until that time has passed. Another
-// call with the same id before then keeps it longer. It requires FeatureV6.
+// call with the same id before then keeps it longer. It requires features.V6.
 func (tx *Tx) PostponeLeases(id uint64, ms int64) {
 	now := tx.s.head.reading(LeaseClock)
 	list := slices.Collect(tx.s.head.windows.each)

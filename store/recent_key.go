@@ -1,5 +1,7 @@
 package store
 
+import "coordd/internal/features"
+
 // recentKey remembers the position of a key. The zero value remembers none.
 type recentKey struct {
 	name     [104]byte // a copy, since the caller may reuse its buffer
@@ -30,7 +32,7 @@ func (r *recentKeys) position(s *Store, db int, key string) uint64 {
 	case key == "":
 	case db < Databases:
 		return r.ofClients.position(s, db, key)
-	case s.head.feature >= FeatureV3: // which changed the positions of hidden keys
+	case s.head.feature >= features.V3: // which changed the positions of hidden keys
 		return r.hidden[(int(key[0])+len(key))%len(r.hidden)].position(s, db, key)
 	}
 	return s.positionIn(db, key)

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"io"
 	"math"
+
+	"coordd/internal/features"
 )
 
 // ReadFrom replaces the whole state by a snapshot made by Frozen.WriteTo and
@@ -38,13 +40,13 @@ func (s *Store) decodeHead(d *decoder) {
 	d.demand(string(d.bytes(uint64(len(snapshotMagic)))) == snapshotMagic, "not a snapshot of coordd")
 	d.version = d.uint()
 	d.demand(1 <= d.version && d.version <= snapshotVersion, "unknown version")
-	s.head = head{index: d.uint(), now: d.int(), changes: d.uint(), tokens: d.uint(), feature: FeatureV1}
+	s.head = head{index: d.uint(), now: d.int(), changes: d.uint(), tokens: d.uint(), feature: features.V1}
 	if d.version > 2 {
 		s.made.decode(d, &s.mine, s.head.changes)
 	}
 	if d.version > featureV1Snapshot {
 		feature := d.uint()
-		d.demand(FeatureV2 <= feature && feature <= LatestFeatureVersion, "unknown feature version")
+		d.demand(features.V2 <= feature && feature <= features.Latest, "unknown feature version")
 		s.head.feature = int(feature)
 		s.head.offsets[LeaseClock], s.head.offsets[WallClock] = d.int(), d.int()
 	}

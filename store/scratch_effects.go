@@ -1,5 +1,7 @@
 package store
 
+import "coordd/internal/features"
+
 // From feature version 5, a patch also says what a command has done to a key besides changing it, so that
 // CHANGES, the key's stamp and CacheStats are as if it had run in the key's own store.
 
@@ -44,7 +46,7 @@ func (tx *Tx) useOf(pos uint64) *keyUse {
 // wantedEffects returns the bits for a copy of a key.
 func (tx *Tx) wantedEffects(key string) uint64 {
 	switch {
-	case tx.FeatureVersion() < FeatureV5:
+	case tx.FeatureVersion() < features.V5:
 		return 0
 	case tx.watched(key):
 		return withUse | withChanges

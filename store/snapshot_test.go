@@ -15,6 +15,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 )
 
@@ -90,7 +91,7 @@ func TestSnapshotFormStays(t *testing.T) {
 		sample(t):            0x86388c75603c8ce5,
 		sampleWithStreams(t): 0xb87a5f9ba78b564c,
 	} {
-		s.SetFeatureVersion(FeatureV1)
+		s.SetFeatureVersion(features.V1)
 		if got := s.Hash(); got != want {
 			t.Errorf("hash is %#x, want %#x", got, want)
 		}

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"coordd/internal/features"
 )
 
 // produce adds an entry to a stream and remembers it as a message.
@@ -66,7 +68,7 @@ func TestMessageKeepsItsTimeInAMove(t *testing.T) {
 func TestMessagesMoveToAGroupAtFeatureVersion2(t *testing.T) {
 	source, c := New(testSlot), newSmallChunkMove(t, 1000, chunkOps)
 	for _, s := range c.replicas {
-		s.SetFeatureVersion(FeatureV2)
+		s.SetFeatureVersion(features.V2)
 	}
 	produce(source.Begin(1, 1000), "s", MessageKey{"p", "a"})
 	c.round(source)

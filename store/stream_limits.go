@@ -29,7 +29,7 @@ const (
 )
 
 // SetStreamLimits sets the limits for the entries and streams that are added from now on. It
-// requires FeatureV3.
+// requires features.V3.
 func (tx *Tx) SetStreamLimits(l StreamLimits) {
 	tx.On(System).Set(streamLimitsKey, fmt.Sprint(l.Node.Entries, l.Node.Bytes, l.Idempotency.Seconds, l.Idempotency.PerProducer))
 }

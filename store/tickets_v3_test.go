@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"testing"
+
+	"coordd/internal/features"
 )
 
 func TestDamagedTicketsReplayAsTheyLoad(t *testing.T) {
@@ -19,7 +21,7 @@ func TestDamagedTicketsReplayAsTheyLoad(t *testing.T) {
 		var states [2][]byte
 		for replica := range states {
 			s, random := New(func(string) uint16 { return 0 }), rand.New(rand.NewPCG(seed, 0))
-			s.SetFeatureVersion(FeatureV3)
+			s.SetFeatureVersion(features.V3)
 			members := []string{"a", "b", "c"}
 			for i := range uint64(steps) {
 				damageTickets(s.Begin(i+1, int64(i+1)), random, members)
@@ -29,7 +31,7 @@ func TestDamagedTicketsReplayAsTheyLoad(t *testing.T) {
 					}
 				}
 			}
-			s.SetFeatureVersion(FeatureV4)
+			s.SetFeatureVersion(features.V4)
 			states[replica] = encoded(s)
 			tx := s.Begin(steps+1, steps)
 			pool, _ := tx.MakeSet("pool")

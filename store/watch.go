@@ -3,6 +3,7 @@ package store
 import (
 	"math"
 
+	"coordd/internal/features"
 	"coordd/internal/slots"
 )
 
@@ -15,7 +16,7 @@ func (tx *Tx) WatchVersion(key string) uint64 {
 	switch {
 	case !tx.Serves(key):
 		return NotServed
-	case tx.FeatureVersion() < FeatureV2 || tx.find(key) != nil:
+	case tx.FeatureVersion() < features.V2 || tx.find(key) != nil:
 		return tx.Version(key)
 	}
 	return absent | tx.s.head.changes
@@ -24,7 +25,7 @@ func (tx *Tx) WatchVersion(key string) uint64 {
 // Unchanged reports whether a key of a client's database has not been written since it had
 // a WatchVersion or Version. It can be wrongly false for an absent key.
 func (tx *Tx) Unchanged(key string, version uint64) bool {
-	if tx.FeatureVersion() < FeatureV2 || tx.find(key) != nil {
+	if tx.FeatureVersion() < features.V2 || tx.find(key) != nil {
 		return tx.Version(key) == version
 	}
 	s, since := tx.s, version&^absent

@@ -12,12 +12,12 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server"
 	"coordd/server/servertest"
-	"coordd/store"
 )
 
 var writeFixture = flag.Bool("write-backup-fixture", false, "write the backup fixture of the latest feature version, which must be unreleased")
@@ -58,9 +58,9 @@ func TestBackupOfAFollowerRestoresACluster(t *testing.T) {
 // Every later release must restore these files.
 func TestBackupFixtures(t *testing.T) {
 	short.Skip(t)
-	for version := store.FeatureV1; version <= store.LatestFeatureVersion; version++ {
+	for version := features.V1; version <= features.Latest; version++ {
 		file, raftLog := fmt.Sprintf("testdata/feature-%d.backup", version), []string{"wal", "bolt"}[version%2]
-		if *writeFixture && version == store.LatestFeatureVersion {
+		if *writeFixture && version == features.Latest {
 			addr := servertest.Start(t, servertest.WithSetting("groups", "2")).Addr()
 			fillSinceV4(dialBackupClient(t, addr))
 			fillSinceV5(dialBackupClient(t, addr))
@@ -74,28 +74,28 @@ func TestBackupFixtures(t *testing.T) {
 		dir := restoreToNewDir(t, file, "--raft-log", raftLog)
 		// At version 1 leases run during an outage, so the lock and the reservation are gone.
 		_, c := startOnDir(t, server.Config{Dir: dir, Settings: map[string]string{"raft-log": raftLog}})
-		if version == store.FeatureV1 {
+		if version == features.V1 {
 			c.expect("+OK", "AUTH app apppw")
 			c.expect("$1 v", "GET string")
 		} else {
 			verifyFilled(c)
 		}
-		if version >= store.FeatureV4 {
+		if version >= features.V4 {
 			verifyFilledSinceV4(c)
 		}
-		if version >= store.FeatureV5 {
+		if version >= features.V5 {
 			verifyFilledSinceV5(c)
 		}
-		if version >= store.FeatureV6 {
+		if version >= features.V6 {
 			verifyFilledSinceV6(c)
 		}
-		if version >= store.FeatureV7 {
+		if version >= features.V7 {
 			verifyFilledSinceV7(c)
 		}
-		if version >= store.FeatureV8 {
+		if version >= features.V8 {
 			verifyFilledSinceV8(c)
 		}
-		if version >= store.FeatureV9 {
+		if version >= features.V9 {
 			verifyFilledSinceV9(c)
 		}
 	}

@@ -6,10 +6,10 @@ import (
 	"os"
 	"testing"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 	"coordd/internal/testing/testwait"
 	"coordd/server"
-	"coordd/store"
 )
 
 // Release 0.3.0 wrote these files and cannot open them. make.sh beside them has the commands.
@@ -23,7 +23,7 @@ func TestDamagedTicketsAreRepaired(t *testing.T) {
 				unpack = func(t *testing.T, file string) string { return restoreToNewDir(t, file, "--raft-log", "bolt") }
 			}
 			s, c := startOnDir(t, server.Config{Dir: unpack(t, file), Settings: map[string]string{"raft-log": "bolt"}})
-			c.await(fmt.Sprint(" feature_version:", store.LatestFeatureVersion), "INFO everything")
+			c.await(fmt.Sprint(" feature_version:", features.Latest), "INFO everything")
 			testwait.Until(t, "tickets expire", func() bool { return c.loads("{b}expired") == "x 1/2 y 0/1 z 0/1 " })
 			for pool, want := range map[string]string{
 				"{a}repeated": "x 2/2 y 1/1 z 1/1 ", "{b}repeated": "x 2/3 y 1/2 z 1/2 ", "{b}released": "x 3/3 y 2/3 z 0/2 ",

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"coordd/cmd/coordd/internal/remote"
-	"coordd/commands"
+	"coordd/commands/glob"
 )
 
 const defaultListingLimit = 100
@@ -55,7 +55,7 @@ func cursorCommand(name string, options ...string) rowSource {
 // matchesRow is the meaning of --match in every listing.
 func matchesRow(pattern string, row remote.Row) bool {
 	return pattern == "*" || slices.ContainsFunc([]string{"name", "member", "id", "worker", "item"}, func(field string) bool {
-		return commands.Match(pattern, row.Text(field))
+		return glob.Match(pattern, row.Text(field))
 	})
 }
 

@@ -1,6 +1,6 @@
 package commandtest
 
-import "coordd/commands/internal/core"
+import "coordd/commands/core"
 
 // CountCommands returns the number of commands in a proposal, counting each one in a batch.
 func CountCommands(proposal [][]byte) (n int) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
 	"coordd/commands/script"
 	"coordd/commands/script/lua"
@@ -82,7 +83,7 @@ func FuzzApply(f *testing.F) {
 
 // fuzzCommands returns the log commands for the lines of a text.
 func fuzzCommands(table *commands.Table, text []byte) [][]byte {
-	cmds := [][]byte{commands.EncodeCommand(nil, 0, script.SetLimits(lua.Limits{Steps: 100_000, Bytes: 1 << 20}))}
+	cmds := [][]byte{core.EncodeCommand(nil, 0, script.SetLimits(lua.Limits{Steps: 100_000, Bytes: 1 << 20}))}
 	node := fuzzNode{table: table, self: blockstate.Node{Origin: "n", Start: 1}}
 	for line := range bytes.Lines(text) {
 		args := strings.Fields(string(line))
@@ -93,7 +94,7 @@ func fuzzCommands(table *commands.Table, text []byte) [][]byte {
 			continue
 		}
 		if args = node.encode(args); args != nil {
-			cmds = append(cmds, commands.EncodeCommand(nil, 0, args))
+			cmds = append(cmds, core.EncodeCommand(nil, 0, args))
 		}
 	}
 	return cmds
@@ -145,7 +146,7 @@ func (n *fuzzNode) wait(command []string) []string {
 	outer, _ := n.table.Resolve(command)
 	inner := commands.DecodeRequest(command).Leased
 	spec, _ := n.table.Resolve(inner)
-	if outer == nil || spec == nil || spec.Data == nil || spec.Flags&commands.Blocking == 0 {
+	if outer == nil || spec == nil || spec.Data == nil || spec.Flags&core.Blocking == 0 {
 		return nil
 	}
 	if _, waits := commands.BlockTimeout(spec, inner); !waits {

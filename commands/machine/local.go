@@ -3,7 +3,7 @@ package machine
 import (
 	"slices"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -13,12 +13,12 @@ import (
 
 // withLocalCommands returns the replicated groups, then a node's other rows, then the placeholders for the rest.
 // Two rows of a node with one name both stay, so that the table refuses them.
-func withLocalCommands(replicated, ofNode []commands.Group) []commands.Group {
+func withLocalCommands(replicated, ofNode []core.Group) []core.Group {
 	return appendUnknown(appendUnknown(replicated, ofNode), localCommands)
 }
 
 // appendUnknown appends the rows of more whose names are not in groups.
-func appendUnknown(groups, more []commands.Group) []commands.Group {
+func appendUnknown(groups, more []core.Group) []core.Group {
 	known := map[string]bool{}
 	for _, g := range groups {
 		for _, spec := range g.Specs {
@@ -26,22 +26,22 @@ func appendUnknown(groups, more []commands.Group) []commands.Group {
 		}
 	}
 	for _, g := range more {
-		unknown := slices.DeleteFunc(slices.Clone(g.Specs), func(spec commands.Spec) bool { return known[spec.Name] })
-		groups = append(groups, commands.Group{Name: g.Name, Specs: unknown})
+		unknown := slices.DeleteFunc(slices.Clone(g.Specs), func(spec core.Spec) bool { return known[spec.Name] })
+		groups = append(groups, core.Group{Name: g.Name, Specs: unknown})
 	}
 	return groups
 }
 
 // placeholders returns a group of localCommands. The table requires a Since and a Summary, which apply never reads.
-func placeholders(group string, specs []commands.Spec) commands.Group {
+func placeholders(group string, specs []core.Spec) core.Group {
 	for i := range specs {
 		specs[i].Since = "coordd"
 		specs[i].Summary = "Runs on a node."
 	}
-	return commands.Group{Name: group, Specs: specs}
+	return core.Group{Name: group, Specs: specs}
 }
 
 // needsNode is the handler of a placeholder.
-func needsNode(*commands.Client, []string) resp.Reply {
+func needsNode(*core.Client, []string) resp.Reply {
 	return resp.Error("ERR this command needs a running node")
 }

@@ -3,20 +3,20 @@ package machine_test
 import (
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
 	"coordd/resp"
 	"coordd/ring"
 )
 
 func TestTwoLocalRowsWithOneNameAreRefused(t *testing.T) {
-	row := commands.Spec{
+	row := core.Spec{
 		Name: "ping", Arity: 1, Since: "coordd", Summary: "Replies.",
-		Conn: func(*commands.Client, []string) resp.Reply { return resp.OK },
+		Conn: func(*core.Client, []string) resp.Reply { return resp.OK },
 	}
-	build := func(rows ...commands.Spec) (refusal any) {
+	build := func(rows ...core.Spec) (refusal any) {
 		defer func() { refusal = recover() }()
-		machine.New(func() ring.Ring { return ring.New(1) }, machine.Config{Commands: []commands.Group{{Name: "node", Specs: rows}}})
+		machine.New(func() ring.Ring { return ring.New(1) }, machine.Config{Commands: []core.Group{{Name: "node", Specs: rows}}})
 		return nil
 	}
 	if refusal := build(row); refusal != nil {

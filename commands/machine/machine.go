@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/script"
 	"coordd/commands/state/acl"
 	"coordd/commands/state/block"
@@ -30,7 +31,7 @@ import (
 type Config struct {
 	// Commands has the handlers of the commands that run on a client's node. Rows that the machine has
 	// itself are left out, since the constructors of some features return both halves.
-	Commands []commands.Group
+	Commands []core.Group
 	// Scripts has the observers of scripts. Its Table, Owner and Groups are ignored.
 	Scripts script.Config
 	// ViewEffects, if set, receives the ACL denials of scripts that run outside the log.
@@ -61,8 +62,8 @@ func Standalone(groups int) *Machine {
 
 // replicatedCommands returns all that runs in apply or in a view. The order is that of the groups' hooks, and
 // so must never change: when slots move, watches precede the changes to their keys, and leases their waiters.
-func (m *Machine) replicatedCommands(cfg Config) []commands.Group {
-	return slices.Concat(commands.DataGroups(), []commands.Group{
+func (m *Machine) replicatedCommands(cfg Config) []core.Group {
+	return slices.Concat(commands.DataGroups(), []core.Group{
 		changes.Commands(),
 		lease.Commands(lease.Config{Table: m.Table, FailWaiters: m.waiters.Fail}),
 		pubsub.Commands(pubsub.IsServerChannel),
@@ -76,7 +77,7 @@ func (m *Machine) replicatedCommands(cfg Config) []commands.Group {
 	}, m.scriptCommands(cfg.Scripts))
 }
 
-func (m *Machine) scriptCommands(cfg script.Config) []commands.Group {
+func (m *Machine) scriptCommands(cfg script.Config) []core.Group {
 	cfg.Table = m.Table
 	cfg.Owner = func(slot uint16) int { return m.initial().Owner(slot) - 1 }
 	cfg.Groups = func() int { return m.initial().Groups() }

@@ -2,6 +2,8 @@ package script
 
 import (
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/script/lua"
 	"coordd/internal/budget"
 	"coordd/resp"
@@ -45,7 +47,7 @@ type neverQueued struct{ budget.Monitor }
 func (neverQueued) Large() {}
 
 // call runs a command. The interpreter counts its reply from then on.
-func (a *account) call(tx *store.Tx, spec *commands.Spec, args []string) (reply resp.Reply, exceeded budget.Exceeded) {
+func (a *account) call(tx *store.Tx, spec *core.Spec, args []string) (reply resp.Reply, exceeded budget.Exceeded) {
 	const touchBytes = 128 // what an entry keeps of each write until it ends, with its keyspace event
 	if a.cost == nil {
 		reply = spec.Run(tx, args)
@@ -61,8 +63,8 @@ func (a *account) call(tx *store.Tx, spec *commands.Spec, args []string) (reply 
 	a.cost.Account.SetCounting(false)
 	a.cost.Account.Working = working
 	a.cost.Account.Effects += touchBytes * (len(tx.Touched()) - touched)
-	if exceeded == budget.Memory && spec.Flags&commands.Write == 0 { // the script may catch it and read less
-		return commands.ErrOverBudget, budget.None
+	if exceeded == budget.Memory && spec.Flags&core.Write == 0 { // the script may catch it and read less
+		return errs.OverBudget, budget.None
 	}
 	return reply, exceeded
 }

@@ -2,6 +2,7 @@ package script
 
 import (
 	"coordd/commands/script/lua"
+	"coordd/internal/features"
 	"coordd/store"
 )
 
@@ -18,9 +19,9 @@ const (
 
 func apiVersionAt(tx *store.Tx) apiVersion {
 	switch feature := tx.FeatureVersion(); {
-	case feature >= store.FeatureV7:
+	case feature >= features.V7:
 		return apiV7
-	case feature >= store.FeatureV3:
+	case feature >= features.V3:
 		return apiV3
 	}
 	return apiV1

@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 )
 
 func batchOf(cmds ...[]string) []byte {
-	batch := commands.BatchHeader{Budget: 1 << 20}.Append(nil)
+	batch := core.BatchHeader{Budget: 1 << 20}.Append(nil)
 	for _, args := range cmds {
-		batch = commands.EncodeCommand(batch, 0, args)
+		batch = core.EncodeCommand(batch, 0, args)
 	}
 	return batch
 }
@@ -20,7 +21,7 @@ func batchOf(cmds ...[]string) []byte {
 func (r *rig) applyBatches(batches ...[]byte) (all [][][]byte) {
 	r.Logs[0].Index++
 	for _, reply := range r.Engine.Apply(r.Logs[0].Index, r.Now().UnixMilli(), batches) {
-		_, replies := commands.CutBatchReplies(nil, reply)
+		_, replies := core.CutBatchReplies(nil, reply)
 		all = append(all, replies)
 	}
 	return all

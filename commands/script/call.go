@@ -7,12 +7,14 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/script/lua"
 	"coordd/internal/budget"
+	"coordd/internal/features"
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/ring"
-	"coordd/store"
 )
 
 // command is redis.call() and redis.pcall(): the one raises errors, the other
@@ -46,7 +48,7 @@ func command(c *lua.Call, raises bool) {
 }
 
 func isFullError(reply resp.Reply) bool {
-	return reply.Str == commands.ErrOOM.Str || reply.Str == commands.ErrDiskFull.Str
+	return reply.Str == errs.OOM.Str || reply.Str == core.ErrDiskFull.Str
 }
 
 // words are a command's arguments. They are valid until the next call.
@@ -128,7 +130,7 @@ func (r *run) carryOut(c *lua.Call, args []string) (reply resp.Reply, why string
 }
 
 // dispatch runs a known command if the program may use it.
-func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (reply resp.Reply, why string) {
+func (r *run) dispatch(m *lua.Machine, spec *core.Spec, args []string) (reply resp.Reply, why string) {
 	if r.forbidden(spec, args) {
 		return resp.Reply{}, textNotAllowed
 	}
@@ -138,9 +140,9 @@ func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (repl
 	switch {
 	case spec.Data == nil:
 		return r.local(spec, args)
-	case spec.Flags&commands.Write != 0 && r.readOnly:
+	case spec.Flags&core.Write != 0 && r.readOnly:
 		return resp.Reply{}, textReadOnly
-	case spec.Flags&commands.Blocking != 0 && commands.HasBlock(args) && !atLeastV3(r.tx):
+	case spec.Flags&core.Blocking != 0 && commands.HasBlock(args) && !atLeastV3(r.tx):
 		return resp.Reply{}, args[0] + textBlock
 	}
 	if atLeastV3(r.tx) {
@@ -150,18 +152,18 @@ func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (repl
 	}
 	r.noteUndeclared(spec, args)
 	r.noteReads(spec, args)
-	moves := r.Table().OnlyMoves(spec, args) && r.tx.FeatureVersion() >= store.FeatureV9
+	moves := r.Table().OnlyMoves(spec, args) && r.tx.FeatureVersion() >= features.V9
 	// A full disk stops the node, so its last reserve also binds scripts that have begun to write.
-	if (r.full || commands.ShortageOf(r.tx)&commands.DiskCritical != 0) && !moves && r.Table().Grows(spec, args) {
+	if (r.full || core.ShortageOf(r.tx)&core.DiskCritical != 0) && !moves && r.Table().Grows(spec, args) {
 		return commands.FullError(r.tx), ""
 	}
-	if commands.OutOfHeadroom(r.tx) && !moves && r.Table().Grows(spec, args) {
-		r.refuse(m, commands.ErrOOM) // which undoes the script
+	if core.OutOfHeadroom(r.tx) && !moves && r.Table().Grows(spec, args) {
+		r.refuse(m, errs.OOM) // which undoes the script
 	}
 	if r.Table().Overgrown(r.tx, spec, args) {
-		return commands.ErrOOM, ""
+		return errs.OOM, ""
 	}
-	if spec.Flags&commands.Write != 0 {
+	if spec.Flags&core.Write != 0 {
 		r.full, r.wrote = false, true // it cannot be stopped half way
 	}
 	if !m.V2 {
@@ -178,7 +180,7 @@ func (r *run) dispatch(m *lua.Machine, spec *commands.Spec, args []string) (repl
 const maxRefund = 100 * DefaultMaxSteps
 
 // execute runs a data command and counts the work that it reports, unless that was a prepaid removal.
-func (r *run) execute(m *lua.Machine, spec *commands.Spec, args []string) resp.Reply {
+func (r *run) execute(m *lua.Machine, spec *core.Spec, args []string) resp.Reply {
 	toil, removed := r.tx.Toil().Steps, r.tx.Account().Refunds.Removed
 	r.inCommand = true
 	reply, exceeded := r.account.call(r.tx, spec, args)
@@ -201,18 +203,18 @@ func (r *run) execute(m *lua.Machine, spec *commands.Spec, args []string) resp.R
 }
 
 // forbidden tells whether a command is not for programs, or is FENCE around one.
-func (r *run) forbidden(spec *commands.Spec, args []string) bool {
+func (r *run) forbidden(spec *core.Spec, args []string) bool {
 	if inner := commands.Fenced(spec, args); inner != nil {
 		if spec, _ = r.Table().ResolveAt(r.tx, inner); spec == nil {
 			return false // FENCE says what is wrong with it
 		}
 	}
-	return spec.Flags&commands.NoScript != 0
+	return spec.Flags&core.NoScript != 0
 }
 
 // denied says why the program's user may not use a command, or "". It goes by the
 // rules that came with the program, so it is the same on every node.
-func (r *run) denied(spec *commands.Spec, args []string) string {
+func (r *run) denied(spec *core.Spec, args []string) string {
 	caller, restricted := r.tx.Caller().(commands.Caller)
 	if !restricted {
 		return ""
@@ -244,11 +246,11 @@ func isArity(refusal resp.Reply) bool {
 
 // foreign says why a command is not for this group, or "". Where there is one
 // group it never is.
-func (r *run) foreign(spec *commands.Spec, args []string) string {
+func (r *run) foreign(spec *core.Spec, args []string) string {
 	if r.group == 0 && r.servesAll(r.tx) {
 		return ""
 	}
-	if spec.Flags&commands.AllShards != 0 || spec.Name == "scan" {
+	if spec.Flags&core.AllShards != 0 || spec.Name == "scan" {
 		return textAllGroups
 	}
 	for i := range spec.Keys.In(args) {
@@ -266,7 +268,7 @@ func (r *run) foreign(spec *commands.Spec, args []string) string {
 
 // local carries out those commands on a connection that make sense to a
 // program: what they answer, all nodes can know.
-func (r *run) local(spec *commands.Spec, args []string) (reply resp.Reply, why string) {
+func (r *run) local(spec *core.Spec, args []string) (reply resp.Reply, why string) {
 	switch spec.Name {
 	case "ping":
 		switch len(args) {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/script/lua"
 	"coordd/store"
 )
@@ -43,8 +44,8 @@ func slow(name string) int {
 // charge counts what a command may have to look at. The commands themselves know
 // no limits. It returns the size of its keys' values: what they grow by is
 // counted after a write.
-func (r *run) charge(m *lua.Machine, spec *commands.Spec, args []string) (size int) {
-	const fastRead = commands.Read | commands.Fast
+func (r *run) charge(m *lua.Machine, spec *core.Spec, args []string) (size int) {
+	const fastRead = core.Read | core.Fast
 	if spec.Flags&fastRead == fastRead {
 		return 0
 	}
@@ -67,7 +68,7 @@ const (
 
 // texts are the bytes of the members that a command on several sets looks up: all of
 // them, and for a difference those of the first set once for each other.
-func (r *run) texts(spec *commands.Spec, args []string) (bytes int) {
+func (r *run) texts(spec *core.Spec, args []string) (bytes int) {
 	switch spec.Name {
 	case "sdiff", "sdiffstore", "sinter", "sintercard", "sinterstore", "sunion", "sunionstore",
 		"zdiff", "zdiffstore", "zinter", "zintercard", "zinterstore", "zunion", "zunionstore":
@@ -99,7 +100,7 @@ func (r *run) texts(spec *commands.Spec, args []string) (bytes int) {
 
 // work estimates how many steps a command is worth. Few go through all of a
 // collection, but all that change a string copy it.
-func (r *run) work(spec *commands.Spec, args []string, w weight) int {
+func (r *run) work(spec *core.Spec, args []string, w weight) int {
 	const bytesPerStep, elementsPerStep, pairsPerStep = 64, 64, 16
 	steps := w.bytes/bytesPerStep + effort(spec.Name, args)
 	switch spec.Name {
@@ -114,7 +115,7 @@ func (r *run) work(spec *commands.Spec, args []string, w weight) int {
 		b, _, _ := r.tx.Get(args[2])
 		return steps + len(a)*len(b)/pairsPerStep
 	}
-	if spec.Flags&commands.Fast != 0 {
+	if spec.Flags&core.Fast != 0 {
 		return steps
 	}
 	each := max(1, slow(spec.Name))
@@ -165,7 +166,7 @@ func counted(args []string) int {
 }
 
 // weigh estimates what the values of a command's keys take.
-func (r *run) weigh(spec *commands.Spec, args []string) (w weight) {
+func (r *run) weigh(spec *core.Spec, args []string) (w weight) {
 	for i := range spec.Keys.In(args) {
 		one := r.weighKey(args[i])
 		w.bytes += one.bytes

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/script/lua"
 	"coordd/internal/budget"
 	"coordd/resp"
@@ -47,7 +47,7 @@ type source struct {
 // compile returns the program of a text, or nil and an error. The result and the charges do not depend on
 // the cache: a program that fits in the request budget is cached and free, and a larger one is neither.
 func (h *host) compile(tx *store.Tx, src source) (*script, resp.Reply) {
-	allowed := cmp.Or(tx.Cost().Budget, commands.MaxBudget)
+	allowed := cmp.Or(tx.Cost().Budget, core.MaxBudget)
 	maxSize := maxSizeAt(tx)
 	if s := h.compiled.get(src.key); s != nil && s.program.Size() <= maxSize && s.bytes <= allowed {
 		return s, resp.Reply{}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"
@@ -42,7 +43,7 @@ func (h *host) evalText(tx *store.Tx, args []string, readOnly bool) resp.Reply {
 	if s == nil {
 		return refusal
 	}
-	if !readOnly && !commands.ShortageOf(tx).RefuseNewState().IsError() {
+	if !readOnly && !core.ShortageOf(tx).RefuseNewState().IsError() {
 		if keep(tx.On(store.System), sha, args[1]) && h.Evicted != nil && !commands.Replaying(tx) {
 			h.Evicted()
 		}
@@ -80,7 +81,7 @@ func (h *host) runScript(tx *store.Tx, s *script, sha string, keys, rest []strin
 
 // cutKeys parts what follows the script, "numkeys key ... arg ...".
 func cutKeys(args []string) (keys, rest []string, refusal resp.Reply) {
-	n, ok := commands.ParseInt(args[2])
+	n, ok := core.ParseInt(args[2])
 	switch {
 	case !ok:
 		return nil, nil, resputil.ErrNotInteger
@@ -98,7 +99,7 @@ func keysAfterCount(args []string) []int {
 		return nil
 	}
 	keys, _, _ := cutKeys(args)
-	return commands.Positions(3, len(keys))
+	return core.Positions(3, len(keys))
 }
 
 func digest(s string) string {
@@ -111,7 +112,7 @@ func (h *host) scriptLoad(tx *store.Tx, args []string) resp.Reply {
 	if s, refusal := h.compile(tx, source{key: sha, text: args[2]}); s == nil {
 		return refusal
 	}
-	if refusal := commands.ShortageOf(tx).RefuseNewState(); refusal.IsError() {
+	if refusal := core.ShortageOf(tx).RefuseNewState(); refusal.IsError() {
 		if _, ok := known(tx.On(store.System), sha); !ok {
 			return refusal
 		}
@@ -141,7 +142,7 @@ func scriptFlush(tx *store.Tx, args []string) resp.Reply {
 }
 
 // kill is SCRIPT KILL and FUNCTION KILL.
-func (h *host) kill(*commands.Client, []string) resp.Reply {
+func (h *host) kill(*core.Client, []string) resp.Reply {
 	if h.Kill == nil {
 		return errNotBusy
 	}
@@ -155,6 +156,6 @@ func (h *host) kill(*commands.Client, []string) resp.Reply {
 }
 
 // help is the HELP of a container, made of the rows of its subcommands.
-func (h *host) help(container string) func(*commands.Client, []string) resp.Reply {
-	return func(*commands.Client, []string) resp.Reply { return h.Table().Help(container) }
+func (h *host) help(container string) func(*core.Client, []string) resp.Reply {
+	return func(*core.Client, []string) resp.Reply { return h.Table().Help(container) }
 }

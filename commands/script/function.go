@@ -4,29 +4,31 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/glob"
 	"coordd/commands/script/lua"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/internal/rdb"
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"
 )
 
-func (h *host) functionSpecs() []commands.Spec {
-	return []commands.Spec{
+func (h *host) functionSpecs() []core.Spec {
+	return []core.Spec{
 		{Name: "fcall", Arity: -3, Flags: runs, Traits: trait.MayPublish | trait.Script | trait.UsesFunctions, Keys: afterCount, KeyLayout: modifiesKeys, Since: "7.0.0", Syntax: "function numkeys [key [key ...]] [arg [arg ...]]", Summary: "Calls a function.", Data: h.fcall},
 		{Name: "fcall_ro", Arity: -3, Flags: runsRead, Traits: trait.Script | trait.UsesFunctions, Keys: afterCount, KeyLayout: readsKeys, Since: "7.0.0", Syntax: "function numkeys [key [key ...]] [arg [arg ...]]", Summary: "Calls a function that only reads.", Data: h.fcallRO},
 		{Name: "function", Arity: -2, Traits: trait.UsesFunctions, Since: "7.0.0", Summary: "Manages function libraries."},
 		{Name: "function|delete", Arity: 3, Flags: changes, Traits: trait.ReplacesScripts, Categories: []string{"write"}, Since: "7.0.0", Syntax: "library-name", Summary: "Deletes a library and its functions.", Data: functionDelete},
-		{Name: "function|dump", Arity: 2, Flags: commands.Read | commands.NoScript, Since: "7.0.0", Summary: "Returns all libraries in the form that FUNCTION RESTORE takes.", Data: functionDump},
+		{Name: "function|dump", Arity: 2, Flags: core.Read | core.NoScript, Since: "7.0.0", Summary: "Returns all libraries in the form that FUNCTION RESTORE takes.", Data: functionDump},
 		{Name: "function|flush", Arity: -2, Flags: changes, Traits: trait.ReplacesScripts, Categories: []string{"write"}, Since: "7.0.0", Syntax: "[ASYNC | SYNC]", Summary: "Deletes all libraries.", Data: functionFlush},
-		{Name: "function|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "7.0.0", Summary: "Lists the subcommands.", Conn: h.help("function")},
-		{Name: "function|kill", Arity: 2, Flags: commands.NoScript, Since: "7.0.0", Summary: "Drops runaway functions that have not started yet.", Conn: h.kill},
-		{Name: "function|list", Arity: -2, Flags: commands.Read | commands.NoScript | commands.NonDeterministicOrder, Since: "7.0.0", Syntax: "[LIBRARYNAME pattern] [WITHCODE]", Summary: "Lists libraries and their functions.", Data: functionList},
-		{Name: "function|load", Arity: -3, Flags: changes | commands.DenyOOM, Traits: trait.ReplacesScripts, Categories: []string{"write"}, Since: "7.0.0", Syntax: "[REPLACE] function-code", Summary: "Loads a library.", Data: h.functionLoad},
-		{Name: "function|restore", Arity: -3, Flags: changes | commands.DenyOOM, Traits: trait.ReplacesScripts, Categories: []string{"write"}, Since: "7.0.0", Syntax: "serialized-value [FLUSH | APPEND | REPLACE]", Summary: "Restores libraries from a FUNCTION DUMP payload.", Data: h.functionRestore},
-		{Name: "function|stats", Arity: 2, Flags: commands.Read | commands.NoScript | commands.NonDeterministic, Since: "7.0.0", Summary: "Counts libraries and functions.", Data: functionStats},
+		{Name: "function|help", Arity: 2, Flags: core.Loading | core.Stale, Since: "7.0.0", Summary: "Lists the subcommands.", Conn: h.help("function")},
+		{Name: "function|kill", Arity: 2, Flags: core.NoScript, Since: "7.0.0", Summary: "Drops runaway functions that have not started yet.", Conn: h.kill},
+		{Name: "function|list", Arity: -2, Flags: core.Read | core.NoScript | core.NonDeterministicOrder, Since: "7.0.0", Syntax: "[LIBRARYNAME pattern] [WITHCODE]", Summary: "Lists libraries and their functions.", Data: functionList},
+		{Name: "function|load", Arity: -3, Flags: changes | core.DenyOOM, Traits: trait.ReplacesScripts, Categories: []string{"write"}, Since: "7.0.0", Syntax: "[REPLACE] function-code", Summary: "Loads a library.", Data: h.functionLoad},
+		{Name: "function|restore", Arity: -3, Flags: changes | core.DenyOOM, Traits: trait.ReplacesScripts, Categories: []string{"write"}, Since: "7.0.0", Syntax: "serialized-value [FLUSH | APPEND | REPLACE]", Summary: "Restores libraries from a FUNCTION DUMP payload.", Data: h.functionRestore},
+		{Name: "function|stats", Arity: 2, Flags: core.Read | core.NoScript | core.NonDeterministic, Since: "7.0.0", Summary: "Counts libraries and functions.", Data: functionStats},
 	}
 }
 
@@ -163,7 +165,7 @@ func functionList(tx *store.Tx, args []string) resp.Reply {
 	}
 	var elems []resp.Reply
 	for _, library := range librariesOf(system) {
-		if filtered && !commands.Match(pattern, strings.ToLower(library[0])) {
+		if filtered && !glob.Match(pattern, strings.ToLower(library[0])) {
 			continue
 		}
 		page := []resp.Reply{
@@ -251,9 +253,9 @@ func (h *host) functionRestore(tx *store.Tx, args []string) resp.Reply {
 
 func decodeLibraries(tx *store.Tx, payload string) ([]string, error) {
 	switch feature := tx.FeatureVersion(); {
-	case feature >= store.FeatureV7:
+	case feature >= features.V7:
 		return rdb.DecodeFunctions(payload, mostUnpacked)
-	case feature >= store.FeatureV2:
+	case feature >= features.V2:
 		return rdb.DecodeFunctionsV6(payload, mostUnpacked)
 	}
 	return rdb.DecodeFunctionsV1(payload, mostUnpacked)

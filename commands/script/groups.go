@@ -4,8 +4,10 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/script/lua"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -15,7 +17,7 @@ import (
 // the keys. A script cannot catch any of this, so it never goes on with only some of its calls done.
 
 // checkKeys ends the script unless it may run a command here and now.
-func (r *run) checkKeys(m *lua.Machine, spec *commands.Spec, args []string) {
+func (r *run) checkKeys(m *lua.Machine, spec *core.Spec, args []string) {
 	switch why := r.foreign(spec, args); {
 	case why == textAllGroups && !r.listsAcrossGroups():
 		m.Abort(why)
@@ -26,7 +28,7 @@ func (r *run) checkKeys(m *lua.Machine, spec *commands.Spec, args []string) {
 	case r.tx.IsScratch() && cannotRunOnCopies(spec):
 		m.Abort(needsAllGroups(spec))
 	}
-	if originals := r.tx.Originals(); originals != nil && spec.Flags&commands.NotKeys == 0 {
+	if originals := r.tx.Originals(); originals != nil && spec.Flags&core.NotKeys == 0 {
 		originals.Preload(r.tx, args, spec.Keys.In(args))
 	}
 	if refusal := commands.RefuseHeld(r.tx, spec, args); refusal.IsError() {
@@ -35,13 +37,13 @@ func (r *run) checkKeys(m *lua.Machine, spec *commands.Spec, args []string) {
 }
 
 // listsAcrossGroups reports whether KEYS, SCAN and DBSIZE work with several groups.
-func (r *run) listsAcrossGroups() bool { return r.tx.FeatureVersion() >= store.FeatureV8 }
+func (r *run) listsAcrossGroups() bool { return r.tx.FeatureVersion() >= features.V8 }
 
-func cannotRunOnCopies(spec *commands.Spec) bool {
-	return spec.Flags&commands.AllShards != 0 && !spec.Is(trait.ListsKeys) || spec.Name == "pubsub|numpat"
+func cannotRunOnCopies(spec *core.Spec) bool {
+	return spec.Flags&core.AllShards != 0 && !spec.Is(trait.ListsKeys) || spec.Name == "pubsub|numpat"
 }
 
-func needsAllGroups(spec *commands.Spec) string {
+func needsAllGroups(spec *core.Spec) string {
 	return textAllGroups + "; call '" + spec.Name + "' outside the script"
 }
 
@@ -74,7 +76,7 @@ func disguised(tx *store.Tx, reply resp.Reply) resp.Reply {
 
 // keyStates give a Scratch the script or function that it runs. A script that EVAL has cached there
 // is copied back.
-var keyStates = []commands.KeyState{
+var keyStates = []core.KeyState{
 	{
 		Name: "script", Kind: store.NeedsScript,
 		Export: func(tx *store.Tx, sha string) string {
@@ -110,11 +112,11 @@ func exportFunction(tx *store.Tx, name string) string {
 	}
 	library := decodeFunction(record).library
 	text, _ := field(system, functionsKey, library)
-	return string(commands.EncodeCommand(nil, 0, []string{record, library, text}))
+	return string(core.EncodeCommand(nil, 0, []string{record, library, text}))
 }
 
 func importFunction(tx *store.Tx, name, data string) {
-	if _, f, err := commands.DecodeCommand([]byte(data)); err == nil {
+	if _, f, err := core.DecodeCommand([]byte(data)); err == nil {
 		open(tx.On(store.System).MakeHash(namesKey)).Put(strings.ToLower(name), f[0])
 		open(tx.On(store.System).MakeHash(functionsKey)).Put(f[1], f[2])
 	}

@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/script/lua"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -36,7 +37,7 @@ func LimitsOf(e *commands.Engine) (l lua.Limits) {
 	return l
 }
 
-func atLeastV2(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV2 }
+func atLeastV2(tx *store.Tx) bool { return tx.FeatureVersion() >= features.V2 }
 
 func limitsAt(tx *store.Tx) lua.Limits {
 	if !atLeastV2(tx) {
@@ -89,6 +90,6 @@ func limitAdvice(e *lua.Error) string {
 	return " (a limit of coordd); nothing was changed"
 }
 
-func atLeastV3(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV3 }
+func atLeastV3(tx *store.Tx) bool { return tx.FeatureVersion() >= features.V3 }
 
-func atLeastV5(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV5 }
+func atLeastV5(tx *store.Tx) bool { return tx.FeatureVersion() >= features.V5 }

@@ -7,6 +7,7 @@ import (
 	. "coordd/commands/script"
 
 	"coordd/commands"
+	"coordd/commands/errs"
 	"coordd/commands/transcript"
 	"coordd/resp"
 )
@@ -54,7 +55,7 @@ func TestShortMemory(t *testing.T) {
 // middle of a program. What the program itself has made counts.
 func TestEntryThatHasGrown(t *testing.T) {
 	r := newRig(t)
-	r.expect("redis.call('swell') return redis.pcall('set','a','2')", "(error) "+commands.ErrOOM.Str)
+	r.expect("redis.call('swell') return redis.pcall('set','a','2')", "(error) "+errs.OOM.Str)
 	r.expect("redis.call('swell') return redis.call('del','a')", "(integer) 0")
 	r.expect("redis.call('sadd','s',string.rep('x',1e6)) return redis.call('grown') > 1e6", "(integer) 1")
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/script/lua"
 	"coordd/resp"
 )
@@ -19,14 +20,14 @@ const (
 )
 
 // metered runs a data command and counts its work and the data that it adds.
-func (r *run) metered(m *lua.Machine, spec *commands.Spec, args []string) resp.Reply {
-	const fastRead = commands.Read | commands.Fast
+func (r *run) metered(m *lua.Machine, spec *core.Spec, args []string) resp.Reply {
+	const fastRead = core.Read | core.Fast
 	if spec.Flags&fastRead == fastRead {
 		return r.execute(m, spec, args)
 	}
 	before := r.weighData(spec, args)
 	m.Step(r.estimate(spec, args, before))
-	if spec.Flags&commands.Write == 0 {
+	if spec.Flags&core.Write == 0 {
 		return r.execute(m, spec, args)
 	}
 	if size(args) > r.limits.Bytes { // many arguments may be one long string
@@ -42,7 +43,7 @@ func (r *run) metered(m *lua.Machine, spec *commands.Spec, args []string) resp.R
 	added := after.size() - before.size()
 	if after.bytes == 0 { // the store counts the bytes of strings only
 		r.tx.Grown(size(args))
-		if after.elements > before.elements || spec.Flags&commands.PubSub != 0 {
+		if after.elements > before.elements || spec.Flags&core.PubSub != 0 {
 			added += size(args)
 		}
 	}
@@ -54,19 +55,19 @@ func (r *run) metered(m *lua.Machine, spec *commands.Spec, args []string) resp.R
 }
 
 // weighData is weigh without channels, which are routed like keys.
-func (r *run) weighData(spec *commands.Spec, args []string) weight {
-	if spec.Flags&commands.PubSub != 0 {
+func (r *run) weighData(spec *core.Spec, args []string) weight {
+	if spec.Flags&core.PubSub != 0 {
 		return weight{}
 	}
 	return r.weigh(spec, args)
 }
 
 // freesAtOnce reports whether a command removes a collection in constant time.
-func freesAtOnce(spec *commands.Spec) bool { return spec.Name == "del" || spec.Name == "unlink" }
+func freesAtOnce(spec *core.Spec) bool { return spec.Name == "del" || spec.Name == "unlink" }
 
 // estimate returns the work of a command whose keys hold w, in units of lua.Machine.Step.
 // Arguments and the reply are counted elsewhere.
-func (r *run) estimate(spec *commands.Spec, args []string, w weight) int {
+func (r *run) estimate(spec *core.Spec, args []string, w weight) int {
 	if inner := commands.Inner(spec, args); inner != nil {
 		if spec, _ = r.Table().ResolveAt(r.tx, inner); spec == nil {
 			return 0
@@ -108,14 +109,14 @@ func (r *run) estimate(spec *commands.Spec, args []string, w weight) int {
 		return perLookup*r.work(spec, args, w) + r.texts(spec, args)/textPerStep
 	}
 	units := r.work(spec, args, weight{bytes: w.bytes})
-	if spec.Flags&commands.Fast == 0 {
+	if spec.Flags&core.Fast == 0 {
 		units += w.elements / skippedPerUnit
 	}
 	return units
 }
 
 // smallestSource returns the number of elements in the smallest set of an intersection.
-func (r *run) smallestSource(spec *commands.Spec, args []string) int {
+func (r *run) smallestSource(spec *core.Spec, args []string) int {
 	least := math.MaxInt32
 	for i := range spec.Keys.In(args) {
 		if i > 1 || !strings.HasSuffix(spec.Name, "store") {

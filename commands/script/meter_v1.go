@@ -1,7 +1,7 @@
 package script
 
 import (
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/script/lua"
 	"coordd/resp"
 )
@@ -15,8 +15,8 @@ var (
 const stepsPerCallV1 = 20
 
 // meteredV1 runs a data command, which pays for the whole size of its keys.
-func (r *run) meteredV1(m *lua.Machine, spec *commands.Spec, args []string) resp.Reply {
-	writes := spec.Flags&commands.Write != 0
+func (r *run) meteredV1(m *lua.Machine, spec *core.Spec, args []string) resp.Reply {
+	writes := spec.Flags&core.Write != 0
 	if writes {
 		r.tx.Grown(size(args)) // the program may have made them
 	}

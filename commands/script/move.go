@@ -3,7 +3,7 @@ package script
 import (
 	"slices"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/slots"
 	"coordd/store"
 )
@@ -12,7 +12,7 @@ import (
 // first slots takes everything from the source, and any other only the scripts that it lacks.
 // The copy is as of the release: a later command does not cover those slots, and is repeated at
 // the destination.
-var slotState = commands.SlotState{Name: "scripts", Release: releaseScripts, Export: exportScripts, Import: importScripts, Purge: purgeScripts}
+var slotState = core.SlotState{Name: "scripts", Release: releaseScripts, Export: exportScripts, Import: importScripts, Purge: purgeScripts}
 
 var movedKeys = []string{scriptsKey, functionsKey, namesKey, evaluatedKey, orderKey}
 

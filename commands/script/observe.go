@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -15,9 +16,9 @@ type Observer interface {
 	// Origin identifies this process in the commands that it proposes.
 	Origin() string
 	// ScriptCalled reports a command that ran.
-	ScriptCalled(db int, spec *commands.Spec, args []string, failed bool)
+	ScriptCalled(db int, spec *core.Spec, args []string, failed bool)
 	// Rejected reports a command that was not allowed to run.
-	Rejected(spec *commands.Spec)
+	Rejected(spec *core.Spec)
 	// ScriptFailed reports the error of a command that a script has called, or one nested in its reply. A script's
 	// own error reply is left to the session.
 	ScriptFailed(code string)

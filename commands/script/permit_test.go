@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/commands/core"
 	. "coordd/commands/script"
 	"coordd/frontend/testnode"
 
-	"coordd/commands"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -19,30 +19,30 @@ type guest struct{ refused *[]string }
 func (guest) Name() string  { return "guest" }
 func (guest) Rules() string { return strings.Repeat("~k ", 1000) }
 
-func (guest) Judge(spec *commands.Spec, args []string) (why commands.Denial, ok bool) {
+func (guest) Judge(spec *core.Spec, args []string) (why core.Denial, ok bool) {
 	switch {
 	case spec.Name == "sort":
-		return commands.Denial{Reason: commands.DeniedBy, Command: spec.Name}, false
+		return core.Denial{Reason: core.DeniedBy, Command: spec.Name}, false
 	case spec.Name != "get" && spec.Name != "set":
-		return commands.Denial{Reason: commands.DeniedCommand, Command: spec.Name, Object: spec.Name}, false
+		return core.Denial{Reason: core.DeniedCommand, Command: spec.Name, Object: spec.Name}, false
 	case args[1] == "secret":
-		return commands.Denial{Reason: commands.DeniedKey, Command: spec.Name, Object: args[1]}, false
+		return core.Denial{Reason: core.DeniedKey, Command: spec.Name, Object: args[1]}, false
 	}
-	return commands.Denial{}, true
+	return core.Denial{}, true
 }
 
-func (g guest) Refused(_ *store.Tx, why commands.Denial) { *g.refused = append(*g.refused, why.Object) }
+func (g guest) Refused(_ *store.Tx, why core.Denial) { *g.refused = append(*g.refused, why.Object) }
 
 // What a program calls is judged by the rules of who runs it; each call by
 // itself, so what was done before a refusal stays.
 func TestProgramsAreJudged(t *testing.T) {
 	var r *rig
 	var refused []string
-	as := commands.Group{Name: "server", Specs: []commands.Spec{{
-		Name: "as-guest", Arity: -2, Flags: commands.Write, Since: "coordd", Summary: "Runs a command as a guest.",
+	as := core.Group{Name: "server", Specs: []core.Spec{{
+		Name: "as-guest", Arity: -2, Flags: core.Write, Since: "coordd", Summary: "Runs a command as a guest.",
 		Data: func(tx *store.Tx, args []string) resp.Reply { return r.Table.RunAs(tx, guest{&refused}, args[1:]) },
 	}}}
-	r = newRigWith(t, testnode.Config{Commands: []commands.Group{as}})
+	r = newRigWith(t, testnode.Config{Commands: []core.Group{as}})
 	for _, c := range []struct{ script, want string }{
 		{"redis.call('set','k','v') return redis.call('get','k')", "v"},
 		{"redis.call('set','k','w') return redis.pcall('del','k').err", "ERR ACL failure in script: User guest has no permissions to run the 'del' command"},

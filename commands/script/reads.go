@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // maxReadBytes limits what a run keeps of the keys that it has read.
@@ -18,8 +19,8 @@ type reads struct {
 }
 
 // noteReads records the keys of a read-only command, if the script's client may cache them.
-func (r *run) noteReads(spec *commands.Spec, args []string) {
-	if r.tx.Author() == "" || spec.Flags&commands.Read == 0 || spec.Flags&(commands.PubSub|commands.NotKeys) != 0 || !atLeastV3(r.tx) {
+func (r *run) noteReads(spec *core.Spec, args []string) {
+	if r.tx.Author() == "" || spec.Flags&core.Read == 0 || spec.Flags&(core.PubSub|core.NotKeys) != 0 || !atLeastV3(r.tx) {
 		return
 	}
 	if r.reads.keys == nil {

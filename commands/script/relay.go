@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/internal/varint"
 	"coordd/resp"
@@ -16,7 +17,7 @@ import (
 type relayedCall struct {
 	origin  string
 	failed  bool
-	command []byte // by commands.EncodeCommand
+	command []byte // by core.EncodeCommand
 }
 
 // runRelayed runs a commands.FromName command and addresses its calls to origin.
@@ -36,7 +37,7 @@ func (h *host) runRelayed(tx *store.Tx, origin string, args []string) resp.Reply
 // relay emits a call if the script runs under runRelayed.
 func (r *run) relay(args []string, failed bool) {
 	if commands.SentBy(r.tx, logcmd.RelayPrefix) {
-		r.tx.Emit(relayedCall{failed: failed, command: commands.EncodeCommand(nil, r.tx.DB(), args)})
+		r.tx.Emit(relayedCall{failed: failed, command: core.EncodeCommand(nil, r.tx.DB(), args)})
 	}
 }
 
@@ -47,7 +48,7 @@ func ReportRelayed(o Observer, table *commands.Table, e *commands.Effects) {
 		if !ok || call.origin != o.Origin() {
 			continue
 		}
-		if db, args, err := commands.DecodeCommand(call.command); err == nil {
+		if db, args, err := core.DecodeCommand(call.command); err == nil {
 			if spec, _ := table.Resolve(args); spec != nil {
 				o.ScriptCalled(db, spec, args, call.failed)
 			}

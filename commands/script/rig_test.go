@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/transcript"
 	"coordd/frontend/testnode"
 	"coordd/resp"
@@ -33,11 +33,11 @@ func newRigWith(t testing.TB, cfg testnode.Config) *rig {
 }
 
 // growth tells how much an entry of the log has made, and makes that more than it may.
-var growth = commands.Group{Name: "growth", Specs: []commands.Spec{
-	{Name: "grown", Arity: 1, Flags: commands.Write, Since: "1.0.0", Summary: "Tells.", Data: func(tx *store.Tx, _ []string) resp.Reply {
+var growth = core.Group{Name: "growth", Specs: []core.Spec{
+	{Name: "grown", Arity: 1, Flags: core.Write, Since: "1.0.0", Summary: "Tells.", Data: func(tx *store.Tx, _ []string) resp.Reply {
 		return resp.Int(int64(tx.Grown(0)))
 	}},
-	{Name: "swell", Arity: 1, Flags: commands.Write, Since: "1.0.0", Summary: "Makes.", Data: func(tx *store.Tx, _ []string) resp.Reply {
+	{Name: "swell", Arity: 1, Flags: core.Write, Since: "1.0.0", Summary: "Makes.", Data: func(tx *store.Tx, _ []string) resp.Reply {
 		return resp.Int(int64(tx.Grown(1 << 31)))
 	}},
 }}
@@ -62,7 +62,7 @@ func (r *rig) Do(conn string, proto resp.Proto, args []string) (resp.Reply, erro
 		return refusal, nil
 	case spec.Name == "select":
 		db, err := strconv.Atoi(args[1])
-		c.Change(func(s *commands.ClientState) { s.DB = db })
+		c.Change(func(s *core.ClientState) { s.DB = db })
 		return resp.OK, err
 	case spec.Conn != nil:
 		return spec.Conn(nil, args), nil
@@ -71,7 +71,7 @@ func (r *rig) Do(conn string, proto resp.Proto, args []string) (resp.Reply, erro
 	if err != nil {
 		return resp.Reply{}, err
 	}
-	if spec.Flags&commands.Read != 0 {
+	if spec.Flags&core.Read != 0 {
 		seen := r.View(c.State().DB, args).Append(nil, resp.Wire)
 		if !bytes.Equal(seen, wire) {
 			return resp.Reply{}, fmt.Errorf("applied, it answers %q; on a view %q", wire, seen)
@@ -86,7 +86,7 @@ func (r *rig) Do(conn string, proto resp.Proto, args []string) (resp.Reply, erro
 
 // apply applies one entry and compares the replicas.
 func (r *rig) apply(db int, args []string) ([]byte, error) {
-	replies, err := r.Logs[0].Propose(r.t.Context(), [][]byte{commands.EncodeCommand(nil, db, args)})
+	replies, err := r.Logs[0].Propose(r.t.Context(), [][]byte{core.EncodeCommand(nil, db, args)})
 	if err != nil {
 		return nil, err
 	}

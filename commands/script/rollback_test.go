@@ -9,9 +9,12 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	. "coordd/commands/script"
 	"coordd/frontend/testnode"
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
+
 	"coordd/resp"
 	"coordd/store"
 )
@@ -82,7 +85,7 @@ func randomEntry(rng *rand.Rand) (entry [2][][]byte) {
 			if len(m.Calls) > 1 {
 				args = m.Encode(false)
 			}
-			entry[i] = append(entry[i], commands.EncodeCommand(nil, 0, args))
+			entry[i] = append(entry[i], core.EncodeCommand(nil, 0, args))
 		}
 	}
 	return entry
@@ -115,7 +118,7 @@ func TestScriptOverLimitChangesNothing(t *testing.T) {
 	r.lower(150_000, 1<<20)
 	var seen [2]recorder
 	for i, e := range r.Logs[0].Replicas {
-		e.Listen(^commands.EventClass(0))
+		e.Listen(^core.EventClass(0))
 		e.SetWatcher(&seen[i])
 		e.Observe(func(done *commands.Effects) { fmt.Fprintln(&seen[i], *done) })
 	}
@@ -180,7 +183,7 @@ func TestUndoDoesNotRepeatLogLines(t *testing.T) {
 func TestVersion1KeepsItsRules(t *testing.T) {
 	r := newRig(t)
 	for _, e := range r.Logs[0].Replicas {
-		e.SetFeatureVersion(store.FeatureV1)
+		e.SetFeatureVersion(features.V1)
 	}
 	for script, want := range map[string]string{
 		"redis.call('set', 'a', 1) string.rep('x', 2e8)":                        "ERR Script takes more memory than a script may script: ",
@@ -201,7 +204,7 @@ func TestUndoDoesNotRepeatStatistics(t *testing.T) {
 	r.lower(100_000, 1<<20)
 	e := r.Engine
 	r.do("SET", "k", "v")
-	encode := func(args ...string) []byte { return commands.EncodeCommand(nil, 0, args) }
+	encode := func(args ...string) []byte { return core.EncodeCommand(nil, 0, args) }
 	get, fail := encode("GET", "k"), encode("EVAL", "redis.call('set', 'a', 1) while true do end", "0")
 	e.Apply(r.Logs[0].Index+1, r.Now().UnixMilli(), [][]byte{get, encode("EVAL", "", "0")})
 	e.Apply(r.Logs[0].Index+2, r.Now().UnixMilli(), [][]byte{get, fail, get, fail, get})
@@ -214,19 +217,19 @@ func TestUndoDoesNotRepeatStatistics(t *testing.T) {
 func TestRefusedScriptsShareAnEntry(t *testing.T) {
 	const script = "redis.call('LREM', KEYS[1], 0, 'x') for i = 1, ARGV[1] do end redis.call('GET', 'b')"
 	for _, c := range []struct{ feature, loops, removed, want int }{
-		{store.FeatureV5, 0, 1, 1},
-		{store.FeatureV6, 0, 1, 50},
-		{store.FeatureV6, 60_000_000, 1, 1},
-		{store.FeatureV6, 0, 60_000, 1},
+		{features.V5, 0, 1, 1},
+		{features.V6, 0, 1, 50},
+		{features.V6, 60_000_000, 1, 1},
+		{features.V6, 0, 60_000, 1},
 	} {
 		r := newRigWith(t, testnode.Config{Groups: 2})
 		r.do(append([]string{"RPUSH", "a"}, slices.Repeat([]string{"x"}, c.removed)...)...)
 		r.Engine.SetFeatureVersion(c.feature)
-		header := commands.BatchHeader{Budget: commands.MaxBudget}
-		batch := commands.EncodeCommand(header.Append(nil), 0, []string{"EVAL", script, "1", "a", fmt.Sprint(c.loops)})
+		header := core.BatchHeader{Budget: core.MaxBudget}
+		batch := core.EncodeCommand(header.Append(nil), 0, []string{"EVAL", script, "1", "a", fmt.Sprint(c.loops)})
 		refused := 0
 		for _, reply := range r.Engine.Apply(r.Logs[0].Index+1, r.Now().UnixMilli(), slices.Repeat([][]byte{batch}, 50)) {
-			if _, ran := commands.CutBatchReplies(nil, reply); len(ran) == 1 && commands.IsWrongGroupWire(ran[0]) {
+			if _, ran := core.CutBatchReplies(nil, reply); len(ran) == 1 && commands.IsWrongGroupWire(ran[0]) {
 				refused++
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/script/lua"
 	"coordd/internal/budget"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -166,7 +167,7 @@ func (r *run) workIfUndone() int {
 		// Removals are refunded because they cannot be repeated, but after an undo they can.
 		removalSteps = 1000
 	)
-	if !r.refused.IsError() || r.tx.FeatureVersion() < store.FeatureV6 {
+	if !r.refused.IsError() || r.tx.FeatureVersion() < features.V6 {
 		return r.limits.Steps
 	}
 	account := r.tx.Account()
@@ -234,7 +235,7 @@ func (r *run) survive(m *lua.Machine, err **lua.Error) {
 
 func (r *run) begin(m *lua.Machine) {
 	m.V2 = atLeastV2(r.tx)
-	m.V9 = r.tx.FeatureVersion() >= store.FeatureV9
+	m.V9 = r.tx.FeatureVersion() >= features.V9
 	m.Reset(r.limits)
 	if monitor := r.tx.Account().Monitor; monitor != nil && !r.tx.IsWriter() {
 		m.After(budget.SlowSteps, monitor.Slow)

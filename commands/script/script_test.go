@@ -12,6 +12,7 @@ import (
 	. "coordd/commands/script"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/testnode"
 	"coordd/internal/rdb"
 	"coordd/resp"
@@ -108,10 +109,10 @@ func TestCommandsAreEnded(t *testing.T) {
 func TestProgramsOutliveTheirEntry(t *testing.T) {
 	r := newRig(t)
 	script := "return redis.sha1hex('a')"
-	entry := commands.EncodeCommand(nil, 0, []string{"EVAL", script, "0"})
+	entry := core.EncodeCommand(nil, 0, []string{"EVAL", script, "0"})
 	r.Engine.Apply(1, testnode.Epoch, [][]byte{entry})
 	clear(entry)
-	reply := r.Engine.Apply(2, testnode.Epoch, [][]byte{commands.EncodeCommand(nil, 0, []string{"EVALSHA", Digest(script), "0"})})[0]
+	reply := r.Engine.Apply(2, testnode.Epoch, [][]byte{core.EncodeCommand(nil, 0, []string{"EVALSHA", Digest(script), "0"})})[0]
 	if !strings.Contains(string(reply), Digest("a")) {
 		t.Errorf("the reply is %q", reply)
 	}
@@ -164,11 +165,11 @@ func TestEvaluatedScriptsAreForgotten(t *testing.T) {
 	r.Logs[0].Replicas[1] = commands.NewEngine(r.Table, store.New(ring.SlotOf)) // one is enough, and faster
 	for i := range KeepEvaluated + 10 {
 		r.Logs[0].Index++
-		r.Engine.Apply(r.Logs[0].Index, r.Now().UnixMilli(), [][]byte{commands.EncodeCommand(nil, 0, []string{"EVAL", "return " + strconv.Itoa(i), "0"})})
+		r.Engine.Apply(r.Logs[0].Index, r.Now().UnixMilli(), [][]byte{core.EncodeCommand(nil, 0, []string{"EVAL", "return " + strconv.Itoa(i), "0"})})
 	}
 	exists := func(script string) string {
 		r.Logs[0].Index++
-		return string(r.Engine.Apply(r.Logs[0].Index, r.Now().UnixMilli(), [][]byte{commands.EncodeCommand(nil, 0, []string{"SCRIPT", "EXISTS", Digest(script)})})[0])
+		return string(r.Engine.Apply(r.Logs[0].Index, r.Now().UnixMilli(), [][]byte{core.EncodeCommand(nil, 0, []string{"SCRIPT", "EXISTS", Digest(script)})})[0])
 	}
 	for script, want := range map[string]string{
 		"return 'good'": ":1", "return 0": ":0", "return 9": ":0", "return 10": ":1", "return " + strconv.Itoa(KeepEvaluated+9): ":1",
@@ -210,15 +211,15 @@ func TestLogReachesTheHost(t *testing.T) {
 // A fault of a command stops the node, whatever the program does about errors.
 func TestAFaultOfACommandIsNotCaught(t *testing.T) {
 	fault := errors.New("broken")
-	r := newRigWith(t, testnode.Config{Commands: []commands.Group{{Name: "fault", Specs: []commands.Spec{
-		{Name: "fault", Arity: 1, Flags: commands.Write, Since: "coordd", Summary: "Breaks.", Data: func(*store.Tx, []string) resp.Reply { panic(fault) }},
+	r := newRigWith(t, testnode.Config{Commands: []core.Group{{Name: "fault", Specs: []core.Spec{
+		{Name: "fault", Arity: 1, Flags: core.Write, Since: "coordd", Summary: "Breaks.", Data: func(*store.Tx, []string) resp.Reply { panic(fault) }},
 	}}}})
 	defer func() {
 		if got := recover(); got != fault {
 			t.Errorf("the panic is %v", got)
 		}
 	}()
-	r.Engine.Apply(1, 1, [][]byte{commands.EncodeCommand(nil, 0, []string{"EVAL", "pcall(redis.call, 'fault') return 1", "0"})})
+	r.Engine.Apply(1, 1, [][]byte{core.EncodeCommand(nil, 0, []string{"EVAL", "pcall(redis.call, 'fault') return 1", "0"})})
 	t.Error("the node has gone on")
 }
 
@@ -289,7 +290,7 @@ func BenchmarkEvalSHA(b *testing.B) {
 	r := newRig(b)
 	release := "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) else return 0 end"
 	r.do("SCRIPT", "LOAD", release)
-	entry := [][]byte{commands.EncodeCommand(nil, 0, []string{"EVALSHA", Digest(release), "1", "lock", "token"})}
+	entry := [][]byte{core.EncodeCommand(nil, 0, []string{"EVALSHA", Digest(release), "1", "lock", "token"})}
 	b.ReportAllocs()
 	for b.Loop() {
 		r.Logs[0].Index++
@@ -299,7 +300,7 @@ func BenchmarkEvalSHA(b *testing.B) {
 
 func BenchmarkEvalCompiled(b *testing.B) {
 	r := newRig(b)
-	loop := [][]byte{commands.EncodeCommand(nil, 0, []string{"EVAL", "for i = 1, 100 do redis.call('incr', KEYS[1]) end", "1", "n"})}
+	loop := [][]byte{core.EncodeCommand(nil, 0, []string{"EVAL", "for i = 1, 100 do redis.call('incr', KEYS[1]) end", "1", "n"})}
 	b.ReportAllocs()
 	for b.Loop() {
 		r.Logs[0].Index++

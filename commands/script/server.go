@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
@@ -27,10 +27,10 @@ func (r *run) info(sections []string) resp.Reply {
 // wait is WAIT, which does not block in a script. It counts no replicas, because nodes
 // differ in what they know of each other.
 func wait(args []string) resp.Reply {
-	if _, ok := commands.ParseInt(args[1]); !ok {
+	if _, ok := core.ParseInt(args[1]); !ok {
 		return resputil.ErrNotInteger
 	}
-	switch timeout, ok := commands.ParseInt(args[2]); {
+	switch timeout, ok := core.ParseInt(args[2]); {
 	case !ok:
 		return resp.Error("ERR timeout is not an integer or out of range")
 	case timeout < 0:

@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"testing"
 
+	"coordd/internal/features"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // Steps decide where a script stops, so a faster interpreter must count the same ones.
@@ -19,7 +19,7 @@ func TestStepCountsDoNotChange(t *testing.T) {
 		{15531, 15534, "local job = cjson.decode(ARGV[1]) for i = 1, 20 do redis.call('HSET', KEYS[1], i, cjson.encode(job), 'n', job.n) end redis.call('DEL', KEYS[1])"},
 		{2821, 2821, "redis.call('SADD', KEYS[1], 1, 2, 3) redis.call('SORT', KEYS[1]) redis.call('SUNIONSTORE', KEYS[1], KEYS[1]) redis.call('DEL', KEYS[1])"},
 	} {
-		for feature, steps := range map[int]int64{store.FeatureV8: c.v8, store.FeatureV9: c.v9} {
+		for feature, steps := range map[int]int64{features.V8: c.v8, features.V9: c.v9} {
 			r := newRig(t)
 			for _, replica := range r.Logs[0].Replicas {
 				replica.SetFeatureVersion(feature)

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"coordd/commands/transcript"
+	"coordd/internal/features"
 	"coordd/internal/testing/redistest"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // tablePrelude defines show, which records all that a script can see of a table's layout. It stops
@@ -139,13 +139,13 @@ func TestTableOrderChangesAtTheRaise(t *testing.T) {
 		feature int
 		want    string
 	}{
-		{store.FeatureV8, `{"user":"ann","kind":"mail","id":7}`},
-		{store.FeatureV9, `{"id":7,"kind":"mail","user":"ann"}`},
+		{features.V8, `{"user":"ann","kind":"mail","id":7}`},
+		{features.V9, `{"id":7,"kind":"mail","user":"ann"}`},
 	} {
 		for _, replica := range r.Logs[0].Replicas {
 			replica.SetFeatureVersion(c.feature)
 		}
-		if c.feature == store.FeatureV8 {
+		if c.feature == features.V8 {
 			r.do("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() "+script+" end)")
 		} else {
 			r.requireRestore()

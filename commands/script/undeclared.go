@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/ring"
 )
@@ -16,12 +17,12 @@ type undeclared struct {
 }
 
 // noteUndeclared records a call for reportUndeclared.
-func (r *run) noteUndeclared(spec *commands.Spec, args []string) {
+func (r *run) noteUndeclared(spec *core.Spec, args []string) {
 	u := &r.undeclared
 	if spec.Is(trait.ListsKeys) {
 		u.wholeKeyspace = u.wholeKeyspace || !r.listsAcrossGroups()
 	} else {
-		u.wholeKeyspace = u.wholeKeyspace || spec.Flags&commands.AllShards != 0
+		u.wholeKeyspace = u.wholeKeyspace || spec.Flags&core.AllShards != 0
 	}
 	if r.Undeclared == nil || u.found {
 		return

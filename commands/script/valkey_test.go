@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"coordd/commands/transcript"
+	"coordd/internal/features"
 	"coordd/internal/testing/redistest"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // listNames defines names(), which returns the globals and the fields of an API table.
@@ -57,8 +57,8 @@ func TestValkeysNamesAppearAtTheRaise(t *testing.T) {
 		feature        int
 		types, refusal string
 	}{
-		{store.FeatureV6, "1) \"nil\"\n2) \"nil\"\n3) \"nil\"", "nonexistent global variable 'server'"},
-		{store.FeatureV7, "1) \"table\"\n2) \"string\"\n3) \"number\"", ""},
+		{features.V6, "1) \"nil\"\n2) \"nil\"\n3) \"nil\"", "nonexistent global variable 'server'"},
+		{features.V7, "1) \"table\"\n2) \"string\"\n3) \"number\"", ""},
 	} {
 		for _, replica := range r.Logs[0].Replicas {
 			replica.SetFeatureVersion(c.feature)

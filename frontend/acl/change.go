@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	aclstate "coordd/commands/state/acl"
 	"coordd/commands/state/decided"
 	"coordd/internal/defaultuser"
@@ -23,7 +23,7 @@ const tries = 100
 // rules, "" for a user that goes. The client whose command this is may do so by the
 // very rules that are changed: it may have been let in by a node that did not know yet
 // what others had decided.
-func (u *Users) change(c *commands.Client, args []string, f func(known map[string]*aclstate.User) (rules map[string]string, refusal resp.Reply)) resp.Reply {
+func (u *Users) change(c *core.Client, args []string, f func(known map[string]*aclstate.User) (rules map[string]string, refusal resp.Reply)) resp.Reply {
 	for range tries {
 		u.mu.Lock()
 		index, known := u.index, u.users
@@ -36,7 +36,7 @@ func (u *Users) change(c *commands.Client, args []string, f func(known map[strin
 		if refusal.IsError() || len(rules) == 0 {
 			return refusal
 		}
-		if u.Restricts(rules[commands.DefaultUser]) {
+		if u.Restricts(rules[core.DefaultUser]) {
 			if err := u.cfg.CheckPassword(); err != nil {
 				return resp.Error("ERR " + err.Error())
 			}
@@ -59,7 +59,7 @@ func (u *Users) change(c *commands.Client, args []string, f func(known map[strin
 
 // Still refuses a client that may not send its command any more, by what this node
 // knows now.
-func (u *Users) Still(c *commands.Client, args []string) (refusal resp.Reply) {
+func (u *Users) Still(c *core.Client, args []string) (refusal resp.Reply) {
 	judge := c.Judge()
 	if judge == nil {
 		return resp.Reply{}
@@ -75,7 +75,7 @@ func (u *Users) Still(c *commands.Client, args []string) (refusal resp.Reply) {
 	return resp.Reply{}
 }
 
-func (u *Users) setUser(c *commands.Client, args []string) resp.Reply {
+func (u *Users) setUser(c *core.Client, args []string) resp.Reply {
 	name := args[2]
 	if aclstate.HasBlank(name) {
 		return resp.Error("ERR Usernames can't contain spaces or null characters")
@@ -105,9 +105,9 @@ func (u *Users) setUser(c *commands.Client, args []string) resp.Reply {
 
 // SetPassword is CONFIG SET requirepass, the command args of c: the user default has
 // this password and no other, or with "" takes any.
-func (u *Users) SetPassword(c *commands.Client, args []string, password string) resp.Reply {
+func (u *Users) SetPassword(c *core.Client, args []string, password string) resp.Reply {
 	reply := u.change(c, args, func(known map[string]*aclstate.User) (map[string]string, resp.Reply) {
-		user := known[commands.DefaultUser].WithPassword(password)
+		user := known[core.DefaultUser].WithPassword(password)
 		return map[string]string{user.Name(): user.String()}, resp.Reply{}
 	})
 	if reply.IsError() {
@@ -118,14 +118,14 @@ func (u *Users) SetPassword(c *commands.Client, args []string, password string) 
 
 // delUser ends the caller's own connection after the reply, if it is one of a user
 // that goes.
-func (u *Users) delUser(c *commands.Client, args []string) resp.Reply {
+func (u *Users) delUser(c *core.Client, args []string) resp.Reply {
 	names := args[2:]
-	if slices.Contains(names, commands.DefaultUser) {
+	if slices.Contains(names, core.DefaultUser) {
 		return resp.Error("ERR The 'default' user cannot be removed")
 	}
 	ends := slices.Contains(names, c.State().User)
 	if ends {
-		c.Change(func(s *commands.ClientState) { s.Closing = true })
+		c.Change(func(s *core.ClientState) { s.Closing = true })
 	}
 	removed := map[string]string{}
 	reply := u.change(c, args, func(known map[string]*aclstate.User) (map[string]string, resp.Reply) {
@@ -139,7 +139,7 @@ func (u *Users) delUser(c *commands.Client, args []string) resp.Reply {
 	})
 	if reply.IsError() {
 		if ends {
-			c.Change(func(s *commands.ClientState) { s.Closing = false })
+			c.Change(func(s *core.ClientState) { s.Closing = false })
 		}
 		return reply
 	}
@@ -148,7 +148,7 @@ func (u *Users) delUser(c *commands.Client, args []string) resp.Reply {
 
 const noFile = "ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis configuration."
 
-func (u *Users) save(*commands.Client, []string) resp.Reply {
+func (u *Users) save(*core.Client, []string) resp.Reply {
 	var content strings.Builder
 	rules := map[string]string{}
 	for _, user := range u.sorted() {
@@ -168,7 +168,7 @@ func (u *Users) save(*commands.Client, []string) resp.Reply {
 // load replaces the users of the cluster by those of the file, all or none. A file
 // that does not speak of the user default leaves it without a password, as in
 // Redis.
-func (u *Users) load(c *commands.Client, args []string) resp.Reply {
+func (u *Users) load(c *core.Client, args []string) resp.Reply {
 	file, content, err := u.cfg.Load()
 	switch {
 	case err == ErrNoFile:
@@ -182,7 +182,7 @@ func (u *Users) load(c *commands.Client, args []string) resp.Reply {
 	}
 	reply := u.change(c, args, func(known map[string]*aclstate.User) (map[string]string, resp.Reply) {
 		rules := maps.Clone(loaded)
-		rules[commands.DefaultUser] = cmp.Or(loaded[commands.DefaultUser], defaultuser.OpenRules)
+		rules[core.DefaultUser] = cmp.Or(loaded[core.DefaultUser], defaultuser.OpenRules)
 		for name := range known {
 			if _, stays := rules[name]; !stays {
 				rules[name] = ""

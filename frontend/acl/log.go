@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	aclstate "coordd/commands/state/acl"
 	"coordd/resp"
 )
@@ -107,7 +108,7 @@ func (l *log) show(now time.Time, count int64) resp.Reply {
 
 // Denied notes that a command of a client was refused, outside of MULTI or
 // within.
-func (u *Users) Denied(c *commands.Client, multi bool, user string, why commands.Denial) {
+func (u *Users) Denied(c *core.Client, multi bool, user string, why core.Denial) {
 	context := topLevel
 	if multi {
 		context = inMulti
@@ -127,7 +128,7 @@ func (u *Users) Effects(e *commands.Effects) {
 }
 
 // keep notes a refusal; c may be nil, of a client that has gone.
-func (u *Users) keep(c *commands.Client, r refusal) {
+func (u *Users) keep(c *core.Client, r refusal) {
 	if r.reason == "" {
 		return
 	}

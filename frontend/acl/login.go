@@ -3,7 +3,7 @@ package acl
 import (
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	aclstate "coordd/commands/state/acl"
 )
 
@@ -19,17 +19,17 @@ func (u *Users) Origin() string { return u.cfg.Origin }
 
 // Enter makes a connection one of the user default: it has just been opened and
 // registered, or said RESET.
-func (u *Users) Enter(c *commands.Client) {
+func (u *Users) Enter(c *core.Client) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.become(c, u.users[commands.DefaultUser], u.Open())
-	u.provisional.add(c, credential{user: commands.DefaultUser})
+	u.become(c, u.users[core.DefaultUser], u.Open())
+	u.provisional.add(c, credential{user: core.DefaultUser})
 }
 
 // Login makes a connection one of a user if the password lets that user in. It
 // refuses nobody before it knows what was decided on other nodes by now. word is
 // the command that the client has sent, for ACL LOG.
-func (u *Users) Login(c *commands.Client, name, password, word string) bool {
+func (u *Users) Login(c *core.Client, name, password, word string) bool {
 	attempt := credential{user: strings.Clone(name), passwordHash: aclstate.HashPassword(password)}
 	u.setAttempt(c, &attempt)
 	defer u.setAttempt(c, nil)
@@ -49,13 +49,13 @@ func (u *Users) Login(c *commands.Client, name, password, word string) bool {
 	return false
 }
 
-func (u *Users) setAttempt(c *commands.Client, attempt *credential) {
+func (u *Users) setAttempt(c *core.Client, attempt *credential) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.provisional.setAttempt(c, attempt)
 }
 
-func (u *Users) login(c *commands.Client, with credential) bool {
+func (u *Users) login(c *core.Client, with credential) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if !with.validIn(u.users) {
@@ -67,7 +67,7 @@ func (u *Users) login(c *commands.Client, with credential) bool {
 }
 
 // become is under mu, so that no change of users comes between.
-func (u *Users) become(c *commands.Client, user *aclstate.User, authenticated bool) {
-	c.Change(func(s *commands.ClientState) { s.User, s.Authenticated = strings.Clone(user.Name()), authenticated })
+func (u *Users) become(c *core.Client, user *aclstate.User, authenticated bool) {
+	c.Change(func(s *core.ClientState) { s.User, s.Authenticated = strings.Clone(user.Name()), authenticated })
 	u.bind(c, user)
 }

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	aclstate "coordd/commands/state/acl"
 )
 
@@ -32,22 +32,22 @@ type provisionalLogin struct {
 // leave connections alone, as in Redis. Users.mu guards it.
 type provisionalLogins struct {
 	confirmed func(at time.Time) bool // see Config.Confirmed
-	logins    map[*commands.Client]*provisionalLogin
+	logins    map[*core.Client]*provisionalLogin
 	pruneAt   int // the size at which closed connections are dropped
 }
 
 // add records a client's latest login, unless the users are confirmed.
-func (p *provisionalLogins) add(c *commands.Client, with credential) {
+func (p *provisionalLogins) add(c *core.Client, with credential) {
 	now := time.Now()
 	if p.confirmed(now) { // and so are all earlier logins
 		p.logins, p.pruneAt = nil, 0
 		return
 	}
 	if p.logins == nil {
-		p.logins = map[*commands.Client]*provisionalLogin{}
+		p.logins = map[*core.Client]*provisionalLogin{}
 	}
 	if len(p.logins) >= p.pruneAt {
-		maps.DeleteFunc(p.logins, func(c *commands.Client, _ *provisionalLogin) bool { return c.Ended() })
+		maps.DeleteFunc(p.logins, func(c *core.Client, _ *provisionalLogin) bool { return c.Ended() })
 		p.pruneAt = 2 * len(p.logins)
 	}
 	login := &provisionalLogin{credential: with, at: now}
@@ -57,13 +57,13 @@ func (p *provisionalLogins) add(c *commands.Client, with credential) {
 	p.logins[c] = login
 }
 
-func receivesPushes(c *commands.Client) bool {
+func receivesPushes(c *core.Client) bool {
 	state := c.State()
 	return state.Listens() || state.Told()
 }
 
 // setAttempt notes the credential that a client is trying, or nil.
-func (p *provisionalLogins) setAttempt(c *commands.Client, attempt *credential) {
+func (p *provisionalLogins) setAttempt(c *core.Client, attempt *credential) {
 	if login := p.logins[c]; login != nil {
 		login.attempt = attempt
 	}
@@ -71,7 +71,7 @@ func (p *provisionalLogins) setAttempt(c *commands.Client, attempt *credential) 
 
 // revoked reports whether a change of the users takes a client's login away. It spares one that is
 // logging in with a credential of the new users.
-func (p *provisionalLogins) revoked(c *commands.Client, before, after map[string]*aclstate.User) bool {
+func (p *provisionalLogins) revoked(c *core.Client, before, after map[string]*aclstate.User) bool {
 	login := p.logins[c]
 	if login == nil || p.confirmed(login.at) {
 		return false

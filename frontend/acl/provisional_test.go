@@ -4,16 +4,16 @@ import (
 	"testing"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 )
 
 func TestProvisionalLoginsOfClosedConnectionsAreDropped(t *testing.T) {
 	confirmed := false
 	p := provisionalLogins{confirmed: func(time.Time) bool { return confirmed }}
-	open := commands.NewClient(commands.ClientConfig{})
+	open := core.NewClient(core.ClientConfig{})
 	p.add(open, credential{})
 	for range 1000 {
-		c := commands.NewClient(commands.ClientConfig{})
+		c := core.NewClient(core.ClientConfig{})
 		p.add(c, credential{})
 		c.End()
 	}

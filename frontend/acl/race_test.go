@@ -5,19 +5,19 @@ import (
 	"sync"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // Logins, changes, judging and refusals at the same time; for the race detector.
 // In the end everybody goes by what was decided last.
 func TestEverythingAtOnce(t *testing.T) {
 	r := newRig(t)
-	clients := []*commands.Client{}
+	clients := []*core.Client{}
 	for i := range 8 {
 		clients = append(clients, r.client(strconv.Itoa(i)))
 	}
-	r.users.cfg.Clients = func() []*commands.Client { return clients }
-	r.users.cfg.Find = func(id int64) *commands.Client { return clients[id%8] }
+	r.users.cfg.Clients = func() []*core.Client { return clients }
+	r.users.cfg.Find = func(id int64) *core.Client { return clients[id%8] }
 	r.users.cfg.Refresh = func() {}
 	const rounds = 200
 	get := r.Table.Lookup("get")
@@ -51,7 +51,7 @@ func TestEverythingAtOnce(t *testing.T) {
 	all.Wait()
 	last := r.users.find("eve").Authorizer()
 	for _, c := range clients {
-		if c.State().User == "eve" && c.Judge() != commands.Judge(last) {
+		if c.State().User == "eve" && c.Judge() != core.Judge(last) {
 			t.Errorf("client %d goes by %v", c.ID(), c.Judge().Rules())
 		}
 	}

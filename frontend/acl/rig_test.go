@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/testnode"
 	"coordd/resp"
 )
@@ -39,10 +40,10 @@ func (r *rig) Reset() (err error) {
 		Table:   r.CommandTable,
 		Clients: r.Clients,
 		Find:    r.Find,
-		Topics: func(c *commands.Client) (channels, patterns []string) {
+		Topics: func(c *core.Client) (channels, patterns []string) {
 			return r.topics[c.ID()][0], r.topics[c.ID()][1]
 		},
-		Reconsider: func(c *commands.Client) (why commands.Denial, denied bool) {
+		Reconsider: func(c *core.Client) (why core.Denial, denied bool) {
 			if r.waits[c.ID()] == nil || c.Judge() == nil {
 				return why, false
 			}
@@ -87,15 +88,15 @@ func (r *rig) Reset() (err error) {
 }
 
 // others are commands of other packages, as far as permissions care.
-func (r *rig) others() commands.Group {
-	row := func(name string, arity int, flags commands.Flags, reply func(c *commands.Client, args []string) resp.Reply) commands.Spec {
-		return commands.Spec{Name: name, Arity: arity, Flags: flags | commands.NoScript, Since: "1.0.0", Summary: "Stands for another.", Conn: reply}
+func (r *rig) others() core.Group {
+	row := func(name string, arity int, flags core.Flags, reply func(c *core.Client, args []string) resp.Reply) core.Spec {
+		return core.Spec{Name: name, Arity: arity, Flags: flags | core.NoScript, Since: "1.0.0", Summary: "Stands for another.", Conn: reply}
 	}
-	none := func(*commands.Client, []string) resp.Reply { return resp.Int(0) }
-	ok := func(*commands.Client, []string) resp.Reply { return resp.OK }
-	return commands.Group{Name: "connection", Specs: []commands.Spec{
-		row("auth", -2, commands.NoAuth|commands.Fast, func(c *commands.Client, args []string) resp.Reply {
-			user := commands.DefaultUser
+	none := func(*core.Client, []string) resp.Reply { return resp.Int(0) }
+	ok := func(*core.Client, []string) resp.Reply { return resp.OK }
+	return core.Group{Name: "connection", Specs: []core.Spec{
+		row("auth", -2, core.NoAuth|core.Fast, func(c *core.Client, args []string) resp.Reply {
+			user := core.DefaultUser
 			switch {
 			case len(args) == 3:
 				user = args[1]
@@ -107,11 +108,11 @@ func (r *rig) others() commands.Group {
 			}
 			return resp.OK
 		}),
-		row("ping", -1, commands.Fast, func(*commands.Client, []string) resp.Reply { return resp.Simple("PONG") }),
-		row("config", -2, 0, nil), row("config|get", -3, commands.Admin, ok), row("config|set", -4, commands.Admin, ok),
-		row("subscribe", -2, commands.PubSub, ok), row("psubscribe", -2, commands.PubSub, ok), row("ssubscribe", -2, commands.PubSub, ok),
-		row("unsubscribe", -1, commands.PubSub, ok), row("publish", 3, commands.PubSub|commands.Fast, none), row("spublish", 3, commands.PubSub|commands.Fast, none),
-		row("select", 2, commands.Fast, ok),
+		row("ping", -1, core.Fast, func(*core.Client, []string) resp.Reply { return resp.Simple("PONG") }),
+		row("config", -2, 0, nil), row("config|get", -3, core.Admin, ok), row("config|set", -4, core.Admin, ok),
+		row("subscribe", -2, core.PubSub, ok), row("psubscribe", -2, core.PubSub, ok), row("ssubscribe", -2, core.PubSub, ok),
+		row("unsubscribe", -1, core.PubSub, ok), row("publish", 3, core.PubSub|core.Fast, none), row("spublish", 3, core.PubSub|core.Fast, none),
+		row("select", 2, core.Fast, ok),
 	}}
 }
 
@@ -154,4 +155,4 @@ func (r *rig) expect(conversation string) {
 	}
 }
 
-func (r *rig) client(conn string) *commands.Client { return r.Conn(conn, resp.RESP2).Client }
+func (r *rig) client(conn string) *core.Client { return r.Conn(conn, resp.RESP2).Client }

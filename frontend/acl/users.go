@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	aclstate "coordd/commands/state/acl"
 	"coordd/commands/state/decided"
 	"coordd/internal/defaultuser"
@@ -23,14 +24,14 @@ type Config struct {
 	// Table returns the node's table of commands.
 	Table func() *commands.Table
 	// Clients returns the connections that are open now.
-	Clients func() []*commands.Client
+	Clients func() []*core.Client
 	// Find returns the open connection of that number, or nil.
-	Find func(id int64) *commands.Client
+	Find func(id int64) *core.Client
 	// Topics are what a client listens to: channels of both kinds, and patterns.
-	Topics func(c *commands.Client) (channels, patterns []string)
+	Topics func(c *core.Client) (channels, patterns []string)
 	// Reconsider ends the waiting of a client (BLPOP ...) whose present judge does
 	// not permit it, and returns why.
-	Reconsider func(c *commands.Client) (why commands.Denial, denied bool)
+	Reconsider func(c *core.Client) (why core.Denial, denied bool)
 	// Decide has a command of Internal carried out by the cluster
 	// and returns its reply once Adopt was given the outcome, or an error. It may
 	// wait for a leader.
@@ -176,7 +177,7 @@ func (u *Users) rules() (rules map[string]string, stored bool) {
 	if !stored {
 		rules = maps.Clone(u.settings.Users)
 	}
-	rules[commands.DefaultUser] = defaultuser.Decide(u.settings, u.cluster).Rules
+	rules[core.DefaultUser] = defaultuser.Decide(u.settings, u.cluster).Rules
 	return rules, stored
 }
 
@@ -193,7 +194,7 @@ func (u *Users) update() {
 	}
 	before := u.users
 	u.users = next
-	first := next[commands.DefaultUser]
+	first := next[core.DefaultUser]
 	u.passwordless.Store(first.IsPasswordless())
 	u.open.Store(first.IsPasswordless() && first.IsEnabled())
 	for _, c := range u.cfg.Clients() {
@@ -206,7 +207,7 @@ func (u *Users) update() {
 type revokedUser struct{ *aclstate.Authorizer }
 
 // follow has a connection go by the present users, or ends it if its login is revoked; mu is held.
-func (u *Users) follow(c *commands.Client, revoked bool) {
+func (u *Users) follow(c *core.Client, revoked bool) {
 	if _, closing := c.Judge().(revokedUser); closing {
 		return // a command still in flight must not become the default user's
 	}
@@ -215,7 +216,7 @@ func (u *Users) follow(c *commands.Client, revoked bool) {
 	if user == nil || revoked {
 		// What the connection has sent already, nobody may do any more.
 		c.SetJudge(revokedUser{aclstate.DenyAll(state.User)})
-		c.Change(func(s *commands.ClientState) { s.User, s.Authenticated = commands.DefaultUser, false })
+		c.Change(func(s *core.ClientState) { s.User, s.Authenticated = core.DefaultUser, false })
 		if !state.Closing { // else it ends after the reply under way
 			c.Kill()
 		}
@@ -231,7 +232,7 @@ func (u *Users) follow(c *commands.Client, revoked bool) {
 }
 
 // bind has a connection judged by the rules of a user.
-func (u *Users) bind(c *commands.Client, user *aclstate.User) {
+func (u *Users) bind(c *core.Client, user *aclstate.User) {
 	if user.Authorizer() == nil {
 		c.SetJudge(nil)
 		return

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	aclstate "coordd/commands/state/acl"
 	"coordd/commands/state/decided"
 	"coordd/frontend/testnode"
@@ -85,8 +86,8 @@ func TestSubscribersFollow(t *testing.T) {
 		pattern: AUTH eve x -> OK
 		none: AUTH eve x -> OK`)
 	channel, pattern, none := r.client("channel"), r.client("pattern"), r.client("none")
-	channel.Change(func(s *commands.ClientState) { s.Channels = 1 })
-	pattern.Change(func(s *commands.ClientState) { s.Patterns = 1 })
+	channel.Change(func(s *core.ClientState) { s.Channels = 1 })
+	pattern.Change(func(s *core.ClientState) { s.Patterns = 1 })
 	r.topics[channel.ID()] = [2][]string{{"news"}, nil}
 	r.topics[pattern.ID()] = [2][]string{nil, {"n*"}}
 	r.expect(`admin: ACL SETUSER eve +get -> OK`)
@@ -341,7 +342,7 @@ func TestFirstArguments(t *testing.T) {
 func TestPrograms(t *testing.T) {
 	r := newRig(t)
 	var seen []string
-	program := commands.Group{Name: "scripting", Specs: []commands.Spec{{Name: "eval", Arity: -2, Flags: commands.Write, Since: "2.6.0", Summary: "Stands for a program.", Data: func(tx *store.Tx, args []string) resp.Reply {
+	program := core.Group{Name: "scripting", Specs: []core.Spec{{Name: "eval", Arity: -2, Flags: core.Write, Since: "2.6.0", Summary: "Stands for a program.", Data: func(tx *store.Tx, args []string) resp.Reply {
 		caller, ok := tx.Caller().(commands.Caller)
 		if !ok {
 			return resp.Simple("unjudged")

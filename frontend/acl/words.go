@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	aclstate "coordd/commands/state/acl"
 	"coordd/commands/state/decided"
 	"coordd/commands/state/once"
@@ -17,25 +18,25 @@ import (
 
 // The flags that many rows share.
 const (
-	local  = commands.NoScript | commands.Loading | commands.Stale
-	hidden = local | commands.Admin
+	local  = core.NoScript | core.Loading | core.Stale
+	hidden = local | core.Admin
 )
 
 // Groups are the commands of this package.
-func (u *Users) Groups() []commands.Group {
+func (u *Users) Groups() []core.Group {
 	specs := slices.Concat(u.specs(), decided.UserRows(), aclstate.Commands(u.cfg.Table, u.Effects).Specs)
-	return []commands.Group{{Name: "server", Specs: specs}}
+	return []core.Group{{Name: "server", Specs: specs}}
 }
 
-func (u *Users) specs() []commands.Spec {
-	return []commands.Spec{
+func (u *Users) specs() []core.Spec {
+	return []core.Spec{
 		{Name: "acl", Arity: -2, Since: "6.0.0", Summary: "Manages users and their permissions."},
 		{Name: "acl|cat", Arity: -2, Flags: local, Since: "6.0.0", Syntax: "[category]", Summary: "Lists the categories of commands, or the commands of one.", Conn: u.cat},
 		{Name: "acl|deluser", Arity: -3, Flags: hidden, Traits: trait.NeedsQuorum, Since: "6.0.0", Syntax: "username [username ...]", Summary: "Deletes users and closes their connections.", Conn: u.delUser},
 		{Name: "acl|dryrun", Arity: -4, Flags: hidden, Since: "7.0.0", Syntax: "username command [arg [arg ...]]", Summary: "Checks whether a user may run a command.", Conn: u.dryRun},
 		{Name: "acl|genpass", Arity: -2, Flags: local, Since: "6.0.0", Syntax: "[bits]", Summary: "Generates a random password.", Conn: genPass},
 		{Name: "acl|getuser", Arity: 3, Flags: hidden, Since: "6.0.0", Syntax: "username", Summary: "Describes a user.", Conn: u.getUser},
-		{Name: "acl|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "6.0.0", Summary: "Lists the subcommands.", Conn: u.help},
+		{Name: "acl|help", Arity: 2, Flags: core.Loading | core.Stale, Since: "6.0.0", Summary: "Lists the subcommands.", Conn: u.help},
 		{Name: "acl|list", Arity: 2, Flags: hidden, Since: "6.0.0", Summary: "Lists the users with their rules.", Conn: u.list},
 		{Name: "acl|load", Arity: 2, Flags: hidden, Traits: trait.NeedsQuorum, Since: "6.0.0", Summary: "Replaces the users of the cluster by those in this node's aclfile.", Conn: u.load},
 		{Name: "acl|log", Arity: -2, Flags: hidden, Since: "6.0.0", Syntax: "[count | RESET]", Summary: "Lists this node's recent ACL denials.", Conn: u.showLog},
@@ -46,9 +47,9 @@ func (u *Users) specs() []commands.Spec {
 	}
 }
 
-func whoAmI(c *commands.Client, _ []string) resp.Reply { return resp.Bulk(c.State().User) }
+func whoAmI(c *core.Client, _ []string) resp.Reply { return resp.Bulk(c.State().User) }
 
-func (u *Users) names(*commands.Client, []string) resp.Reply {
+func (u *Users) names(*core.Client, []string) resp.Reply {
 	names := []resp.Reply{}
 	for _, user := range u.sorted() {
 		names = append(names, resp.Bulk(user.Name()))
@@ -56,7 +57,7 @@ func (u *Users) names(*commands.Client, []string) resp.Reply {
 	return resp.Array(names...)
 }
 
-func (u *Users) list(*commands.Client, []string) resp.Reply {
+func (u *Users) list(*core.Client, []string) resp.Reply {
 	lines := []resp.Reply{}
 	for _, user := range u.sorted() {
 		lines = append(lines, resp.Bulk(lineOf(user)))
@@ -67,7 +68,7 @@ func (u *Users) list(*commands.Client, []string) resp.Reply {
 // lineOf returns a user as ACL LIST and the file have it.
 func lineOf(u *aclstate.User) string { return "user " + u.Name() + " " + u.String() }
 
-func (u *Users) getUser(_ *commands.Client, args []string) resp.Reply {
+func (u *Users) getUser(_ *core.Client, args []string) resp.Reply {
 	user := u.find(args[2])
 	if user == nil {
 		return resp.Null
@@ -75,7 +76,7 @@ func (u *Users) getUser(_ *commands.Client, args []string) resp.Reply {
 	return user.Describe()
 }
 
-func (u *Users) cat(_ *commands.Client, args []string) resp.Reply {
+func (u *Users) cat(_ *core.Client, args []string) resp.Reply {
 	var names []string
 	switch {
 	case len(args) == 2:
@@ -92,14 +93,14 @@ func (u *Users) cat(_ *commands.Client, args []string) resp.Reply {
 	return resp.Array(resputil.Bulks(names)...)
 }
 
-func genPass(_ *commands.Client, args []string) resp.Reply {
+func genPass(_ *core.Client, args []string) resp.Reply {
 	const usual, most = 256, 4096
 	bits := int64(usual)
 	if len(args) > 3 {
 		return errSyntaxOf(args[1])
 	}
 	if len(args) == 3 {
-		n, ok := commands.ParseInt(args[2])
+		n, ok := core.ParseInt(args[2])
 		if !ok {
 			return resputil.ErrNotInteger
 		}
@@ -114,7 +115,7 @@ func genPass(_ *commands.Client, args []string) resp.Reply {
 	return resp.Bulk(hex.EncodeToString(secret)[:digits])
 }
 
-func (u *Users) dryRun(_ *commands.Client, args []string) resp.Reply {
+func (u *Users) dryRun(_ *core.Client, args []string) resp.Reply {
 	user, words := u.find(args[2]), args[3:]
 	if user == nil {
 		return resp.Error("ERR User '" + resputil.OneLine(args[2]) + "' not found")
@@ -133,16 +134,16 @@ func (u *Users) dryRun(_ *commands.Client, args []string) resp.Reply {
 	switch {
 	case ok, why.OfSort(): // which DRYRUN does not carry out
 		return resp.OK
-	case why.Reason == commands.DeniedKey:
+	case why.Reason == core.DeniedKey:
 		return resp.Bulk("User " + user.Name() + " has no permissions to access the '" + why.Object + "' key")
-	case why.Reason == commands.DeniedChannel:
+	case why.Reason == core.DeniedChannel:
 		return resp.Bulk("User " + user.Name() + " has no permissions to access the '" + why.Object + "' channel")
 	}
 	_, text, _ := strings.Cut(why.Error(user.Name()), " ")
 	return resp.Bulk(text)
 }
 
-func (u *Users) showLog(_ *commands.Client, args []string) resp.Reply {
+func (u *Users) showLog(_ *core.Client, args []string) resp.Reply {
 	count := int64(10)
 	switch {
 	case len(args) > 3:
@@ -151,7 +152,7 @@ func (u *Users) showLog(_ *commands.Client, args []string) resp.Reply {
 		u.log.reset()
 		return resp.OK
 	case len(args) == 3:
-		n, ok := commands.ParseInt(args[2])
+		n, ok := core.ParseInt(args[2])
 		if !ok {
 			return resputil.ErrNotInteger
 		}
@@ -160,7 +161,7 @@ func (u *Users) showLog(_ *commands.Client, args []string) resp.Reply {
 	return u.log.show(u.cfg.Now(), count)
 }
 
-func (u *Users) help(*commands.Client, []string) resp.Reply { return u.cfg.Table().Help("acl") }
+func (u *Users) help(*core.Client, []string) resp.Reply { return u.cfg.Table().Help("acl") }
 
 // errSyntaxOf is the answer to a subcommand with too many arguments.
 func errSyntaxOf(sub string) resp.Reply {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -22,7 +23,7 @@ type Config struct {
 	// package's rows among others.
 	Table func() *commands.Table
 	// Clients returns the connections that are open now, by rising id.
-	Clients func() []*commands.Client
+	Clients func() []*core.Client
 	// Unblock ends the waiting of a client of this node, as if its time were over
 	// or with an error, and tells whether it was waiting.
 	Unblock func(client uint64, withError bool) bool
@@ -34,7 +35,7 @@ type Config struct {
 	Cluster Cluster
 	// Replicas counts the copies of a client's writes besides one. It may wait for the wanted number, for at
 	// most a timeout other than 0.
-	Replicas func(c *commands.Client, wanted int64, timeout time.Duration) (replicas int64, refusal resp.Reply)
+	Replicas func(c *core.Client, wanted int64, timeout time.Duration) (replicas int64, refusal resp.Reply)
 	// Node tells what INFO shows of this process.
 	Node func() Node
 	// Keys counts the keys of a database, and those of them with a deadline.
@@ -65,13 +66,13 @@ type Config struct {
 	// Scoped, if not nil, replaces Cluster for connections with a scope.
 	Scoped ScopedView
 	// Standalone, which may be nil, reports whether a client is to see a Redis without cluster support.
-	Standalone func(*commands.Client) bool
+	Standalone func(*core.Client) bool
 	// ReportsMaster, which may be nil, says whether connections without a scope see a master even on a follower.
 	ReportsMaster func() bool
 	// MasterName and SentinelInfo, which returns the lines of INFO's section Sentinel, are needed
 	// only if there is a Sentinel port. SentinelInfo may wait briefly for an election.
 	MasterName   string
-	SentinelInfo func(*commands.Client) string
+	SentinelInfo func(*core.Client) string
 	// RemoteClients, if not nil, returns the lines that other nodes add to CLIENT LIST
 	// with these arguments. It may wait for them.
 	RemoteClients func(filter []string) string
@@ -86,7 +87,7 @@ type Config struct {
 	// MeasureData, if set, brings CachedBytes up to date for a client that asks. It may wait briefly.
 	MeasureData func()
 	// Keyspace counts the keys of groups for INFO. It may wait briefly for other nodes.
-	Keyspace func(groups commands.GroupSet) Keyspace
+	Keyspace func(groups core.GroupSet) Keyspace
 	// SetSampler, if set, receives a function to call about twice a second. Otherwise
 	// rates and the memory peak are sampled only when a client asks for them.
 	SetSampler func(sample func(Traffic))
@@ -104,9 +105,9 @@ type Users interface {
 	Has(name string) bool
 	// Login makes a connection one of a user if the password lets that user in; word
 	// is the command that the client has sent. It may wait for a leader.
-	Login(c *commands.Client, user, password, word string) bool
+	Login(c *core.Client, user, password, word string) bool
 	// Enter makes a connection one of the user that all are at first.
-	Enter(c *commands.Client)
+	Enter(c *core.Client)
 }
 
 // admin is the receiver of the handlers.
@@ -120,7 +121,7 @@ type admin struct {
 
 // Groups returns the commands of this package. It is an error to leave a
 // field of the Config empty.
-func Groups(cfg Config) ([]commands.Group, error) {
+func Groups(cfg Config) ([]core.Group, error) {
 	if cfg.Table == nil || cfg.Clients == nil || cfg.Unblock == nil || cfg.Users == nil ||
 		cfg.Cluster == nil || cfg.Replicas == nil || cfg.Node == nil || cfg.Keys == nil || cfg.Keyspace == nil || cfg.Read == nil ||
 		cfg.Control == nil || cfg.Statistics == nil ||
@@ -131,7 +132,7 @@ func Groups(cfg Config) ([]commands.Group, error) {
 	if cfg.SetSampler != nil {
 		cfg.SetSampler(a.sample)
 	}
-	return []commands.Group{
+	return []core.Group{
 		{Name: "connection", Specs: slices.Concat(a.connection(), a.client(), a.clientControl())},
 		{Name: "server", Specs: slices.Concat(a.server(), a.command(), a.module(), a.memory(), a.persistence(), a.debug())},
 		{Name: "generic", Specs: a.generic()},
@@ -143,7 +144,7 @@ func Groups(cfg Config) ([]commands.Group, error) {
 // The flags that many rows share: what may be asked of a node that is not
 // ready, or has lost the others.
 const (
-	always = commands.Loading | commands.Stale
-	local  = always | commands.NoScript
-	hidden = local | commands.Admin
+	always = core.Loading | core.Stale
+	local  = always | core.NoScript
+	hidden = local | core.Admin
 )

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -12,9 +12,9 @@ import (
 // INFO counts them.
 func TestAudienceIsShown(t *testing.T) {
 	r := newRig(t)
-	r.Conn("listener", resp.RESP2).Change(func(s *commands.ClientState) { s.Channels, s.Patterns, s.Shards = 1, 2, 3 })
-	r.Conn("cache", resp.RESP3).Change(func(s *commands.ClientState) {
-		s.Tracking = commands.Tracking{On: true, Broken: true, BCast: true, Redirect: 7}
+	r.Conn("listener", resp.RESP2).Change(func(s *core.ClientState) { s.Channels, s.Patterns, s.Shards = 1, 2, 3 })
+	r.Conn("cache", resp.RESP3).Change(func(s *core.ClientState) {
+		s.Tracking = core.Tracking{On: true, Broken: true, BCast: true, Redirect: 7}
 	})
 	list := func(kind string) string {
 		t.Helper()

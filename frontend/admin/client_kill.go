@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
@@ -22,8 +22,8 @@ type Pauses interface {
 
 // clientControl are the subcommands of CLIENT by which one client rules others,
 // or its own replies.
-func (a *admin) clientControl() []commands.Spec {
-	return []commands.Spec{
+func (a *admin) clientControl() []core.Spec {
+	return []core.Spec{
 		{Name: "client|kill", Arity: -3, Flags: hidden, Since: "2.4.0", Syntax: "<ip:port | [ID client-id] [TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB>] [USER username] [ADDR ip:port] [LADDR ip:port] [SKIPME <YES | NO>] [MAXAGE seconds]>", Summary: "Closes connections to any node.", Conn: a.Control.kill},
 		{Name: "client|pause", Arity: -3, Flags: hidden, Since: "2.9.50", Syntax: "timeout [WRITE | ALL]", Summary: "Suspends the commands of the clients of all nodes.", Conn: a.Control.pause},
 		{Name: "client|reply", Arity: 3, Flags: local, Since: "3.2.0", Syntax: "<ON | OFF | SKIP>", Summary: "Chooses whether this connection gets replies.", Conn: clientReply},
@@ -34,7 +34,7 @@ func (a *admin) clientControl() []commands.Spec {
 // ClientControl runs CLIENT KILL, PAUSE and UNPAUSE. In Redis they reach every writer, because only the master
 // has any. Here every node takes writes, so they run on all. Every field is required.
 type ClientControl struct {
-	Clients func() []*commands.Client
+	Clients func() []*core.Client
 	Users   Users
 	Pauses  Pauses
 	Now     func() time.Time
@@ -62,7 +62,7 @@ func notEverywhere(err error) resp.Reply {
 }
 
 // kill has an old form with an address, which finds one or fails, and one with filters, which counts.
-func (c *ClientControl) kill(self *commands.Client, args []string) resp.Reply {
+func (c *ClientControl) kill(self *core.Client, args []string) resp.Reply {
 	killed, refusal := c.killHere(self, args)
 	if refusal.IsError() {
 		return refusal
@@ -92,9 +92,9 @@ func namesOneConnection(args []string) bool {
 }
 
 // killHere is for this node's connections. self is nil if the caller is at another node.
-func (c *ClientControl) killHere(self *commands.Client, args []string) (killed int, refusal resp.Reply) {
+func (c *ClientControl) killHere(self *core.Client, args []string) (killed int, refusal resp.Reply) {
 	if len(args) == 3 {
-		return c.disconnect(self, func(client *commands.Client) bool { return client.Addr() == args[2] }, 1), resp.Reply{}
+		return c.disconnect(self, func(client *core.Client) bool { return client.Addr() == args[2] }, 1), resp.Reply{}
 	}
 	wanted, refusal := c.killFilter(self, args[2:])
 	if refusal.IsError() {
@@ -108,7 +108,7 @@ const KillTimeout = 1200 * time.Millisecond
 
 // disconnect ends at most so many of the wanted connections, waits for them, and returns how many
 // those were. The caller's own gets its reply first.
-func (c *ClientControl) disconnect(self *commands.Client, wanted func(*commands.Client) bool, most int) (count int) {
+func (c *ClientControl) disconnect(self *core.Client, wanted func(*core.Client) bool, most int) (count int) {
 	var ending []<-chan struct{}
 	for _, client := range c.Clients() {
 		if count == most || !wanted(client) {
@@ -116,7 +116,7 @@ func (c *ClientControl) disconnect(self *commands.Client, wanted func(*commands.
 		}
 		count++
 		if client == self {
-			client.Change(func(s *commands.ClientState) { s.Closing = true })
+			client.Change(func(s *core.ClientState) { s.Closing = true })
 		} else {
 			ending = append(ending, client.Disconnect())
 		}
@@ -136,15 +136,15 @@ func (c *ClientControl) disconnect(self *commands.Client, wanted func(*commands.
 }
 
 // killFilter reads the filters, all of which must fit.
-func (c *ClientControl) killFilter(self *commands.Client, words []string) (wanted func(*commands.Client) bool, refusal resp.Reply) {
+func (c *ClientControl) killFilter(self *core.Client, words []string) (wanted func(*core.Client) bool, refusal resp.Reply) {
 	if len(words)%2 != 0 {
 		return nil, resputil.ErrSyntax
 	}
 	skipMe := true
-	var filters []func(*commands.Client) bool
+	var filters []func(*core.Client) bool
 	for i := 0; i < len(words); i += 2 {
 		value := words[i+1]
-		var filter func(*commands.Client) bool
+		var filter func(*core.Client) bool
 		switch strings.ToUpper(words[i]) {
 		case "ID":
 			filter, refusal = byID(value)
@@ -155,9 +155,9 @@ func (c *ClientControl) killFilter(self *commands.Client, words []string) (wante
 		case "USER":
 			filter, refusal = c.byUser(value)
 		case "ADDR":
-			filter = func(c *commands.Client) bool { return c.Addr() == value }
+			filter = func(c *core.Client) bool { return c.Addr() == value }
 		case "LADDR":
-			filter = func(c *commands.Client) bool { return c.LocalAddr() == value }
+			filter = func(c *core.Client) bool { return c.LocalAddr() == value }
 		case "SKIPME":
 			word := strings.ToUpper(value)
 			if word != "YES" && word != "NO" {
@@ -173,22 +173,22 @@ func (c *ClientControl) killFilter(self *commands.Client, words []string) (wante
 		}
 		filters = append(filters, filter)
 	}
-	return func(c *commands.Client) bool {
-		misses := func(filter func(*commands.Client) bool) bool { return !filter(c) }
+	return func(c *core.Client) bool {
+		misses := func(filter func(*core.Client) bool) bool { return !filter(c) }
 		return !(skipMe && c == self) && !slices.ContainsFunc(filters, misses)
 	}, resp.Reply{}
 }
 
-func byID(text string) (func(*commands.Client) bool, resp.Reply) {
-	id, ok := commands.ParseInt(text)
+func byID(text string) (func(*core.Client) bool, resp.Reply) {
+	id, ok := core.ParseInt(text)
 	if !ok || id < 1 {
 		return nil, resp.Error("ERR client-id should be greater than 0")
 	}
-	return func(c *commands.Client) bool { return c.ID() == uint64(id) }, resp.Reply{}
+	return func(c *core.Client) bool { return c.ID() == uint64(id) }, resp.Reply{}
 }
 
-func (c *ClientControl) byAge(text string) (func(*commands.Client) bool, resp.Reply) {
-	seconds, ok := commands.ParseInt(text)
+func (c *ClientControl) byAge(text string) (func(*core.Client) bool, resp.Reply) {
+	seconds, ok := core.ParseInt(text)
 	switch {
 	case !ok:
 		return nil, resp.Error("ERR maxage is not an integer or out of range")
@@ -196,37 +196,37 @@ func (c *ClientControl) byAge(text string) (func(*commands.Client) bool, resp.Re
 		return nil, resp.Error("ERR maxage should be greater than 0")
 	}
 	now := c.Now()
-	return func(c *commands.Client) bool { return int64(now.Sub(c.Created()).Seconds()) >= seconds }, resp.Reply{}
+	return func(c *core.Client) bool { return int64(now.Sub(c.Created()).Seconds()) >= seconds }, resp.Reply{}
 }
 
 // byUser refuses a user that does not exist.
-func (c *ClientControl) byUser(name string) (func(*commands.Client) bool, resp.Reply) {
+func (c *ClientControl) byUser(name string) (func(*core.Client) bool, resp.Reply) {
 	if !c.Users.Has(name) {
 		return nil, resp.Error("ERR No such user '" + resputil.OneLine(name) + "'")
 	}
-	return func(c *commands.Client) bool {
+	return func(c *core.Client) bool {
 		s := c.State()
 		return s.Authenticated && s.User == name
 	}, resp.Reply{}
 }
 
 // byType goes by the kind of client.
-func byType(word string) (func(*commands.Client) bool, resp.Reply) {
+func byType(word string) (func(*core.Client) bool, resp.Reply) {
 	kind := strings.ToLower(word)
 	switch kind {
 	case "normal", "pubsub":
-		return func(c *commands.Client) bool {
+		return func(c *core.Client) bool {
 			s := c.State()
 			return s.Subscribed() == (kind == "pubsub")
 		}, resp.Reply{}
 	case "master", "replica", "slave": // no connection is of these kinds
-		return func(*commands.Client) bool { return false }, resp.Reply{}
+		return func(*core.Client) bool { return false }, resp.Reply{}
 	}
 	return nil, resp.Error("ERR Unknown client type '" + resputil.OneLine(word) + "'")
 }
 
 // pause runs PAUSE and UNPAUSE.
-func (c *ClientControl) pause(_ *commands.Client, args []string) resp.Reply {
+func (c *ClientControl) pause(_ *core.Client, args []string) resp.Reply {
 	if refusal := c.pauseHere(args); refusal.IsError() {
 		return refusal
 	}
@@ -258,23 +258,23 @@ func (c *ClientControl) pauseHere(args []string) resp.Reply {
 		return refusal
 	}
 	const longest = int64(1 << 40) // milliseconds: more years than anybody waits
-	millis, _ := commands.ParseInt(args[2])
+	millis, _ := core.ParseInt(args[2])
 	c.Pauses.Pause(time.Duration(min(millis, longest))*time.Millisecond, all)
 	return resp.OK
 }
 
 // clientReply only says what the client wants: the session acts on it, from the
 // reply to this command on.
-func clientReply(c *commands.Client, args []string) resp.Reply {
+func clientReply(c *core.Client, args []string) resp.Reply {
 	switch strings.ToUpper(args[2]) {
 	case "ON":
-		c.Change(func(s *commands.ClientState) { s.Quiet = commands.Loud })
+		c.Change(func(s *core.ClientState) { s.Quiet = core.Loud })
 	case "OFF":
-		c.Change(func(s *commands.ClientState) { s.Quiet = commands.QuietOff })
+		c.Change(func(s *core.ClientState) { s.Quiet = core.QuietOff })
 	case "SKIP":
-		c.Change(func(s *commands.ClientState) {
-			if s.Quiet != commands.QuietOff {
-				s.Quiet = commands.QuietForTwo
+		c.Change(func(s *core.ClientState) {
+			if s.Quiet != core.QuietOff {
+				s.Quiet = core.QuietForTwo
 			}
 		})
 	default:

@@ -5,14 +5,16 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/glob"
 	"coordd/commands/trait"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
-func (a *admin) command() []commands.Spec {
-	const unordered = always | commands.NonDeterministicOrder
-	return []commands.Spec{
+func (a *admin) command() []core.Spec {
+	const unordered = always | core.NonDeterministicOrder
+	return []core.Spec{
 		{Name: "command", Arity: -1, Flags: unordered, Categories: []string{"connection"}, Since: "2.8.13", Summary: "Describes all commands.", Conn: a.commandAll},
 		{Name: "command|count", Arity: 2, Flags: always, Since: "2.8.13", Summary: "Counts the commands.", Conn: a.commandCount},
 		{Name: "command|docs", Arity: -2, Flags: unordered, Since: "7.0.0", Syntax: "[command-name [command-name ...]]", Summary: "Returns the documentation of commands.", Conn: a.commandDocs},
@@ -24,7 +26,7 @@ func (a *admin) command() []commands.Spec {
 	}
 }
 
-func (a *admin) commandAll(c *commands.Client, _ []string) resp.Reply {
+func (a *admin) commandAll(c *core.Client, _ []string) resp.Reply {
 	all := a.commandsFor(c)
 	rows := make([]resp.Reply, len(all))
 	for i, s := range all {
@@ -33,11 +35,11 @@ func (a *admin) commandAll(c *commands.Client, _ []string) resp.Reply {
 	return resp.Array(rows...)
 }
 
-func (a *admin) commandCount(c *commands.Client, _ []string) resp.Reply {
+func (a *admin) commandCount(c *core.Client, _ []string) resp.Reply {
 	return resp.Int(int64(len(a.commandsFor(c))))
 }
 
-func (a *admin) commandInfo(c *commands.Client, args []string) resp.Reply {
+func (a *admin) commandInfo(c *core.Client, args []string) resp.Reply {
 	if len(args) == 2 {
 		return a.commandAll(c, args)
 	}
@@ -51,7 +53,7 @@ func (a *admin) commandInfo(c *commands.Client, args []string) resp.Reply {
 	return resp.Array(rows...)
 }
 
-func (a *admin) commandDocs(c *commands.Client, args []string) resp.Reply {
+func (a *admin) commandDocs(c *core.Client, args []string) resp.Reply {
 	t := a.Table()
 	specs := a.commandsFor(c)
 	if len(args) > 2 {
@@ -70,10 +72,10 @@ func (a *admin) commandDocs(c *commands.Client, args []string) resp.Reply {
 }
 
 // everyName lists the commands of all, each followed by its subcommands.
-func everyName(t *commands.Table, all []*commands.Spec, wanted func(s *commands.Spec) bool) resp.Reply {
+func everyName(t *commands.Table, all []*core.Spec, wanted func(s *core.Spec) bool) resp.Reply {
 	names := []resp.Reply{}
 	for _, s := range all {
-		for _, each := range append([]*commands.Spec{s}, t.Subs(s.Name)...) {
+		for _, each := range append([]*core.Spec{s}, t.Subs(s.Name)...) {
 			if wanted(each) {
 				names = append(names, resp.Bulk(each.Name))
 			}
@@ -82,21 +84,21 @@ func everyName(t *commands.Table, all []*commands.Spec, wanted func(s *commands.
 	return resp.Array(names...)
 }
 
-func (a *admin) commandList(c *commands.Client, args []string) resp.Reply {
-	wanted := func(*commands.Spec) bool { return true }
+func (a *admin) commandList(c *core.Client, args []string) resp.Reply {
+	wanted := func(*core.Spec) bool { return true }
 	if len(args) > 2 {
 		if len(args) != 5 || !strings.EqualFold(args[2], "FILTERBY") {
 			return resputil.ErrSyntax
 		}
 		switch by := args[4]; strings.ToUpper(args[3]) {
 		case "MODULE": // there are no modules
-			wanted = func(*commands.Spec) bool { return false }
+			wanted = func(*core.Spec) bool { return false }
 		case "ACLCAT":
 			category := strings.ToLower(by)
-			wanted = func(s *commands.Spec) bool { return slices.Contains(a.Table().Categories(s), category) }
+			wanted = func(s *core.Spec) bool { return slices.Contains(a.Table().Categories(s), category) }
 		case "PATTERN":
 			pattern := strings.ToLower(by)
-			wanted = func(s *commands.Spec) bool { return commands.Match(pattern, s.Name) }
+			wanted = func(s *core.Spec) bool { return glob.Match(pattern, s.Name) }
 		default:
 			return resputil.ErrSyntax
 		}
@@ -105,7 +107,7 @@ func (a *admin) commandList(c *commands.Client, args []string) resp.Reply {
 }
 
 // keysOf finds the keys of the command that follows COMMAND GETKEYS.
-func (a *admin) keysOf(c *commands.Client, args []string) (keys []string, refusal resp.Reply) {
+func (a *admin) keysOf(c *core.Client, args []string) (keys []string, refusal resp.Reply) {
 	t := a.Table()
 	s := a.lookupFor(c, args[0])
 	if s != nil && len(args) > 1 && len(t.Subs(s.Name)) > 0 {
@@ -114,7 +116,7 @@ func (a *admin) keysOf(c *commands.Client, args []string) (keys []string, refusa
 	switch valid, _ := t.Resolve(args); {
 	case s == nil:
 		return nil, errNoCommand
-	case s.Keys.First == 0 && s.Keys.Find == nil || s.Flags&commands.NotKeys != 0:
+	case s.Keys.First == 0 && s.Keys.Find == nil || s.Flags&core.NotKeys != 0:
 		return nil, errNoKeys
 	case valid == nil:
 		return nil, errCommandArity
@@ -128,7 +130,7 @@ func (a *admin) keysOf(c *commands.Client, args []string) (keys []string, refusa
 	return keys, resp.Reply{}
 }
 
-func (a *admin) commandGetKeys(c *commands.Client, args []string) resp.Reply {
+func (a *admin) commandGetKeys(c *core.Client, args []string) resp.Reply {
 	keys, refusal := a.keysOf(c, args[2:])
 	if refusal.IsError() {
 		return refusal
@@ -136,7 +138,7 @@ func (a *admin) commandGetKeys(c *commands.Client, args []string) resp.Reply {
 	return resp.Array(resputil.Bulks(keys)...)
 }
 
-func (a *admin) commandGetKeysAndFlags(c *commands.Client, args []string) resp.Reply {
+func (a *admin) commandGetKeysAndFlags(c *core.Client, args []string) resp.Reply {
 	keys, refusal := a.keysOf(c, args[2:])
 	if refusal.IsError() {
 		return refusal

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"coordd/commands/transcript"
+	"coordd/internal/features"
 	"coordd/internal/testing/redistest"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // docField returns a field of a map in COMMAND DOCS.
@@ -37,7 +37,7 @@ func TestNewCommandRowsAgainstCurrentServers(t *testing.T) {
 	defer valkey.Close()
 	table := newRig(t).Table
 	for _, spec := range table.All() {
-		if spec.FeatureVersion() == store.FeatureV1 || spec.Since == "coordd" {
+		if spec.FeatureVersion() == features.V1 || spec.Since == "coordd" {
 			continue
 		}
 		server, shape := redis, docShape(doc(table, spec))

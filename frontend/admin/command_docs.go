@@ -2,13 +2,14 @@ package admin
 
 import (
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/syntax"
 	"coordd/resp"
 )
 
 // doc is what COMMAND DOCS tells about a command. redis-cli makes its HELP and
 // the hints behind the cursor of it.
-func doc(t *commands.Table, s *commands.Spec) resp.Reply {
+func doc(t *commands.Table, s *core.Spec) resp.Reply {
 	d := []resp.Reply{
 		resp.Bulk("summary"), resp.Bulk(s.Summary),
 		resp.Bulk("since"), resp.Bulk(s.Since),
@@ -16,7 +17,7 @@ func doc(t *commands.Table, s *commands.Spec) resp.Reply {
 	}
 	if s.Syntax != "" {
 		list := syntax.Parse(s.Syntax)
-		if list[0].Kind == "string" && s.Keys.First == 1 && s.Flags&commands.NotKeys == 0 {
+		if list[0].Kind == "string" && s.Keys.First == 1 && s.Flags&core.NotKeys == 0 {
 			list[0].Kind = "key" // that of a lock is called its name
 		}
 		d = append(d, resp.Bulk("arguments"), arguments(list))

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/transcript"
+	"coordd/internal/features"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // differences are all there may be between COMMAND here and in Redis 7.4: "+x"
@@ -51,12 +51,12 @@ func TestCommandRowsAgainstRedis(t *testing.T) {
 	}
 	table := newRig(t).OwnTable()
 	for _, s := range table.All() {
-		for _, spec := range append([]*commands.Spec{s}, table.Subs(s.Name)...) {
+		for _, spec := range append([]*core.Spec{s}, table.Subs(s.Name)...) {
 			theirs, err := redis.Do("COMMAND", "INFO", spec.Name)
 			if err != nil || len(theirs.Elems) != 1 {
 				t.Fatalf("COMMAND INFO %s: %v %v", spec.Name, theirs, err)
 			}
-			if (spec.Since == "coordd" || spec.FeatureVersion() >= store.FeatureV2) && theirs.Elems[0].Kind == resp.NullKind {
+			if (spec.Since == "coordd" || spec.FeatureVersion() >= features.V2) && theirs.Elems[0].Kind == resp.NullKind {
 				continue
 			}
 			for _, d := range compareRows(row(table, spec), theirs.Elems[0]) {

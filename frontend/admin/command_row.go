@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/internal/resputil"
 	"coordd/resp"
@@ -11,36 +12,36 @@ import (
 
 // word is what COMMAND says for a flag of a Spec.
 type word struct {
-	flag commands.Flags
+	flag core.Flags
 	text string
 }
 
 // flagWords are in the order in which Redis shows them.
 var flagWords = [...]word{
-	{commands.Write, "write"},
-	{commands.Read, "readonly"},
-	{commands.DenyOOM, "denyoom"},
-	{commands.Admin, "admin"},
-	{commands.PubSub, "pubsub"},
-	{commands.NoScript, "noscript"},
-	{commands.Blocking, "blocking"},
-	{commands.Loading, "loading"},
-	{commands.Stale, "stale"},
-	{commands.Fast, "fast"},
-	{commands.NoAuth, "no_auth"},
-	{commands.NoMulti, "no_multi"},
-	{commands.Movable, "movablekeys"},
+	{core.Write, "write"},
+	{core.Read, "readonly"},
+	{core.DenyOOM, "denyoom"},
+	{core.Admin, "admin"},
+	{core.PubSub, "pubsub"},
+	{core.NoScript, "noscript"},
+	{core.Blocking, "blocking"},
+	{core.Loading, "loading"},
+	{core.Stale, "stale"},
+	{core.Fast, "fast"},
+	{core.NoAuth, "no_auth"},
+	{core.NoMulti, "no_multi"},
+	{core.Movable, "movablekeys"},
 }
 
 // tipWords are the tips for clients of a cluster.
 var tipWords = [...]word{
-	{commands.NonDeterministic, "nondeterministic_output"},
-	{commands.NonDeterministicOrder, "nondeterministic_output_order"},
-	{commands.MultiShard, "request_policy:multi_shard"},
-	{commands.AllShards, "request_policy:all_shards"},
-	{commands.AggSum, "response_policy:agg_sum"},
-	{commands.AggLogicalAnd, "response_policy:agg_logical_and"},
-	{commands.AllSucceeded, "response_policy:all_succeeded"},
+	{core.NonDeterministic, "nondeterministic_output"},
+	{core.NonDeterministicOrder, "nondeterministic_output_order"},
+	{core.MultiShard, "request_policy:multi_shard"},
+	{core.AllShards, "request_policy:all_shards"},
+	{core.AggSum, "response_policy:agg_sum"},
+	{core.AggLogicalAnd, "response_policy:agg_logical_and"},
+	{core.AllSucceeded, "response_policy:all_succeeded"},
 }
 
 // tipsByHand are policies that no flag speaks of: the session has code for
@@ -57,7 +58,7 @@ var tipsByHand = map[string][]string{
 	"memory|doctor": {"response_policy:special"}, "memory|malloc-stats": {"response_policy:special"}, "memory|stats": {"response_policy:special"},
 }
 
-func words(list []word, flags commands.Flags) []string {
+func words(list []word, flags core.Flags) []string {
 	var out []string
 	for _, w := range list {
 		if flags&w.flag != 0 {
@@ -69,7 +70,7 @@ func words(list []word, flags commands.Flags) []string {
 
 // row is a command as COMMAND shows it: ten elements, the last of which holds
 // the rows of its subcommands.
-func row(t *commands.Table, s *commands.Spec) resp.Reply {
+func row(t *commands.Table, s *core.Spec) resp.Reply {
 	cats := t.Categories(s)
 	for i := range cats {
 		cats[i] = "@" + cats[i]
@@ -85,7 +86,7 @@ func row(t *commands.Table, s *commands.Spec) resp.Reply {
 	if s.Is(trait.Keyless) {
 		// redis-py's RedisCluster sends a command that it does not know only if it finds a key.
 		// Any node serves this one, so any argument will do.
-		keys, flags = commands.Keys{First: 2, Last: 2, Step: 1}, flags&^commands.Movable
+		keys, flags = core.Keys{First: 2, Last: 2, Step: 1}, flags&^core.Movable
 	}
 	return resp.Array(
 		resp.Bulk(s.Name),
@@ -102,7 +103,7 @@ func row(t *commands.Table, s *commands.Spec) resp.Reply {
 func keyFlags(flags string) resp.Reply { return resp.Set(simples(strings.Fields(flags))...) }
 
 // keySpecs renders the key specifications of a command.
-func keySpecs(s *commands.Spec) []resp.Reply {
+func keySpecs(s *core.Spec) []resp.Reply {
 	step := func(kind string, spec ...resp.Reply) resp.Reply {
 		return resp.Map(resp.Bulk("type"), resp.Bulk(kind), resp.Bulk("spec"), resp.Map(spec...))
 	}

@@ -7,15 +7,15 @@ import (
 	"strings"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
 // debug is one row, as in Redis: its words are no subcommands.
-func (a *admin) debug() []commands.Spec {
-	return []commands.Spec{
+func (a *admin) debug() []core.Spec {
+	return []core.Spec{
 		{Name: "debug", Arity: -2, Flags: hidden, Traits: trait.NeedsQuorum, Since: "1.0.0", Syntax: "word [arg [arg ...]]", Summary: "Subcommands for testing clients, behind enable-debug-command.", Conn: a.debugCommand},
 	}
 }
@@ -43,10 +43,10 @@ type debugWord struct {
 	args  int // how many follow the word; -n means n-1 at least
 	usage string
 	does  string
-	run   func(a *admin, c *commands.Client, args []string) resp.Reply // args follow the word
+	run   func(a *admin, c *core.Client, args []string) resp.Reply // args follow the word
 }
 
-func (a *admin) debugCommand(c *commands.Client, args []string) resp.Reply {
+func (a *admin) debugCommand(c *core.Client, args []string) resp.Reply {
 	if !a.mayDebug(c) && !strings.EqualFold(args[1], fastForwardName) {
 		return errDebugDenied
 	}
@@ -63,7 +63,7 @@ func (a *admin) debugCommand(c *commands.Client, args []string) resp.Reply {
 }
 
 // mayDebug goes by enable-debug-command.
-func (a *admin) mayDebug(c *commands.Client) bool {
+func (a *admin) mayDebug(c *core.Client) bool {
 	switch a.DebugCommand() {
 	case "yes":
 		return true
@@ -82,19 +82,19 @@ func debugHelp() resp.Reply {
 	return resp.Array(lines...)
 }
 
-func debugNothing(*admin, *commands.Client, []string) resp.Reply { return resp.OK }
+func debugNothing(*admin, *core.Client, []string) resp.Reply { return resp.OK }
 
-func debugError(_ *admin, _ *commands.Client, args []string) resp.Reply { return resp.Error(args[0]) }
+func debugError(_ *admin, _ *core.Client, args []string) resp.Reply { return resp.Error(args[0]) }
 
-func (a *admin) debugReload(c *commands.Client, args []string) resp.Reply { return a.save(c, args) }
+func (a *admin) debugReload(c *core.Client, args []string) resp.Reply { return a.save(c, args) }
 
 const fastForwardName = "FAST-FORWARD"
 
-func (a *admin) debugFastForward(_ *commands.Client, args []string) resp.Reply {
+func (a *admin) debugFastForward(_ *core.Client, args []string) resp.Reply {
 	if a.FastForward == nil {
 		return resp.Error("ERR DEBUG FAST-FORWARD is only for tests: start the node with --ephemeral yes")
 	}
-	ms, ok := commands.ParseInt(args[0])
+	ms, ok := core.ParseInt(args[0])
 	if !ok || ms < 0 {
 		return resp.Error("ERR milliseconds must be a non-negative integer")
 	}
@@ -105,7 +105,7 @@ func (a *admin) debugFastForward(_ *commands.Client, args []string) resp.Reply {
 }
 
 // debugObject tells what there is to tell in the line that clients parse.
-func (a *admin) debugObject(c *commands.Client, args []string) resp.Reply {
+func (a *admin) debugObject(c *core.Client, args []string) resp.Reply {
 	encoding := a.Read(c.State().DB, []string{"OBJECT", "ENCODING", args[0]})
 	switch {
 	case encoding.IsError():
@@ -123,7 +123,7 @@ func (a *admin) debugObject(c *commands.Client, args []string) resp.Reply {
 // longestSleep bounds what DEBUG SLEEP can hold up the end of the node.
 const longestSleep = time.Minute
 
-func debugSleep(_ *admin, _ *commands.Client, args []string) resp.Reply {
+func debugSleep(_ *admin, _ *core.Client, args []string) resp.Reply {
 	seconds, _ := strconv.ParseFloat(args[0], 64) // what is no number is 0, as in Redis
 	time.Sleep(time.Duration(max(0, min(seconds, longestSleep.Seconds())) * float64(time.Second)))
 	return resp.OK
@@ -144,7 +144,7 @@ var debugValues = map[string]resp.Reply{
 	"false":    resp.Bool(false),
 }
 
-func debugProtocol(_ *admin, _ *commands.Client, args []string) resp.Reply {
+func debugProtocol(_ *admin, _ *core.Client, args []string) resp.Reply {
 	if value, ok := debugValues[strings.ToLower(args[0])]; ok {
 		return value
 	}

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/transcript"
 	"coordd/resp"
 )
@@ -23,7 +23,7 @@ func TestDebugIsGuarded(t *testing.T) {
 	} {
 		r := newRig(t)
 		r.debug = c.setting
-		client := commands.NewClient(commands.ClientConfig{Addr: c.addr})
+		client := core.NewClient(core.ClientConfig{Addr: c.addr})
 		got := r.Run(client, []string{"DEBUG", "SLEEP", "0"})
 		if (got.Str == "OK") != c.may || !c.may && !strings.HasPrefix(got.Str, "ERR DEBUG command not allowed.") {
 			t.Errorf("%s from %s: %s", c.setting, c.addr, got.Str)

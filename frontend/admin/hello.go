@@ -3,13 +3,13 @@ package admin
 import (
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
-func (a *admin) auth(c *commands.Client, args []string) resp.Reply {
-	user, password := commands.DefaultUser, args[1]
+func (a *admin) auth(c *core.Client, args []string) resp.Reply {
+	user, password := core.DefaultUser, args[1]
 	switch {
 	case len(args) > 3:
 		return resputil.ErrSyntax
@@ -37,9 +37,9 @@ func (a *admin) staysPasswordless() bool {
 }
 
 // isOpenDefault reports whether a login as the default user would succeed and change nothing.
-func (a *admin) isOpenDefault(c *commands.Client) bool {
+func (a *admin) isOpenDefault(c *core.Client) bool {
 	state := c.State()
-	return state.Authenticated && state.User == commands.DefaultUser && a.Users.Open()
+	return state.Authenticated && state.User == core.DefaultUser && a.Users.Open()
 }
 
 // greeting is what a client says in HELLO.
@@ -55,7 +55,7 @@ func parseHello(args []string) (g greeting, refusal resp.Reply) {
 	if len(args) == 1 {
 		return g, resp.Reply{}
 	}
-	version, ok := commands.ParseInt(args[1])
+	version, ok := core.ParseInt(args[1])
 	if !ok {
 		return g, errProtoInt
 	}
@@ -82,7 +82,7 @@ func parseHello(args []string) (g greeting, refusal resp.Reply) {
 	return g, resp.Reply{}
 }
 
-func (a *admin) hello(c *commands.Client, args []string) resp.Reply {
+func (a *admin) hello(c *core.Client, args []string) resp.Reply {
 	g, refusal := parseHello(args)
 	if refusal.IsError() {
 		return refusal
@@ -93,7 +93,7 @@ func (a *admin) hello(c *commands.Client, args []string) resp.Reply {
 	if !c.State().Authenticated && !a.Users.Open() {
 		return errHelloAuth
 	}
-	c.Change(func(s *commands.ClientState) {
+	c.Change(func(s *core.ClientState) {
 		if g.named {
 			s.Name = strings.Clone(g.name)
 		}
@@ -104,7 +104,7 @@ func (a *admin) hello(c *commands.Client, args []string) resp.Reply {
 	return a.welcome(c)
 }
 
-func (a *admin) welcome(c *commands.Client) resp.Reply {
+func (a *admin) welcome(c *core.Client) resp.Reply {
 	fields := []resp.Reply{
 		resp.Bulk("server"), resp.Bulk("redis"),
 		resp.Bulk("version"), resp.Bulk(RedisVersion),

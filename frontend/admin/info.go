@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -17,7 +17,7 @@ const usualPage = 4 << 10
 // page is an INFO being written.
 type page struct {
 	strings.Builder
-	client *commands.Client // who asked
+	client *core.Client // who asked
 
 	node func() Node // several sections need it, and it is read once
 }
@@ -72,7 +72,7 @@ var sections = [...]section{
 }
 
 // info answers the sections that are named; those that nobody knows are left out.
-func (a *admin) info(c *commands.Client, args []string) resp.Reply {
+func (a *admin) info(c *core.Client, args []string) resp.Reply {
 	normal, all := len(args) == 1, false
 	var named []string
 	for _, arg := range args[1:] {

@@ -8,6 +8,7 @@ import (
 	"runtime/metrics"
 	"time"
 
+	"coordd/internal/features"
 	"coordd/store"
 )
 
@@ -20,7 +21,7 @@ func (a *admin) infoServer(p *page) {
 	p.line("redis_version", RedisVersion)
 	p.line("coordd_version", n.Version)
 	p.line("feature_version", n.FeatureVersion)
-	p.line("feature_version_supported", store.LatestFeatureVersion)
+	p.line("feature_version_supported", features.Latest)
 	p.line("redis_mode", modeFor(p.client))
 	p.line("os", runtime.GOOS+" "+runtime.GOARCH)
 	p.line("arch_bits", 32<<(^uint(0)>>63))

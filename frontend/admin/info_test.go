@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -120,7 +121,7 @@ func TestAddressesOverTLS(t *testing.T) {
 	r := newRig(t)
 	r.secure = Status{LeaderAddr: "10.0.0.1:7000"}
 	r.secureGroups = []GroupStatus{{ID: 1, LeaderAddr: "10.0.0.1:7000"}}
-	client := commands.NewClient(commands.ClientConfig{TLS: true})
+	client := core.NewClient(core.ClientConfig{TLS: true})
 	ask := func(args ...string) resp.Reply { return r.Table.Lookup(args[0]).Conn(client, args) }
 	if got := ask("role"); got.Elems[2].Int != 7000 {
 		t.Errorf("ROLE says %v", got)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -43,7 +43,7 @@ func TestClientKill(t *testing.T) {
 	r := newRig(t)
 	r.ask(t, "a", "PING")
 	r.ask(t, "b", "PING")
-	r.Conn("b", resp.RESP2).Change(func(s *commands.ClientState) { s.Channels = 1 })
+	r.Conn("b", resp.RESP2).Change(func(s *core.ClientState) { s.Channels = 1 })
 	if got := r.ask(t, "a", "CLIENT KILL TYPE pubsub"); got != "1" || fmt.Sprint(r.Killed()) != "[2]" {
 		t.Errorf("subscribers: %s, %v", got, r.Killed())
 	}
@@ -77,8 +77,8 @@ func TestClientReply(t *testing.T) {
 	r := newRig(t)
 	for _, c := range []struct {
 		word string
-		want commands.Quiet
-	}{{"OFF", commands.QuietOff}, {"skip", commands.QuietOff}, {"on", commands.Loud}, {"SKIP", commands.QuietForTwo}, {"nonsense", commands.QuietForTwo}} {
+		want core.Quiet
+	}{{"OFF", core.QuietOff}, {"skip", core.QuietOff}, {"on", core.Loud}, {"SKIP", core.QuietForTwo}, {"nonsense", core.QuietForTwo}} {
 		r.ask(t, "", "CLIENT REPLY "+c.word)
 		if got := r.Conn("", 2).State().Quiet; got != c.want {
 			t.Errorf("after %s: %d, want %d", c.word, got, c.want)

@@ -6,18 +6,18 @@ import (
 	"runtime/metrics"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
 // memory are the words about this process's memory; MEMORY USAGE is about data.
-func (a *admin) memory() []commands.Spec {
-	return []commands.Spec{
-		{Name: "memory|doctor", Arity: 2, Flags: commands.NonDeterministic | commands.AllShards, Since: "4.0.0", Summary: "Reports memory problems of this node.", Conn: a.memoryDoctor},
+func (a *admin) memory() []core.Spec {
+	return []core.Spec{
+		{Name: "memory|doctor", Arity: 2, Flags: core.NonDeterministic | core.AllShards, Since: "4.0.0", Summary: "Reports memory problems of this node.", Conn: a.memoryDoctor},
 		{Name: "memory|help", Arity: 2, Flags: always, Since: "4.0.0", Summary: "Lists the subcommands.", Conn: a.help("memory")},
-		{Name: "memory|malloc-stats", Arity: 2, Flags: commands.NonDeterministic | commands.AllShards, Since: "4.0.0", Summary: "Returns the memory statistics of the Go runtime.", Conn: mallocStats},
-		{Name: "memory|purge", Arity: 2, Flags: commands.AllShards | commands.AllSucceeded, Since: "4.0.0", Summary: "Releases unused memory to the operating system.", Conn: a.memoryPurge},
-		{Name: "memory|stats", Arity: 2, Flags: commands.NonDeterministic | commands.AllShards, Since: "4.0.0", Summary: "Returns a breakdown of this node's memory usage.", Conn: a.memoryStats},
+		{Name: "memory|malloc-stats", Arity: 2, Flags: core.NonDeterministic | core.AllShards, Since: "4.0.0", Summary: "Returns the memory statistics of the Go runtime.", Conn: mallocStats},
+		{Name: "memory|purge", Arity: 2, Flags: core.AllShards | core.AllSucceeded, Since: "4.0.0", Summary: "Releases unused memory to the operating system.", Conn: a.memoryPurge},
+		{Name: "memory|stats", Arity: 2, Flags: core.NonDeterministic | core.AllShards, Since: "4.0.0", Summary: "Returns a breakdown of this node's memory usage.", Conn: a.memoryStats},
 	}
 }
 
@@ -47,7 +47,7 @@ func (a *admin) seeMemory() (now memory, peak uint64) {
 
 // memoryStats answers Redis's fields. What Redis counts apart and the Go runtime
 // does not is 0.
-func (a *admin) memoryStats(client *commands.Client, _ []string) resp.Reply {
+func (a *admin) memoryStats(client *core.Client, _ []string) resp.Reply {
 	m, peak := a.measureMemory()
 	buffers := 0
 	for _, c := range a.Clients() {
@@ -124,7 +124,7 @@ func (m memory) advice() (advice []string) {
 
 // memoryDoctor looks at the two things that can be wrong here: memory that the
 // runtime holds without use, and clients that do not read.
-func (a *admin) memoryDoctor(*commands.Client, []string) resp.Reply {
+func (a *admin) memoryDoctor(*core.Client, []string) resp.Reply {
 	const waiting = 16 << 20 // bytes in one client's buffers that are worth a word
 	advice := readMemory().advice()
 	for _, c := range a.Clients() {
@@ -138,7 +138,7 @@ func (a *admin) memoryDoctor(*commands.Client, []string) resp.Reply {
 	return resp.Verbatim(strings.Join(advice, "\n") + "\n")
 }
 
-func (a *admin) memoryPurge(*commands.Client, []string) resp.Reply {
+func (a *admin) memoryPurge(*core.Client, []string) resp.Reply {
 	if !a.SharedProcess {
 		debug.FreeOSMemory()
 	}
@@ -146,7 +146,7 @@ func (a *admin) memoryPurge(*commands.Client, []string) resp.Reply {
 }
 
 // mallocStats lists what the runtime knows of its memory, in bytes.
-func mallocStats(*commands.Client, []string) resp.Reply {
+func mallocStats(*core.Client, []string) resp.Reply {
 	var samples []metrics.Sample
 	for _, d := range metrics.All() {
 		if d.Kind == metrics.KindUint64 && strings.HasPrefix(d.Name, "/memory/classes/") {

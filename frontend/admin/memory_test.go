@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -36,7 +36,7 @@ func TestMemoryDoctor(t *testing.T) {
 	if got := r.ask(t, "", "MEMORY DOCTOR"); strings.Contains(got, "Client") {
 		t.Errorf("without reason: %s", got)
 	}
-	r.Conn("slow", resp.RESP2).Client = commands.NewClient(commands.ClientConfig{ID: 99, Buffers: func() (int, int) { return 1, 64 << 20 }})
+	r.Conn("slow", resp.RESP2).Client = core.NewClient(core.ClientConfig{ID: 99, Buffers: func() (int, int) { return 1, 64 << 20 }})
 	if got := r.ask(t, "", "MEMORY DOCTOR"); !strings.Contains(got, "Client id=99 has 64.00M") {
 		t.Error(got)
 	}

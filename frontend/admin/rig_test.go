@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/testnode"
 	"coordd/resp"
 )
@@ -49,7 +50,7 @@ func newRig(t testing.TB) *rig {
 		Unblock:  func(client uint64, withError bool) bool { return r.blocked[client] },
 		Users:    rigUsers{r},
 		Cluster:  r,
-		Replicas: func(*commands.Client, int64, time.Duration) (int64, resp.Reply) { return 0, resp.Reply{} },
+		Replicas: func(*core.Client, int64, time.Duration) (int64, resp.Reply) { return 0, resp.Reply{} },
 		Node:     func() Node { return r.node },
 		Keys:     func(db int) (keys, expires int) { return r.Engine.Keys(db) },
 		Keyspace: r.keyspace,
@@ -74,7 +75,7 @@ func newRig(t testing.TB) *rig {
 	return r
 }
 
-func (r *rig) keyspace(commands.GroupSet) (all Keyspace) {
+func (r *rig) keyspace(core.GroupSet) (all Keyspace) {
 	for db := range all {
 		all[db].Keys, all[db].Expires = r.Engine.Keys(db)
 	}
@@ -98,11 +99,11 @@ func (r *rig) Reset() error {
 type rigUsers struct{ *rig }
 
 func (u rigUsers) Passwordless() bool   { return u.Password == "" }
-func (u rigUsers) Has(name string) bool { return name == commands.DefaultUser }
-func (u rigUsers) Login(c *commands.Client, user, password, _ string) bool {
-	ok := user == commands.DefaultUser && (u.Password == "" || password == u.Password)
+func (u rigUsers) Has(name string) bool { return name == core.DefaultUser }
+func (u rigUsers) Login(c *core.Client, user, password, _ string) bool {
+	ok := user == core.DefaultUser && (u.Password == "" || password == u.Password)
 	if ok {
-		c.Change(func(s *commands.ClientState) { s.Authenticated = true })
+		c.Change(func(s *core.ClientState) { s.Authenticated = true })
 	}
 	return ok
 }
@@ -140,21 +141,21 @@ func (s *rigStats) Errors() []commands.ErrorStat      { return s.errors }
 func (s *rigStats) Latencies() []commands.LatencyStat { return s.latencies }
 
 // elsewhere are subcommands of CLIENT that other packages bring, for CLIENT HELP.
-var elsewhere = commands.Group{Name: "connection", Specs: []commands.Spec{
+var elsewhere = core.Group{Name: "connection", Specs: []core.Spec{
 	stub("client|caching", 3, "<YES | NO>", "Sets whether the keys of the next command are tracked, in OPTIN or OPTOUT mode."),
 	stub("client|getredir", 2, "", "Returns the id of the connection that invalidations go to."),
 	stub("client|tracking", -3, "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]", "Enables or disables invalidation messages for client-side caching."),
 	stub("client|trackinginfo", 2, "", "Returns the connection's tracking settings."),
 }}
 
-func stub(name string, arity int, syntax, summary string) commands.Spec {
-	return commands.Spec{
+func stub(name string, arity int, syntax, summary string) core.Spec {
+	return core.Spec{
 		Name: name, Arity: arity, Flags: local, Since: "6.0.0", Syntax: syntax, Summary: summary,
-		Conn: func(*commands.Client, []string) resp.Reply { return resp.OK },
+		Conn: func(*core.Client, []string) resp.Reply { return resp.OK },
 	}
 }
 
 // isElsewhere tells whether a row is not this package's own.
-func isElsewhere(s *commands.Spec) bool {
-	return slices.ContainsFunc(elsewhere.Specs, func(e commands.Spec) bool { return e.Name == s.Name })
+func isElsewhere(s *core.Spec) bool {
+	return slices.ContainsFunc(elsewhere.Specs, func(e core.Spec) bool { return e.Name == s.Name })
 }

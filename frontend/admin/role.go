@@ -7,26 +7,26 @@ import (
 	"strings"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/ring"
 )
 
-func (a *admin) server() []commands.Spec {
-	return []commands.Spec{
-		{Name: "info", Arity: -1, Flags: always | commands.Dangerous | commands.NonDeterministic | commands.AllShards, Traits: trait.ShowsApplied, Since: "1.0.0", Syntax: "[section [section ...]]", Summary: "Returns information and statistics about this node.", Conn: a.info},
-		{Name: "lolwut", Arity: -1, Flags: commands.Read | commands.Fast, Since: "5.0.0", Syntax: "[VERSION version]", Summary: "Returns the version, without artwork.", Conn: a.lolwut},
-		{Name: "role", Arity: 1, Flags: local | commands.Fast | commands.Dangerous, Categories: []string{"admin"}, Since: "2.8.12", Summary: "Returns master if this node leads the first Raft group, and otherwise slave.", Conn: a.role},
-		{Name: "time", Arity: 1, Flags: always | commands.Fast | commands.NonDeterministic, Since: "2.6.0", Summary: "Returns the cluster's wall time.", Conn: a.time},
+func (a *admin) server() []core.Spec {
+	return []core.Spec{
+		{Name: "info", Arity: -1, Flags: always | core.Dangerous | core.NonDeterministic | core.AllShards, Traits: trait.ShowsApplied, Since: "1.0.0", Syntax: "[section [section ...]]", Summary: "Returns information and statistics about this node.", Conn: a.info},
+		{Name: "lolwut", Arity: -1, Flags: core.Read | core.Fast, Since: "5.0.0", Syntax: "[VERSION version]", Summary: "Returns the version, without artwork.", Conn: a.lolwut},
+		{Name: "role", Arity: 1, Flags: local | core.Fast | core.Dangerous, Categories: []string{"admin"}, Since: "2.8.12", Summary: "Returns master if this node leads the first Raft group, and otherwise slave.", Conn: a.role},
+		{Name: "time", Arity: 1, Flags: always | core.Fast | core.NonDeterministic, Since: "2.6.0", Summary: "Returns the cluster's wall time.", Conn: a.time},
 	}
 }
 
-func (a *admin) generic() []commands.Spec {
-	return []commands.Spec{
-		{Name: "wait", Arity: 3, Flags: commands.AllShards, Traits: trait.NeedsQuorum, Categories: []string{"connection"}, Since: "3.0.0", Syntax: "numreplicas timeout", Summary: "Waits for copies of this connection's writes on nodes that are up, and returns their number less one.", Conn: a.wait},
-		{Name: "waitaof", Arity: 4, Flags: commands.NoScript | commands.AllShards, Traits: trait.NeedsQuorum, Categories: []string{"connection"}, Since: "7.2.0", Syntax: "numlocal numreplicas timeout", Summary: "Like WAIT, but also reports that the writes are on disk.", Conn: a.waitAOF},
+func (a *admin) generic() []core.Spec {
+	return []core.Spec{
+		{Name: "wait", Arity: 3, Flags: core.AllShards, Traits: trait.NeedsQuorum, Categories: []string{"connection"}, Since: "3.0.0", Syntax: "numreplicas timeout", Summary: "Waits for copies of this connection's writes on nodes that are up, and returns their number less one.", Conn: a.wait},
+		{Name: "waitaof", Arity: 4, Flags: core.NoScript | core.AllShards, Traits: trait.NeedsQuorum, Categories: []string{"connection"}, Since: "7.2.0", Syntax: "numlocal numreplicas timeout", Summary: "Like WAIT, but also reports that the writes are on disk.", Conn: a.waitAOF},
 	}
 }
 
@@ -37,7 +37,7 @@ func (a *admin) clusterTime() time.Time {
 	return a.WallTime()
 }
 
-func (a *admin) time(*commands.Client, []string) resp.Reply {
+func (a *admin) time(*core.Client, []string) resp.Reply {
 	now := a.clusterTime()
 	return resp.Array(
 		resp.Bulk(strconv.FormatInt(now.Unix(), 10)),
@@ -47,7 +47,7 @@ func (a *admin) time(*commands.Client, []string) resp.Reply {
 
 // role answers in the form for a master on the leader of the first group of
 // keys, and in that for a replica elsewhere.
-func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
+func (a *admin) role(c *core.Client, _ []string) resp.Reply {
 	if c.OnSentinelPort() {
 		return resp.Array(resp.Bulk("sentinel"), resp.Array(resp.Bulk(a.MasterName)))
 	}
@@ -80,8 +80,8 @@ func (a *admin) role(c *commands.Client, _ []string) resp.Reply {
 // packages of all releases would otherwise stay with a node that is cut off.
 var errNoRole = resp.Error("CLUSTERDOWN no leader is in contact with this node, or it is still catching up")
 
-func (a *admin) wait(c *commands.Client, args []string) resp.Reply {
-	wanted, ok := commands.ParseInt(args[1])
+func (a *admin) wait(c *core.Client, args []string) resp.Reply {
+	wanted, ok := core.ParseInt(args[1])
 	if !ok {
 		return resputil.ErrNotInteger
 	}
@@ -89,15 +89,15 @@ func (a *admin) wait(c *commands.Client, args []string) resp.Reply {
 }
 
 // waitAOF counts one copy as the local one, at any node. A node acknowledges only what is on its disk.
-func (a *admin) waitAOF(c *commands.Client, args []string) resp.Reply {
-	local, ok := commands.ParseInt(args[1])
+func (a *admin) waitAOF(c *core.Client, args []string) resp.Reply {
+	local, ok := core.ParseInt(args[1])
 	switch {
 	case !ok:
 		return resputil.ErrNotInteger
 	case local < 0 || local > 1:
 		return errZeroOrOne
 	}
-	wanted, ok := commands.ParseInt(args[2])
+	wanted, ok := core.ParseInt(args[2])
 	if !ok || wanted < 0 {
 		return errNotPositive
 	}
@@ -108,12 +108,12 @@ func (a *admin) waitAOF(c *commands.Client, args []string) resp.Reply {
 	return resp.Array(resp.Int(1), replicas)
 }
 
-func (a *admin) awaitReplicas(c *commands.Client, wanted int64, timeoutArg string) resp.Reply {
+func (a *admin) awaitReplicas(c *core.Client, wanted int64, timeoutArg string) resp.Reply {
 	const longest = int64(math.MaxInt64 / time.Millisecond)
 	if refusal := checkTimeout(timeoutArg); refusal.IsError() {
 		return refusal
 	}
-	timeout, _ := commands.ParseInt(timeoutArg)
+	timeout, _ := core.ParseInt(timeoutArg)
 	replicas, refusal := a.Replicas(c, wanted, time.Duration(min(timeout, longest))*time.Millisecond)
 	if refusal.IsError() {
 		return refusal
@@ -122,7 +122,7 @@ func (a *admin) awaitReplicas(c *commands.Client, wanted int64, timeoutArg strin
 }
 
 func checkTimeout(arg string) resp.Reply {
-	timeout, ok := commands.ParseInt(arg)
+	timeout, ok := core.ParseInt(arg)
 	switch {
 	case !ok:
 		return errTimeout
@@ -132,9 +132,9 @@ func checkTimeout(arg string) resp.Reply {
 	return resp.Reply{}
 }
 
-func (a *admin) lolwut(_ *commands.Client, args []string) resp.Reply {
+func (a *admin) lolwut(_ *core.Client, args []string) resp.Reply {
 	if len(args) > 2 && strings.EqualFold(args[1], "VERSION") {
-		if _, ok := commands.ParseInt(args[2]); !ok {
+		if _, ok := core.ParseInt(args[2]); !ok {
 			return resputil.ErrNotInteger
 		}
 	}

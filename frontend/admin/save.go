@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
@@ -13,14 +13,14 @@ import (
 // persistence are the words about what is on disk. All that was answered is,
 // in the log; a snapshot makes the log short, which is what both a dump and a
 // rewritten append-only file are for.
-func (a *admin) persistence() []commands.Spec {
-	const plain = commands.Admin | commands.NoScript
-	return []commands.Spec{
+func (a *admin) persistence() []core.Spec {
+	const plain = core.Admin | core.NoScript
+	return []core.Spec{
 		{Name: "bgrewriteaof", Arity: 1, Flags: plain, Since: "1.0.0", Summary: "Snapshots every Raft group in the background, which compacts the log.", Conn: a.bgRewriteAOF},
 		{Name: "bgsave", Arity: -1, Flags: plain, Since: "1.0.0", Syntax: "[SCHEDULE]", Summary: "Snapshots every Raft group in the background.", Conn: a.bgSave},
-		{Name: "lastsave", Arity: 1, Flags: always | commands.Fast | commands.Dangerous | commands.NonDeterministic, Categories: []string{"admin"}, Since: "1.0.0", Summary: "Returns the Unix time of the latest snapshot.", Conn: a.lastSave},
-		{Name: "save", Arity: 1, Flags: plain | commands.NoMulti, Since: "1.0.0", Summary: "Takes a snapshot of every group and waits until it is on disk.", Conn: a.save},
-		{Name: "shutdown", Arity: -1, Flags: hidden | commands.NoMulti, Since: "1.0.0", Syntax: "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]", Summary: "Transfers this node's leadership and shuts it down gracefully.", Conn: a.shutdown},
+		{Name: "lastsave", Arity: 1, Flags: always | core.Fast | core.Dangerous | core.NonDeterministic, Categories: []string{"admin"}, Since: "1.0.0", Summary: "Returns the Unix time of the latest snapshot.", Conn: a.lastSave},
+		{Name: "save", Arity: 1, Flags: plain | core.NoMulti, Since: "1.0.0", Summary: "Takes a snapshot of every group and waits until it is on disk.", Conn: a.save},
+		{Name: "shutdown", Arity: -1, Flags: hidden | core.NoMulti, Since: "1.0.0", Syntax: "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]", Summary: "Transfers this node's leadership and shuts it down gracefully.", Conn: a.shutdown},
 	}
 }
 
@@ -66,7 +66,7 @@ func (a *admin) takeSnapshot() error {
 	return err
 }
 
-func (a *admin) save(*commands.Client, []string) resp.Reply {
+func (a *admin) save(*core.Client, []string) resp.Reply {
 	if !a.saves.begin() {
 		return errSaving
 	}
@@ -85,7 +85,7 @@ func (a *admin) inBackground() bool {
 	return true
 }
 
-func (a *admin) bgSave(_ *commands.Client, args []string) resp.Reply {
+func (a *admin) bgSave(_ *core.Client, args []string) resp.Reply {
 	switch {
 	case len(args) > 2 || len(args) == 2 && !strings.EqualFold(args[1], "SCHEDULE"):
 		return resputil.ErrSyntax
@@ -97,14 +97,14 @@ func (a *admin) bgSave(_ *commands.Client, args []string) resp.Reply {
 
 // bgRewriteAOF has nothing to do when a snapshot is under way: that cuts the
 // log as well.
-func (a *admin) bgRewriteAOF(*commands.Client, []string) resp.Reply {
+func (a *admin) bgRewriteAOF(*core.Client, []string) resp.Reply {
 	if !a.inBackground() {
 		return resp.Simple("Background append only file rewriting scheduled")
 	}
 	return resp.Simple("Background append only file rewriting started")
 }
 
-func (a *admin) lastSave(*commands.Client, []string) resp.Reply { return resp.Int(a.savedAt().Unix()) }
+func (a *admin) lastSave(*core.Client, []string) resp.Reply { return resp.Int(a.savedAt().Unix()) }
 
 // savedAt is when the newest snapshot was taken, whoever asked for it; the
 // start of the node if there is none, as in Redis.
@@ -121,7 +121,7 @@ func (a *admin) savedAt() time.Time {
 
 // shutdown answers nothing when it goes well: the connection ends. There is
 // nothing to wait for before it, so there is none to abort.
-func (a *admin) shutdown(c *commands.Client, args []string) resp.Reply {
+func (a *admin) shutdown(c *core.Client, args []string) resp.Reply {
 	asked := map[string]bool{}
 	for _, arg := range args[1:] {
 		word := strings.ToUpper(arg)
@@ -141,6 +141,6 @@ func (a *admin) shutdown(c *commands.Client, args []string) resp.Reply {
 		return resp.Error("ERR Errors trying to SHUTDOWN. Check logs.")
 	}
 	a.Stop()
-	c.Change(func(s *commands.ClientState) { s.Closing = true })
+	c.Change(func(s *core.ClientState) { s.Closing = true })
 	return resp.Several() // as in Redis, it has no reply
 }

@@ -1,16 +1,18 @@
 package admin
 
-import "coordd/commands"
+import (
+	"coordd/commands/core"
+)
 
-// ScopedView reports the node to connections that have a commands.Scope.
+// ScopedView reports the node to connections that have a core.Scope.
 type ScopedView interface {
 	// Status is Cluster.Status with the roles and addresses of CLUSTER NODES.
 	Status(tls bool) Status
 }
 
-func (a *admin) standalone(c *commands.Client) bool { return a.Standalone != nil && a.Standalone(c) }
+func (a *admin) standalone(c *core.Client) bool { return a.Standalone != nil && a.Standalone(c) }
 
-func (a *admin) actualStatus(c *commands.Client) Status {
+func (a *admin) actualStatus(c *core.Client) Status {
 	if a.Scoped != nil && c.Scope() != nil {
 		return a.Scoped.Status(c.TLS())
 	}
@@ -18,13 +20,13 @@ func (a *admin) actualStatus(c *commands.Client) Status {
 }
 
 // statusFor applies the setting report-role.
-func (a *admin) statusFor(c *commands.Client) Status {
+func (a *admin) statusFor(c *core.Client) Status {
 	status := a.actualStatus(c)
 	status.Leads = status.Leads || a.reportsMaster(c)
 	return status
 }
 
-func (a *admin) reportsMaster(c *commands.Client) bool {
+func (a *admin) reportsMaster(c *core.Client) bool {
 	return a.ReportsMaster != nil && a.ReportsMaster() && c.Scope() == nil
 }
 
@@ -35,9 +37,9 @@ type Keyspace [databases]struct {
 	TotalTTL      float64 // milliseconds
 }
 
-func (a *admin) keysFor(c *commands.Client) Keyspace {
+func (a *admin) keysFor(c *core.Client) Keyspace {
 	if c.Scope() != nil {
 		return a.Keyspace(c.Scope().Groups())
 	}
-	return a.Keyspace(commands.AllGroups)
+	return a.Keyspace(core.AllGroups)
 }

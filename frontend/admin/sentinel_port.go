@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/ring"
 )
 
@@ -16,15 +17,15 @@ var sentinelSections = [...]section{
 	{"Sentinel", false, func(a *admin, p *page) { p.WriteString(a.SentinelInfo(p.client)) }},
 }
 
-func sectionsFor(c *commands.Client) []section {
+func sectionsFor(c *core.Client) []section {
 	return either(c.OnSentinelPort(), sentinelSections[:], sections[:])
 }
 
 // modeFor returns the kind of server that a client sees.
-func modeFor(c *commands.Client) string { return either(c.OnSentinelPort(), "sentinel", "standalone") }
+func modeFor(c *core.Client) string { return either(c.OnSentinelPort(), "sentinel", "standalone") }
 
 // portFor returns the tcp_port of INFO.
-func portFor(c *commands.Client, ordinary int) int {
+func portFor(c *core.Client, ordinary int) int {
 	if !c.OnSentinelPort() {
 		return ordinary
 	}
@@ -33,15 +34,15 @@ func portFor(c *commands.Client, ordinary int) int {
 }
 
 // commandsFor is Table.All without the commands that a client's port lacks.
-func (a *admin) commandsFor(c *commands.Client) []*commands.Spec {
+func (a *admin) commandsFor(c *core.Client) []*core.Spec {
 	if !c.OnSentinelPort() {
 		return a.Table().All()
 	}
-	return slices.DeleteFunc(slices.Clone(a.Table().All()), func(s *commands.Spec) bool { return !commands.InSentinel(s) })
+	return slices.DeleteFunc(slices.Clone(a.Table().All()), func(s *core.Spec) bool { return !commands.InSentinel(s) })
 }
 
 // lookupFor is Table.Lookup without the commands that a client's port lacks.
-func (a *admin) lookupFor(c *commands.Client, name string) *commands.Spec {
+func (a *admin) lookupFor(c *core.Client, name string) *core.Spec {
 	s := a.Table().Lookup(name)
 	if s != nil && c.OnSentinelPort() && !commands.InSentinel(s) {
 		return nil

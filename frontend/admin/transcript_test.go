@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/transcript"
 )
 
@@ -30,7 +30,7 @@ func TestEveryRowHasATranscript(t *testing.T) {
 	called := r.Transcribed(t, func(command string) string { return strings.Split(command, "|")[0] })
 	table := r.OwnTable()
 	for _, s := range table.All() {
-		for _, spec := range append([]*commands.Spec{s}, table.Subs(s.Name)...) {
+		for _, spec := range append([]*core.Spec{s}, table.Subs(s.Name)...) {
 			if spec.Conn != nil && !called[spec.Name] && spec.Name != "command" && !isElsewhere(spec) {
 				t.Errorf("no transcript calls %s", spec.Name)
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/shard"
 )
 
@@ -93,7 +94,7 @@ func (b *Blocker) leaveAll() {
 }
 
 // Blocks implements session.Waiters.
-func (b *Blocker) Blocks(spec *commands.Spec, args []string) bool {
+func (b *Blocker) Blocks(spec *core.Spec, args []string) bool {
 	_, waits := commands.BlockTimeout(spec, args)
 	return waits
 }

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	blockstate "coordd/commands/state/block"
 	"coordd/resp"
 )
@@ -133,10 +133,10 @@ type only string
 
 func (o only) Name() string  { return "guest" }
 func (o only) Rules() string { return "" }
-func (o only) Judge(spec *commands.Spec, args []string) (why commands.Denial, ok bool) {
+func (o only) Judge(spec *core.Spec, args []string) (why core.Denial, ok bool) {
 	for _, use := range spec.KeyUses(args) {
 		if use.Key != string(o) {
-			return commands.Denial{Reason: commands.DeniedKey, Object: use.Key}, false
+			return core.Denial{Reason: core.DeniedKey, Object: use.Key}, false
 		}
 	}
 	return why, true
@@ -151,7 +151,7 @@ func TestReconsider(t *testing.T) {
 		time.Sleep(soon)
 		for i, b := range []*blocked{takes, reads, other} {
 			b.c.SetJudge(only("other"))
-			if why, denied := n.blocker.Reconsider(b.c); denied != (i < 2) || denied && why.Reason != commands.DeniedKey {
+			if why, denied := n.blocker.Reconsider(b.c); denied != (i < 2) || denied && why.Reason != core.DeniedKey {
 				t.Errorf("%d: %v %v", i, why, denied)
 			}
 		}

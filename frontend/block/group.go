@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	blockstate "coordd/commands/state/block"
 	"coordd/frontend/shard"
 	"coordd/internal/wait"
@@ -29,7 +29,7 @@ type group struct {
 func (g *group) query(db int, args []string) (resp.Reply, error) {
 	ctx, cancel := context.WithTimeout(g.b.ctx, g.b.node.RequestTimeout)
 	defer cancel()
-	replies, err := g.View(ctx, [][]byte{commands.EncodeCommand(nil, db, args)})
+	replies, err := g.View(ctx, [][]byte{core.EncodeCommand(nil, db, args)})
 	if err != nil {
 		return resp.Reply{}, err
 	}

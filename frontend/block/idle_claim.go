@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	blockstate "coordd/commands/state/block"
 	"coordd/internal/logcmd"
 	"coordd/internal/wait"
@@ -23,7 +24,7 @@ const (
 
 // pollIdleEntries polls for a client that enrolled in initial, if its command has CLAIM,
 // until stop is called. Otherwise it returns nil.
-func (b *Blocker) pollIdleEntries(initial *group, w *enrollment, spec *commands.Spec) (stop func()) {
+func (b *Blocker) pollIdleEntries(initial *group, w *enrollment, spec *core.Spec) (stop func()) {
 	args := commands.DecodeRequest(w.args).Leased
 	if commands.ClaimProbe(spec, args) == nil {
 		return nil
@@ -65,6 +66,6 @@ func (p *claimPoll) poll(g *group) {
 		found = engine.View(p.logTime+time.Since(p.readAt).Milliseconds(), 0, p.w.db, b.table().Lookup(logcmd.Probe), p.probe)
 	}
 	if found.Int != blockstate.ProbeEmpty {
-		g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, p.w.db, b.self().Retry(p.w.number))})
+		g.Propose(ctx, [][]byte{core.EncodeCommand(nil, p.w.db, b.self().Retry(p.w.number))})
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	blockstate "coordd/commands/state/block"
 	"coordd/internal/logcmd"
 	"coordd/resp"
@@ -152,7 +153,7 @@ func (s *lockStory) died(n *node) {
 
 // listen sees every command of the log and its reply; the world's mu is held.
 func (s *lockStory) listen(cmd, reply []byte) {
-	_, args, err := commands.DecodeCommand(cmd)
+	_, args, err := core.DecodeCommand(cmd)
 	if err != nil || args[0] != logcmd.Wait && args[0] != logcmd.Rejoin {
 		return
 	}
@@ -181,7 +182,7 @@ func (s *lockStory) observe(done *commands.Effects) {
 }
 
 func (s *lockStory) view(f func(tx *store.Tx) string) string {
-	spec := commands.Spec{Name: "look", Flags: commands.Read, Data: func(tx *store.Tx, _ []string) resp.Reply {
+	spec := core.Spec{Name: "look", Flags: core.Read, Data: func(tx *store.Tx, _ []string) resp.Reply {
 		return resp.Bulk(f(tx.On(store.Waiting)))
 	}}
 	return s.w.lead.View(0, 0, 0, &spec, nil).Str

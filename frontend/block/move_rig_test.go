@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
 	blockstate "coordd/commands/state/block"
 	"coordd/frontend/shard"
@@ -202,7 +203,7 @@ func (n *rigNode) blockWith(line string, try func([]string, bool) (resp.Reply, e
 	group := n.Map().Owner(blockstate.HomeSlot(n.blocker.table(), args))
 	go func() {
 		o := n.blocker.Wait(Request{
-			Client: commands.NewClient(commands.ClientConfig{ID: c.id}), Group: group, Spec: spec, Args: args,
+			Client: core.NewClient(core.ClientConfig{ID: c.id}), Group: group, Spec: spec, Args: args,
 			Gone: connected.Done, Queued: func() {}, Reread: func() {}, Transact: try,
 		})
 		text := flat(o.Reply)

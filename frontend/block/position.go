@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	blockstate "coordd/commands/state/block"
 	"coordd/internal/submit"
 )
@@ -26,7 +27,7 @@ const positionTimeout = 500 * time.Millisecond
 func (g *group) logPosition(r *reader, args []string, queued func()) (resolved []string, ok bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), positionTimeout)
 	defer cancel()
-	cmd := commands.EncodeCommand(nil, r.db, g.b.self().Position(r.id.Number, args))
+	cmd := core.EncodeCommand(nil, r.db, g.b.self().Position(r.id.Number, args))
 	future := g.Submit(ctx, [][]byte{cmd}, submit.Options{})
 	queued()
 	replies, err := future.Wait()
@@ -57,6 +58,6 @@ func (g *group) flushReaders(rs *readers) {
 	if !rs.unflushed.Swap(false) {
 		return
 	}
-	cmd := commands.EncodeCommand(nil, 0, g.b.self().Flush(g.b.nextID().Number))
+	cmd := core.EncodeCommand(nil, 0, g.b.self().Flush(g.b.nextID().Number))
 	submit.Post(g.b.ctx, g, positionTimeout, [][]byte{cmd}, submit.Options{}) // after an error they start with their first read
 }

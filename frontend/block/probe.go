@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	blockstate "coordd/commands/state/block"
 	"coordd/commands/trait"
 	"coordd/resp"
@@ -41,7 +42,7 @@ func (c *client) probeKeys(g *group, args []string) (keyState, resp.Reply) {
 }
 
 // splitByKey returns a form of a command for each key that it waits on.
-func splitByKey(spec *commands.Spec, wrapped []string) (parts [][]string) {
+func splitByKey(spec *core.Spec, wrapped []string) (parts [][]string) {
 	if spec.Is(trait.MovesElement) {
 		return [][]string{wrapped}
 	}

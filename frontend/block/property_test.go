@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	blockstate "coordd/commands/state/block"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -76,7 +78,7 @@ func TestStories(t *testing.T) {
 
 func newStory(t *testing.T, seed uint64) *story {
 	s := &story{
-		t: t, w: newWorldAt(t, seed, 3, store.FeatureV1), rng: rand.New(rand.NewPCG(seed, 2)),
+		t: t, w: newWorldAt(t, seed, 3, features.V1), rng: rand.New(rand.NewPCG(seed, 2)),
 		pushed: map[string]time.Time{}, popped: map[string]bool{},
 		names: map[blockstate.ID]string{}, keys: map[blockstate.ID][]string{}, servedTo: map[string]string{},
 	}
@@ -173,7 +175,7 @@ func (s *story) died(n *node) {
 
 // listen sees every command of the log and its reply; the world's mu is held.
 func (s *story) listen(cmd, reply []byte) {
-	_, args, err := commands.DecodeCommand(cmd)
+	_, args, err := core.DecodeCommand(cmd)
 	if err == nil && args[0] == logcmd.Late {
 		s.timeOuts(args, parseReply(reply).Elems)
 	}
@@ -243,7 +245,7 @@ func (s *story) serve(name string, r resp.Reply, place string) {
 }
 
 func (s *story) view(f func(tx *store.Tx) string) string {
-	spec := commands.Spec{Name: "look", Flags: commands.Read, Data: func(tx *store.Tx, _ []string) resp.Reply {
+	spec := core.Spec{Name: "look", Flags: core.Read, Data: func(tx *store.Tx, _ []string) resp.Reply {
 		return resp.Bulk(f(tx.On(store.Waiting)))
 	}}
 	return s.w.lead.View(0, 0, 0, &spec, nil).Str

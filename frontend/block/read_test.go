@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -79,7 +79,7 @@ func TestReaderWithoutALeader(t *testing.T) {
 		time.Sleep(soon)
 		n := w.nodes[0]
 		w.set(n, func(n *node) { n.cut = true })
-		c := commands.NewClient(commands.ClientConfig{ID: 1000})
+		c := core.NewClient(core.ClientConfig{ID: 1000})
 		args := strings.Fields("XREAD BLOCK 0 STREAMS s 0")
 		read := func() (resp.Reply, error) {
 			return n.blocker.waitFor(c, n.blocker.table().Lookup(args[0]), args, nil)
@@ -87,9 +87,9 @@ func TestReaderWithoutALeader(t *testing.T) {
 		if r, err := read(); err == nil {
 			t.Errorf("without READONLY: %v", r)
 		}
-		c.Change(func(s *commands.ClientState) { s.ReadOnly = true })
+		c.Change(func(s *core.ClientState) { s.ReadOnly = true })
 		began := time.Now()
-		if r, err := read(); err != nil || lines(r) != "s 1-1 f v" || time.Since(began) != commands.StaleAfter {
+		if r, err := read(); err != nil || lines(r) != "s 1-1 f v" || time.Since(began) != core.StaleAfter {
 			t.Errorf("after READONLY: %v, %v after %v", r, err, time.Since(began))
 		}
 	})

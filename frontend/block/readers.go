@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	blockstate "coordd/commands/state/block"
 	"coordd/resp"
 	"coordd/store"
@@ -22,7 +23,7 @@ type reader struct {
 	id    blockstate.ID
 	db    int
 	keys  []string
-	spec  *commands.Spec
+	spec  *core.Spec
 	again func()        // tells client-side caching that the reply is current
 	done  chan struct{} // closed when outcome may be used
 

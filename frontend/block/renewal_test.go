@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/testnode"
 	"coordd/internal/submit"
 )
@@ -23,7 +23,7 @@ func TestLockWithWaitTakesTheRenewalLane(t *testing.T) {
 		"LOCK l me 1000 WAIT 0": true, "BLPOP list 0": false, "LOCK " + strings.Repeat("l", 20_000) + " me 1000 WAIT 0": false,
 	} {
 		args := strings.Fields(line)
-		reply, err := b.waitFor(commands.NewClient(commands.ClientConfig{}), n.Table.Lookup(args[0]), args, nil)
+		reply, err := b.waitFor(core.NewClient(core.ClientConfig{}), n.Table.Lookup(args[0]), args, nil)
 		log.Lock()
 		renewal := slices.Contains(log.Options, submit.Options{Renewal: true})
 		log.Options = nil

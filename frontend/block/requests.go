@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	blockstate "coordd/commands/state/block"
 	"coordd/internal/wait"
 	"coordd/resp"
@@ -149,13 +149,13 @@ func (g *group) takeProposal() (r report) {
 			for i, w := range clients {
 				numbers[i] = w.number
 			}
-			r.add(commands.EncodeCommand(nil, 0, encode(numbers...)), batch{kind, clients})
+			r.add(core.EncodeCommand(nil, 0, encode(numbers...)), batch{kind, clients})
 		}
 	}
 	self := b.self()
 	addBatch(self.Unwait, unwaitRequest)
 	if n.restarted {
-		r.add(commands.EncodeCommand(nil, 0, self.Forget()), batch{})
+		r.add(core.EncodeCommand(nil, 0, self.Forget()), batch{})
 	}
 	addBatch(self.Heard, heardRequest)
 	var claims []blockstate.Claim
@@ -165,12 +165,12 @@ func (g *group) takeProposal() (r report) {
 		}
 	}
 	if claims != nil {
-		r.add(commands.EncodeCommand(nil, 0, self.Claim(claims)), batch{})
+		r.add(core.EncodeCommand(nil, 0, self.Claim(claims)), batch{})
 	}
 	again := needed(rejoinRequest)
 	slices.SortFunc(again, func(a, b *enrollment) int { return cmp.Compare(a.number, b.number) })
 	for i, w := range again {
-		r.add(commands.EncodeCommand(nil, w.db, self.Rejoin(w.number, w.args)), batch{rejoinRequest, again[i : i+1]})
+		r.add(core.EncodeCommand(nil, w.db, self.Rejoin(w.number, w.args)), batch{rejoinRequest, again[i : i+1]})
 	}
 	addBatch(self.Late, lateRequest)
 	return r

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	blockstate "coordd/commands/state/block"
 	"coordd/frontend/testnode"
 	"coordd/internal/logcmd"
@@ -32,7 +33,7 @@ func (l *scriptedLog) Submit(ctx context.Context, cmds [][]byte, _ submit.Option
 
 func (l *scriptedLog) Propose(_ context.Context, cmds [][]byte) (replies [][]byte, err error) {
 	for _, cmd := range cmds {
-		_, args, err := commands.DecodeCommand(cmd)
+		_, args, err := core.DecodeCommand(cmd)
 		if err != nil {
 			return nil, err
 		}
@@ -82,12 +83,12 @@ func onScript(t *testing.T, answer func(l *scriptedLog, args []string) (resp.Rep
 
 func (b *Blocker) try(line string) (resp.Reply, error) {
 	args := strings.Fields(line)
-	c := commands.NewClient(commands.ClientConfig{ID: 1})
+	c := core.NewClient(core.ClientConfig{ID: 1})
 	return b.waitFor(c, b.table().Lookup(args[0]), args, nil)
 }
 
 // waitFor is Wait on database 0 of the first group, for a client that leaves when gone is closed.
-func (b *Blocker) waitFor(c *commands.Client, spec *commands.Spec, args []string, gone <-chan struct{}) (resp.Reply, error) {
+func (b *Blocker) waitFor(c *core.Client, spec *core.Spec, args []string, gone <-chan struct{}) (resp.Reply, error) {
 	o := b.Wait(Request{Client: c, Spec: spec, Args: args, Gone: func() <-chan struct{} { return gone }, Reread: func() {}, Queued: func() {}})
 	return o.Reply, o.Err
 }
@@ -181,7 +182,7 @@ func TestLeavingIsNotEnrolledAgain(t *testing.T) {
 	g.b.leave(w)
 	r := g.takeProposal()
 	for _, cmd := range r.cmds {
-		if _, args, _ := commands.DecodeCommand(cmd); args[0] == logcmd.Rejoin {
+		if _, args, _ := core.DecodeCommand(cmd); args[0] == logcmd.Rejoin {
 			t.Errorf("told %q", args)
 		}
 	}

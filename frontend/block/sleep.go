@@ -3,14 +3,14 @@ package block
 import (
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
 // Sleep blocks a client whose command waits outside the log, until news has a value. Otherwise the wait
 // ends at the deadline, unless that is zero, or as CLIENT UNBLOCK, a change of ACL rules or the end of
 // the connection would end a blocking read, with the same error replies.
-func (b *Blocker) Sleep(c *commands.Client, spec *commands.Spec, args []string, deadline time.Time, news <-chan struct{}, gone func() <-chan struct{}) (woken bool, refusal resp.Reply) {
+func (b *Blocker) Sleep(c *core.Client, spec *core.Spec, args []string, deadline time.Time, news <-chan struct{}, gone func() <-chan struct{}) (woken bool, refusal resp.Reply) {
 	waiting := &client{Request: Request{Client: c, DB: c.State().DB, Spec: spec, Args: args, Gone: gone}, b: b}
 	waiting.current = signalWait{waiting, news}
 	o := waiting.run(deadline)

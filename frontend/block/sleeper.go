@@ -5,18 +5,19 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // sleeper is a blocked client, with everything besides a result that can end its wait.
 type sleeper struct {
 	b       *Blocker
-	client  *commands.Client
+	client  *core.Client
 	gone    func() <-chan struct{}
 	timeout <-chan time.Time // nil without one
 	unblock chan cause       // capacity 1: CLIENT UNBLOCK, or a change of ACL rules
 	ended   cause            // belongs to the client's goroutine
 
-	spec    *commands.Spec
+	spec    *core.Spec
 	args    []string
 	leaseDo []string // the LEASE DO around args, or nil
 	db      int
@@ -54,13 +55,13 @@ func (b *Blocker) addSleeper(r *Request, deadline time.Time) *sleeper {
 	b.mu.Lock()
 	b.sleeping[c.ID()] = s
 	b.mu.Unlock()
-	c.Change(func(state *commands.ClientState) { state.Blocked = true })
+	c.Change(func(state *core.ClientState) { state.Blocked = true })
 	b.Reconsider(c) // the rules may have changed since its admission
 	return s
 }
 
 func (b *Blocker) removeSleeper(s *sleeper, served bool) {
-	s.client.Change(func(state *commands.ClientState) { state.Blocked = false })
+	s.client.Change(func(state *core.ClientState) { state.Blocked = false })
 	b.mu.Lock()
 	delete(b.sleeping, s.client.ID())
 	b.mu.Unlock()
@@ -155,7 +156,7 @@ func (b *Blocker) Unblock(client uint64, withError bool) bool {
 }
 
 // Reconsider ends the wait of a client whose ACL rules no longer allow its command, and returns why.
-func (b *Blocker) Reconsider(c *commands.Client) (why commands.Denial, denied bool) {
+func (b *Blocker) Reconsider(c *core.Client) (why core.Denial, denied bool) {
 	judge := c.Judge()
 	if judge == nil {
 		return why, false

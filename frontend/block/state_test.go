@@ -5,14 +5,14 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	blockstate "coordd/commands/state/block"
 	"coordd/store"
 )
 
 func encodeLines(lines ...string) (cmds [][]byte) {
 	for _, line := range lines {
-		cmds = append(cmds, commands.EncodeCommand(nil, 0, strings.Fields(line)))
+		cmds = append(cmds, core.EncodeCommand(nil, 0, strings.Fields(line)))
 	}
 	return cmds
 }

@@ -5,17 +5,18 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	blockstate "coordd/commands/state/block"
 	"coordd/resp"
 )
 
 // Request is a blocking command of a client.
 type Request struct {
-	Client *commands.Client
+	Client *core.Client
 	Group  int // that the caller has routed it to
 	DB     int
-	Spec   *commands.Spec // of the command that blocks; for LEASE DO, the inner one
-	Args   []string       // may have wrappers (commands.Request)
+	Spec   *core.Spec // of the command that blocks; for LEASE DO, the inner one
+	Args   []string   // may have wrappers (commands.Request)
 
 	// Gone returns a channel that is closed when the connection ends. It may cost a goroutine, so it is
 	// not called for a command that is answered at once.
@@ -172,7 +173,7 @@ func (c *client) close(served bool) {
 	}
 }
 
-func (c *client) writes() bool { return c.Spec.Flags&commands.Write != 0 }
+func (c *client) writes() bool { return c.Spec.Flags&core.Write != 0 }
 
 // command returns the arguments without their wrappers.
 func (c *client) command() []string { return commands.DecodeRequest(c.Args).Leased }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	blockstate "coordd/commands/state/block"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
@@ -30,7 +31,7 @@ func (w *logWait) start() Outcome {
 	ctx, cancel := context.WithTimeout(context.Background(), b.node.RequestTimeout)
 	defer cancel()
 	w.enrollment = b.addClient(w.group, w.DB, w.Args)
-	future := w.group.Submit(ctx, [][]byte{commands.EncodeCommand(nil, w.DB, b.self().Wait(w.enrollment.number, w.Args))}, submit.Options{Renewal: w.mayRenew()})
+	future := w.group.Submit(ctx, [][]byte{core.EncodeCommand(nil, w.DB, b.self().Wait(w.enrollment.number, w.Args))}, submit.Options{Renewal: w.mayRenew()})
 	w.Queued()
 	replies, err := future.Wait()
 	if err != nil {
@@ -49,7 +50,7 @@ func (w *logWait) mayRenew() bool {
 	for _, arg := range w.Args {
 		size += len(arg)
 	}
-	return commands.ClassOf(w.Spec) == commands.RenewalBatch && size <= maxRenewalBytes
+	return commands.ClassOf(w.Spec) == core.RenewalBatch && size <= maxRenewalBytes
 }
 
 // rejoin queues a client that is blocked already. Unlike start, it outlasts outages.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	blockstate "coordd/commands/state/block"
 	"coordd/frontend/shard"
 	"coordd/internal/wait"
@@ -67,13 +68,13 @@ func (w *replicaWait) confirm() error {
 	timeout := w.b.node.RequestTimeout
 	mayBeStale := w.Client.State().ReadOnly && w.group.Loaded()
 	if mayBeStale {
-		timeout = commands.StaleAfter
+		timeout = core.StaleAfter
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	lookups := make([][]byte, len(w.reader.keys)) // they expire the streams that are due
 	for i, key := range w.reader.keys {
-		lookups[i] = commands.EncodeCommand(nil, w.DB, []string{commands.KeyVersion.Name, key})
+		lookups[i] = core.EncodeCommand(nil, w.DB, []string{commands.KeyVersion.Name, key})
 	}
 	if _, err := shard.Read(ctx, w.group.Group, lookups); err != nil && !mayBeStale {
 		return err
@@ -112,7 +113,7 @@ func (w *replicaWait) check() Outcome {
 
 // catchUp applies the writes that have committed before the timeout. The client's next "$" would skip them.
 func (w *replicaWait) catchUp() {
-	ctx, cancel := context.WithTimeout(w.b.ctx, commands.StaleAfter)
+	ctx, cancel := context.WithTimeout(w.b.ctx, core.StaleAfter)
 	defer cancel()
 	_, _ = w.group.Read(ctx) // without a leader, the timeout stands
 	w.group.currentReplica()

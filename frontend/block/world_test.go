@@ -14,12 +14,13 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
 	blockstate "coordd/commands/state/block"
 	"coordd/frontend/testnode"
+	"coordd/internal/features"
 	"coordd/internal/submit"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // world is a cluster without a network: one log, which a leader that never fails
@@ -74,14 +75,14 @@ var (
 )
 
 func newWorld(t *testing.T, seed uint64, nodes int) *world {
-	return newWorldAt(t, seed, nodes, store.LatestFeatureVersion)
+	return newWorldAt(t, seed, nodes, features.Latest)
 }
 
 // raise moves later entries to feature version 2.
 func (w *world) raise() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.feature = store.FeatureV2
+	w.feature = features.V2
 }
 
 func newWorldAt(t *testing.T, seed uint64, nodes, feature int) *world {
@@ -281,7 +282,7 @@ func (n *node) install() {
 func (w *world) do(args ...string) resp.Reply {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return parseReply(w.append([][]byte{commands.EncodeCommand(nil, 0, args)})[0])
+	return parseReply(w.append([][]byte{core.EncodeCommand(nil, 0, args)})[0])
 }
 
 func (w *world) set(n *node, f func(n *node)) {
@@ -310,14 +311,14 @@ type blocked struct {
 	reply chan resp.Reply
 	gone  chan struct{}
 	left  bool
-	c     *commands.Client
+	c     *core.Client
 }
 
 // block has a client of a node carry out a command.
 func (w *world) block(n *node, line string) *blocked {
 	w.mu.Lock()
 	n.clients++
-	c := commands.NewClient(commands.ClientConfig{ID: n.clients, Created: time.Now()})
+	c := core.NewClient(core.ClientConfig{ID: n.clients, Created: time.Now()})
 	blocker, args := n.blocker, strings.Fields(line)
 	w.mu.Unlock()
 	b := &blocked{n: n, reply: make(chan resp.Reply, 1), gone: make(chan struct{}), c: c}
@@ -371,11 +372,11 @@ func lines(r resp.Reply) string {
 // encodeWords is a command about one client in the form of the log.
 func encodeWords(name string, id blockstate.ID, more ...string) []byte {
 	args := []string{name, id.Origin, fmt.Sprint(id.Start), fmt.Sprint(id.Number)}
-	return commands.EncodeCommand(nil, 0, append(args, more...))
+	return core.EncodeCommand(nil, 0, append(args, more...))
 }
 
 // fieldsOf is a line as a command.
-func fieldsOf(b *Blocker, line string) (*commands.Spec, []string) {
+func fieldsOf(b *Blocker, line string) (*core.Spec, []string) {
 	args := strings.Fields(line)
 	return b.table().Lookup(args[0]), args
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
 	changesstate "coordd/commands/state/changes"
 	"coordd/frontend/changes"
@@ -47,7 +48,7 @@ func (f *fixture) addNode(cluster string, hosted ...int) {
 	f.nodes = append(f.nodes, s)
 }
 
-func (f *fixture) sleep(_ *commands.Client, _ *commands.Spec, _ []string, deadline time.Time, news <-chan struct{}, _ func() <-chan struct{}) (bool, resp.Reply) {
+func (f *fixture) sleep(_ *core.Client, _ *core.Spec, _ []string, deadline time.Time, news <-chan struct{}, _ func() <-chan struct{}) (bool, resp.Reply) {
 	f.sleeps++
 	var timeout <-chan time.Time
 	if !deadline.IsZero() {
@@ -157,7 +158,7 @@ func (w *watcher) nextAt(node int, options ...string) (events []event, failure s
 		return ctx
 	}
 	args := append(append(w.what[:len(w.what):len(w.what)], w.cursor), options...)
-	wire, err := w.f.nodes[node].Changes(commands.NewClient(commands.ClientConfig{}), 0, w.f.table.Lookup("changes"), args, timeout, nil)
+	wire, err := w.f.nodes[node].Changes(core.NewClient(core.ClientConfig{}), 0, w.f.table.Lookup("changes"), args, timeout, nil)
 	if err != nil {
 		return nil, err.Error()
 	}

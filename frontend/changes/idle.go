@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	changesstate "coordd/commands/state/changes"
 	"coordd/internal/wait"
 )
@@ -45,7 +45,7 @@ func (r *reader) idleState(part int) (idle, down bool) {
 }
 
 // fetchUnlessDown is fetch, but gives up on an idle group as soon as that is known to be down.
-func (r *reader) fetchUnlessDown(ctx context.Context, part int, confirmed *commands.GroupSet) (p changesstate.Page, ok bool, err error) {
+func (r *reader) fetchUnlessDown(ctx context.Context, part int, confirmed *core.GroupSet) (p changesstate.Page, ok bool, err error) {
 	idle, down := r.idleState(part)
 	if down {
 		return p, false, nil
@@ -79,7 +79,7 @@ func (r *reader) findUnknown(ctx context.Context) (map[int]changesstate.Position
 			continue
 		}
 		fresh := reader{cluster: r.cluster, state: r.state, request: r.request, name: r.name}
-		switch p, ok, err := fresh.fetchUnlessDown(ctx, part, new(commands.GroupSet)); {
+		switch p, ok, err := fresh.fetchUnlessDown(ctx, part, new(core.GroupSet)); {
 		case err != nil:
 			return nil, err
 		case p.Slots > 0 || r.watch.Pinned():

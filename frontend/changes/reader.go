@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	changesstate "coordd/commands/state/changes"
 	"coordd/frontend/crossgroup"
 	"coordd/frontend/shard"
@@ -28,10 +29,10 @@ const (
 // reader collects the reply to one CHANGES from the groups.
 type reader struct {
 	cluster  shard.Cluster
-	state    func(group int) GroupState        // may be nil
-	shortage func(group int) commands.Shortage // may be nil
-	client   *commands.Client
-	spec     *commands.Spec
+	state    func(group int) GroupState    // may be nil
+	shortage func(group int) core.Shortage // may be nil
+	client   *core.Client
+	spec     *core.Spec
 	request
 	name string
 
@@ -70,7 +71,7 @@ func (r *reader) query(whole bool) []string {
 
 // fetch reads the next page of one position, linearizably unless the local replica is in confirmed. It
 // registers the watch for a new cursor, and refreshes it.
-func (r *reader) fetch(ctx context.Context, part int, query []string, confirmed *commands.GroupSet) (changesstate.Page, error) {
+func (r *reader) fetch(ctx context.Context, part int, query []string, confirmed *core.GroupSet) (changesstate.Page, error) {
 	for {
 		m := r.cluster.Map()
 		index := r.groupOf(m, part)
@@ -117,7 +118,7 @@ func (r *reader) view(ctx context.Context, g shard.Group, query []string, confir
 	if e := g.Engine(); e != nil && confirmed {
 		return e.View(g.Now(), 0, 0, &changesstate.ReadSpec, query), true, nil
 	}
-	replies, err := g.View(ctx, [][]byte{commands.EncodeCommand(nil, 0, query)})
+	replies, err := g.View(ctx, [][]byte{core.EncodeCommand(nil, 0, query)})
 	if err != nil {
 		return reply, false, err
 	}
@@ -131,7 +132,7 @@ func (r *reader) confirm(ctx context.Context, g shard.Group) error {
 	if err != nil || e == nil {
 		return err
 	}
-	check := commands.Spec{Name: logcmd.ChangesRead, Flags: commands.Read | commands.Fast | commands.Internal}
+	check := core.Spec{Name: logcmd.ChangesRead, Flags: core.Read | core.Fast | core.Internal}
 	check.Data = func(tx *store.Tx, _ []string) resp.Reply {
 		tx.CheckWatch(r.watch)
 		return resp.OK
@@ -147,7 +148,7 @@ func (r *reader) confirm(ctx context.Context, g shard.Group) error {
 }
 
 func (r *reader) register(ctx context.Context, g shard.Group) (resp.Reply, error) {
-	replies, err := g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, changesstate.Watch(r.name))})
+	replies, err := g.Propose(ctx, [][]byte{core.EncodeCommand(nil, 0, changesstate.Watch(r.name))})
 	if err != nil {
 		return resp.Reply{}, err
 	}
@@ -162,7 +163,7 @@ func (r *reader) start(ctx context.Context) error {
 	for {
 		m, pages, owned := r.cluster.Map(), make([]changesstate.Page, r.parts()), 0
 		err := atOnce(len(pages), func(part int) error {
-			p, ok, err := r.fetchUnlessDown(ctx, part, new(commands.GroupSet))
+			p, ok, err := r.fetchUnlessDown(ctx, part, new(core.GroupSet))
 			if !ok {
 				p.Revision = unknownRevision
 			}
@@ -195,7 +196,7 @@ func (r *reader) start(ctx context.Context) error {
 // leaveTransactions follows start, whose positions may lie between the parts of a transaction. It waits until any such has
 // run in all groups, so that the initial state shows all of it. A cursor for $ moves past it.
 func (r *reader) leaveTransactions(ctx context.Context, pages []changesstate.Page) error {
-	var withSlots commands.GroupSet
+	var withSlots core.GroupSet
 	for group, p := range pages {
 		if p.Slots > 0 {
 			withSlots |= 1 << group
@@ -237,7 +238,7 @@ func atOnce(n int, f func(i int) error) error {
 }
 
 // confirmHosted brings the local replicas of a watch that spans groups up to date, all at once.
-func (r *reader) confirmHosted(ctx context.Context) (confirmed commands.GroupSet, err error) {
+func (r *reader) confirmHosted(ctx context.Context) (confirmed core.GroupSet, err error) {
 	parts := r.parts()
 	if parts == 1 {
 		return 0, nil
@@ -336,7 +337,7 @@ func byRevision(a, b changesstate.Position) int { return cmp.Compare(a.Revision,
 
 // round reads one page of each group, and returns how many slots they own. It starts at a random one,
 // so that a busy group cannot starve the others.
-func (r *reader) round(ctx context.Context, confirmed *commands.GroupSet) (owned int, err error) {
+func (r *reader) round(ctx context.Context, confirmed *core.GroupSet) (owned int, err error) {
 	parts := r.parts()
 	r.unfinished = false
 	var m *merger // once a page has a part of a transaction
@@ -379,7 +380,7 @@ func (r *reader) round(ctx context.Context, confirmed *commands.GroupSet) (owned
 
 // readNews adds the records that groups have announced, without asking their leaders if they are hosted
 // here. It reports whether that was enough; otherwise read must follow.
-func (r *reader) readNews(ctx context.Context, groups commands.GroupSet) bool {
+func (r *reader) readNews(ctx context.Context, groups core.GroupSet) bool {
 	m := r.cluster.Map()
 	for part := range r.parts() {
 		index := r.groupOf(m, part)

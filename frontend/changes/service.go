@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	changesstate "coordd/commands/state/changes"
 	"coordd/frontend/shard"
 	"coordd/resp"
@@ -35,10 +35,10 @@ type Config struct {
 	// State tells which groups a reader can do without. It is optional.
 	State func(group int) GroupState
 	// Shortage tells whether a group can take a new watch. It is optional.
-	Shortage func(group int) commands.Shortage
+	Shortage func(group int) core.Shortage
 	// Sleep shows a client as blocked until news has a value, which it reports, or until the wait ends.
 	// A deadline of zero is none. A wait that ends other than by a timeout has an error reply.
-	Sleep func(c *commands.Client, spec *commands.Spec, args []string, deadline time.Time,
+	Sleep func(c *core.Client, spec *core.Spec, args []string, deadline time.Time,
 		news <-chan struct{}, gone func() <-chan struct{}) (woken bool, refusal resp.Reply)
 }
 
@@ -75,7 +75,7 @@ func parseRequest(db int, args []string) (r request, refusal resp.Reply) {
 	}
 	r.from = args[4]
 	for options := args[5:]; len(options) > 0; options = options[2:] {
-		n, ok := commands.ParseInt(options[1])
+		n, ok := core.ParseInt(options[1])
 		switch {
 		case strings.EqualFold(options[0], "COUNT") && r.count == 0:
 			if r.count = int(min(n, maxCount)); !ok || n <= 0 {
@@ -102,7 +102,7 @@ type refusal struct{ resp.Reply }
 func (r refusal) Error() string { return r.Str }
 
 // Changes implements session.Changes.
-func (s *Service) Changes(c *commands.Client, db int, spec *commands.Spec, args []string, timeout func() context.Context, gone func() <-chan struct{}) ([]byte, error) {
+func (s *Service) Changes(c *core.Client, db int, spec *core.Spec, args []string, timeout func() context.Context, gone func() <-chan struct{}) ([]byte, error) {
 	r := reader{cluster: s.cfg.Cluster, state: s.cfg.State, shortage: s.cfg.Shortage, client: c, spec: spec}
 	err := s.serve(&r, db, args, timeout, gone)
 	if refused, ok := errors.AsType[refusal](err); ok {
@@ -160,7 +160,7 @@ func (s *Service) follow(r *reader, args []string, timeout func() context.Contex
 			return refusal{bad}
 		}
 		var err error
-		if groups := commands.GroupSet(w.groups.Swap(0)); w.unsure.Swap(false) || !woken || !r.readNews(timeout(), groups) {
+		if groups := core.GroupSet(w.groups.Swap(0)); w.unsure.Swap(false) || !woken || !r.readNews(timeout(), groups) {
 			err = r.read(timeout())
 			recheck.Reset(r.recheckAfter())
 		}

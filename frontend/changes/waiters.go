@@ -12,7 +12,7 @@ import (
 // waiter is a blocked CHANGES.
 type waiter struct {
 	news   wait.Signal
-	groups atomic.Uint64 // a commands.GroupSet: those with new records
+	groups atomic.Uint64 // a core.GroupSet: those with new records
 	unsure atomic.Bool   // any group may have some, even one whose replica does not show them yet
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	changesstate "coordd/commands/state/changes"
 	"coordd/internal/wait"
 )
@@ -27,7 +27,7 @@ const maxAskedSteps = 256
 // merger takes the pages of one round into the reply.
 type merger struct {
 	*reader
-	confirmed *commands.GroupSet
+	confirmed *core.GroupSet
 	pages     map[int][]changesstate.Step // by group: the steps that have not been taken
 	// parts has the answers of the other groups for each transaction.
 	parts map[string]map[int]changesstate.Step
@@ -42,7 +42,7 @@ type place struct {
 	revision uint64
 }
 
-func (r *reader) newMerger(confirmed *commands.GroupSet) *merger {
+func (r *reader) newMerger(confirmed *core.GroupSet) *merger {
 	return &merger{
 		reader: r, confirmed: confirmed, pages: map[int][]changesstate.Step{},
 		parts: map[string]map[int]changesstate.Step{}, owed: map[place]changesstate.Step{},
@@ -62,7 +62,7 @@ func (m *merger) takePage(ctx context.Context, group int, p changesstate.Page) (
 
 // takeNext takes the next step of a group, or of one that it waits for. With force the reply may exceed its limits.
 func (m *merger) takeNext(ctx context.Context, group int, force bool) (took bool, err error) {
-	for visited := commands.GroupSet(0); ; {
+	for visited := core.GroupSet(0); ; {
 		step := m.pages[group][0]
 		at := place{group, step.Revision}
 		if _, owed := m.owed[at]; step.Transaction == "" || owed || m.cursor.isAhead(at) {
@@ -258,7 +258,7 @@ func (r *reader) readParts(ctx context.Context, group int, from uint64, ids []st
 	if m := r.cluster.Map(); group >= m.Groups {
 		return nil, r.cluster.AwaitMap(ctx, m)
 	}
-	replies, err := r.cluster.Group(group).View(ctx, [][]byte{commands.EncodeCommand(nil, 0, changesstate.PartsQuery(r.name, from, ids))})
+	replies, err := r.cluster.Group(group).View(ctx, [][]byte{core.EncodeCommand(nil, 0, changesstate.PartsQuery(r.name, from, ids))})
 	switch {
 	case err != nil:
 		return nil, err

@@ -16,11 +16,13 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	changesstate "coordd/commands/state/changes"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/frontend/shard/shardtest"
+	"coordd/internal/features"
 	"coordd/store"
 )
 
@@ -50,7 +52,7 @@ func (f *fixture) transactor(delay func() time.Duration) func(calls ...[]string)
 	c = crossgroup.New(crossgroup.Config{
 		Cluster: slowNode{f.Node(func(_ int, e *commands.Effects) { c.Effects(e) }, hosted...), delay},
 		Table:   func() *commands.Table { return f.table }, HasLeader: yes, Leads: yes, MaxStep: 1 << 20, RequestTimeout: time.Minute,
-		Budget: func() int { return commands.MaxBudget }, FeatureVersion: func() int { return store.LatestFeatureVersion }, Log: slog.Default(),
+		Budget: func() int { return core.MaxBudget }, FeatureVersion: func() int { return features.Latest }, Log: slog.Default(),
 	})
 	return func(calls ...[]string) {
 		var work commands.Transaction

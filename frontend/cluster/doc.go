@@ -12,5 +12,5 @@
 //
 // Clients may use all this to save a hop. They need not: every node takes every
 // command, and nothing here redirects anybody. Nodes that have a cluster port are
-// shown with it, so that clients find the per-master view (commands.Scope).
+// shown with it, so that clients find the per-master view (core.Scope).
 package cluster

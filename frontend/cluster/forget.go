@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
@@ -17,7 +17,7 @@ func (e RefusedError) Error() string { return e.Reason }
 
 // forget removes a node for good. As in Redis 7.2, to forget a node once more
 // is no error, so tools may send the word to every node in turn.
-func (c *cluster) forget(_ *commands.Client, args []string) resp.Reply {
+func (c *cluster) forget(_ *core.Client, args []string) resp.Reply {
 	id := strings.Clone(args[2])
 	if id == c.Topology(false).Self {
 		return errForgetSelf

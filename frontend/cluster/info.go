@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 	"coordd/ring"
 )
 
 // info says "ok" as long as every group has a leader that this node knows of. Lost groups
 // are exempt, because clients such as ioredis do not connect to a failed cluster at all.
-func (c *cluster) info(client *commands.Client, _ []string) resp.Reply {
+func (c *cluster) info(client *core.Client, _ []string) resp.Reply {
 	r := c.rolesFor(client)
 	ok, suspected, leaderless := 0, 0, map[int]bool{}
 	for _, x := range r.Ring.Ranges() {
@@ -54,18 +54,18 @@ func (c *cluster) info(client *commands.Client, _ []string) resp.Reply {
 	return resp.Verbatim(page.String())
 }
 
-func (c *cluster) myID(*commands.Client, []string) resp.Reply {
+func (c *cluster) myID(*core.Client, []string) resp.Reply {
 	return resp.Bulk(c.Topology(false).Self)
 }
 
-func (c *cluster) myShardID(client *commands.Client, _ []string) resp.Reply {
+func (c *cluster) myShardID(client *core.Client, _ []string) resp.Reply {
 	r := c.rolesFor(client)
 	return resp.Bulk(r.shardID(r.Self))
 }
 
 // links shows a connection each way to every other node that answers. Nodes
 // share several, made anew when they break; how old each is nobody keeps.
-func (c *cluster) links(*commands.Client, []string) resp.Reply {
+func (c *cluster) links(*core.Client, []string) resp.Reply {
 	t := c.Topology(false)
 	links := []resp.Reply{}
 	for _, n := range t.Nodes {
@@ -86,7 +86,7 @@ func (c *cluster) links(*commands.Client, []string) resp.Reply {
 }
 
 // failureReports is 0: each node judges by itself who is down.
-func (c *cluster) failureReports(_ *commands.Client, args []string) resp.Reply {
+func (c *cluster) failureReports(_ *core.Client, args []string) resp.Reply {
 	if _, known := c.Topology(false).Node(args[2]); !known {
 		return errUnknownNode(args[2])
 	}
@@ -94,7 +94,7 @@ func (c *cluster) failureReports(_ *commands.Client, args []string) resp.Reply {
 }
 
 // help is made of the rows that are offered.
-func (c *cluster) help(*commands.Client, []string) resp.Reply {
+func (c *cluster) help(*core.Client, []string) resp.Reply {
 	lines := []resp.Reply{resp.Simple("CLUSTER <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")}
 	for _, s := range c.offered() {
 		if _, name, sub := strings.Cut(s.Name, "|"); sub {

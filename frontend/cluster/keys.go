@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/ring"
@@ -10,13 +10,13 @@ import (
 // errNoLeader is the answer to a look at keys that nobody could confirm.
 var errNoLeader = resp.Error("CLUSTERDOWN no leader of the slot's group could be reached")
 
-func keySlot(_ *commands.Client, args []string) resp.Reply {
+func keySlot(_ *core.Client, args []string) resp.Reply {
 	return resp.Int(int64(ring.SlotOf(args[2])))
 }
 
 // countKeys counts over the whole cluster: any node answers for any slot.
-func (c *cluster) countKeys(client *commands.Client, args []string) resp.Reply {
-	slot, ok := commands.ParseInt(args[2])
+func (c *cluster) countKeys(client *core.Client, args []string) resp.Reply {
+	slot, ok := core.ParseInt(args[2])
 	switch {
 	case !ok:
 		return resputil.ErrNotInteger
@@ -30,12 +30,12 @@ func (c *cluster) countKeys(client *commands.Client, args []string) resp.Reply {
 	return resp.Int(int64(n))
 }
 
-func (c *cluster) getKeys(client *commands.Client, args []string) resp.Reply {
-	slot, ok := commands.ParseInt(args[2])
+func (c *cluster) getKeys(client *core.Client, args []string) resp.Reply {
+	slot, ok := core.ParseInt(args[2])
 	if !ok {
 		return resputil.ErrNotInteger
 	}
-	limit, ok := commands.ParseInt(args[3])
+	limit, ok := core.ParseInt(args[3])
 	switch {
 	case !ok:
 		return resputil.ErrNotInteger

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/internal/resputil"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // Maintainer carries out CLUSTER DRAIN, UNDRAIN and REMOVE. Its methods may wait. They
@@ -19,31 +19,31 @@ type Maintainer interface {
 	Drain(id string) error
 	Undrain(id string) error
 	// Remove also accepts this node, which must keep running until caller has the reply.
-	Remove(caller *commands.Client, id string) error
+	Remove(caller *core.Client, id string) error
 }
 
 // maintenance returns the commands that need Config.Maintainer.
-func (c *cluster) maintenance() []commands.Spec {
+func (c *cluster) maintenance() []core.Spec {
 	m := c.Maintainer
 	if m == nil {
 		return nil
 	}
-	row := func(name, summary string, act func(*commands.Client, string) error) commands.Spec {
-		return commands.Spec{
-			Name: "cluster|" + name, Arity: 3, Flags: hidden | commands.NoScript, SinceFeature: store.FeatureV2, Traits: trait.NeedsQuorum, Since: "coordd", Syntax: "node", Summary: summary,
-			Conn: func(client *commands.Client, args []string) resp.Reply { return c.maintain(client, args[2], act) },
+	row := func(name, summary string, act func(*core.Client, string) error) core.Spec {
+		return core.Spec{
+			Name: "cluster|" + name, Arity: 3, Flags: hidden | core.NoScript, SinceFeature: features.V2, Traits: trait.NeedsQuorum, Since: "coordd", Syntax: "node", Summary: summary,
+			Conn: func(client *core.Client, args []string) resp.Reply { return c.maintain(client, args[2], act) },
 		}
 	}
-	return []commands.Spec{
+	return []core.Spec{
 		row("drain", "Moves all leadership off a node, given by id, id prefix or address, and returns its id.",
-			func(_ *commands.Client, id string) error { return m.Drain(id) }),
+			func(_ *core.Client, id string) error { return m.Drain(id) }),
 		row("undrain", "Lets a drained node lead again, and returns its id.",
-			func(_ *commands.Client, id string) error { return m.Undrain(id) }),
+			func(_ *core.Client, id string) error { return m.Undrain(id) }),
 		row("remove", "Removes a node permanently, which may be this one, and returns its id.", m.Remove),
 	}
 }
 
-func (c *cluster) maintain(client *commands.Client, name string, act func(*commands.Client, string) error) resp.Reply {
+func (c *cluster) maintain(client *core.Client, name string, act func(*core.Client, string) error) resp.Reply {
 	id, err := c.Maintainer.Find(strings.Clone(name))
 	if err == nil {
 		err = act(client, id)

@@ -5,14 +5,14 @@ import (
 	"net"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 	"coordd/ring"
 )
 
 // nodes lists all nodes, one a line; clients rely on the line break after the
 // last one too.
-func (c *cluster) nodes(client *commands.Client, _ []string) resp.Reply {
+func (c *cluster) nodes(client *core.Client, _ []string) resp.Reply {
 	r := c.rolesFor(client)
 	var page strings.Builder
 	for _, n := range r.Nodes {
@@ -22,7 +22,7 @@ func (c *cluster) nodes(client *commands.Client, _ []string) resp.Reply {
 }
 
 // replicas lists the replicas of a master in the form of NODES.
-func (c *cluster) replicas(client *commands.Client, args []string) resp.Reply {
+func (c *cluster) replicas(client *core.Client, args []string) resp.Reply {
 	r := c.rolesFor(client)
 	if _, known := r.Node(args[2]); !known {
 		return errUnknownNode(args[2])

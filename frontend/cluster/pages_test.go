@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/transcript"
 	"coordd/resp"
 	"coordd/ring"
@@ -308,7 +308,7 @@ func TestGetKeysInSlotKeepsToItsCount(t *testing.T) {
 		f("c")
 		return nil
 	}}}
-	reply := c.getKeys(commands.NewClient(commands.ClientConfig{}), []string{"CLUSTER", "GETKEYSINSLOT", "1", "2"})
+	reply := c.getKeys(core.NewClient(core.ClientConfig{}), []string{"CLUSTER", "GETKEYSINSLOT", "1", "2"})
 	if len(reply.Elems) != 2 {
 		t.Errorf("%d keys, asked for 2", len(reply.Elems))
 	}
@@ -328,7 +328,7 @@ func TestPagesOverTLS(t *testing.T) {
 	}
 	r := newRig(t, topology)
 	ask := func(tls bool, args ...string) resp.Reply {
-		return r.Run(commands.NewClient(commands.ClientConfig{TLS: tls}), args)
+		return r.Run(core.NewClient(core.ClientConfig{TLS: tls}), args)
 	}
 	for tls, ports := range map[bool][]int64{false: {6379, 6380, 6381}, true: {7000, 7001, 6381}} {
 		page := ask(tls, "CLUSTER", "NODES").Str

@@ -3,7 +3,7 @@ package cluster
 import (
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/ring"
 )
 
@@ -13,7 +13,7 @@ func TestMasterOfSeveralGroupsHasNoReplicasInSlots(t *testing.T) {
 		topology.Groups = append(topology.Groups, ring.GroupInfo{ID: id, LeaderID: leader, Voters: []string{"a", "b", "c"}})
 	}
 	c := &cluster{Config{PerMaster: true, Topology: func(bool) ring.Topology { return topology }}}
-	for _, row := range c.slots(commands.NewClient(commands.ClientConfig{}), nil).Elems {
+	for _, row := range c.slots(core.NewClient(core.ClientConfig{}), nil).Elems {
 		master, replicas := row.Elems[2].Elems[2].Str, len(row.Elems[3:])
 		if want := map[string]int{"a": 0, "b": 1}[master]; replicas != want {
 			t.Fatalf("master %s has %d replicas, want %d", master, replicas, want)

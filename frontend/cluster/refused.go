@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -20,8 +21,8 @@ const (
 
 // refused are the words that would change by hand what Raft decides here. They
 // have rows of their own, so that whoever uses them learns what to use instead.
-func refused() []commands.Spec {
-	var specs []commands.Spec
+func refused() []core.Spec {
+	var specs []core.Spec
 	for _, r := range []struct {
 		name   string
 		arity  int
@@ -47,14 +48,14 @@ func refused() []commands.Spec {
 		flags := hidden
 		switch r.name {
 		case "reset":
-			flags |= commands.NoScript
+			flags |= core.NoScript
 		case "bumpepoch":
-			flags |= commands.NonDeterministic
+			flags |= core.NonDeterministic
 		}
-		specs = append(specs, commands.Spec{
+		specs = append(specs, core.Spec{
 			Name: "cluster|" + r.name, Arity: r.arity, Flags: flags, Since: r.since, Syntax: r.syntax,
 			Summary: commands.NotOffered + r.why + ".",
-			Conn:    func(*commands.Client, []string) resp.Reply { return answer },
+			Conn:    func(*core.Client, []string) resp.Reply { return answer },
 		})
 	}
 	return specs

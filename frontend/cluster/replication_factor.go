@@ -1,10 +1,10 @@
 package cluster
 
 import (
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // Placer knows how many nodes hold each group.
@@ -16,17 +16,17 @@ type Placer interface {
 }
 
 // placement returns the commands that need Config.Placer.
-func (c *cluster) placement() []commands.Spec {
+func (c *cluster) placement() []core.Spec {
 	if c.Placer == nil {
 		return nil
 	}
-	return []commands.Spec{{
-		Name: "cluster|replication-factor", Arity: -2, Flags: hidden | commands.NoScript, SinceFeature: store.FeatureV2, Traits: trait.NeedsQuorum, Since: "coordd", Syntax: "[count | ALL]",
+	return []core.Spec{{
+		Name: "cluster|replication-factor", Arity: -2, Flags: hidden | core.NoScript, SinceFeature: features.V2, Traits: trait.NeedsQuorum, Since: "coordd", Syntax: "[count | ALL]",
 		Summary: "Sets or returns the number of nodes that hold each group; 0 means all. Replicas move in the background.", Conn: c.replicationFactor,
 	}}
 }
 
-func (c *cluster) replicationFactor(_ *commands.Client, args []string) resp.Reply {
+func (c *cluster) replicationFactor(_ *core.Client, args []string) resp.Reply {
 	switch {
 	case len(args) == 2:
 		return resp.Int(int64(c.Placer.Replicas()))

@@ -6,13 +6,13 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/internal/resputil"
 	"coordd/internal/syntax"
 	"coordd/resp"
 	"coordd/ring"
-	"coordd/store"
 )
 
 // Resharder carries out CLUSTER RESHARD. Its methods may wait, and their results are sent as JSON.
@@ -26,17 +26,17 @@ type Resharder interface {
 var reshardUsage = syntax.NewUsage("cluster|reshard", "<PLAN groups | START groups | CANCEL | STATUS>", nil)
 
 // resharding returns the commands that need Config.Resharder.
-func (c *cluster) resharding() []commands.Spec {
+func (c *cluster) resharding() []core.Spec {
 	if c.Resharder == nil {
 		return nil
 	}
-	return []commands.Spec{{
-		Name: "cluster|reshard", Arity: -3, Flags: hidden | commands.NoScript, SinceFeature: store.FeatureV2, Traits: trait.NeedsQuorum, Since: "coordd", Syntax: reshardUsage.Syntax,
+	return []core.Spec{{
+		Name: "cluster|reshard", Arity: -3, Flags: hidden | core.NoScript, SinceFeature: features.V2, Traits: trait.NeedsQuorum, Since: "coordd", Syntax: reshardUsage.Syntax,
 		Summary: "Previews, starts, cancels or reports a change of the number of groups, as JSON.", Conn: c.reshard,
 	}}
 }
 
-func (c *cluster) reshard(_ *commands.Client, args []string) resp.Reply {
+func (c *cluster) reshard(_ *core.Client, args []string) resp.Reply {
 	switch action := strings.ToLower(args[2]); {
 	case action == "status" && len(args) == 3:
 		return jsonReply(c.Resharder.Status())

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/ring"
 )
 
@@ -23,7 +23,7 @@ type roles struct {
 }
 
 // rolesFor is the cluster with the addresses that a client should be told.
-func (c *cluster) rolesFor(client *commands.Client) roles {
+func (c *cluster) rolesFor(client *core.Client) roles {
 	return rolesIn(c.Topology(client.TLS()).ReachedAt(client.LocalAddr()).For(client.TLS()), c.fullyReplicated())
 }
 

@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -9,7 +9,7 @@ import (
 // slots lists every range of slots with its group's leader and then those of
 // the group's other voters that answer and lead nothing. Clients take a node that
 // leads any slots for a master alone, and do not say READONLY to it.
-func (c *cluster) slots(client *commands.Client, _ []string) resp.Reply {
+func (c *cluster) slots(client *core.Client, _ []string) resp.Reply {
 	r := c.rolesFor(client)
 	servers := make([][]resp.Reply, r.Ring.Groups()+1)
 	for g := 1; g < len(servers); g++ {
@@ -45,7 +45,7 @@ func endpoint(n ring.Node) resp.Reply {
 
 // shards lists every master with its slots and its replicas. As in Redis, each
 // node is in one shard.
-func (c *cluster) shards(client *commands.Client, _ []string) resp.Reply {
+func (c *cluster) shards(client *core.Client, _ []string) resp.Reply {
 	r := rolesIn(c.Topology(client.TLS()).ReachedAt(client.LocalAddr()).For(false), c.fullyReplicated()) // with both ports of a node, whoever asks
 	var shards []resp.Reply
 	for _, n := range r.Nodes {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/state/decided"
 	"coordd/commands/trait"
 	"coordd/internal/resputil"
@@ -26,10 +27,10 @@ type Config struct {
 	Decide func(args []string) resp.Reply
 	// SetPassword gives the user default a password, "" for none, on every node. c is
 	// the client that wants it, by the command args.
-	SetPassword func(c *commands.Client, args []string, password string) resp.Reply
+	SetPassword func(c *core.Client, args []string, password string) resp.Reply
 	// Still refuses a client that may not send its command any more, by what was
 	// decided on other nodes until now. It may wait for a leader.
-	Still func(c *commands.Client, args []string) (refusal resp.Reply)
+	Still func(c *core.Client, args []string) (refusal resp.Reply)
 	// Prepare is told the settings of this node that a CONFIG SET names, whether
 	// it changes them or not, before anything has changed. It returns what is to be
 	// done when they have, or refuses with Redis's words.
@@ -55,22 +56,22 @@ type words struct{ Config }
 
 // Groups returns the commands of this package. It is an error to leave a field
 // of the Config empty, unless it is optional.
-func Groups(cfg Config) ([]commands.Group, error) {
+func Groups(cfg Config) ([]core.Group, error) {
 	if cfg.Table == nil || cfg.Settings == nil || cfg.Decide == nil || cfg.SetPassword == nil || cfg.Still == nil || cfg.Prepare == nil || cfg.Rewrite == nil || cfg.ResetStats == nil {
 		return nil, errors.New("config: every field of Config must be set")
 	}
 	w := &words{cfg}
-	return []commands.Group{{Name: "server", Specs: append(w.config(), decided.SettingRows()...)}}, nil
+	return []core.Group{{Name: "server", Specs: append(w.config(), decided.SettingRows()...)}}, nil
 }
 
 // The flags of all rows but those of help.
-const hidden = commands.Admin | commands.NoScript | commands.Loading | commands.Stale
+const hidden = core.Admin | core.NoScript | core.Loading | core.Stale
 
-func (w *words) config() []commands.Spec {
-	return []commands.Spec{
+func (w *words) config() []core.Spec {
+	return []core.Spec{
 		{Name: "config", Arity: -2, Since: "2.0.0", Summary: "Manages the settings of this node and of the cluster."},
 		{Name: "config|get", Arity: -3, Flags: hidden, Since: "2.0.0", Syntax: "parameter [parameter ...]", Summary: "Returns the settings whose names match a pattern.", Conn: w.get},
-		{Name: "config|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "5.0.0", Summary: "Lists the subcommands.", Conn: w.help},
+		{Name: "config|help", Arity: 2, Flags: core.Loading | core.Stale, Since: "5.0.0", Summary: "Lists the subcommands.", Conn: w.help},
 		{Name: "config|resetstat", Arity: 2, Flags: hidden, Traits: trait.ShowsApplied, Since: "2.0.0", Summary: "Resets this node's statistics.", Conn: w.resetStat},
 		{Name: "config|rewrite", Arity: 2, Flags: hidden, Since: "2.8.0", Summary: "Saves the settings that were changed on this node to its config file.", Conn: w.rewrite},
 		{Name: "config|set", Arity: -4, Flags: hidden, Traits: trait.NeedsQuorum, Since: "2.0.0", Syntax: "parameter value [parameter value ...]", Summary: "Changes settings atomically.", Conn: w.set},
@@ -79,7 +80,7 @@ func (w *words) config() []commands.Spec {
 
 // get answers each setting once, however many patterns it fits, by name. One that
 // is named and not matched is spelled as the client spells it.
-func (w *words) get(_ *commands.Client, args []string) resp.Reply {
+func (w *words) get(_ *core.Client, args []string) resp.Reply {
 	found := map[string][2]string{}
 	for _, pattern := range slices.Backward(args[2:]) { // the first that fits decides the spelling
 		for name, value := range w.Settings.matching(pattern) {
@@ -96,12 +97,12 @@ func (w *words) get(_ *commands.Client, args []string) resp.Reply {
 	return resp.Map(pairs...)
 }
 
-func (w *words) resetStat(*commands.Client, []string) resp.Reply {
+func (w *words) resetStat(*core.Client, []string) resp.Reply {
 	w.ResetStats()
 	return resp.OK
 }
 
-func (w *words) rewrite(*commands.Client, []string) resp.Reply {
+func (w *words) rewrite(*core.Client, []string) resp.Reply {
 	changed := w.Settings.unfiled()
 	switch err := w.Rewrite(changed); {
 	case errors.Is(err, ErrNoFile):
@@ -113,4 +114,4 @@ func (w *words) rewrite(*commands.Client, []string) resp.Reply {
 	return resp.OK
 }
 
-func (w *words) help(*commands.Client, []string) resp.Reply { return w.Table().Help("config") }
+func (w *words) help(*core.Client, []string) resp.Reply { return w.Table().Help("config") }

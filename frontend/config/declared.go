@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/script"
 	changesstate "coordd/commands/state/changes"
 )
@@ -34,7 +35,7 @@ var declared = [...][]Setting{
 		{"max-feature-version", "0", versionLimit, Local,
 			"Holds the cluster feature version at or below this value, to keep a rollback window during an upgrade; 0 for no limit, or " +
 				"at least 8. It never lowers the version."},
-		{"request-max-steps", strconv.Itoa(commands.DefaultMaxSteps), number(1_000_000, maxLong/2), Logged,
+		{"request-max-steps", strconv.Itoa(core.DefaultMaxSteps), number(1_000_000, maxLong/2), Logged,
 			"Most work that one command or transaction may do before it fails and is undone. It counts steps, not time; " +
 				"docs/operations/ISOLATION.md says what the default admits. Scripts have script-max-steps instead."},
 		{"script-max-steps", strconv.Itoa(script.DefaultMaxSteps), number(1000, maxLong/2), Logged,

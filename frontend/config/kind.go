@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // Kind describes the values that a setting accepts.
@@ -38,7 +38,7 @@ func listOf(parse parser) *Kind { return &Kind{Syntax: "LIST", parse: parse} }
 
 // number is an integer within bounds.
 func number(least, most int64) *Kind {
-	return bounded("N", least, most, commands.ParseInt, "argument couldn't be parsed into an integer")
+	return bounded("N", least, most, core.ParseInt, "argument couldn't be parsed into an integer")
 }
 
 // memory is a number of bytes, with one of Redis's units or none.

@@ -6,30 +6,30 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands"
-	"coordd/store"
+	"coordd/commands/core"
+	"coordd/internal/features"
 )
 
 // eventLetters are the classes of keyspace events in the order in which Redis
 // shows them. A stands for all that are no misses, no new keys and no kind of channel.
 var eventLetters = []struct {
 	letter byte
-	class  commands.EventClass
+	class  core.EventClass
 }{
-	{'g', commands.GenericEvents}, {'$', commands.StringEvents}, {'l', commands.ListEvents}, {'s', commands.SetEvents},
-	{'h', commands.HashEvents}, {'z', commands.ZSetEvents}, {'x', commands.ExpiredEvents}, {'e', commands.EvictedEvents},
-	{'t', commands.StreamEvents}, {'d', commands.ModuleEvents}, {'n', commands.NewKeyEvents},
-	{'K', commands.EventsByKey}, {'E', commands.EventsByName}, {'m', commands.MissEvents},
-	{'S', commands.SubkeysByKey}, {'T', commands.SubkeysByName}, {'I', commands.SubkeysByItem}, {'V', commands.SubkeysByNameAndKey},
+	{'g', core.GenericEvents}, {'$', core.StringEvents}, {'l', core.ListEvents}, {'s', core.SetEvents},
+	{'h', core.HashEvents}, {'z', core.ZSetEvents}, {'x', core.ExpiredEvents}, {'e', core.EvictedEvents},
+	{'t', core.StreamEvents}, {'d', core.ModuleEvents}, {'n', core.NewKeyEvents},
+	{'K', core.EventsByKey}, {'E', core.EventsByName}, {'m', core.MissEvents},
+	{'S', core.SubkeysByKey}, {'T', core.SubkeysByName}, {'I', core.SubkeysByItem}, {'V', core.SubkeysByNameAndKey},
 }
 
-const allEvents = commands.GenericEvents | commands.StringEvents | commands.ListEvents | commands.SetEvents |
-	commands.HashEvents | commands.ZSetEvents | commands.ExpiredEvents | commands.EvictedEvents |
-	commands.StreamEvents | commands.ModuleEvents
+const allEvents = core.GenericEvents | core.StringEvents | core.ListEvents | core.SetEvents |
+	core.HashEvents | core.ZSetEvents | core.ExpiredEvents | core.EvictedEvents |
+	core.StreamEvents | core.ModuleEvents
 
 // Events are the classes that a value of notify-keyspace-events names; ok is
 // false where it holds a letter that is none of them.
-func Events(value string) (classes commands.EventClass, ok bool) {
+func Events(value string) (classes core.EventClass, ok bool) {
 	for i := range len(value) {
 		at := strings.IndexByte(eventAlphabet, value[i])
 		switch {
@@ -163,9 +163,9 @@ func tlsProtocols(text, _ string) (value, wrong string) {
 // versionLimit is 0, or a feature version at which a node can serve.
 var versionLimit = &Kind{Syntax: "N", Max: maxInt, parse: func(text, current string) (value, wrong string) {
 	value, wrong = number(0, maxInt).parse(text, current)
-	if n, _ := strconv.Atoi(value); n > 0 && n < store.OldestFeatureVersion {
+	if n, _ := strconv.Atoi(value); n > 0 && n < features.Oldest {
 		return "", fmt.Sprintf("argument must be 0, or at least %d: this release cannot keep a rollback window for a release before 0.8.0, "+
-			"so copy the data directories instead", store.OldestFeatureVersion)
+			"so copy the data directories instead", features.Oldest)
 	}
 	return value, wrong
 }}

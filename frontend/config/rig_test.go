@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/testnode"
 	"coordd/resp"
 )
@@ -49,8 +50,8 @@ func (r *rig) Reset() (err error) {
 			}
 			return r.Apply(args)
 		},
-		Still: func(*commands.Client, []string) resp.Reply { return r.refusal },
-		SetPassword: func(_ *commands.Client, _ []string, password string) resp.Reply {
+		Still: func(*core.Client, []string) resp.Reply { return r.refusal },
+		SetPassword: func(_ *core.Client, _ []string, password string) resp.Reply {
 			r.password = password
 			return r.refusal
 		},

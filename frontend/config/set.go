@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/state/decided"
 	"coordd/internal/resputil"
 	"coordd/resp"
@@ -22,7 +22,7 @@ type change struct {
 // alone can still fail; a node that ends in between has changed nothing of its
 // own, which it would not remember in any case. A password is an entry of its own,
 // before that of other settings of the cluster.
-func (w *words) set(client *commands.Client, args []string) resp.Reply {
+func (w *words) set(client *core.Client, args []string) resp.Reply {
 	changes, refusal := w.name(args[2:])
 	if refusal.IsError() {
 		return refusal

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"coordd/commands"
+	"coordd/commands/glob"
 )
 
 // Settings are the values that are in effect on a node. Safe for many
@@ -165,7 +165,7 @@ func (s *Settings) matching(pattern string) map[string]string {
 	}
 	for _, names := range []map[string]string{s.now, aliases} {
 		for name := range names {
-			if commands.Match(pattern, name) {
+			if glob.Match(pattern, name) {
 				add(name)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/state/decided"
 	"coordd/internal/logcmd"
 	"coordd/resp"
@@ -183,7 +184,7 @@ func TestSpecialValues(t *testing.T) {
 	if classes, ok := Events("AKEmn"); !ok || classes != 1<<14-1 {
 		t.Errorf("all events are %b", classes)
 	}
-	if classes, ok := Events("Kg"); !ok || classes != commands.EventsByKey|commands.GenericEvents {
+	if classes, ok := Events("Kg"); !ok || classes != core.EventsByKey|core.GenericEvents {
 		t.Errorf("Kg is %b", classes)
 	}
 	if len(eventAlphabet) != len(eventLetters) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/internal/submit"
@@ -34,17 +35,17 @@ var (
 // attempt is one ID's way through the steps.
 type attempt struct {
 	*Coordinator
-	taken   commands.GroupSet     // where hold has failed with errTaken
+	taken   core.GroupSet         // where hold has failed with errTaken
 	terms   crossgroupstate.Terms // without keys
 	since   time.Time             // when its request began
 	turn    wait.Signal
 	timed   bool                    // see crossgroupstate.Claim
 	seen    crossgroupstate.Reading // of its holds
-	newest  *commands.Spec          // unless nil, each of its groups must know this call
+	newest  *core.Spec              // unless nil, each of its groups must know this call
 	abandon func()                  // if set, is called while one of its groups has no leader
 
-	mu      sync.Mutex        // guards all below
-	entered commands.GroupSet // where it may have a record that it is responsible for
+	mu      sync.Mutex    // guards all below
+	entered core.GroupSet // where it may have a record that it is responsible for
 	renewal *time.Timer
 }
 
@@ -68,7 +69,7 @@ func (a *attempt) renew() {
 	}
 	a.mu.Unlock()
 	for group := range members(groups) {
-		a.post(group, commands.EncodeCommand(nil, 0, crossgroupstate.Renew(a.terms.ID)), submit.Options{Renewal: true})
+		a.post(group, core.EncodeCommand(nil, 0, crossgroupstate.Renew(a.terms.ID)), submit.Options{Renewal: true})
 	}
 	if a.abandon != nil && !a.haveLeaders(groups) {
 		a.abandon()
@@ -76,7 +77,7 @@ func (a *attempt) renew() {
 	a.turn.Notify()
 }
 
-func (a *attempt) setEntered(change func(commands.GroupSet) commands.GroupSet) (before commands.GroupSet) {
+func (a *attempt) setEntered(change func(core.GroupSet) core.GroupSet) (before core.GroupSet) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	before, a.entered = a.entered, change(a.entered)
@@ -84,8 +85,8 @@ func (a *attempt) setEntered(change func(commands.GroupSet) commands.GroupSet) (
 }
 
 // disown leaves the records to complete or to recovery, and returns their groups.
-func (a *attempt) disown() commands.GroupSet {
-	return a.setEntered(func(commands.GroupSet) commands.GroupSet { return 0 })
+func (a *attempt) disown() core.GroupSet {
+	return a.setEntered(func(core.GroupSet) core.GroupSet { return 0 })
 }
 
 // end drops the attempt's records, and reports whether there were any.
@@ -110,7 +111,7 @@ func (a *attempt) end() (dropped bool) {
 // leave open whether the step was applied.
 func (a *attempt) enter(ctx context.Context, s *share, how crossgroupstate.Entry, step func() (resp.Reply, error)) (resp.Reply, error) {
 	// First of all, so that renew gives up the other groups if this one has no leader.
-	a.setEntered(func(set commands.GroupSet) commands.GroupSet { return set | 1<<s.group })
+	a.setEntered(func(set core.GroupSet) core.GroupSet { return set | 1<<s.group })
 	if a.newest != nil && a.raised[s.group].Await(ctx, a.cfg.Cluster.Group(s.group), a.newest) != nil {
 		return resp.Reply{}, a.cfg.Unavailable
 	}
@@ -293,9 +294,9 @@ func complete(ctx context.Context, send sender, id string, o *outcome, parts cro
 // Place is a position in the queues of held keys. Once it is reached, no transaction holds them until Leave.
 type Place struct{ a *attempt }
 
-// Await returns when the transactions that hold any of names (commands.HoldName) in the groups have
+// Await returns when the transactions that hold any of names (core.HoldName) in the groups have
 // finished, and for commands.AllKeys those that have waited since an earlier time. After an error there is nothing to leave.
-func (c *Coordinator) Await(ctx context.Context, since time.Time, groups commands.GroupSet, names ...string) (Place, error) {
+func (c *Coordinator) Await(ctx context.Context, since time.Time, groups core.GroupSet, names ...string) (Place, error) {
 	var shares []*share
 	for group := range members(groups) {
 		shares = append(shares, &share{group: group, Claim: crossgroupstate.Claim{Terms: crossgroupstate.Terms{Awaits: names}}})
@@ -314,7 +315,7 @@ func (c *Coordinator) Await(ctx context.Context, since time.Time, groups command
 // Kept reports whether the place has been kept in all groups until now. A leader drops one whose node
 // has been silent.
 func (p Place) Kept(ctx context.Context) bool {
-	groups := p.a.setEntered(func(set commands.GroupSet) commands.GroupSet { return set })
+	groups := p.a.setEntered(func(set core.GroupSet) core.GroupSet { return set })
 	results, _ := inParallel(slices.Collect(members(groups)), func(group int) (resp.Reply, error) {
 		return p.a.send(ctx, group, crossgroupstate.Renew(p.a.terms.ID))
 	})

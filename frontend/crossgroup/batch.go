@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/internal/submit"
@@ -35,9 +36,9 @@ type batch struct {
 // batchMember is a pipeline in a batch.
 type batchMember struct {
 	*member
-	n       int               // of its commands that will run
-	at      []int             // the position of each in the replies of its group
-	missing commands.GroupSet // have not replied yet
+	n       int           // of its commands that will run
+	at      []int         // the position of each in the replies of its group
+	missing core.GroupSet // have not replied yet
 }
 
 // batchShare is one group's part of a batch.
@@ -171,7 +172,7 @@ func (b *batch) reserve(ctx context.Context) {
 	}
 	shares := slices.DeleteFunc(slices.Clone(b.shares), func(s *batchShare) bool { return s == nil })
 	results, errs := inParallel(shares, func(s *batchShare) (resp.Reply, error) {
-		b.current.setEntered(func(set commands.GroupSet) commands.GroupSet { return set | 1<<s.group })
+		b.current.setEntered(func(set core.GroupSet) core.GroupSet { return set | 1<<s.group })
 		return b.send(ctx, s.group, crossgroupstate.Reserve(&s.Reservation))
 	})
 	for i, s := range shares {
@@ -184,7 +185,7 @@ func (b *batch) reserve(ctx context.Context) {
 			continue
 		}
 		b.shares[s.group] = nil
-		b.current.setEntered(func(set commands.GroupSet) commands.GroupSet { return set &^ (1 << s.group) })
+		b.current.setEntered(func(set core.GroupSet) core.GroupSet { return set &^ (1 << s.group) })
 		if errs[i] != nil {
 			b.post(s.group, dropCommand(s.ID), submit.Options{})
 		}
@@ -218,7 +219,7 @@ func (b *batch) pack() *outcome {
 			if steps != nil && (m.Events || mayPublish(b.table, c.Args)) {
 				c.Args = steps.Tag(c.Group, c.Args)
 			}
-			encoded[c.Group] = commands.EncodeCommand(encoded[c.Group], c.DB, c.Args)
+			encoded[c.Group] = core.EncodeCommand(encoded[c.Group], c.DB, c.Args)
 			m.at[i], m.missing = b.shares[c.Group].calls, m.missing|1<<c.Group
 			b.shares[c.Group].calls++
 		}

@@ -5,15 +5,15 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // Apply cannot stop in the middle of a batch, so commands that may read or generate much data are left out of it.
 
 // reads reports whether a command reads the values of its keys, and whether all of them.
 func (c *command) reads() (some, whole bool) {
-	whole = commands.NeedsLimits(c.spec, c.args)
-	return whole || c.spec.Flags&commands.DenyOOM == 0, whole
+	whole = core.NeedsLimits(c.spec, c.args)
+	return whole || c.spec.Flags&core.DenyOOM == 0, whole
 }
 
 // sizeEstimate counts the data that the groups do not have yet, because the batch itself writes it.
@@ -51,7 +51,7 @@ func (e *sizeEstimate) admits(inner []command) bool {
 
 // GeneratedBytes estimates the bytes that a command may need although neither its arguments nor its keys have
 // them. A Pipeline ends before a command that needs many.
-func GeneratedBytes(spec *commands.Spec, args []string) int {
+func GeneratedBytes(spec *core.Spec, args []string) int {
 	return generatedBy(&command{spec: spec, args: args})
 }
 

@@ -3,7 +3,7 @@ package crossgroup
 import (
 	"errors"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/stall"
 	"coordd/internal/submit"
 )
@@ -20,7 +20,7 @@ func (c *Coordinator) announceIfSlow() (stop func()) {
 	timer := stall.NewTimer(func(notice stall.Notice) {
 		args := notice.Postpone()
 		for group := range c.cfg.Cluster.Map().Groups {
-			c.post(group, commands.EncodeCommand(nil, 0, args), submit.Options{Renewal: true})
+			c.post(group, core.EncodeCommand(nil, 0, args), submit.Options{Renewal: true})
 		}
 	})
 	timer.Begin()

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/internal/wait"
@@ -18,10 +18,10 @@ const maxCommittedPoll = 50 * time.Millisecond
 
 // AwaitCommitted returns once the transactions that any of some groups had committed before the call have run in all of
 // them. It does not wait for those that only hold keys, and needs no log entry. A node of release 0.8.0 reports none.
-func AwaitCommitted(ctx context.Context, cluster shard.Cluster, groups commands.GroupSet) error {
+func AwaitCommitted(ctx context.Context, cluster shard.Cluster, groups core.GroupSet) error {
 	askAll := func(query []string) ([]resp.Reply, error) {
 		replies, errs := inParallel(slices.Collect(members(groups)), func(group int) (resp.Reply, error) {
-			replies, err := cluster.Group(group).View(ctx, [][]byte{commands.EncodeCommand(nil, 0, query)})
+			replies, err := cluster.Group(group).View(ctx, [][]byte{core.EncodeCommand(nil, 0, query)})
 			if err != nil {
 				return resp.Reply{}, err
 			}

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/internal/submit"
@@ -126,8 +127,8 @@ func (c *Coordinator) newID() string {
 // send proposes a step and returns its reply. It is a batch, so that it has a budget and takes
 // turns with other clients' work.
 func (c *Coordinator) send(ctx context.Context, group int, args []string) (resp.Reply, error) {
-	for header := (commands.BatchHeader{Budget: c.cfg.Budget()}); ; header.Deferrals++ {
-		cmds := [][]byte{commands.EncodeCommand(header.Append(nil), 0, args)}
+	for header := (core.BatchHeader{Budget: c.cfg.Budget()}); ; header.Deferrals++ {
+		cmds := [][]byte{core.EncodeCommand(header.Append(nil), 0, args)}
 		if len(cmds[0]) > c.cfg.MaxStep {
 			return resp.Reply{}, errTooLong
 		}
@@ -138,7 +139,7 @@ func (c *Coordinator) send(ctx context.Context, group int, args []string) (resp.
 		if err != nil {
 			return resp.Reply{}, err
 		}
-		if _, ran := commands.CutBatchReplies(nil, replies[0]); len(ran) > 0 {
+		if _, ran := core.CutBatchReplies(nil, replies[0]); len(ran) > 0 {
 			reply, _, err := resp.ParseDeep(ran[0])
 			return reply, err
 		}
@@ -152,11 +153,11 @@ func (c *Coordinator) post(group int, cmd []byte, options submit.Options) {
 }
 
 func dropCommand(ids ...string) []byte {
-	return commands.EncodeCommand(nil, 0, crossgroupstate.Drop(ids...))
+	return core.EncodeCommand(nil, 0, crossgroupstate.Drop(ids...))
 }
 
 // forget drops the records of a completed transaction soon, without an entry of their own.
-func (c *Coordinator) forget(id string, groups commands.GroupSet) {
+func (c *Coordinator) forget(id string, groups core.GroupSet) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for group := range members(groups) {
@@ -172,7 +173,7 @@ func (c *Coordinator) takeFinished(group int) (ids []string) {
 }
 
 // members yields the groups of a set in ascending order.
-func members(set commands.GroupSet) func(yield func(int) bool) {
+func members(set core.GroupSet) func(yield func(int) bool) {
 	return func(yield func(int) bool) {
 		for rest := set; rest != 0 && yield(bits.TrailingZeros64(uint64(rest))); rest &= rest - 1 {
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/commands/trait"
 	"coordd/resp"
@@ -69,7 +70,7 @@ type evaluation struct {
 	lastToken uint64
 	// now is the wall time of all rounds. It rises only when a group joins, whose clock may be ahead.
 	now    int64
-	joined commands.GroupSet
+	joined core.GroupSet
 	// earliest is a time at which nothing in the copies has expired.
 	earliest int64
 
@@ -107,7 +108,7 @@ func newEvaluation(table *commands.Table, version, nameRoom int) *evaluation {
 func refusalOf(c command) (refusal resp.Reply) {
 	switch {
 	case c.spec == nil, c.spec.Is(trait.ListsKeys):
-	case c.spec.Flags&commands.AllShards != 0, c.spec.Is(trait.PerChannel), c.spec.Is(trait.Lease) && !c.spec.Is(trait.LeaseDo):
+	case c.spec.Flags&core.AllShards != 0, c.spec.Is(trait.PerChannel), c.spec.Is(trait.Lease) && !c.spec.Is(trait.LeaseDo):
 		return errNotEvaluated(c.spec.Name)
 	}
 	return refusal
@@ -132,7 +133,7 @@ func (e *evaluation) addKeys(c command) {
 		return
 	}
 	kind := store.NeedsKey
-	if c.spec.Flags&commands.NotKeys != 0 {
+	if c.spec.Flags&core.NotKeys != 0 {
 		kind = store.NeedsChannel
 	}
 	for _, at := range c.keys {
@@ -372,7 +373,7 @@ func (e *evaluation) writeBack(p *plan, r result, events bool) (c changes, err e
 		}
 	}
 	for _, effect := range r.effects.Emitted {
-		if _, message := effect.(commands.Message); message || events {
+		if _, message := effect.(core.Message); message || events {
 			p.replay(effect)
 		}
 	}
@@ -383,7 +384,7 @@ func (e *evaluation) writeBack(p *plan, r result, events bool) (c changes, err e
 func (e *evaluation) noteReads(p *plan, r result) {
 	misses := map[store.DBKey]int{}
 	for _, effect := range r.effects.Emitted {
-		if event, ok := effect.(commands.Event); ok && event.Class == commands.MissEvents {
+		if event, ok := effect.(core.Event); ok && event.Class == core.MissEvents {
 			misses[store.DBKey{DB: event.DB, Key: event.Key}]++
 		}
 	}
@@ -397,11 +398,11 @@ func (e *evaluation) noteReads(p *plan, r result) {
 // replay adds the call that has an effect in its real group.
 func (p *plan) replay(effect any) {
 	switch e := effect.(type) {
-	case commands.Event:
+	case core.Event:
 		p.add(p.share(p.groupOf(e.Key)), e.DB, crossgroupstate.Event(e)...)
-	case commands.SubkeyEvent:
+	case core.SubkeyEvent:
 		p.add(p.share(p.groupOf(e.Key)), e.DB, crossgroupstate.SubkeyEvent(e)...)
-	case commands.Message:
+	case core.Message:
 		name := "publish"
 		if e.Shard {
 			name = "spublish"

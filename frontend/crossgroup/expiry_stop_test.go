@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/internal/logcmd"
 	"coordd/internal/wait"
@@ -175,7 +176,7 @@ func TestAScriptThatListsWritesKeysPastTheirDeadline(t *testing.T) {
 
 // confirmedRead starts a read of the first group, as a client's session does. Its reply is sent to the result.
 func (r *rig) confirmedRead(ctx context.Context, line string) <-chan string {
-	cmd := commands.EncodeCommand(nil, 0, commands.InSlots(r.cluster.Map().Ring.SlotsOf(1), true, argsOf(line)))
+	cmd := core.EncodeCommand(nil, 0, commands.InSlots(r.cluster.Map().Ring.SlotsOf(1), true, argsOf(line)))
 	done := make(chan string, 1)
 	go func() {
 		replies, err := r.cluster.Engine(0).ViewConfirmed(ctx, time.Now().UnixMilli(), 0, [][]byte{cmd})
@@ -253,7 +254,7 @@ func TestScheduledItemsArePushedBetweenTwoStops(t *testing.T) {
 		r.plain("coordd.wait node 1 1 BLPOP @ak 0")
 		r.cluster.Do(0, holdListing("first")...)
 		r.pass(200 * time.Millisecond)
-		entry := [][]byte{dropCommand("first"), commands.EncodeCommand(nil, 0, holdListing("second"))}
+		entry := [][]byte{dropCommand("first"), core.EncodeCommand(nil, 0, holdListing("second"))}
 		if _, err := r.Group(0).Propose(r.Context(), entry); err != nil || !r.hasStopped(0) {
 			r.Fatal("expiry has not stopped: ", err)
 		}
@@ -315,7 +316,7 @@ func TestReadsGiveUpOnAStopThatLasts(t *testing.T) {
 		r.pass(150 * time.Millisecond) // the script's renewals keep the log going
 		for _, limit := range []time.Duration{1500 * time.Millisecond, 0} {
 			began := time.Now()
-			stale, _ := r.cluster.Engine(0).ViewEncoded(began.UnixMilli(), 0, [][]byte{commands.EncodeCommand(nil, 0, argsOf("GET @ak"))})
+			stale, _ := r.cluster.Engine(0).ViewEncoded(began.UnixMilli(), 0, [][]byte{core.EncodeCommand(nil, 0, argsOf("GET @ak"))})
 			if took := time.Since(began); show(stale[0]) != "1" || took > limit {
 				r.Errorf("a stale read got %s after %v", show(stale[0]), took)
 			}
@@ -350,7 +351,7 @@ func TestAScriptCountsNoHeldKeyThatHasExpired(t *testing.T) {
 		earlier.Keys = argsOf("@ak")
 		r.cluster.Do(0, crossgroupstate.Hold(earlier)...)
 		r.pass(200 * time.Millisecond)
-		entry := [][]byte{dropCommand(earlier.ID), commands.EncodeCommand(nil, 0, holdListing("listing", earlier.Keys...))}
+		entry := [][]byte{dropCommand(earlier.ID), core.EncodeCommand(nil, 0, holdListing("listing", earlier.Keys...))}
 		if _, err := r.Group(0).Propose(r.Context(), entry); err != nil || !r.hasStopped(0) {
 			r.Fatal("expiry has not stopped: ", err)
 		}

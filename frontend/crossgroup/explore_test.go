@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/internal/testing/short"
 	"coordd/resp"
@@ -36,7 +36,7 @@ func (n *node) countHolds() *atomic.Int64 {
 	return &holds
 }
 
-func (n *node) setDown(groups commands.GroupSet) {
+func (n *node) setDown(groups core.GroupSet) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.down = groups

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/move"
 	"coordd/frontend/shard/shardtest"
 	"coordd/internal/logcmd"
@@ -226,7 +227,7 @@ func TestMoveWaitsForHolds(t *testing.T) {
 func TestALaggingNodeDoesNotKeepKeysFromOthers(t *testing.T) {
 	for name, stall := range map[string]func(*rig) (finish func()){
 		"a place": func(r *rig) func() {
-			place, _ := r.Await(r.Context(), time.Now(), 1, commands.HoldName(tags.Replace("@an")))
+			place, _ := r.Await(r.Context(), time.Now(), 1, core.HoldName(tags.Replace("@an")))
 			place.LeaveSoon()
 			return place.Leave
 		},

@@ -8,14 +8,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/errs"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
 )
 
-func (r *rig) limitRequests(l commands.RequestLimits) {
+func (r *rig) limitRequests(l core.RequestLimits) {
 	r.cfg.Budget = func() int { return l.Budget }
 	for group := range r.cluster.Map().Groups {
 		r.cluster.Do(group, l.Command()...)
@@ -51,7 +53,7 @@ func TestTransactionsMeetTheLimitsOfOneGroup(t *testing.T) {
 						one := newRig(r.T, 1)
 						for _, each := range []*rig{r, one} {
 							each.fillLimited(bytes)
-							each.limitRequests(commands.RequestLimits{Steps: 1 << 20, Budget: 8 << 10})
+							each.limitRequests(core.RequestLimits{Steps: 1 << 20, Budget: 8 << 10})
 						}
 						want := one.cluster.Do(0, argsOf(line)...)
 						outcomes[want.IsError()]++
@@ -74,10 +76,10 @@ func TestTransactionsMeetTheLimitsOfOneGroup(t *testing.T) {
 func TestStepsOfAllPartsCountTogether(t *testing.T) {
 	inRig(t, "", func(r *rig) {
 		r.fillLimited(100_000)
-		r.limitRequests(commands.RequestLimits{Steps: 100_000, Budget: 1 << 20})
+		r.limitRequests(core.RequestLimits{Steps: 100_000, Budget: 1 << 20})
 		r.check("LRANGE @al 0 -1 ; INCR @cn", "[[eee")
-		r.check("LRANGE @al 0 -1 ; LRANGE @bl 0 -1 ; LRANGE @cl 0 -1 ; INCR @cn", commands.ErrTooMuchWork.Str)
-		r.check("SORT_RO @al ALPHA ; LRANGE @al 0 -1 ; LRANGE @al 0 -1 ; GET @cn", commands.ErrTooMuchWork.Str)
+		r.check("LRANGE @al 0 -1 ; LRANGE @bl 0 -1 ; LRANGE @cl 0 -1 ; INCR @cn", errs.TooMuchWork.Str)
+		r.check("SORT_RO @al ALPHA ; LRANGE @al 0 -1 ; LRANGE @al 0 -1 ; GET @cn", errs.TooMuchWork.Str)
 		r.expect("GET @cn", "1")
 	})
 }
@@ -112,7 +114,7 @@ func TestNamesOfKeysAreCharged(t *testing.T) {
 	} {
 		inRig(t, fmt.Sprintf("%.60s", line), func(r *rig) {
 			r.plain("RPUSH @aids" + declared.String())
-			r.limitRequests(commands.RequestLimits{Steps: commands.DefaultMaxSteps, Budget: 256 << 10})
+			r.limitRequests(core.RequestLimits{Steps: core.DefaultMaxSteps, Budget: 256 << 10})
 			before, began := r.dump(), time.Now()
 			r.check(line, string(errTooManyNames))
 			if synctest.Wait(); r.dump() != before || time.Since(began) > 0 {
@@ -174,9 +176,9 @@ func TestKeysAreReleasedAfterAPanic(t *testing.T) {
 // Its groups may still run release 0.8.0.
 func TestVersion8GetsNoNewerSteps(t *testing.T) {
 	inRig(t, "", func(r *rig) {
-		r.version = store.OldestFeatureVersion
+		r.version = features.Oldest
 		for group := range 3 {
-			r.cluster.Engine(group).SetFeatureVersion(store.OldestFeatureVersion)
+			r.cluster.Engine(group).SetFeatureVersion(features.Oldest)
 		}
 		r.check("INCR @an ; INCR @cn", "[1 1]")
 		r.check("KEYS *", "[@an @cn]")
@@ -187,10 +189,10 @@ func TestVersion8GetsNoNewerSteps(t *testing.T) {
 func TestTransactionsWaitForAGroupThatIsNotRaisedYet(t *testing.T) {
 	for group := range 3 {
 		inRig(t, fmt.Sprint(group), func(r *rig) {
-			r.cluster.Engine(group).SetFeatureVersion(store.OldestFeatureVersion)
+			r.cluster.Engine(group).SetFeatureVersion(features.Oldest)
 			reply := r.start("INCR @an ; INCR @bn ; INCR @cn")
 			time.Sleep(time.Second)
-			r.cluster.Engine(group).SetFeatureVersion(store.LatestFeatureVersion)
+			r.cluster.Engine(group).SetFeatureVersion(features.Latest)
 			if got := reply(); got != "[1 1 1]" {
 				r.Error(got)
 			}
@@ -207,13 +209,13 @@ func TestNothingStaysHeldForALostGroupWhoseVersionIsNotKnown(t *testing.T) {
 		`EVAL "redis.call('incr',KEYS[1]) return redis.call('incr',ARGV[1])" 2 @ak @bk @ck`,
 	} {
 		inRig(t, line, func(r *rig) {
-			r.cluster.Engine(2).SetFeatureVersion(store.OldestFeatureVersion)
+			r.cluster.Engine(2).SetFeatureVersion(features.Oldest)
 			reply := r.start(line)
 			r.setDown(1 << 2)
 			time.Sleep(2 * renewInterval)
 			r.expect("SET @ak 1", "OK")
 			r.expect("SET @bk 1", "OK")
-			r.cluster.Engine(2).SetFeatureVersion(store.LatestFeatureVersion)
+			r.cluster.Engine(2).SetFeatureVersion(features.Latest)
 			r.setDown(0)
 			if got := reply(); strings.HasPrefix(got, "error") {
 				r.Error(got)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/commands/trait"
 	"coordd/internal/slots"
@@ -30,7 +31,7 @@ func (e *evaluator) alignExpiry(ctx context.Context, p *plan) error {
 	if !e.holdsAll || !e.atVersion9 {
 		return nil
 	}
-	e.now, e.joined = e.current.seen.Now, commands.AllGroups
+	e.now, e.joined = e.current.seen.Now, core.AllGroups
 	_, errs := inParallel(p.shares, func(s *share) (resp.Reply, error) {
 		return e.send(ctx, s.group, crossgroupstate.MoveStop(e.current.terms.ID, e.now))
 	})
@@ -43,7 +44,7 @@ func (e *evaluator) alignExpiry(ctx context.Context, p *plan) error {
 // List implements store.Originals. Only an explorer may wait for a listing that has not been read.
 func (e *evaluator) List(tx *store.Tx, args []string) store.Listing {
 	const stepsPerKey = 16 // as for a key of the store
-	call := string(commands.EncodeCommand(nil, tx.DB(), args))
+	call := string(core.EncodeCommand(nil, tx.DB(), args))
 	l, known := e.listings.byCall[call]
 	if !known && e.holdsAll && e.explorer != nil && !e.explorer.stale && e.listings.bytes <= e.limit {
 		l, known = e.explorer.list(tx, e.transaction.table.Lookup(args[0]), args)
@@ -76,7 +77,7 @@ func (ls *listings) add(call string, l store.Listing) {
 }
 
 // list runs a command on the slots of every group. tx is that of the command, in a store.Scratch.
-func (r *replicas) list(tx *store.Tx, spec *commands.Spec, args []string) (l store.Listing, ok bool) {
+func (r *replicas) list(tx *store.Tx, spec *core.Spec, args []string) (l store.Listing, ok bool) {
 	var groups []int
 	for group := range r.slots.Groups {
 		if r.slotsOf(group).Len() > 0 {

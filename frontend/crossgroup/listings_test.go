@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -29,7 +30,7 @@ var countsOfKeys = map[string]string{
 
 func TestListingsSeeOneMoment(t *testing.T) {
 	for line, want := range countsOfKeys {
-		for _, version := range []int{store.OldestFeatureVersion, store.LatestFeatureVersion} {
+		for _, version := range []int{features.Oldest, features.Latest} {
 			inRig(t, fmt.Sprint(line, " ", version), func(r *rig) {
 				r.version = version
 				r.plain("SET @ajob 1")

@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"coordd/store"
+	"coordd/internal/features"
 )
 
 func TestWritersWaitOnlyOnceForLaggingReplicas(t *testing.T) {
 	lines := maps.Clone(countsOfKeys)
 	lines[`EVAL "local k=KEYS[1] for i=1,4 do k=redis.call('get',k) or '@c'..i end return redis.call('del',KEYS[1],k)" 1 @anone`] = "0"
 	for line, want := range lines {
-		for _, version := range []int{store.OldestFeatureVersion, store.LatestFeatureVersion} {
+		for _, version := range []int{features.Oldest, features.Latest} {
 			inRig(t, fmt.Sprint(line, " ", version), func(r *rig) {
 				r.version = version
 				r.plain("SET @ajob 1")

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 )
 
@@ -24,7 +24,7 @@ func TestLaterPopYieldsToPreferredKeys(t *testing.T) {
 		for _, filled := range []string{"@ahigh", "@bhigh", "@chigh"} {
 			inRig(t, own+filled, func(r *rig) {
 				for group := range 3 {
-					r.cluster.Engine(group).Listen(commands.MissEvents)
+					r.cluster.Engine(group).Listen(core.MissEvents)
 					r.cluster.Engine(group).OnMiss(func(missed []any) { r.Errorf("keymiss events: %v", missed) })
 				}
 				pop := "ONCE 1 BLPOP " + own + " 0 UNLESS @ahigh @bhigh @chigh"

@@ -8,7 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -93,7 +94,7 @@ func TestKeyspaceCommandsAreAtomic(t *testing.T) {
 			}
 			placed := false
 			go func() {
-				place, err := r.Await(context.Background(), time.Now(), 1, commands.HoldName("k"))
+				place, err := r.Await(context.Background(), time.Now(), 1, core.HoldName("k"))
 				placed = err == nil
 				place.Leave()
 			}()
@@ -222,7 +223,7 @@ func TestLargeValuesAreNotCopied(t *testing.T) {
 
 func TestTicketsRiseAfterAPoolChangesGroups(t *testing.T) {
 	for _, line := range []string{"RENAME @ak @ck", "COPY @ak @ck"} {
-		for _, version := range []int{store.OldestFeatureVersion, store.LatestFeatureVersion} {
+		for _, version := range []int{features.Oldest, features.Latest} {
 			inRig(t, fmt.Sprint(line, version), func(r *rig) {
 				r.version = version
 				r.cluster.Engine(0).SkipTokens(100)

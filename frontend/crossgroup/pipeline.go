@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/shard"
 	"coordd/resp"
 	"coordd/ring"
@@ -67,7 +68,7 @@ type member struct {
 	yielded   bool
 	reached   []store.Need // by its only command, before it yielded
 
-	groups  commands.GroupSet
+	groups  core.GroupSet
 	replies []resp.Reply
 	err     error // without replies, nothing was changed
 	done    chan struct{}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/shard/shardtest"
 	"coordd/internal/logcmd"
 	"coordd/resp"
@@ -201,7 +202,7 @@ func TestBatchesHoldTheirKeys(t *testing.T) {
 		}
 		r.expect("EXISTS @an", "0")
 	})
-	for _, name := range []string{commands.AllKeys, commands.HoldName(tags.Replace("@bn"))} {
+	for _, name := range []string{commands.AllKeys, core.HoldName(tags.Replace("@bn"))} {
 		inRig(t, "they do not pass a place", func(r *rig) {
 			place, _ := r.Await(context.Background(), time.Now(), 1<<1, name)
 			defer place.Leave()

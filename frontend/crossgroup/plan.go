@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/commands/trait"
 	"coordd/frontend/shard"
@@ -17,8 +18,8 @@ type plan struct {
 	slots *shard.Map
 	home  int // runs the calls without keys
 
-	groupPerSlot bool              // overrides slots, for MayRefuse
-	shortage     commands.Shortage // of the whole transaction
+	groupPerSlot bool          // overrides slots, for MayRefuse
+	shortage     core.Shortage // of the whole transaction
 
 	shares  []*share        // in ascending order of their groups
 	claimed map[string]bool // by key: whether an earlier call may write it
@@ -47,7 +48,7 @@ type pendingCall func(probed crossgroupstate.Replies) (crossgroupstate.Merge, bo
 // command is a call of the transaction.
 type command struct {
 	commands.Call // with its wrappers
-	spec          *commands.Spec
+	spec          *core.Spec
 	args          []string // without them
 	keys          []int    // positions in args
 }
@@ -137,7 +138,7 @@ func (p *plan) hasProbes() bool {
 // decider returns the last group, so that it can hold its keys as it decides.
 func (p *plan) decider() int { return p.shares[len(p.shares)-1].group }
 
-func (p *plan) groups() (set commands.GroupSet) {
+func (p *plan) groups() (set core.GroupSet) {
 	for _, s := range p.shares {
 		set |= 1 << s.group
 	}
@@ -180,7 +181,7 @@ func (p *plan) splitCommand(c command) pendingCall {
 		return nil // it may reach any key
 	case c.spec.Is(trait.Scan):
 		return nil // no crossgroupstate.Merge joins its pages
-	case c.spec.Flags&commands.AllShards != 0:
+	case c.spec.Flags&core.AllShards != 0:
 		return p.splitBySlots(c)
 	}
 	group := p.home
@@ -198,7 +199,7 @@ func (p *plan) splitCommand(c command) pendingCall {
 }
 
 func (p *plan) noteWrites(c command) {
-	if c.spec == nil || c.spec.Flags&commands.Write == 0 || c.spec.Flags&commands.NotKeys != 0 {
+	if c.spec == nil || c.spec.Flags&core.Write == 0 || c.spec.Flags&core.NotKeys != 0 {
 		return
 	}
 	p.flushed = p.flushed || commands.ReplacesKeyspace(c.spec)
@@ -233,11 +234,11 @@ func (p *plan) splitBySlots(c command) pendingCall {
 	p.lists = p.lists || c.spec.Is(trait.ListsKeys)
 	m := crossgroupstate.Merge{Kind: crossgroupstate.Concatenation}
 	switch flags := c.spec.Flags; {
-	case flags&commands.AggSum != 0:
+	case flags&core.AggSum != 0:
 		m.Kind = crossgroupstate.Sum
-	case flags&commands.AggLogicalAnd != 0: // a script that one group has is copied to the others
+	case flags&core.AggLogicalAnd != 0: // a script that one group has is copied to the others
 		m.Kind = crossgroupstate.Disjunction
-	case flags&commands.AllSucceeded != 0, c.spec.Is(trait.RandomKey):
+	case flags&core.AllSucceeded != 0, c.spec.Is(trait.RandomKey):
 		m.Kind = crossgroupstate.First
 	}
 	return func(crossgroupstate.Replies) (crossgroupstate.Merge, bool) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/resp"
@@ -91,11 +92,11 @@ func partsOfReads(p *plan, results []resp.Reply) (crossgroupstate.Replies, error
 func (t *transaction) watchRemote(ctx context.Context, s *share, withNames bool) error {
 	cmds := make([][]byte, len(s.used))
 	for i, k := range s.used {
-		cmds[i] = commands.EncodeCommand(nil, k.DB, []string{commands.KeyVersion.Name, k.Key})
+		cmds[i] = core.EncodeCommand(nil, k.DB, []string{commands.KeyVersion.Name, k.Key})
 	}
-	cmds = append(cmds, commands.EncodeCommand(nil, 0, crossgroupstate.ReadingQuery(s.Keys...)))
+	cmds = append(cmds, core.EncodeCommand(nil, 0, crossgroupstate.ReadingQuery(s.Keys...)))
 	if withNames {
-		cmds = append(cmds, commands.EncodeCommand(nil, 0, crossgroupstate.NamesQuery()))
+		cmds = append(cmds, core.EncodeCommand(nil, 0, crossgroupstate.NamesQuery()))
 	}
 	replies, err := t.cfg.Cluster.Group(s.group).View(ctx, cmds)
 	if err != nil {
@@ -126,7 +127,7 @@ func (t *transaction) viewOf(s *share) []string {
 
 // viewOn runs a read in a group. Unless it must be recent, a local replica answers it at once.
 func (c *Coordinator) viewOn(ctx context.Context, group int, recent bool, args []string) (resp.Reply, error) {
-	g, cmds := c.cfg.Cluster.Group(group), [][]byte{commands.EncodeCommand(nil, 0, args)}
+	g, cmds := c.cfg.Cluster.Group(group), [][]byte{core.EncodeCommand(nil, 0, args)}
 	var views []resp.Reply
 	var err error
 	if e, now := g.Engine(), g.Now(); !recent && e != nil && now != 0 {

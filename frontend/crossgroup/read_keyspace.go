@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/resp"
@@ -50,7 +51,7 @@ func (t *transaction) readKeyspace(ctx context.Context, p *plan) (crossgroupstat
 		if snapshots[s.group] == nil {
 			return resp.Reply{}, nil
 		}
-		return snapshots[s.group].Read(rand.Uint64(), commands.EncodeCommand(nil, 0, t.viewOf(s)))
+		return snapshots[s.group].Read(rand.Uint64(), core.EncodeCommand(nil, 0, t.viewOf(s)))
 	})
 	if cmp.Or(errs...) != nil {
 		return nil, errAgain
@@ -77,7 +78,7 @@ func (t *transaction) snapshotOrRead(ctx context.Context, s *share) (*commands.S
 			return snapshot, resp.Reply{}, err
 		}
 	}
-	replies, err := g.View(shard.AtLeader(ctx), [][]byte{commands.EncodeCommand(nil, 0, t.viewOf(s))})
+	replies, err := g.View(shard.AtLeader(ctx), [][]byte{core.EncodeCommand(nil, 0, t.viewOf(s))})
 	if err != nil {
 		return nil, resp.Reply{}, err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/internal/resputil"
 	"coordd/internal/submit"
@@ -173,7 +174,7 @@ func Settle(engines []*commands.Engine) {
 		view := engines[group].Freeze()
 		at := view.Position()
 		view.Release()
-		return resputil.Recorded(string(engines[group].Apply(at.Index, at.LogTime, [][]byte{commands.EncodeCommand(nil, 0, args)})[0])), nil
+		return resputil.Recorded(string(engines[group].Apply(at.Index, at.LogTime, [][]byte{core.EncodeCommand(nil, 0, args)})[0])), nil
 	}
 	ctx := context.Background()
 	for group, e := range engines {

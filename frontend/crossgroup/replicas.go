@@ -5,14 +5,14 @@ import (
 	"context"
 	"math/rand/v2"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
+	"coordd/internal/features"
 	"coordd/internal/slots"
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/ring"
-	"coordd/store"
 )
 
 // replicas reads groups without holding further keys. Each read sees at least what its group had before the first one.
@@ -25,8 +25,8 @@ type replicas struct {
 	stale     bool        // local replicas answer at once instead, on database 0
 	catchUps  [ring.MaxGroups]*catchUp
 
-	failure error             // for the driver; nothing is read after it
-	failed  commands.GroupSet // the groups of that read
+	failure error         // for the driver; nothing is read after it
+	failed  core.GroupSet // the groups of that read
 }
 
 // read runs a command in each group at once. After a failure it returns no replies.
@@ -34,7 +34,7 @@ func (r *replicas) read(groups []int, db int, command func(group int) []string) 
 	if r.failure != nil {
 		return nil
 	}
-	var set commands.GroupSet
+	var set core.GroupSet
 	for _, group := range groups {
 		set |= 1 << group
 	}
@@ -55,7 +55,7 @@ func (r *replicas) read(groups []int, db int, command func(group int) []string) 
 }
 
 // WhileLed returns a context that ends soon after one of groups has lost its leader.
-func (c *Coordinator) WhileLed(ctx context.Context, groups commands.GroupSet) (context.Context, context.CancelFunc) {
+func (c *Coordinator) WhileLed(ctx context.Context, groups core.GroupSet) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		defer cancel()
@@ -66,13 +66,13 @@ func (c *Coordinator) WhileLed(ctx context.Context, groups commands.GroupSet) (c
 }
 
 func (r *replicas) readGroup(ctx context.Context, group int, db int, args []string) (resp.Reply, error) {
-	if r.cfg.FeatureVersion() >= store.FeatureV9 { // a stop of expiry is the caller's, or may be waiting for its keys
+	if r.cfg.FeatureVersion() >= features.V9 { // a stop of expiry is the caller's, or may be waiting for its keys
 		args = crossgroupstate.AtStop(args)
 	}
 	if r.stale {
 		return r.viewOn(ctx, group, false, args)
 	}
-	cmd := commands.EncodeCommand(nil, db, args)
+	cmd := core.EncodeCommand(nil, db, args)
 	g := r.cfg.Cluster.Group(group)
 	local, err := r.localReplica(ctx, group)
 	if err != nil {

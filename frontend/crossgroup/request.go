@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/resp"
@@ -38,7 +40,7 @@ type Request struct {
 // Result is the reply to a Request.
 type Result struct {
 	Reply  resp.Reply
-	Groups commands.GroupSet // that took part
+	Groups core.GroupSet // that took part
 }
 
 // readAttempts is how often a read is tried before it holds its keys.
@@ -72,7 +74,7 @@ var errSkipped = resp.Error("ERR the request needs more work than 'request-max-s
 func withSkippedCommands(exec resp.Reply) resp.Reply {
 	exec.Elems = slices.Clone(exec.Elems)
 	for i, reply := range exec.Elems {
-		if reply.IsError() && reply.Str == commands.ErrTooMuchWork.Str {
+		if reply.IsError() && reply.Str == errs.TooMuchWork.Str {
 			exec.Elems[i] = errSkipped
 		}
 	}
@@ -80,7 +82,7 @@ func withSkippedCommands(exec resp.Reply) resp.Reply {
 }
 
 // newResult turns the limits into error replies.
-func newResult(reply resp.Reply, groups commands.GroupSet, err error) (Result, error) {
+func newResult(reply resp.Reply, groups core.GroupSet, err error) (Result, error) {
 	if _, limit := err.(limitError); limit {
 		return Result{Reply: resp.Error(err.Error())}, nil
 	}
@@ -107,7 +109,7 @@ func (c *Coordinator) newRequest(r Request) *transaction {
 // So does a script whose reads are tracked, since its keys are registered after it has run.
 func (t *transaction) needsHolds(call commands.Call) bool {
 	spec, _ := t.table.Resolve(commands.DecodeRequest(call.Args).Command)
-	if spec == nil || spec.Flags&commands.Read == 0 {
+	if spec == nil || spec.Flags&core.Read == 0 {
 		return true
 	}
 	return t.table.ReadsUnversioned(spec) || t.table.GroupOf(spec) == "scripting" && t.meta.Author != ""
@@ -190,7 +192,7 @@ func (t *transaction) splitReads(ctx context.Context, p *plan) (d draft, err err
 	if d.reply, ran = (&crossgroupstate.Outcome{Merges: merges, Single: t.alone}).Reply(parts); !ran {
 		d.reply = resp.NullArray // a watched key has changed
 	}
-	if at := slices.IndexFunc(d.reply.Elems, commands.ExceededRequestLimit); at >= 0 && t.ReadBudget == 0 {
+	if at := slices.IndexFunc(d.reply.Elems, core.IsLimitError); at >= 0 && t.ReadBudget == 0 {
 		d.reply = d.reply.Elems[at] // a transaction fails as a whole
 	}
 	return d, err

@@ -16,12 +16,14 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
 	blockstate "coordd/commands/state/block"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/frontend/shard/shardtest"
 	"coordd/frontend/testnode"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/internal/submit"
 	"coordd/resp"
@@ -116,10 +118,10 @@ func inRig(t *testing.T, name string, f func(r *rig)) {
 
 func newRig(t *testing.T, groups int) *rig {
 	m := machine.Standalone(groups)
-	r := &rig{T: t, version: store.LatestFeatureVersion, table: m.Table()}
+	r := &rig{T: t, version: features.Latest, table: m.Table()}
 	r.cluster = shardtest.New(r.table, groups, func(_ int, e *commands.Engine) {
 		e.Wake(blockstate.New(m.Table).Wake)
-		e.Listen(^commands.MissEvents)
+		e.Listen(^core.MissEvents)
 	})
 	r.cluster.Node(r.noteEffects)
 	r.node = r.newNode()
@@ -131,9 +133,9 @@ func (r *rig) noteEffects(_ int, e *commands.Effects) {
 	defer r.mu.Unlock()
 	for _, effect := range e.Emitted {
 		switch e := effect.(type) {
-		case commands.Event:
+		case core.Event:
 			r.effects = append(r.effects, untags.Replace(fmt.Sprint(e.Key, " ", e.DB, " ", e.Name)))
-		case commands.Message:
+		case core.Message:
 			r.effects = append(r.effects, untags.Replace(e.Channel+" "+e.Payload))
 		case store.ForeignLease:
 			r.effects = append(r.effects, "lease "+e.ID)
@@ -224,14 +226,14 @@ type node struct {
 	mu        sync.Mutex // guards all below
 	intercept func(step string, group int, apply func() ([][]byte, error)) ([][]byte, error)
 	logged    int // bytes
-	down      commands.GroupSet
+	down      core.GroupSet
 }
 
 // newNode returns a node that hosts the first two groups.
 func (r *rig) newNode() *node {
 	n := &node{rig: r}
 	n.Coordinator = New(Config{
-		Cluster: n, Table: func() *commands.Table { return r.table }, Budget: func() int { return commands.MaxBudget }, MaxStep: 60 << 20,
+		Cluster: n, Table: func() *commands.Table { return r.table }, Budget: func() int { return core.MaxBudget }, MaxStep: 60 << 20,
 		FeatureVersion: func() int { return r.version }, Log: slog.New(slog.DiscardHandler),
 		RequestTimeout: requestTimeout, Unavailable: errUnavailable, Leads: func(int) bool { return true },
 		HasLeader: func(group int) bool {

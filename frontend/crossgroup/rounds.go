@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/commands/trait"
 	"coordd/frontend/shard"
@@ -285,7 +286,7 @@ func (e *evaluator) runRounds(ctx context.Context, p *plan, probes []crossgroups
 		}
 		missing, tooMany := e.missingNames(), len(e.needs) > manyKeys
 		tooLong := round >= maxSharedRounds && time.Since(e.began) > maxLocalWait
-		var groups commands.GroupSet
+		var groups core.GroupSet
 		for _, name := range missing {
 			groups |= 1 << p.groupOf(name)
 		}
@@ -327,7 +328,7 @@ func (e *evaluator) extend(ctx context.Context, p *plan) (probes []crossgroupsta
 		e.groups |= 1 << p.share(s.group).group
 	}
 	if probed, _, err = e.current.hold(ctx, more.shares, crossgroupstate.Extending); err != nil {
-		e.busy = commands.AllGroups
+		e.busy = core.AllGroups
 	}
 	return probes, probed, err
 }

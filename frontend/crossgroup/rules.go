@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/commands/trait"
 	"coordd/resp"
@@ -20,7 +22,7 @@ func (p *plan) splitByRule(c command) pendingCall {
 		return p.perGroup(c, crossgroupstate.Interleaving)
 	case c.spec.Is(trait.PerChannel):
 		return p.perKey(c, crossgroupstate.Concatenation, 2)
-	case c.spec.Flags&commands.MultiShard != 0 && c.spec.Flags&commands.AggSum != 0: // DEL, EXISTS
+	case c.spec.Flags&core.MultiShard != 0 && c.spec.Flags&core.AggSum != 0: // DEL, EXISTS
 		if len(c.keys) > manyKeys { // their events then come group by group
 			return p.perGroup(c, crossgroupstate.Sum)
 		}
@@ -34,7 +36,7 @@ func (p *plan) splitByRule(c command) pendingCall {
 	case slices.ContainsFunc(c.keys, func(at int) bool { return !p.mayProbe(c.args[at]) }):
 		return nil
 	}
-	if _, waits := commands.BlockTimeout(c.spec, c.args); c.spec.Flags&commands.Blocking != 0 && !waits && c.spec.Name != "xreadgroup" {
+	if _, waits := commands.BlockTimeout(c.spec, c.args); c.spec.Flags&core.Blocking != 0 && !waits && c.spec.Name != "xreadgroup" {
 		return nil // its timeout is not valid
 	}
 	switch c.spec.Name {
@@ -214,7 +216,7 @@ func (p *plan) listMove(c command, from, to string) pendingCall {
 		case probed.At(length).IsError():
 			return crossgroupstate.ConstantMerge(probed.At(length)), true
 		case probed.At(length).Int == 0 && p.outOfHeadroom(c):
-			return crossgroupstate.ConstantMerge(commands.ErrOOM), true
+			return crossgroupstate.ConstantMerge(errs.OOM), true
 		default:
 			p.call(c.DB, to[:1]+"PUSH", destination, e.Str)
 			p.call(c.DB, from[:1]+"POP", source)
@@ -231,7 +233,7 @@ func (p *plan) setMove(c command) pendingCall {
 			return crossgroupstate.ConstantMerge(probed.At(to)), true
 		}
 		if probed.At(has).Int == 1 && probed.At(to).Int == 0 && p.outOfHeadroom(c) {
-			return crossgroupstate.ConstantMerge(commands.ErrOOM), true
+			return crossgroupstate.ConstantMerge(errs.OOM), true
 		}
 		if probed.At(has).Int == 1 {
 			p.call(c.DB, "srem", source, member)
@@ -243,7 +245,7 @@ func (p *plan) setMove(c command) pendingCall {
 
 // outOfHeadroom reports whether a move must not create its destination. Its parts cannot tell.
 func (p *plan) outOfHeadroom(c command) bool {
-	return (p.shortage|commands.DecodeRequest(c.Args).Shortage)&commands.HeadroomFull != 0
+	return (p.shortage|commands.DecodeRequest(c.Args).Shortage)&core.HeadroomFull != 0
 }
 
 // popFirst runs the command on the first key that exists, or else on the first of all.

@@ -11,12 +11,13 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/internal/wait"
 	"coordd/resp"
-	"coordd/store"
 )
 
 const leaderPoll = 5 * time.Millisecond
@@ -40,12 +41,12 @@ type transaction struct {
 	current    *attempt // once a builder has begun it
 	abandon    func()   // ends its context
 	atVersion9 bool     // the cluster, when the attempt began
-	groups     commands.GroupSet
-	expiring   int               // attempts that have ended with errExpiring
-	lagging    shard.Group       // of errLagging
-	reads      int               // attempts that are left without holds
-	listed     bool              // readKeyspace has had its reply
-	busy       commands.GroupSet // where it waits for its turn
+	groups     core.GroupSet
+	expiring   int           // attempts that have ended with errExpiring
+	lagging    shard.Group   // of errLagging
+	reads      int           // attempts that are left without holds
+	listed     bool          // readKeyspace has had its reply
+	busy       core.GroupSet // where it waits for its turn
 	localWait  localWait
 }
 
@@ -104,7 +105,7 @@ func (t *transaction) attempt(request context.Context, build builder) (resp.Repl
 	ctx, abandon := context.WithCancel(request)
 	defer abandon()
 	t.current, t.abandon = nil, abandon
-	t.atVersion9 = t.cfg.FeatureVersion() >= store.FeatureV9
+	t.atVersion9 = t.cfg.FeatureVersion() >= features.V9
 	var d draft
 	err := t.surviving(func() (err error) {
 		d, err = build(ctx)
@@ -130,7 +131,7 @@ func (t *transaction) commit(ctx context.Context, d draft) (reply resp.Reply, er
 	})
 	switch err {
 	case errTaken:
-		t.busy = commands.AllGroups
+		t.busy = core.AllGroups
 	case errPanic: // it may have committed, which recovery finds out
 		t.current.disown()
 		err = errUnknown
@@ -154,7 +155,7 @@ func (c *Coordinator) surviving(f func() error) (err error) {
 
 // begin starts the attempt of a builder that holds keys. A group that is down must not have keys held in the
 // others, so all need a leader, and the attempt is abandoned if one loses it.
-func (t *transaction) begin(groups commands.GroupSet, decider int) (*attempt, error) {
+func (t *transaction) begin(groups core.GroupSet, decider int) (*attempt, error) {
 	if t.groups = groups; !t.haveLeaders(groups) {
 		return nil, errNoLeader
 	}
@@ -168,7 +169,7 @@ func (t *transaction) begin(groups commands.GroupSet, decider int) (*attempt, er
 	return a, nil
 }
 
-func (c *Coordinator) haveLeaders(groups commands.GroupSet) bool {
+func (c *Coordinator) haveLeaders(groups core.GroupSet) bool {
 	for group := range members(groups) {
 		if !c.cfg.HasLeader(group) {
 			return false
@@ -178,7 +179,7 @@ func (c *Coordinator) haveLeaders(groups commands.GroupSet) bool {
 }
 
 // awaitLeaders also returns when ctx ends.
-func (c *Coordinator) awaitLeaders(ctx context.Context, groups commands.GroupSet) {
+func (c *Coordinator) awaitLeaders(ctx context.Context, groups core.GroupSet) {
 	for wait.Sleep(ctx, leaderPoll) && !c.haveLeaders(groups) {
 	}
 }
@@ -200,7 +201,7 @@ func (t *transaction) hold(ctx context.Context, shares []*share) (probed crossgr
 	maps.Copy(probed, more)
 	t.busy |= t.current.taken
 	if t.current.taken != 0 && shares[0].All { // any other transaction can be in its way
-		t.busy = commands.AllGroups
+		t.busy = core.AllGroups
 	}
 	return probed, unchanged && alsoUnchanged, err
 }
@@ -243,7 +244,7 @@ func (t *transaction) checksExpiry() bool { return !t.NoWait && t.expiring < exp
 
 func (t *transaction) writes(call commands.Call) bool {
 	spec, _ := t.table.Resolve(commands.DecodeRequest(call.Args).Command)
-	return spec == nil || spec.Flags&commands.Read == 0
+	return spec == nil || spec.Flags&core.Read == 0
 }
 
 // newPlan returns a plan with the watched keys.
@@ -263,7 +264,7 @@ func (t *transaction) outcome(p *plan, merges []crossgroupstate.Merge) *outcome 
 		o.messages = append(o.messages, t.Messages())
 		p.orderMessages(o.messages[0], t.Events)
 	}
-	var withCalls commands.GroupSet
+	var withCalls core.GroupSet
 	for _, s := range p.shares {
 		if len(s.calls) > 0 {
 			withCalls |= 1 << s.group

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/shard/shardtest"
 	"coordd/internal/logcmd"
 	"coordd/ring"
@@ -332,7 +333,7 @@ func TestQueues(t *testing.T) {
 		r.start("INCR @an ; INCR @bn")
 		placed := make(chan Place, 1)
 		go func() {
-			place, _ := r.Await(r.Context(), time.Now(), 1, commands.HoldName(tags.Replace("@an")))
+			place, _ := r.Await(r.Context(), time.Now(), 1, core.HoldName(tags.Replace("@an")))
 			placed <- place
 		}()
 		synctest.Wait()

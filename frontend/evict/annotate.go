@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	evictstate "coordd/commands/state/evict"
 	"coordd/commands/trait"
 	"coordd/resp"
@@ -68,7 +69,7 @@ func (c *scriptCache) put(sha string, asks bool) {
 
 // scriptAsks reports whether a script's source or arguments mention IDLETIME or FREQ. It
 // assumes so of a script that has not reached this node yet.
-func (e *Evictor) scriptAsks(engine *commands.Engine, spec *commands.Spec, args []string) bool {
+func (e *Evictor) scriptAsks(engine *commands.Engine, spec *core.Spec, args []string) bool {
 	function := strings.HasPrefix(spec.Name, "fcall")
 	switch {
 	case slices.ContainsFunc(args[2:], isUsageWord):

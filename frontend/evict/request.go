@@ -1,7 +1,7 @@
 package evict
 
 import (
-	"coordd/commands"
+	"coordd/commands/core"
 	evictstate "coordd/commands/state/evict"
 	"coordd/store"
 )
@@ -20,5 +20,5 @@ func encodeEviction(victims []candidate, g *group, round uint64, volatileOnly bo
 	if request.Keys == nil {
 		return nil
 	}
-	return commands.EncodeCommand(nil, 0, request.Encode())
+	return core.EncodeCommand(nil, 0, request.Encode())
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	evictstate "coordd/commands/state/evict"
 	"coordd/frontend/testnode"
 	"coordd/internal/logcmd"
@@ -69,7 +69,7 @@ func (r *rig) propose(group int, args ...string) resp.Reply {
 // do runs a command in the first group as a client of the follower.
 func (r *rig) do(format string, a ...any) resp.Reply {
 	args := strings.Fields(fmt.Sprintf(format, a...))
-	if spec, _ := r.Table.Resolve(args); spec != nil && spec.Flags&commands.Read != 0 {
+	if spec, _ := r.Table.Resolve(args); spec != nil && spec.Flags&core.Read != 0 {
 		return r.Logs[0].Replicas[1].View(r.Now().UnixMilli(), rand.Uint64(), 0, spec, args)
 	}
 	return r.propose(0, args...)

@@ -7,7 +7,9 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
+	"coordd/internal/features"
 	"coordd/ring"
 	"coordd/store"
 )
@@ -19,8 +21,8 @@ func BenchmarkExpiry(b *testing.B) {
 	for i := range b.N {
 		id := strconv.Itoa(i + 1)
 		e.Apply(1, 1, [][]byte{
-			commands.EncodeCommand(nil, 0, []string{"LEASE", "GRANT", "1000"}),
-			commands.EncodeCommand(nil, 0, []string{"LEASE", "DO", id, "SET", "service:" + id, "address"}),
+			core.EncodeCommand(nil, 0, []string{"LEASE", "GRANT", "1000"}),
+			core.EncodeCommand(nil, 0, []string{"LEASE", "DO", id, "SET", "service:" + id, "address"}),
 		})
 	}
 	b.ResetTimer()
@@ -35,18 +37,18 @@ func BenchmarkRaiseToV3(b *testing.B) {
 	runtime.GC()
 	b.ReportAllocs()
 	b.ResetTimer()
-	e.SetFeatureVersion(store.FeatureV3)
+	e.SetFeatureVersion(features.V3)
 	e.Apply(2, 2, nil)
 }
 
 func leasesAtV2(n int) *commands.Engine {
 	table := machine.Standalone(1).Table()
 	e := commands.NewEngine(table, store.New(ring.SlotOf))
-	e.SetFeatureVersion(store.FeatureV2)
+	e.SetFeatureVersion(features.V2)
 	for i := range n {
-		replies := e.Apply(1, 1, [][]byte{commands.EncodeCommand(nil, 0, []string{"LEASE", "GRANT", strconv.Itoa(60000 + i/20)})})
+		replies := e.Apply(1, 1, [][]byte{core.EncodeCommand(nil, 0, []string{"LEASE", "GRANT", strconv.Itoa(60000 + i/20)})})
 		id := strings.Fields(string(replies[0]))[1]
-		e.Apply(1, 1, [][]byte{commands.EncodeCommand(nil, 0, []string{"LEASE", "DO", id, "SET", "service:" + id, "address"})})
+		e.Apply(1, 1, [][]byte{core.EncodeCommand(nil, 0, []string{"LEASE", "DO", id, "SET", "service:" + id, "address"})})
 	}
 	return e
 }
@@ -56,7 +58,7 @@ func TestRaiseToV3AllocatesLittle(t *testing.T) {
 	e := leasesAtV2(leases)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	e.SetFeatureVersion(store.FeatureV3)
+	e.SetFeatureVersion(features.V3)
 	e.Apply(2, 2, nil)
 	runtime.ReadMemStats(&after)
 	if each := (after.TotalAlloc - before.TotalAlloc) / leases; each > mostBytes {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	leasestate "coordd/commands/state/lease"
 	"coordd/frontend/shard"
 	"coordd/internal/submit"
@@ -47,7 +48,7 @@ type following struct {
 	ended    []string            // to release
 	revoked  []string            // likewise, but their members have not failed
 	doubtful map[string]struct{} // to ask for at home
-	asking   commands.GroupSet   // homes with a question under way
+	asking   core.GroupSet       // homes with a question under way
 	wake     wait.Signal
 	retry    *time.Timer // runs after a failure
 }
@@ -258,7 +259,7 @@ func (f *Follower) ask(ctx context.Context, home int, ids []string, w *following
 func viewOwners(ctx context.Context, home shard.Group, ids []string) ([]resp.Reply, error) {
 	cmds := make([][]byte, len(ids))
 	for i, id := range ids {
-		cmds[i] = commands.EncodeCommand(nil, 0, leasestate.OwnerQuery(id))
+		cmds[i] = core.EncodeCommand(nil, 0, leasestate.OwnerQuery(id))
 	}
 	return home.View(ctx, cmds)
 }

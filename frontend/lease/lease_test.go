@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 )
 
 func TestLeaseEndsExactlyOnTimeWithAllItsAttachments(t *testing.T) {
@@ -169,7 +170,7 @@ func TestBadInputChangesNothing(t *testing.T) {
 }
 
 func TestZeroMeansTheLeaseOnlyAsATTL(t *testing.T) {
-	forever := fmt.Sprint(commands.MaxLeaseTTL)
+	forever := fmt.Sprint(core.MaxLeaseTTL)
 	for command, want := range map[string]string{
 		"SET PX 0":                             "SET PX 0",
 		"SET k v IFEQ PX px 0":                 "SET k v IFEQ PX px " + forever,

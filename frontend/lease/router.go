@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	leasestate "coordd/commands/state/lease"
 	"coordd/frontend/shard"
 	"coordd/internal/renewal"
@@ -124,7 +125,7 @@ func viewSlots(ctx context.Context, g shard.Group, set slots.Set, args []string)
 }
 
 func view(ctx context.Context, g shard.Group, args []string) (resp.Reply, error) {
-	replies, err := g.View(ctx, [][]byte{commands.EncodeCommand(nil, 0, args)})
+	replies, err := g.View(ctx, [][]byte{core.EncodeCommand(nil, 0, args)})
 	if err != nil {
 		return resp.Reply{}, err
 	}
@@ -137,11 +138,11 @@ func release(ctx context.Context, g shard.Group, ids []string) error {
 }
 
 func releaseCommand(ids []string) [][]byte {
-	return [][]byte{commands.EncodeCommand(nil, 0, leasestate.Release(ids))}
+	return [][]byte{core.EncodeCommand(nil, 0, leasestate.Release(ids))}
 }
 
 // peek reads a local replica without making sure that it is current.
 func peek(e *commands.Engine, args []string) resp.Reply {
-	replies, _ := e.ViewEncoded(0, rand.Uint64(), [][]byte{commands.EncodeCommand(nil, 0, args)}) // this package's reads always decode
+	replies, _ := e.ViewEncoded(0, rand.Uint64(), [][]byte{core.EncodeCommand(nil, 0, args)}) // this package's reads always decode
 	return replies[0]
 }

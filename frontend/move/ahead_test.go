@@ -12,6 +12,7 @@ import (
 	changesstate "coordd/commands/state/changes"
 	leasestate "coordd/commands/state/lease"
 	movestate "coordd/commands/state/move"
+	"coordd/internal/features"
 	"coordd/internal/resputil"
 	"coordd/internal/slots"
 	"coordd/internal/testing/short"
@@ -113,9 +114,9 @@ func (g *group) expectNoLeases() {
 }
 
 func (g *group) upgrade() {
-	g.engine.SetFeatureVersion(store.FeatureV3)
+	g.engine.SetFeatureVersion(features.V3)
 	if g.twin != nil {
-		g.twin.SetFeatureVersion(store.FeatureV3)
+		g.twin.SetFeatureVersion(features.V3)
 	}
 }
 
@@ -162,7 +163,7 @@ func TestLeasesAndHistorySurviveEveryStep(t *testing.T) {
 			t.Run(name+" before "+step, func(t *testing.T) {
 				w := newWorld(t)
 				if strings.HasPrefix(name, "upgrade") {
-					w = newWorldAt(t, store.FeatureV2)
+					w = newWorldAt(t, features.V2)
 				}
 				l := w.a.fill(140)
 				w.now += 400

@@ -7,7 +7,9 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
+	"coordd/internal/features"
 	"coordd/internal/slots"
 	"coordd/resp"
 	"coordd/ring"
@@ -37,7 +39,7 @@ type group struct {
 // moving has the slot of {m}, and not that of {s}.
 var moving = slots.Range(8000, slots.Count-1)
 
-func newWorld(t *testing.T) *world { return newWorldAt(t, store.LatestFeatureVersion) }
+func newWorld(t *testing.T) *world { return newWorldAt(t, features.Latest) }
 
 func newWorldAt(t *testing.T, version int) *world {
 	w := &world{t: t, now: 1_000_000_000, table: machine.Standalone(1).Table()}
@@ -94,7 +96,7 @@ func (g *group) apply(cmds ...[]byte) [][]byte {
 }
 
 func (g *group) Propose(_ context.Context, cmds [][]byte) ([][]byte, error) {
-	if _, args, _ := commands.DecodeCommand(cmds[len(cmds)-1]); g.w.before != nil {
+	if _, args, _ := core.DecodeCommand(cmds[len(cmds)-1]); g.w.before != nil {
 		if err := g.w.before(g, args[1]); err != nil {
 			return nil, err
 		}
@@ -111,7 +113,7 @@ func (g *group) ReadIndex(context.Context) (int64, error) { return g.w.now + g.a
 func (g *group) Engine() *commands.Engine                 { return g.engine }
 
 func (g *group) call(db int, args ...string) resp.Reply {
-	reply, _, err := resp.Parse(g.apply(commands.EncodeCommand(nil, db, args))[0])
+	reply, _, err := resp.Parse(g.apply(core.EncodeCommand(nil, db, args))[0])
 	g.w.must(err)
 	return reply
 }

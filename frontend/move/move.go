@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	movestate "coordd/commands/state/move"
 	"coordd/internal/logcmd"
 	"coordd/internal/slots"
@@ -89,7 +90,7 @@ func (m *Move) Purge(ctx context.Context) error {
 }
 
 func view(ctx context.Context, g Log, args ...string) (resp.Reply, error) {
-	replies, err := g.View(ctx, [][]byte{commands.EncodeCommand(nil, 0, args)})
+	replies, err := g.View(ctx, [][]byte{core.EncodeCommand(nil, 0, args)})
 	if err != nil {
 		return resp.Reply{}, err
 	}

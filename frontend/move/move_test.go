@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	movestate "coordd/commands/state/move"
+	"coordd/internal/features"
 	"coordd/internal/slots"
 	"coordd/internal/testing/short"
 	"coordd/store"
@@ -20,7 +22,7 @@ const refused = "-WRONGGROUP"
 func (g *group) repeat(n int, template string) {
 	var cmds [][]byte
 	for i := range n {
-		cmds = append(cmds, commands.EncodeCommand(nil, 0, strings.Fields(strings.ReplaceAll(template, "#", strconv.Itoa(i)))))
+		cmds = append(cmds, core.EncodeCommand(nil, 0, strings.Fields(strings.ReplaceAll(template, "#", strconv.Itoa(i)))))
 	}
 	g.apply(cmds...)
 }
@@ -77,7 +79,7 @@ func TestMovingKeysAreInvisible(t *testing.T) {
 	w.a.repeat(3000, "SET {m}# v PX 100")
 	var effects []any
 	for _, g := range []*group{w.a, w.b} {
-		g.engine.Listen(^commands.EventClass(0))
+		g.engine.Listen(^core.EventClass(0))
 		g.engine.Observe(func(e *commands.Effects) {
 			if effects = append(effects, e.Emitted...); len(e.Touched) > 0 {
 				t.Errorf("touched %v", e.Touched[0])
@@ -233,7 +235,7 @@ func TestDeadlinesKeepTheirTimeLeft(t *testing.T) {
 }
 
 func TestPauseCountsAgainstLocksAtFeatureVersion2(t *testing.T) {
-	w := newWorldAt(t, store.FeatureV2)
+	w := newWorldAt(t, features.V2)
 	w.a.expect("LOCK {m} me 2000", ":1")
 	w.once(movestate.StepActivate, func() error { w.now += 10_000; return nil })
 	w.move(w.a, w.b, moving)

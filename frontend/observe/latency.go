@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -37,12 +37,12 @@ func (m *latencyMonitor) isSlow(share time.Duration) bool {
 	return limit > 0 && share.Milliseconds() >= limit
 }
 
-func (m *latencyMonitor) add(now time.Time, spec *commands.Spec, share time.Duration) {
+func (m *latencyMonitor) add(now time.Time, spec *core.Spec, share time.Duration) {
 	if !m.isSlow(share) {
 		return
 	}
 	name := "command"
-	if spec.Flags&commands.Fast != 0 {
+	if spec.Flags&core.Fast != 0 {
 		name = "fast-command"
 	}
 	m.mu.Lock()
@@ -66,7 +66,7 @@ func (m *latencyMonitor) add(now time.Time, spec *commands.Spec, share time.Dura
 	}
 }
 
-func (r *Recorder) latencyHistory(_ *commands.Client, args []string) resp.Reply {
+func (r *Recorder) latencyHistory(_ *core.Client, args []string) resp.Reply {
 	m := &r.latency
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -79,7 +79,7 @@ func (r *Recorder) latencyHistory(_ *commands.Client, args []string) resp.Reply 
 	return resp.Array(rows...)
 }
 
-func (r *Recorder) latencyLatest(*commands.Client, []string) resp.Reply {
+func (r *Recorder) latencyLatest(*core.Client, []string) resp.Reply {
 	m := &r.latency
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -93,7 +93,7 @@ func (r *Recorder) latencyLatest(*commands.Client, []string) resp.Reply {
 }
 
 // latencyReset forgets the events that are named, or all, and counts them.
-func (r *Recorder) latencyReset(_ *commands.Client, args []string) resp.Reply {
+func (r *Recorder) latencyReset(_ *core.Client, args []string) resp.Reply {
 	m := &r.latency
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -107,7 +107,7 @@ func (r *Recorder) latencyReset(_ *commands.Client, args []string) resp.Reply {
 	return resp.Int(int64(before - len(m.events)))
 }
 
-func (r *Recorder) latencyDoctor(*commands.Client, []string) resp.Reply {
+func (r *Recorder) latencyDoctor(*core.Client, []string) resp.Reply {
 	m := &r.latency
 	if m.threshold.Load() == 0 {
 		return resp.Verbatim("Latency monitoring is off. Set latency-monitor-threshold to a number of milliseconds to enable it.\n")
@@ -133,7 +133,7 @@ func (r *Recorder) latencyDoctor(*commands.Client, []string) resp.Reply {
 
 // latencyHistogram answers for the commands that are named, or for all, in as
 // far as they were called. A container stands for its subcommands.
-func (r *Recorder) latencyHistogram(_ *commands.Client, args []string) resp.Reply {
+func (r *Recorder) latencyHistogram(_ *core.Client, args []string) resp.Reply {
 	wanted := map[string]bool{}
 	for _, arg := range args[2:] {
 		name := strings.ToLower(arg)

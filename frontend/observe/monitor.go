@@ -8,32 +8,32 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
 // monitors are the connections that are shown every command.
 type monitors struct {
 	some atomic.Bool // there may be one: so much is looked at for every command
-	show func(c *commands.Client, db int, spec *commands.Spec, args []string)
+	show func(c *core.Client, db int, spec *core.Spec, args []string)
 	now  func() time.Time
 
 	mu   sync.Mutex // guards list
-	list []*commands.Client
+	list []*core.Client
 }
 
 // Monitor implements session.Recorder.
-func (r *Recorder) Monitor() func(c *commands.Client, db int, spec *commands.Spec, args []string) {
+func (r *Recorder) Monitor() func(c *core.Client, db int, spec *core.Spec, args []string) {
 	if !r.monitors.some.Load() {
 		return nil
 	}
 	return r.monitors.show
 }
 
-func (r *Recorder) monitor(c *commands.Client, _ []string) resp.Reply {
+func (r *Recorder) monitor(c *core.Client, _ []string) resp.Reply {
 	m := &r.monitors
 	c.Hold() // what is shown must not overtake the reply
-	c.Change(func(s *commands.ClientState) { s.Monitoring = true })
+	c.Change(func(s *core.ClientState) { s.Monitoring = true })
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !slices.Contains(m.list, c) {
@@ -43,14 +43,14 @@ func (r *Recorder) monitor(c *commands.Client, _ []string) resp.Reply {
 	return resp.OK
 }
 
-func (m *monitors) tell(c *commands.Client, db int, spec *commands.Spec, args []string) {
+func (m *monitors) tell(c *core.Client, db int, spec *core.Spec, args []string) {
 	m.broadcast(c.Addr(), db, spec, args)
 }
 
 // broadcast shows a command to all who monitor. Words of operators are not shown, as
 // in Redis: they may hold secrets.
-func (m *monitors) broadcast(source string, db int, spec *commands.Spec, args []string) {
-	if spec.Flags&commands.Admin != 0 {
+func (m *monitors) broadcast(source string, db int, spec *core.Spec, args []string) {
+	if spec.Flags&core.Admin != 0 {
 		return
 	}
 	line := resp.Simple(monitorLine(m.now(), source, db, redacted(spec, args))).Append(nil, resp.RESP2) // the same in RESP3
@@ -60,10 +60,10 @@ func (m *monitors) broadcast(source string, db int, spec *commands.Spec, args []
 }
 
 // present drops those that have gone, or said RESET.
-func (m *monitors) present() []*commands.Client {
+func (m *monitors) present() []*core.Client {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.list = slices.DeleteFunc(m.list, func(c *commands.Client) bool { return c.Ended() || !c.State().Monitoring })
+	m.list = slices.DeleteFunc(m.list, func(c *core.Client) bool { return c.Ended() || !c.State().Monitoring })
 	m.some.Store(len(m.list) > 0)
 	return slices.Clone(m.list)
 }
@@ -112,7 +112,7 @@ var secrets = map[string]bool{
 }
 
 // redacted takes the secrets out of a command.
-func redacted(spec *commands.Spec, args []string) []string {
+func redacted(spec *core.Spec, args []string) []string {
 	from := len(args)
 	switch spec.Name {
 	case "auth":

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // Recorder counts what the sessions of a node do; it fits session.Recorder.
@@ -21,7 +22,7 @@ type Recorder struct {
 	origin string
 
 	once  sync.Once // guards the making of stats
-	stats map[*commands.Spec]*stat
+	stats map[*core.Spec]*stat
 
 	scriptErrors atomic.Uint64
 
@@ -87,7 +88,7 @@ func (r *Recorder) Set(name, value string) {
 
 // statOf finds the counters of a command. The map is made once, when the table
 // is known, and only read afterwards.
-func (r *Recorder) statOf(spec *commands.Spec) *stat {
+func (r *Recorder) statOf(spec *core.Spec) *stat {
 	r.once.Do(func() {
 		t := r.table()
 		specs := slices.Clone(t.All())
@@ -95,7 +96,7 @@ func (r *Recorder) statOf(spec *commands.Spec) *stat {
 			specs = append(specs, t.Subs(s.Name)...)
 		}
 		stats := make([]stat, len(specs))
-		r.stats = make(map[*commands.Spec]*stat, len(specs))
+		r.stats = make(map[*core.Spec]*stat, len(specs))
 		for i, s := range specs {
 			r.stats[s] = &stats[i]
 		}
@@ -140,13 +141,13 @@ func (s *stat) times() *histogram {
 }
 
 // Slow implements session.Recorder.
-func (r *Recorder) Slow(c *commands.Client, spec *commands.Spec, args []string, share time.Duration) {
+func (r *Recorder) Slow(c *core.Client, spec *core.Spec, args []string, share time.Duration) {
 	r.slow.add(r.now(), c, redacted(spec, args), share)
 	r.latency.add(r.now(), spec, share)
 }
 
 // Rejected implements session.Recorder.
-func (r *Recorder) Rejected(spec *commands.Spec) {
+func (r *Recorder) Rejected(spec *core.Spec) {
 	if s := r.statOf(spec); s != nil {
 		s.rejected.Add(1)
 	}
@@ -172,7 +173,7 @@ func (r *Recorder) Reset() {
 // each calls f for the counters of every command, by name.
 func (r *Recorder) each(f func(name string, s *stat)) {
 	r.statOf(nil)
-	specs := slices.SortedFunc(maps.Keys(r.stats), func(a, b *commands.Spec) int { return cmp.Compare(a.Name, b.Name) })
+	specs := slices.SortedFunc(maps.Keys(r.stats), func(a, b *core.Spec) int { return cmp.Compare(a.Name, b.Name) })
 	for _, spec := range specs {
 		f(spec.Name, r.stats[spec])
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/testnode"
 	"coordd/resp"
 )
@@ -32,7 +33,7 @@ func TestCounters(t *testing.T) {
 	}
 	r.Rejected(r.Table.Lookup("get"))
 	r.Rejected(r.Table.Lookup("del"))
-	r.Ran([]commands.Tally{{Spec: &commands.Spec{Name: "of another table"}, Calls: 1}}, 0)
+	r.Ran([]commands.Tally{{Spec: &core.Spec{Name: "of another table"}, Calls: 1}}, 0)
 	want := []commands.CommandStat{
 		{Name: "del", Rejected: 1},
 		{Name: "get", Calls: 1, Micros: 3, Rejected: 1},
@@ -158,7 +159,7 @@ func flatMaps(r resp.Reply) resp.Reply {
 // SLOWLOG keeps what took long enough, shortened, the newest first.
 func TestSlowLog(t *testing.T) {
 	r := newRig(t)
-	r.client("1").Change(func(s *commands.ClientState) { s.Name = "me" })
+	r.client("1").Change(func(s *core.ClientState) { s.Name = "me" })
 	r.do("1", "SET a 1")
 	if got := r.do("1", "SLOWLOG GET"); got != "[]" {
 		t.Errorf("quick commands are kept: %s", got)
@@ -293,7 +294,7 @@ func TestRedacted(t *testing.T) {
 		{"set", "SET auth p", "SET auth p"},
 	} {
 		args := strings.Fields(c.line)
-		if got := strings.Join(redacted(&commands.Spec{Name: c.name}, args), " "); got != c.want {
+		if got := strings.Join(redacted(&core.Spec{Name: c.name}, args), " "); got != c.want {
 			t.Errorf("%s is shown as %s, want %s", c.line, got, c.want)
 		}
 		if strings.Join(args, " ") != c.line {
@@ -306,7 +307,7 @@ func TestRedacted(t *testing.T) {
 func TestSecretsAreNotShown(t *testing.T) {
 	r := newRig(t)
 	r.do("2", "MONITOR")
-	auth, args := &commands.Spec{Name: "auth"}, []string{"AUTH", "hidden"}
+	auth, args := &core.Spec{Name: "auth"}, []string{"AUTH", "hidden"}
 	r.Monitor()(r.client("1"), 0, auth, args)
 	r.Slow(r.client("1"), auth, args, time.Second)
 	shown := r.pushed("2") + r.do("1", "SLOWLOG GET")

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/transcript"
 	"coordd/frontend/testnode"
 	"coordd/resp"
@@ -33,7 +34,7 @@ func (r *rig) Reset() error {
 	return nil
 }
 
-func (r *rig) client(conn string) *commands.Client { return r.Conn(conn, resp.RESP2).Client }
+func (r *rig) client(conn string) *core.Client { return r.Conn(conn, resp.RESP2).Client }
 
 // pushed returns what a connection has received since the last call.
 func (r *rig) pushed(conn string) string { return string(r.Conn(conn, resp.RESP2).Take()) }
@@ -44,7 +45,7 @@ func (r *rig) Do(conn string, proto resp.Proto, args []string) (resp.Reply, erro
 	return transcript.Read(reply, proto)
 }
 
-func (r *rig) run(c *commands.Client, args []string) (reply resp.Reply) {
+func (r *rig) run(c *core.Client, args []string) (reply resp.Reply) {
 	spec, refusal := r.Table.Resolve(args)
 	if spec == nil {
 		r.Failed("ERR")

@@ -1,13 +1,15 @@
 package observe
 
-import "coordd/commands"
+import (
+	"coordd/commands/core"
+)
 
 // Origin implements script.Observer. It is new in each process, so that replaying the log
 // after a restart counts nothing.
 func (r *Recorder) Origin() string { return r.origin }
 
 // ScriptCalled implements script.Observer. The call's time is part of its script's.
-func (r *Recorder) ScriptCalled(db int, spec *commands.Spec, args []string, failed bool) {
+func (r *Recorder) ScriptCalled(db int, spec *core.Spec, args []string, failed bool) {
 	if s := r.statOf(spec); s != nil {
 		s.calls.Add(1)
 		if failed {

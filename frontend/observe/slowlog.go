@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
@@ -44,7 +44,7 @@ func (l *slowLog) isSlow(share time.Duration) bool {
 	return limit >= 0 && share.Microseconds() >= limit
 }
 
-func (l *slowLog) add(now time.Time, c *commands.Client, args []string, share time.Duration) {
+func (l *slowLog) add(now time.Time, c *core.Client, args []string, share time.Duration) {
 	if !l.isSlow(share) {
 		return
 	}
@@ -86,7 +86,7 @@ func shortened(args []string) []string {
 	return kept
 }
 
-func (r *Recorder) slowGet(_ *commands.Client, args []string) resp.Reply {
+func (r *Recorder) slowGet(_ *core.Client, args []string) resp.Reply {
 	count := int64(10)
 	if len(args) == 3 {
 		n, err := strconv.ParseInt(args[2], 10, 64)
@@ -111,13 +111,13 @@ func (r *Recorder) slowGet(_ *commands.Client, args []string) resp.Reply {
 	return resp.Array(rows...)
 }
 
-func (r *Recorder) slowLen(*commands.Client, []string) resp.Reply {
+func (r *Recorder) slowLen(*core.Client, []string) resp.Reply {
 	r.slow.mu.Lock()
 	defer r.slow.mu.Unlock()
 	return resp.Int(int64(len(r.slow.entries)))
 }
 
-func (r *Recorder) slowReset(*commands.Client, []string) resp.Reply {
+func (r *Recorder) slowReset(*core.Client, []string) resp.Reply {
 	r.slow.mu.Lock()
 	defer r.slow.mu.Unlock()
 	r.slow.entries = nil

@@ -3,7 +3,7 @@ package pubsub
 import (
 	"slices"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/ring"
 )
@@ -14,8 +14,8 @@ import (
 // both the subscribers and the counts.
 
 // Ahead returns the log command for a SUBSCRIBE in a transaction of a group, or nil if no message of that
-// group would reach the client through it. author is that of the client's EXEC (commands.Client.Author).
-func (h *Hub) Ahead(c *commands.Client, group int, author string, spec *commands.Spec, args []string) []string {
+// group would reach the client through it. author is that of the client's EXEC (core.Client.Author).
+func (h *Hub) Ahead(c *core.Client, group int, author string, spec *core.Spec, args []string) []string {
 	p := h.place.Load()
 	k := slices.Index(joined[:], spec.Name)
 	if p == nil || k < 0 {
@@ -92,7 +92,7 @@ func (p *part) enter(e pubsubstate.Subscribed) {
 }
 
 // waiting returns the client that waits for the reply to an author's command, or nil.
-func (h *Hub) waiting(author string) *commands.Client {
+func (h *Hub) waiting(author string) *core.Client {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for c := range h.clients {

@@ -3,7 +3,7 @@ package pubsub
 import (
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	pubsubstate "coordd/commands/state/pubsub"
 )
 
@@ -15,14 +15,14 @@ const (
 
 // leaveTopics unsubscribes a client. Unless the client is deferred, it returns when
 // that has taken effect.
-func (h *Hub) leaveTopics(p *place, c *commands.Client, s *subscriber, k pubsubstate.Kind, names []string) {
+func (h *Hub) leaveTopics(p *place, c *core.Client, s *subscriber, k pubsubstate.Kind, names []string) {
 	h.beginChange(p, c, s, k, names, false)
 	if !s.deferred {
 		h.finish(s)
 	}
 }
 
-func (h *Hub) beginChange(p *place, c *commands.Client, s *subscriber, k pubsubstate.Kind, names []string, joins bool) {
+func (h *Hub) beginChange(p *place, c *core.Client, s *subscriber, k pubsubstate.Kind, names []string, joins bool) {
 	now := time.Now()
 	for _, text := range names {
 		name := pubsubstate.Topic{Kind: k, Text: text}

@@ -2,7 +2,7 @@
 // events that travel the same way.
 //
 // A message is a command of the log like any write: PUBLISH changes nothing, but
-// emits a commands.Message, which every node finds among the effects of the
+// emits a core.Message, which every node finds among the effects of the
 // entry and hands to its own subscribers. One channel belongs to one group, as
 // a key does, so its messages have one order, the same on all nodes and together
 // with the writes of that group, and each node gets each message once.
@@ -36,7 +36,7 @@
 //   - On one node, a PUBLISH reaches every SUBSCRIBE that arrived before it, even one that has no reply yet.
 //     Package arrival orders the connections, and Hub.Flush queues the registrations first (order.go).
 //   - A subscriber gets its confirmation, and then exactly the messages that follow its subscription. Delivery
-//     begins at the registration's log entry (registrar.go), and commands.Client.Hold keeps it behind the reply.
+//     begins at the registration's log entry (registrar.go), and core.Client.Hold keeps it behind the reply.
 //   - In a transaction, a PUBLISH counts and reaches an earlier SUBSCRIBE. Hub.Ahead logs that subscription at
 //     its position (ahead.go).
 //   - The messages of one connection keep their order across groups. It tags a command with its earlier ones

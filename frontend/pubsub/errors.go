@@ -1,7 +1,7 @@
 package pubsub
 
 import (
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -10,7 +10,7 @@ var errNotReady = resp.Error("LOADING Redis is loading the dataset in memory")
 var errSubscriptionMemory = resp.Error("OOM this node's subscriptions would need more memory than 'request-max-memory' allows; none was added")
 
 // help lists the subcommands in Redis's words for them.
-func help(*commands.Client, []string) resp.Reply {
+func help(*core.Client, []string) resp.Reply {
 	lines := []string{
 		"PUBSUB <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
 		"CHANNELS [<pattern>]",

@@ -3,7 +3,7 @@ package pubsub
 import (
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -24,14 +24,14 @@ func TestKeyspaceEvents(t *testing.T) {
 	write(0, "SET", "k", "v") // nobody has asked for events
 	requireReceived(t, r, b)
 
-	r.listen(commands.EventsByKey | commands.StringEvents | commands.GenericEvents)
+	r.listen(core.EventsByKey | core.StringEvents | core.GenericEvents)
 	write(0, "SET", "k", "v")
 	write(0, "LPUSH", "l", "x") // of another class
 	write(0, "DEL", "k")
 	requireReceived(t, r, a, "message __keyspace@0__:k set", "message __keyspace@0__:k del")
 	requireReceived(t, r, b, "pmessage __key*__:* __keyspace@0__:k set", "pmessage __key*__:* __keyspace@0__:k del")
 
-	r.listen(commands.EventsByName | commands.GenericEvents | commands.ExpiredEvents)
+	r.listen(core.EventsByName | core.GenericEvents | core.ExpiredEvents)
 	write(3, "SET", "k", "v")
 	write(3, "DEL", "k")
 	requireReceived(t, r, a, "message __keyevent@3__:del k")
@@ -42,7 +42,7 @@ func TestKeyspaceEvents(t *testing.T) {
 	write(0, "GET", "k")
 	requireReceived(t, r, b, "pmessage __key*__:* __keyevent@0__:expired k")
 
-	r.listen(commands.EventsByKey | commands.EventsByName | commands.StringEvents)
+	r.listen(core.EventsByKey | core.EventsByName | core.StringEvents)
 	write(0, "SET", "other", "v")
 	requireReceived(t, r, b, "pmessage __key*__:* __keyspace@0__:other set", "pmessage __key*__:* __keyevent@0__:set other")
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/glob"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/resp"
 )
@@ -38,7 +40,7 @@ type queue struct {
 	paused  bool // handing out waits for another group, so age is no sign of overload
 }
 
-// item is something to be handed out: a commands.Message, a commands.Event or SubkeyEvent,
+// item is something to be handed out: a core.Message, a core.Event or SubkeyEvent,
 // *commands.SlotsChanged, pubsubstate.Registered or Subscribed, renewal, gap, *barrier or stepEnd.
 type item struct {
 	what  any
@@ -170,26 +172,26 @@ func (p *part) effects(e *commands.Effects) {
 		p.queue.add(gap{}, 0)
 		return
 	}
-	events := commands.EventClass(p.hub.events.Load())
-	if events&commands.ExpiredEvents != 0 && p.wanted() {
+	events := core.EventClass(p.hub.events.Load())
+	if events&core.ExpiredEvents != 0 && p.wanted() {
 		for _, t := range e.Touched {
 			if t.Expired {
-				p.event(commands.Event{Class: commands.ExpiredEvents, Name: "expired", DB: t.DB, Key: t.Key})
+				p.event(core.Event{Class: core.ExpiredEvents, Name: "expired", DB: t.DB, Key: t.Key})
 			}
 		}
 	}
 	for _, effect := range e.Emitted {
 		switch effect := effect.(type) {
-		case commands.Message:
+		case core.Message:
 			if p.wanted() {
 				effect.Channel, effect.Payload, effect.Author = strings.Clone(effect.Channel), strings.Clone(effect.Payload), strings.Clone(effect.Author)
 				p.queue.add(effect, len(effect.Channel)+len(effect.Payload))
 			}
-		case commands.Event:
+		case core.Event:
 			if effect.Class&events != 0 && p.wanted() {
 				p.event(effect)
 			}
-		case commands.SubkeyEvent:
+		case core.SubkeyEvent:
 			if p.wanted() {
 				p.subkeyEvent(effect)
 			}
@@ -216,7 +218,7 @@ func (p *part) effects(e *commands.Effects) {
 	p.place.progress.Notify()
 }
 
-func (p *part) event(e commands.Event) {
+func (p *part) event(e core.Event) {
 	e.Name, e.Key, e.Author = strings.Clone(e.Name), strings.Clone(e.Key), strings.Clone(e.Author)
 	p.queue.add(e, len(e.Name)+len(e.Key))
 }
@@ -263,17 +265,17 @@ func (p *part) handOut() {
 // handOutMessages delivers the event or the messages that items begin with, and returns their number.
 func (p *part) handOutMessages(items []item) (n int) {
 	switch what := items[0].what.(type) {
-	case commands.Message:
+	case core.Message:
 		n = sameChannel(items, what)
 		if p.admits(what.Channel) {
 			p.deliver(what.Channel, what.Shard, items[:n], nil)
 		}
 		return n
-	case commands.Event:
+	case core.Event:
 		if p.admits(what.Key) {
 			p.deliverEvent(what)
 		}
-	case commands.SubkeyEvent:
+	case core.SubkeyEvent:
 		if p.admits(what.Key) {
 			p.deliverSubkeys(what)
 		}
@@ -283,9 +285,9 @@ func (p *part) handOutMessages(items []item) (n int) {
 
 // sameChannel is how many of the first items are messages of one author on the same
 // channel: they are sent together.
-func sameChannel(items []item, first commands.Message) int {
+func sameChannel(items []item, first core.Message) int {
 	for n, i := range items {
-		if m, ok := i.what.(commands.Message); !ok || m.Channel != first.Channel || m.Shard != first.Shard || m.Author != first.Author {
+		if m, ok := i.what.(core.Message); !ok || m.Channel != first.Channel || m.Shard != first.Shard || m.Author != first.Author {
 			return n
 		}
 	}
@@ -293,7 +295,7 @@ func sameChannel(items []item, first commands.Message) int {
 }
 
 // deliver pushes messages on one channel to all of a kind who listen; nil is all.
-func (p *part) deliver(channel string, shard bool, messages []item, kind func(*commands.Client) bool) {
+func (p *part) deliver(channel string, shard bool, messages []item, kind func(*core.Client) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if shard {
@@ -302,7 +304,7 @@ func (p *part) deliver(channel string, shard bool, messages []item, kind func(*c
 	}
 	p.topics[pubsubstate.Topic{Kind: pubsubstate.Channel, Text: channel}].push(messages, kind, "message", channel)
 	for pattern, t := range p.patterns {
-		if commands.Match(pattern, channel) {
+		if glob.Match(pattern, channel) {
 			t.push(messages, kind, "pmessage", pattern, channel)
 		}
 	}
@@ -315,12 +317,12 @@ const yieldAfter = 64
 
 // push sends messages to all clients of a topic (nil has none) that are of a
 // kind: words, and the payload. They are encoded once for each protocol.
-func (t *topic) push(messages []item, kind func(*commands.Client) bool, words ...string) {
+func (t *topic) push(messages []item, kind func(*core.Client) bool, words ...string) {
 	if t == nil {
 		return
 	}
 	var encoded [resp.RESP3 + 1][]byte
-	author := messages[0].what.(commands.Message).Author
+	author := messages[0].what.(core.Message).Author
 	n := 0
 	for c := range t.clients {
 		if kind != nil && !kind(c) {
@@ -344,7 +346,7 @@ func encode(proto resp.Proto, messages []item, words []string) []byte {
 		elems[i] = resp.Bulk(w)
 	}
 	for _, m := range messages {
-		elems[len(words)] = resp.Bulk(m.what.(commands.Message).Payload)
+		elems[len(words)] = resp.Bulk(m.what.(core.Message).Payload)
 		b = resp.Push(elems...).Append(b, proto)
 	}
 	return b

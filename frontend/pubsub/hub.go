@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/frontend/shard"
 )
@@ -49,7 +50,7 @@ type Hub struct {
 	place atomic.Pointer[place] // nil until Start
 
 	mu      sync.Mutex // guards clients; what it leads to belongs to the connection's goroutine
-	clients map[*commands.Client]*subscriber
+	clients map[*core.Client]*subscriber
 
 	events atomic.Uint32 // the classes of keyspace events that are published
 
@@ -82,7 +83,7 @@ func NewHub(cfg Config) (*Hub, error) {
 		return nil, errors.New("pubsub: Own and RequestTimeout must be set")
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	h := &Hub{cfg: cfg, clients: map[*commands.Client]*subscriber{}}
+	h := &Hub{cfg: cfg, clients: map[*core.Client]*subscriber{}}
 	h.memory.limit = cfg.MaxBytes
 	h.LimitQueues(queueBytes)
 	return h, nil
@@ -132,18 +133,18 @@ func (h *Hub) Delivered() {
 
 // PublishHere publishes on a channel of this node alone, to all clients of a
 // kind; nil is all.
-func (h *Hub) PublishHere(channel, payload string, kind func(*commands.Client) bool) {
+func (h *Hub) PublishHere(channel, payload string, kind func(*core.Client) bool) {
 	if p := h.place.Load(); p != nil {
-		p.here.deliver(channel, false, []item{{what: commands.Message{Payload: payload}}}, kind)
+		p.here.deliver(channel, false, []item{{what: core.Message{Payload: payload}}}, kind)
 	}
 }
 
 // SetEvents says which keyspace events are published from now on. Whoever calls
 // it has the engines emit them (commands.Engine.Listen).
-func (h *Hub) SetEvents(classes commands.EventClass) { h.events.Store(uint32(classes)) }
+func (h *Hub) SetEvents(classes core.EventClass) { h.events.Store(uint32(classes)) }
 
 // Events returns the classes of keyspace events that are published.
-func (h *Hub) Events() commands.EventClass { return commands.EventClass(h.events.Load()) }
+func (h *Hub) Events() core.EventClass { return core.EventClass(h.events.Load()) }
 
 // Stats are the channels, patterns and shard channels that clients of this node
 // listen to.
@@ -165,7 +166,7 @@ func (h *Hub) Stats() Stats {
 }
 
 // Topics are what a client listens to: channels of both kinds, and patterns.
-func (h *Hub) Topics(c *commands.Client) (names, globs []string) {
+func (h *Hub) Topics(c *core.Client) (names, globs []string) {
 	p := h.place.Load()
 	if p == nil {
 		return nil, nil
@@ -184,7 +185,7 @@ func (h *Hub) Topics(c *commands.Client) (names, globs []string) {
 
 // UnsubscribeAll begins to end all subscriptions of a client. wait returns when the groups no longer count
 // it, and it has been pushed every message for which they did, or else when ctx ends.
-func (h *Hub) UnsubscribeAll(c *commands.Client) (wait func(ctx context.Context)) {
+func (h *Hub) UnsubscribeAll(c *core.Client) (wait func(ctx context.Context)) {
 	s, p := h.of(c), h.place.Load()
 	h.finish(s) // a panic may have ended the connection before Finish
 	for k, topics := range s.topics {
@@ -200,7 +201,7 @@ func (h *Hub) UnsubscribeAll(c *commands.Client) (wait func(ctx context.Context)
 
 // Leave ends all subscriptions of a client: at once if its connection has ended,
 // else (RESET) when everybody knows, as UNSUBSCRIBE does.
-func (h *Hub) Leave(c *commands.Client, ended bool) {
+func (h *Hub) Leave(c *core.Client, ended bool) {
 	h.mu.Lock()
 	s := h.clients[c]
 	delete(h.clients, c)
@@ -228,7 +229,7 @@ func (h *Hub) Leave(c *commands.Client, ended bool) {
 }
 
 // of is the record of a client, made when it first subscribes.
-func (h *Hub) of(c *commands.Client) *subscriber {
+func (h *Hub) of(c *core.Client) *subscriber {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s := h.clients[c]
@@ -243,8 +244,8 @@ func (h *Hub) of(c *commands.Client) *subscriber {
 }
 
 // show lets CLIENT LIST and the session's gates see what a client listens to.
-func (s *subscriber) show(c *commands.Client, topics [pubsubstate.Kinds]map[string]struct{}) {
-	c.Change(func(state *commands.ClientState) {
+func (s *subscriber) show(c *core.Client, topics [pubsubstate.Kinds]map[string]struct{}) {
+	c.Change(func(state *core.ClientState) {
 		state.Channels, state.Patterns, state.Shards = len(topics[pubsubstate.Channel]), len(topics[pubsubstate.Pattern]), len(topics[pubsubstate.ShardChannel])
 	})
 }

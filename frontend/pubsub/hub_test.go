@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/internal/logcmd"
 	"coordd/resp"
@@ -95,7 +96,7 @@ func TestRestart(t *testing.T) {
 	r.await(func() bool { return slices.Equal(r.registered(), []string{"0: c news 1"}) })
 	fresh := r.dial(0, resp.RESP2)
 	r.node(0).hub.Effects(0, &commands.Effects{Emitted: []any{
-		commands.Message{Channel: "news", Payload: "old"},
+		core.Message{Channel: "news", Payload: "old"},
 		pubsubstate.Registered{Node: "node0", Start: 1, Batch: 1000}, // of the earlier start: not ours any more
 	}})
 	r.do(fresh, "SUBSCRIBE", "news")
@@ -113,7 +114,7 @@ func TestNothingFromBefore(t *testing.T) {
 	go func() { done <- r.execute(c, []string{"SUBSCRIBE", "news"}) }()
 	part := r.node(0).hub.place.Load().part(0)
 	r.await(func() bool { return part.queue.wanted.Load() })
-	part.effects(&commands.Effects{Emitted: []any{commands.Message{Channel: "news", Payload: "before"}}})
+	part.effects(&commands.Effects{Emitted: []any{core.Message{Channel: "news", Payload: "before"}}})
 	r.setOffline(false)
 	reply := <-done
 	r.execute(c, []string{"PUBLISH", "news", "after"})
@@ -141,9 +142,9 @@ func TestWithoutLeader(t *testing.T) {
 	r.do(c, "PSUBSCRIBE", "*master")
 	requireReceived(t, r, c, "subscribe news 1", "subscribe +switch-master 2", "psubscribe *master 3")
 	hub.PublishHere(ownChannel, "x", nil)
-	hub.PublishHere(ownChannel, "not for it", (*commands.Client).TLS)
+	hub.PublishHere(ownChannel, "not for it", (*core.Client).TLS)
 	requireReceived(t, r, c, "message +switch-master x", "pmessage *master +switch-master x")
-	hub.Effects(0, &commands.Effects{Emitted: []any{commands.Message{Channel: "news", Payload: "meanwhile"}}})
+	hub.Effects(0, &commands.Effects{Emitted: []any{core.Message{Channel: "news", Payload: "meanwhile"}}})
 	requireReceived(t, r, c, "message news meanwhile")
 	r.setOffline(false)
 	r.await(func() bool { return len(r.registered()) == 2 })
@@ -337,7 +338,7 @@ func TestSubscribeWithinALateTransaction(t *testing.T) {
 func TestBeforeStart(t *testing.T) {
 	hub := newTestHub(t, time.Second)
 	table := commands.NewTable(hub.Groups()...)
-	c := commands.NewClient(commands.ClientConfig{})
+	c := core.NewClient(core.ClientConfig{})
 	for _, name := range []string{"subscribe", "unsubscribe"} {
 		if reply := table.Lookup(name).Conn(c, []string{name, "x"}); !strings.HasPrefix(reply.Str, "LOADING") {
 			t.Errorf("%s: %v", name, reply)

@@ -4,14 +4,15 @@ import (
 	"maps"
 	"slices"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/glob"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/resp"
 )
 
 // LocalReply answers a PUBSUB subcommand from this node's subscribers alone, as a node of
 // a Redis Cluster does. The hub must have been started.
-func (h *Hub) LocalReply(spec *commands.Spec, args []string) resp.Reply {
+func (h *Hub) LocalReply(spec *core.Spec, args []string) resp.Reply {
 	switch spec.Name {
 	case "pubsub|channels":
 		return h.localChannels(pubsubstate.Channel, args)
@@ -31,7 +32,7 @@ func (h *Hub) localChannels(k pubsubstate.Kind, args []string) resp.Reply {
 	}
 	list := []resp.Reply{}
 	for _, name := range h.localTopics(k) {
-		if len(args) == 2 || commands.Match(args[2], name) {
+		if len(args) == 2 || glob.Match(args[2], name) {
 			list = append(list, resp.Bulk(name))
 		}
 	}

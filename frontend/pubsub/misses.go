@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	pubsubstate "coordd/commands/state/pubsub"
 )
 
@@ -34,7 +34,7 @@ func (h *Hub) Missed(group int, effects []any) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, effect := range effects {
-		e, ok := effect.(commands.Event)
+		e, ok := effect.(core.Event)
 		if !ok || m.bytes+len(e.Key)+itemBytes > missBytes {
 			continue
 		}
@@ -61,7 +61,7 @@ func (p *part) proposeMisses() {
 		}
 		ctx, cancel := context.WithTimeout(p.ctx, p.hub.cfg.RequestTimeout)
 		if log, err := p.place.awaitLog(ctx, p.group); err == nil {
-			_, _ = log.Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, keys.Command())})
+			_, _ = log.Propose(ctx, [][]byte{core.EncodeCommand(nil, 0, keys.Command())})
 		}
 		cancel()
 	}

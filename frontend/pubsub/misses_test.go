@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
 func missOf(key string) []any {
-	return []any{commands.Event{Class: commands.MissEvents, Name: "keymiss", Key: key}}
+	return []any{core.Event{Class: core.MissEvents, Name: "keymiss", Key: key}}
 }
 
 // What a node's reads have missed is told by every node, and what waits for the log
@@ -20,7 +20,7 @@ func TestMisses(t *testing.T) {
 	c := r.dial(1, resp.RESP2)
 	r.do(c, "SUBSCRIBE", "__keyevent@0__:keymiss")
 	r.received(c)
-	r.listen(commands.EventsByName | commands.MissEvents)
+	r.listen(core.EventsByName | core.MissEvents)
 	part := r.nodes[0].hub.place.Load().part(0)
 	idle := func() {
 		t.Helper()

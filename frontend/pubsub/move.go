@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/internal/slots"
 	"coordd/ring"
@@ -41,7 +42,7 @@ func (o *ownership) assume(set slots.Set) {
 }
 
 // clientSet collects the clients that may have missed a message.
-type clientSet = map[*commands.Client]struct{}
+type clientSet = map[*core.Client]struct{}
 
 // Why subscribers are disconnected.
 const (

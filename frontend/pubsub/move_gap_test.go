@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/shard"
 	"coordd/frontend/shard/shardtest"
 )
@@ -75,7 +75,7 @@ func TestIdleGroupDeliversNothingWhileItReplays(t *testing.T) {
 		r.Fail(1, errors.New("no leader"))
 		r.start()
 		c := r.dial("PSUBSCRIBE *")
-		r.hub.place.Load().part(1).queue.add(commands.Message{Channel: "c", Payload: "old"}, 0)
+		r.hub.place.Load().part(1).queue.add(core.Message{Channel: "c", Payload: "old"}, 0)
 		r.expect(c)
 	})
 }
@@ -85,7 +85,7 @@ func TestReplayDisconnectsSubscribersThatDidNotWaitForIt(t *testing.T) {
 		r.Fail(1, errors.New("no leader"))
 		r.start()
 		c := r.dial("PSUBSCRIBE *")
-		r.hub.place.Load().part(1).queue.add(commands.Message{Channel: r.channelIn(1), Payload: "old"}, 0)
+		r.hub.place.Load().part(1).queue.add(core.Message{Channel: r.channelIn(1), Payload: "old"}, 0)
 		r.expect(c, "disconnected")
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/frontend/shard/shardtest"
 	"coordd/frontend/testnode"
@@ -66,7 +67,7 @@ func (r *moveRig) transmit(group int, e *commands.Effects) {
 // dial connects a client and sends it commands.
 func (r *moveRig) dial(lines ...string) *conn {
 	r.clients++
-	c := &conn{Conn: testnode.NewConn(commands.ClientConfig{ID: r.clients, Origin: "node"}, resp.RESP2)}
+	c := &conn{Conn: testnode.NewConn(core.ClientConfig{ID: r.clients, Origin: "node"}, resp.RESP2)}
 	for _, line := range lines {
 		<-r.send(c, line)
 	}

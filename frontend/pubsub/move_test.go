@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/frontend/shard/shardtest"
 	"coordd/internal/slots"
@@ -294,7 +295,7 @@ func (r *moveRig) churn(random *rand.Rand) (clients []*conn, counted []int64) {
 
 func TestMalformedEffects(t *testing.T) {
 	for name, decode := range pubsubstate.EffectDecoders() {
-		for _, b := range [][]byte{nil, {0xff}, commands.EncodeCommand(nil, 0, []string{"node", "x"})} {
+		for _, b := range [][]byte{nil, {0xff}, core.EncodeCommand(nil, 0, []string{"node", "x"})} {
 			if _, err := decode(b); err == nil {
 				t.Errorf("%s accepts %q", name, b)
 			}

@@ -6,17 +6,17 @@ import (
 	"slices"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/ring"
 )
 
 // Defer makes a client's subscription commands return once their changes have begun, so
 // that a pipeline of them commits together. They must all subscribe or all unsubscribe,
 // and their replies must not be sent before Finish.
-func (h *Hub) Defer(c *commands.Client) { h.of(c).deferred = true }
+func (h *Hub) Defer(c *core.Client) { h.of(c).deferred = true }
 
 // Finish ends Defer and waits until the client's changes have taken effect.
-func (h *Hub) Finish(c *commands.Client) {
+func (h *Hub) Finish(c *core.Client) {
 	s := h.of(c)
 	s.deferred = false
 	h.finish(s)

@@ -3,7 +3,8 @@ package pubsub
 import (
 	"slices"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/glob"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/ring"
 )
@@ -82,13 +83,13 @@ func (p *part) topicsOf(batch uint64) []pubsubstate.Topic {
 
 // mayReach reports whether a message or event may be for the subscribers of some topics.
 func mayReach(i item, topics []pubsubstate.Topic) bool {
-	message, isMessage := i.what.(commands.Message)
+	message, isMessage := i.what.(core.Message)
 	return slices.ContainsFunc(topics, func(t pubsubstate.Topic) bool {
 		switch {
 		case !isMessage:
 			return t.SpansGroups()
 		case t.Kind == pubsubstate.Pattern:
-			return commands.Match(t.Text, message.Channel)
+			return glob.Match(t.Text, message.Channel)
 		}
 		return t.Text == message.Channel
 	})
@@ -97,11 +98,11 @@ func mayReach(i item, topics []pubsubstate.Topic) bool {
 // subject returns the channel of a message or the key of an event.
 func subject(i item) (name string, ok bool) {
 	switch what := i.what.(type) {
-	case commands.Message:
+	case core.Message:
 		return what.Channel, true
-	case commands.Event:
+	case core.Event:
 		return what.Key, true
-	case commands.SubkeyEvent:
+	case core.SubkeyEvent:
 		return what.Key, true
 	}
 	return "", false

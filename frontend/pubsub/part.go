@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	pubsubstate "coordd/commands/state/pubsub"
 )
 
@@ -35,7 +35,7 @@ type part struct {
 // topic is a channel or pattern with the clients of this node that get its
 // messages, and how many are about to or about to get no more.
 type topic struct {
-	clients          map[*commands.Client]struct{}
+	clients          map[*core.Client]struct{}
 	joining, leaving int
 }
 
@@ -63,7 +63,7 @@ func (p *part) start() {
 func (p *part) topic(name pubsubstate.Topic) *topic {
 	t := p.topics[name]
 	if t == nil {
-		t = &topic{clients: map[*commands.Client]struct{}{}}
+		t = &topic{clients: map[*core.Client]struct{}{}}
 		name.Text = strings.Clone(name.Text)
 		p.topics[name] = t
 		p.peak = max(p.peak, len(p.topics))
@@ -104,7 +104,7 @@ func (p *part) shrink() {
 // change is a client's joining or leaving of a topic in one group.
 type change struct {
 	name       pubsubstate.Topic
-	client     *commands.Client
+	client     *core.Client
 	subscriber *subscriber
 	joins      bool
 	began      time.Time
@@ -193,7 +193,7 @@ func (p *part) force(c *change) {
 }
 
 // drop has a client that is gone get no more messages of a topic.
-func (p *part) drop(name pubsubstate.Topic, c *commands.Client) {
+func (p *part) drop(name pubsubstate.Topic, c *core.Client) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	t := p.topics[name]

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/frontend/shard"
 	"coordd/internal/slots"
@@ -141,7 +141,7 @@ func (p *place) grow(n int) {
 func (p *part) inherit(others []*part) {
 	type subscription struct {
 		name   pubsubstate.Topic
-		client *commands.Client
+		client *core.Client
 	}
 	changing := map[subscription]*change{}
 	for _, other := range others {
@@ -183,7 +183,7 @@ func (p *place) partsOf(t pubsubstate.Topic) []*part {
 
 // partsFor is partsOf for one client. On the Sentinel port it hears only this node's own
 // messages, and so subscribes without a quorum.
-func (p *place) partsFor(c *commands.Client, t pubsubstate.Topic) []*part {
+func (p *place) partsFor(c *core.Client, t pubsubstate.Topic) []*part {
 	if c.OnSentinelPort() {
 		return []*part{p.here}
 	}
@@ -204,7 +204,7 @@ func (p *place) eachTopic(visit func(pubsubstate.Topic, *topic)) {
 }
 
 // drop ends a subscription of a client that is gone.
-func (p *place) drop(name pubsubstate.Topic, c *commands.Client) {
+func (p *place) drop(name pubsubstate.Topic, c *core.Client) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	for _, part := range p.partsFor(c, name) {

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/internal/submit"
 	"coordd/ring"
@@ -118,7 +118,7 @@ func (p *part) flush() {
 // again. submitMu is held.
 func (p *part) submit(batch uint64, args []string, names []pubsubstate.Topic) {
 	ctx, cancel := context.WithTimeout(p.ctx, p.hub.cfg.RequestTimeout)
-	g, cmds := p.place.cluster.Group(p.group), [][]byte{commands.EncodeCommand(nil, 0, args)}
+	g, cmds := p.place.cluster.Group(p.group), [][]byte{core.EncodeCommand(nil, 0, args)}
 	future := g.Submit(ctx, cmds, submit.Options{})
 	done := make(chan struct{})
 	p.inFlight[done] = struct{}{}

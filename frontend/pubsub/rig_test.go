@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
 	"coordd/frontend/shard"
 	"coordd/frontend/testnode"
@@ -129,7 +130,7 @@ func (r *rig) lockLogs() (unlock func()) {
 }
 
 // listen has keyspace events published.
-func (r *rig) listen(classes commands.EventClass) {
+func (r *rig) listen(classes core.EventClass) {
 	for _, n := range r.nodes {
 		n.hub.SetEvents(classes)
 		for _, e := range n.engines {
@@ -206,7 +207,7 @@ func (r *rig) open(name string, proto resp.Proto) *conn {
 
 // dial opens a connection to a node.
 func (r *rig) dial(i int, proto resp.Proto) *conn {
-	cfg := commands.ClientConfig{ID: r.dialed.Add(1), Origin: "test", Authenticated: true}
+	cfg := core.ClientConfig{ID: r.dialed.Add(1), Origin: "test", Authenticated: true}
 	return &conn{Conn: testnode.NewConn(cfg, proto), node: r.nodes[i]}
 }
 
@@ -239,7 +240,7 @@ func (r *rig) execute(c *conn, args []string) resp.Reply {
 	for i := range spec.Keys.In(args) {
 		group = r.owner(args[i])
 	}
-	if spec.Flags&commands.Write != 0 {
+	if spec.Flags&core.Write != 0 {
 		args = commands.By(c.Author(c.number), args)
 	}
 	return r.Logs[group].Apply(c.State().DB, args)

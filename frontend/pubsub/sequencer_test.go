@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/shard"
 	"coordd/frontend/shard/shardtest"
 	"coordd/internal/slots"
@@ -22,9 +23,9 @@ type publisher struct {
 }
 
 func (p *publisher) do(group int, args ...string) {
-	batch := commands.EncodeCommand(commands.BatchHeader{WantsIndex: true, Budget: 1 << 30}.Append(nil), 0, p.Tag(group, args))
+	batch := core.EncodeCommand(core.BatchHeader{WantsIndex: true, Budget: 1 << 30}.Append(nil), 0, p.Tag(group, args))
 	replies := must(p.rig.link.Node.Group(group).Propose(p.rig.t.Context(), [][]byte{batch}))
-	p.Applied(group, commands.BatchIndex(replies[0]))
+	p.Applied(group, core.BatchIndex(replies[0]))
 }
 
 // publish sends a payload to a channel of a group.
@@ -108,8 +109,8 @@ func TestHeldMessageKeepsItsPositionInTheChannel(t *testing.T) {
 
 func TestOrderOfKeyspaceEventsAndShardMessages(t *testing.T) {
 	withMoveRig(t, 2, func(r *moveRig) {
-		r.hub.SetEvents(commands.EventsByKey | commands.StringEvents)
-		r.Engine(0).Listen(commands.StringEvents)
+		r.hub.SetEvents(core.EventsByKey | core.StringEvents)
+		r.Engine(0).Listen(core.StringEvents)
 		c, p := r.dial("PSUBSCRIBE *", "SSUBSCRIBE "+r.channelIn(1)), &publisher{rig: r}
 		r.link.Hold(0)
 		p.do(0, "SET", r.channelIn(0), "v")
@@ -172,7 +173,7 @@ func TestFullQueueEndsTheWait(t *testing.T) {
 		p.publish(1, "1")
 		r.expectPayloads(c, "")
 		began := time.Now()
-		r.hub.Effects(1, &commands.Effects{Emitted: []any{commands.Message{Payload: strings.Repeat("x", queueBytes)}}})
+		r.hub.Effects(1, &commands.Effects{Emitted: []any{core.Message{Payload: strings.Repeat("x", queueBytes)}}})
 		if waited := time.Since(began); waited != queueAge {
 			r.t.Errorf("apply waited for %v", waited)
 		}

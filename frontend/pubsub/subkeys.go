@@ -4,11 +4,11 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	pubsubstate "coordd/commands/state/pubsub"
 )
 
-func (p *part) subkeyEvent(e commands.SubkeyEvent) {
+func (p *part) subkeyEvent(e core.SubkeyEvent) {
 	e.Name, e.Key, e.Author = strings.Clone(e.Name), strings.Clone(e.Key), strings.Clone(e.Author)
 	size, fields := len(e.Name)+len(e.Key), make([]string, len(e.Fields))
 	for i, field := range e.Fields {
@@ -19,21 +19,21 @@ func (p *part) subkeyEvent(e commands.SubkeyEvent) {
 }
 
 // deliverSubkeys publishes a subkey notification to this node's subscribers.
-func (p *part) deliverSubkeys(e commands.SubkeyEvent) {
-	events, db := commands.EventClass(p.hub.events.Load()), "@"+strconv.Itoa(e.DB)+"__:"
+func (p *part) deliverSubkeys(e core.SubkeyEvent) {
+	events, db := core.EventClass(p.hub.events.Load()), "@"+strconv.Itoa(e.DB)+"__:"
 	fields := withLengths(e.Fields...)
-	if events&commands.SubkeysByKey != 0 {
+	if events&core.SubkeysByKey != 0 {
 		p.deliverOne(pubsubstate.SubkeyPrefix+"space"+db+e.Key, e.Name+"|"+fields, e.Author)
 	}
-	if events&commands.SubkeysByName != 0 {
+	if events&core.SubkeysByName != 0 {
 		p.deliverOne(pubsubstate.SubkeyPrefix+"event"+db+e.Name, withLengths(e.Key)+"|"+fields, e.Author)
 	}
-	if events&commands.SubkeysByItem != 0 && !strings.Contains(e.Key, "\n") { // the channel would be ambiguous
+	if events&core.SubkeysByItem != 0 && !strings.Contains(e.Key, "\n") { // the channel would be ambiguous
 		for _, field := range e.Fields {
 			p.deliverOne(pubsubstate.SubkeyPrefix+"spaceitem"+db+e.Key+"\n"+field, e.Name, e.Author)
 		}
 	}
-	if events&commands.SubkeysByNameAndKey != 0 {
+	if events&core.SubkeysByNameAndKey != 0 {
 		p.deliverOne(pubsubstate.SubkeyPrefix+"spaceevent"+db+e.Name+"|"+e.Key, fields, e.Author)
 	}
 }

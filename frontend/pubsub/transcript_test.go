@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/transcript"
 )
 
@@ -34,7 +34,7 @@ func TestTranscriptsAgainstRedis(t *testing.T) {
 // called.
 func TestEveryRowHasATranscript(t *testing.T) {
 	table := newRig(t, 1, 1).nodes[0].table
-	called := map[*commands.Spec]bool{}
+	called := map[*core.Spec]bool{}
 	for _, path := range transcript.Files(t, "testdata") {
 		file, err := transcript.Parse(path)
 		if err != nil {
@@ -50,7 +50,7 @@ func TestEveryRowHasATranscript(t *testing.T) {
 		}
 	}
 	for _, s := range table.All() {
-		for _, spec := range append([]*commands.Spec{s}, table.Subs(s.Name)...) {
+		for _, spec := range append([]*core.Spec{s}, table.Subs(s.Name)...) {
 			if table.GroupOf(spec) == "pubsub" && !called[spec] && len(table.Subs(spec.Name)) == 0 {
 				t.Errorf("no transcript calls %s", spec.Name)
 			}

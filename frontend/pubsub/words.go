@@ -5,29 +5,29 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/commands/trait"
 	"coordd/resp"
 )
 
 // Groups are the commands of this package.
-func (h *Hub) Groups() []commands.Group {
+func (h *Hub) Groups() []core.Group {
 	group := pubsubstate.Commands(h.cfg.Own)
-	helpRow := commands.Spec{Name: "pubsub|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "6.2.0", Summary: "Lists the subcommands.", Conn: help}
+	helpRow := core.Spec{Name: "pubsub|help", Arity: 2, Flags: core.Loading | core.Stale, Since: "6.2.0", Summary: "Lists the subcommands.", Conn: help}
 	group.Specs = append(slices.Concat(h.words(), group.Specs), helpRow)
-	return []commands.Group{group}
+	return []core.Group{group}
 }
 
-func (h *Hub) words() []commands.Spec {
-	const flags = commands.PubSub | commands.NoScript | commands.Loading | commands.Stale
-	sharded := commands.Keys{First: 1, Last: -1, Step: 1}
-	return []commands.Spec{
+func (h *Hub) words() []core.Spec {
+	const flags = core.PubSub | core.NoScript | core.Loading | core.Stale
+	sharded := core.Keys{First: 1, Last: -1, Step: 1}
+	return []core.Spec{
 		{Name: "psubscribe", Arity: -2, Flags: flags, Traits: trait.Subscribes, Since: "2.0.0", Syntax: "pattern [pattern ...]", Summary: "Subscribes to the channels that match patterns.", Conn: h.subscribe(pubsubstate.Pattern)},
 		{Name: "punsubscribe", Arity: -1, Flags: flags, Traits: trait.Unsubscribes, Since: "2.0.0", Syntax: "[pattern [pattern ...]]", Summary: "Unsubscribes from the given patterns, or from all.", Conn: h.unsubscribe(pubsubstate.Pattern)},
-		{Name: "ssubscribe", Arity: -2, Flags: flags | commands.NotKeys, Traits: trait.Subscribes, Keys: sharded, Since: "7.0.0", Syntax: "shardchannel [shardchannel ...]", Summary: "Subscribes to shard channels.", Conn: h.subscribe(pubsubstate.ShardChannel)},
+		{Name: "ssubscribe", Arity: -2, Flags: flags | core.NotKeys, Traits: trait.Subscribes, Keys: sharded, Since: "7.0.0", Syntax: "shardchannel [shardchannel ...]", Summary: "Subscribes to shard channels.", Conn: h.subscribe(pubsubstate.ShardChannel)},
 		{Name: "subscribe", Arity: -2, Flags: flags, Traits: trait.Subscribes, Since: "2.0.0", Syntax: "channel [channel ...]", Summary: "Subscribes to channels.", Conn: h.subscribe(pubsubstate.Channel)},
-		{Name: "sunsubscribe", Arity: -1, Flags: flags | commands.NotKeys, Traits: trait.Unsubscribes, Keys: sharded, Since: "7.0.0", Syntax: "[shardchannel [shardchannel ...]]", Summary: "Unsubscribes from the given shard channels, or from all.", Conn: h.unsubscribe(pubsubstate.ShardChannel)},
+		{Name: "sunsubscribe", Arity: -1, Flags: flags | core.NotKeys, Traits: trait.Unsubscribes, Keys: sharded, Since: "7.0.0", Syntax: "[shardchannel [shardchannel ...]]", Summary: "Unsubscribes from the given shard channels, or from all.", Conn: h.unsubscribe(pubsubstate.ShardChannel)},
 		{Name: "unsubscribe", Arity: -1, Flags: flags, Traits: trait.Unsubscribes, Since: "2.0.0", Syntax: "[channel [channel ...]]", Summary: "Unsubscribes from the given channels, or from all.", Conn: h.unsubscribe(pubsubstate.Channel)},
 	}
 }
@@ -38,8 +38,8 @@ var (
 	left   = [pubsubstate.Kinds]string{"unsubscribe", "punsubscribe", "sunsubscribe"}
 )
 
-func (h *Hub) subscribe(k pubsubstate.Kind) func(*commands.Client, []string) resp.Reply {
-	return func(c *commands.Client, args []string) resp.Reply {
+func (h *Hub) subscribe(k pubsubstate.Kind) func(*core.Client, []string) resp.Reply {
+	return func(c *core.Client, args []string) resp.Reply {
 		p := h.place.Load()
 		if p == nil {
 			return errNotReady
@@ -55,7 +55,7 @@ func (h *Hub) subscribe(k pubsubstate.Kind) func(*commands.Client, []string) res
 }
 
 // join begins all subscriptions of a command, or none if they do not fit in memory.
-func (h *Hub) join(p *place, c *commands.Client, s *subscriber, k pubsubstate.Kind, names []string) resp.Reply {
+func (h *Hub) join(p *place, c *core.Client, s *subscriber, k pubsubstate.Kind, names []string) resp.Reply {
 	if !s.isExempt(k, names) {
 		h.memory.admitting.Lock()
 		defer h.memory.admitting.Unlock()
@@ -82,8 +82,8 @@ func (h *Hub) join(p *place, c *commands.Client, s *subscriber, k pubsubstate.Ki
 	return resp.Several(replies...)
 }
 
-func (h *Hub) unsubscribe(k pubsubstate.Kind) func(*commands.Client, []string) resp.Reply {
-	return func(c *commands.Client, args []string) resp.Reply {
+func (h *Hub) unsubscribe(k pubsubstate.Kind) func(*core.Client, []string) resp.Reply {
+	return func(c *core.Client, args []string) resp.Reply {
 		p := h.place.Load()
 		if p == nil {
 			return errNotReady

@@ -3,11 +3,11 @@ package sentinel
 import (
 	"fmt"
 
-	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // InfoSection returns the lines of INFO's section Sentinel, which only the Sentinel port has.
-func (c Config) InfoSection(client *commands.Client) string {
+func (c Config) InfoSection(client *core.Client) string {
 	v, status := c.viewFor(client), "ok"
 	if v.masterIsDown() {
 		status = "odown"

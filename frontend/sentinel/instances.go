@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -20,7 +20,7 @@ type view struct {
 }
 
 // viewFor is the cluster with the addresses that a client should be told.
-func (c Config) viewFor(client *commands.Client) view {
+func (c Config) viewFor(client *core.Client) view {
 	v := view{Topology: c.Topology().ReachedAt(client.LocalAddr()).For(client.TLS()), sentinelPort: client.OnSentinelPort()}
 	v.master, v.known = v.Leader(1)
 	return v
@@ -144,7 +144,7 @@ func (s *sentinel) master(v view) resp.Reply {
 	return resp.Map(*i...)
 }
 
-func (s *sentinel) masters(client *commands.Client, _ []string) resp.Reply {
+func (s *sentinel) masters(client *core.Client, _ []string) resp.Reply {
 	return resp.Array(s.master(s.viewFor(client)))
 }
 
@@ -190,7 +190,7 @@ func (s *sentinel) sentinels(v view) resp.Reply {
 }
 
 // masterAddr is nil if the node could only name itself and serves nothing, so that the client asks another.
-func (s *sentinel) masterAddr(client *commands.Client, args []string) resp.Reply {
+func (s *sentinel) masterAddr(client *core.Client, args []string) resp.Reply {
 	v := s.viewFor(client)
 	if args[2] != s.MasterName || v.master.ID == v.Self && !v.servesKeys() {
 		return resp.NullArray
@@ -201,7 +201,7 @@ func (s *sentinel) masterAddr(client *commands.Client, args []string) resp.Reply
 
 // infoCache lists the master first, then the replicas, each with the age of its
 // INFO in ms and the INFO, or nil. Redis says nothing of a name it does not know.
-func (s *sentinel) infoCache(client *commands.Client, args []string) resp.Reply {
+func (s *sentinel) infoCache(client *core.Client, args []string) resp.Reply {
 	found := []resp.Reply{}
 	for _, name := range args[2:] {
 		if name != s.MasterName || len(found) > 0 {
@@ -221,6 +221,6 @@ func (s *sentinel) infoCache(client *commands.Client, args []string) resp.Reply 
 	return resp.Array(found...)
 }
 
-func (s *sentinel) myID(*commands.Client, []string) resp.Reply { return resp.Bulk(s.Topology().Self) }
+func (s *sentinel) myID(*core.Client, []string) resp.Reply { return resp.Bulk(s.Topology().Self) }
 
-func pendingScripts(*commands.Client, []string) resp.Reply { return resp.Array() }
+func pendingScripts(*core.Client, []string) resp.Reply { return resp.Array() }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/ring"
 )
 
@@ -195,7 +195,7 @@ func TestMasterOverTLS(t *testing.T) {
 	topology.Nodes[0].TLSPort = 7000
 	r := newRig(t, topology)
 	for tls, port := range map[bool]string{false: "6379", true: "7000"} {
-		client := commands.NewClient(commands.ClientConfig{TLS: tls})
+		client := core.NewClient(core.ClientConfig{TLS: tls})
 		args := []string{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"}
 		spec, _ := r.Table.Resolve(args)
 		if got := spec.Conn(client, args).Elems[1].Str; got != port {

@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"net"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/glob"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
@@ -37,9 +38,9 @@ func (s *sentinel) failover(v view) resp.Reply {
 
 // isDown is the question of one Sentinel to another. No vote is ever given: "*"
 // and epoch 0.
-func (s *sentinel) isDown(client *commands.Client, args []string) resp.Reply {
+func (s *sentinel) isDown(client *core.Client, args []string) resp.Reply {
 	for _, number := range []string{args[3], args[4]} {
-		if _, ok := commands.ParseInt(number); !ok {
+		if _, ok := core.ParseInt(number); !ok {
 			return resputil.ErrNotInteger
 		}
 	}
@@ -54,8 +55,8 @@ func (s *sentinel) isDown(client *commands.Client, args []string) resp.Reply {
 
 // reset has nothing to forget: all that a node knows of the others it learns
 // anew all the time.
-func (s *sentinel) reset(_ *commands.Client, args []string) resp.Reply {
-	if commands.Match(args[2], s.MasterName) {
+func (s *sentinel) reset(_ *core.Client, args []string) resp.Reply {
+	if glob.Match(args[2], s.MasterName) {
 		return resp.Int(1)
 	}
 	return resp.Int(0)

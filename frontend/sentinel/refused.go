@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -17,8 +18,8 @@ const (
 
 // refused are the words that would set up by hand what a cluster knows of
 // itself. They have rows of their own, so that whoever uses them learns why.
-func refused() []commands.Spec {
-	var specs []commands.Spec
+func refused() []core.Spec {
+	var specs []core.Spec
 	for _, r := range []struct {
 		name   string
 		arity  int
@@ -35,10 +36,10 @@ func refused() []commands.Spec {
 		{"simulate-failure", -3, "3.2.0", "[crash-after-election | crash-after-promotion | help ...]", whySimulate},
 	} {
 		answer := resp.Error("ERR SENTINEL " + strings.ToUpper(r.name) + " is not offered: " + r.why)
-		specs = append(specs, commands.Spec{
-			Name: "sentinel|" + r.name, Arity: r.arity, Flags: commands.Admin, Since: r.since, Syntax: r.syntax,
+		specs = append(specs, core.Spec{
+			Name: "sentinel|" + r.name, Arity: r.arity, Flags: core.Admin, Since: r.since, Syntax: r.syntax,
 			Summary: commands.NotOffered + r.why + ".",
-			Conn:    func(*commands.Client, []string) resp.Reply { return answer },
+			Conn:    func(*core.Client, []string) resp.Reply { return answer },
 		})
 	}
 	return specs

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"coordd/commands"
 	"coordd/commands/commandtest"
+	"coordd/commands/core"
 	"coordd/commands/transcript"
 	"coordd/frontend/testnode"
 	"coordd/ring"
@@ -35,7 +35,7 @@ func newRig(t testing.TB, topology ring.Topology) *rig {
 		MasterName:      "mymaster",
 		Topology:        func() ring.Topology { return r.topology },
 		Offset:          func() uint64 { return 42 },
-		Info:            func(*commands.Client) string { return "# Server\r\n" },
+		Info:            func(*core.Client) string { return "# Server\r\n" },
 		Failover:        func() error { return r.failover() },
 		FailoverTimeout: 10 * time.Second,
 	})

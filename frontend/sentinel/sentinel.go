@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/ring"
@@ -27,7 +27,7 @@ type Config struct {
 	// Drained, if set, reports whether a node is kept from leading.
 	Drained func(id string) bool
 	// Info is this node's INFO for a client.
-	Info func(*commands.Client) string
+	Info func(*core.Client) string
 	// Failover hands the leadership of the first group to another node and returns
 	// when that has happened, or with an error when it has not. It may wait.
 	Failover func() error
@@ -40,7 +40,7 @@ type sentinel struct{ Config }
 
 // Groups returns the commands of this package. It is an error to leave a field
 // of the Config empty.
-func Groups(cfg Config) ([]commands.Group, error) {
+func Groups(cfg Config) ([]core.Group, error) {
 	if cfg.MasterName == "" || cfg.Topology == nil || cfg.Offset == nil || cfg.Info == nil || cfg.Failover == nil || cfg.FailoverTimeout == 0 {
 		return nil, errors.New("sentinel: every field of Config must be set")
 	}
@@ -48,17 +48,17 @@ func Groups(cfg Config) ([]commands.Group, error) {
 		cfg.NodeOffset = func(string) uint64 { return cfg.Offset() }
 	}
 	s := &sentinel{cfg}
-	return []commands.Group{{Name: "sentinel", Specs: append(s.offered(), refused()...)}}, nil
+	return []core.Group{{Name: "sentinel", Specs: append(s.offered(), refused()...)}}, nil
 }
 
-func (s *sentinel) offered() []commands.Spec {
-	const admin = commands.Admin
-	return []commands.Spec{
+func (s *sentinel) offered() []core.Spec {
+	const admin = core.Admin
+	return []core.Spec{
 		{Name: "sentinel", Arity: -2, Flags: admin, Since: "2.8.4", Summary: "Reports the master and its replicas in the manner of Redis Sentinel."},
 		{Name: "sentinel|ckquorum", Arity: 3, Flags: admin, Since: "2.8.4", Syntax: "master-name", Summary: "Checks whether enough nodes are reachable to elect a leader.", Conn: s.named(s.ckQuorum)},
 		{Name: "sentinel|failover", Arity: 3, Flags: admin, Traits: trait.NeedsQuorum, Since: "2.8.4", Syntax: "master-name", Summary: "Makes another node the master.", Conn: s.named(s.failover)},
 		{Name: "sentinel|get-master-addr-by-name", Arity: 3, Flags: admin, Since: "2.8.4", Syntax: "master-name", Summary: "Returns host and port of the master.", Conn: s.masterAddr},
-		{Name: "sentinel|help", Arity: 2, Flags: commands.Loading | commands.Stale, Since: "6.2.0", Summary: "Lists the subcommands.", Conn: s.help},
+		{Name: "sentinel|help", Arity: 2, Flags: core.Loading | core.Stale, Since: "6.2.0", Summary: "Lists the subcommands.", Conn: s.help},
 		{Name: "sentinel|info-cache", Arity: -3, Flags: admin, Since: "3.2.0", Syntax: "master-name [master-name ...]", Summary: "Returns the INFO of this node only.", Conn: s.infoCache},
 		{Name: "sentinel|is-master-down-by-addr", Arity: 6, Flags: admin, Since: "2.8.4", Syntax: "ip port current-epoch runid", Summary: "Reports whether this node considers the node at an address down; it never votes.", Conn: s.isDown},
 		{Name: "sentinel|master", Arity: 3, Flags: admin, Since: "2.8.4", Syntax: "master-name", Summary: "Describes the master.", Conn: s.named(s.master)},
@@ -73,8 +73,8 @@ func (s *sentinel) offered() []commands.Spec {
 }
 
 // named is a subcommand about one master, whose name comes first.
-func (s *sentinel) named(answer func(v view) resp.Reply) func(*commands.Client, []string) resp.Reply {
-	return func(client *commands.Client, args []string) resp.Reply {
+func (s *sentinel) named(answer func(v view) resp.Reply) func(*core.Client, []string) resp.Reply {
+	return func(client *core.Client, args []string) resp.Reply {
 		if args[2] != s.MasterName {
 			return errNoMaster
 		}
@@ -83,7 +83,7 @@ func (s *sentinel) named(answer func(v view) resp.Reply) func(*commands.Client, 
 }
 
 // help is made of the rows that are offered.
-func (s *sentinel) help(*commands.Client, []string) resp.Reply {
+func (s *sentinel) help(*core.Client, []string) resp.Reply {
 	lines := []resp.Reply{resp.Simple("SENTINEL <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")}
 	for _, row := range s.offered() {
 		if _, name, sub := strings.Cut(row.Name, "|"); sub {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/transcript"
 	"coordd/internal/testing/testwait"
 	"coordd/resp"
@@ -93,9 +93,9 @@ func TestRowsAgainstSentinel(t *testing.T) {
 		for _, e := range append(theirs[2].Elems, theirs[7].Elems...) {
 			said[e.Str] = true
 		}
-		for word, flag := range map[string]commands.Flags{
-			"admin": commands.Admin, "stale": commands.Stale, "loading": commands.Loading, "noscript": commands.NoScript,
-			"fast": commands.Fast, "nondeterministic_output": commands.NonDeterministic,
+		for word, flag := range map[string]core.Flags{
+			"admin": core.Admin, "stale": core.Stale, "loading": core.Loading, "noscript": core.NoScript,
+			"fast": core.Fast, "nondeterministic_output": core.NonDeterministic,
 		} {
 			if has := s.Flags&flag != 0; has != said[word] {
 				t.Errorf("%s: %s is %v, Redis says %v", s.Name, word, has, said[word])

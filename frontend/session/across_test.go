@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/crossgroup"
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/shard"
@@ -26,14 +27,14 @@ type crossingRig struct {
 	*movingRig
 	names *strings.Replacer // of A, B and C by keys in the first three groups
 
-	unreachable commands.GroupSet // their views time out
+	unreachable core.GroupSet // their views time out
 
 	mu     sync.Mutex // guards all below
 	before func(group int, proposal string)
 	rounds int // proposals and confirmations
 }
 
-func newCrossingRig(t *testing.T, groups int, more ...commands.Group) *crossingRig {
+func newCrossingRig(t *testing.T, groups int, more ...core.Group) *crossingRig {
 	r := &crossingRig{movingRig: &movingRig{}}
 	r.rig = newRigOf(t, 1, "", more...)
 	r.cluster = shardtest.New(r.node.Table, groups, nil)
@@ -229,8 +230,8 @@ func TestClusterClientsKeepCrossSlot(t *testing.T) {
 	const cross = "-" + routing.CrossSlot + "|"
 	for name, change := range map[string]func(r *crossingRig){
 		"cluster port": func(r *crossingRig) {
-			scope := &fixedScope{groups: commands.AllGroups}
-			r.Session = r.handler.open(r.wire, commands.NewClient(commands.ClientConfig{ID: rigID + 1, Authenticated: true, Scope: scope}))
+			scope := &fixedScope{groups: core.AllGroups}
+			r.Session = r.handler.open(r.wire, core.NewClient(core.ClientConfig{ID: rigID + 1, Authenticated: true, Scope: scope}))
 		},
 		"redirects": (*crossingRig).keepCrossSlot,
 	} {

@@ -7,13 +7,14 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/session/internal/txn"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/ring"
-	"coordd/store"
 )
 
 // admission decides whether a connection's command may run.
@@ -28,7 +29,7 @@ type admission struct {
 
 // admissionChecks return the error text for a command, or "". Clients can observe their order, which is
 // that of Redis. An unknown command or a wrong number of arguments is reported before all of them.
-var admissionChecks = [...]func(*admission, *commands.Spec, []string) string{
+var admissionChecks = [...]func(*admission, *core.Spec, []string) string{
 	(*admission).authenticated,
 	(*admission).authorized,
 	(*admission).redirected,
@@ -41,7 +42,7 @@ var admissionChecks = [...]func(*admission, *commands.Spec, []string) string{
 }
 
 // admit takes the result of Table.Resolve. It returns the row to run, or nil and the error text.
-func (a *admission) admit(spec *commands.Spec, args []string) (_ *commands.Spec, refusal string) {
+func (a *admission) admit(spec *core.Spec, args []string) (_ *core.Spec, refusal string) {
 	if a.client.OnSentinelPort() {
 		if reply := a.node.Table.SentinelRefusal(args); reply.IsError() {
 			return nil, reply.Str
@@ -60,21 +61,21 @@ func (a *admission) admit(spec *commands.Spec, args []string) (_ *commands.Spec,
 }
 
 // authenticated asks Users each time, because the password may have been removed.
-func (a *admission) authenticated(spec *commands.Spec, _ []string) string {
-	if a.state.Authenticated || spec.Flags&commands.NoAuth != 0 || a.node.Users.Open() {
+func (a *admission) authenticated(spec *core.Spec, _ []string) string {
+	if a.state.Authenticated || spec.Flags&core.NoAuth != 0 || a.node.Users.Open() {
 		return ""
 	}
 	return "NOAUTH Authentication required."
 }
 
-func (a *admission) authorized(spec *commands.Spec, args []string) string {
+func (a *admission) authorized(spec *core.Spec, args []string) string {
 	return a.auth.authorize(spec, args, a.tx.Open)
 }
 
 // redirected sends a client to the leader of its keys' group, if redirects are on. Reads after
 // READONLY are served here, and so are keys of several groups, since no node leads them all.
-func (a *admission) redirected(spec *commands.Spec, args []string) string {
-	if !a.redirects() && a.client.Scope() == nil || spec.Conn != nil || spec.Flags&commands.NotKeys != 0 {
+func (a *admission) redirected(spec *core.Spec, args []string) string {
+	if !a.redirects() && a.client.Scope() == nil || spec.Conn != nil || spec.Flags&core.NotKeys != 0 {
 		return ""
 	}
 	if a.state.Tracking.BCast { // broadcast invalidations must cover these keys
@@ -83,7 +84,7 @@ func (a *admission) redirected(spec *commands.Spec, args []string) string {
 		}
 	}
 	group, one := a.router.GroupOfKeys(routing.NoGroup, spec, args)
-	if !one || a.state.ReadOnly && spec.Flags&commands.Read != 0 {
+	if !one || a.state.ReadOnly && spec.Flags&core.Read != 0 {
 		return ""
 	}
 	for i := range spec.Keys.In(args) {
@@ -112,8 +113,8 @@ func (a *admission) redirectTarget(slot uint16, group int) string {
 	return ""
 }
 
-func (a *admission) inTransaction(spec *commands.Spec, _ []string) string {
-	if a.tx.Open && spec.Flags&commands.NoMulti != 0 {
+func (a *admission) inTransaction(spec *core.Spec, _ []string) string {
+	if a.tx.Open && spec.Flags&core.NoMulti != 0 {
 		return "ERR Command not allowed inside a transaction"
 	}
 	return ""
@@ -122,32 +123,32 @@ func (a *admission) inTransaction(spec *commands.Spec, _ []string) string {
 // withinMemory refuses what may use more memory above maxmemory. Unlike Redis it lets a transaction
 // queue other commands, which consumers need to drain the node. Before feature version 9, a script that is
 // refused would not undo those.
-func (a *admission) withinMemory(spec *commands.Spec, args []string) string {
-	queuesScript := a.tx.Open && spec.Is(trait.Script) && a.node.Replication.FeatureVersion() < store.FeatureV9
+func (a *admission) withinMemory(spec *core.Spec, args []string) string {
+	queuesScript := a.tx.Open && spec.Is(trait.Script) && a.node.Replication.FeatureVersion() < features.V9
 	if !queuesScript && !a.grows(spec, args) || !a.node.Memory.Full(a.growingGroup(spec, args)) {
 		return ""
 	}
 	if spec.Is(trait.LeaseDo) && !a.tx.Open {
 		return "" // a registration counts against the coordination reserve
 	}
-	return commands.ErrOOM.Str
+	return errs.OOM.Str
 }
 
 // withinReserves refuses what a Shortage rules out, as far as that is known before apply.
-func (a *admission) withinReserves(spec *commands.Spec, args []string) string {
+func (a *admission) withinReserves(spec *core.Spec, args []string) string {
 	// Larger scripts and messages need not add data, but would use up the disk through the log.
 	const maxUncheckedBytes = 4 << 10
-	if spec.Flags&commands.Read != 0 {
+	if spec.Flags&core.Read != 0 {
 		return ""
 	}
 	if a.noShortage = a.noShortage || a.node.Memory.Shortage(routing.NoGroup) == 0; a.noShortage {
 		return ""
 	}
 	short, large := a.node.Memory.Shortage(a.growingGroup(spec, args)), size(args) > maxUncheckedBytes
-	unchecked := spec.Flags&commands.PubSub != 0 || spec.Is(trait.StoresScript) || a.node.Table.RunsProgram(spec, args)
+	unchecked := spec.Flags&core.PubSub != 0 || spec.Is(trait.StoresScript) || a.node.Table.RunsProgram(spec, args)
 	switch {
-	case short&commands.DiskLow != 0 && (a.grows(spec, args) || large && unchecked && spec.Flags&commands.Write != 0):
-		return commands.ErrDiskFull.Str
+	case short&core.DiskLow != 0 && (a.grows(spec, args) || large && unchecked && spec.Flags&core.Write != 0):
+		return core.ErrDiskFull.Str
 	case spec.Is(trait.Subscribes) && (a.state.Subscribed() || large):
 		return short.RefuseNewState().Str // maxclients bounds the first, small subscriptions of connections
 	}
@@ -155,13 +156,13 @@ func (a *admission) withinReserves(spec *commands.Spec, args []string) string {
 }
 
 // grows reports whether a command, or for EXEC its transaction, may add data.
-func (a *admission) grows(spec *commands.Spec, args []string) bool {
+func (a *admission) grows(spec *core.Spec, args []string) bool {
 	return a.node.addsData(spec, args) ||
 		spec.Is(trait.Exec) && slices.ContainsFunc(a.tx.Queue, func(q txn.Command) bool { return a.node.addsData(q.Spec, q.Args) })
 }
 
 // growingGroup returns the group of a command's first key, or routing.NoGroup.
-func (a *admission) growingGroup(spec *commands.Spec, args []string) int {
+func (a *admission) growingGroup(spec *core.Spec, args []string) int {
 	if a.router.Sole {
 		return a.router.First
 	}
@@ -182,7 +183,7 @@ func (a *admission) growingGroup(spec *commands.Spec, args []string) int {
 }
 
 // whileSubscribed restricts a RESP2 subscriber, which could not tell replies from messages.
-func (a *admission) whileSubscribed(spec *commands.Spec, _ []string) string {
+func (a *admission) whileSubscribed(spec *core.Spec, _ []string) string {
 	if !a.state.Subscribed() || a.state.Proto != resp.RESP2 || spec.Is(trait.WhileSubscribed|trait.Subscribes|trait.Unsubscribes) {
 		return ""
 	}
@@ -191,7 +192,7 @@ func (a *admission) whileSubscribed(spec *commands.Spec, _ []string) string {
 
 // withinEntry refuses a command that does not fit a log entry, together with its user's rules.
 // It applies to local commands too, because SUBSCRIBE, WATCH and ACL SETUSER log their arguments.
-func (a *admission) withinEntry(_ *commands.Spec, args []string) string {
+func (a *admission) withinEntry(_ *core.Spec, args []string) string {
 	n := size(args)
 	if judge := a.auth.judge; judge != nil {
 		n += len(judge.Name()) + len(judge.Rules()) + len(a.node.Users.Origin())
@@ -203,14 +204,14 @@ func (a *admission) withinEntry(_ *commands.Spec, args []string) string {
 }
 
 // enabled refuses a command that some node of the cluster could not apply.
-func (a *admission) enabled(spec *commands.Spec, _ []string) string {
+func (a *admission) enabled(spec *core.Spec, _ []string) string {
 	if int64(spec.FeatureVersion()) <= a.featureVersion.Load() {
 		return ""
 	}
 	switch err := a.requireVersion(spec.FeatureVersion()); {
 	case err == nil:
 	case errors.Is(err, a.node.Unavailable): // a restarted node needs a leader to learn the version
-		a.outage.add(commands.AllGroups, a.node.Unavailable)
+		a.outage.add(core.AllGroups, a.node.Unavailable)
 		return a.node.failures().NoLeader()
 	default:
 		return "ERR '" + spec.Name + "' " + err.Error()

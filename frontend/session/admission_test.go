@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/session/internal/routing"
 	"coordd/ring"
 )
@@ -93,7 +93,7 @@ func TestRedirect(t *testing.T) {
 	} {
 		r.expect(t, names.Replace(step.command), step.want)
 	}
-	r.client.Change(func(s *commands.ClientState) { s.ReadOnly = true })
+	r.client.Change(func(s *core.ClientState) { s.ReadOnly = true })
 	r.refresh()
 	r.expect(t, names.Replace("GET OTHER\n SET OTHER 1"), "$-1|"+moved)
 }

@@ -7,7 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/frontend/session/internal/failure"
 	"coordd/frontend/session/internal/output"
 	"coordd/frontend/testnode"
@@ -18,7 +19,7 @@ import (
 )
 
 // newBatchRig has feature version 3, and a value of 300,000 bytes at the key "big".
-func newBatchRig(t *testing.T, more ...commands.Group) *rig {
+func newBatchRig(t *testing.T, more ...core.Group) *rig {
 	r := newRigOf(t, 1, "", more...)
 	r.expect(t, "SETRANGE big 299999 x", ":300000|")
 	return r
@@ -29,7 +30,7 @@ var bigReply = "$300000|" + strings.Repeat("\x00", 299999) + "x|"
 // another opens a second connection.
 func (r *rig) another() *rig {
 	other := &rig{wire: &memoryWire{gone: make(chan struct{})}, handler: r.handler, logs: r.logs}
-	other.Session = r.handler.open(other.wire, commands.NewClient(commands.ClientConfig{ID: rigID + 1, Authenticated: true}))
+	other.Session = r.handler.open(other.wire, core.NewClient(core.ClientConfig{ID: rigID + 1, Authenticated: true}))
 	return other
 }
 
@@ -86,7 +87,7 @@ func TestWritesGoOnAfterTheClientHasGone(t *testing.T) {
 func TestMemoryIsCheckedWithinAPipeline(t *testing.T) {
 	r := newBatchRig(t)
 	r.host.OnRefresh = func() { r.host.OutOfMemory = true }
-	oom := "-" + commands.ErrOOM.Str + "|"
+	oom := "-" + errs.OOM.Str + "|"
 	r.expect(t, "SETRANGE a 2000000 x\nSETRANGE b 2000000 x\nDEL a\nMULTI\nSET b 1\nEXEC\nEXISTS b", ":2000001|"+oom+":1|+OK|+QUEUED|"+oom+":0|")
 }
 
@@ -105,13 +106,13 @@ type refuseAll struct{}
 func (refuseAll) Name() string  { return "nobody" }
 func (refuseAll) Rules() string { return "" }
 
-func (refuseAll) Judge(*commands.Spec, []string) (commands.Denial, bool) {
-	return commands.Denial{}, false
+func (refuseAll) Judge(*core.Spec, []string) (core.Denial, bool) {
+	return core.Denial{}, false
 }
 
 // hog uses up the work of an entry.
-var hog = commands.Group{Name: "test", Specs: []commands.Spec{{
-	Name: "hog", Arity: 1, Flags: commands.Write, Since: "coordd", Summary: "Works.",
+var hog = core.Group{Name: "test", Specs: []core.Spec{{
+	Name: "hog", Arity: 1, Flags: core.Write, Since: "coordd", Summary: "Works.",
 	Data: func(tx *store.Tx, _ []string) resp.Reply { tx.Cost().Work += 1 << 30; return resp.OK },
 }}}
 
@@ -119,7 +120,7 @@ func TestDeferredBatchIsSentAgainUntilTheTimeout(t *testing.T) {
 	for hogDeferrals, want := range map[int]string{0: "+OK|:1|", 1000: strings.Repeat("-"+NoLeader(10*time.Second, &testnode.State{})+"|", 2)} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newBatchRig(t, hog)
-			first := commands.EncodeCommand(commands.BatchHeader{Deferrals: hogDeferrals, Budget: 1 << 20}.Append(nil), 0, []string{"hog"})
+			first := core.EncodeCommand(core.BatchHeader{Deferrals: hogDeferrals, Budget: 1 << 20}.Append(nil), 0, []string{"hog"})
 			r.setLog(0, hookedLog{r.logs[0], func(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 				time.Sleep(time.Second)
 				replies, err := r.logs[0].Propose(ctx, [][]byte{first, cmds[0]})
@@ -177,7 +178,7 @@ func TestStalledClientGivesUpReplyMemory(t *testing.T) {
 		h := newHandler(*r.node)
 		r.handler = h
 		stalled := h.open(hookedWire{&memoryWire{}, func() error { <-killed; return errLost }},
-			commands.NewClient(commands.ClientConfig{Authenticated: true, Kill: func() { close(killed) }}))
+			core.NewClient(core.ClientConfig{Authenticated: true, Kill: func() { close(killed) }}))
 		go stalled.Serve([]resp.Command{{Args: []string{"GET", "big"}}})
 		synctest.Wait()
 		other, began := r.another(), time.Now()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/txn"
 )
@@ -13,11 +14,11 @@ import (
 // authorizer holds what a connection's current command was authorized with.
 type authorizer struct {
 	*connection
-	judge commands.Judge // nil for an unrestricted user
+	judge core.Judge // nil for an unrestricted user
 }
 
 // authorize returns the error text for a command that the user may not run, or "".
-func (a *authorizer) authorize(spec *commands.Spec, args []string, inMulti bool) string {
+func (a *authorizer) authorize(spec *core.Spec, args []string, inMulti bool) string {
 	if a.judge = a.client.Judge(); a.judge == nil {
 		return ""
 	}
@@ -46,11 +47,11 @@ func (a *authorizer) authorizeQueued(q *txn.Command) string {
 	a.node.Users.Denied(a.client, true, a.judge.Name(), why)
 	reason := "no permission to execute the command or subcommand"
 	switch why.Reason {
-	case commands.DeniedKey:
+	case core.DeniedKey:
 		reason = "no permission to touch the specified keys"
-	case commands.DeniedChannel:
+	case core.DeniedChannel:
 		reason = "no permission to access one of the channels used as arguments to the command"
-	case commands.DeniedBy, commands.DeniedGet:
+	case core.DeniedBy, core.DeniedGet:
 		return why.Error(a.judge.Name())
 	}
 	return "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
@@ -60,7 +61,7 @@ func (a *authorizer) authorizeQueued(q *txn.Command) string {
 // wrap returns a command of an op as its group takes it: a LEASE command with the identity of
 // its user, SCHEDULE with its zone, and some with the rules of a restricted one.
 // view selects the read-only form.
-func (c *connection) wrap(o *op, spec *commands.Spec, args []string, view bool) (*commands.Spec, []string) {
+func (c *connection) wrap(o *op, spec *core.Spec, args []string, view bool) (*core.Spec, []string) {
 	if spec.Is(trait.NamesZone | trait.Fence | trait.LeaseDo) {
 		args = commands.ResolveZone(args, time.Now)
 	}
@@ -85,7 +86,7 @@ func (c *connection) wrap(o *op, spec *commands.Spec, args []string, view bool) 
 
 // needsRules reports whether the result of a command depends on which keys its user may use. That
 // includes the attachments of COPY and LEASE INFO, and the deadlocks of LOCK.
-func (c *connection) needsRules(spec *commands.Spec, args []string) bool {
+func (c *connection) needsRules(spec *core.Spec, args []string) bool {
 	if !spec.Is(trait.Lease) && (spec.Is(trait.Listing) || c.node.Table.RunsProgram(spec, args)) {
 		return true
 	}
@@ -101,15 +102,15 @@ func (c *connection) needsRules(spec *commands.Spec, args []string) bool {
 
 // recheckChannels ends a connection that lost the permission for a channel while it was
 // subscribing under the rules was. The search for such connections may have missed it.
-func (c *connection) recheckChannels(was commands.Judge, spec *commands.Spec, args []string) {
+func (c *connection) recheckChannels(was core.Judge, spec *core.Spec, args []string) {
 	if rules := c.client.Judge(); rules != was && !allows(rules, &op{spec: spec, args: args}) {
 		c.end()
 	}
 }
 
 // allows reports whether rules, which may be nil, allow all commands of an op.
-func allows(rules commands.Judge, o *op) bool {
-	return rules == nil || !o.any(func(spec *commands.Spec, args []string) bool {
+func allows(rules core.Judge, o *op) bool {
+	return rules == nil || !o.any(func(spec *core.Spec, args []string) bool {
 		_, ok := rules.Judge(spec, args)
 		return !ok
 	})

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
@@ -18,19 +19,19 @@ type guest struct{ commands []string }
 
 func (g *guest) Name() string  { return "guest" }
 func (g *guest) Rules() string { return strings.Join(g.commands, "+") }
-func (g *guest) Judge(spec *commands.Spec, args []string) (why commands.Denial, ok bool) {
+func (g *guest) Judge(spec *core.Spec, args []string) (why core.Denial, ok bool) {
 	if !slices.Contains(g.commands, spec.Name) {
-		return commands.Denial{Reason: commands.DeniedCommand, Command: spec.Name, Object: spec.Name}, false
+		return core.Denial{Reason: core.DeniedCommand, Command: spec.Name, Object: spec.Name}, false
 	}
 	for _, use := range spec.KeyUses(args) {
 		if !strings.HasPrefix(args[use.At], "my") {
-			return commands.Denial{Reason: commands.DeniedKey, Command: spec.Name, Object: args[use.At]}, false
+			return core.Denial{Reason: core.DeniedKey, Command: spec.Name, Object: args[use.At]}, false
 		}
 	}
 	if spec.Name == "sort" && len(args) > 2 {
-		return commands.Denial{Reason: commands.DeniedBy, Command: spec.Name, Object: args[3]}, false
+		return core.Denial{Reason: core.DeniedBy, Command: spec.Name, Object: args[3]}, false
 	}
-	return commands.Denial{}, true
+	return core.Denial{}, true
 }
 
 const noKey = "-NOPERM No permissions to access a key|"
@@ -105,16 +106,16 @@ func TestSortingInTransactions(t *testing.T) {
 }
 
 // programs stand for EVAL and its kin: they tell as whom they run.
-func programs() commands.Group {
+func programs() core.Group {
 	tell := func(tx *store.Tx, args []string) resp.Reply { return resp.Simple("unjudged") }
 	as := func(tx *store.Tx, args []string) resp.Reply {
 		return resp.Simple(fmt.Sprint(strings.Join(args[:commands.AsHead], " "), " ", strings.Join(args[commands.AsHead:], "/")))
 	}
-	return commands.Group{Name: "scripting", Specs: []commands.Spec{
-		{Name: "eval", Arity: -2, Flags: commands.Write, Traits: trait.Script, Since: "2.6.0", Summary: "Stands for a program.", Data: tell},
-		{Name: "eval_ro", Arity: -2, Flags: commands.Read, Traits: trait.Script, Since: "7.0.0", Summary: "Stands for a program that reads.", Data: tell},
-		{Name: commands.AsName, Arity: -6, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Runs a command under a user's ACL rules.", Data: as},
-		{Name: commands.AsViewName, Arity: -6, Flags: commands.Read | commands.Internal, Since: "coordd", Summary: "Runs a read under a user's ACL rules.", Data: as},
+	return core.Group{Name: "scripting", Specs: []core.Spec{
+		{Name: "eval", Arity: -2, Flags: core.Write, Traits: trait.Script, Since: "2.6.0", Summary: "Stands for a program.", Data: tell},
+		{Name: "eval_ro", Arity: -2, Flags: core.Read, Traits: trait.Script, Since: "7.0.0", Summary: "Stands for a program that reads.", Data: tell},
+		{Name: commands.AsName, Arity: -6, Flags: core.Write | core.Internal, Since: "coordd", Summary: "Runs a command under a user's ACL rules.", Data: as},
+		{Name: commands.AsViewName, Arity: -6, Flags: core.Read | core.Internal, Since: "coordd", Summary: "Runs a read under a user's ACL rules.", Data: as},
 	}}
 }
 
@@ -150,8 +151,8 @@ func TestUnrestrictedUsersPayNothing(t *testing.T) {
 
 // Who loses the permission for a channel while it subscribes is cut off.
 func TestPermissionLostWhileSubscribing(t *testing.T) {
-	channel := commands.Group{Name: "pubsub", Specs: []commands.Spec{{Name: "subscribe", Arity: -2, Flags: commands.PubSub, Since: "2.0.0", Summary: "Stands for SUBSCRIBE.",
-		Conn: func(c *commands.Client, args []string) resp.Reply {
+	channel := core.Group{Name: "pubsub", Specs: []core.Spec{{Name: "subscribe", Arity: -2, Flags: core.PubSub, Since: "2.0.0", Summary: "Stands for SUBSCRIBE.",
+		Conn: func(c *core.Client, args []string) resp.Reply {
 			if args[1] == "lost" {
 				c.SetJudge(&guest{[]string{"get"}})
 			}

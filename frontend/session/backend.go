@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/session/internal/scripts"
 	"coordd/frontend/shard"
@@ -41,7 +41,7 @@ func newBackend(node *Node, routes *routing.Node) *backend {
 		routes:   routes,
 		requests: timeouts{after: node.RequestTimeout, looping: node.Replication.Looping},
 		reads:    timeouts{after: min(firstReadAttempt, node.RequestTimeout), looping: node.Replication.Looping},
-		readOnly: timeouts{after: min(commands.StaleAfter, node.RequestTimeout), looping: node.Replication.Looping},
+		readOnly: timeouts{after: min(core.StaleAfter, node.RequestTimeout), looping: node.Replication.Looping},
 		noOps:    noOps{node: node, routes: routes, timeouts: timeouts{after: node.RequestTimeout / 4, looping: node.Replication.Looping}},
 	}
 	for g := range b.bulk {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/session/internal/failure"
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/shard"
@@ -275,7 +276,7 @@ func TestScansAcrossMoves(t *testing.T) {
 func TestScopedScanAcrossAMove(t *testing.T) {
 	m := newMovingRig(t, 2)
 	own := m.known.Owner(0)
-	m.Session = m.handler.open(m.wire, commands.NewClient(commands.ClientConfig{ID: 1, Authenticated: true, Scope: &fixedScope{groups: 1 << own}}))
+	m.Session = m.handler.open(m.wire, core.NewClient(core.ClientConfig{ID: 1, Authenticated: true, Scope: &fixedScope{groups: 1 << own}}))
 	all := m.fill("SET %s v")
 	owned := func() []string {
 		return slices.DeleteFunc(slices.Clone(all), func(key string) bool { return m.owner(key) != own })

@@ -1,7 +1,7 @@
 package session
 
 import (
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/resp"
 )
@@ -14,7 +14,7 @@ const maxBatchedCommands = 128
 // segments into joint requests. It implements resp.Batch, so nothing here may block.
 type batch struct {
 	h        *Handler
-	specs    []*commands.Spec // of the pipeline being added
+	specs    []*core.Spec // of the pipeline being added
 	requests []*jointRequest
 	alone    []*Session // admitted, but with a plan that needs its own goroutine
 	workers  workers
@@ -51,7 +51,7 @@ func (b *batch) Add(session resp.Session, cmds []resp.Command) bool {
 	for i := range p.plan.segments {
 		seg := &p.plan.segments[i]
 		j := b.requestFor(requestKind{
-			group: seg.group, writes: seg.writes, renewal: seg.class() == commands.RenewalBatch, early: seg.early,
+			group: seg.group, writes: seg.writes, renewal: seg.class() == core.RenewalBatch, early: seg.early,
 			looping: s.exec.loop.on(), ordered: ordered, readOnly: s.state.ReadOnly && !seg.writes,
 		})
 		seg.joint = true
@@ -126,15 +126,15 @@ func (b *batch) resolve(cmds []resp.Command) bool {
 			return false
 		}
 		b.specs = append(b.specs, spec)
-		slow, writes = slow || isSlowRead(spec), writes || spec.Flags&commands.Write != 0
+		slow, writes = slow || isSlowRead(spec), writes || spec.Flags&core.Write != 0
 	}
 	return !slow || !writes // which would make several queues
 }
 
 // isPlain reports whether a command is admitted without waiting, and joins any queue of other
 // plain commands. Those without keys are excluded because choosing their group may wait.
-func (b *batch) isPlain(spec *commands.Spec) bool {
-	const special = commands.AllShards | commands.InSession | commands.Exports | commands.PubSub | commands.NotKeys
+func (b *batch) isPlain(spec *core.Spec) bool {
+	const special = core.AllShards | core.InSession | core.Exports | core.PubSub | core.NotKeys
 	if spec.Data == nil || spec.Conn != nil || spec.Flags&special != 0 {
 		return false
 	}

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/session/internal/failure"
 	"coordd/frontend/session/internal/output"
 	"coordd/frontend/testnode"
@@ -38,7 +38,7 @@ func (c *batchClient) result() (replies string) {
 
 func (r *rig) batchClient() *batchClient {
 	c := &batchClient{out: &memoryWire{gone: make(chan struct{})}, ended: make(chan func(), 1)}
-	c.Session = r.handler.open(c.out, commands.NewClient(commands.ClientConfig{ID: rigID + 1, Authenticated: true}))
+	c.Session = r.handler.open(c.out, core.NewClient(core.ClientConfig{ID: rigID + 1, Authenticated: true}))
 	c.handoff.conn = c
 	return c
 }
@@ -161,7 +161,7 @@ func TestBatchReroutesOnTheConnection(t *testing.T) {
 // A member that may no longer write is left out of the proposal, and gets nobody else's reply.
 func TestBatchChecksRulesAgain(t *testing.T) {
 	r := newRig(t, 1)
-	var revoked *commands.Client
+	var revoked *core.Client
 	revoke := func() { revoked.SetJudge(&guest{}) }
 	r.setLog(0, laterLog{r.logs[0], revoke})
 	r.host.OnConfirm = func() error { revoke(); return nil }
@@ -178,8 +178,8 @@ func TestBatchChecksRulesAgain(t *testing.T) {
 }
 
 func TestBatchConfinesAPanic(t *testing.T) {
-	r := newRigOf(t, 1, "", commands.Group{Name: "faults", Specs: []commands.Spec{{
-		Name: "boom", Arity: 2, Flags: commands.Read | commands.Fast, Keys: commands.Keys{First: 1, Last: 1, Step: 1},
+	r := newRigOf(t, 1, "", core.Group{Name: "faults", Specs: []core.Spec{{
+		Name: "boom", Arity: 2, Flags: core.Read | core.Fast, Keys: core.Keys{First: 1, Last: 1, Step: 1},
 		Since: "1.0.0", Summary: "Panics.", Data: func(*store.Tx, []string) resp.Reply { panic("the cause") },
 	}}})
 	clients := r.submit(t, "BOOM a", "GET a")

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"testing"
 
-	"coordd/commands"
 	"coordd/commands/commandtest"
+	"coordd/commands/core"
 	"coordd/frontend/testnode"
 	"coordd/internal/submit"
 	"coordd/internal/testing/short"
@@ -27,7 +27,7 @@ func (l *okLog) Submit(ctx context.Context, cmds [][]byte, _ submit.Options) sub
 
 func (l *okLog) Propose(_ context.Context, cmds [][]byte) ([][]byte, error) {
 	const ok = "+OK\r\n"
-	l.reply = commands.BatchHeader{}.AppendOutcome(l.reply[:0], 0)
+	l.reply = core.BatchHeader{}.AppendOutcome(l.reply[:0], 0)
 	for range commandtest.CountCommands(cmds) {
 		l.reply = append(binary.LittleEndian.AppendUint32(l.reply, uint32(len(ok))), ok...)
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/block"
 	"coordd/frontend/crossgroup"
@@ -13,13 +14,13 @@ import (
 )
 
 // blocks reports whether a command may wait.
-func (n *Node) blocks(spec *commands.Spec, args []string) bool {
+func (n *Node) blocks(spec *core.Spec, args []string) bool {
 	spec, args = n.blockingPart(spec, args)
-	return spec.Flags&commands.Blocking != 0 && n.Waiters.Blocks(spec, args)
+	return spec.Flags&core.Blocking != 0 && n.Waiters.Blocks(spec, args)
 }
 
 // blockingPart returns the command that waits, which for LEASE DO is the inner one.
-func (n *Node) blockingPart(spec *commands.Spec, args []string) (*commands.Spec, []string) {
+func (n *Node) blockingPart(spec *core.Spec, args []string) (*core.Spec, []string) {
 	if spec.Is(trait.LeaseDo) {
 		inner := commands.UnderLease(commands.DecodeRequest(args).Leased)
 		if innerSpec, _ := n.Table.Resolve(inner); innerSpec != nil && innerSpec.Is(trait.Acquires) {
@@ -38,7 +39,7 @@ func (s *Session) beforeWait(p *pipeline) {
 }
 
 // block runs a command that may wait, after the queue.
-func (s *Session) block(p *pipeline, spec *commands.Spec, args []string) {
+func (s *Session) block(p *pipeline, spec *core.Spec, args []string) {
 	s.execute(p)
 	p.freeLists()
 	b := &blocked{executor: &s.exec}
@@ -133,7 +134,7 @@ func (b *blocked) write(r *block.Request) block.Outcome {
 	switch short := b.node.Memory.Shortage(b.group()); {
 	case short.RefuseNewState().IsError() && r.Spec.Is(trait.Acquires):
 		return blockOutcome(b.tryDuring(short)) // it either renews a lock or fails
-	case short&commands.HeadroomFull != 0 && r.Spec.Is(trait.Delivers|trait.OnlyMoves):
+	case short&core.HeadroomFull != 0 && r.Spec.Is(trait.Delivers|trait.OnlyMoves):
 		o := blockOutcome(b.tryDuring(short))
 		if nothingToMove := o.State == block.Served && o.Reply.Kind == resp.NullKind; o.State != block.Empty && !nothingToMove {
 			return o
@@ -156,12 +157,12 @@ func blockOutcome(reply resp.Reply, err error) block.Outcome {
 }
 
 // tryDuring runs the command once, under a shortage. A waiter cannot carry one, since it may outlast it.
-func (b *blocked) tryDuring(short commands.Shortage) (reply resp.Reply, err error) {
+func (b *blocked) tryDuring(short core.Shortage) (reply resp.Reply, err error) {
 	if b.op.route == acrossGroups {
 		return b.tryAcross(b.args, false)
 	}
 	b.turn.Release()
-	cmd := commands.EncodeCommand(nil, b.state.DB, commands.Request{Shortage: short, Command: b.withAuthor(b.op)}.Encode())
+	cmd := core.EncodeCommand(nil, b.state.DB, commands.Request{Shortage: short, Command: b.withAuthor(b.op)}.Encode())
 	replies, err := b.router.Cluster.Group(b.group()).Propose(b.requestContext(), [][]byte{cmd})
 	if err == nil {
 		reply, _, err = resp.Parse(replies[0])

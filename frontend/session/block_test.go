@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/block"
 	"coordd/frontend/session/internal/failure"
 	"coordd/frontend/session/internal/routing"
@@ -37,8 +37,8 @@ func (b *testBlocker) wait(r block.Request) block.Outcome {
 	return blockOutcome(resp.Simple("waited"), b.err)
 }
 
-var waitFor = commands.Group{Name: "list", Specs: []commands.Spec{{
-	Name: "waitfor", Arity: -2, Flags: commands.Write | commands.Blocking, Keys: commands.Keys{First: 1, Last: -1, Step: 1},
+var waitFor = core.Group{Name: "list", Specs: []core.Spec{{
+	Name: "waitfor", Arity: -2, Flags: core.Write | core.Blocking, Keys: core.Keys{First: 1, Last: -1, Step: 1},
 	Since: "1.0.0", Summary: "Waits.", Data: func(*store.Tx, []string) resp.Reply { return resp.Simple("attempted") },
 }}}
 
@@ -147,7 +147,7 @@ func TestBlockedReplyComesLast(t *testing.T) {
 	if delivered != 0 || r.logs[0].Reads != 0 {
 		t.Error("a client that is told nothing was held up")
 	}
-	r.client.Change(func(s *commands.ClientState) { s.Tracking.On = true })
+	r.client.Change(func(s *core.ClientState) { s.Tracking.On = true })
 	r.refresh()
 	r.expect(t, "WAITFOR k", "+waited|")
 	if delivered != 1 || r.logs[0].Reads != 1 {

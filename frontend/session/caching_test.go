@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -18,21 +19,21 @@ type memoryTracker struct {
 	told []string
 }
 
-func (m *memoryTracker) Reading(_ *commands.Client, number uint64, keys []string, cached bool) {
+func (m *memoryTracker) Reading(_ *core.Client, number uint64, keys []string, cached bool) {
 	m.told = append(m.told, fmt.Sprint(number, " ", strings.Join(keys, ","), " ", cached))
 }
 
-func (m *memoryTracker) Sent(*commands.Client) { m.told = append(m.told, "sent") }
+func (m *memoryTracker) Sent(*core.Client) { m.told = append(m.told, "sent") }
 
-func (m *memoryTracker) Unsent(*commands.Client) { m.told = append(m.told, "unsent") }
+func (m *memoryTracker) Unsent(*core.Client) { m.told = append(m.told, "unsent") }
 
 // newTrackingRig is a rig whose client tracks.
-func newTrackingRig(t *testing.T, groups int, as commands.Tracking) (*rig, *memoryTracker) {
+func newTrackingRig(t *testing.T, groups int, as core.Tracking) (*rig, *memoryTracker) {
 	t.Helper()
 	r, m := newRig(t, groups), &memoryTracker{}
 	m.Caching, r.reads.Tracker = r.node.Tracker, m
 	as.On = true
-	r.client.Change(func(s *commands.ClientState) { s.Tracking = as })
+	r.client.Change(func(s *core.ClientState) { s.Tracking = as })
 	r.refresh()
 	return r, m
 }
@@ -40,23 +41,23 @@ func newTrackingRig(t *testing.T, groups int, as commands.Tracking) (*rig, *memo
 // Keys are announced before they are read, and what was sent after it.
 func TestReadsAreAnnounced(t *testing.T) {
 	for _, c := range []struct {
-		as       commands.Tracking
+		as       core.Tracking
 		pipeline string
 		want     string
 	}{
-		{commands.Tracking{}, "GET a", "1 a true|sent"},
-		{commands.Tracking{}, "SET a 1", "sent"},
-		{commands.Tracking{}, "SET a 1\nGET b\nMGET c d", "2 b true|3 c,d true|sent"},
-		{commands.Tracking{}, "MULTI\nGET a\nSET b 1\nEXEC", "4 a true|sent"},
-		{commands.Tracking{}, "MULTI\nGET a\nDISCARD", "sent"},
-		{commands.Tracking{BCast: true}, "GET a", "1 a false|sent"},
-		{commands.Tracking{OptIn: true}, "GET a", "1 a false|sent"},
-		{commands.Tracking{OptIn: true, Caching: true}, "GET a\nGET b", "1 a true|2 b false|sent"},
-		{commands.Tracking{OptIn: true, Caching: true}, "CLIENT ID\nGET a", "2 a true|sent"},
-		{commands.Tracking{OptIn: true, Caching: true}, "PING\nGET a", "2 a false|sent"},
-		{commands.Tracking{OptIn: true, Caching: true}, "MULTI\nGET a\nGET b\nEXEC\nGET c", "4 a true|4 b true|5 c false|sent"},
-		{commands.Tracking{OptOut: true}, "GET a", "1 a true|sent"},
-		{commands.Tracking{OptOut: true, Caching: true}, "GET a\nGET b", "1 a false|2 b true|sent"},
+		{core.Tracking{}, "GET a", "1 a true|sent"},
+		{core.Tracking{}, "SET a 1", "sent"},
+		{core.Tracking{}, "SET a 1\nGET b\nMGET c d", "2 b true|3 c,d true|sent"},
+		{core.Tracking{}, "MULTI\nGET a\nSET b 1\nEXEC", "4 a true|sent"},
+		{core.Tracking{}, "MULTI\nGET a\nDISCARD", "sent"},
+		{core.Tracking{BCast: true}, "GET a", "1 a false|sent"},
+		{core.Tracking{OptIn: true}, "GET a", "1 a false|sent"},
+		{core.Tracking{OptIn: true, Caching: true}, "GET a\nGET b", "1 a true|2 b false|sent"},
+		{core.Tracking{OptIn: true, Caching: true}, "CLIENT ID\nGET a", "2 a true|sent"},
+		{core.Tracking{OptIn: true, Caching: true}, "PING\nGET a", "2 a false|sent"},
+		{core.Tracking{OptIn: true, Caching: true}, "MULTI\nGET a\nGET b\nEXEC\nGET c", "4 a true|4 b true|5 c false|sent"},
+		{core.Tracking{OptOut: true}, "GET a", "1 a true|sent"},
+		{core.Tracking{OptOut: true, Caching: true}, "GET a\nGET b", "1 a false|2 b true|sent"},
 	} {
 		for _, groups := range []int{1, 3} {
 			r, m := newTrackingRig(t, groups, c.as)
@@ -71,7 +72,7 @@ func TestReadsAreAnnounced(t *testing.T) {
 // What a client that is told of changes has changed itself bears the number of its
 // command in the log, and nobody else's does.
 func TestSignedWrites(t *testing.T) {
-	r, _ := newTrackingRig(t, 1, commands.Tracking{})
+	r, _ := newTrackingRig(t, 1, core.Tracking{})
 	var authors []uint64
 	r.logs[0].Replicas[0].Observe(func(e *commands.Effects) {
 		for _, touch := range e.Touched {
@@ -94,7 +95,7 @@ func TestSignedWrites(t *testing.T) {
 // What a command causes comes behind its reply and before the next one, in a
 // pipeline and in a transaction; what others cause comes at once.
 func TestOwnDoingComesBehindTheReply(t *testing.T) {
-	r, _ := newTrackingRig(t, 1, commands.Tracking{})
+	r, _ := newTrackingRig(t, 1, core.Tracking{})
 	r.logs[0].Replicas[0].Observe(func(e *commands.Effects) {
 		for _, touch := range e.Touched {
 			r.client.PushBy(touch.Author, resp.Simple(touch.Key))
@@ -108,7 +109,7 @@ func TestOwnDoingComesBehindTheReply(t *testing.T) {
 // A value is not sent before the effects of what led to it have been handed out:
 // invalidations are among them.
 func TestEffectsComeBeforeValues(t *testing.T) {
-	r, _ := newTrackingRig(t, 1, commands.Tracking{})
+	r, _ := newTrackingRig(t, 1, core.Tracking{})
 	engine := r.logs[0].Replicas[0]
 	var mu sync.Mutex // guards order
 	var order []string
@@ -124,7 +125,7 @@ func TestEffectsComeBeforeValues(t *testing.T) {
 		note("effects")
 	})
 	var work sync.WaitGroup
-	work.Go(func() { engine.Apply(1, testNow, [][]byte{commands.EncodeCommand(nil, 0, []string{"SET", "a", "1"})}) })
+	work.Go(func() { engine.Apply(1, testNow, [][]byte{core.EncodeCommand(nil, 0, []string{"SET", "a", "1"})}) })
 	<-applied
 	work.Go(func() {
 		r.Serve([]resp.Command{{Args: []string{"GET", "a"}}})

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/testnode"
 	"coordd/internal/submit"
@@ -35,9 +35,9 @@ func (l *laggingLog) ReadIndex(ctx context.Context) (int64, error) {
 func TestInfoSeesOwnWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := &laggingLog{}
-		r := newRigOf(t, 1, "", commands.Group{Name: "statistics", Specs: []commands.Spec{{
+		r := newRigOf(t, 1, "", core.Group{Name: "statistics", Specs: []core.Spec{{
 			Name: "info", Arity: 1, Traits: trait.ShowsApplied, Since: "1.0.0", Summary: "Counts unapplied writes.",
-			Conn: func(*commands.Client, []string) resp.Reply { return resp.Int(log.unapplied) },
+			Conn: func(*core.Client, []string) resp.Reply { return resp.Int(log.unapplied) },
 		}}})
 		log.Log = r.logs[0]
 		r.setLog(0, log)
@@ -57,7 +57,7 @@ func TestTrackingStartsAfterEarlierWrites(t *testing.T) {
 	log := &laggingLog{Log: r.logs[0]}
 	r.setLog(0, log)
 	r.serve("FLUSHALL")
-	r.local(&commands.Spec{Name: "client|tracking", Traits: trait.ShowsApplied, Conn: func(*commands.Client, []string) resp.Reply {
+	r.local(&core.Spec{Name: "client|tracking", Traits: trait.ShowsApplied, Conn: func(*core.Client, []string) resp.Reply {
 		if log.unapplied > 0 {
 			t.Error("the client would get an invalidation for the earlier FLUSHALL")
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/failure"
 	"coordd/frontend/session/internal/routing"
@@ -152,7 +153,7 @@ func (c checks) leases() verdict {
 // ones wait longer, because eviction queues behind such writes and a few would double the data.
 func (c checks) eviction() verdict {
 	mayGrow := func(o *op) bool {
-		return o.spec.Flags&commands.Internal != 0 || c.node.Table.RunsProgram(o.spec, o.args) || c.node.Table.Grows(o.spec, o.args)
+		return o.spec.Flags&core.Internal != 0 || c.node.Table.RunsProgram(o.spec, o.args) || c.node.Table.Grows(o.spec, o.args)
 	}
 	e := c.node.Evictor
 	if !c.writes || !e.Behind() || !slices.ContainsFunc(c.ops, mayGrow) {
@@ -171,7 +172,7 @@ func (c checks) eviction() verdict {
 
 // memory stops at the first op that may add data to a group that is full.
 func (c checks) memory() verdict {
-	var checked commands.GroupSet
+	var checked core.GroupSet
 	for i := 0; i < len(c.ops) && c.writes && checked != c.groups; i++ {
 		o := c.ops[i]
 		if !c.grows(o) {
@@ -192,7 +193,7 @@ func (c checks) grows(o *op) bool {
 	if c.node.addsData(o.call.spec, o.call.args) {
 		return true
 	}
-	return o.call.spec.Name == commands.ExecName && o.any(func(spec *commands.Spec, args []string) bool {
+	return o.call.spec.Name == commands.ExecName && o.any(func(spec *core.Spec, args []string) bool {
 		return !spec.Is(trait.Lease) && c.node.addsData(spec, args)
 	})
 }
@@ -381,7 +382,7 @@ func (c checks) after(result *outcome) effects {
 	return effects{
 		groups:   cmp.Or(result.groups, c.groups),
 		wrote:    c.writes,
-		grew:     result.grew && c.class() != commands.RenewalBatch,
+		grew:     result.grew && c.class() != core.RenewalBatch,
 		messages: c.state.Told() || monitored,
 		wait:     c.pushWait(),
 	}

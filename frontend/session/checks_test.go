@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/arrival"
 	"coordd/frontend/testnode"
@@ -31,8 +31,8 @@ func (l queueingLog) Submit(ctx context.Context, cmds [][]byte, options submit.O
 
 // newGateRig has "EVAL name [key]", which answers with the name.
 func newGateRig(t *testing.T) *rig {
-	r := newBatchRig(t, commands.Group{Name: "scripting", Specs: []commands.Spec{{
-		Name: "eval", Arity: -2, Flags: commands.Write, Traits: trait.Script | trait.MayPublish, Keys: commands.Keys{First: 2, Last: 2, Step: 1},
+	r := newBatchRig(t, core.Group{Name: "scripting", Specs: []core.Spec{{
+		Name: "eval", Arity: -2, Flags: core.Write, Traits: trait.Script | trait.MayPublish, Keys: core.Keys{First: 2, Last: 2, Step: 1},
 		Since: "2.6.0", Summary: "Runs.", Data: func(_ *store.Tx, args []string) resp.Reply { return resp.Simple(args[1]) },
 	}}})
 	r.logs[0].Proposed = nil

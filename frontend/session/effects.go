@@ -5,13 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/session/internal/routing"
 )
 
 // effects is what the replies of one or more segments wait for. On a follower a reply can arrive before its entry.
 type effects struct {
-	groups   commands.GroupSet
+	groups   core.GroupSet
 	wrote    bool
 	grew     bool // the data, which must count toward maxmemory
 	messages bool // or else only invalidations
@@ -36,9 +36,9 @@ func (s *segment) pushWait() pushWait {
 	mayAcquire := func(o *op) bool { return o.renewal == renewsOrAcquires }
 	switch {
 	case s.early:
-	case s.class() != commands.RenewalBatch:
+	case s.class() != core.RenewalBatch:
 		return fullPushWait
-	case s.classes != 1<<commands.RenewalBatch || slices.ContainsFunc(s.ops, mayAcquire):
+	case s.classes != 1<<core.RenewalBatch || slices.ContainsFunc(s.ops, mayAcquire):
 		return briefPushWait
 	}
 	return noPushWait

@@ -1,7 +1,7 @@
 package session
 
 import (
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/resp"
 )
@@ -20,15 +20,15 @@ const (
 )
 
 // isSlowRead reports whether a command is a read that may take long or return many values.
-func isSlowRead(spec *commands.Spec) bool {
-	return spec.Flags&commands.Read != 0 && (spec.Flags&(commands.Fast|commands.AllShards) != commands.Fast || spec.Is(trait.ManyValues))
+func isSlowRead(spec *core.Spec) bool {
+	return spec.Flags&core.Read != 0 && (spec.Flags&(core.Fast|core.AllShards) != core.Fast || spec.Is(trait.ManyValues))
 }
 
 // isWrite takes nil for an unknown command.
-func isWrite(spec *commands.Spec) bool { return spec != nil && spec.Flags&commands.Write != 0 }
+func isWrite(spec *core.Spec) bool { return spec != nil && spec.Flags&core.Write != 0 }
 
 // reachesWrite reports whether some commands have a write, and so little to read before it that its commit is worth saving.
-func reachesWrite(specs []*commands.Spec, cmds []resp.Command) bool {
+func reachesWrite(specs []*core.Spec, cmds []resp.Command) bool {
 	reads, words := 0, 0
 	for i, spec := range specs {
 		switch {
@@ -44,9 +44,9 @@ func reachesWrite(specs []*commands.Spec, cmds []resp.Command) bool {
 }
 
 // mayEnclose reports whether apply can stop a slow read without a trace.
-func (c *connection) mayEnclose(spec *commands.Spec, args []string) bool {
+func (c *connection) mayEnclose(spec *core.Spec, args []string) bool {
 	switch {
-	case reachesOtherKeys(spec, args), spec.Flags&commands.NotKeys != 0:
+	case reachesOtherKeys(spec, args), spec.Flags&core.NotKeys != 0:
 		return false
 	case c.state.NoTouch, c.needsRules(spec, args): // the low limits apply to no wrapper or script
 		return false

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/output"
 	"coordd/internal/testing/short"
@@ -98,10 +99,10 @@ func eachLayout(t *testing.T, test func(*testing.T, *enclosingRig)) {
 // must not change. It leaves the counters of the first run.
 func (r *enclosingRig) expectAsBefore(t *testing.T, n int, lines string) {
 	t.Helper()
-	r.client.Change(func(s *commands.ClientState) { s.NoTouch = true }) // which encloses no reads
+	r.client.Change(func(s *core.ClientState) { s.NoTouch = true }) // which encloses no reads
 	r.refresh()
 	want := r.repeat(n, lines)
-	r.client.Change(func(s *commands.ClientState) { s.NoTouch = false })
+	r.client.Change(func(s *core.ClientState) { s.NoTouch = false })
 	r.refresh()
 	if got := r.repeat(n, lines); got != want {
 		t.Errorf("%.60q:\n got %.200q\nwant %.200q", lines, got, want)
@@ -110,15 +111,15 @@ func (r *enclosingRig) expectAsBefore(t *testing.T, n int, lines string) {
 
 func TestEverySlowReadHasACall(t *testing.T) {
 	table := newRig(t, 1).node.Table
-	called := map[*commands.Spec]bool{}
+	called := map[*core.Spec]bool{}
 	for _, call := range enclosedReads {
 		spec, _ := table.Resolve(strings.Fields(call))
 		called[spec] = true
 	}
 	for _, top := range table.All() {
-		for _, spec := range slices.Concat([]*commands.Spec{top}, table.Subs(top.Name)) {
+		for _, spec := range slices.Concat([]*core.Spec{top}, table.Subs(top.Name)) {
 			keyed := spec.Keys.First > 0 || spec.Keys.Find != nil
-			excepted := spec.Is(trait.Script|trait.Lease|trait.ChangeFeed) || spec.Flags&commands.NotKeys != 0
+			excepted := spec.Is(trait.Script|trait.Lease|trait.ChangeFeed) || spec.Flags&core.NotKeys != 0
 			if isSlowRead(spec) && keyed && !excepted && !called[spec] {
 				t.Errorf("enclosedReads lacks %s", spec.Name)
 			}
@@ -201,12 +202,12 @@ func TestReplicasStopAtTheSameReads(t *testing.T) {
 	edited, restored := commands.NewEngine(table, store.New(ring.SlotOf)), commands.NewEngine(table, store.New(ring.SlotOf))
 	var reads, writes [][]byte
 	for _, read := range enclosedReads {
-		header := commands.BatchHeader{Budget: 1 << 20}.Append(nil)
-		reads = append(reads, commands.EncodeCommand(header, 0, strings.Fields(read)))
+		header := core.BatchHeader{Budget: 1 << 20}.Append(nil)
+		reads = append(reads, core.EncodeCommand(header, 0, strings.Fields(read)))
 	}
 	for n := range uint64(700) {
 		for _, add := range addElement {
-			writes = append(writes, commands.EncodeCommand(nil, 0, strings.Fields(strings.ReplaceAll(add, "#", fmt.Sprintf("%040d", n)))))
+			writes = append(writes, core.EncodeCommand(nil, 0, strings.Fields(strings.ReplaceAll(add, "#", fmt.Sprintf("%040d", n)))))
 		}
 		if n%5 != 0 {
 			continue

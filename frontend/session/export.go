@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -19,10 +19,10 @@ const (
 var errStreamStalled = errors.New("the client stopped reading")
 
 // export runs a command that streams its reply.
-func (s *Session) export(p *pipeline, spec *commands.Spec, args []string) {
+func (s *Session) export(p *pipeline, spec *core.Spec, args []string) {
 	s.execute(p)
 	p.stats.Note(spec, args)
-	if s.state.Listens() || s.state.Told() || s.state.Quiet != commands.Loud { // pushes would corrupt the stream
+	if s.state.Listens() || s.state.Told() || s.state.Quiet != core.Loud { // pushes would corrupt the stream
 		p.out.Write(spec, resp.Error("ERR '"+spec.Name+"' is not allowed with subscriptions, MONITOR, CLIENT TRACKING or CLIENT REPLY"))
 		return
 	}

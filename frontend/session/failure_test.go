@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/session/internal/failure"
 	"coordd/frontend/testnode"
 )
@@ -79,8 +79,8 @@ func TestStaleReads(t *testing.T) {
 		r.logs[0].Hang = true
 		begin := time.Now()
 		r.expect(t, "readonly x\nGET a", "+OK|$-1|")
-		if took := time.Since(begin); took != commands.StaleAfter {
-			t.Errorf("a leader that is silent is waited for %v, want %v", took, commands.StaleAfter)
+		if took := time.Since(begin); took != core.StaleAfter {
+			t.Errorf("a leader that is silent is waited for %v, want %v", took, core.StaleAfter)
 		}
 	})
 }

@@ -6,17 +6,18 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
 
 func TestNewCommandIsGatedByFeatureVersion(t *testing.T) {
-	r := newRigOf(t, 1, "", commands.Group{Name: "test", Specs: []commands.Spec{{
-		Name: "novel", Arity: 1, Flags: commands.Write, SinceFeature: store.FeatureV9, Since: "coordd", Summary: "Is new.",
+	r := newRigOf(t, 1, "", core.Group{Name: "test", Specs: []core.Spec{{
+		Name: "novel", Arity: 1, Flags: core.Write, SinceFeature: features.V9, Since: "coordd", Summary: "Is new.",
 		Data: func(*store.Tx, []string) resp.Reply { return resp.OK },
 	}}})
-	r.logs[0].Replicas[0].SetFeatureVersion(store.FeatureV8)
+	r.logs[0].Replicas[0].SetFeatureVersion(features.V8)
 	r.host.VersionError = errors.New("requires version")
 	r.expect(t, "NOVEL", "-ERR 'novel' requires version 9|")
 
@@ -27,14 +28,14 @@ func TestNewCommandIsGatedByFeatureVersion(t *testing.T) {
 	r.expect(t, "NOVEL a", "-ERR wrong number of arguments for 'novel' command|")
 	r.expect(t, "NOVEL", "-ERR unknown command 'NOVEL', with args beginning with: |")
 
-	r.logs[0].Replicas[0].SetFeatureVersion(store.FeatureV9)
+	r.logs[0].Replicas[0].SetFeatureVersion(features.V9)
 	r.expect(t, "NOVEL", "+OK|")
 }
 
 // novelCommand is a write that is newer than the oldest version at which a node serves.
-func novelCommand() commands.Group {
-	return commands.Group{Name: "test", Specs: []commands.Spec{{
-		Name: "novel", Arity: 2, Flags: commands.Write | commands.Fast, Keys: commands.Keys{First: 1, Last: 1, Step: 1}, SinceFeature: store.FeatureV9, Since: "coordd", Summary: "Is new.",
+func novelCommand() core.Group {
+	return core.Group{Name: "test", Specs: []core.Spec{{
+		Name: "novel", Arity: 2, Flags: core.Write | core.Fast, Keys: core.Keys{First: 1, Last: 1, Step: 1}, SinceFeature: features.V9, Since: "coordd", Summary: "Is new.",
 		Data: func(*store.Tx, []string) resp.Reply { return resp.OK },
 	}}}
 }
@@ -45,8 +46,8 @@ func TestNewCommandWaitsForItsGroup(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r := newCrossingRig(t, 3, novelCommand())
 			engine := r.cluster.Engine(group)
-			engine.SetFeatureVersion(store.FeatureV8)
-			time.AfterFunc(time.Second, func() { engine.SetFeatureVersion(store.FeatureV9) })
+			engine.SetFeatureVersion(features.V8)
+			time.AfterFunc(time.Second, func() { engine.SetFeatureVersion(features.V9) })
 			began := time.Now()
 			r.check(t, "SET "+name+" 1", "+OK|")
 			if waited := time.Since(began); waited > 0 {

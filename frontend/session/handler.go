@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/session/internal/arrival"
 	"coordd/frontend/session/internal/caching"
 	"coordd/frontend/session/internal/failure"
@@ -16,8 +16,8 @@ import (
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/session/internal/stats"
 	"coordd/frontend/session/internal/txn"
+	"coordd/internal/features"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // Handler makes a Session for each connection; it implements resp.Handler.
@@ -53,7 +53,7 @@ func newHandler(node Node) *Handler {
 		routes: routing.Node{Cluster: node.Cluster, HasLeader: node.Replication.HasLeader, Timeout: node.RequestTimeout},
 		order:  ordering.Node{Order: arrival.New(ordering.MaxWait), Subscriptions: node.PubSub, FlushBlocked: node.Waiters.Flush},
 	}
-	h.featureVersion.Store(store.OldestFeatureVersion)
+	h.featureVersion.Store(features.Oldest)
 	h.backend = newBackend(&h.node, &h.routes)
 	h.pipelines.New = func() any { return new(pipeline) }
 	h.joint.New = func() any { return &jointRequest{h: h} }
@@ -80,7 +80,7 @@ func (h *Handler) Open(c *resp.Conn) resp.Session {
 		c.TurnAway(errProtected)
 		return turnedAway{}
 	}
-	client := commands.ClientConfig{
+	client := core.ClientConfig{
 		ID: c.ID(), Addr: c.RemoteAddr(), LocalAddr: c.LocalAddr(), TLS: c.Encrypted(), Created: c.CreatedAt(),
 		Buffers: func() (query, output int) { return c.QueryBuffer(), c.OutputBuffer() },
 		Push:    c.Push, AwaitPushed: c.AwaitPushed, Kill: c.Kill, FD: c.FD, Stream: streamWriter{c},
@@ -92,14 +92,14 @@ func (h *Handler) Open(c *resp.Conn) resp.Session {
 	if !inProcess && !client.SentinelPort {
 		client.Scope = h.node.Topology.ScopeFor(c.LocalAddr(), c.Encrypted())
 	}
-	s := h.open(c, commands.NewClient(client))
+	s := h.open(c, core.NewClient(client))
 	s.inProcess = inProcess
 	s.turn.Conn, s.handoff.conn = h.order.Conn(c.NetConn()), c
 	return s
 }
 
 // open connects the components of a session.
-func (h *Handler) open(w wire, client *commands.Client) *Session {
+func (h *Handler) open(w wire, client *core.Client) *Session {
 	node := &h.node
 	node.Clients.add(client)
 	node.Users.Enter(client) // it is registered by now, so no change of users misses it

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/frontend/shard"
 	"coordd/resp"
 )
@@ -48,12 +50,12 @@ func (i *Inspector) Through(cluster shard.Cluster, leases Leases) *Inspector {
 // unobserved is a Recorder that discards everything.
 type unobserved struct{}
 
-func (unobserved) Ran([]commands.Tally, time.Duration) bool                       { return false }
-func (unobserved) Slow(*commands.Client, *commands.Spec, []string, time.Duration) {}
-func (unobserved) Failed(string)                                                  {}
-func (unobserved) Rejected(*commands.Spec)                                        {}
-func (unobserved) Monitor() func(*commands.Client, int, *commands.Spec, []string) { return nil }
-func (unobserved) Origin() string                                                 { return "" }
+func (unobserved) Ran([]commands.Tally, time.Duration) bool               { return false }
+func (unobserved) Slow(*core.Client, *core.Spec, []string, time.Duration) {}
+func (unobserved) Failed(string)                                          {}
+func (unobserved) Rejected(*core.Spec)                                    {}
+func (unobserved) Monitor() func(*core.Client, int, *core.Spec, []string) { return nil }
+func (unobserved) Origin() string                                         { return "" }
 
 // Active counts the open sessions. They are registered as clients, so that ACL changes
 // reach them.
@@ -75,11 +77,11 @@ func (i *Inspector) Open(ctx context.Context, remote string, db int) (*Inspectio
 	}
 	w := &replyBuffer{}
 	w.ctx, w.cancel = context.WithCancel(ctx)
-	client := commands.NewClient(commands.ClientConfig{
+	client := core.NewClient(core.ClientConfig{
 		ID: firstInspectionID + i.opened.Add(1), Addr: remote, Created: time.Now(),
 		Kill: w.cancel, Origin: h.node.Users.Origin(),
 	})
-	client.Change(func(s *commands.ClientState) {
+	client.Change(func(s *core.ClientState) {
 		s.Proto, s.DB, s.ReadOnly, s.NoTouch = resp.RESP3, db, true, true
 	})
 	i.active.Add(1)
@@ -88,7 +90,7 @@ func (i *Inspector) Open(ctx context.Context, remote string, db int) (*Inspectio
 
 // RequireLeader undoes READONLY: without a leader, reads fail rather than show the local replica.
 func (i *Inspection) RequireLeader() {
-	i.session.client.Change(func(s *commands.ClientState) { s.ReadOnly = false })
+	i.session.client.Change(func(s *core.ClientState) { s.ReadOnly = false })
 	i.session.state = i.session.client.State()
 }
 
@@ -108,7 +110,7 @@ func (i *Inspection) DoAll(cmds []resp.Command, maxBytes int) ([]resp.Reply, err
 		i.session.Serve(cmds)
 	}
 	if len(i.wire.out) > maxBytes {
-		return nil, errors.New(commands.ErrOverBudget.Str)
+		return nil, errors.New(errs.OverBudget.Str)
 	}
 	if err := i.wire.ctx.Err(); err != nil {
 		return nil, err

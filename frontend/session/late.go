@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/shard"
 	"coordd/internal/logcmd"
 	"coordd/internal/renewal"
@@ -67,11 +68,11 @@ type lateReports struct {
 type lateReport struct {
 	cmd    []byte
 	slot   uint16
-	posted commands.GroupSet
+	posted core.GroupSet
 }
 
 func (r *lateReports) add(key string, db int, args []string) {
-	r.all = append(r.all, lateReport{cmd: commands.EncodeCommand(nil, db, args), slot: ring.SlotOf(key)})
+	r.all = append(r.all, lateReport{cmd: core.EncodeCommand(nil, db, args), slot: ring.SlotOf(key)})
 }
 
 // post sends each report to the owner of its slot, unless that group has had it.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/resp"
 )
@@ -19,8 +20,8 @@ type Leases interface {
 }
 
 // lease runs a LEASE command outside MULTI. REVOKE and INFO run in the lease's group, and then in the others.
-func (s *Session) lease(p *pipeline, spec *commands.Spec, args []string) {
-	writes := spec.Flags&commands.Write != 0
+func (s *Session) lease(p *pipeline, spec *core.Spec, args []string) {
+	writes := spec.Flags&core.Write != 0
 	follow := func(reply resp.Reply, _ error) resp.Reply {
 		switch {
 		case reply.IsError(), reply.Kind == resp.SeveralKind: // the latter if it has not run
@@ -53,12 +54,12 @@ func (s *Session) lease(p *pipeline, spec *commands.Spec, args []string) {
 
 // needsLease reports whether a command is a LEASE DO that may run in another group than that of its lease.
 // That includes one that a move takes it to while it waits.
-func (x *executor) needsLease(spec *commands.Spec, args []string) bool {
+func (x *executor) needsLease(spec *core.Spec, args []string) bool {
 	return spec.Is(trait.LeaseDo) && (x.router.Groups > 1 || x.node.blocks(spec, args))
 }
 
 // confirmLease returns the error reply of a LEASE DO that must not be proposed.
-func (x *executor) confirmLease(rules commands.Judge, args []string) (refusal resp.Reply, err error) {
+func (x *executor) confirmLease(rules core.Judge, args []string) (refusal resp.Reply, err error) {
 	if x.outage.covers(1 << x.router.GroupOfKey(args[2])) {
 		return refusal, x.outage.err
 	}

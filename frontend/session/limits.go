@@ -3,25 +3,26 @@ package session
 import (
 	"math/bits"
 
-	"coordd/commands"
-	"coordd/store"
+	"coordd/commands/core"
+	"coordd/commands/errs"
+	"coordd/internal/features"
 )
 
 // addsData reports whether a full node refuses a command.
-func (n *Node) addsData(spec *commands.Spec, args []string) bool {
+func (n *Node) addsData(spec *core.Spec, args []string) bool {
 	if !n.Table.Grows(spec, args) {
 		return false
 	}
-	return !n.Table.OnlyMoves(spec, args) || n.Replication.FeatureVersion() < store.FeatureV9
+	return !n.Table.OnlyMoves(spec, args) || n.Replication.FeatureVersion() < features.V9
 }
 
 // growthRefusal returns the error of a growing write to a group, or "" if it may run.
 func (n *Node) growthRefusal(group int) string {
 	switch {
 	case n.Memory.Full(group):
-		return commands.ErrOOM.Str
-	case n.Memory.Shortage(group)&commands.DiskLow != 0:
-		return commands.ErrDiskFull.Str
+		return errs.OOM.Str
+	case n.Memory.Shortage(group)&core.DiskLow != 0:
+		return core.ErrDiskFull.Str
 	}
 	return ""
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/block"
 	"coordd/frontend/session/internal/output"
 	"coordd/frontend/session/internal/txn"
@@ -50,8 +50,8 @@ func (b *largeBlocker) wait(r block.Request) block.Outcome {
 }
 
 func TestABlockingReadWaitsForReplyMemory(t *testing.T) {
-	await := commands.Group{Name: "list", Specs: []commands.Spec{{
-		Name: "await", Arity: 3, Flags: commands.Read | commands.Blocking, Keys: commands.Keys{First: 1, Last: 1, Step: 1},
+	await := core.Group{Name: "list", Specs: []core.Spec{{
+		Name: "await", Arity: 3, Flags: core.Read | core.Blocking, Keys: core.Keys{First: 1, Last: 1, Step: 1},
 		Since: "1.0.0", Summary: "Waits.", Data: func(*store.Tx, []string) resp.Reply { return resp.Null },
 	}}}
 	for from, reads := range map[string]int{"0": 2, "$": 1} {

@@ -3,7 +3,7 @@ package session
 import (
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/failure"
 	"coordd/frontend/session/internal/txn"
@@ -12,7 +12,7 @@ import (
 
 // answerLocal runs a command on the connection or the node, after the queue. An independent one runs at once,
 // so that the writes around it share a commit, unless pushes must keep their place before its reply.
-func (s *Session) answerLocal(p *pipeline, spec *commands.Spec, args []string) {
+func (s *Session) answerLocal(p *pipeline, spec *core.Spec, args []string) {
 	if spec.Is(trait.Independent) && len(p.ops) > 0 && !s.state.Told() {
 		p.newOp(spec, args).answer(s.local(spec, args))
 		return
@@ -20,17 +20,17 @@ func (s *Session) answerLocal(p *pipeline, spec *commands.Spec, args []string) {
 	s.execute(p)
 	p.stats.Note(spec, args)
 	p.out.Write(spec, s.localUnlessFailed(spec, args))
-	if spec.Flags&commands.PubSub != 0 {
+	if spec.Flags&core.PubSub != 0 {
 		s.recheckChannels(s.auth.judge, spec, args)
 		s.sendAll(p) // messages wait until it is confirmed
 	}
-	if spec.Flags&commands.Fast == 0 {
+	if spec.Flags&core.Fast == 0 {
 		p.report()
 	}
 }
 
 // localUnlessFailed is local outside a transaction, which an outage has either stopped or spared as a whole.
-func (s *Session) localUnlessFailed(spec *commands.Spec, args []string) resp.Reply {
+func (s *Session) localUnlessFailed(spec *core.Spec, args []string) resp.Reply {
 	if spec.Is(trait.NeedsQuorum|trait.Subscribes) && s.outage.coversAll(s.router.Active) {
 		return s.node.failures().Reply(s.outage.err, false)
 	}
@@ -38,7 +38,7 @@ func (s *Session) localUnlessFailed(spec *commands.Spec, args []string) resp.Rep
 }
 
 // local calls the handler of a local command.
-func (s *Session) local(spec *commands.Spec, args []string) resp.Reply {
+func (s *Session) local(spec *core.Spec, args []string) resp.Reply {
 	s.client.Running(spec)
 	if spec.Is(trait.Resets) {
 		s.tx.End()
@@ -62,7 +62,7 @@ func (s *Session) local(spec *commands.Spec, args []string) resp.Reply {
 
 // callWithQuorum begins an outage if a handler fails for lack of a quorum. Some can only answer ERR, but
 // all have waited for the request timeout by then.
-func (x *executor) callWithQuorum(spec *commands.Spec, args []string) resp.Reply {
+func (x *executor) callWithQuorum(spec *core.Spec, args []string) resp.Reply {
 	began := time.Now()
 	reply := spec.Conn(x.client, args)
 	timedOut := reply.IsError() && time.Since(began) >= x.node.RequestTimeout
@@ -89,12 +89,12 @@ func (c *connection) refresh() {
 
 // end closes the connection after the replies so far. No further command runs.
 func (c *connection) end() {
-	c.client.Change(func(state *commands.ClientState) { state.Closing = true })
+	c.client.Change(func(state *core.ClientState) { state.Closing = true })
 	c.refresh()
 }
 
 // subscribe starts a subscription change. Its reply is sent after finishSubscriptions.
-func (s *Session) subscribe(p *pipeline, spec *commands.Spec, args []string) {
+func (s *Session) subscribe(p *pipeline, spec *core.Spec, args []string) {
 	s.execute(p)
 	s.node.PubSub.Defer(s.client)
 	s.subscribing = append(s.subscribing, txn.Command{Spec: spec, Args: args, Judge: s.auth.judge})
@@ -106,7 +106,7 @@ func (s *Session) subscribe(p *pipeline, spec *commands.Spec, args []string) {
 // interruptsSubscribing reports whether subscription changes must be answered before a command,
 // which is nil if it was refused. Subscribing and unsubscribing never commit together: a
 // message could then follow the confirmation that ends its subscription.
-func (s *Session) interruptsSubscribing(spec *commands.Spec) bool {
+func (s *Session) interruptsSubscribing(spec *core.Spec) bool {
 	return len(s.subscribing) > 0 && (spec == nil || !spec.Is(s.subscribing[0].Spec.Traits&(trait.Subscribes|trait.Unsubscribes)))
 }
 

@@ -3,7 +3,8 @@ package session
 import (
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
@@ -58,8 +59,8 @@ func TestShortMemoryAtExec(t *testing.T) {
 
 // The log is told that memory was short, so that every node judges a script alike.
 func TestShortMemoryIsInTheLog(t *testing.T) {
-	sees := commands.Group{Name: "generic", Specs: []commands.Spec{{
-		Name: "seesfull", Arity: 1, Flags: commands.Write, Since: "coordd", Summary: "Tells whether memory was short.",
+	sees := core.Group{Name: "generic", Specs: []core.Spec{{
+		Name: "seesfull", Arity: 1, Flags: core.Write, Since: "coordd", Summary: "Tells whether memory was short.",
 		Data: func(tx *store.Tx, _ []string) resp.Reply {
 			if tx.Full() {
 				return resp.Int(1)
@@ -80,34 +81,34 @@ func TestShortMemoryIsInTheLog(t *testing.T) {
 
 // At feature version 8, a script that a full node refuses would not undo the commands before it.
 func TestAFullNodeQueuesNoScriptBeforeVersion9(t *testing.T) {
-	script := commands.Group{Name: "scripting", Specs: []commands.Spec{{
-		Name: "run", Arity: 1, Flags: commands.Write, Traits: trait.Script, Since: "coordd", Summary: "Stands in for a script.",
+	script := core.Group{Name: "scripting", Specs: []core.Spec{{
+		Name: "run", Arity: 1, Flags: core.Write, Traits: trait.Script, Since: "coordd", Summary: "Stands in for a script.",
 		Data: func(*store.Tx, []string) resp.Reply { return resp.OK },
 	}}}
 	r := newRigOf(t, 1, "", script)
 	r.host.OutOfMemory = true
-	r.expect(t, "MULTI\n RUN\n DISCARD", "+OK|-"+commands.ErrOOM.Str+"|+OK|")
+	r.expect(t, "MULTI\n RUN\n DISCARD", "+OK|-"+errs.OOM.Str+"|+OK|")
 }
 
 func TestShortages(t *testing.T) {
-	const critical = commands.DiskLow | commands.DiskCritical
-	diskFull := "-" + commands.ErrDiskFull.Str + "|"
-	reserveFull := "-" + commands.ReserveFull.RefuseNewState().Str + "|"
+	const critical = core.DiskLow | core.DiskCritical
+	diskFull := "-" + core.ErrDiskFull.Str + "|"
+	reserveFull := "-" + core.ReserveFull.RefuseNewState().Str + "|"
 	const renewals = "LOCK held me 60000\n EXPIRE a 100\n GET a\n FENCE held 1 DEL a\n UNLOCK held me"
 	for _, c := range []struct {
-		short          commands.Shortage
+		short          core.Shortage
 		pipeline, want string
 	}{
-		{commands.DiskLow, "SET b 1\n FENCE held 1 SET b 1", diskFull + diskFull},
-		{commands.DiskLow, "LOCK new me 60000", ":2|"},
-		{commands.DiskLow, "MULTI\n DEL a\n EXEC", "+OK|+QUEUED|*1|:1|"},
-		{commands.DiskLow, "MULTI\n SET b 1\n EXEC", "+OK|" + diskFull + "-EXECABORT Transaction discarded because of previous errors.|"},
+		{core.DiskLow, "SET b 1\n FENCE held 1 SET b 1", diskFull + diskFull},
+		{core.DiskLow, "LOCK new me 60000", ":2|"},
+		{core.DiskLow, "MULTI\n DEL a\n EXEC", "+OK|+QUEUED|*1|:1|"},
+		{core.DiskLow, "MULTI\n SET b 1\n EXEC", "+OK|" + diskFull + "-EXECABORT Transaction discarded because of previous errors.|"},
 		{critical, renewals, ":1|:1|$1|1|:1|:1|"},
 		{critical, "LOCK new me 60000", diskFull},
-		{commands.ReserveFull, renewals, ":1|:1|$1|1|:1|:1|"},
-		{commands.ReserveFull, "LOCK new me 60000\n LOCK held other 60000\n SET b 1", reserveFull + reserveFull + "+OK|"},
-		{commands.ReserveFull, "MULTI\n LOCK new me 60000\n LOCK held me 60000\n EXEC", "+OK|+QUEUED|+QUEUED|*2|" + reserveFull + ":1|"},
-		{commands.ReserveFull, "RESERVE q w PX 1000\n PICK p LEAST\n PICK p RR", reserveFull + reserveFull + "$-1|"},
+		{core.ReserveFull, renewals, ":1|:1|$1|1|:1|:1|"},
+		{core.ReserveFull, "LOCK new me 60000\n LOCK held other 60000\n SET b 1", reserveFull + reserveFull + "+OK|"},
+		{core.ReserveFull, "MULTI\n LOCK new me 60000\n LOCK held me 60000\n EXEC", "+OK|+QUEUED|+QUEUED|*2|" + reserveFull + ":1|"},
+		{core.ReserveFull, "RESERVE q w PX 1000\n PICK p LEAST\n PICK p RR", reserveFull + reserveFull + "$-1|"},
 	} {
 		r := newRig(t, 1)
 		r.serve("SET a 1\n LOCK held me 60000")
@@ -119,12 +120,12 @@ func TestShortages(t *testing.T) {
 func TestLowDiskAtExec(t *testing.T) {
 	r := newRig(t, 1)
 	r.serve("MULTI\n SET a 1")
-	r.host.Short = commands.DiskLow
-	r.expect(t, "EXEC\n GET a", "-EXECABORT Transaction discarded because of: "+commands.ErrDiskFull.Str+"|$-1|")
+	r.host.Short = core.DiskLow
+	r.expect(t, "EXEC\n GET a", "-EXECABORT Transaction discarded because of: "+core.ErrDiskFull.Str+"|$-1|")
 }
 
 func TestDiskSpaceIsCheckedWithinAPipeline(t *testing.T) {
 	r := newBatchRig(t)
-	r.host.OnRefresh = func() { r.host.Short = commands.DiskLow }
-	r.expect(t, "SETRANGE a 2000000 x\nSETRANGE b 2000000 x\nDEL a", ":2000001|-"+commands.ErrDiskFull.Str+"|:1|")
+	r.host.OnRefresh = func() { r.host.Short = core.DiskLow }
+	r.expect(t, "SETRANGE a 2000000 x\nSETRANGE b 2000000 x\nDEL a", ":2000001|-"+core.ErrDiskFull.Str+"|:1|")
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
@@ -22,8 +23,8 @@ func (s *eventSwitch) Flush()               {}
 func (s *eventSwitch) Sync(context.Context) {}
 
 func TestOnlyPublishersThatChangeGroupsAreTagged(t *testing.T) {
-	r := newRigOf(t, 2, "", commands.Group{Name: "pubsub", Specs: []commands.Spec{{
-		Name: "publish", Arity: 3, Flags: commands.Write, Traits: trait.MayPublish, Keys: commands.Keys{First: 1, Last: 1, Step: 1},
+	r := newRigOf(t, 2, "", core.Group{Name: "pubsub", Specs: []core.Spec{{
+		Name: "publish", Arity: 3, Flags: core.Write, Traits: trait.MayPublish, Keys: core.Keys{First: 1, Last: 1, Step: 1},
 		Since: "2.0.0", Summary: "Publishes.", Data: func(*store.Tx, []string) resp.Reply { return resp.OK },
 	}}})
 	events, tags := &eventSwitch{}, ""

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/shard"
@@ -15,7 +16,7 @@ import (
 // writes, and whether a lock is new.
 func (x *executor) withMetadata(logged [][]string, group int, ops []*op) [][]string {
 	short := x.node.Memory.Shortage(group)
-	full := short&commands.DiskLow != 0 || x.isFullFor(group, ops)
+	full := short&core.DiskLow != 0 || x.isFullFor(group, ops)
 	for _, o := range ops {
 		args := x.withAuthor(o)
 		if x.state.NoTouch || x.runsOthers(o) {
@@ -34,11 +35,11 @@ func (x *executor) withMetadata(logged [][]string, group int, ops []*op) [][]str
 }
 
 // headroomOf returns HeadroomFull if one of the groups has used up its headroom.
-func (x *executor) headroomOf(groups commands.GroupSet) (short commands.Shortage) {
+func (x *executor) headroomOf(groups core.GroupSet) (short core.Shortage) {
 	for ; groups != 0; groups &= groups - 1 {
 		short |= x.node.Memory.Shortage(routing.Lowest(groups))
 	}
-	return short & commands.HeadroomFull
+	return short & core.HeadroomFull
 }
 
 // isFullFor is Memory.Full, but spares ops with a renewal its wait for the local replica.
@@ -65,12 +66,12 @@ func (x *executor) withAuthor(o *op) []string {
 
 // runsOthers reports whether an op is a script, or has an internal command such as a transaction.
 func (x *executor) runsOthers(o *op) bool {
-	return o.call.script > 0 || o.call.spec.Flags&commands.Internal != 0
+	return o.call.script > 0 || o.call.spec.Flags&core.Internal != 0
 }
 
 // mayPublish reports whether an op may cause messages or keyspace events.
 func (x *executor) mayPublish(o *op) bool {
-	return o.writes() && (x.node.PubSub.EventsEnabled() || o.any(func(spec *commands.Spec, args []string) bool {
+	return o.writes() && (x.node.PubSub.EventsEnabled() || o.any(func(spec *core.Spec, args []string) bool {
 		if spec.Is(trait.Fence | trait.LeaseDo) {
 			spec, _ = x.node.Table.Resolve(commands.DecodeRequest(args).Inner)
 		}
@@ -108,7 +109,7 @@ func encode(ops []*op, calls [][]string) [][]byte {
 	buf, cmds := make([]byte, 0, room), make([][]byte, len(calls))
 	for i := range calls {
 		from := len(buf)
-		buf = commands.EncodeCommand(buf, ops[i].db, calls[i])
+		buf = core.EncodeCommand(buf, ops[i].db, calls[i])
 		cmds[i] = buf[from:len(buf):len(buf)]
 	}
 	return cmds

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/block"
 	"coordd/frontend/crossgroup"
 	"coordd/frontend/session/internal/caching"
@@ -57,7 +58,7 @@ type Node struct {
 	RequestTimeout time.Duration
 	// StaleReads says that all clients accept old answers, as after READONLY.
 	StaleReads bool
-	// MaxCommand is the largest command (commands.EncodeCommand) that clients may send. The log
+	// MaxCommand is the largest command (core.EncodeCommand) that clients may send. The log
 	// must accept somewhat more, for the wrappers of commands.Request.
 	MaxCommand int
 	// Stopped is closed when the node stops. It ends work that outlasts a connection.
@@ -104,7 +105,7 @@ type Topology interface {
 	// Redirect returns the address (HOST:PORT) of the node that serves a slot, or "" for this one.
 	Redirect(slot uint16, tls bool) string
 	// ScopeFor returns the scope of a new connection, or nil for the whole cluster.
-	ScopeFor(localAddr string, tls bool) commands.Scope
+	ScopeFor(localAddr string, tls bool) core.Scope
 }
 
 // Ports tells a node's client ports apart.
@@ -113,15 +114,15 @@ type Ports interface {
 	IsSentinelPort(localAddr string) bool
 }
 
-// Access authenticates clients and sets their permissions (commands.Client.Judge), which may change
+// Access authenticates clients and sets their permissions (core.Client.Judge), which may change
 // at any time.
 type Access interface {
 	// Open reports whether clients need no password.
 	Open() bool
 	// Enter assigns a connection, which is in Node.Clients, to the default user.
-	Enter(c *commands.Client)
+	Enter(c *core.Client)
 	// Denied records that a command was refused, inside MULTI or not.
-	Denied(c *commands.Client, multi bool, user string, why commands.Denial)
+	Denied(c *core.Client, multi bool, user string, why core.Denial)
 	// Origin returns the name of this process in the log.
 	Origin() string
 	// Confirm returns nil once this node's users are up to date for a write to a group.
@@ -138,7 +139,7 @@ type Memory interface {
 	// Full reports whether the nodes that host a group are above maxmemory.
 	Full(group int) bool
 	// Shortage returns what else they have run out of.
-	Shortage(group int) commands.Shortage
+	Shortage(group int) core.Shortage
 	// Refresh brings Full up to date after a write has added much data.
 	Refresh()
 }
@@ -150,29 +151,29 @@ type Coordinator interface {
 	// Run, RunPipeline, Await and WhileLed are those of crossgroup.Coordinator.
 	Run(ctx context.Context, r crossgroup.Request) (crossgroup.Result, error)
 	RunPipeline(ctx context.Context, p crossgroup.Pipeline) (crossgroup.Result, error)
-	Await(ctx context.Context, since time.Time, groups commands.GroupSet, names ...string) (crossgroup.Place, error)
-	WhileLed(ctx context.Context, groups commands.GroupSet) (context.Context, context.CancelFunc)
+	Await(ctx context.Context, since time.Time, groups core.GroupSet, names ...string) (crossgroup.Place, error)
+	WhileLed(ctx context.Context, groups core.GroupSet) (context.Context, context.CancelFunc)
 }
 
 // PubSub is the node's subscribers. *pubsub.Hub implements it.
 type PubSub interface {
 	ordering.Subscriptions
 	// Defer makes a client's subscription commands return before they commit.
-	Defer(c *commands.Client)
+	Defer(c *core.Client)
 	// Finish ends Defer and waits for those commands.
-	Finish(c *commands.Client)
+	Finish(c *core.Client)
 	// Ahead returns the internal command, if any, that starts a queued subscription at its position
 	// in a transaction. author is that of EXEC.
-	Ahead(c *commands.Client, group int, author string, spec *commands.Spec, args []string) []string
+	Ahead(c *core.Client, group int, author string, spec *core.Spec, args []string) []string
 	// Delivered returns when the messages that this node has applied have been pushed.
 	Delivered()
 	// LocalReply answers PUBSUB for a connection with a scope.
-	LocalReply(spec *commands.Spec, args []string) resp.Reply
+	LocalReply(spec *core.Spec, args []string) resp.Reply
 	// UnsubscribeAll begins to end a client's subscriptions. wait returns when it has been pushed every
 	// message that was counted for it, or when ctx ends.
-	UnsubscribeAll(c *commands.Client) (wait func(ctx context.Context))
+	UnsubscribeAll(c *core.Client) (wait func(ctx context.Context))
 	// Leave ends the subscriptions of a connection that has closed or sent RESET.
-	Leave(c *commands.Client, closed bool)
+	Leave(c *core.Client, closed bool)
 }
 
 // Caching is client-side caching. *tracking.Tracker implements it.
@@ -183,13 +184,13 @@ type Caching interface {
 	// AwaitSent returns when the invalidations of what this node has applied have been sent.
 	AwaitSent()
 	// Leave ends the tracking of a connection that has closed or sent RESET.
-	Leave(c *commands.Client)
+	Leave(c *core.Client)
 }
 
 // Waiters runs the commands that wait for keys, such as BLPOP. *block.Blocker implements it.
 type Waiters interface {
 	// Blocks reports whether a command may wait. XREAD does only with BLOCK.
-	Blocks(spec *commands.Spec, args []string) bool
+	Blocks(spec *core.Spec, args []string) bool
 	// Wait runs it, and waits as long as it takes.
 	Wait(block.Request) block.Outcome
 	// Flush puts the blocking reads that have begun ahead of later proposals.
@@ -200,7 +201,7 @@ type Waiters interface {
 type Scripts interface {
 	// ReadOnlyScript reports whether an EVAL, EVALSHA or FCALL has the no-writes flag, and so runs
 	// during CLIENT PAUSE WRITE.
-	ReadOnlyScript(spec *commands.Spec, args []string) bool
+	ReadOnlyScript(spec *core.Spec, args []string) bool
 }
 
 // Recorder observes commands, including the calls of scripts. *observe.Recorder implements it.
@@ -228,7 +229,7 @@ type Evictor interface {
 type Changes interface {
 	// Changes runs CHANGES, which may block, and returns its reply in resp.Wire form. timeout bounds each
 	// request to the groups, and gone is as in block.Request. An error is a group's.
-	Changes(c *commands.Client, db int, spec *commands.Spec, args []string, timeout func() context.Context, gone func() <-chan struct{}) ([]byte, error)
+	Changes(c *core.Client, db int, spec *core.Spec, args []string, timeout func() context.Context, gone func() <-chan struct{}) ([]byte, error)
 }
 
 func (n *Node) failures() failure.Classifier {

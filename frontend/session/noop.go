@@ -21,7 +21,7 @@ const (
 	noOpWords = 256
 )
 
-// noOps answers writes that change nothing (commands.Spec.NoOp), such as the polls of a lock or a queue, as
+// noOps answers writes that change nothing (core.Spec.NoOp), such as the polls of a lock or a queue, as
 // linearizable reads. The local replica is only a hint. The writes pass the usual checks, and are tried again
 // after a read index, whatever the read consistency. Meanwhile they keep their place among the node's proposals
 // (submit.Holder), and any doubt sends them to the log. It is safe for concurrent use.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -35,18 +36,18 @@ func (w *watcher) Ran(done []commands.Tally, share time.Duration) bool {
 	return w.slow
 }
 
-func (w *watcher) Slow(_ *commands.Client, _ *commands.Spec, args []string, _ time.Duration) {
+func (w *watcher) Slow(_ *core.Client, _ *core.Spec, args []string, _ time.Duration) {
 	w.told = append(w.told, strings.Join(args, " "))
 }
 
-func (w *watcher) Failed(code string)           { w.codes = append(w.codes, code) }
-func (w *watcher) Rejected(spec *commands.Spec) { w.codes = append(w.codes, "rejected "+spec.Name) }
+func (w *watcher) Failed(code string)       { w.codes = append(w.codes, code) }
+func (w *watcher) Rejected(spec *core.Spec) { w.codes = append(w.codes, "rejected "+spec.Name) }
 
-func (w *watcher) Monitor() func(*commands.Client, int, *commands.Spec, []string) {
+func (w *watcher) Monitor() func(*core.Client, int, *core.Spec, []string) {
 	if !w.watch {
 		return nil
 	}
-	return func(_ *commands.Client, db int, _ *commands.Spec, args []string) {
+	return func(_ *core.Client, db int, _ *core.Spec, args []string) {
 		w.shown = append(w.shown, fmt.Sprint(db, " ", strings.Join(args, " ")))
 	}
 }
@@ -102,9 +103,9 @@ func TestObserverIsToldOfRuns(t *testing.T) {
 // An error counts by its first word, if that can be a code; else it is an ERR, as in
 // Redis: programs may answer anything.
 func TestErrorCodes(t *testing.T) {
-	says := commands.Spec{Name: "says", Arity: -2, Flags: commands.Write, Since: "1.0.0", Summary: "Fails with a text.",
+	says := core.Spec{Name: "says", Arity: -2, Flags: core.Write, Since: "1.0.0", Summary: "Fails with a text.",
 		Data: func(_ *store.Tx, args []string) resp.Reply { return resp.Error(strings.Join(args[1:], " ")) }}
-	r, w := newRigOf(t, 1, "", commands.Group{Name: "scripting", Specs: []commands.Spec{says}}), &watcher{}
+	r, w := newRigOf(t, 1, "", core.Group{Name: "scripting", Specs: []core.Spec{says}}), &watcher{}
 	r.node.Observer = w
 	longest := strings.Repeat("X", 30)
 	r.serve("SAYS FOO\n SAYS FOO bar\n SAYS " + longest + " x\n SAYS X" + longest + " x\n SAYS " + strings.Repeat("x", 500))
@@ -138,14 +139,14 @@ func TestMonitorSeesCommands(t *testing.T) {
 
 // Who has subscriptions or monitors may be silent, until neither is so.
 func TestListenersMayBeSilent(t *testing.T) {
-	set := func(name string, f func(s *commands.ClientState, arg string)) commands.Spec {
-		return commands.Spec{Name: name, Arity: 2, Since: "1.0.0", Summary: "Stands for that.", Conn: change(f)}
+	set := func(name string, f func(s *core.ClientState, arg string)) core.Spec {
+		return core.Spec{Name: name, Arity: 2, Since: "1.0.0", Summary: "Stands for that.", Conn: change(f)}
 	}
-	r := newRigOf(t, 1, "", commands.Group{Name: "pubsub", Specs: []commands.Spec{
-		set("channels", func(s *commands.ClientState, arg string) { s.Channels = len(arg) - 1 }),
-		set("monitoring", func(s *commands.ClientState, arg string) { s.Monitoring = arg == "on" }),
+	r := newRigOf(t, 1, "", core.Group{Name: "pubsub", Specs: []core.Spec{
+		set("channels", func(s *core.ClientState, arg string) { s.Channels = len(arg) - 1 }),
+		set("monitoring", func(s *core.ClientState, arg string) { s.Monitoring = arg == "on" }),
 	}})
-	r.client.Change(func(s *commands.ClientState) { s.Proto = resp.RESP3 })
+	r.client.Change(func(s *core.ClientState) { s.Proto = resp.RESP3 })
 	r.refresh()
 	for _, c := range []struct {
 		command string
@@ -161,13 +162,13 @@ func TestListenersMayBeSilent(t *testing.T) {
 
 // CLIENT REPLY: what the client does not want to hear it does not hear.
 func TestQuiet(t *testing.T) {
-	quiet := func(q commands.Quiet) func(s *commands.ClientState, arg string) {
-		return func(s *commands.ClientState, _ string) { s.Quiet = q }
+	quiet := func(q core.Quiet) func(s *core.ClientState, arg string) {
+		return func(s *core.ClientState, _ string) { s.Quiet = q }
 	}
-	hush := commands.Group{Name: "connection", Specs: []commands.Spec{
-		{Name: "on", Arity: 2, Flags: commands.Fast, Since: "1.0.0", Summary: "Replies.", Conn: change(quiet(commands.Loud))},
-		{Name: "off", Arity: 2, Flags: commands.Fast, Since: "1.0.0", Summary: "No replies.", Conn: change(quiet(commands.QuietOff))},
-		{Name: "skip", Arity: 2, Flags: commands.Fast, Since: "1.0.0", Summary: "Skips one.", Conn: change(quiet(commands.QuietForTwo))},
+	hush := core.Group{Name: "connection", Specs: []core.Spec{
+		{Name: "on", Arity: 2, Flags: core.Fast, Since: "1.0.0", Summary: "Replies.", Conn: change(quiet(core.Loud))},
+		{Name: "off", Arity: 2, Flags: core.Fast, Since: "1.0.0", Summary: "No replies.", Conn: change(quiet(core.QuietOff))},
+		{Name: "skip", Arity: 2, Flags: core.Fast, Since: "1.0.0", Summary: "Skips one.", Conn: change(quiet(core.QuietForTwo))},
 	}}
 	for _, c := range []struct{ pipeline, want string }{
 		{"OFF x\n PING\n SET a 1\n GET a\n NOSUCH\n ON x\n PING", "+OK|+PONG|"},

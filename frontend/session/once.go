@@ -4,6 +4,8 @@ import (
 	"strconv"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/state/once"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/routing"
@@ -22,8 +24,8 @@ type onceRequest struct{ commands.OnceRequest }
 
 // admitOnce checks "session seq acked" for a command that admit has accepted or refused. It returns
 // nil for a read, and for a refusal that concerns only this attempt.
-func (a *admission) admitOnce(head []string, spec *commands.Spec, args []string, refusal string) (*onceRequest, string) {
-	if refusal != "" && (a.tx.Open || refusal != commands.ErrOOM.Str && refusal != commands.ErrDiskFull.Str) {
+func (a *admission) admitOnce(head []string, spec *core.Spec, args []string, refusal string) (*onceRequest, string) {
+	if refusal != "" && (a.tx.Open || refusal != errs.OOM.Str && refusal != core.ErrDiskFull.Str) {
 		return nil, refusal
 	}
 	request, invalid := commands.ParseOnce(a.state.User, head)
@@ -35,7 +37,7 @@ func (a *admission) admitOnce(head []string, spec *commands.Spec, args []string,
 	case !exec && a.tx.Open:
 		return nil, "ERR inside MULTI, ONCE can wrap only EXEC"
 	}
-	if spec.Flags&commands.Read != 0 {
+	if spec.Flags&core.Read != 0 {
 		return nil, refusal
 	}
 	o := &onceRequest{request}
@@ -67,25 +69,25 @@ func (o *onceRequest) identify(db int, cmds []txn.Command) {
 }
 
 // groupOf returns the group for a command. one is false if the command needs others too.
-func (o *onceRequest) groupOf(l *routing.Layout, spec *commands.Spec, args []string) (group int, one bool) {
+func (o *onceRequest) groupOf(l *routing.Layout, spec *core.Spec, args []string) (group int, one bool) {
 	group = l.Owner(o.Slot)
 	_, one = l.GroupOfKeys(group, spec, args)
 	return group, one && (l.Sole || !routing.SpansGroups(spec))
 }
 
 // refusalCommand returns the write that stands in for a refused command.
-func refusalCommand(table *commands.Table, text string) (*commands.Spec, []string) {
+func refusalCommand(table *commands.Table, text string) (*core.Spec, []string) {
 	return table.Lookup(commands.RefuseName), []string{commands.RefuseName, text}
 }
 
-func isRefusal(spec *commands.Spec) bool { return spec.Name == commands.RefuseName }
+func isRefusal(spec *core.Spec) bool { return spec.Name == commands.RefuseName }
 
 func isAcknowledgement(request []string) bool {
 	return once.IsAcknowledgement(commands.CutOnce(request))
 }
 
 // acknowledgement returns nil for a request that takes the usual path, if only to be refused.
-func (a *admission) acknowledgement(spec *commands.Spec, request []string) *onceRequest {
+func (a *admission) acknowledgement(spec *core.Spec, request []string) *onceRequest {
 	if spec == nil || !isAcknowledgement(request) || a.state.Subscribed() || a.client.OnSentinelPort() {
 		return nil
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/crossgroup"
 	"coordd/frontend/session/internal/routing"
@@ -16,10 +16,10 @@ import (
 type op struct {
 	// As it was admitted.
 	number   uint64
-	spec     *commands.Spec // nil if it was refused or queued; the log command for EXEC
+	spec     *core.Spec // nil if it was refused or queued; the log command for EXEC
 	args     []string
 	db       int
-	rules    commands.Judge   // that have allowed it
+	rules    core.Judge       // that have allowed it
 	once     *onceRequest     // may be nil
 	tx       *txn.Transaction // of EXEC
 	leased   bool             // its leases are confirmed
@@ -31,7 +31,7 @@ type op struct {
 
 	// Where it runs. Both change with the layout.
 	route  route
-	groups commands.GroupSet // of its declared keys
+	groups core.GroupSet // of its declared keys
 	call   call
 
 	// How far it has come. Only its queue changes these.
@@ -64,14 +64,14 @@ const (
 
 // call is an op as a group takes it, before the metadata of a proposal is added.
 type call struct {
-	spec   *commands.Spec
+	spec   *core.Spec
 	args   []string
-	script int // commands.ScriptPosition
+	script int // core.ScriptPosition
 	size   int
 }
 
-func newCall(spec *commands.Spec, args []string) call {
-	return call{spec, args, commands.ScriptPosition(spec, args), size(args)}
+func newCall(spec *core.Spec, args []string) call {
+	return call{spec, args, core.ScriptPosition(spec, args), size(args)}
 }
 
 // result is the reply to an op. It is valid once the op is answered.
@@ -115,7 +115,7 @@ var (
 )
 
 func (o *op) group() int   { return routing.Lowest(o.groups) }
-func (o *op) writes() bool { return o.call.spec.Flags&commands.Write != 0 }
+func (o *op) writes() bool { return o.call.spec.Flags&core.Write != 0 }
 
 // part returns an op that runs a part or an attempt of this one's command.
 func (o *op) part() op {
@@ -123,7 +123,7 @@ func (o *op) part() op {
 }
 
 // counted reports whether the op appears in statistics. EXEC counts itself and its commands.
-func (o *op) counted() bool { return o.spec != nil && o.spec.Flags&commands.Internal == 0 }
+func (o *op) counted() bool { return o.spec != nil && o.spec.Flags&core.Internal == 0 }
 
 // queued returns the commands of EXEC, or nil.
 func (o *op) queued() []txn.Command {
@@ -134,7 +134,7 @@ func (o *op) queued() []txn.Command {
 }
 
 // any reports whether f holds for the command, or for one of its transaction that may run.
-func (o *op) any(f func(*commands.Spec, []string) bool) bool {
+func (o *op) any(f func(*core.Spec, []string) bool) bool {
 	if o.tx == nil {
 		return f(o.spec, o.args)
 	}
@@ -148,21 +148,21 @@ func (c *call) scriptName() string {
 		return c.args[c.script]
 	}
 	var names []string
-	for rest, next := c.args, c.script; next > 0; next = commands.ScriptPosition(c.spec, rest) {
+	for rest, next := c.args, c.script; next > 0; next = core.ScriptPosition(c.spec, rest) {
 		rest = rest[next:]
 		names = append(names, rest[0])
 	}
 	return strings.Join(names, "\n")
 }
 
-func hasKeys(spec *commands.Spec, args []string) bool {
+func hasKeys(spec *core.Spec, args []string) bool {
 	for range spec.Keys.In(args) {
 		return true
 	}
 	return false
 }
 
-func countKeys(spec *commands.Spec, args []string) (n int) {
+func countKeys(spec *core.Spec, args []string) (n int) {
 	for range spec.Keys.In(args) {
 		n++
 	}

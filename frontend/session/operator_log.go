@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/resp"
 )
@@ -36,8 +37,8 @@ func logOperatorActions(c *connection, o *op) {
 }
 
 // isOperatorAction needs the connection, since applications free locks and return jobs with the same commands.
-func isOperatorAction(c *connection, spec *commands.Spec) bool {
-	return spec.Is(trait.Operates) || c.state.Name == commands.OperatorClientName && spec.Flags&(commands.Write|commands.Internal) == commands.Write
+func isOperatorAction(c *connection, spec *core.Spec) bool {
+	return spec.Is(trait.Operates) || c.state.Name == commands.OperatorClientName && spec.Flags&(core.Write|core.Internal) == core.Write
 }
 
 // logAction leaves out a command that has changed nothing.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/session/internal/routing"
 	"coordd/resp"
 )
@@ -33,9 +33,9 @@ func (h *Handler) ReadAheadAfter() time.Duration {
 
 // outage is the failure of a command for lack of a quorum, for as long as it concerns the connection's later commands.
 type outage struct {
-	err    error             // nil if the commands that are being served need not fail
-	groups commands.GroupSet // whose commands fail with err
-	closes commands.GroupSet // whose commands are too young for that, and end the connection
+	err    error         // nil if the commands that are being served need not fail
+	groups core.GroupSet // whose commands fail with err
+	closes core.GroupSet // whose commands are too young for that, and end the connection
 
 	input   markedInput // nil for the parts of a single command
 	timeout time.Duration
@@ -52,7 +52,7 @@ type markedInput interface {
 }
 
 // add must precede the reply to the command that has failed. It may block.
-func (o *outage) add(groups commands.GroupSet, err error) {
+func (o *outage) add(groups core.GroupSet, err error) {
 	first := o.err == nil
 	isNew := first || groups&^o.groups != 0
 	o.err = cmp.Or(o.err, err)
@@ -104,28 +104,28 @@ func (o *outage) advance(watching bool) time.Duration {
 }
 
 // covers reports whether a command on some groups must fail. One that has none finds its groups later.
-func (o *outage) covers(groups commands.GroupSet) bool {
-	return o.groups == commands.AllGroups || o.groups&groups != 0
+func (o *outage) covers(groups core.GroupSet) bool {
+	return o.groups == core.AllGroups || o.groups&groups != 0
 }
 
 // coversAll reports whether none of the groups is left.
-func (o *outage) coversAll(groups commands.GroupSet) bool { return groups&^o.groups == 0 }
+func (o *outage) coversAll(groups core.GroupSet) bool { return groups&^o.groups == 0 }
 
 // stoppedByFailure returns the groups that the failure of a command on some groups stops. On an ordered connection
 // a write stops all. A read has no effect that later commands could miss, so it spares those that have a leader.
-func (x *executor) stoppedByFailure(groups commands.GroupSet, isRead bool) commands.GroupSet {
+func (x *executor) stoppedByFailure(groups core.GroupSet, isRead bool) core.GroupSet {
 	down := x.node.leaderless(x.router.Layout)
 	if !isRead || groups&down == 0 {
 		down |= groups
 	}
 	noneLeft := x.router.Active&^down == 0
 	if x.keepsOrder() && (!isRead || noneLeft) {
-		return commands.AllGroups
+		return core.AllGroups
 	}
 	return down
 }
 
-func (n *Node) leaderless(layout *routing.Layout) (groups commands.GroupSet) {
+func (n *Node) leaderless(layout *routing.Layout) (groups core.GroupSet) {
 	for group := range layout.Owned {
 		if !n.Replication.HasLeader(group) {
 			groups |= 1 << group
@@ -144,7 +144,7 @@ func (s *Session) followOutage() bool {
 			}
 		})
 	}
-	if s.outage.closes == commands.AllGroups {
+	if s.outage.closes == core.AllGroups {
 		s.end()
 		s.wire.CloseAfterFlush()
 		return false

@@ -2,6 +2,7 @@ package session
 
 import (
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -11,12 +12,12 @@ type outcome struct {
 	answered int       // the first ops, except those in stops
 	stops    []stopped // in order. An op that is in neither has not run, and is planned again.
 
-	groups   commands.GroupSet // that took part, if they may differ from the segment's
-	local    bool              // the replies are from a confirmed local replica
-	grew     bool              // the data, by much
-	waited   bool              // the client has blocked, so its backoff starts over
-	rerouted bool              // the router has a newer layout
-	outage   *outage           // that the parts of a scatter have met; may be nil
+	groups   core.GroupSet // that took part, if they may differ from the segment's
+	local    bool          // the replies are from a confirmed local replica
+	grew     bool          // the data, by much
+	waited   bool          // the client has blocked, so its backoff starts over
+	rerouted bool          // the router has a newer layout
+	outage   *outage       // that the parts of a scatter have met; may be nil
 }
 
 // stopped is adjacent ops of a segment with the same stop.

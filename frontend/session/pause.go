@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/txn"
 )
@@ -73,9 +73,9 @@ func (p *Pauses) active() bool { return p.on.Load() }
 
 // wait returns true when a command may run, or false if gone is closed first. Meanwhile INFO and
 // CLIENT LIST show the client as blocked.
-func (p *Pauses) wait(c *commands.Client, writes bool, gone <-chan struct{}) bool {
-	c.Change(func(state *commands.ClientState) { state.Blocked = true })
-	defer c.Change(func(state *commands.ClientState) { state.Blocked = false })
+func (p *Pauses) wait(c *core.Client, writes bool, gone <-chan struct{}) bool {
+	c.Change(func(state *core.ClientState) { state.Blocked = true })
+	defer c.Change(func(state *core.ClientState) { state.Blocked = false })
 	p.waiting.Add(1)
 	defer p.waiting.Add(-1)
 	for left, changed := p.left(writes); left > 0; left, changed = p.left(writes) {
@@ -90,7 +90,7 @@ func (p *Pauses) wait(c *commands.Client, writes bool, gone <-chan struct{}) boo
 }
 
 // pause waits while the node is paused for a command, and reports whether it was.
-func (s *Session) pause(p *pipeline, spec *commands.Spec, args []string) (waited bool) {
+func (s *Session) pause(p *pipeline, spec *core.Spec, args []string) (waited bool) {
 	if s.client.OnSentinelPort() { // as a Sentinel is another process, its clients must still find the master
 		return false
 	}
@@ -111,7 +111,7 @@ func (s *Session) pause(p *pipeline, spec *commands.Spec, args []string) (waited
 
 // pausesAsWrite reports whether a command waits during CLIENT PAUSE WRITE.
 func (n *Node) pausesAsWrite(q txn.Command) bool {
-	if q.Spec.Flags&commands.Write == 0 || q.Spec.Is(trait.PausesAsRead) {
+	if q.Spec.Flags&core.Write == 0 || q.Spec.Is(trait.PausesAsRead) {
 		return q.Spec.Is(trait.PausesAsWrite)
 	}
 	return !q.Spec.Is(trait.Script) || !n.Scripts.ReadOnlyScript(q.Spec, q.Args)

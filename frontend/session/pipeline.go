@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/output"
 	"coordd/frontend/session/internal/stats"
@@ -16,7 +16,7 @@ const maxOps = 4096
 
 // pipeline is the commands that a connection has sent at once, while they are served.
 type pipeline struct {
-	specs []*commands.Spec // nil for an unknown command
+	specs []*core.Spec // nil for an unknown command
 	out   output.Writer
 	stats stats.Recorder
 	queue
@@ -33,7 +33,7 @@ type pipeline struct {
 }
 
 // newOp adds the op of the current command.
-func (p *pipeline) newOp(spec *commands.Spec, args []string) *op {
+func (p *pipeline) newOp(spec *core.Spec, args []string) *op {
 	o := p.add()
 	o.number, o.once, o.spec, o.args, o.db = p.number, p.once, spec, args, p.x.state.DB
 	return o
@@ -54,7 +54,7 @@ func (p *pipeline) reportTaken() {
 }
 
 // Counted implements stats.Commands.
-func (p *pipeline) Counted(yield func(*commands.Spec, []string) bool) {
+func (p *pipeline) Counted(yield func(*core.Spec, []string) bool) {
 	for i := p.timedOps; i < p.head; i++ {
 		if o := &p.ops[i]; o.counted() && !yield(o.spec, o.args) {
 			return
@@ -63,8 +63,8 @@ func (p *pipeline) Counted(yield func(*commands.Spec, []string) bool) {
 }
 
 // newOp adds the op of a data command. Slow reads are timed apart from writes, so the queue may be executed first.
-func (s *Session) newOp(p *pipeline, spec *commands.Spec, args []string) *op {
-	writes, slow := spec.Flags&commands.Write != 0, isSlowRead(spec)
+func (s *Session) newOp(p *pipeline, spec *core.Spec, args []string) *op {
+	writes, slow := spec.Flags&core.Write != 0, isSlowRead(spec)
 	enclosed := slow && p.writes && p.enclosing && p.once == nil && s.mayEnclose(spec, args)
 	slow = slow && !enclosed
 	if writes && p.slow || slow && p.writes {
@@ -91,7 +91,7 @@ func (s *Session) enqueue(p *pipeline, o *op) bool {
 }
 
 // join puts a data command into the queue, and reports whether it has been taken. extras may be nil.
-func (s *Session) join(p *pipeline, spec *commands.Spec, args []string, extras *extras) bool {
+func (s *Session) join(p *pipeline, spec *core.Spec, args []string, extras *extras) bool {
 	o := s.newOp(p, spec, args)
 	o.extras = extras
 	s.client.Running(spec)

@@ -1,7 +1,7 @@
 package session
 
 import (
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 )
 
@@ -31,9 +31,9 @@ const maxScattered = 256
 
 // mode is what a plan depends on besides the ops.
 type mode struct {
-	ordered bool              // the ops of different groups take effect in order
-	shares  opKinds           // which of them may run together
-	failed  commands.GroupSet // get no segment
+	ordered bool          // the ops of different groups take effect in order
+	shares  opKinds       // which of them may run together
+	failed  core.GroupSet // get no segment
 }
 
 // plan is one attempt at the first ops of a queue. It follows from them and the mode alone.
@@ -95,7 +95,7 @@ func (p *plan) whole(r runner, ops []op) {
 
 // split gives each group the first of its ops, up to an op that needs several. A group whose earlier replies have not
 // been taken gets none, which bounds their memory. oneGroup ends the plan at the first op of a second group.
-func (p *plan) split(ops []op, closed commands.GroupSet, oneGroup bool) {
+func (p *plan) split(ops []op, closed core.GroupSet, oneGroup bool) {
 	p.reset()
 	p.runner, p.complete = byGroup, true
 	var s *segment

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/shard"
 	"coordd/internal/logcmd"
 	"coordd/internal/renewal"
@@ -53,7 +54,7 @@ func (x *executor) encodeProposal(g shard.Group, s *segment) [][]byte {
 		}
 		return x.encodeWithOrigin(g, s.ops, s.logged)
 	}
-	header := commands.BatchHeader{Class: s.class(), Deferrals: s.ops[0].lastStop().deferrals, Budget: x.node.Memory.Budget()}
+	header := core.BatchHeader{Class: s.class(), Deferrals: s.ops[0].lastStop().deferrals, Budget: x.node.Memory.Budget()}
 	if first := slices.IndexFunc(s.ops, x.mayPublish); first >= 0 {
 		s.logged[first], header.WantsIndex = x.messages.Tag(s.group, s.logged[first]), true
 	}
@@ -63,7 +64,7 @@ func (x *executor) encodeProposal(g shard.Group, s *segment) [][]byte {
 			return [][]byte{bytes.Join(slices.Insert(x.encodeWithOrigin(g, s.ops, s.logged), 0, header.Append(nil)), nil)}
 		}
 	}
-	room := commands.MaxBatchHeader + len(header.Origin) + s.bytes
+	room := core.MaxBatchHeader + len(header.Origin) + s.bytes
 	for i, args := range s.logged {
 		if call := &s.ops[i].call; len(args) != len(call.args) {
 			room += size(args) - call.size
@@ -71,7 +72,7 @@ func (x *executor) encodeProposal(g shard.Group, s *segment) [][]byte {
 	}
 	batch := header.Append(make([]byte, 0, room))
 	for i, args := range s.logged {
-		batch = commands.EncodeCommand(batch, s.ops[i].db, args)
+		batch = core.EncodeCommand(batch, s.ops[i].db, args)
 	}
 	return [][]byte{batch}
 }
@@ -93,11 +94,11 @@ func (x *executor) accept(s *segment, replies [][]byte, err error) (result outco
 	if len(replies) != s.logCommands() {
 		panic(fmt.Sprintf("session: %d replies of the log to %d commands", len(replies), s.logCommands()))
 	}
-	var batch commands.BatchOutcome
+	var batch core.BatchOutcome
 	if !s.early {
 		batch, replies = x.cutBatch(s, replies[0])
 	}
-	result.answered, result.grew = len(replies), batch&commands.GrewData != 0
+	result.answered, result.grew = len(replies), batch&core.GrewData != 0
 	for i, wire := range replies {
 		if why := x.stopOf(s, s.ops[i], wire); why != nil {
 			result.stops = append(result.stops, stopped{i, i + 1, why})
@@ -129,10 +130,10 @@ func (x *executor) stopOf(s *segment, o *op, wire []byte) *stop {
 }
 
 // cutBatch returns the replies in that to a batch, of which apply may have run only the first commands.
-func (x *executor) cutBatch(s *segment, reply []byte) (batch commands.BatchOutcome, replies [][]byte) {
-	batch, s.wires = commands.CutBatchReplies(s.wires[:0], reply)
+func (x *executor) cutBatch(s *segment, reply []byte) (batch core.BatchOutcome, replies [][]byte) {
+	batch, s.wires = core.CutBatchReplies(s.wires[:0], reply)
 	ran := s.ops[:len(s.wires)]
-	if index := commands.BatchIndex(reply); index != 0 && slices.ContainsFunc(ran, x.mayPublish) {
+	if index := core.BatchIndex(reply); index != 0 && slices.ContainsFunc(ran, x.mayPublish) {
 		x.messages.Applied(s.group, index)
 	}
 	if len(ran) > 0 {
@@ -142,9 +143,9 @@ func (x *executor) cutBatch(s *segment, reply []byte) (batch commands.BatchOutco
 }
 
 // restOfBatch says why apply has run only some of the ops.
-func restOfBatch(ops []*op, ran int, batch commands.BatchOutcome) stopped {
+func restOfBatch(ops []*op, ran int, batch core.BatchOutcome) stopped {
 	switch {
-	case batch&commands.StoppedAtRead != 0:
+	case batch&core.StoppedAtRead != 0:
 		end := ran
 		for end < len(ops) && !ops[end].writes() {
 			end++
@@ -183,7 +184,7 @@ func (o *op) slots() (used slots.Set) {
 	for i := 0; o.tx != nil && i < len(o.tx.Watched); i++ {
 		used.Add(ring.SlotOf(o.tx.Watched[i].Key))
 	}
-	o.any(func(spec *commands.Spec, args []string) bool {
+	o.any(func(spec *core.Spec, args []string) bool {
 		for i := range spec.Keys.In(args) {
 			used.Add(ring.SlotOf(args[i]))
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
@@ -99,7 +100,7 @@ func (q *queue) record() {
 		if s.outcome.waited {
 			q.backoff.reset()
 		}
-		q.recordParts(&s.outcome, s.ops[0].spec.Flags&commands.Read != 0)
+		q.recordParts(&s.outcome, s.ops[0].spec.Flags&core.Read != 0)
 	}
 	if q.plan.runner == orderedReads {
 		q.dropUnorderedReads()
@@ -211,7 +212,7 @@ func (q *queue) reroute() {
 }
 
 // fail records that a command has failed in some groups.
-func (q *queue) fail(groups commands.GroupSet, err error, isRead bool) {
+func (q *queue) fail(groups core.GroupSet, err error, isRead bool) {
 	if q.x.node.failures().Unknown(err) {
 		err = q.x.node.Unavailable // the later ops have not run
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/output"
 	"coordd/frontend/shard"
@@ -73,7 +74,7 @@ func (x *executor) readLocal(e *commands.Engine, s *segment) outcome {
 			return stopAfter(n, failedWith(x.node.Unavailable))
 		case views.Err() != nil: // the leader or the replica may be gone
 			return stopAfter(n, &stop{reason: unconfirmed})
-		case s.joint && commands.ExceededRequestLimit(reply): // the connection's goroutine repeats it
+		case s.joint && core.IsLimitError(reply): // the connection's goroutine repeats it
 			return stopAfter(n, &stop{reason: yielded, confirmation: s.confirmation})
 		case commands.IsWrongGroup(reply):
 			return stopAfter(n, refusedBy(reply))
@@ -95,7 +96,7 @@ func (x *executor) readLocal(e *commands.Engine, s *segment) outcome {
 }
 
 // viewSpec returns the command of a local read, with the connection's options.
-func (x *executor) viewSpec(o *op) *commands.Spec {
+func (x *executor) viewSpec(o *op) *core.Spec {
 	spec := o.call.spec
 	if x.state.NoTouch {
 		spec = commands.WithoutTouch(spec)
@@ -183,7 +184,7 @@ func (x *executor) needsLog(o *op) bool {
 	if o.call.script == 0 || o.rules == nil && x.node.Observer.Monitor() == nil && !x.reads.Active() {
 		return false
 	}
-	return o.any(func(spec *commands.Spec, args []string) bool {
+	return o.any(func(spec *core.Spec, args []string) bool {
 		return spec.Is(trait.Script) || x.node.Table.RunsProgram(spec, args)
 	})
 }

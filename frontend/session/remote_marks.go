@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/ring"
-	"coordd/store"
 )
 
 // markLifetime is how long the mark of another node's replica is used. An older one would be just as correct, but
@@ -81,7 +81,7 @@ func (x *executor) countUnchanged(ops []*op, check commands.MarkCheck) int {
 	if check.Idle {
 		return len(ops)
 	}
-	notesHiddenState := x.node.Replication.FeatureVersion() >= store.FeatureV9 // release 0.8.0 does not
+	notesHiddenState := x.node.Replication.FeatureVersion() >= features.V9 // release 0.8.0 does not
 	var names []string
 	for n, o := range ops {
 		names = x.node.Table.AppendMarkedNames(names, o.call.spec, o.call.args)

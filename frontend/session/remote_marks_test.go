@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/store"
+	"coordd/commands/core"
+	"coordd/internal/features"
 )
 
 // inRemoteRig runs a test on a node without replicas.
@@ -18,7 +19,7 @@ func inRemoteRig(t *testing.T, name string, test func(*testing.T, *crossingRig))
 			r := newCrossingRig(t, 3)
 			r.Host(0, false)
 			r.Host(2, false)
-			r.host.Version = store.LatestFeatureVersion
+			r.host.Version = features.Latest
 			test(t, r)
 		})
 	})
@@ -64,7 +65,7 @@ func TestWritesToOtherKeysRepeatNoRead(t *testing.T) {
 				for len(strings.Fields(line)) < max(spec.Arity, -spec.Arity) {
 					line += " 1"
 				}
-				if spec.Data == nil || spec.Flags&commands.Read == 0 || spec.Keys.First == 0 || spec.Keys.Last != spec.Keys.First {
+				if spec.Data == nil || spec.Flags&core.Read == 0 || spec.Keys.First == 0 || spec.Keys.Last != spec.Keys.First {
 					continue
 				}
 				var pipeline string
@@ -87,7 +88,7 @@ func TestWritesToOtherKeysRepeatNoRead(t *testing.T) {
 // Nodes of release 0.8.0 do not note changes of hidden state.
 func TestHiddenStateCountsAsChangedBeforeVersion9(t *testing.T) {
 	inRemoteRig(t, "", func(t *testing.T, r *crossingRig) {
-		r.host.Version = store.OldestFeatureVersion
+		r.host.Version = features.Oldest
 		r.before = func(group int, _ string) { r.cluster.Do(group, "INCR", keyIn(r.rig, group, 1)) }
 		r.serve(r.names.Replace(strings.Repeat("QUEUEINFO A\nQUEUEINFO B\nQUEUEINFO C\n", 4)))
 		if r.rounds <= 6 {

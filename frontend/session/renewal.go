@@ -2,6 +2,7 @@ package session
 
 import (
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 )
 
@@ -18,7 +19,7 @@ const (
 // maxRenewalQueue is the number of bits in result.renewed.
 const maxRenewalQueue = 32
 
-func renewalOf(table *commands.Table, spec *commands.Spec, args []string) renewalKind {
+func renewalOf(table *commands.Table, spec *core.Spec, args []string) renewalKind {
 	switch {
 	case isLock(spec):
 		return renewsOrAcquires
@@ -31,15 +32,15 @@ func renewalOf(table *commands.Table, spec *commands.Spec, args []string) renewa
 }
 
 // isLock takes nil for an unknown command.
-func isLock(spec *commands.Spec) bool {
+func isLock(spec *core.Spec) bool {
 	return spec != nil && spec.Is(trait.Renews) && spec.Is(trait.Acquires)
 }
 
 // renewalOfTransaction is renewalOf for the op of EXEC.
 func renewalOfTransaction(table *commands.Table, o *op) renewalKind {
-	renews := func(spec *commands.Spec, args []string) bool { return renewalOf(table, spec, args) != noRenewal }
-	isSlow := func(spec *commands.Spec, args []string) bool {
-		return !renews(spec, args) && (spec.Data == nil || commands.ClassOf(spec) == commands.SlowBatch)
+	renews := func(spec *core.Spec, args []string) bool { return renewalOf(table, spec, args) != noRenewal }
+	isSlow := func(spec *core.Spec, args []string) bool {
+		return !renews(spec, args) && (spec.Data == nil || commands.ClassOf(spec) == core.SlowBatch)
 	}
 	if len(o.tx.Queue) <= maxRenewalQueue && o.any(renews) && !o.any(isSlow) {
 		return renewingTransaction
@@ -52,12 +53,12 @@ func (o *op) renews() bool { return o.renewal != noRenewal && o.route == inGroup
 
 // class says how apply schedules the op. A renewing transaction does not take turns with slow commands,
 // but keeps its place among other writes.
-func (o *op) class() commands.BatchClass {
+func (o *op) class() core.BatchClass {
 	switch {
 	case !o.renews():
 		return commands.ClassOf(o.spec)
 	case o.renewal == renewingTransaction:
-		return commands.FastBatch
+		return core.FastBatch
 	}
-	return commands.RenewalBatch
+	return core.RenewalBatch
 }

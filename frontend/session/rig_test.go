@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/block"
 	"coordd/frontend/crossgroup"
@@ -67,25 +68,25 @@ func (w *memoryWire) Retain(int) bool                  { return true }
 func (w *memoryWire) ReleaseInput()                    {}
 
 // localCommands stand in for those of frontend/admin.
-var localCommands = commands.Group{Name: "connection", Specs: []commands.Spec{
-	{Name: "ping", Arity: -1, Flags: commands.Fast | commands.AllShards, Traits: trait.WhileSubscribed | trait.FollowsPushes, Since: "1.0.0", Summary: "Answers.", Conn: func(*commands.Client, []string) resp.Reply { return resp.Simple("PONG") }},
-	{Name: "select", Arity: 2, Flags: commands.Fast, Traits: trait.SelectsDB, Since: "1.0.0", Summary: "Turns to a database.", Conn: change(func(s *commands.ClientState, arg string) { s.DB = int(arg[0] - '0') })},
-	{Name: "proto", Arity: 2, Flags: commands.Fast, Since: "1.0.0", Summary: "Chooses the protocol.", Conn: change(func(s *commands.ClientState, arg string) { s.Proto = resp.Proto(arg[0] - '0') })},
-	{Name: "auth", Arity: 2, Flags: commands.NoAuth | commands.Loading, Since: "1.0.0", Summary: "Lets anybody in.", Conn: change(func(s *commands.ClientState, _ string) { s.Authenticated = true })},
-	{Name: "readonly", Arity: 2, Flags: commands.Fast, Since: "3.0.0", Summary: "Lets reads be stale.", Conn: change(func(s *commands.ClientState, _ string) { s.ReadOnly = true })},
-	{Name: "quit", Arity: 2, Flags: commands.NoAuth, Traits: trait.NotQueued, Since: "1.0.0", Summary: "Closes the connection.", Conn: change(func(s *commands.ClientState, _ string) { s.Closing = true })},
-	{Name: "reset", Arity: 1, Traits: trait.NotQueued | trait.Resets, Since: "6.2.0", Summary: "Begins anew.", Conn: func(c *commands.Client, _ []string) resp.Reply {
-		c.Change(func(s *commands.ClientState) { s.Proto = resp.RESP2 })
+var localCommands = core.Group{Name: "connection", Specs: []core.Spec{
+	{Name: "ping", Arity: -1, Flags: core.Fast | core.AllShards, Traits: trait.WhileSubscribed | trait.FollowsPushes, Since: "1.0.0", Summary: "Answers.", Conn: func(*core.Client, []string) resp.Reply { return resp.Simple("PONG") }},
+	{Name: "select", Arity: 2, Flags: core.Fast, Traits: trait.SelectsDB, Since: "1.0.0", Summary: "Turns to a database.", Conn: change(func(s *core.ClientState, arg string) { s.DB = int(arg[0] - '0') })},
+	{Name: "proto", Arity: 2, Flags: core.Fast, Since: "1.0.0", Summary: "Chooses the protocol.", Conn: change(func(s *core.ClientState, arg string) { s.Proto = resp.Proto(arg[0] - '0') })},
+	{Name: "auth", Arity: 2, Flags: core.NoAuth | core.Loading, Since: "1.0.0", Summary: "Lets anybody in.", Conn: change(func(s *core.ClientState, _ string) { s.Authenticated = true })},
+	{Name: "readonly", Arity: 2, Flags: core.Fast, Since: "3.0.0", Summary: "Lets reads be stale.", Conn: change(func(s *core.ClientState, _ string) { s.ReadOnly = true })},
+	{Name: "quit", Arity: 2, Flags: core.NoAuth, Traits: trait.NotQueued, Since: "1.0.0", Summary: "Closes the connection.", Conn: change(func(s *core.ClientState, _ string) { s.Closing = true })},
+	{Name: "reset", Arity: 1, Traits: trait.NotQueued | trait.Resets, Since: "6.2.0", Summary: "Begins anew.", Conn: func(c *core.Client, _ []string) resp.Reply {
+		c.Change(func(s *core.ClientState) { s.Proto = resp.RESP2 })
 		return resp.Simple("RESET")
 	}},
-	{Name: "fails", Arity: 1, Since: "1.0.0", Summary: "Fails.", Conn: func(*commands.Client, []string) resp.Reply { return resp.Error("ERR failed") }},
+	{Name: "fails", Arity: 1, Since: "1.0.0", Summary: "Fails.", Conn: func(*core.Client, []string) resp.Reply { return resp.Error("ERR failed") }},
 	{Name: "client", Arity: -2, Traits: trait.KeepsCaching, Since: "1.0.0", Summary: "Has subcommands."},
-	{Name: "client|id", Arity: 2, Since: "1.0.0", Summary: "Returns the number.", Conn: func(c *commands.Client, _ []string) resp.Reply { return resp.Int(int64(c.ID())) }},
+	{Name: "client|id", Arity: 2, Since: "1.0.0", Summary: "Returns the number.", Conn: func(c *core.Client, _ []string) resp.Reply { return resp.Int(int64(c.ID())) }},
 }}
 
-func change(f func(s *commands.ClientState, arg string)) func(*commands.Client, []string) resp.Reply {
-	return func(c *commands.Client, args []string) resp.Reply {
-		c.Change(func(s *commands.ClientState) { f(s, args[1]) })
+func change(f func(s *core.ClientState, arg string)) func(*core.Client, []string) resp.Reply {
+	return func(c *core.Client, args []string) resp.Reply {
+		c.Change(func(s *core.ClientState) { f(s, args[1]) })
 		return resp.OK
 	}
 }
@@ -115,7 +116,7 @@ func newRig(t testing.TB, groups int) *rig {
 }
 
 // newRigOf has further commands.
-func newRigOf(t testing.TB, groups int, password string, more ...commands.Group) *rig {
+func newRigOf(t testing.TB, groups int, password string, more ...core.Group) *rig {
 	t.Helper()
 	host := &testnode.Node{}
 	host.Password = password
@@ -138,7 +139,7 @@ func newRigOf(t testing.TB, groups int, password string, more ...commands.Group)
 		Unavailable: errUnavailable, RequestTimeout: requestTimeout, MaxCommand: 1000,
 	})
 	r.setCluster(r.handler.node.Cluster)
-	r.Session = r.handler.open(r.wire, commands.NewClient(commands.ClientConfig{
+	r.Session = r.handler.open(r.wire, core.NewClient(core.ClientConfig{
 		ID: rigID, Created: time.UnixMilli(testNow), Authenticated: password == "",
 		Origin: "start", Push: func(p []byte) { r.wire.out = append(r.wire.out, p...) },
 	}))

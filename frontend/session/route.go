@@ -2,6 +2,7 @@ package session
 
 import (
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/routing"
 )
@@ -57,23 +58,23 @@ func (x *executor) route(o *op) bool {
 
 // needsOneMoment reports whether a command on the whole keyspace is atomic even outside a transaction. SCAN and
 // DBSIZE are not, since Redis promises little more of them.
-func needsOneMoment(spec *commands.Spec) bool {
-	return commands.ReplacesKeyspace(spec) || spec.Is(trait.ListsKeys) && !spec.Is(trait.Scan) && spec.Flags&commands.AggSum == 0
+func needsOneMoment(spec *core.Spec) bool {
+	return commands.ReplacesKeyspace(spec) || spec.Is(trait.ListsKeys) && !spec.Is(trait.Scan) && spec.Flags&core.AggSum == 0
 }
 
 // splitsByKey reports whether each group runs a command on its own keys, without atomicity.
-func (x *executor) splitsByKey(spec *commands.Spec) bool {
-	return spec.Is(trait.PerChannel) || spec.Flags&commands.MultiShard != 0 && (!x.mayCross() || x.readsCopies(spec))
+func (x *executor) splitsByKey(spec *core.Spec) bool {
+	return spec.Is(trait.PerChannel) || spec.Flags&core.MultiShard != 0 && (!x.mayCross() || x.readsCopies(spec))
 }
 
 // acceptsCopies reports whether the client prefers an old answer to none for a command.
-func (x *executor) acceptsCopies(spec *commands.Spec) bool {
+func (x *executor) acceptsCopies(spec *core.Spec) bool {
 	stale := x.state.ReadOnly || x.node.StaleReads
-	return stale && spec.Flags&commands.Read != 0 && spec.Flags&(commands.MultiShard|commands.AllShards) != 0
+	return stale && spec.Flags&core.Read != 0 && spec.Flags&(core.MultiShard|core.AllShards) != 0
 }
 
 // readsCopies reports whether such a command gets each group's local copy, because it cannot be atomic without leaders.
-func (x *executor) readsCopies(spec *commands.Spec) bool {
+func (x *executor) readsCopies(spec *core.Spec) bool {
 	return x.acceptsCopies(spec) && x.backend.copies.needed(x.allLed())
 }
 
@@ -81,8 +82,8 @@ func (x *executor) readsCopies(spec *commands.Spec) bool {
 func (x *executor) allLed() bool { return x.router.WithLeader(x.router.Active) == x.router.Active }
 
 // declaredGroups returns the groups of the keys that a command or transaction names, or else any group.
-func (x *executor) declaredGroups(o *op) (groups commands.GroupSet) {
-	o.any(func(spec *commands.Spec, args []string) bool {
+func (x *executor) declaredGroups(o *op) (groups core.GroupSet) {
+	o.any(func(spec *core.Spec, args []string) bool {
 		for i := range spec.Keys.In(args) {
 			groups |= 1 << x.router.GroupOfKey(args[i])
 		}
@@ -100,7 +101,7 @@ func (x *executor) declaredGroups(o *op) (groups commands.GroupSet) {
 // encode makes the call of an op.
 func (x *executor) encode(o *op) {
 	if o.tx == nil { // a read that is wrapped is slow, so it never goes through the log with a write
-		o.call = newCall(x.wrap(o, o.spec, o.args, o.spec.Flags&commands.Read != 0))
+		o.call = newCall(x.wrap(o, o.spec, o.args, o.spec.Flags&core.Read != 0))
 		return
 	}
 	o.args = x.encodeTransaction(o)
@@ -113,7 +114,7 @@ func (x *executor) mayCross() bool { return !x.isStrict() }
 
 func (x *executor) mayCrossWith(o *op) bool { return x.mayCross() && !o.any(iterates) }
 
-func iterates(spec *commands.Spec, _ []string) bool { return routing.VisitsGroups(spec) }
+func iterates(spec *core.Spec, _ []string) bool { return routing.VisitsGroups(spec) }
 
 // keepsOrder reports whether the connection's commands on different groups take effect in their order.
 func (x *executor) keepsOrder() bool { return x.node.Transactions.PipelineOrder() && x.mayCross() }

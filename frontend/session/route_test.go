@@ -9,13 +9,13 @@ import (
 
 	"pgregory.net/rapid"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/testing/short"
 	"coordd/resp"
 )
 
-func newClient(id uint64) *commands.Client {
-	return commands.NewClient(commands.ClientConfig{ID: id, Authenticated: true})
+func newClient(id uint64) *core.Client {
+	return core.NewClient(core.ClientConfig{ID: id, Authenticated: true})
 }
 
 func ids(r *rig) []uint64 {

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
@@ -38,8 +38,8 @@ func newScriptRig(t *testing.T) (*rig, func() int) {
 		mu.Unlock()
 		time.Sleep(d)
 	}
-	r := newBatchRig(t, commands.Group{Name: "scripting", Specs: []commands.Spec{
-		{Name: "eval", Arity: 2, Flags: commands.Write | commands.NoScript, Traits: trait.Script, Since: "2.6.0", Summary: "Runs.", Data: eval},
+	r := newBatchRig(t, core.Group{Name: "scripting", Specs: []core.Spec{
+		{Name: "eval", Arity: 2, Flags: core.Write | core.NoScript, Traits: trait.Script, Since: "2.6.0", Summary: "Runs.", Data: eval},
 	}})
 	r.setLog(0, hookedLog{r.logs[0], func(ctx context.Context, cmds [][]byte) ([][]byte, error) {
 		defer pay()
@@ -151,9 +151,9 @@ func TestRunawayScriptsAcrossGroups(t *testing.T) {
 		{"EVAL loop A B\nEVAL fine A B", failure + "+OK|", 350, 0, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			r := newCrossingRig(t, 3, commands.Group{Name: "scripting", Specs: []commands.Spec{{
-				Name: "eval", Arity: 4, Flags: commands.Write | commands.NoScript, Traits: trait.Script,
-				Keys: commands.Keys{First: 2, Last: 3, Step: 1}, Since: "2.6.0", Summary: "Runs.", Data: eval,
+			r := newCrossingRig(t, 3, core.Group{Name: "scripting", Specs: []core.Spec{{
+				Name: "eval", Arity: 4, Flags: core.Write | core.NoScript, Traits: trait.Script,
+				Keys: core.Keys{First: 2, Last: 3, Step: 1}, Since: "2.6.0", Summary: "Runs.", Data: eval,
 			}}})
 			time.AfterFunc(c.killAt*time.Millisecond, func() {
 				if scripts, logged := r.node.Runaways.Kill(); scripts != c.scripts || logged != c.logged {

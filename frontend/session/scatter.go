@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/failure"
 	"coordd/frontend/session/internal/fanout"
@@ -101,7 +102,7 @@ func (p *parts) Await(group int, refusal resp.Reply) error {
 }
 
 // AsUser implements fanout.Sender.
-func (p *parts) AsUser(spec *commands.Spec, args []string) (*commands.Spec, []string) {
+func (p *parts) AsUser(spec *core.Spec, args []string) (*core.Spec, []string) {
 	p.of.rules = p.x.client.Judge()
 	return p.x.wrap(p.of, spec, args, true)
 }

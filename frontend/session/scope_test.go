@@ -7,27 +7,27 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/ring"
 )
 
-type fixedScope struct{ groups, moved commands.GroupSet }
+type fixedScope struct{ groups, moved core.GroupSet }
 
-func (s *fixedScope) Groups() commands.GroupSet { return s.groups }
-func (s *fixedScope) AwaitLeaders()             {}
-func (s *fixedScope) Moved(group int) bool      { return s.moved.Has(group) }
-func (s *fixedScope) Leader(int) string         { return "other:1" }
+func (s *fixedScope) Groups() core.GroupSet { return s.groups }
+func (s *fixedScope) AwaitLeaders()         {}
+func (s *fixedScope) Moved(group int) bool  { return s.moved.Has(group) }
+func (s *fixedScope) Leader(int) string     { return "other:1" }
 
 // scopedRig has four groups and 100 keys. keysOf returns the sorted keys of some groups.
-func scopedRig(t *testing.T, scope *fixedScope) (r *rig, keysOf func(commands.GroupSet) []string) {
+func scopedRig(t *testing.T, scope *fixedScope) (r *rig, keysOf func(core.GroupSet) []string) {
 	r = newRig(t, 4)
-	r.Session = r.handler.open(r.wire, commands.NewClient(commands.ClientConfig{ID: rigID + 1, Authenticated: true, Scope: scope}))
+	r.Session = r.handler.open(r.wire, core.NewClient(core.ClientConfig{ID: rigID + 1, Authenticated: true, Scope: scope}))
 	var keys []string
 	for i := range 100 {
 		keys = append(keys, fmt.Sprintf("key%02d", i))
 		r.expect(t, "SET "+keys[i]+" v", "+OK|")
 	}
-	return r, func(groups commands.GroupSet) []string {
+	return r, func(groups core.GroupSet) []string {
 		return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !groups.Has(r.owner(key)) })
 	}
 }
@@ -39,7 +39,7 @@ func keysInReply(reply string) []string {
 }
 
 func TestScopeLimitsKeyspaceCommands(t *testing.T) {
-	for groups := commands.GroupSet(1); groups < 16; groups++ {
+	for groups := core.GroupSet(1); groups < 16; groups++ {
 		scope := &fixedScope{groups: groups}
 		r, keysOf := scopedRig(t, scope)
 		want := keysOf(groups)
@@ -53,7 +53,7 @@ func TestScopeLimitsKeyspaceCommands(t *testing.T) {
 			}
 		}
 		r.expect(t, "FLUSHALL\nRANDOMKEY", "+OK|$-1|")
-		scope.groups = commands.AllGroups
+		scope.groups = core.AllGroups
 		r.expect(t, "DBSIZE", fmt.Sprintf(":%d|", 100-len(want)))
 	}
 }
@@ -61,7 +61,7 @@ func TestScopeLimitsKeyspaceCommands(t *testing.T) {
 func TestScanKeepsItsGroupsWhenLeadersChange(t *testing.T) {
 	scope := &fixedScope{}
 	r, keysOf := scopedRig(t, scope)
-	for groups := commands.GroupSet(1); groups < 16; groups++ {
+	for groups := core.GroupSet(1); groups < 16; groups++ {
 		for _, count := range []string{"1", "7", "1000"} {
 			scope.groups = groups
 			pages := ""

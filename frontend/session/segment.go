@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/internal/runaway"
 	"coordd/internal/submit"
@@ -19,9 +20,9 @@ type segment struct {
 	joint bool // it shares a goroutine with other connections, and must not wait for its own sake
 
 	ops     []*op
-	planned int               // how many ops there were before the checks
-	group   int               // of the first op
-	groups  commands.GroupSet // of all
+	planned int           // how many ops there were before the checks
+	group   int           // of the first op
+	groups  core.GroupSet // of all
 
 	early bool // like all its ops
 	noOps bool // its writes are expected to change nothing
@@ -29,8 +30,8 @@ type segment struct {
 	// Of any of the ops.
 	writes, slow, scripts bool
 	traits                trait.Set
-	classes               uint8 // a bit for each commands.BatchClass
-	newest                *commands.Spec
+	classes               uint8 // a bit for each core.BatchClass
+	newest                *core.Spec
 	bytes, enclosed       int
 
 	// Of ordered reads; see markReplicas.
@@ -75,7 +76,7 @@ func (s *segment) fits(o *op) bool {
 // Those before the first write stay out of it, since they would save no commit and waste one if they are large.
 func (s *segment) fitsEnclosed(o *op) bool {
 	if o.enclosed {
-		return !s.writes || s.enclosed < maxEnclosed && s.class() != commands.RenewalBatch
+		return !s.writes || s.enclosed < maxEnclosed && s.class() != core.RenewalBatch
 	}
 	return s.enclosed == 0 || !o.writes() || s.writes && !o.renews()
 }
@@ -98,7 +99,7 @@ func (s *segment) add(o *op) {
 	}
 	s.traits |= o.spec.Traits
 	s.classes |= 1 << o.class()
-	o.any(func(spec *commands.Spec, _ []string) bool {
+	o.any(func(spec *core.Spec, _ []string) bool {
 		if spec.Data != nil && (s.newest == nil || spec.FeatureVersion() > s.newest.FeatureVersion()) {
 			s.newest = spec
 		}
@@ -106,14 +107,14 @@ func (s *segment) add(o *op) {
 	})
 }
 
-func (s *segment) class() commands.BatchClass {
+func (s *segment) class() core.BatchClass {
 	switch {
-	case s.classes&(1<<commands.SlowBatch) != 0:
-		return commands.SlowBatch
-	case s.classes&(1<<commands.RenewalBatch) != 0 && s.bytes <= renewalBytes:
-		return commands.RenewalBatch
+	case s.classes&(1<<core.SlowBatch) != 0:
+		return core.SlowBatch
+	case s.classes&(1<<core.RenewalBatch) != 0 && s.bytes <= renewalBytes:
+		return core.RenewalBatch
 	}
-	return commands.FastBatch
+	return core.FastBatch
 }
 
 func (s *segment) reset() {
@@ -125,6 +126,6 @@ func (s *segment) reset() {
 
 // options says how the log schedules the segment's proposal.
 func (s *segment) options(closedLoop bool) submit.Options {
-	renewal := s.class() == commands.RenewalBatch
+	renewal := s.class() == core.RenewalBatch
 	return submit.Options{Renewal: renewal, Early: renewal && s.early, ClosedLoop: closedLoop}
 }

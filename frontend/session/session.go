@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/caching"
 	"coordd/frontend/session/internal/ordering"
@@ -34,9 +35,9 @@ type wire interface {
 type connection struct {
 	node    *Node
 	wire    wire
-	client  *commands.Client
-	state   commands.ClientState // the client's, as of the last local command
-	replies *replymem.Account    // the memory of its large replies
+	client  *core.Client
+	state   core.ClientState  // the client's, as of the last local command
+	replies *replymem.Account // the memory of its large replies
 	outage  outage
 
 	inProcess bool // see inProcessAddr
@@ -124,7 +125,7 @@ func (s *Session) Suspend(wait func()) {
 
 // awaitTurn orders commands with those of other connections. It reports false for an
 // unauthenticated client, which must not be able to delay others.
-func (s *Session) awaitTurn(specs []*commands.Spec, cmds []resp.Command) bool {
+func (s *Session) awaitTurn(specs []*core.Spec, cmds []resp.Command) bool {
 	if !s.state.Authenticated && !s.node.Users.Open() {
 		s.turn.Skip()
 		return false
@@ -193,7 +194,7 @@ func (s *Session) advance(p *pipeline) {
 }
 
 // take admits one command and dispatches it. resolved is nil if it is unknown.
-func (s *Session) take(p *pipeline, resolved *commands.Spec, args []string) {
+func (s *Session) take(p *pipeline, resolved *core.Spec, args []string) {
 	s.advance(p)
 	if p.once = s.admission.acknowledgement(resolved, args); p.once != nil {
 		o := p.newOp(refusalCommand(s.node.Table, commands.StaleOnce))
@@ -222,7 +223,7 @@ func (s *Session) take(p *pipeline, resolved *commands.Spec, args []string) {
 
 // dispatch puts a command into the queue, or runs it after the queue, unless it was refused. head is
 // its ONCE, or nil.
-func (s *Session) dispatch(p *pipeline, head []string, spec *commands.Spec, args []string, refusal string) {
+func (s *Session) dispatch(p *pipeline, head []string, spec *core.Spec, args []string, refusal string) {
 	if head != nil {
 		p.once, refusal = s.admission.admitOnce(head, spec, args, refusal)
 	}
@@ -246,11 +247,11 @@ func (s *Session) dispatch(p *pipeline, head []string, spec *commands.Spec, args
 		s.block(p, spec, args)
 	case spec.Is(trait.Lease):
 		s.lease(p, spec, args)
-	case spec.Flags&commands.InSession != 0:
+	case spec.Flags&core.InSession != 0:
 		s.transaction(p, spec, args)
 	case spec.Is(trait.Subscribes | trait.Unsubscribes):
 		s.subscribe(p, spec, args)
-	case spec.Flags&commands.Exports != 0:
+	case spec.Flags&core.Exports != 0:
 		s.export(p, spec, args)
 	case spec.Conn != nil:
 		s.answerLocal(p, spec, args)
@@ -273,7 +274,7 @@ func (s *Session) reject(p *pipeline, args []string, text string) {
 }
 
 // monitor feeds a command to MONITOR. Queued commands appear just before their EXEC.
-func (s *Session) monitor(spec *commands.Spec, args []string) {
+func (s *Session) monitor(spec *core.Spec, args []string) {
 	show := s.node.Observer.Monitor()
 	if show == nil {
 		return

@@ -2,6 +2,7 @@ package session
 
 import (
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 )
 
@@ -88,7 +89,7 @@ func (r *sharedRun) add(o *op, kind opKinds, m mode) {
 	case o.enclosed: // its values are measured
 		keys := countKeys(o.spec, o.args)
 		r.enclosed, r.weight, r.gapKeys = true, r.weight+keys, r.gapKeys+keys
-	case !o.writes(), commands.ClassOf(o.call.spec) == commands.SlowBatch:
+	case !o.writes(), commands.ClassOf(o.call.spec) == core.SlowBatch:
 		r.weight += max(1, len(o.queued())) + heavyOp - 1
 	default:
 		r.weight += max(1, len(o.queued()))
@@ -162,12 +163,12 @@ func (o *op) kind() opKinds {
 }
 
 // reachesOtherKeys reports whether a command has no keys, or depends on more than them although it is no script.
-func reachesOtherKeys(spec *commands.Spec, args []string) bool {
-	return spec.Flags&(commands.Internal|commands.AllShards) != 0 || spec.Is(trait.Lease) || !hasKeys(spec, args) ||
+func reachesOtherKeys(spec *core.Spec, args []string) bool {
+	return spec.Flags&(core.Internal|core.AllShards) != 0 || spec.Is(trait.Lease) || !hasKeys(spec, args) ||
 		commands.SortPatterns(spec, args) != nil
 }
 
 // needsItsGroup reports whether a command should not run on copies.
-func needsItsGroup(spec *commands.Spec, _ []string) bool {
+func needsItsGroup(spec *core.Spec, _ []string) bool {
 	return spec.Is(trait.Renews | trait.InspectsKey)
 }

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/crossgroup"
 	"coordd/frontend/shard"
 )
@@ -65,7 +65,7 @@ func (sizes valueSizes) measure(x *executor, ops []op) {
 		groups.Go(func() {
 			var usages [][]byte
 			for _, key := range keys {
-				usages = append(usages, commands.EncodeCommand(nil, key.db, []string{"MEMORY", "USAGE", key.name, "SAMPLES", sizeSamples}))
+				usages = append(usages, core.EncodeCommand(nil, key.db, []string{"MEMORY", "USAGE", key.name, "SAMPLES", sizeSamples}))
 			}
 			replies, _ := shard.Read(ctx, x.router.Cluster.Group(group), usages) // or they stay unknown
 			for i, reply := range replies {
@@ -121,9 +121,9 @@ func (sizes valueSizes) of(read *op) (sum valueSize) {
 
 // write counts what an op may add to its keys. A script needs no more care, since its transaction runs outside apply.
 func (sizes valueSizes) write(o *op) {
-	o.any(func(spec *commands.Spec, args []string) bool {
+	o.any(func(spec *core.Spec, args []string) bool {
 		keys := countKeys(spec, args)
-		mayCopy := keys > 1 && spec.Flags&commands.MultiShard == 0 && o.call.script == 0
+		mayCopy := keys > 1 && spec.Flags&core.MultiShard == 0 && o.call.script == 0
 		for at := range spec.Keys.In(args) {
 			switch s := sizes[o.keyAt(args, at)]; {
 			case s == nil:

@@ -3,13 +3,13 @@ package session
 import (
 	"math/bits"
 
-	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // span tallies the data commands of a pipeline, and the groups that they have needed.
 type span struct {
 	commands uint64
-	groups   commands.GroupSet
+	groups   core.GroupSet
 	across   bool // an op ran across groups, perhaps for keys that it did not declare
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/session/internal/txn"
@@ -11,12 +12,12 @@ import (
 )
 
 // Transactions returns the commands that a session runs itself.
-func Transactions() commands.Group {
-	const flags = commands.InSession | commands.NoScript | commands.Loading | commands.Stale | commands.Fast
-	keys := commands.Keys{First: 1, Last: -1, Step: 1}
-	return commands.Group{Name: "transactions", Specs: []commands.Spec{
+func Transactions() core.Group {
+	const flags = core.InSession | core.NoScript | core.Loading | core.Stale | core.Fast
+	keys := core.Keys{First: 1, Last: -1, Step: 1}
+	return core.Group{Name: "transactions", Specs: []core.Spec{
 		{Name: "multi", Arity: 1, Flags: flags, Traits: trait.NotQueued | trait.KeepsCaching, Since: "1.2.0", Summary: "Starts a transaction; commands are queued until EXEC."},
-		{Name: "exec", Arity: 1, Flags: flags &^ commands.Fast, Traits: trait.NotQueued | trait.Exec, Since: "1.2.0", Summary: "Runs the queued commands atomically."},
+		{Name: "exec", Arity: 1, Flags: flags &^ core.Fast, Traits: trait.NotQueued | trait.Exec, Since: "1.2.0", Summary: "Runs the queued commands atomically."},
 		{Name: "discard", Arity: 1, Flags: flags, Traits: trait.NotQueued, Since: "2.0.0", Summary: "Cancels a transaction and drops its queued commands."},
 		{Name: "watch", Arity: -2, Flags: flags, Traits: trait.NotQueued, Keys: keys, KeyMode: "RO", Since: "2.2.0", Syntax: "key [key ...]", Summary: "Makes the next EXEC abort if one of the keys changes first."},
 		{Name: "unwatch", Arity: 1, Flags: flags, Since: "2.2.0", Summary: "Stops watching all keys."},
@@ -24,7 +25,7 @@ func Transactions() commands.Group {
 }
 
 // transaction is the handler of the rows above.
-func (s *Session) transaction(p *pipeline, spec *commands.Spec, args []string) {
+func (s *Session) transaction(p *pipeline, spec *core.Spec, args []string) {
 	s.client.Running(spec)
 	reply := resp.OK
 	switch spec.Name {
@@ -47,7 +48,7 @@ func (s *Session) transaction(p *pipeline, spec *commands.Spec, args []string) {
 	p.newOp(spec, args).answer(reply)
 }
 
-func (s *Session) watch(p *pipeline, spec *commands.Spec, args []string) resp.Reply {
+func (s *Session) watch(p *pipeline, spec *core.Spec, args []string) resp.Reply {
 	if s.tx.Open {
 		return resp.Error("ERR WATCH inside MULTI is not allowed")
 	}
@@ -60,7 +61,7 @@ func (s *Session) watch(p *pipeline, spec *commands.Spec, args []string) resp.Re
 }
 
 // queue takes a command for EXEC.
-func (s *Session) queue(p *pipeline, spec *commands.Spec, args []string) {
+func (s *Session) queue(p *pipeline, spec *core.Spec, args []string) {
 	spans := !s.router.Sole && routing.SpansGroups(spec)
 	switch refusal := s.tx.Reserve(args, size(args), s.node.MaxCommand); {
 	case refusal != "":
@@ -77,7 +78,7 @@ func (s *Session) queue(p *pipeline, spec *commands.Spec, args []string) {
 
 // execTransaction adds the transaction to the queue as one op, or returns an error. A command that
 // is no longer authorized, or whose lease has ended, is left out and gets its error in EXEC's reply.
-func (s *Session) execTransaction(p *pipeline, exec *commands.Spec) resp.Reply {
+func (s *Session) execTransaction(p *pipeline, exec *core.Spec) resp.Reply {
 	t, refusal := s.tx.Take()
 	if refusal.IsError() {
 		return refusal
@@ -166,7 +167,7 @@ func (s *Session) localInTransaction(p *pipeline, q *txn.Command) resp.Reply {
 		return *q.Early
 	}
 	reply := s.local(q.Spec, q.Args)
-	if q.Spec.Flags&commands.PubSub != 0 {
+	if q.Spec.Flags&core.PubSub != 0 {
 		s.recheckChannels(s.auth.judge, q.Spec, q.Args)
 	}
 	return reply
@@ -175,7 +176,7 @@ func (s *Session) localInTransaction(p *pipeline, q *txn.Command) resp.Reply {
 // startTracking runs a transaction's CLIENT TRACKING commands before its data commands if the client
 // does not track yet, because keys must be registered before they are read. If that turns tracking
 // on, it returns their row.
-func (s *Session) startTracking(queue []txn.Command) *commands.Spec {
+func (s *Session) startTracking(queue []txn.Command) *core.Spec {
 	if s.reads.Active() {
 		return nil
 	}

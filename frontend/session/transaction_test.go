@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/resp"
 )
@@ -99,11 +99,11 @@ func TestFenceInGroups(t *testing.T) {
 // SUBSCRIBE in a transaction has a word of the log in its place, whose reply nobody
 // sees. Who does not know what became of it cannot know what he listens to either.
 func TestSubscribingGoesAhead(t *testing.T) {
-	listen := func(name string, traits trait.Set) commands.Spec {
-		return commands.Spec{Name: name, Arity: -2, Flags: commands.PubSub, Traits: traits, Since: "2.0.0", Summary: "Stands for that.",
-			Conn: func(*commands.Client, []string) resp.Reply { return resp.Simple(name) }}
+	listen := func(name string, traits trait.Set) core.Spec {
+		return core.Spec{Name: name, Arity: -2, Flags: core.PubSub, Traits: traits, Since: "2.0.0", Summary: "Stands for that.",
+			Conn: func(*core.Client, []string) resp.Reply { return resp.Simple(name) }}
 	}
-	r := newRigOf(t, 1, "", commands.Group{Name: "pubsub", Specs: []commands.Spec{listen("subscribe", trait.Subscribes), listen("unsubscribe", trait.Unsubscribes)}})
+	r := newRigOf(t, 1, "", core.Group{Name: "pubsub", Specs: []core.Spec{listen("subscribe", trait.Subscribes), listen("unsubscribe", trait.Unsubscribes)}})
 	r.node.PubSub = joinRecorder{}
 	r.expect(t, "MULTI\nSUBSCRIBE a\nGET joined\nSET k 1\nSUBSCRIBE b\nEXEC", "+OK|+QUEUED|+QUEUED|+QUEUED|+QUEUED|*4|+subscribe|$1|a|+OK|+subscribe|")
 	r.expect(t, "GET joined\nMULTI\nSUBSCRIBE c\nGET k\nEXEC", "$2|ab|+OK|+QUEUED|+QUEUED|*2|+subscribe|$1|1|")
@@ -115,7 +115,7 @@ func TestSubscribingGoesAhead(t *testing.T) {
 			t.Errorf("after %q the connection ends: %v", fail, r.wire.closing)
 		}
 		r.wire.closing = false
-		r.client.Change(func(s *commands.ClientState) { s.Closing = false })
+		r.client.Change(func(s *core.ClientState) { s.Closing = false })
 		r.refresh()
 	}
 }
@@ -123,6 +123,6 @@ func TestSubscribingGoesAhead(t *testing.T) {
 // joinRecorder appends the channel of a queued subscription to the key "joined".
 type joinRecorder struct{ noSubscribers }
 
-func (joinRecorder) Ahead(_ *commands.Client, _ int, _ string, _ *commands.Spec, args []string) []string {
+func (joinRecorder) Ahead(_ *core.Client, _ int, _ string, _ *core.Spec, args []string) []string {
 	return []string{"APPEND", "joined", args[1]}
 }

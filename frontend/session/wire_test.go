@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/session/internal/output"
 	"coordd/resp"
 )
@@ -102,7 +102,7 @@ func TestLimitsBeforeAuthentication(t *testing.T) {
 func TestResetLeavesFirst(t *testing.T) {
 	r := newRig(t, 1)
 	var spoken []resp.Proto
-	r.node.PubSub = leaveSpy{left: func(c *commands.Client) { spoken = append(spoken, c.State().Proto) }}
+	r.node.PubSub = leaveSpy{left: func(c *core.Client) { spoken = append(spoken, c.State().Proto) }}
 	r.expect(t, "PROTO 3\n RESET", "+OK|+RESET|")
 	if len(spoken) != 1 || spoken[0] != resp.RESP3 {
 		t.Errorf("subscriptions ended in protocol %v", spoken)
@@ -134,7 +134,7 @@ func TestRefusalsAreSentOnTheWay(t *testing.T) {
 
 type leaveSpy struct {
 	noSubscribers
-	left func(*commands.Client)
+	left func(*core.Client)
 }
 
-func (s leaveSpy) Leave(c *commands.Client, _ bool) { s.left(c) }
+func (s leaveSpy) Leave(c *core.Client, _ bool) { s.left(c) }

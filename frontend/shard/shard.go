@@ -34,7 +34,7 @@ type Group interface {
 	// Loaded reports whether Engine may answer without a leader. After a restart it is empty
 	// or partial until it has caught up.
 	Loaded() bool
-	// View runs read-only commands (commands.EncodeCommand) linearizably on some replica.
+	// View runs read-only commands (core.EncodeCommand) linearizably on some replica.
 	// It also finds internal commands. The effects of writes that it saw may arrive later.
 	View(ctx context.Context, cmds [][]byte) ([]resp.Reply, error)
 	// WantTouched makes the group's effects include Touched until release is called, from

@@ -7,18 +7,18 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/internal/wait"
-	"coordd/store"
 )
 
 // GroupVersion is a feature version that one group is known to have reached. It is safe for concurrent use.
 type GroupVersion struct{ reached atomic.Int64 }
 
 // Has reports whether the group knows a command, as far as this node can tell without asking.
-func (v *GroupVersion) Has(g Group, spec *commands.Spec) bool {
+func (v *GroupVersion) Has(g Group, spec *core.Spec) bool {
 	needs := spec.FeatureVersion()
-	if needs <= store.OldestFeatureVersion || int64(needs) <= v.reached.Load() {
+	if needs <= features.Oldest || int64(needs) <= v.reached.Load() {
 		return true
 	}
 	e := g.Engine()
@@ -27,12 +27,12 @@ func (v *GroupVersion) Has(g Group, spec *commands.Spec) bool {
 
 // Await returns once the group knows a command, or ctx ends. Without a replica it proposes the command's
 // bare name, which it refuses for its missing arguments once it does.
-func (v *GroupVersion) Await(ctx context.Context, g Group, spec *commands.Spec) error {
+func (v *GroupVersion) Await(ctx context.Context, g Group, spec *core.Spec) error {
 	const poll = 20 * time.Millisecond
 	name := strings.Split(spec.Name, "|")
 	for !v.Has(g, spec) && max(spec.Arity, -spec.Arity) > len(name) {
 		if g.Engine() == nil {
-			replies, err := g.Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, name)})
+			replies, err := g.Propose(ctx, [][]byte{core.EncodeCommand(nil, 0, name)})
 			if err == nil && !isUnknownToGroup(replies[0]) {
 				v.reached.Store(int64(spec.FeatureVersion())) // a lost update only costs another proposal
 				break

@@ -8,13 +8,13 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 )
 
 // Conn is a client, with the bytes that it has received and not read yet.
 type Conn struct {
-	*commands.Client
+	*core.Client
 	Killed atomic.Bool
 
 	mu    sync.Mutex // guards inbox
@@ -22,7 +22,7 @@ type Conn struct {
 }
 
 // NewConn returns a connection that belongs to no Node. It sets cfg.Push.
-func NewConn(cfg commands.ClientConfig, proto resp.Proto) *Conn {
+func NewConn(cfg core.ClientConfig, proto resp.Proto) *Conn {
 	c, kill := &Conn{}, cfg.Kill
 	cfg.Push, cfg.Kill = c.Receive, func() {
 		c.Killed.Store(true)
@@ -30,8 +30,8 @@ func NewConn(cfg commands.ClientConfig, proto resp.Proto) *Conn {
 			kill()
 		}
 	}
-	c.Client = commands.NewClient(cfg)
-	c.Change(func(s *commands.ClientState) { s.Proto = proto })
+	c.Client = core.NewClient(cfg)
+	c.Change(func(s *core.ClientState) { s.Proto = proto })
 	return c
 }
 
@@ -86,14 +86,14 @@ func (n *Node) Conn(name string, proto resp.Proto) *Conn {
 	n.mu.Unlock()
 	if !open {
 		authenticated := n.cfg.Users.Open()
-		c.Change(func(s *commands.ClientState) { s.Authenticated = authenticated })
+		c.Change(func(s *core.ClientState) { s.Authenticated = authenticated })
 		n.cfg.Users.Enter(c.Client)
 	}
 	return c
 }
 
-func (n *Node) clientConfig(name string, id uint64) commands.ClientConfig {
-	cfg := commands.ClientConfig{ID: id, Addr: "127.0.0.1:50000", LocalAddr: "127.0.0.1:6379", Created: n.Now(), Origin: "node"}
+func (n *Node) clientConfig(name string, id uint64) core.ClientConfig {
+	cfg := core.ClientConfig{ID: id, Addr: "127.0.0.1:50000", LocalAddr: "127.0.0.1:6379", Created: n.Now(), Origin: "node"}
 	if n.cfg.Addr != nil {
 		cfg.Addr = n.cfg.Addr(name)
 	}
@@ -120,18 +120,18 @@ func (n *Node) Killed() []uint64 {
 }
 
 // Clients returns the open connections, sorted by ID.
-func (n *Node) Clients() (all []*commands.Client) {
+func (n *Node) Clients() (all []*core.Client) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, c := range n.conns {
 		all = append(all, c.Client)
 	}
-	slices.SortFunc(all, func(a, b *commands.Client) int { return cmp.Compare(a.ID(), b.ID()) })
+	slices.SortFunc(all, func(a, b *core.Client) int { return cmp.Compare(a.ID(), b.ID()) })
 	return all
 }
 
 // Find returns the open connection with an ID, or nil.
-func (n *Node) Find(id int64) *commands.Client {
+func (n *Node) Find(id int64) *core.Client {
 	for _, c := range n.Clients() {
 		if c.ID() == uint64(id) {
 			return c

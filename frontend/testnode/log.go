@@ -11,6 +11,7 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/commandtest"
+	"coordd/commands/core"
 	"coordd/internal/submit"
 	"coordd/resp"
 )
@@ -154,7 +155,7 @@ func (l *Log) hangs(ctx context.Context) bool {
 
 // Apply proposes one command. An error becomes a CLUSTERDOWN reply.
 func (l *Log) Apply(db int, args []string) resp.Reply {
-	replies, err := l.Propose(context.Background(), [][]byte{commands.EncodeCommand(nil, db, args)})
+	replies, err := l.Propose(context.Background(), [][]byte{core.EncodeCommand(nil, db, args)})
 	if err != nil {
 		return resp.Error("CLUSTERDOWN " + err.Error())
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
 	"coordd/commands/script"
 	"coordd/commands/transcript"
@@ -28,7 +29,7 @@ const Epoch = 1_720_000_000_000
 type Config struct {
 	// Commands has the local commands under test, and a test's own. A row that the machine has too, such
 	// as a stub for EVAL, replaces it.
-	Commands         []commands.Group
+	Commands         []core.Group
 	Groups, Replicas int // 1 by default
 	// Scripts is that of machine.Config.
 	Scripts script.Config
@@ -43,8 +44,8 @@ type Config struct {
 // Users is the part of session.Access that Run needs.
 type Users interface {
 	Open() bool
-	Enter(c *commands.Client)
-	Denied(c *commands.Client, multi bool, user string, why commands.Denial)
+	Enter(c *core.Client)
+	Denied(c *core.Client, multi bool, user string, why core.Denial)
 }
 
 // Node implements transcript.Player, and through State what a session needs of its server.
@@ -136,12 +137,12 @@ func (n *Node) View(db int, args []string) resp.Reply {
 }
 
 // Run authorizes and executes a client's command. Data commands go to the first group.
-func (n *Node) Run(c *commands.Client, args []string) resp.Reply {
+func (n *Node) Run(c *core.Client, args []string) resp.Reply {
 	spec, refusal := n.Table.Resolve(args)
 	switch {
 	case spec == nil:
 		return refusal
-	case !c.State().Authenticated && spec.Flags&commands.NoAuth == 0 && !n.cfg.Users.Open():
+	case !c.State().Authenticated && spec.Flags&core.NoAuth == 0 && !n.cfg.Users.Open():
 		return resp.Error("NOAUTH Authentication required.")
 	}
 	if j := c.Judge(); j != nil {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"coordd/commands"
-	"coordd/store"
+	"coordd/commands/core"
+	"coordd/internal/features"
 )
 
 // State implements the Replication, Quorum, Topology, Ports, Access and Memory of package session with values
@@ -24,7 +24,7 @@ type State struct {
 
 	RequestBudget int
 	OutOfMemory   bool
-	Short         commands.Shortage
+	Short         core.Shortage
 	OnRefresh     func()
 }
 
@@ -32,7 +32,7 @@ type State struct {
 func (s *State) HasLeader(int) bool { return true }
 
 // FeatureVersion implements session.Replication.
-func (s *State) FeatureVersion() int { return cmp.Or(s.Version, store.OldestFeatureVersion) }
+func (s *State) FeatureVersion() int { return cmp.Or(s.Version, features.Oldest) }
 
 // CommittedFeatureVersion implements session.Replication.
 func (s *State) CommittedFeatureVersion() int { return s.FeatureVersion() }
@@ -64,13 +64,13 @@ func (s *State) IsSentinelPort(string) bool { return false }
 func (s *State) LostQuorum() string { return "" }
 
 // ScopeFor implements session.Topology.
-func (s *State) ScopeFor(string, bool) commands.Scope { return nil }
+func (s *State) ScopeFor(string, bool) core.Scope { return nil }
 
 // Open implements session.Access.
 func (s *State) Open() bool { return s.Password == "" }
 
 // Enter implements session.Access.
-func (s *State) Enter(*commands.Client) {}
+func (s *State) Enter(*core.Client) {}
 
 // Origin implements session.Access.
 func (s *State) Origin() string { return "start" }
@@ -79,7 +79,7 @@ func (s *State) Origin() string { return "start" }
 func (s *State) Protected() bool { return s.ProtectedMode }
 
 // Denied implements session.Access.
-func (s *State) Denied(_ *commands.Client, multi bool, user string, why commands.Denial) {
+func (s *State) Denied(_ *core.Client, multi bool, user string, why core.Denial) {
 	s.Denials = append(s.Denials, fmt.Sprint(multi, " ", user, " ", why.Reason, " ", why.Object))
 }
 
@@ -92,13 +92,13 @@ func (s *State) Confirm(context.Context, int) error {
 }
 
 // Budget implements session.Memory.
-func (s *State) Budget() int { return cmp.Or(s.RequestBudget, commands.MaxBudget) }
+func (s *State) Budget() int { return cmp.Or(s.RequestBudget, core.MaxBudget) }
 
 // Full implements session.Memory.
 func (s *State) Full(int) bool { return s.OutOfMemory }
 
 // Shortage implements session.Memory.
-func (s *State) Shortage(int) commands.Shortage { return s.Short }
+func (s *State) Shortage(int) core.Shortage { return s.Short }
 
 // Refresh implements session.Memory.
 func (s *State) Refresh() {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
 	"coordd/frontend/shard/shardtest"
 	"coordd/resp"
@@ -19,7 +20,7 @@ type remoteRig struct {
 	t       *testing.T
 	link    *shardtest.LaggingNode
 	tracker *Tracker
-	client  *commands.Client
+	client  *core.Client
 	pushes  chan string  // the first key of each invalidation, or "*" for all
 	touches atomic.Int64 // that the node was sent
 }
@@ -32,12 +33,12 @@ func withRemoteRig(t *testing.T, test func(r *remoteRig)) {
 			r.touches.Add(int64(len(e.Touched)))
 			r.tracker.Effects(group, e)
 		})
-		r.tracker, _ = New(Config{Cluster: r.link, Find: func(int64) *commands.Client { return nil }, MaxKeys: func() int { return 0 }})
-		r.client = commands.NewClient(commands.ClientConfig{ID: 1, Origin: "node", Push: func(p []byte) {
+		r.tracker, _ = New(Config{Cluster: r.link, Find: func(int64) *core.Client { return nil }, MaxKeys: func() int { return 0 }})
+		r.client = core.NewClient(core.ClientConfig{ID: 1, Origin: "node", Push: func(p []byte) {
 			push, _, _ := resp.Parse(p)
 			r.pushes <- append(push.Elems[1].Elems, resp.Bulk("*"))[0].Str
 		}})
-		r.client.Change(func(s *commands.ClientState) { s.Proto = resp.RESP3 })
+		r.client.Change(func(s *core.ClientState) { s.Proto = resp.RESP3 })
 		defer r.tracker.Leave(r.client)
 		test(r)
 	})

@@ -8,7 +8,7 @@
 //
 // Of its own changes a client is told behind the reply to the command, as in Redis:
 // the log says by which command of whom a key was changed, and the client's session
-// puts the invalidation into its place (commands.Client.Follow). Until then only
+// puts the invalidation into its place (core.Client.Follow). Until then only
 // replies to earlier commands reach the client, so nothing that it sees is newer than
 // what it has kept. What it reads by later commands of the same pipeline is newer
 // than its change, and stays in its cache.

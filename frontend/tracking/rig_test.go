@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/transcript"
 	"coordd/frontend/testnode"
 	"coordd/resp"
@@ -28,7 +29,7 @@ func newRig(t testing.TB) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := commands.Group{Name: "connection", Specs: []commands.Spec{{Name: "client", Arity: -2, Since: "2.4.0", Summary: "Manages client connections."}}}
+	client := core.Group{Name: "connection", Specs: []core.Spec{{Name: "client", Arity: -2, Since: "2.4.0", Summary: "Manages client connections."}}}
 	r.Start(testnode.Config{Commands: append(r.tracker.Groups(), client)})
 	r.Engine.Observe(func(e *commands.Effects) { r.tracker.Effects(0, e) })
 	return r

@@ -5,13 +5,14 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // Which keys a script reads is known only once it has run. They are registered then, before
 // the changes of its own log entry and all later ones are looked at.
 
 // Scripting tells that a command of a client is about to run scripts. cached is as for Reading.
-func (t *Tracker) Scripting(c *commands.Client, number uint64, cached bool) {
+func (t *Tracker) Scripting(c *core.Client, number uint64, cached bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if who := t.clients[c.ID()]; who != nil {
@@ -35,7 +36,7 @@ func (t *Tracker) ScriptRead(reads commands.ScriptReads) {
 	who.flushAgain = who.flushAgain || reads.Overflow && cached
 }
 
-// senderOf is the inverse of commands.Client.Author.
+// senderOf is the inverse of core.Client.Author.
 func (t *Tracker) senderOf(author string) (who *tracked, number uint64) {
 	parts := strings.Split(author, "/")
 	if len(parts) < 3 {

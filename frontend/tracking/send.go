@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/resp"
 )
@@ -52,8 +52,8 @@ func (t *Tracker) AwaitSent() {
 }
 
 // lost tells a client that the connection it redirects to has ended.
-func (who *tracked) lost(state commands.ClientState, redirect int64) {
-	who.client.Change(func(s *commands.ClientState) { s.Tracking.Broken = true })
+func (who *tracked) lost(state core.ClientState, redirect int64) {
+	who.client.Change(func(s *core.ClientState) { s.Tracking.Broken = true })
 	if state.Proto == resp.RESP3 {
 		who.client.Push(resp.Push(resp.Bulk("tracking-redir-broken"), resp.Int(redirect)))
 	}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/shard"
 	"coordd/internal/resputil"
 	"coordd/resp"
@@ -18,7 +19,7 @@ import (
 // Config is what a Tracker needs.
 type Config struct {
 	// Find returns the open connection of a number, or nil.
-	Find func(id int64) *commands.Client
+	Find func(id int64) *core.Client
 	// MaxKeys is how many keys are remembered at most (Redis's
 	// tracking-table-max-keys); one is invalidated for another then. 0: any number.
 	MaxKeys func() int
@@ -37,8 +38,8 @@ type Tracker struct {
 
 	awaiting sync.Mutex // held by AwaitSent, so that a second call waits for the clients of the first
 
-	mu       sync.Mutex                    // guards all below
-	told     map[*commands.Client]struct{} // who was sent something since the last AwaitSent
+	mu       sync.Mutex                // guards all below
+	told     map[*core.Client]struct{} // who was sent something since the last AwaitSent
 	clients  map[uint64]*tracked
 	readers  map[string]map[uint64]uint64   // by key: who has read it since it last changed, and by which of its commands
 	bytes    int                            // estimated memory of readers
@@ -55,7 +56,7 @@ const (
 
 // tracked is a client that tracks.
 type tracked struct {
-	client   *commands.Client
+	client   *core.Client
 	prefixes []string          // of BCAST
 	reading  map[string]uint64 // keys whose values are on their way to it, and the last of its commands that reads them
 	again    []string          // those that were invalidated meanwhile
@@ -70,7 +71,7 @@ func New(cfg Config) (*Tracker, error) {
 		return nil, errors.New("tracking: Find and MaxKeys must be set")
 	}
 	t := &Tracker{
-		cfg: cfg, clients: map[uint64]*tracked{}, told: map[*commands.Client]struct{}{},
+		cfg: cfg, clients: map[uint64]*tracked{}, told: map[*core.Client]struct{}{},
 		readers: map[string]map[uint64]uint64{}, prefixes: map[string]map[uint64]struct{}{},
 	}
 	t.drained.L = &t.mu
@@ -94,7 +95,7 @@ func (t *Tracker) Stats() Stats {
 }
 
 // Leave ends the tracking of a client that goes.
-func (t *Tracker) Leave(c *commands.Client) {
+func (t *Tracker) Leave(c *core.Client) {
 	if t.active.Load() == 0 {
 		return
 	}
@@ -123,7 +124,7 @@ func (t *Tracker) forget(id uint64) {
 }
 
 // Reading implements session.Caching.
-func (t *Tracker) Reading(c *commands.Client, number uint64, keys []string, cached bool) {
+func (t *Tracker) Reading(c *core.Client, number uint64, keys []string, cached bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if who := t.clients[c.ID()]; who != nil {
@@ -174,7 +175,7 @@ func (t *Tracker) makeRoom() {
 }
 
 // Sent tells that all values have been sent that Reading announced.
-func (t *Tracker) Sent(c *commands.Client) {
+func (t *Tracker) Sent(c *core.Client) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	who := t.clients[c.ID()]
@@ -194,7 +195,7 @@ func (t *Tracker) Sent(c *commands.Client) {
 
 // Unsent tells that nothing will be sent of what Reading announced, so what was
 // invalidated meanwhile needs no second telling.
-func (t *Tracker) Unsent(c *commands.Client) {
+func (t *Tracker) Unsent(c *core.Client) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if who := t.clients[c.ID()]; who != nil {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/testnode"
 	"coordd/resp"
 )
@@ -220,7 +221,7 @@ func TestRedirect(t *testing.T) {
 	r.tracker.Sent(plain.Client)
 	r.write("", "SET k 1")
 	requireReceived(t, target, "") // it has no subscriptions
-	target.Change(func(s *commands.ClientState) { s.Channels = 1 })
+	target.Change(func(s *core.ClientState) { s.Channels = 1 })
 	r.write("", "SET j 1")
 	requireReceived(t, target, `1) "message" 2) "__redis__:invalidate" 3) 1) "j"`)
 	r.write("", "FLUSHALL")
@@ -290,7 +291,7 @@ func TestTableIsBoundedInBytes(t *testing.T) {
 
 func TestAwaitSentWaitsForThoseWhoWereTold(t *testing.T) {
 	r, awaited := newRig(t), 0
-	c := commands.NewClient(commands.ClientConfig{ID: 99, Push: func([]byte) {}, AwaitPushed: func() { awaited++ }})
+	c := core.NewClient(core.ClientConfig{ID: 99, Push: func([]byte) {}, AwaitPushed: func() { awaited++ }})
 	r.tracker.on(c, options{})
 	r.tracker.Reading(c, 1, []string{"k"}, true)
 	r.tracker.Sent(c)

@@ -4,16 +4,16 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
 // Groups are the commands of this package: subcommands of CLIENT.
-func (t *Tracker) Groups() []commands.Group {
-	const flags = commands.NoScript | commands.Loading | commands.Stale
-	return []commands.Group{{Name: "connection", Specs: []commands.Spec{
+func (t *Tracker) Groups() []core.Group {
+	const flags = core.NoScript | core.Loading | core.Stale
+	return []core.Group{{Name: "connection", Specs: []core.Spec{
 		{Name: "client|caching", Arity: 3, Flags: flags, Traits: trait.SetsCaching, Since: "6.0.0", Syntax: "<YES | NO>", Summary: "Sets whether the keys of the next command are tracked, in OPTIN or OPTOUT mode.", Conn: caching},
 		{Name: "client|getredir", Arity: 2, Flags: flags, Since: "6.0.0", Summary: "Returns the id of the connection that invalidations go to.", Conn: getRedir},
 		{Name: "client|tracking", Arity: -3, Flags: flags, Traits: trait.SetsTracking | trait.ShowsApplied, Since: "6.0.0", Syntax: "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]", Summary: "Enables or disables invalidation messages for client-side caching.", Conn: t.tracking},
@@ -37,7 +37,7 @@ func (t *Tracker) parse(args []string) (o options, refusal resp.Reply) {
 			if o.redirect != 0 {
 				return o, errTwoRedirects
 			}
-			n, ok := commands.ParseInt(args[i])
+			n, ok := core.ParseInt(args[i])
 			if !ok {
 				return o, resputil.ErrNotInteger
 			}
@@ -64,7 +64,7 @@ func (t *Tracker) parse(args []string) (o options, refusal resp.Reply) {
 
 // refuse says what is wrong with options for a client that tracks as now, or a
 // reply of kind 0.
-func (o options) refuse(now commands.Tracking) resp.Reply {
+func (o options) refuse(now core.Tracking) resp.Reply {
 	switch {
 	case len(o.prefixes) > 0 && !o.bcast:
 		return errPrefixAlone
@@ -80,7 +80,7 @@ func (o options) refuse(now commands.Tracking) resp.Reply {
 	return resp.Reply{}
 }
 
-func (t *Tracker) tracking(c *commands.Client, args []string) resp.Reply {
+func (t *Tracker) tracking(c *core.Client, args []string) resp.Reply {
 	o, refusal := t.parse(args[3:])
 	if refusal.IsError() {
 		return refusal
@@ -93,14 +93,14 @@ func (t *Tracker) tracking(c *commands.Client, args []string) resp.Reply {
 		return t.on(c, o)
 	case "OFF":
 		t.Leave(c)
-		c.Change(func(s *commands.ClientState) { s.Tracking = commands.Tracking{} })
+		c.Change(func(s *core.ClientState) { s.Tracking = core.Tracking{} })
 		return resp.OK
 	}
 	return resputil.ErrSyntax
 }
 
 // on begins to track, or adds to the prefixes of a client that does.
-func (t *Tracker) on(c *commands.Client, o options) resp.Reply {
+func (t *Tracker) on(c *core.Client, o options) resp.Reply {
 	t.joinFeed()
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -131,8 +131,8 @@ func (t *Tracker) on(c *commands.Client, o options) resp.Reply {
 		}
 		t.prefixes[p][c.ID()] = struct{}{}
 	}
-	tracking := commands.Tracking{On: true, BCast: o.bcast, OptIn: o.optIn, OptOut: o.optOut, NoLoop: o.noLoop, Redirect: o.redirect}
-	c.Change(func(s *commands.ClientState) { s.Tracking = tracking })
+	tracking := core.Tracking{On: true, BCast: o.bcast, OptIn: o.optIn, OptOut: o.optOut, NoLoop: o.noLoop, Redirect: o.redirect}
+	c.Change(func(s *core.ClientState) { s.Tracking = tracking })
 	return resp.OK
 }
 
@@ -170,7 +170,7 @@ func overlap(had, more []string) resp.Reply {
 
 func meet(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
 
-func caching(c *commands.Client, args []string) resp.Reply {
+func caching(c *core.Client, args []string) resp.Reply {
 	now := c.State().Tracking
 	if !now.On {
 		return errCachingOff
@@ -187,22 +187,22 @@ func caching(c *commands.Client, args []string) resp.Reply {
 	default:
 		return resputil.ErrSyntax
 	}
-	c.Change(func(s *commands.ClientState) { s.Tracking.Caching = true })
+	c.Change(func(s *core.ClientState) { s.Tracking.Caching = true })
 	return resp.OK
 }
 
-func getRedir(c *commands.Client, _ []string) resp.Reply {
+func getRedir(c *core.Client, _ []string) resp.Reply {
 	return resp.Int(redirectOf(c.State().Tracking))
 }
 
-func redirectOf(now commands.Tracking) int64 {
+func redirectOf(now core.Tracking) int64 {
 	if !now.On {
 		return -1
 	}
 	return now.Redirect
 }
 
-func (t *Tracker) info(c *commands.Client, _ []string) resp.Reply {
+func (t *Tracker) info(c *core.Client, _ []string) resp.Reply {
 	now := c.State().Tracking
 	flags := []resp.Reply{}
 	for _, f := range []struct {
@@ -225,7 +225,7 @@ func (t *Tracker) info(c *commands.Client, _ []string) resp.Reply {
 	)
 }
 
-func (t *Tracker) prefixesOf(c *commands.Client) []string {
+func (t *Tracker) prefixesOf(c *core.Client) []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if who := t.clients[c.ID()]; who != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/integration/internal/rig"
 	"coordd/internal/testing/testrig/cluster"
 )
@@ -71,7 +72,7 @@ func TestDocsCoverCoordinationCommands(t *testing.T) {
 	examples := strings.Join(docTranscript.FindAllString(page, -1), "")
 	for _, spec := range commands.Coordination.Specs {
 		name := strings.ToUpper(spec.Name)
-		if spec.Flags&commands.Internal == 0 && (!strings.Contains(page, "\n"+name+" ") || !strings.Contains(examples, "\n> "+name+" ")) {
+		if spec.Flags&core.Internal == 0 && (!strings.Contains(page, "\n"+name+" ") || !strings.Contains(examples, "\n> "+name+" ")) {
 			t.Errorf("docs/reference/COMMANDS.md needs the syntax and an example of %s", name)
 		}
 	}

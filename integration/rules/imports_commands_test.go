@@ -1,12 +1,13 @@
 package rules
 
 import (
+	"path"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// commandLayers lists the layers of commands/internal that each one may import.
+// commandLayers lists the layers below the command table that each one may import.
 var commandLayers = map[string][]string{
 	"errs":         nil,
 	"core":         {"rollback", "errs"},
@@ -17,22 +18,28 @@ var commandLayers = map[string][]string{
 	"coordination": {"errs", "core", "glob", "handler", "coordination"},
 }
 
-// commandLayer returns the layer of a directory, or "" outside commands/internal.
+// sharedLayers are the layers that are outside commands/internal, because the rest of the server uses them too.
+var sharedLayers = []string{"commands/core", "commands/errs", "commands/glob"}
+
+// commandLayer returns the layer of a directory, or "" if it is in none.
 func commandLayer(dir string) string {
 	if rest, ok := strings.CutPrefix(dir, "commands/internal/"); ok {
 		return top(rest)
 	}
+	if slices.Contains(sharedLayers, dir) {
+		return path.Base(dir)
+	}
 	return ""
 }
 
-// commandsInternalImport checks an import into or out of commands/internal; why
+// commandsInternalImport checks an import into or out of those layers; why
 // is "" if it is allowed. If decided is false, the general rules apply.
 func commandsInternalImport(from, imported string, test bool) (why string, decided bool) {
 	to := strings.TrimPrefix(imported, module+"/")
 	a, b := commandLayer(from), commandLayer(to)
 	test = test || a == "enginetest"
 	switch {
-	case a == "" && b == "":
+	case a == "" && (b == "" || slices.Contains(sharedLayers, to)):
 		return "", false
 	case !within(imported, module):
 		return outsideImport(from, imported, test), true
@@ -61,9 +68,9 @@ func TestImportsOfCommandLayers(t *testing.T) {
 		{"commands", in + "datatype/sets", false, true},
 		{"commands", in + "enginetest", false, false},
 		{"commands", in + "enginetest", true, true},
-		{"commands/script", in + "core", false, false},
-		{in + "core", in + "handler", false, false},
-		{in + "core", "ring", false, false},
+		{"commands/script", in + "handler", false, false},
+		{"commands/core", in + "handler", false, false},
+		{"commands/core", "ring", false, false},
 		{in + "datatype/zsets", in + "datatype/sets", false, true},
 		{in + "datatype/lists", in + "coordination/queue", false, false},
 		{in + "coordination/queue", in + "datatype/lists", false, false},

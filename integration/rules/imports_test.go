@@ -2,7 +2,6 @@ package rules
 
 import (
 	"fmt"
-	"go/ast"
 	"slices"
 	"strconv"
 	"strings"
@@ -163,7 +162,7 @@ var sharedWithClient = []string{
 
 // judgeImport returns why an import breaks the import rules, or "" if it is allowed.
 func judgeImport(from, imported string, test bool) string {
-	if imported == module+"/internal/logcmd" && !within(from, "client") {
+	if withinAny(imported, []string{module + "/internal/features", module + "/internal/logcmd"}) && !within(from, "client") {
 		return ""
 	}
 	shared := slices.Contains(sharedWithClient, module+"/"+from)
@@ -193,29 +192,11 @@ func TestImports(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if imported == module+"/store" && spec.Name == nil && unit(f.dir()) == "frontend/session" && usesOnlyFeatureVersions(f) {
-				continue
-			}
 			if why := judgeImport(f.dir(), imported, f.isTest()); why != "" {
 				t.Errorf("%s:%d imports %s, but %s", f.path, f.line(spec), imported, why)
 			}
 		}
 	}
-}
-
-// usesOnlyFeatureVersions reports whether a file takes nothing else from package store. A session
-// needs those constants, but must reach data through an engine.
-func usesOnlyFeatureVersions(f sourceFile) bool {
-	for node := range ast.Preorder(f.tree) {
-		selector, ok := node.(*ast.SelectorExpr)
-		if !ok {
-			continue
-		}
-		if pkg, ok := selector.X.(*ast.Ident); ok && pkg.Name == "store" && !strings.Contains(selector.Sel.Name, "FeatureV") {
-			return false
-		}
-	}
-	return true
 }
 
 // The law must bite: a law that forbids nothing would pass every tree.

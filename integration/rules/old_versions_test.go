@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"testing"
 
-	"coordd/store"
+	"coordd/internal/features"
 )
 
 // readsOldData lists the code that may name a feature version at which no node serves, besides the packages of apply.
@@ -38,7 +38,7 @@ func oldVersions(f sourceFile) (faults []string) {
 			match = versionInText.FindStringSubmatch(n.Value)
 		}
 		if match != nil {
-			if version, _ := strconv.Atoi(match[1]); version < store.OldestFeatureVersion {
+			if version, _ := strconv.Atoi(match[1]); version < features.Oldest {
 				faults = append(faults, fmt.Sprintf("%s:%d names feature version %d, at which no node serves", f.path, f.line(node), version))
 			}
 		}
@@ -63,14 +63,14 @@ func TestForbiddenOldVersions(t *testing.T) {
 
 func TestForbiddenOldVersionsFindsEachKind(t *testing.T) {
 	for code, want := range map[string]int{
-		`var ok = v >= store.FeatureV7`:                 1,
-		`var ok = v >= store.FeatureV8`:                 0,
-		`func hasV2() bool { return t.v4 }`:             2,
-		`type Version3 struct{}`:                        1,
-		`var text = "it needs feature version 7"`:       1,
-		`var text = "it needs feature version 10"`:      0,
-		`var row = Spec{SinceFeature: store.FeatureV2}`: 0,
-		`var ip, proto = addr.IPv4(), resp.RESP3`:       0,
+		`var ok = v >= features.V7`:                 1,
+		`var ok = v >= features.V8`:                 0,
+		`func hasV2() bool { return t.v4 }`:         2,
+		`type Version3 struct{}`:                    1,
+		`var text = "it needs feature version 7"`:   1,
+		`var text = "it needs feature version 10"`:  0,
+		`var row = Spec{SinceFeature: features.V2}`: 0,
+		`var ip, proto = addr.IPv4(), resp.RESP3`:   0,
 	} {
 		if got := oldVersions(parseSource(t, "server/a.go", []byte("package server; "+code))); len(got) != want {
 			t.Errorf("%s: got %q, want %d faults", code, got, want)

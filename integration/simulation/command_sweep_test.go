@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
 	"coordd/commands/transcript"
 	"coordd/integration/internal/sim"
@@ -74,8 +75,8 @@ func commandExamples(t *testing.T, table *commands.Table) map[string][]string {
 		}
 	}
 	for _, container := range table.All() {
-		for _, spec := range append([]*commands.Spec{container}, table.Subs(container.Name)...) {
-			if spec.Data != nil && spec.Flags&commands.Internal == 0 && examples[spec.Name] == nil {
+		for _, spec := range append([]*core.Spec{container}, table.Subs(container.Name)...) {
+			if spec.Data != nil && spec.Flags&core.Internal == 0 && examples[spec.Name] == nil {
 				t.Errorf("%s has no example", spec.Name)
 			}
 		}
@@ -124,7 +125,7 @@ func TestSeveralGroupsRefuseOnlyWhatTheManualLists(t *testing.T) {
 				spec, _ := table.Resolve(examples[name])
 				_, waits := commands.BlockTimeout(spec, examples[name])
 				for _, form := range []string{alone, inScript, inWideScript, inMulti, besideScript} {
-					if form != alone || !waits || spec.Flags&commands.Blocking == 0 {
+					if form != alone || !waits || spec.Flags&core.Blocking == 0 {
 						failures[call{form, name}] = firstError(conn, form, examples[name])
 					}
 				}

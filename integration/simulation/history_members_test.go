@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/features"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
-	"coordd/store"
 )
 
 const (
@@ -100,7 +100,7 @@ func (h *history) start(m *member) {
 		default:
 			flags = append(flags, "--join", strings.Join(join, ","))
 		}
-		if h.featureVersion < store.LatestFeatureVersion {
+		if h.featureVersion < features.Latest {
 			flags = append(flags, "--max-feature-version", strconv.Itoa(h.featureVersion))
 		}
 	})

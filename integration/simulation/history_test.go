@@ -15,8 +15,8 @@ import (
 
 	"coordd/integration/internal/load"
 	"coordd/integration/internal/sim"
+	"coordd/internal/features"
 	"coordd/internal/testing/testrig/cluster"
-	"coordd/store"
 )
 
 // historyVariable holds the shape of the history that TestHistory runs.
@@ -146,7 +146,7 @@ func (h *history) startClients() {
 	w.Dialer = h.dialServing
 	w.Pauses = h.has("scenarios")
 	w.ShortHistory = h.shortHistory()
-	w.HeldBack = h.version < store.LatestFeatureVersion
+	w.HeldBack = h.version < features.Latest
 	// Most crews have clients for each node, and each replica spends CPU time on their writes.
 	w.ThinkTime = time.Duration(len(h.all)*max(3, cmp.Or(h.replicas, h.nodes))) * 20 * time.Millisecond
 	w.CheckWith(h.sim.Outside)

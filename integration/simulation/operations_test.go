@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/features"
 	"coordd/internal/testing/simnet"
 	"coordd/resp"
 	"coordd/server/standalone"
-	"coordd/store"
 )
 
 func operations() []action {
@@ -363,12 +363,12 @@ func (e *episode) untilGone(m *member, at func() *member, args ...string) {
 
 // raiseVersion lets go of a feature version that was held back.
 func (e *episode) raiseVersion() func() {
-	if e.hasVersion(store.LatestFeatureVersion) || len(e.planned) > 0 {
+	if e.hasVersion(features.Latest) || len(e.planned) > 0 {
 		return nil
 	}
 	return func() {
 		e.sim.Logf("raising the feature version")
-		e.locked(func() { e.featureVersion = store.LatestFeatureVersion })
+		e.locked(func() { e.featureVersion = features.Latest })
 		for _, m := range e.filter(func(m *member) bool { return m.used }) {
 			e.configureNode(m, "max-feature-version", "0")
 		}

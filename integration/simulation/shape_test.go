@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/load"
-	"coordd/store"
+	"coordd/internal/features"
 )
 
 const (
@@ -43,7 +43,7 @@ func newShape(spec string) (*shape, error) {
 	for _, field := range strings.Fields(spec) {
 		name, value, _ := strings.Cut(field, "=")
 		if field == "version=latest" {
-			value = strconv.Itoa(store.LatestFeatureVersion)
+			value = strconv.Itoa(features.Latest)
 		}
 		s.fixed[name] = value
 	}
@@ -113,7 +113,7 @@ func (s *shape) draw() {
 	s.nodes = s.number("nodes", 1, 2, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7, 8, 9)
 	s.groups = s.number("groups", 1, 1, 2, 3, 3, 6)
 	s.replicas = s.number("replicas", 0, 0, 0, 0, 3, 3, 3, 3, 3, 1, 2)
-	s.version = s.number("version", append(slices.Repeat([]int{store.LatestFeatureVersion}, 5), store.OldestFeatureVersion)...)
+	s.version = s.number("version", append(slices.Repeat([]int{features.Latest}, 5), features.Oldest)...)
 	weakest := "stale"
 	if slices.ContainsFunc(historyWorkloads(), func(w historyWorkload) bool { return !w.writesOnly && slices.Contains(s.list("workloads"), w.name) }) {
 		weakest = "lease"

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"coordd/integration/internal/build"
+	"coordd/internal/features"
 	"coordd/internal/testing/testrig/cluster"
-	"coordd/store"
 )
 
 // TestARM64 compares the current code on two architectures. The arm64 programs run under qemu-user.
@@ -33,12 +33,12 @@ func TestARM64(t *testing.T) {
 			}
 			logs = append(logs, l)
 		}
-		feature := fmt.Sprint("-feature=", store.LatestFeatureVersion)
+		feature := fmt.Sprint("-feature=", features.Latest)
 		compareReplays(t, logs, replay(t, logs, arm64Replay, feature), replay(t, logs, amd64Replay, feature))
 	})
 
 	// To the tests of mixed releases, amd64 is the old binary and arm64 the new one.
-	b := binaries{Release: build.Release{FeatureVersion: store.LatestFeatureVersion}, old: amd64Server, new: arm64Server}
+	b := binaries{Release: build.Release{FeatureVersion: features.Latest}, old: amd64Server, new: arm64Server}
 	t.Run("FollowerAndLeader", b.testFollowerAndLeader)
 	t.Run("NumbersAndSnapshots", b.testNumbers)
 }

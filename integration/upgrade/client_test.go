@@ -13,8 +13,8 @@ import (
 
 	"coordd/client"
 	"coordd/integration/internal/build"
+	"coordd/internal/features"
 	"coordd/internal/testing/testrig/cluster"
-	"coordd/store"
 )
 
 // recipes has one use of each of the Go client's ways to send a first request.
@@ -70,7 +70,7 @@ func TestGoClientWithReleases(t *testing.T) {
 			defer clustered.Close()
 
 			var want error
-			if release.FeatureVersion < store.FeatureV8 {
+			if release.FeatureVersion < features.V8 {
 				want = client.ErrServerTooOld
 			}
 			useClients(t, n, want, plain, clustered)

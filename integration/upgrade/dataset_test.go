@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // samples has every kind of state, with the commands that create and read it.
@@ -88,32 +88,32 @@ func (b binaries) writeDataset(t *testing.T, n *cluster.Node, name string) *data
 	var reads []string
 	n.RequireFeatureVersion(t, b.FeatureVersion)
 	all := samples
-	if b.FeatureVersion >= store.FeatureV2 {
+	if b.FeatureVersion >= features.V2 {
 		all = slices.Concat(samples, samplesSinceV2)
 		d.lease = do(t, n, "LEASE GRANT 3600000").Str
 		do(t, n, "LEASE DO %s SET %s:leased v", d.lease, name)
 		reads = append(reads, "GET %:leased")
 	}
-	if b.FeatureVersion >= store.FeatureV3 {
+	if b.FeatureVersion >= features.V3 {
 		all = slices.Concat(all, samplesSinceV3)
 	}
-	if b.FeatureVersion >= store.FeatureV4 {
+	if b.FeatureVersion >= features.V4 {
 		all = slices.Concat(all, samplesSinceV4)
 		for _, s := range pipelinesSinceV4 {
 			d.pipeline(t, n, s.write)
 			reads = append(reads, s.read)
 		}
 	}
-	if b.FeatureVersion >= store.FeatureV5 {
+	if b.FeatureVersion >= features.V5 {
 		reads = append(reads, d.writeSinceV5(t, n)...)
 	}
-	if b.FeatureVersion >= store.FeatureV6 {
+	if b.FeatureVersion >= features.V6 {
 		reads = append(reads, d.writeSinceV6(t, n)...)
 	}
-	if b.FeatureVersion >= store.FeatureV7 {
+	if b.FeatureVersion >= features.V7 {
 		reads = append(reads, d.writeSinceV7(t, n)...)
 	}
-	if b.FeatureVersion >= store.FeatureV8 {
+	if b.FeatureVersion >= features.V8 {
 		reads = append(reads, d.writeSinceV8(t, n)...)
 	}
 	for _, s := range all {
@@ -132,7 +132,7 @@ func (b binaries) writeDataset(t *testing.T, n *cluster.Node, name string) *data
 	own := do(t, n, "LOCK %s:poisoned holder 3600000", name).Int
 	d.foreignToken = do(t, n, "LOCK %s:other holder 3600000", name).Int
 	do(t, n, "FENCE %s:poisoned %d INCR %[1]s:accepted", name, own)
-	if b.FeatureVersion == store.FeatureV1 { // it accepts another lock's token; that write must survive every replay
+	if b.FeatureVersion == features.V1 { // it accepts another lock's token; that write must survive every replay
 		do(t, n, "FENCE %s:poisoned %d INCR %[1]s:accepted", name, d.foreignToken)
 	}
 

@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"os"
 	"path"
 	"path/filepath"
@@ -19,7 +20,7 @@ import (
 // gateVariable selects the gate that is removed, in a binary that was built with gatePatch.
 const gateVariable = "REMOVED_GATE"
 
-// A gate is a use of a constant such as store.FeatureV7, at which behaviour changes.
+// A gate is a use of a constant such as features.V7, at which behaviour changes.
 type gate struct {
 	file       string // relative to the module root
 	line       int
@@ -39,9 +40,6 @@ func gatesIn(t *testing.T, file, source string) (gates []gate) {
 		t.Fatal(err)
 	}
 	ast.PreorderStack(tree, nil, func(node ast.Node, stack []ast.Node) bool {
-		if declaration, ok := node.(*ast.GenDecl); ok && declaration.Tok == token.CONST && declaresVersions(declaration) {
-			return false
-		}
 		version := versionNamedBy(node)
 		if version == 0 {
 			return true
@@ -56,26 +54,17 @@ func gatesIn(t *testing.T, file, source string) (gates []gate) {
 	return gates
 }
 
-// versionNamedBy returns 7 for FeatureV7 and store.FeatureV7, and 0 for other nodes.
+// versionNamedBy returns 7 for features.V7, and 0 for other nodes.
 func versionNamedBy(node ast.Node) int {
-	if selector, ok := node.(*ast.SelectorExpr); ok {
-		node = selector.Sel
-	}
-	name, ok := node.(*ast.Ident)
-	if !ok {
+	selector, ok := node.(*ast.SelectorExpr)
+	if !ok || types.ExprString(selector.X) != "features" {
 		return 0
 	}
-	version, _ := strconv.Atoi(strings.TrimPrefix(name.Name, "FeatureV"))
+	version, _ := strconv.Atoi(strings.TrimPrefix(selector.Sel.Name, "V"))
 	return version
 }
 
-func declaresVersions(constants *ast.GenDecl) bool {
-	return slices.ContainsFunc(constants.Specs, func(spec ast.Spec) bool {
-		return versionNamedBy(spec.(*ast.ValueSpec).Names[0]) != 0
-	})
-}
-
-// endsAt reports whether an expression tells the version of a constant from the next, as "v > FeatureV6" does.
+// endsAt reports whether an expression tells the version of a constant from the next, as "v > features.V6" does.
 func endsAt(parent, constant ast.Node) bool {
 	comparison, ok := parent.(*ast.BinaryExpr)
 	if !ok {
@@ -135,15 +124,15 @@ func gateAt(gate string, version int) int {
 
 func TestGatesIn(t *testing.T) {
 	for source, want := range map[string][]int{
-		"var b = v >= store.FeatureV7 && w < FeatureV8":           {7, 8},
-		"var b = v > store.FeatureV6 || v <= FeatureV6":           {7, 7},
-		"var b = v == FeatureV6 || FeatureV6 != v":                {7, 7},
-		"var b = FeatureV7 <= v && FeatureV7 > w":                 {7, 7},
-		"var b = FeatureV6 < v && FeatureV6 >= w":                 {7, 7},
-		"var row = Spec{SinceFeature: store.FeatureV7}":           {7},
-		"func since() int { return entry.FeatureV7 }":             {7},
-		"const (FeatureV7 = 7; Latest = FeatureV7)":               nil,
-		"var v = tx.FeatureVersion() // FeatureV7\nvar n = Seven": nil,
+		"var b = v >= features.V7 && w < features.V8":               {7, 8},
+		"var b = v > features.V6 || v <= features.V6":               {7, 7},
+		"var b = v == features.V6 || features.V6 != v":              {7, 7},
+		"var b = features.V7 <= v && features.V7 > w":               {7, 7},
+		"var b = features.V6 < v && features.V6 >= w":               {7, 7},
+		"var row = Spec{SinceFeature: features.V7}":                 {7},
+		"func since() int { return features.V7 }":                   {7},
+		"var ok = machine.V9 && v == features.Latest":               nil,
+		"var v = tx.FeatureVersion() // features.V7\nvar n = Seven": nil,
 	} {
 		var got []int
 		for _, g := range gatesIn(t, "a.go", "package a; "+source) {

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"coordd/integration/internal/build"
+	"coordd/internal/features"
 	"coordd/internal/testing/testrig/cluster"
-	"coordd/store"
 )
 
 func TestPythonAPI(t *testing.T) {
@@ -22,7 +22,7 @@ func TestPythonAPI(t *testing.T) {
 		return exec.Command(python, "testdata/python_api.py", old, now).CombinedOutput()
 	}
 	for _, release := range build.Releases() {
-		if release.FeatureVersion < store.FeatureV8 { // the promise begins with 0.8.0
+		if release.FeatureVersion < features.V8 { // the promise begins with 0.8.0
 			continue
 		}
 		if out, err := compare(filepath.Join(release.Source(t).Root, src), current); err != nil {

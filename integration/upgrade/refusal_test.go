@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/testrig/cluster"
-	"coordd/store"
 )
 
 const stopAllAdvice = "stop all nodes and then start them with this binary, or first take them to 0.8.0"
@@ -173,7 +173,7 @@ func awaitWarningAbout(t *testing.T, n *cluster.Node, logged int, missing *clust
 // testHeldBelowOldest has the release keep a rollback window, which the new binary cannot.
 func (b binaries) testHeldBelowOldest(t *testing.T) {
 	t.Parallel()
-	b.FeatureVersion = store.OldestFeatureVersion - 1
+	b.FeatureVersion = features.Oldest - 1
 	c := cluster.New(t, cluster.Options{Binary: b.old})
 	holder, member := c.Nodes[0], c.Nodes[1]
 	holder.Env = []string{b.HoldVersion()}
@@ -201,7 +201,7 @@ func (b binaries) testHeldBelowOldest(t *testing.T) {
 
 	releaseVersion(t, holder)
 	restartWith(t, member, b.new)
-	c.RequireFeatureVersion(t, store.OldestFeatureVersion)
+	c.RequireFeatureVersion(t, features.Oldest)
 	startWith(t, joiner, b.new)
 	data.verify(t, member)
 	data.verify(t, joiner)

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // argumentMaker makes the arguments of a feature workload that are not plain words.
@@ -45,7 +45,7 @@ func (m *argumentMaker) replace(arg string) string {
 		n := m.rng.IntN(2)
 		return pack(fmt.Sprint("b", n), 0, 9, []string{fmt.Sprint("k", n), "q0"}, v4, "", 0, 0, 0, 1, 0, 0, 1)
 	case "%pipeline":
-		return string(commands.EncodeCommand(commands.EncodeCommand(nil, 0, []string{"INCR", "k0"}), 0, []string{"RPUSH", "q0", "a"}))
+		return string(core.EncodeCommand(core.EncodeCommand(nil, 0, []string{"INCR", "k0"}), 0, []string{"RPUSH", "q0", "a"}))
 	case "%needs":
 		return pack(1<<20, 4, int('k'), 0, oneOf(m.rng, []string{"k0", "q0"}), int('l'), 0, "1", int('c'), 0, "c0", int('g'), 0, "")
 	case "%patch":
@@ -96,7 +96,7 @@ func (m *argumentMaker) claim() string {
 	case 1, 3:
 		once = onceRequest(20+n, 1)
 	case 7:
-		awaits = []string{commands.HoldName("k0")}
+		awaits = []string{core.HoldName("k0")}
 	}
 	claim := pack(fmt.Sprint("t", n), 0, 1+m.rng.IntN(9), keys, flags, once, awaits)
 	if flags&v4 != 0 {

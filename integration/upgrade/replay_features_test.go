@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
 )
 
@@ -122,7 +122,7 @@ func callsOfLocalCommands() (entries []logEntry) {
 	const script = "return {redis.pcall(unpack(ARGV)), pcall(redis.acl_check_cmd, unpack(ARGV))}"
 	table := machine.Standalone(1).Table()
 	for _, container := range table.All() {
-		for _, spec := range append([]*commands.Spec{container}, table.Subs(container.Name)...) {
+		for _, spec := range append([]*core.Spec{container}, table.Subs(container.Name)...) {
 			if spec.Data != nil {
 				continue
 			}

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/store"
+	"coordd/internal/features"
 )
 
 // gateLogs reach the gates that random logs miss. TestEveryGateIsNoticed says which those are.
@@ -60,7 +60,7 @@ func gateLogs() []replayLog {
 		// From feature version 9, a transaction is undone if a full node refuses its script.
 		{Entries: entriesOf("SET k v; coordd.full coordd.exec 0 0 2 DEL k 0 3 EVAL redis.call('set','l',1) 0; GET k")},
 		// Each half has six entries.
-		{Ahead: store.FeatureV7, Entries: entriesOf(`LPUSH q a b c; RESERVE q w PX 900; NACK q 1; SADD p a b; POOLDRAIN p a; PICK p;
+		{Ahead: features.V7, Entries: entriesOf(`LPUSH q a b c; RESERVE q w PX 900; NACK q 1; SADD p a b; POOLDRAIN p a; PICK p;
 			RESERVE q w PX 900; RESERVE q w PX 900; DEL q; PICK p; PICK p; PICKINFO p`)},
 	}
 }

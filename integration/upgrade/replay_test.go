@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"coordd/integration/internal/build"
+	"coordd/internal/features"
 	"coordd/internal/testing/testrig/cluster"
-	"coordd/store"
 )
 
 // The files of testdata/replay that build a state machine, beside main.go.
@@ -24,7 +24,8 @@ var (
 )
 
 // releasedLayout gives those files the import paths of the releases.
-var releasedLayout = strings.NewReplacer("coordd/commands/machine", "coordd/internal/machine", "coordd/frontend/", "coordd/commands/")
+var releasedLayout = strings.NewReplacer(`"coordd/commands/core"`, `core "coordd/commands"`,
+	"coordd/commands/machine", "coordd/internal/machine", "coordd/frontend/", "coordd/commands/")
 
 // TestReplay applies the same logs to the latest release and the current code, at every feature version. After
 // each entry it compares the reply, the effects, the charged work and the state hash.
@@ -49,7 +50,7 @@ func TestReplay(t *testing.T) {
 	}
 	t.Run("LatestVersion", func(t *testing.T) {
 		t.Parallel()
-		feature := fmt.Sprint("-feature=", store.LatestFeatureVersion)
+		feature := fmt.Sprint("-feature=", features.Latest)
 		want := replay(t, logs, current, feature)
 		compareReplays(t, logs, replay(t, logs, current, feature, "-restore=3"), want)
 		if missed := want[len(want)-1]; missed != "" {
@@ -68,9 +69,9 @@ func TestReplayOfEarlierReleases(t *testing.T) {
 			t.Parallel()
 			logs, ours, theirs := allLogs(t, source.Root), wholeMachine, wholeMachine
 			switch {
-			case release.FeatureVersion < store.FeatureV6:
+			case release.FeatureVersion < features.V6:
 				logs, ours, theirs = dataLogs(t, source.Root), dataCommands, dataCommands
-			case release.FeatureVersion == store.FeatureV6:
+			case release.FeatureVersion == features.V6:
 				theirs = machineOfV6
 			}
 			logs = slices.DeleteFunc(logs, func(l replayLog) bool { return l.Ahead > release.FeatureVersion })

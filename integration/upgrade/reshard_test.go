@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/ring"
-	"coordd/store"
 )
 
 func (b binaries) testReshard(t *testing.T) {
@@ -94,7 +94,7 @@ func (b binaries) testPlacement(t *testing.T) {
 	startWith(t, c.Add(t), b.new)
 	layout.Nodes++
 	first.WaitLayout(t, layout)
-	c.RequireFeatureVersion(t, store.LatestFeatureVersion)
+	c.RequireFeatureVersion(t, features.Latest)
 	verify()
 	for _, d := range datasets {
 		d.resume(t, c.Nodes[5])

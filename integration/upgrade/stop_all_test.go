@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/testrig/cluster"
-	"coordd/store"
 )
 
 // testStopAll upgrades nodes whose snapshots are at different indexes. So each replays other entries of the release.
@@ -96,7 +96,7 @@ func (b binaries) testStopAllInFlight(t *testing.T) {
 // counterKeys returns keys that are spread over the groups, if the release has transactions across them.
 func (b binaries) counterKeys(set int) (keys []string) {
 	for i := range 6 {
-		if b.FeatureVersion >= store.FeatureV3 {
+		if b.FeatureVersion >= features.V3 {
 			keys = append(keys, fmt.Sprintf("counter:%d:%d", set, i))
 		} else {
 			keys = append(keys, fmt.Sprintf("{counter:%d}:%d", set, i))

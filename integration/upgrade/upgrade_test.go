@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"coordd/integration/internal/build"
+	"coordd/internal/features"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // binaries are the paths of a released and the current server, and of the latest release.
@@ -38,16 +38,16 @@ func TestUpgrade(t *testing.T) {
 		run := func(name string, test func(*testing.T)) { t.Run(release.Version+"/"+name, test) }
 		run("DataDirectory", b.testDataDirectory)
 		run("StopAll", b.testStopAll)
-		if release.FeatureVersion == store.FeatureV1 {
+		if release.FeatureVersion == features.V1 {
 			run("Reshard", b.testReshard)
 		} else {
 			run("StopAllInFlight", b.testStopAllInFlight)
 			run("Restore", b.testRestore)
 		}
-		if release.FeatureVersion >= store.FeatureV5 {
+		if release.FeatureVersion >= features.V5 {
 			run("RememberedPassword", b.testRememberedPassword)
 		}
-		if release.FeatureVersion < store.OldestFeatureVersion {
+		if release.FeatureVersion < features.Oldest {
 			run("NewNodeRefused", b.testNewNodeRefused)
 			run("MissingMember", b.testMissingMember)
 			run("RemovedWhileDown", b.testRemovedWhileDown)
@@ -56,7 +56,7 @@ func TestUpgrade(t *testing.T) {
 			continue
 		}
 		standIn := b // for the releases that are not built by default
-		standIn.FeatureVersion = store.FeatureV3
+		standIn.FeatureVersion = features.V3
 		run("StopAllInFlightAtOldVersion", standIn.testStopAllInFlight)
 		run("RollingUnderLoad", b.testRollingUnderLoad)
 		run("RedisBenchmark", b.testRedisBenchmark)

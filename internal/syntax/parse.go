@@ -16,7 +16,7 @@ type Argument struct {
 	Parts              []Argument // of a oneof or a block
 }
 
-// Parse reads the Syntax of a commands.Spec, which is written as in Redis's
+// Parse reads the Syntax of a core.Spec, which is written as in Redis's
 // documentation: words in lower case stand for values, other words for
 // themselves; [a] may be left out; <a | b> is one of them; and
 // "a [a ...]" is one a or more.

@@ -28,7 +28,7 @@ type Usage struct {
 	older *Usage // without those
 }
 
-// NewUsage takes the name, syntax and later options of a commands.Spec. conflicts are options that exclude each
+// NewUsage takes the name, syntax and later options of a core.Spec. conflicts are options that exclude each
 // other, although the syntax does not show them as alternatives.
 func NewUsage(name, line string, optionsSince map[string]int, conflicts ...Conflict) *Usage {
 	u := &Usage{Syntax: line, OptionsSince: optionsSince, name: name, grammar: grammar{conflicts: slices.Clone(conflicts)}}

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
 	"coordd/internal/statefulset"
 	"coordd/internal/wait"
@@ -45,7 +45,7 @@ func Settings() []Setting { return settings.Describe() }
 // IsCommand reports whether nodes serve a command. A subcommand's name is "container|sub".
 func IsCommand(name string) bool {
 	spec := machine.Standalone(1).Table().Lookup(name)
-	return spec != nil && spec.Flags&commands.Internal == 0
+	return spec != nil && spec.Flags&core.Internal == 0
 }
 
 // RedisDirectives lists the Redis and Valkey directives that Load knows besides Settings.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"coordd/commands"
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/store"
 )
 

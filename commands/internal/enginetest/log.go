@@ -6,7 +6,7 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/commands"
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/resp"
 	"coordd/store"
 )

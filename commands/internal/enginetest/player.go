@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/commands/internal/handler"
 	"coordd/commands/transcript"
 	"coordd/resp"

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -31,36 +31,12 @@ func IsKeyword(arg, word string) bool {
 	return true
 }
 
-// ParseInt reads a signed 64-bit integer in its one canonical form: no sign
-// but '-', no leading zero, no space, no "-0" (string2ll in Redis).
-func ParseInt(s string) (int64, bool) {
-	if s == "0" {
-		return 0, true
-	}
-	digits := strings.TrimPrefix(s, "-")
-	if len(digits) == 0 || len(digits) > 19 || digits[0] < '1' || digits[0] > '9' {
-		return 0, false
-	}
-	var n uint64 // 19 digits always fit
-	for i := range len(digits) {
-		c := digits[i]
-		if c < '0' || c > '9' {
-			return 0, false
-		}
-		n = n*10 + uint64(c-'0')
-	}
-	if len(digits) < len(s) {
-		return -int64(n), n <= 1<<63
-	}
-	return int64(n), n <= math.MaxInt64
-}
-
 // ParseFloat reads a double as C's strtod does: decimal or hexadecimal, "inf"
 // and "infinity" in any case, the whole text and no space before it. NaN and
 // what does not fit (too large, or so small that it would become 0) are
 // refused.
 func ParseFloat(s string) (float64, bool) {
-	if n, ok := ParseInt(s); ok { // most scores are integers, and the conversion rounds as strtod does
+	if n, ok := core.ParseInt(s); ok { // most scores are integers, and the conversion rounds as strtod does
 		return float64(n), true
 	}
 	if strings.IndexByte(s, '_') >= 0 { // Go's digit separator, not C's
@@ -128,7 +104,7 @@ func CountedKeys(at int) func(args []string) []int {
 		if len(args) <= at {
 			return nil
 		}
-		n, ok := ParseInt(args[at])
+		n, ok := core.ParseInt(args[at])
 		if !ok || n <= 0 || n > int64(len(args)-at-1) {
 			return nil
 		}
@@ -138,7 +114,7 @@ func CountedKeys(at int) func(args []string) []int {
 
 // ParseDB parses a database index, which must fit a C int.
 func ParseDB(arg string) (int, resp.Reply) {
-	n, ok := ParseInt(arg)
+	n, ok := core.ParseInt(arg)
 	switch {
 	case !ok:
 		return 0, errs.NotInteger
@@ -158,7 +134,7 @@ func ParsePopCount(rest []string) (count int64, refusal resp.Reply) {
 	case !IsKeyword(rest[0], "COUNT") || len(rest) == 1:
 		return 0, errs.Syntax
 	}
-	count, ok := ParseInt(rest[1])
+	count, ok := core.ParseInt(rest[1])
 	switch {
 	case !ok || count <= 0:
 		return 0, errs.CountPositive

@@ -4,7 +4,7 @@ import (
 	"math"
 	"math/big"
 
-	"coordd/commands/internal/errs"
+	"coordd/commands/errs"
 	"coordd/resp"
 	"coordd/store"
 )

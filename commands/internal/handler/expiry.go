@@ -3,8 +3,8 @@ package handler
 import (
 	"math"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -24,7 +24,7 @@ func (e Expiry) Deadline(now int64, command string) (int64, resp.Reply) {
 	if e.Option == "" {
 		return 0, resp.Reply{}
 	}
-	ms, ok := ParseInt(e.Arg)
+	ms, ok := core.ParseInt(e.Arg)
 	if !ok {
 		return 0, errs.NotInteger
 	}
@@ -47,7 +47,7 @@ func (e Expiry) Deadline(now int64, command string) (int64, resp.Reply) {
 // DeadlineOf parses a number of units (in ms) and adds it to base. The error for an
 // overflow names the command.
 func DeadlineOf(command, arg string, base, unit int64) (at int64, refusal resp.Reply) {
-	at, ok := ParseInt(arg)
+	at, ok := core.ParseInt(arg)
 	if !ok {
 		return 0, errs.NotInteger
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands/internal/errs"
+	"coordd/commands/errs"
 	"coordd/commands/transcript"
 	"coordd/resp"
 )

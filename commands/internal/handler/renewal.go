@@ -1,7 +1,7 @@
 package handler
 
 import (
-	"coordd/commands/internal/errs"
+	"coordd/commands/errs"
 	"coordd/resp"
 )
 

@@ -3,8 +3,8 @@ package handler
 import (
 	"math"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -67,7 +67,7 @@ func Draw(tx *store.Tx, n int, count int64, size func(i int) int) ([]int, resp.R
 
 // ParseSampleCount parses a sample size. A negative one allows repetition.
 func ParseSampleCount(arg string) (int64, resp.Reply) {
-	n, ok := ParseInt(arg)
+	n, ok := core.ParseInt(arg)
 	if !ok {
 		return 0, errs.NotInteger
 	}

@@ -8,8 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"coordd/commands/errs"
 	"coordd/commands/internal/enginetest"
-	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/internal/testing/short"
 	"coordd/resp"

@@ -4,7 +4,9 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -24,7 +26,7 @@ func ParseMemberScan(args []string) (ScanOptions, resp.Reply) {
 // CutScanFlag removes an option without a value from the arguments of HSCAN or ZSCAN.
 // Feature version 1 has no such options.
 func CutScanFlag(tx *store.Tx, args []string, flag string) (rest []string, found bool) {
-	if tx.FeatureVersion() < store.FeatureV2 {
+	if tx.FeatureVersion() < features.V2 {
 		return args, false
 	}
 	rest = append(make([]string, 0, len(args)), args[:3]...)
@@ -43,7 +45,7 @@ func CutScanFlag(tx *store.Tx, args []string, flag string) (rest []string, found
 // cursor. Items that share a cursor go on the same page, so the cursor always advances.
 func ScanPage[F any](tx *store.Tx, o ScanOptions, scan func(from uint64, count int, visit F) uint64, visit F) uint64 {
 	version := tx.FeatureVersion()
-	if version < store.FeatureV2 {
+	if version < features.V2 {
 		return scan(o.Cursor, o.Count, visit)
 	}
 	next := store.PositionOf(o.Cursor, version)
@@ -91,7 +93,7 @@ func ParseScan(args []string) (o ScanOptions, refusal resp.Reply) {
 		}
 		switch word, arg := args[i], args[i+1]; {
 		case IsKeyword(word, "COUNT"):
-			n, ok := ParseInt(arg)
+			n, ok := core.ParseInt(arg)
 			if !ok {
 				return o, errs.NotInteger
 			}

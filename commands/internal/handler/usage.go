@@ -3,8 +3,9 @@ package handler
 import (
 	"strings"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
+	"coordd/internal/features"
 	"coordd/internal/syntax"
 	"coordd/resp"
 	"coordd/store"
@@ -16,7 +17,7 @@ func WithUsage(specs []core.Spec, conflicts ...syntax.Conflict) []core.Spec {
 	for i, spec := range specs {
 		usage := syntax.NewUsage(spec.Name, spec.Syntax, spec.OptionsSince, conflicts...)
 		explain := func(tx *store.Tx, args []string, reply resp.Reply) resp.Reply {
-			if reply.IsError() && strings.HasPrefix(reply.Str, errs.Syntax.Str) && tx.FeatureVersion() >= store.FeatureV6 {
+			if reply.IsError() && strings.HasPrefix(reply.Str, errs.Syntax.Str) && tx.FeatureVersion() >= features.V6 {
 				return usage.At(tx.FeatureVersion()).SyntaxError(args)
 			}
 			return reply

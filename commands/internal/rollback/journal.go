@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"weak"
 
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -132,7 +133,7 @@ func (j *Journal) windowFor(e Entry, mayUndo func() bool) *window {
 		return w
 	}
 	j.Reset()
-	if j.store.FeatureVersion() < store.FeatureV2 || e.Now-j.lastRun >= windowMillis && !mayUndo() {
+	if j.store.FeatureVersion() < features.V2 || e.Now-j.lastRun >= windowMillis && !mayUndo() {
 		return nil
 	}
 	w := &window{start: j.store.Savepoint(), began: e.Now}

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -12,7 +13,7 @@ import (
 
 // Commands returns logcmd.As and logcmd.AsView, which commands.As encodes. A view cannot emit effects,
 // so viewEffects gets the denials of the scripts that run in one. It may be nil.
-func Commands(table func() *commands.Table, viewEffects commands.Outlet) commands.Group {
+func Commands(table func() *commands.Table, viewEffects commands.Outlet) core.Group {
 	cache := &authorizerCache{index: sync.OnceValue(func() *CommandIndex { return NewCommandIndex(table()) })}
 	runAs := func(report func(*store.Tx, Denial)) func(*store.Tx, []string) resp.Reply {
 		return func(tx *store.Tx, args []string) resp.Reply {
@@ -27,8 +28,8 @@ func Commands(table func() *commands.Table, viewEffects commands.Outlet) command
 			viewEffects(&commands.Effects{Emitted: []any{d}})
 		}
 	}
-	const write, read = commands.Write | commands.Internal, commands.Read | commands.Internal
-	return commands.Group{Name: "server", Specs: []commands.Spec{
+	const write, read = core.Write | core.Internal, core.Read | core.Internal
+	return core.Group{Name: "server", Specs: []core.Spec{
 		{Name: logcmd.As, Arity: -commands.AsHead - 1, Flags: write, Since: "coordd", Summary: "Runs a command under a user's ACL rules.", Data: runAs(inApply)},
 		{Name: logcmd.AsView, Arity: -commands.AsHead - 1, Flags: read, Since: "coordd", Summary: "Runs a read under a user's ACL rules.", Data: runAs(inView)},
 	}}
@@ -44,7 +45,7 @@ type caller struct {
 var _ commands.Caller = caller{}
 
 // Refused implements commands.Caller.
-func (c caller) Refused(tx *store.Tx, why commands.Denial) {
+func (c caller) Refused(tx *store.Tx, why core.Denial) {
 	c.report(tx, Denial{
 		Origin: strings.Clone(c.origin), Client: strings.Clone(c.client),
 		Reason: LogReason(why.Reason), Object: strings.Clone(why.Object), User: c.name,

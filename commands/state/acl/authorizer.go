@@ -5,28 +5,30 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/glob"
 )
 
-// Authorizer implements commands.Judge for a user with restrictions. It is immutable.
+// Authorizer implements core.Judge for a user with restrictions. It is immutable.
 type Authorizer struct {
 	table       *commands.Table
 	name, rules string
 	selectors   []*selector
 }
 
-var _ commands.Judge = (*Authorizer)(nil)
+var _ core.Judge = (*Authorizer)(nil)
 
 // DenyAll returns an Authorizer that allows nothing.
 func DenyAll(user string) *Authorizer { return &Authorizer{name: user} }
 
-// Name implements commands.Judge.
+// Name implements core.Judge.
 func (a *Authorizer) Name() string { return a.name }
 
-// Rules implements commands.Judge.
+// Rules implements core.Judge.
 func (a *Authorizer) Rules() string { return a.rules }
 
-// Judge implements commands.Judge. It also authorizes the command inside FENCE or LEASE DO.
-func (a *Authorizer) Judge(spec *commands.Spec, args []string) (why commands.Denial, ok bool) {
+// Judge implements core.Judge. It also authorizes the command inside FENCE or LEASE DO.
+func (a *Authorizer) Judge(spec *core.Spec, args []string) (why core.Denial, ok bool) {
 	if why, ok = a.authorize(spec, args); !ok {
 		return why, false
 	}
@@ -35,15 +37,15 @@ func (a *Authorizer) Judge(spec *commands.Spec, args []string) (why commands.Den
 			return a.Judge(spec, inner)
 		}
 	}
-	return commands.Denial{}, true
+	return core.Denial{}, true
 }
 
 // authorize checks one command, without any that it wraps. One selector must allow all of it. As in
 // Redis, a denial has the reason of the selector that got furthest.
-func (a *Authorizer) authorize(spec *commands.Spec, args []string) (why commands.Denial, ok bool) {
-	why = commands.Denial{Reason: commands.DeniedCommand, Command: spec.Name, Object: spec.Name}
+func (a *Authorizer) authorize(spec *core.Spec, args []string) (why core.Denial, ok bool) {
+	why = core.Denial{Reason: core.DeniedCommand, Command: spec.Name, Object: spec.Name}
 	furthest := 0
-	var uses []commands.KeyUse
+	var uses []core.KeyUse
 	if slices.ContainsFunc(a.selectors, func(s *selector) bool { return !s.allKeys }) {
 		uses = spec.KeyUses(args)
 	}
@@ -57,7 +59,7 @@ func (a *Authorizer) authorize(spec *commands.Spec, args []string) (why commands
 			furthest = at
 		}
 	}
-	if why.Reason == commands.DeniedCommand {
+	if why.Reason == core.DeniedCommand {
 		why.Object = spec.Name
 	}
 	return why, false
@@ -65,37 +67,37 @@ func (a *Authorizer) authorize(spec *commands.Spec, args []string) (why commands
 
 // authorizeUnnamedKeys checks the commands that read keys which they do not name. Exports, and BY and GET of
 // SORT, require read access to all keys.
-func (a *Authorizer) authorizeUnnamedKeys(spec *commands.Spec, args []string) (why commands.Denial, ok bool) {
-	if spec.Flags&commands.Exports != 0 && !a.readsAllKeys(spec, args) {
-		return commands.Denial{Reason: commands.DeniedKey, Command: spec.Name, Object: "*"}, false
+func (a *Authorizer) authorizeUnnamedKeys(spec *core.Spec, args []string) (why core.Denial, ok bool) {
+	if spec.Flags&core.Exports != 0 && !a.readsAllKeys(spec, args) {
+		return core.Denial{Reason: core.DeniedKey, Command: spec.Name, Object: "*"}, false
 	}
 	if a.watchesUnreadablePrefix(spec, args) {
-		return commands.Denial{Reason: commands.DeniedKey, Command: spec.Name, Object: args[2]}, false
+		return core.Denial{Reason: core.DeniedKey, Command: spec.Name, Object: args[2]}, false
 	}
 	isSort := spec.Name == "sort" || spec.Name == "sort_ro"
 	if !isSort || a.readsAllKeys(spec, args) {
-		return commands.Denial{}, true
+		return core.Denial{}, true
 	}
 	for i := 2; i+1 < len(args); i++ {
 		switch strings.ToLower(args[i]) {
 		case "by":
 			if strings.Contains(args[i+1], "*") {
-				return commands.Denial{Reason: commands.DeniedBy, Command: spec.Name, Object: args[i+1]}, false
+				return core.Denial{Reason: core.DeniedBy, Command: spec.Name, Object: args[i+1]}, false
 			}
 			i++
 		case "get":
-			return commands.Denial{Reason: commands.DeniedGet, Command: spec.Name, Object: args[i+1]}, false
+			return core.Denial{Reason: core.DeniedGet, Command: spec.Name, Object: args[i+1]}, false
 		case "store":
 			i++
 		case "limit":
 			i += 2
 		}
 	}
-	return commands.Denial{}, true
+	return core.Denial{}, true
 }
 
 // readsAllKeys reports whether a selector that allows the command may read every key.
-func (a *Authorizer) readsAllKeys(spec *commands.Spec, args []string) bool {
+func (a *Authorizer) readsAllKeys(spec *core.Spec, args []string) bool {
 	uses := spec.KeyUses(args)
 	readsAll := func(p keyPattern) bool { return p.text == "*" && p.isReadable() }
 	return slices.ContainsFunc(a.selectors, func(s *selector) bool {
@@ -106,7 +108,7 @@ func (a *Authorizer) readsAllKeys(spec *commands.Spec, args []string) bool {
 
 // watchesUnreadablePrefix reports whether a command is a CHANGES of a prefix under which the user can
 // read no key at all. Other prefixes are allowed, and their events filtered.
-func (a *Authorizer) watchesUnreadablePrefix(spec *commands.Spec, args []string) bool {
+func (a *Authorizer) watchesUnreadablePrefix(spec *core.Spec, args []string) bool {
 	if spec.Name != "changes" || !strings.EqualFold(args[1], "PREFIX") {
 		return false
 	}
@@ -131,14 +133,14 @@ func (a *Authorizer) AllowsSubscriptions(channels, patterns []string) bool {
 
 // check returns why the selector denies a command, for which key or channel, and at which argument.
 // The reason is 0 if it allows the command.
-func (s *selector) check(spec *commands.Spec, args []string, uses []commands.KeyUse) (reason commands.DenialReason, object string, at int) {
+func (s *selector) check(spec *core.Spec, args []string, uses []core.KeyUse) (reason core.DenialReason, object string, at int) {
 	if !s.allowsCommand(spec, args) {
-		return commands.DeniedCommand, args[0], 0
+		return core.DeniedCommand, args[0], 0
 	}
 	if !s.allKeys {
 		for _, use := range uses {
 			if !s.allowsKey(use.Key, use.Access) {
-				return commands.DeniedKey, use.Key, use.At
+				return core.DeniedKey, use.Key, use.At
 			}
 		}
 	}
@@ -146,7 +148,7 @@ func (s *selector) check(spec *commands.Spec, args []string, uses []commands.Key
 		from, to, arePatterns := channelsOf(spec, args)
 		for at := from; at < to; at++ {
 			if !s.allowsChannel(args[at], arePatterns) {
-				return commands.DeniedChannel, args[at], at
+				return core.DeniedChannel, args[at], at
 			}
 		}
 	}
@@ -154,16 +156,16 @@ func (s *selector) check(spec *commands.Spec, args []string, uses []commands.Key
 }
 
 // allowsCommand ignores the command's keys and channels.
-func (s *selector) allowsCommand(spec *commands.Spec, args []string) bool {
-	if s.allCommands || spec.Flags&commands.NoAuth != 0 || s.allowsRow(spec.Name) {
+func (s *selector) allowsCommand(spec *core.Spec, args []string) bool {
+	if s.allCommands || spec.Flags&core.NoAuth != 0 || s.allowsRow(spec.Name) {
 		return true
 	}
 	return len(args) > 1 && s.allowsFirstArg(spec.Name, args[1])
 }
 
-func (s *selector) allowsKey(key string, access commands.Access) bool {
+func (s *selector) allowsKey(key string, access core.Access) bool {
 	return slices.ContainsFunc(s.keys, func(p keyPattern) bool {
-		return p.access&access == access && commands.Match(p.text, key)
+		return p.access&access == access && glob.Match(p.text, key)
 	})
 }
 
@@ -175,11 +177,11 @@ func (s *selector) allowsChannel(name string, isPattern bool) bool {
 	case isPattern:
 		return slices.Contains(s.channels, name)
 	}
-	return slices.ContainsFunc(s.channels, func(pattern string) bool { return commands.Match(pattern, name) })
+	return slices.ContainsFunc(s.channels, func(pattern string) bool { return glob.Match(pattern, name) })
 }
 
 // channelsOf returns the channels that a command publishes or subscribes to, as args[from:to].
-func channelsOf(spec *commands.Spec, args []string) (from, to int, arePatterns bool) {
+func channelsOf(spec *core.Spec, args []string) (from, to int, arePatterns bool) {
 	switch spec.Name {
 	case "publish", "spublish":
 		return 1, 2, false

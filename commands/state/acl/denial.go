@@ -3,7 +3,7 @@ package acl
 import (
 	"fmt"
 
-	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // Denial is the effect of a call that a script's user may not make.
@@ -16,13 +16,13 @@ type Denial struct {
 }
 
 // LogReason returns the name of a reason in ACL LOG, or "" for SORT's patterns, which are not logged.
-func LogReason(reason commands.DenialReason) string {
+func LogReason(reason core.DenialReason) string {
 	switch reason {
-	case commands.DeniedCommand:
+	case core.DeniedCommand:
 		return "command"
-	case commands.DeniedKey:
+	case core.DeniedKey:
 		return "key"
-	case commands.DeniedChannel:
+	case core.DeniedChannel:
 		return "channel"
 	}
 	return ""
@@ -38,11 +38,11 @@ func (Denial) EffectName() string { return "acl.refused" }
 
 // AppendBinary implements encoding.BinaryAppender.
 func (d Denial) AppendBinary(b []byte) ([]byte, error) {
-	return commands.EncodeCommand(b, 0, []string{d.Origin, d.Client, d.Reason, d.Object, d.User}), nil
+	return core.EncodeCommand(b, 0, []string{d.Origin, d.Client, d.Reason, d.Object, d.User}), nil
 }
 
 func decodeDenial(b []byte) (any, error) {
-	_, f, err := commands.DecodeCommand(b)
+	_, f, err := core.DecodeCommand(b)
 	if err != nil {
 		return nil, err
 	}

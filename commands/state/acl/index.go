@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // CommandIndex looks up the commands and categories that rules can name. It is safe for concurrent use.
@@ -25,7 +26,7 @@ func (x *CommandIndex) categorize() map[string][]string {
 	t := x.table
 	byCategory := map[string][]string{}
 	for _, s := range t.All() {
-		for _, each := range append([]*commands.Spec{s}, t.Subs(s.Name)...) {
+		for _, each := range append([]*core.Spec{s}, t.Subs(s.Name)...) {
 			for _, category := range t.Categories(each) {
 				byCategory[category] = append(byCategory[category], x.family(each.Name)...)
 			}
@@ -48,8 +49,8 @@ func (x *CommandIndex) family(name string) []string {
 }
 
 // row finds a command that clients can send, ignoring case.
-func (x *CommandIndex) row(name string) *commands.Spec {
-	if s := x.table.Lookup(name); s != nil && s.Flags&commands.Internal == 0 {
+func (x *CommandIndex) row(name string) *core.Spec {
+	if s := x.table.Lookup(name); s != nil && s.Flags&core.Internal == 0 {
 		return s
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // UnknownName is the problem of a rule that names an unknown command or category.
@@ -119,9 +120,9 @@ func (s *selector) addKeysWithAccess(text string) (problem string) {
 		return keyAfterAll
 	}
 	letters, pattern, _ := strings.Cut(text, "~")
-	access := commands.Access(0)
+	access := core.Access(0)
 	for _, letter := range strings.ToUpper(letters) {
-		one := map[rune]commands.Access{'R': commands.AccessRead, 'W': commands.AccessWrite}[letter]
+		one := map[rune]core.Access{'R': core.AccessRead, 'W': core.AccessWrite}[letter]
 		if one == 0 || access&one != 0 {
 			return syntaxError
 		}
@@ -133,7 +134,7 @@ func (s *selector) addKeysWithAccess(text string) (problem string) {
 	return s.addKeys(pattern, access)
 }
 
-func (s *selector) addKeys(pattern string, access commands.Access) (problem string) {
+func (s *selector) addKeys(pattern string, access core.Access) (problem string) {
 	switch {
 	case s.allKeys:
 		return keyAfterAll

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // selector is one set of permissions. A command needs a single selector that allows all of it; two
@@ -25,12 +25,12 @@ type selector struct {
 // keyPattern is a pattern of keys, and the access that it grants.
 type keyPattern struct {
 	text   string
-	access commands.Access
+	access core.Access
 }
 
-const readAndWrite = commands.AccessRead | commands.AccessWrite
+const readAndWrite = core.AccessRead | core.AccessWrite
 
-func (p keyPattern) isReadable() bool { return p.access&commands.AccessRead != 0 }
+func (p keyPattern) isReadable() bool { return p.access&core.AccessRead != 0 }
 
 // mayMatchUnder reports whether a key with this prefix may match, going by the pattern's literal start.
 func (p keyPattern) mayMatchUnder(prefix string) bool {
@@ -120,9 +120,9 @@ func (s *selector) keyRules() string {
 
 func (p keyPattern) rule() string {
 	switch {
-	case p.access == commands.AccessRead:
+	case p.access == core.AccessRead:
 		return "%R~" + p.text
-	case p.access == commands.AccessWrite:
+	case p.access == core.AccessWrite:
 		return "%W~" + p.text
 	case p.text == "*": // ~* means allkeys, which no pattern may follow
 		return "%RW~*"

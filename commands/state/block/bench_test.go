@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 )
 
@@ -17,7 +17,7 @@ func BenchmarkQueue(b *testing.B) {
 	index := uint64(0)
 	do := func(args ...string) {
 		index++
-		e.Apply(index, 1, [][]byte{commands.EncodeCommand(nil, 0, args)})
+		e.Apply(index, 1, [][]byte{core.EncodeCommand(nil, 0, args)})
 	}
 	next, first := 1, 1
 	enroll := func() {

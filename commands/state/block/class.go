@@ -6,11 +6,12 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 	"coordd/store"
 )
 
-// The classes of commands. That of any other command is the name of its commands.Group. They are
+// The classes of commands. That of any other command is the name of its core.Group. They are
 // part of the snapshot format.
 const (
 	listClass   = "list"
@@ -21,7 +22,7 @@ const (
 	ownClass    = "coordination" // commands that Redis does not have
 )
 
-func classOf(table *commands.Table, spec *commands.Spec, args []string) string {
+func classOf(table *commands.Table, spec *core.Spec, args []string) string {
 	switch spec.Name {
 	case "reserve":
 		return listClass // it takes what BLPOP takes
@@ -67,7 +68,7 @@ func (q Queue) group() (group string, ok bool) {
 func QueuesOf(table *commands.Table, db int, args []string) []Queue {
 	args = commands.DecodeRequest(args).Leased
 	spec := table.Lookup(args[0])
-	if spec == nil || spec.Flags&commands.Blocking == 0 {
+	if spec == nil || spec.Flags&core.Blocking == 0 {
 		return nil
 	}
 	class := classOf(table, spec, args)
@@ -126,7 +127,7 @@ func (q Queue) isExact() bool {
 }
 
 // TimeoutReply returns the reply to a blocking command that has timed out.
-func TimeoutReply(table *commands.Table, spec *commands.Spec, args []string) resp.Reply {
+func TimeoutReply(table *commands.Table, spec *core.Spec, args []string) resp.Reply {
 	switch classOf(table, spec, args) {
 	case lockClass, ownClass:
 		return resp.Null

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/state/once"
 	"coordd/resp"
 )
@@ -55,12 +55,12 @@ func (r Ready) AppendBinary(b []byte) ([]byte, error) {
 	for _, id := range r.IDs {
 		fields = append(fields, id.fields()...)
 	}
-	return commands.EncodeCommand(b, 0, fields), nil
+	return core.EncodeCommand(b, 0, fields), nil
 }
 
 // AppendBinary implements encoding.BinaryAppender.
 func (s Served) AppendBinary(b []byte) ([]byte, error) {
-	return commands.EncodeCommand(b, 0, append(s.ID.fields(), s.Wire)), nil
+	return core.EncodeCommand(b, 0, append(s.ID.fields(), s.Wire)), nil
 }
 
 // AppendBinary implements encoding.BinaryAppender.
@@ -78,7 +78,7 @@ func EffectDecoders() map[string]func([]byte) (any, error) {
 }
 
 func decodeReady(b []byte) (any, error) {
-	_, fields, err := commands.DecodeCommand(b)
+	_, fields, err := core.DecodeCommand(b)
 	if err != nil || len(fields)%idFields != 0 {
 		return nil, fmt.Errorf("waiters: malformed ready effect of %d bytes", len(b))
 	}
@@ -90,7 +90,7 @@ func decodeReady(b []byte) (any, error) {
 }
 
 func decodeServed(b []byte) (any, error) {
-	_, fields, err := commands.DecodeCommand(b)
+	_, fields, err := core.DecodeCommand(b)
 	if err != nil || len(fields) != idFields+1 {
 		return nil, fmt.Errorf("waiters: malformed served effect of %d bytes", len(b))
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -15,7 +16,7 @@ const escrowLease = 60_000
 
 // usesEscrow reports whether the waiters of a queue run as soon as there is data.
 func (s *serving) usesEscrow(q Queue) bool {
-	return s.root.FeatureVersion() >= store.FeatureV2 && q.isExact()
+	return s.root.FeatureVersion() >= features.V2 && q.isExact()
 }
 
 // settleWithEscrow runs the commands of a queue's waiters while there is data.
@@ -65,7 +66,7 @@ func (s *serving) runWaiter(w *waiter) bool {
 		commands.RenewReserved(tx, args, u.data, escrowLease)
 	}
 	e := &escrow{place: w.place, sequence: encodeUint(tx.NextToken()), index: tx.Index(), confirmed: w.place == s.self}
-	if tx.FeatureVersion() >= store.FeatureV9 {
+	if tx.FeatureVersion() >= features.V9 {
 		u.takePermits(tx, e.sequence)
 		u.noteLeases(tx)
 	}

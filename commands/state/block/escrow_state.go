@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/hiddenkey"
 	"coordd/store"
 )
@@ -35,10 +35,10 @@ const (
 	undoPrefix        = hiddenkey.UndoPrefix
 )
 
-func encodeRecord(fields []string) string { return string(commands.EncodeCommand(nil, 0, fields)) }
+func encodeRecord(fields []string) string { return string(core.EncodeCommand(nil, 0, fields)) }
 
 func parseRecord(text string) []string {
-	_, fields, err := commands.DecodeCommand([]byte(text))
+	_, fields, err := core.DecodeCommand([]byte(text))
 	if err != nil {
 		panic("waiters: corrupt escrow record: " + err.Error())
 	}

@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/store"
 )
 
@@ -78,8 +79,8 @@ func TestEscrowOfEveryWrite(t *testing.T) {
 		"SORT":    encodeLines("SORT l ALPHA STORE k"),
 		"LMOVE":   encodeLines("LMOVE l k LEFT LEFT"),
 		"SWAPDB":  encodeLines("COPY l k DB 1", "SWAPDB 0 1"),
-		"MOVE":    append(encodeLines("COPY l k DB 1"), commands.EncodeCommand(nil, 1, []string{"MOVE", "k", "0"})),
-		"RESTORE": {commands.EncodeCommand(nil, 0, []string{"RESTORE", "k", "0", payload})},
+		"MOVE":    append(encodeLines("COPY l k DB 1"), core.EncodeCommand(nil, 1, []string{"MOVE", "k", "0"})),
+		"RESTORE": {core.EncodeCommand(nil, 0, []string{"RESTORE", "k", "0", payload})},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScript(t)
@@ -93,7 +94,7 @@ func TestEscrowOfEveryWrite(t *testing.T) {
 
 func encodeLines(lines ...string) (cmds [][]byte) {
 	for _, line := range lines {
-		cmds = append(cmds, commands.EncodeCommand(nil, 0, strings.Fields(line)))
+		cmds = append(cmds, core.EncodeCommand(nil, 0, strings.Fields(line)))
 	}
 	return cmds
 }
@@ -205,9 +206,9 @@ func TestAJobThatReturnsFromEscrowKeepsItsID(t *testing.T) {
 // An undo from before the raise has no permit.
 func TestEscrowAcrossTheRaiseToVersion9(t *testing.T) {
 	s := newScript(t)
-	s.engine.SetFeatureVersion(store.FeatureV8)
+	s.engine.SetFeatureVersion(features.V8)
 	s.run("a wait BLPOP k 0", "b wait BLPOP k 0", "RPUSH k x")
-	s.engine.SetFeatureVersion(store.FeatureV9)
+	s.engine.SetFeatureVersion(features.V9)
 	s.run("RPUSH k y", "coordd.forget n1 2")
 	s.expect("[x y]", "?LRANGE k 0 -1")
 	s.checkEmpty()
@@ -215,7 +216,7 @@ func TestEscrowAcrossTheRaiseToVersion9(t *testing.T) {
 
 func TestEscrowEventsAndVersions(t *testing.T) {
 	s := newScript(t)
-	s.engine.Listen(commands.ListEvents | commands.GenericEvents)
+	s.engine.Listen(core.ListEvents | core.GenericEvents)
 	version := func() (v uint64) {
 		s.engine.Inspect(0, func(tx *store.Tx) { v = tx.WatchVersion("l") })
 		return v
@@ -237,7 +238,7 @@ func TestRaiseWithBlockedClients(t *testing.T) {
 		s := newScriptV1(t)
 		s.run("a wait BLPOP k 0", "b wait BLPOP k 0", "c wait BLPOP k 0")
 		s.expect("ask a,b; [2]", "RPUSH k x y", "b claim", "?LLEN k")
-		s.engine.SetFeatureVersion(store.FeatureV2)
+		s.engine.SetFeatureVersion(features.V2)
 		s.play([][2]string{
 			{first, want},
 			{"RPUSH k z|DEL k|c claim|b claim", "ask c"},

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -15,7 +15,7 @@ func TestForgetAll(t *testing.T) {
 			"RPUSH k delivered x y z", "a claim", "c claim",
 			"LOCK m reader 9000 SHARED", "e wait LOCK m writer 9000 WAIT 9000", "coordd.wait n2 1 6 LOCK m behind 9000 WAIT 9000 SHARED")
 		var lines []string
-		s.engine.View(0, 0, 0, &commands.Spec{Flags: commands.Read, Data: func(tx *store.Tx, _ []string) resp.Reply {
+		s.engine.View(0, 0, 0, &core.Spec{Flags: core.Read, Data: func(tx *store.Tx, _ []string) resp.Reply {
 			for _, args := range ForgetAll(tx) {
 				lines = append(lines, strings.Join(args, " "))
 			}

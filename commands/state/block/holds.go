@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -57,7 +59,7 @@ func (s *serving) scheduleAfterHold(w *waiter) bool {
 			return true
 		}
 	}
-	if tx.FeatureVersion() < store.FeatureV9 || !tx.KeyspaceHeld(false) {
+	if tx.FeatureVersion() < features.V9 || !tx.KeyspaceHeld(false) {
 		return false
 	}
 	for _, q := range QueuesOf(s.table, w.db, w.args) {
@@ -80,11 +82,11 @@ func deferUndo(tx *store.Tx, u *undo) bool {
 }
 
 // waitersState tells a transaction that a write to the key may serve blocked clients.
-var waitersState = commands.KeyState{
+var waitersState = core.KeyState{
 	Name: commands.WaitersState, Kind: store.NeedsKey,
 	Export: func(tx *store.Tx, key string) string {
 		waiting := tx.On(store.Waiting)
-		if tx.FeatureVersion() < store.FeatureV4 || waiting.Len() == 0 {
+		if tx.FeatureVersion() < features.V4 || waiting.Len() == 0 {
 			return ""
 		}
 		if len(queues{waiting}.at(tx.DB(), key)) == 0 {

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/internal/testing/short"
 	"coordd/resp"
@@ -233,7 +234,7 @@ func (lt *lockTest) use(e *commands.Engine) {
 func (lt *lockTest) do(args []string, f func(reply resp.Reply)) {
 	lt.index++
 	lt.got, lt.most = map[int]string{}, lt.newest
-	wire := lt.engine.Apply(lt.index, lt.now, [][]byte{commands.EncodeCommand(nil, 0, args)})[0]
+	wire := lt.engine.Apply(lt.index, lt.now, [][]byte{core.EncodeCommand(nil, 0, args)})[0]
 	for _, l := range lt.model {
 		maps.DeleteFunc(l.holders, func(_ string, h modelHolder) bool { return h.until <= lt.now })
 	}
@@ -428,7 +429,7 @@ func (lt *lockTest) check(t *rapid.T) {
 		}
 	}
 	if waiting == 0 {
-		lt.engine.View(0, 0, 0, &commands.Spec{Flags: commands.Read, Data: func(tx *store.Tx, _ []string) resp.Reply {
+		lt.engine.View(0, 0, 0, &core.Spec{Flags: core.Read, Data: func(tx *store.Tx, _ []string) resp.Reply {
 			tx.On(store.Waiting).Each(func(key string, _ store.Type) bool {
 				if key[0] != 'o' && key[0] != 'r' { // replies that nobody has acknowledged
 					t.Fatalf("nobody waits, and %q is there", key)

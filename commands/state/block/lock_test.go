@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
@@ -187,8 +188,8 @@ func TestLockDeadlocks(t *testing.T) {
 // A snapshot may hold a client that has a place in the queue and none in the line:
 // it leaves like any other, and then the next is served.
 func TestLockLeftWithoutLine(t *testing.T) {
-	s := newScript(t, commands.Group{Name: "old", Specs: []commands.Spec{{
-		Name: "old.wait", Arity: -5, Flags: commands.Write | commands.Internal, Since: "coordd", Summary: "Has a client wait outside the line.",
+	s := newScript(t, core.Group{Name: "old", Specs: []core.Spec{{
+		Name: "old.wait", Arity: -5, Flags: core.Write | core.Internal, Since: "coordd", Summary: "Has a client wait outside the line.",
 		Data: func(tx *store.Tx, args []string) resp.Reply {
 			s, w := newServing(nil, tx), newWaiter(tx, args)
 			w.place = s.nextPlace()
@@ -205,10 +206,10 @@ func TestLockLeftWithoutLine(t *testing.T) {
 func TestLockWaitIsTold(t *testing.T) {
 	s := newScript(t)
 	var told []string
-	s.engine.Listen(commands.GenericEvents)
+	s.engine.Listen(core.GenericEvents)
 	s.engine.Observe(func(done *commands.Effects) {
 		for _, e := range done.Emitted {
-			if event, ok := e.(commands.Event); ok {
+			if event, ok := e.(core.Event); ok {
 				told = append(told, event.Name)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/slots"
 	"coordd/ring"
 	"coordd/store"
@@ -16,8 +17,8 @@ import (
 // Nothing else reads it, so they cannot be served or dropped in two groups.
 const outboxKey = "x"
 
-func (h *Handlers) slotState() commands.SlotState {
-	return commands.SlotState{Name: "blocking", Release: h.releaseSlots, Export: exportOutbox, Import: h.importSlots, Purge: purgeOutbox}
+func (h *Handlers) slotState() core.SlotState {
+	return core.SlotState{Name: "blocking", Release: h.releaseSlots, Export: exportOutbox, Import: h.importSlots, Purge: purgeOutbox}
 }
 
 func exportOutbox(view *store.Tx, _ *slots.Set) []string {

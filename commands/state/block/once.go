@@ -24,7 +24,7 @@ func (w *waiter) once() (r commands.LoggedOnce, ok bool) {
 	return r, false
 }
 
-// endWait implements commands.Group.EndWait.
+// endWait implements core.Group.EndWait.
 func (h *Handlers) endWait(tx *store.Tx, id string) {
 	newServing(h.table(), tx).endWait(id)
 	tx.Done()

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // The first attempt comes from node a, which never confirms its client unless a step says so.
@@ -30,7 +31,7 @@ func TestRepeatOfAServedCommand(t *testing.T) {
 					args[i] = strings.Replace(args[i], "$request", request.Encode(), 1)
 				}
 				index++
-				return string(engine.Apply(index, 1000, [][]byte{commands.EncodeCommand(nil, 0, args)})[0])
+				return string(engine.Apply(index, 1000, [][]byte{core.EncodeCommand(nil, 0, args)})[0])
 			}
 			if got := do("$first"); got != waits {
 				t.Fatalf("the first attempt: %q", got)

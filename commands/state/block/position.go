@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -13,7 +14,7 @@ import (
 // that attempt replaces it, from the state that it reads anyway. No later step sees a "$".
 
 // Resolve returns an XREAD in which each "$" is replaced by the last ID of its stream.
-func Resolve(spec *commands.Spec, args []string, lastID func(key string) (string, error)) (resolved []string, err error) {
+func Resolve(spec *core.Spec, args []string, lastID func(key string) (string, error)) (resolved []string, err error) {
 	keys := slices.Collect(spec.Keys.In(args))
 	resolved = slices.Clone(args)
 	for _, at := range keys {
@@ -27,7 +28,7 @@ func Resolve(spec *commands.Spec, args []string, lastID func(key string) (string
 }
 
 // ResolveIn is Resolve for the streams of one group.
-func ResolveIn(tx *store.Tx, spec *commands.Spec, args []string) []string {
+func ResolveIn(tx *store.Tx, spec *core.Spec, args []string) []string {
 	resolved, _ := Resolve(spec, args, func(key string) (string, error) {
 		s, _ := tx.Stream(key) // XREAD reports a wrong type
 		last := s.Last()

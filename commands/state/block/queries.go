@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/internal/slots"
 	"coordd/resp"
@@ -81,7 +82,7 @@ func (h *Handlers) probe(tx *store.Tx, args []string) resp.Reply {
 			return commands.WrongGroup()
 		}
 		if tx.Held(q.Key) {
-			return commands.Held(q.Key)
+			return core.Held(q.Key)
 		}
 		found = found || available(tx, q) > 0
 		wrongType = wrongType || q.Pops() && tx.Type(q.Key) != store.NoneType

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/ring"
@@ -17,12 +19,12 @@ import (
 
 const logTime = 1_000_000
 
-func testTable(more ...commands.Group) (table *commands.Table) {
+func testTable(more ...core.Group) (table *commands.Table) {
 	h := New(func() *commands.Table { return table })
-	return commands.NewTable(slices.Concat(commands.DataGroups(), []commands.Group{h.Commands()}, more)...)
+	return commands.NewTable(slices.Concat(commands.DataGroups(), []core.Group{h.Commands()}, more)...)
 }
 
-func newTestEngine(more ...commands.Group) *commands.Engine {
+func newTestEngine(more ...core.Group) *commands.Engine {
 	table := testTable(more...)
 	e := commands.NewEngine(table, store.New(ring.SlotOf))
 	e.Wake(New(func() *commands.Table { return table }).Wake)
@@ -59,7 +61,7 @@ type script struct {
 	out    []string
 }
 
-func newScript(t *testing.T, more ...commands.Group) *script {
+func newScript(t *testing.T, more ...core.Group) *script {
 	s := &script{t: t, engine: newTestEngine(more...), asked: map[string]uint64{}}
 	s.engine.Observe(s.observe)
 	return s
@@ -67,7 +69,7 @@ func newScript(t *testing.T, more ...commands.Group) *script {
 
 func newScriptV1(t *testing.T) *script {
 	s := newScript(t)
-	s.engine.SetFeatureVersion(store.FeatureV1)
+	s.engine.SetFeatureVersion(features.V1)
 	return s
 }
 
@@ -85,7 +87,7 @@ func (s *script) observe(done *commands.Effects) {
 			s.out = append(s.out, "ask "+strings.Join(names, ","))
 		case Served:
 			s.out = append(s.out, clientName(e.ID)+" gets "+show(e.Wire))
-		case commands.Event:
+		case core.Event:
 			s.out = append(s.out, e.Name+" "+e.Key)
 		case Absent:
 			s.out = append(s.out, e.Origin+" is absent")
@@ -125,7 +127,7 @@ func (s *script) run(lines ...string) string {
 			args = append(head, args[2:]...)
 		}
 		s.index++
-		wire := string(s.engine.Apply(s.index, logTime+s.passed, [][]byte{commands.EncodeCommand(nil, 0, args)})[0])
+		wire := string(s.engine.Apply(s.index, logTime+s.passed, [][]byte{core.EncodeCommand(nil, 0, args)})[0])
 		if shown {
 			s.out = append(s.out, flatten(wire))
 		} else if verb == "wait" || verb == "late" || verb == "unwait" || strings.HasPrefix(wire, "-") {
@@ -372,7 +374,7 @@ func TestOnePushAsksOne(t *testing.T) {
 	const clients = 10_000
 	for n := range clients {
 		s.index++
-		s.engine.Apply(s.index, 1, [][]byte{commands.EncodeCommand(nil, 0, []string{logcmd.Wait, "n1", "1", fmt.Sprint(n + 1), "BLPOP", "k", "0"})})
+		s.engine.Apply(s.index, 1, [][]byte{core.EncodeCommand(nil, 0, []string{logcmd.Wait, "n1", "1", fmt.Sprint(n + 1), "BLPOP", "k", "0"})})
 	}
 	var asked int
 	s.engine.Observe(func(done *commands.Effects) {
@@ -385,7 +387,7 @@ func TestOnePushAsksOne(t *testing.T) {
 	push := func(elements int) {
 		s.index++
 		args := append([]string{"RPUSH", "k"}, slices.Repeat([]string{"x"}, elements)...)
-		s.engine.Apply(s.index, 1, [][]byte{commands.EncodeCommand(nil, 0, args)})
+		s.engine.Apply(s.index, 1, [][]byte{core.EncodeCommand(nil, 0, args)})
 	}
 	if push(1); asked != 1 {
 		t.Errorf("one element: %d were asked", asked)

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -25,9 +26,9 @@ func (s *serving) waitToRead(w *waiter) resp.Reply {
 
 // RunReader runs a blocked client's XREAD during apply. All readers share the limits of one request, and
 // those that do not fit are left to read for themselves.
-func RunReader(tx *store.Tx, spec *commands.Spec, args []string) resp.Reply {
-	reply := commands.RunRead(tx, func() resp.Reply { return commands.RunUntracked(spec, tx, args) })
-	if commands.ExceededRequestLimit(reply) {
+func RunReader(tx *store.Tx, spec *core.Spec, args []string) resp.Reply {
+	reply := commands.RunRead(tx, func() resp.Reply { return core.RunUntracked(spec, tx, args) })
+	if core.IsLimitError(reply) {
 		return commands.WrongGroup()
 	}
 	return reply

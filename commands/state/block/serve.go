@@ -2,6 +2,7 @@ package block
 
 import (
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -88,7 +89,7 @@ func (s *serving) attempt(w *waiter) (reply resp.Reply, got bool) {
 	if commands.IsWrongGroup(reply) && s.scheduleAfterHold(w) {
 		return resp.Null, false
 	}
-	if shared && commands.ExceededRequestLimit(reply) { // the waiters of an entry share the limits, so it may fit in the next
+	if shared && core.IsLimitError(reply) { // the waiters of an entry share the limits, so it may fit in the next
 		return commands.WrongGroup(), true
 	}
 	return reply, !IsEmpty(reply)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -258,7 +259,7 @@ func (u *undo) apply(tx *store.Tx) bool {
 		}
 		l.InsertItem(at, element)
 	}
-	commands.Notify(tx, commands.ListEvents, event, u.keys[0])
+	core.Notify(tx, core.ListEvents, event, u.keys[0])
 	return true
 }
 
@@ -282,9 +283,9 @@ func removeElement(tx *store.Tx, key, end, element string) (found bool) {
 	}
 	l, _ = tx.MakeList(key)
 	l.Remove(at)
-	commands.Notify(tx, commands.ListEvents, "lrem", key)
+	core.Notify(tx, core.ListEvents, "lrem", key)
 	if l.Len() == 0 {
-		commands.Notify(tx, commands.GenericEvents, "del", key)
+		core.Notify(tx, core.GenericEvents, "del", key)
 	}
 	return true
 }
@@ -309,7 +310,7 @@ func restoreMembers(tx *store.Tx, key string, data []string) bool {
 		}
 	}
 	if z.Len() > before {
-		commands.Notify(tx, commands.ZSetEvents, "zadd", key)
+		core.Notify(tx, core.ZSetEvents, "zadd", key)
 	}
 	return true
 }

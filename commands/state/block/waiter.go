@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/store"
 )
 
@@ -43,12 +45,12 @@ func decodeUint(s string) uint64 { return binary.BigEndian.Uint64([]byte(s[:8]))
 // encode leaves out the place, which is in the key.
 func (w *waiter) encode() string {
 	head := append(w.id.fields(), decimal(w.claimed))
-	return string(commands.EncodeCommand(nil, w.db, append(head, w.args...)))
+	return string(core.EncodeCommand(nil, w.db, append(head, w.args...)))
 }
 
 // parseWaiter is the inverse of encode.
 func parseWaiter(place, text string) *waiter {
-	db, args, err := commands.DecodeCommand([]byte(text))
+	db, args, err := core.DecodeCommand([]byte(text))
 	if err != nil || len(args) < 5 {
 		panic("waiters: the record of a waiter does not parse")
 	}
@@ -173,7 +175,7 @@ func (p places) index(id ID, place string) {
 
 // keep puts a reply in the place of a waiter.
 func (p places) keep(place string, slot uint16, wire string) {
-	if p.tx.FeatureVersion() >= store.FeatureV2 {
+	if p.tx.FeatureVersion() >= features.V2 {
 		wire = encodeUint(uint64(slot)) + wire
 	}
 	p.detach(place)

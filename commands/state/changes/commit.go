@@ -1,7 +1,7 @@
 package changes
 
 import (
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/store"
 )
 
@@ -45,7 +45,7 @@ func (b *batch) tagged(part *store.Part, revision uint64) string {
 	if w, _ := store.ParseWatch(b.name); w.Pinned() {
 		return string(b.record)
 	}
-	tag := Tag{Transaction: part.ID, Groups: commands.GroupSet(part.Groups), After: part.HeldRevision}
+	tag := Tag{Transaction: part.ID, Groups: core.GroupSet(part.Groups), After: part.HeldRevision}
 	if b.unheld {
 		tag.After = revision - 1
 	}
@@ -100,7 +100,7 @@ func commit(tx *store.Tx) {
 		}
 	}
 	if len(names) > 0 {
-		tx.Emit(Changed{commands.EncodeCommand(nil, 0, names)})
+		tx.Emit(Changed{core.EncodeCommand(nil, 0, names)})
 	}
 	tx.Done()
 }

@@ -3,7 +3,7 @@ package changes
 import (
 	"bytes"
 
-	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // Changed is an effect: watches have new records.
@@ -13,7 +13,7 @@ type Changed struct {
 
 // Watches returns their names.
 func (c Changed) Watches() []string {
-	_, names, _ := commands.DecodeCommand(c.names) // checked when the effect was decoded
+	_, names, _ := core.DecodeCommand(c.names) // checked when the effect was decoded
 	return names
 }
 
@@ -30,7 +30,7 @@ func (c Changed) AppendBinary(b []byte) ([]byte, error) { return append(b, c.nam
 func EffectDecoders() map[string]func([]byte) (any, error) {
 	return map[string]func([]byte) (any, error){
 		Changed{}.EffectName(): func(b []byte) (any, error) {
-			_, _, err := commands.DecodeCommand(b)
+			_, _, err := core.DecodeCommand(b)
 			return Changed{bytes.Clone(b)}, err
 		},
 	}

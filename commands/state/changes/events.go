@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -20,7 +21,7 @@ var kindNames = [...]string{store.Written: "set", store.Removed: "del", store.Ex
 // showsDrained reports whether a change writes a pool's member that has a drain, which is reported with weight 0.
 func showsDrained(tx *store.Tx, c *store.Change) bool {
 	inPool := c.Type == store.SetType || c.Type == store.ZSetType
-	return inPool && c.Kind == store.Written && tx.FeatureVersion() >= store.FeatureV8 && tx.On(c.DB).IsDrained(c.Key, c.Member)
+	return inPool && c.Kind == store.Written && tx.FeatureVersion() >= features.V8 && tx.On(c.DB).IsDrained(c.Key, c.Member)
 }
 
 func appendEvent(b []byte, tx *store.Tx, revision uint64, c *store.Change) []byte {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"sort"
 
+	"coordd/internal/features"
 	"coordd/store"
 )
 
@@ -88,7 +89,7 @@ func parseSummary(text string) summary {
 	return summary{numberAt(text, 0), int64(numberAt(text, 1)), int64(numberAt(text, 2))}
 }
 
-func (h history) hasSummaries() bool { return h.tx.FeatureVersion() >= store.FeatureV3 }
+func (h history) hasSummaries() bool { return h.tx.FeatureVersion() >= features.V3 }
 
 // summary returns the zero value at feature version 2.
 func (h history) summary(name string) summary {

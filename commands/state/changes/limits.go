@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -53,8 +54,8 @@ func limitsOf(tx *store.Tx) Limits {
 }
 
 func setLimits(tx *store.Tx, args []string) resp.Reply {
-	retention, _ := commands.ParseInt(args[1])
-	bytes, _ := commands.ParseInt(args[2])
+	retention, _ := core.ParseInt(args[1])
+	bytes, _ := core.ParseInt(args[2])
 	if retention <= 0 || bytes <= 0 {
 		return resp.Error("ERR the limits of the change history must be positive")
 	}

@@ -1,14 +1,14 @@
 package changes
 
 import (
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/slots"
 	"coordd/store"
 )
 
 // slotState moves pinned watches with their history, and registers the others at the destination.
 // From feature version 3 on, the store copies the records ahead of the pause.
-var slotState = commands.SlotState{Name: "changes", Detach: detachWatches, Export: exportWatches, Import: importWatches, Purge: purgeWatches}
+var slotState = core.SlotState{Name: "changes", Detach: detachWatches, Export: exportWatches, Import: importWatches, Purge: purgeWatches}
 
 // exportHead is the length of an exported floor and number of records.
 const exportHead = 16

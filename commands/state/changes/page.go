@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -96,7 +97,7 @@ func (q Query) Encode() []string {
 
 func decodeQuery(args []string) (q Query, ok bool) {
 	from, isCursor := ParseCursor([]byte(args[2]))
-	count, isCount := commands.ParseInt(args[3])
+	count, isCount := core.ParseInt(args[3])
 	return Query{Watch: args[1], From: from, Count: int(count), Whole: args[4] == "1"}, isCursor && isCount
 }
 

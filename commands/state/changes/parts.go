@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"strconv"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/state/crossgroup"
 	"coordd/internal/logcmd"
 	"coordd/internal/varint"
@@ -17,7 +17,7 @@ import (
 // tags, from feature version 9.
 type Tag struct {
 	Transaction string
-	Groups      commands.GroupSet // that have a part, with or without records
+	Groups      core.GroupSet // that have a part, with or without records
 	// After is the last revision of this group that must precede the part. Later ones have changed other keys, while
 	// the transaction was in progress, so a reader may take the part ahead of them.
 	After uint64
@@ -32,7 +32,7 @@ func parseTag(text string) Tag {
 		return Tag{}
 	}
 	r := varint.Reader{Rest: []byte(text)}
-	return Tag{string(r.Bytes()), commands.GroupSet(r.Uint()), r.Uint()}
+	return Tag{string(r.Bytes()), core.GroupSet(r.Uint()), r.Uint()}
 }
 
 // tagShift is the position of the tag's length in the countField of a record.

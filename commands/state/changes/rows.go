@@ -4,7 +4,9 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/internal/syntax"
 	"coordd/resp"
@@ -20,30 +22,30 @@ var (
 var Syntax = syntax.NewUsage("changes", "<KEY key | PREFIX prefix> FROM cursor [COUNT count] [BLOCK ms]", nil)
 
 // ReadSpec is the row of Query.Encode, for a view on a local replica.
-var ReadSpec = commands.Spec{
-	Name: logcmd.ChangesRead, Arity: 5, Flags: commands.Read | commands.Internal, SinceFeature: store.FeatureV2, Since: "coordd", Data: readPage,
+var ReadSpec = core.Spec{
+	Name: logcmd.ChangesRead, Arity: 5, Flags: core.Read | core.Internal, SinceFeature: features.V2, Since: "coordd", Data: readPage,
 	Summary: "Reads one group's part of CHANGES.",
 }
 
 // Commands returns CHANGES and its internal commands. The group must be the first with slot state
 // that changes keys, so that watches arrive at a slot's destination before those changes.
-func Commands() commands.Group {
-	const internal = commands.Write | commands.Internal
-	return commands.Group{
-		Name: "coordination", SlotStates: []commands.SlotState{slotState}, BeginEntry: maintain, CommitChanges: commit,
-		Specs: []commands.Spec{
+func Commands() core.Group {
+	const internal = core.Write | core.Internal
+	return core.Group{
+		Name: "coordination", SlotStates: []core.SlotState{slotState}, BeginEntry: maintain, CommitChanges: commit,
+		Specs: []core.Spec{
 			{
-				Name: "changes", Arity: -5, SinceFeature: store.FeatureV2, Traits: trait.ChangeFeed | trait.Keyless, Keys: commands.Keys{Find: keyOf}, Since: "coordd",
-				Flags: commands.Read | commands.Blocking | commands.Movable | commands.InSession | commands.NoScript | commands.NoMulti |
-					commands.NonDeterministic,
+				Name: "changes", Arity: -5, SinceFeature: features.V2, Traits: trait.ChangeFeed | trait.Keyless, Keys: core.Keys{Find: keyOf}, Since: "coordd",
+				Flags: core.Read | core.Blocking | core.Movable | core.InSession | core.NoScript | core.NoMulti |
+					core.NonDeterministic,
 				Syntax:  Syntax.Syntax,
 				Summary: "Returns the changes of a key or prefix after a cursor, once and in order. FROM 0 starts with the current state, and FROM $ now.",
 			},
-			{Name: logcmd.ChangesWatch, Arity: 2, Flags: internal, SinceFeature: store.FeatureV2, Since: "coordd", Data: watch, Summary: "Records the changes of a key or prefix."},
-			{Name: logcmd.ChangesLimits, Arity: 3, Flags: internal, SinceFeature: store.FeatureV2, Since: "coordd", Data: setLimits, Summary: "Sets the limits of the change history."},
+			{Name: logcmd.ChangesWatch, Arity: 2, Flags: internal, SinceFeature: features.V2, Since: "coordd", Data: watch, Summary: "Records the changes of a key or prefix."},
+			{Name: logcmd.ChangesLimits, Arity: 3, Flags: internal, SinceFeature: features.V2, Since: "coordd", Data: setLimits, Summary: "Sets the limits of the change history."},
 			ReadSpec,
 			{
-				Name: logcmd.ChangesParts, Arity: -4, Flags: commands.Read | commands.Internal, SinceFeature: store.FeatureV9, Since: "coordd", Data: readParts,
+				Name: logcmd.ChangesParts, Arity: -4, Flags: core.Read | core.Internal, SinceFeature: features.V9, Since: "coordd", Data: readParts,
 				Summary: "Reads one group's parts of transactions for CHANGES.",
 			},
 		},

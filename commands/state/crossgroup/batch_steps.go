@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 )
@@ -59,11 +60,11 @@ func (m applier) reserve(args []string) resp.Reply {
 	r.Keys = make([]string, 0, len(wanted.Keys)+len(wanted.Requests))
 	var refused []resp.Reply
 	var names strings.Builder
-	names.Grow(cap(r.Keys) * len(commands.HoldName("")))
+	names.Grow(cap(r.Keys) * len(core.HoldName("")))
 	queued := m.queue(commands.AllKeys).Len() > 0 // as is every record that is in any queue
 	tooLarge := m.tooLarge(wanted)
 	for i, key := range slices.Concat(wanted.Keys, wanted.Requests) {
-		name := commands.HoldName(key)
+		name := core.HoldName(key)
 		elsewhere := i < len(wanted.Keys) && !m.tx.Serves(key)
 		if tooLarge[i] || elsewhere || m.tx.Held(key) || queued && m.queue(name).Len() > 0 {
 			refused = append(refused, resp.Int(int64(i)))
@@ -131,7 +132,7 @@ func (m applier) pipelines(args []string) resp.Reply { return m.table.RunPipelin
 // tooLarge returns the positions of the keys whose stored values do not fit.
 func (m applier) tooLarge(r *Reservation) map[int]bool {
 	const samples = 4
-	bytesLeft := int64(MaxBatchData(commands.RequestLimitsOf(m.tx).Budget))
+	bytesLeft := int64(MaxBatchData(core.LimitsOf(m.tx).Budget))
 	refused := map[int]bool{}
 	for _, u := range r.Uses {
 		tx, key := m.tx.On(u.DB), r.Keys[u.Key]

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/internal/resputil"
 	"coordd/resp"
@@ -58,7 +59,7 @@ func (s *Copy) Size() int {
 	return size
 }
 
-// HiddenState is the data of a commands.KeyState.
+// HiddenState is the data of a core.KeyState.
 type HiddenState struct{ Name, Data string }
 
 func (s *Copy) fields(c *codec) {
@@ -158,20 +159,20 @@ func (m applier) importCopy(args []string) resp.Reply {
 }
 
 // Event returns the call that emits a keyspace event in the group of its key.
-func Event(e commands.Event) []string {
+func Event(e core.Event) []string {
 	return []string{logcmd.TxnEvent, strconv.FormatUint(uint64(e.Class), 10), e.Name, e.Key}
 }
 
 // SubkeyEvent is Event for hash fields, which has the class 0.
-func SubkeyEvent(e commands.SubkeyEvent) []string {
+func SubkeyEvent(e core.SubkeyEvent) []string {
 	return append([]string{logcmd.TxnEvent, "0", e.Name, e.Key}, e.Fields...)
 }
 
 func (m applier) event(args []string) resp.Reply {
 	if class, _ := strconv.ParseUint(args[0], 10, 32); class != 0 {
-		commands.Notify(m.tx, commands.EventClass(class), args[1], args[2])
-	} else if commands.WantsSubkeys(m.tx) {
-		m.tx.Emit(commands.SubkeyEvent{Name: args[1], Key: args[2], DB: m.tx.DB(), Fields: slices.Clone(args[3:])})
+		core.Notify(m.tx, core.EventClass(class), args[1], args[2])
+	} else if core.WantsSubkeys(m.tx) {
+		m.tx.Emit(core.SubkeyEvent{Name: args[1], Key: args[2], DB: m.tx.DB(), Fields: slices.Clone(args[3:])})
 	}
 	return resp.OK
 }
@@ -186,7 +187,7 @@ func (m applier) used(args []string) resp.Reply {
 		return resp.Error("ERR " + err.Error())
 	}
 	for misses, _ := strconv.Atoi(args[2]); misses > 0; misses-- {
-		commands.Notify(m.tx, commands.MissEvents, "keymiss", args[0])
+		core.Notify(m.tx, core.MissEvents, "keymiss", args[0])
 	}
 	return resp.OK
 }

@@ -3,7 +3,7 @@ package crossgroup
 import (
 	"slices"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
@@ -57,7 +57,7 @@ func (o *Outcome) replyFields(c *codec) {
 }
 
 // Groups returns the groups that have a part.
-func (o *Outcome) Groups() (set commands.GroupSet) {
+func (o *Outcome) Groups() (set core.GroupSet) {
 	for _, p := range o.Parts {
 		set |= 1 << p.Group
 	}

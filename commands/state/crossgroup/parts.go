@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/internal/slots"
 	"coordd/resp"
@@ -24,7 +25,7 @@ func (m applier) part(args []string) (reply resp.Reply) {
 	run := func() {
 		if len(args) == 1 {
 			reply = resp.OK
-		} else if spec, _ := m.table.Resolve(args[1:]); spec != nil && spec.Flags&commands.Write != 0 {
+		} else if spec, _ := m.table.Resolve(args[1:]); spec != nil && spec.Flags&core.Write != 0 {
 			reply = spec.Run(m.tx, args[1:])
 		} else {
 			reply = m.table.Run(m.tx, args[1:])
@@ -49,7 +50,7 @@ func (m applier) within(args []string) resp.Reply {
 }
 
 // Among returns a part whose events in the history of CHANGES name their transaction, and the groups that have a part.
-func Among(id string, groups commands.GroupSet, part []string) []string {
+func Among(id string, groups core.GroupSet, part []string) []string {
 	return append([]string{logcmd.TxnAmong, id, strconv.FormatUint(uint64(groups), 10)}, part...)
 }
 

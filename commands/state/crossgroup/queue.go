@@ -6,10 +6,11 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/store"
 )
 
-// The queues are a table of reader-writer locks, one for each commands.HoldName. A record enters all
+// The queues are a table of reader-writer locks, one for each core.HoldName. A record enters all
 // its queues in one step and with one position, so those of a group cannot wait in a circle.
 //
 // The oldest request comes first. In arrival order, a request would go to the back in each group, and
@@ -65,7 +66,7 @@ func (r *Record) locks() (locks []lock) {
 		return locks
 	}
 	for _, key := range r.heldKeys() {
-		locks = append(locks, lock{commands.HoldName(key), exclusive})
+		locks = append(locks, lock{core.HoldName(key), exclusive})
 	}
 	if r.All {
 		return append(locks, lock{commands.AllKeys, exclusive})

@@ -6,10 +6,10 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/state/once"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/internal/resputil"
 	"coordd/resp"
-	"coordd/store"
 )
 
 var notYet = resp.Simple("WAIT")
@@ -39,7 +39,7 @@ func ParseHeld(c *Claim, reply resp.Reply) Held {
 
 func (m applier) hold(args []string) resp.Reply {
 	c := decode[Claim](args[0])
-	c.StopsExpiry = c.StopsExpiry && m.tx.FeatureVersion() >= store.FeatureV9
+	c.StopsExpiry = c.StopsExpiry && m.tx.FeatureVersion() >= features.V9
 	r, refusal := m.enter(c)
 	if r == nil {
 		return refusal
@@ -89,7 +89,7 @@ func (m applier) enter(c *Claim) (*Record, resp.Reply) {
 
 // grant holds the keys of a record that enter has returned.
 func (m applier) grant(r *Record, c *Claim) {
-	if m.tx.FeatureVersion() >= store.FeatureV9 {
+	if m.tx.FeatureVersion() >= features.V9 {
 		r.HeldRevision = m.tx.NextRevision()
 	}
 	if c.Entry == Extending && r.Version > 0 {
@@ -324,7 +324,7 @@ func (m applier) recordReply(args []string) resp.Reply {
 	if wire != "" {
 		request := commands.DecodeOnce(r.Once)
 		request.Record(m.tx, resputil.Recorded(wire))
-		if request.Waits && m.tx.FeatureVersion() >= store.FeatureV5 {
+		if request.Waits && m.tx.FeatureVersion() >= features.V5 {
 			m.tx.Emit(once.Replied{ID: request.ID()})
 		}
 	}

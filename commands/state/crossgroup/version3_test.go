@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/state/crossgroup"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -30,7 +32,7 @@ func newGroup(t *testing.T, version int) *group {
 func (g *group) do(args ...string) resp.Reply {
 	g.t.Helper()
 	g.index++
-	reply, _, err := resp.Parse(g.Apply(g.index, 1000, [][]byte{commands.EncodeCommand(nil, 0, args)})[0])
+	reply, _, err := resp.Parse(g.Apply(g.index, 1000, [][]byte{core.EncodeCommand(nil, 0, args)})[0])
 	if err != nil {
 		g.t.Fatal(err)
 	}
@@ -49,14 +51,14 @@ func part(line string) []string {
 // eachVersion runs a test of the steps that release 0.3.0 proposed. They are in stored logs, and a
 // transaction that was in flight during an upgrade ends at a later version.
 func eachVersion(t *testing.T, test func(t *testing.T, version int)) {
-	for version := store.FeatureV3; version <= store.LatestFeatureVersion; version++ {
+	for version := features.V3; version <= features.Latest; version++ {
 		t.Run(fmt.Sprint(version), func(t *testing.T) { test(t, version) })
 	}
 }
 
 func TestVersion3TransactionCommits(t *testing.T) {
 	eachVersion(t, func(t *testing.T, version int) {
-		decider, other := newGroup(t, store.FeatureV3), newGroup(t, store.FeatureV3)
+		decider, other := newGroup(t, features.V3), newGroup(t, features.V3)
 		held := &crossgroup.Claim{Terms: crossgroup.Terms{ID: "t", Keys: []string{"a"}}, Entry: crossgroup.InTurn}
 		if !crossgroup.ParseHeld(held, other.do(crossgroup.Hold(held)...)).Unchanged {
 			t.Fatal("the key was not held")
@@ -89,7 +91,7 @@ func TestVersion3TransactionCommits(t *testing.T) {
 
 func TestOnlyVersion4KeepsPlainCommandsOutOfTheKeyspace(t *testing.T) {
 	eachVersion(t, func(t *testing.T, version int) {
-		for _, v4 := range []bool{false, version >= store.FeatureV4} {
+		for _, v4 := range []bool{false, version >= features.V4} {
 			g := newGroup(t, version)
 			g.do(crossgroup.Hold(&crossgroup.Claim{Terms: crossgroup.Terms{ID: "t", All: true, V4: v4}, Entry: crossgroup.InTurn})...)
 			if reply := g.do("INCR", "a"); reply.IsError() != v4 {

@@ -12,23 +12,23 @@ import (
 	"maps"
 	"slices"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
-	"coordd/store"
 )
 
 const (
-	write = commands.Write | commands.Internal
-	read  = commands.Read | commands.Internal
+	write = core.Write | core.Internal
+	read  = core.Read | core.Internal
 )
 
 // Commands returns all log commands of this package.
-func Commands() commands.Group {
-	sealRow := commands.Spec{
-		Name: logcmd.Seal, Arity: 1, Flags: write, SinceFeature: store.FeatureV2, Since: "coordd", Data: seal,
+func Commands() core.Group {
+	sealRow := core.Spec{
+		Name: logcmd.Seal, Arity: 1, Flags: write, SinceFeature: features.V2, Since: "coordd", Data: seal,
 		Summary: "Ends changes of this group's users and settings, and returns them.",
 	}
-	return commands.Group{Name: "server", Specs: append(slices.Concat(UserRows(), SettingRows()), sealRow)}
+	return core.Group{Name: "server", Specs: append(slices.Concat(UserRows(), SettingRows()), sealRow)}
 }
 
 // Pair is a user with its rules, or a setting with its value.

@@ -2,6 +2,7 @@ package decided
 
 import (
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -17,8 +18,8 @@ type Settings struct {
 }
 
 // SettingRows returns the part of Commands that changes and reads settings.
-func SettingRows() []commands.Spec {
-	return []commands.Spec{
+func SettingRows() []core.Spec {
+	return []core.Spec{
 		{Name: logcmd.ConfigSet, Arity: -3, Flags: write, Since: "coordd", Summary: "Changes cluster-wide settings.", Data: changeSettings},
 		{Name: logcmd.ConfigGet, Arity: 1, Flags: read, Since: "coordd", Summary: "Reads the settings of the cluster.", Data: storedSettings.Reply},
 	}

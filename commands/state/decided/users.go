@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -22,8 +23,8 @@ type Users struct {
 }
 
 // UserRows returns the part of Commands that changes and reads users.
-func UserRows() []commands.Spec {
-	return []commands.Spec{
+func UserRows() []core.Spec {
+	return []core.Spec{
 		{Name: logcmd.ACLPut, Arity: -4, Flags: write, Since: "coordd", Summary: "Changes users.", Data: changeUsers},
 		{Name: logcmd.ACLGet, Arity: 1, Flags: read, Since: "coordd", Summary: "Reads the users.", Data: storedUsers.Reply},
 	}

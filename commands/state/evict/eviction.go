@@ -6,6 +6,8 @@ import (
 	"strconv"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -18,13 +20,13 @@ const (
 )
 
 // Commands returns the log commands of eviction. table returns the table that they become part of.
-func Commands(table func() *commands.Table, source ScriptSource) commands.Group {
-	const write = commands.Write | commands.Internal
-	const read = commands.Read | commands.Internal
-	return commands.Group{Name: "eviction", Specs: []commands.Spec{
-		{Name: logcmd.Evict, Arity: -5, Flags: write, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Evicts keys.", Data: evict},
+func Commands(table func() *commands.Table, source ScriptSource) core.Group {
+	const write = core.Write | core.Internal
+	const read = core.Read | core.Internal
+	return core.Group{Name: "eviction", Specs: []core.Spec{
+		{Name: logcmd.Evict, Arity: -5, Flags: write, SinceFeature: features.V2, Since: "coordd", Summary: "Evicts keys.", Data: evict},
 		{
-			Name: logcmd.NoTouch, Arity: -2, Flags: write, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Runs a command under CLIENT NO-TOUCH.",
+			Name: logcmd.NoTouch, Arity: -2, Flags: write, SinceFeature: features.V2, Since: "coordd", Summary: "Runs a command under CLIENT NO-TOUCH.",
 			Data: func(tx *store.Tx, args []string) resp.Reply {
 				before := tx.SetNoTouch(true)
 				defer tx.SetNoTouch(before)
@@ -32,11 +34,11 @@ func Commands(table func() *commands.Table, source ScriptSource) commands.Group 
 			},
 		},
 		{
-			Name: logcmd.Usage, Arity: -4, Flags: write, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Runs a command with its proposer's key usage.",
+			Name: logcmd.Usage, Arity: -4, Flags: write, SinceFeature: features.V2, Since: "coordd", Summary: "Runs a command with its proposer's key usage.",
 			Data: func(tx *store.Tx, args []string) resp.Reply { return runWithUsage(table(), tx, args) },
 		},
-		{Name: logcmd.UsageOf, Arity: -3, Flags: read, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Returns the usage of keys.", Data: UsageOf},
-		{Name: logcmd.AsksUsage, Arity: 3, Flags: read, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Reports whether a script may ask for key usage.", Data: source.AsksUsage},
+		{Name: logcmd.UsageOf, Arity: -3, Flags: read, SinceFeature: features.V2, Since: "coordd", Summary: "Returns the usage of keys.", Data: UsageOf},
+		{Name: logcmd.AsksUsage, Arity: 3, Flags: read, SinceFeature: features.V2, Since: "coordd", Summary: "Reports whether a script may ask for key usage.", Data: source.AsksUsage},
 	}}
 }
 
@@ -80,7 +82,7 @@ func evict(tx *store.Tx, args []string) resp.Reply {
 			continue
 		}
 		if db.Evict(k.Key, r.VolatileOnly) {
-			commands.Notify(db, commands.EvictedEvents, "evicted", k.Key)
+			core.Notify(db, core.EvictedEvents, "evicted", k.Key)
 			evicted++
 		}
 	}

@@ -2,6 +2,7 @@ package lease
 
 import (
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -10,7 +11,7 @@ import (
 const doHead = 3
 
 // resolveInner returns the row of a command that LEASE DO may run. One FENCE may wrap it.
-func (h *handlers) resolveInner(args []string) (*commands.Spec, resp.Reply) {
+func (h *handlers) resolveInner(args []string) (*core.Spec, resp.Reply) {
 	outer, refusal := h.Table().Resolve(args)
 	spec := outer
 	if outer != nil && outer.Name == "fence" {
@@ -58,16 +59,16 @@ func (h *handlers) do(tx *store.Tx, args []string) resp.Reply {
 		return commands.UnconfirmedLease()
 	}
 	// LOCK, RESERVE and PICK check for themselves.
-	if refusal := commands.ShortageOf(tx).RefuseNewState(); refusal.IsError() && h.Table().Grows(spec, inner) {
+	if refusal := core.ShortageOf(tx).RefuseNewState(); refusal.IsError() && h.Table().Grows(spec, inner) {
 		return refusal
 	}
 	tx.UnderLease(id)
 	defer tx.UnderLease("")
-	return commands.RunUntracked(spec, tx, inner)
+	return core.RunUntracked(spec, tx, inner)
 }
 
 // keyState gives a Scratch the record of a lease, for do.
-var keyState = commands.KeyState{
+var keyState = core.KeyState{
 	Name: "lease", Kind: store.NeedsLease,
 	Export: func(tx *store.Tx, id string) string {
 		if !isID(id) {

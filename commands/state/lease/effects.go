@@ -3,7 +3,7 @@ package lease
 import (
 	"bytes"
 
-	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // Ended is an effect: leases have ended at home.
@@ -13,7 +13,7 @@ type Ended struct {
 
 // IDs returns the leases. From feature version 7 they are marked if they were revoked; see AreRevoked.
 func (e Ended) IDs() []string {
-	_, ids, _ := commands.DecodeCommand(e.ids) // checked when the effect was decoded
+	_, ids, _ := core.DecodeCommand(e.ids) // checked when the effect was decoded
 	return ids
 }
 
@@ -27,7 +27,7 @@ func (e Ended) AppendBinary(b []byte) ([]byte, error) { return append(b, e.ids..
 func EffectDecoders() map[string]func([]byte) (any, error) {
 	return map[string]func([]byte) (any, error){
 		Ended{}.EffectName(): func(b []byte) (any, error) {
-			_, _, err := commands.DecodeCommand(b)
+			_, _, err := core.DecodeCommand(b)
 			return Ended{bytes.Clone(b)}, err
 		},
 	}

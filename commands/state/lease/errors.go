@@ -3,6 +3,7 @@ package lease
 import (
 	"strings"
 
+	"coordd/internal/features"
 	"coordd/internal/syntax"
 	"coordd/resp"
 	"coordd/store"
@@ -37,7 +38,7 @@ var (
 // errSyntax is the reply to invalid options of a subcommand.
 func errSyntax(tx *store.Tx, command *syntax.Usage, args []string) resp.Reply {
 	command = command.At(tx.FeatureVersion())
-	if tx.FeatureVersion() < store.FeatureV6 {
+	if tx.FeatureVersion() < features.V6 {
 		return resp.Error("ERR syntax error: use LEASE " + strings.ToUpper(args[1]) + " " + command.Syntax)
 	}
 	return command.SyntaxError(args)

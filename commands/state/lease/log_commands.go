@@ -6,17 +6,19 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
 )
 
-func (h *handlers) internalSpecs() []commands.Spec {
+func (h *handlers) internalSpecs() []core.Spec {
 	const (
-		read  = commands.Read | commands.Internal
-		write = commands.Write | commands.Internal
+		read  = core.Read | core.Internal
+		write = core.Write | core.Internal
 	)
-	return []commands.Spec{
+	return []core.Spec{
 		{Name: commands.LeaseAsName, Arity: -5, Flags: write, Data: h.runAs, Summary: "Runs a LEASE command for a user."},
 		{Name: commands.LeaseAsViewName, Arity: -5, Flags: read, Data: h.runAs, Summary: "Runs a read-only LEASE command for a user."},
 		{Name: logcmd.LeaseOwner, Arity: 2, Flags: read, Data: owner, Summary: "Returns the user of a lease."},
@@ -29,7 +31,7 @@ func (h *handlers) internalSpecs() []commands.Spec {
 
 func (h *handlers) runAs(tx *store.Tx, wrapped []string) resp.Reply {
 	user, args := commands.UnwrapLease(wrapped)
-	rules, restricted := tx.Caller().(commands.Judge)
+	rules, restricted := tx.Caller().(core.Judge)
 	defer tx.CalledBy(tx.Caller())
 	tx.CalledBy(user)
 	reply := h.Table().Run(tx, args)
@@ -118,7 +120,7 @@ func attached(tx *store.Tx, args []string) resp.Reply {
 		rows = append(rows, resp.Array(resp.Bulk(kind), resp.Int(int64(a.DB)), resp.Bulk(key), name))
 	}
 	count := tx.Attachments().Count(args[1])
-	onlyExpiredOmitted := tx.FeatureVersion() >= store.FeatureV6 && len(listed) < maxListed
+	onlyExpiredOmitted := tx.FeatureVersion() >= features.V6 && len(listed) < maxListed
 	if count <= maxListed || onlyExpiredOmitted {
 		count = len(rows) // without waiters
 	}
@@ -159,7 +161,7 @@ func ParseForeign(page resp.Reply) (next int64, ids []string) {
 
 func foreign(tx *store.Tx, args []string) resp.Reply {
 	const page = 4096
-	cursor, _ := commands.ParseInt(args[1])
+	cursor, _ := core.ParseInt(args[1])
 	var ids []resp.Reply
 	next := tx.Attachments().ScanForeign(uint64(cursor), page, func(id string) { ids = append(ids, resp.Bulk(id)) })
 	return resp.Array(resp.Int(int64(next)), resp.Array(ids...))

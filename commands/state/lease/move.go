@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/slots"
 	"coordd/store"
 )
@@ -12,7 +12,7 @@ import (
 // slotState moves each lease with the slot of its ID. Its TTL does not run in between. The store
 // moves attachments with their keys and, from feature version 3 on, the leases too. The outbox is
 // empty then, unless the slots were released before.
-var slotState = commands.SlotState{Name: "leases", Release: releaseSlots, Export: exportOutbox, Import: importLeases, Purge: purgeOutbox}
+var slotState = core.SlotState{Name: "leases", Release: releaseSlots, Export: exportOutbox, Import: importLeases, Purge: purgeOutbox}
 
 func releaseSlots(tx *store.Tx, set *slots.Set) {
 	if !hasDueSet(tx) {
@@ -48,7 +48,7 @@ func exportOutbox(view *store.Tx, _ *slots.Set) (data []string) {
 
 func importLeases(tx *store.Tx, _ *slots.Set, data []string) {
 	for f := range slices.Chunk(data, 3) {
-		left, _ := commands.ParseInt(f[2])
+		left, _ := core.ParseInt(f[2])
 		tx.On(store.Leases).Set(f[0], f[1])
 		schedule(tx, f[0], left)
 	}

@@ -3,7 +3,8 @@ package lease
 import (
 	"strconv"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -35,12 +36,12 @@ type record struct {
 }
 
 func (r record) encode() string {
-	return string(commands.EncodeCommand(nil, 0, []string{strconv.FormatInt(r.ttl, 10), r.user, r.name}))
+	return string(core.EncodeCommand(nil, 0, []string{strconv.FormatInt(r.ttl, 10), r.user, r.name}))
 }
 
 // isID keeps clients' arguments away from the other keys of the database.
 func isID(text string) bool {
-	n, ok := commands.ParseInt(text)
+	n, ok := core.ParseInt(text)
 	return ok && n >= 0
 }
 
@@ -50,11 +51,11 @@ func find(tx *store.Tx, id string) (r record, ok bool) {
 	if !ok {
 		return r, false
 	}
-	_, fields, err := commands.DecodeCommand([]byte(text))
+	_, fields, err := core.DecodeCommand([]byte(text))
 	if err != nil || len(fields) != 3 {
 		panic("leases: corrupt record of lease " + id)
 	}
-	r.ttl, _ = commands.ParseInt(fields[0])
+	r.ttl, _ = core.ParseInt(fields[0])
 	r.user, r.name = fields[1], fields[2]
 	return r, true
 }
@@ -161,10 +162,10 @@ func (h *handlers) end(tx *store.Tx, ids []string, revoked bool) (attachments in
 	for _, id := range ids {
 		forget(tx, id)
 	}
-	if revoked && tx.FeatureVersion() >= store.FeatureV7 {
+	if revoked && tx.FeatureVersion() >= features.V7 {
 		ids = MarkRevoked(ids)
 	}
-	tx.Emit(Ended{commands.EncodeCommand(nil, 0, ids)})
+	tx.Emit(Ended{core.EncodeCommand(nil, 0, ids)})
 	return attachments
 }
 

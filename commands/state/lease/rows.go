@@ -5,7 +5,9 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -29,61 +31,61 @@ type handlers struct{ Config }
 
 // Commands returns LEASE and its internal commands. The group must precede that of the blocking
 // commands in the table, so that a lease moves ahead of its waiters.
-func Commands(cfg Config) commands.Group {
+func Commands(cfg Config) core.Group {
 	h := &handlers{cfg}
-	const byID = commands.NoScript | commands.NotKeys
-	id := commands.Keys{First: 2, Last: 2, Step: 1}
+	const byID = core.NoScript | core.NotKeys
+	id := core.Keys{First: 2, Last: 2, Step: 1}
 	// Every command that DO accepts starts with a key. redis-py routes a subcommand only by this position.
-	keysOfDo := commands.Keys{First: doHead + 1, Last: doHead + 1, Step: 1, Find: h.keysOfDo}
-	specs := []commands.Spec{
+	keysOfDo := core.Keys{First: doHead + 1, Last: doHead + 1, Step: 1, Find: h.keysOfDo}
+	specs := []core.Spec{
 		{Name: "lease", Arity: -2, Summary: "Keeps keys, members, locks and reservations alive with one renewal."},
 		{
-			Name: "lease|grant", Arity: -3, Flags: commands.Write | commands.Fast | commands.NoScript, Traits: trait.Lease | trait.GrantsLease | trait.Keyless, Data: h.grant,
+			Name: "lease|grant", Arity: -3, Flags: core.Write | core.Fast | core.NoScript, Traits: trait.Lease | trait.GrantsLease | trait.Keyless, Data: h.grant,
 			Syntax: grantUsage.Syntax, OptionsSince: grantUsage.OptionsSince, Summary: "Creates a lease and returns its ID.",
 		},
 		{
-			Name: "lease|renew", Arity: 3, Flags: commands.Write | commands.Fast | byID, Traits: trait.Lease | trait.Renews, Keys: id, Data: h.renew,
-			Renewal:    &commands.Renewal{OfLease: true, Lost: isNoLease},
+			Name: "lease|renew", Arity: 3, Flags: core.Write | core.Fast | byID, Traits: trait.Lease | trait.Renews, Keys: id, Data: h.renew,
+			Renewal:    &core.Renewal{OfLease: true, Lost: isNoLease},
 			TakesEarly: func([]string) bool { return true },
 			Syntax:     "id [EARLY]", Summary: "Restarts the TTL of a lease and returns it.",
 		},
 		{
-			Name: "lease|revoke", Arity: 3, Flags: commands.Write | byID, Traits: trait.Lease | trait.FollowsLease, Keys: id, Data: h.revoke,
+			Name: "lease|revoke", Arity: 3, Flags: core.Write | byID, Traits: trait.Lease | trait.FollowsLease, Keys: id, Data: h.revoke,
 			Syntax: "id", Summary: "Ends a lease and all that is attached to it.",
 		},
 		{
-			Name: "lease|info", Arity: 3, Flags: commands.Read | commands.NonDeterministic | byID, Traits: trait.Lease | trait.FollowsLease | trait.UsesAttachments, Keys: id, Data: h.info,
+			Name: "lease|info", Arity: 3, Flags: core.Read | core.NonDeterministic | byID, Traits: trait.Lease | trait.FollowsLease | trait.UsesAttachments, Keys: id, Data: h.info,
 			Syntax: "id", Summary: "Returns a lease's name, user, time left and attachments.",
 		},
 		{
-			Name: "lease|list", Arity: -3, Flags: commands.Read | commands.NonDeterministic | commands.NoScript, Traits: trait.Listing | trait.Lease | trait.Keyless, Data: h.list,
+			Name: "lease|list", Arity: -3, Flags: core.Read | core.NonDeterministic | core.NoScript, Traits: trait.Listing | trait.Lease | trait.Keyless, Data: h.list,
 			Syntax: listUsage.Syntax, OptionsSince: listUsage.OptionsSince, Summary: "Iterates over the leases.",
 		},
 		{
-			Name: "lease|do", Arity: -5, Flags: commands.Write | commands.Movable, Traits: trait.LeaseDo | trait.Lease, Keys: keysOfDo, Data: h.do,
+			Name: "lease|do", Arity: -5, Flags: core.Write | core.Movable, Traits: trait.LeaseDo | trait.Lease, Keys: keysOfDo, Data: h.do,
 			Syntax: "id command [arg ...]", Summary: "Runs SET, SADD, ZADD, HSET, LOCK, RESERVE or PICK and attaches the result to a lease.",
 		},
-		{Name: "lease|help", Arity: 2, Flags: commands.Loading | commands.Stale, Conn: h.help, Summary: "Lists the subcommands."},
+		{Name: "lease|help", Arity: 2, Flags: core.Loading | core.Stale, Conn: h.help, Summary: "Lists the subcommands."},
 	}
 	specs = append(specs, h.internalSpecs()...)
 	for i := range specs {
 		specs[i].Since = "coordd"
-		specs[i].SinceFeature = max(specs[i].SinceFeature, store.FeatureV2)
+		specs[i].SinceFeature = max(specs[i].SinceFeature, features.V2)
 	}
-	return commands.Group{Name: "coordination", Specs: specs, SlotStates: []commands.SlotState{slotState}, KeyStates: []commands.KeyState{keyState}, BeginEntry: h.expire}
+	return core.Group{Name: "coordination", Specs: specs, SlotStates: []core.SlotState{slotState}, KeyStates: []core.KeyState{keyState}, BeginEntry: h.expire}
 }
 
-func (h *handlers) help(*commands.Client, []string) resp.Reply { return h.Table().Help("lease") }
+func (h *handlers) help(*core.Client, []string) resp.Reply { return h.Table().Help("lease") }
 
 // userOf returns who sent the running command.
 func (h *handlers) userOf(tx *store.Tx) commands.LeaseUser {
 	switch caller := tx.Caller().(type) {
 	case commands.LeaseUser:
 		return caller
-	case commands.Judge: // a script
+	case core.Judge: // a script
 		return h.Table().NewLeaseUser(caller.Name(), caller)
 	}
-	return commands.LeaseUser{Name: commands.DefaultUser, Admin: true}
+	return commands.LeaseUser{Name: core.DefaultUser, Admin: true}
 }
 
 func mayUse(user commands.LeaseUser, owner string) bool { return user.Admin || user.Name == owner }
@@ -106,8 +108,8 @@ func (h *handlers) lookUp(tx *store.Tx, id string, allowed func(commands.LeaseUs
 }
 
 func (h *handlers) grant(tx *store.Tx, args []string) resp.Reply {
-	ttl, ok := commands.ParseInt(args[2])
-	if !ok || ttl <= 0 || ttl > commands.MaxLeaseTTL {
+	ttl, ok := core.ParseInt(args[2])
+	if !ok || ttl <= 0 || ttl > core.MaxLeaseTTL {
 		return errTTL
 	}
 	r := record{ttl: ttl, user: h.userOf(tx).Name}
@@ -123,7 +125,7 @@ func (h *handlers) grant(tx *store.Tx, args []string) resp.Reply {
 	if tx.OwnedSlots().Len() == 0 {
 		return commands.WrongGroup()
 	}
-	if refusal := commands.ShortageOf(tx).RefuseNewState(); refusal.IsError() {
+	if refusal := core.ShortageOf(tx).RefuseNewState(); refusal.IsError() {
 		return refusal
 	}
 	id := newID(tx, h.userOf(tx).Seed)
@@ -138,7 +140,7 @@ func (h *handlers) grant(tx *store.Tx, args []string) resp.Reply {
 func newID(tx *store.Tx, seed uint64) string {
 	const limit = 1 << 53 // exact as a float, for clients that convert it
 	draw := tx.NextToken
-	if seed != 0 && tx.FeatureVersion() >= store.FeatureV3 {
+	if seed != 0 && tx.FeatureVersion() >= features.V3 {
 		tx.Seed(seed)
 		draw = func() uint64 { return uint64(tx.Intn(limit)) }
 	}
@@ -164,7 +166,7 @@ func (h *handlers) revoke(tx *store.Tx, args []string) resp.Reply {
 		return refusal
 	}
 	if tx.ExpiryStopped() {
-		return commands.Held(args[2])
+		return core.Held(args[2])
 	}
 	h.end(tx, args[2:3], true)
 	return resp.OK
@@ -200,7 +202,7 @@ func (h *handlers) list(tx *store.Tx, args []string) resp.Reply {
 		if len(options) != 2 || !strings.EqualFold(options[0], "COUNT") {
 			return errSyntax(tx, listUsage, args)
 		}
-		if count, _ = commands.ParseInt(options[1]); count <= 0 {
+		if count, _ = core.ParseInt(options[1]); count <= 0 {
 			return errCount
 		}
 	}

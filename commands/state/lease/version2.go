@@ -1,9 +1,12 @@
 package lease
 
-import "coordd/store"
+import (
+	"coordd/internal/features"
+	"coordd/store"
+)
 
 // hasDueSet reports whether deadlines are in one sorted set, as they are up to feature version 2.
-func hasDueSet(tx *store.Tx) bool { return tx.FeatureVersion() < store.FeatureV3 }
+func hasDueSet(tx *store.Tx) bool { return tx.FeatureVersion() < features.V3 }
 
 // dueSet returns that set, or nil after upgrade.
 func dueSet(tx *store.Tx) *store.ZSet {

@@ -5,7 +5,7 @@ import (
 	"io"
 	"strconv"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/slots"
 	"coordd/store"
 )
@@ -14,11 +14,11 @@ import (
 type hiddenState map[string][]string
 
 // ExportHidden returns the payload of StepActivate: the hidden state of some slots in a view of the source.
-func ExportHidden(view *store.Tx, hooks []commands.SlotState, set *slots.Set) []byte {
+func ExportHidden(view *store.Tx, hooks []core.SlotState, set *slots.Set) []byte {
 	return exportHidden(view, hooks, set).encode(hooks)
 }
 
-func exportHidden(view *store.Tx, hooks []commands.SlotState, set *slots.Set) hiddenState {
+func exportHidden(view *store.Tx, hooks []core.SlotState, set *slots.Set) hiddenState {
 	h := hiddenState{}
 	for _, hook := range hooks {
 		h[hook.Name] = hook.Export(view, set)
@@ -26,7 +26,7 @@ func exportHidden(view *store.Tx, hooks []commands.SlotState, set *slots.Set) hi
 	return h
 }
 
-func (h hiddenState) importInto(tx *store.Tx, hooks []commands.SlotState, set *slots.Set) {
+func (h hiddenState) importInto(tx *store.Tx, hooks []core.SlotState, set *slots.Set) {
 	for _, hook := range hooks {
 		hook.Import(tx, set, h[hook.Name])
 		tx.Done()
@@ -34,13 +34,13 @@ func (h hiddenState) importInto(tx *store.Tx, hooks []commands.SlotState, set *s
 }
 
 // encode writes the name, count and data of each hook like the arguments of a command.
-func (h hiddenState) encode(hooks []commands.SlotState) []byte {
+func (h hiddenState) encode(hooks []core.SlotState) []byte {
 	var args []string
 	for _, hook := range hooks {
 		data := h[hook.Name]
 		args = append(append(args, hook.Name, strconv.Itoa(len(data))), data...)
 	}
-	return commands.EncodeCommand(nil, 0, args)
+	return core.EncodeCommand(nil, 0, args)
 }
 
 func readHidden(r io.Reader) (hiddenState, error) {
@@ -48,7 +48,7 @@ func readHidden(r io.Reader) (hiddenState, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, args, err := commands.DecodeCommand(payload)
+	_, args, err := core.DecodeCommand(payload)
 	h := hiddenState{}
 	for len(args) >= 2 {
 		n, err := strconv.Atoi(args[1])

@@ -3,7 +3,7 @@ package move
 import (
 	"encoding/json"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/internal/slots"
 	"coordd/resp"
@@ -37,7 +37,7 @@ type Request struct {
 
 // Encode returns the log command of a step. ErrorOf reads its reply.
 func (r *Request) Encode(step, payload string) []byte {
-	return commands.EncodeCommand(nil, 0, []string{logcmd.Move, step, marshal(r), payload})
+	return core.EncodeCommand(nil, 0, []string{logcmd.Move, step, marshal(r), payload})
 }
 
 func decodeRequest(args []string) (r Request, step, payload string, err error) {

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/internal/slots"
 	"coordd/resp"
@@ -15,17 +17,17 @@ import (
 
 // Commands returns the internal commands of this package. table returns the table that they
 // become part of.
-func Commands(table func() *commands.Table) commands.Group {
-	return commands.Group{Name: "move", Specs: []commands.Spec{
+func Commands(table func() *commands.Table) core.Group {
+	return core.Group{Name: "move", Specs: []core.Spec{
 		{
-			Name: logcmd.Move, Arity: 4, Flags: commands.Write | commands.Internal, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Applies a step of a slot move.",
+			Name: logcmd.Move, Arity: 4, Flags: core.Write | core.Internal, SinceFeature: features.V2, Since: "coordd", Summary: "Applies a step of a slot move.",
 			Data: func(tx *store.Tx, args []string) resp.Reply { return applyStep(tx, table().SlotStates(), args) },
 		},
 		{
-			Name: logcmd.MoveState, Arity: 1, Flags: commands.Read | commands.Internal, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Returns a group's slots and moves.",
+			Name: logcmd.MoveState, Arity: 1, Flags: core.Read | core.Internal, SinceFeature: features.V2, Since: "coordd", Summary: "Returns a group's slots and moves.",
 			Data: func(tx *store.Tx, _ []string) resp.Reply { return resp.Bulk(marshal(stateOf(tx))) },
 		},
-		{Name: logcmd.MoveCount, Arity: 1, Flags: commands.Read | commands.Internal, SinceFeature: store.FeatureV2, Since: "coordd", Summary: "Counts the keys of all databases.", Data: countKeys},
+		{Name: logcmd.MoveCount, Arity: 1, Flags: core.Read | core.Internal, SinceFeature: features.V2, Since: "coordd", Summary: "Counts the keys of all databases.", Data: countKeys},
 	}}
 }
 
@@ -41,10 +43,10 @@ func countKeys(tx *store.Tx, _ []string) resp.Reply {
 type step struct {
 	Request
 	tx    *store.Tx
-	hooks []commands.SlotState
+	hooks []core.SlotState
 }
 
-func applyStep(tx *store.Tx, hooks []commands.SlotState, args []string) resp.Reply {
+func applyStep(tx *store.Tx, hooks []core.SlotState, args []string) resp.Reply {
 	request, name, payload, err := decodeRequest(args)
 	if err != nil {
 		return replyTo(err)

@@ -6,6 +6,9 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/glob"
+	"coordd/internal/features"
 	"coordd/store"
 )
 
@@ -161,7 +164,7 @@ const visitSteps = 16
 
 // receivers returns how many clients get a message. A client counts once for each matching
 // subscription. ok is false if matching takes too long.
-func (c counts) receivers(m commands.Message) (n int, ok bool) {
+func (c counts) receivers(m core.Message) (n int, ok bool) {
 	if m.Shard {
 		return c.total(Topic{ShardChannel, m.Channel}), true
 	}
@@ -170,7 +173,7 @@ func (c counts) receivers(m commands.Message) (n int, ok bool) {
 	allowed := matchSteps + stepsPerPattern*patterns.Len()
 	left := allowed
 	patterns.Each(func(pattern, count string) bool {
-		if commands.MatchWithin(pattern, m.Channel, &left) {
+		if glob.MatchWithin(pattern, m.Channel, &left) {
 			n += parseCount(count)
 		}
 		return left > 0
@@ -181,7 +184,7 @@ func (c counts) receivers(m commands.Message) (n int, ok bool) {
 
 // charge counts against the running request. The store charges nothing for store.System.
 func (c counts) charge(steps, bytes int) {
-	if c.system.FeatureVersion() >= store.FeatureV5 {
+	if c.system.FeatureVersion() >= features.V5 {
 		c.system.Cost().Work += steps
 		c.system.Account().Spend(steps)
 		c.system.Account().Allocate(bytes)
@@ -189,7 +192,7 @@ func (c counts) charge(steps, bytes int) {
 }
 
 // matching returns the topics of a kind that match a pattern.
-func (c counts) matching(k Kind, pattern *commands.Matcher) []string {
+func (c counts) matching(k Kind, pattern *glob.Matcher) []string {
 	const listedBytes = 128
 	var names []string
 	c.totals(k).Each(func(name, _ string) bool {

@@ -6,7 +6,7 @@
 // slot, and a pattern in every group. The counts belong to one start of their node: a later start replaces
 // them, and an earlier one is ignored.
 //
-// Messages are not stored. PUBLISH emits a commands.Message, which each node delivers to its own clients.
+// Messages are not stored. PUBLISH emits a core.Message, which each node delivers to its own clients.
 //
 // Reading order: topic.go, counts.go (the stored form), rows.go (PUBLISH and PUBSUB), log_commands.go and
 // effects.go (what nodes send and get back); then slot_state.go for slot moves, and key_state.go for

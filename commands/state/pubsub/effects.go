@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/slots"
 )
 
@@ -21,18 +22,18 @@ func EffectDecoders() map[string]func([]byte) (any, error) {
 		Subscribed{}.EffectName(): decoder(decodeSubscribed),
 		Forgotten{}.EffectName():  decoder(decodeForgotten),
 
-		commands.Ordered{}.EffectName():     commands.DecodeOrdered,
-		commands.SubkeyEvent{}.EffectName(): commands.DecodeSubkeyEvent,
+		commands.Ordered{}.EffectName(): commands.DecodeOrdered,
+		core.SubkeyEvent{}.EffectName(): core.DecodeSubkeyEvent,
 	}
 }
 
 func appendEffect(b []byte, node string, start uint64, fields ...string) ([]byte, error) {
-	return commands.EncodeCommand(b, 0, append([]string{node, strconv.FormatUint(start, 10)}, fields...)), nil
+	return core.EncodeCommand(b, 0, append([]string{node, strconv.FormatUint(start, 10)}, fields...)), nil
 }
 
 func decoder(decode func(node string, start uint64, fields []string) (any, error)) func([]byte) (any, error) {
 	return func(b []byte) (any, error) {
-		_, fields, err := commands.DecodeCommand(bytes.Clone(b)) // the effect is queued
+		_, fields, err := core.DecodeCommand(bytes.Clone(b)) // the effect is queued
 		if err != nil || len(fields) < 2 {
 			return nil, errBadEffect
 		}

@@ -4,7 +4,8 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/store"
 )
 
@@ -12,12 +13,12 @@ import (
 const scratchNode = ""
 
 // receiversState gives a store.Scratch the numbers that PUBLISH and SPUBLISH reply for a channel.
-var receiversState = commands.KeyState{Name: "receivers", Kind: store.NeedsChannel, Export: exportReceivers, Import: importReceivers}
+var receiversState = core.KeyState{Name: "receivers", Kind: store.NeedsChannel, Export: exportReceivers, Import: importReceivers}
 
 func exportReceivers(tx *store.Tx, channel string) string {
 	c := countsOf(tx)
-	plain, _ := c.receivers(commands.Message{Channel: channel})
-	shard, _ := c.receivers(commands.Message{Channel: channel, Shard: true})
+	plain, _ := c.receivers(core.Message{Channel: channel})
+	shard, _ := c.receivers(core.Message{Channel: channel, Shard: true})
 	return strconv.Itoa(plain) + " " + strconv.Itoa(shard)
 }
 
@@ -30,16 +31,16 @@ func importReceivers(tx *store.Tx, channel, data string) {
 
 // patternReceiversState follows receiversState. It separates the receivers by pattern from the
 // subscribers that NUMSUB counts.
-var patternReceiversState = commands.KeyState{
+var patternReceiversState = core.KeyState{
 	Name: "pattern receivers", Kind: store.NeedsChannel, Export: exportPatternReceivers, Import: importPatternReceivers,
 }
 
 func exportPatternReceivers(tx *store.Tx, channel string) string {
-	if tx.FeatureVersion() < store.FeatureV4 {
+	if tx.FeatureVersion() < features.V4 {
 		return ""
 	}
 	c := countsOf(tx)
-	all, _ := c.receivers(commands.Message{Channel: channel})
+	all, _ := c.receivers(core.Message{Channel: channel})
 	if byPattern := all - c.total(Topic{Channel, channel}); byPattern > 0 {
 		return strconv.Itoa(byPattern)
 	}

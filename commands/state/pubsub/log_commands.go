@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -170,7 +172,7 @@ func forget(tx *store.Tx, args []string) resp.Reply {
 		c.forget(f.Node)
 		tx.Emit(Forgotten{strings.Clone(f.Node), start})
 	}
-	if f.Before == math.MaxUint64 && tx.FeatureVersion() >= store.FeatureV5 {
+	if f.Before == math.MaxUint64 && tx.FeatureVersion() >= features.V5 {
 		c.system.Delete(startKey + f.Node)
 	}
 	return resp.OK
@@ -217,7 +219,7 @@ func parseMisses(args []string) (m Misses, ok bool) {
 func notifyMisses(tx *store.Tx, args []string) resp.Reply {
 	misses, ok := parseMisses(args)
 	for _, miss := range misses {
-		commands.Notify(tx.On(miss.DB), commands.MissEvents, "keymiss", miss.Key)
+		core.Notify(tx.On(miss.DB), core.MissEvents, "keymiss", miss.Key)
 	}
 	if !ok {
 		return errBadCommand

@@ -4,14 +4,14 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/slots"
 	"coordd/store"
 )
 
 // slotState moves subscriber counts with their channels, so that the first PUBLISH at the
 // destination is counted correctly without waiting for any node.
-var slotState = commands.SlotState{Name: "subscribers", Export: exportCounts, Import: importCounts, Purge: purgeCounts}
+var slotState = core.SlotState{Name: "subscribers", Export: exportCounts, Import: importCounts, Purge: purgeCounts}
 
 // exportFields is the length of an exported record: node, start, topic and count.
 const exportFields = 4

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/ring"
@@ -22,7 +23,7 @@ func TestMalformedRegistrationsChangeNothing(t *testing.T) {
 	index := uint64(0)
 	apply := func(args ...string) resp.Reply {
 		index++
-		reply, _, err := resp.Parse(engine.Apply(index, 1, [][]byte{commands.EncodeCommand(nil, 0, args)})[0])
+		reply, _, err := resp.Parse(engine.Apply(index, 1, [][]byte{core.EncodeCommand(nil, 0, args)})[0])
 		if err != nil {
 			t.Fatal(err)
 		}

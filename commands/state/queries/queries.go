@@ -4,7 +4,7 @@ package queries
 import (
 	"math"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/script"
 	"coordd/internal/logcmd"
 	"coordd/resp"
@@ -12,9 +12,9 @@ import (
 )
 
 // Commands returns the queries.
-func Commands() commands.Group {
-	const read = commands.Read | commands.Internal
-	return commands.Group{Name: "queries", Specs: []commands.Spec{{
+func Commands() core.Group {
+	const read = core.Read | core.Internal
+	return core.Group{Name: "queries", Specs: []core.Spec{{
 		Name: logcmd.Eligible, Arity: 2, Flags: read, Since: "coordd", Data: eligible,
 		Summary: "Returns the members of a pool that are neither marked nor drained, heaviest first.",
 	}, {
@@ -24,14 +24,14 @@ func Commands() commands.Group {
 		Name: logcmd.NoWrites, Arity: 3, Flags: read, Since: "coordd", Data: noWrites,
 		Summary: "Reports whether a script or function declares no-writes.",
 	}, {
-		Name: logcmd.Backlog, Arity: 1, Flags: commands.Write | commands.Internal, Since: "coordd", Data: backlog,
+		Name: logcmd.Backlog, Arity: 1, Flags: core.Write | core.Internal, Since: "coordd", Data: backlog,
 		Summary: "Returns the wall time, and the earliest deadline that reads do not wait for.",
 	}}}
 }
 
 // NoWrites returns the read that tells whether the script or function of a command declares no-writes. Its
 // reply is a boolean.
-func NoWrites(spec *commands.Spec, args []string) []string {
+func NoWrites(spec *core.Spec, args []string) []string {
 	return []string{logcmd.NoWrites, spec.Name, args[1]}
 }
 

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/shard"
+	"coordd/internal/features"
 	"coordd/internal/submit"
 	"coordd/internal/wait"
 	"coordd/resp"
@@ -46,7 +48,7 @@ func (c *Cluster) open(index int, initial ring.SlotSet) {
 	s := store.New(ring.SlotOf)
 	s.SetGroup(index, initial)
 	e := commands.NewEngine(c.table, s)
-	e.SetFeatureVersion(store.LatestFeatureVersion)
+	e.SetFeatureVersion(features.Latest)
 	if c.setup != nil {
 		c.setup(index, e)
 	}
@@ -97,7 +99,7 @@ func (c *Cluster) DelayReads(group int, d time.Duration) { c.logs[group].readDel
 
 // Do applies a command to database 0 of a group.
 func (c *Cluster) Do(group int, args ...string) resp.Reply {
-	replies, err := c.logs[group].propose([][]byte{commands.EncodeCommand(nil, 0, args)})
+	replies, err := c.logs[group].propose([][]byte{core.EncodeCommand(nil, 0, args)})
 	if err != nil {
 		return resp.Error(err.Error())
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	movestate "coordd/commands/state/move"
 	"coordd/frontend/move"
 	"coordd/frontend/shard"
@@ -13,7 +14,7 @@ import (
 )
 
 // Commands must be part of the table of a cluster whose slots move.
-func Commands(table func() *commands.Table) commands.Group { return movestate.Commands(table) }
+func Commands(table func() *commands.Table) core.Group { return movestate.Commands(table) }
 
 // SlotsOf returns the slots of keys.
 func SlotsOf(keys ...string) (set ring.SlotSet) {

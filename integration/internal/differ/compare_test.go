@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 )
 
 func generator(t *testing.T) *Generator {
@@ -19,11 +20,11 @@ func generator(t *testing.T) *Generator {
 
 // A command with an argument that nobody can make is refused, not left out.
 func TestUnknownArgumentsAreRefused(t *testing.T) {
-	groups := []commands.Group{{Name: "list", Specs: []commands.Spec{{Name: "lnew", Syntax: "key moon", Data: commands.DataGroups()[0].Specs[0].Data}}}}
+	groups := []core.Group{{Name: "list", Specs: []core.Spec{{Name: "lnew", Syntax: "key moon", Data: commands.DataGroups()[0].Specs[0].Data}}}}
 	if _, err := NewGenerator(groups); err == nil || !strings.Contains(err.Error(), "moon") {
 		t.Errorf("error %v, want one about the argument moon", err)
 	}
-	if _, err := NewGenerator([]commands.Group{{Name: "moons"}}); err == nil {
+	if _, err := NewGenerator([]core.Group{{Name: "moons"}}); err == nil {
 		t.Error("a group without a family was accepted")
 	}
 }

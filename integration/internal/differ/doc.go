@@ -2,7 +2,7 @@
 // compares the answers byte for byte.
 //
 // A Generator makes sequences of commands from a seed: the forms of the
-// commands come from their own rows (commands.Spec.Syntax), the arguments from
+// commands come from their own rows (core.Spec.Syntax), the arguments from
 // tables by family (family_*.go) that mix what fits with what does not. A Pair
 // runs a sequence on both servers over TCP, pipelined, and then looks at every
 // key that the sequence named. What may differ is said in two places: rules.go

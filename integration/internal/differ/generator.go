@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands"
-	"coordd/store"
+	"coordd/commands/core"
+	"coordd/internal/features"
 )
 
 // Generator makes sequences. It is fixed once made, and may be used by many.
@@ -47,7 +47,7 @@ type maker struct {
 // NewGenerator makes a generator for the commands of some groups that real
 // Redis has too. It refuses a command with an argument that no table of values
 // knows.
-func NewGenerator(groups []commands.Group) (*Generator, error) {
+func NewGenerator(groups []core.Group) (*Generator, error) {
 	g := &Generator{families: families()}
 	for _, from := range groups {
 		f := g.families[from.Name]
@@ -56,7 +56,7 @@ func NewGenerator(groups []commands.Group) (*Generator, error) {
 		}
 		made := group{family: f}
 		for _, spec := range from.Specs {
-			if _, left := f.leaveOut[spec.Name]; left || spec.Since == "coordd" || spec.Data == nil || spec.Flags&commands.Internal != 0 || spec.FeatureVersion() > store.FeatureV1 {
+			if _, left := f.leaveOut[spec.Name]; left || spec.Since == "coordd" || spec.Data == nil || spec.Flags&core.Internal != 0 || spec.FeatureVersion() > features.V1 {
 				continue
 			}
 			w := word{args: strings.Split(spec.Name, "|"), form: parseForm(f.syntax(spec.Name, spec.Syntax))}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/testhook"
 )
 
@@ -139,7 +140,7 @@ func (c *Cluster) InternalCommands() []string { return slices.Clone(*c.commands.
 func (c *Cluster) noteCommands(table any) {
 	var names []string
 	for _, name := range reflect.ValueOf(table).Elem().FieldByName("byName").MapKeys() {
-		const wanted = commands.Internal | commands.Write
+		const wanted = core.Internal | core.Write
 		if table.(*commands.Table).Lookup(name.String()).Flags&wanted == wanted {
 			names = append(names, name.String())
 		}

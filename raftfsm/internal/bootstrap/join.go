@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"coordd/internal/features"
 	"coordd/raftfsm/internal/cluster"
-	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/feature"
 	"coordd/raftfsm/internal/rpc"
 )
@@ -45,7 +45,7 @@ func (b *Bootstrap) join(addr string, h hello, obstacles map[string]error) error
 	if err := feature.CheckCluster(addr, version); err != nil {
 		return err
 	}
-	reply, err := b.askToJoin(member, JoinRequest{b.cfg.Self, entry.LatestFeature, b.cfg.Zone, b.cfg.Repair})
+	reply, err := b.askToJoin(member, JoinRequest{b.cfg.Self, features.Latest, b.cfg.Zone, b.cfg.Repair})
 	if err != nil {
 		text, refused := strings.CutPrefix(err.Error(), Refused)
 		if strings.Contains(text, AddressTaken) && !b.cfg.Repair {

@@ -12,25 +12,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/features"
 	"coordd/internal/varint"
 	"coordd/raftfsm/internal/storage"
-)
-
-// A group's feature version determines what its entries mean and which formats it writes.
-const (
-	FeatureV1 = 1 // release 0.1.0
-	FeatureV2 = 2 // release 0.2.0
-	FeatureV3 = 3 // release 0.3.0
-	FeatureV4 = 4 // release 0.4.0
-	FeatureV5 = 5 // release 0.5.0
-	FeatureV6 = 6 // release 0.6.0
-	FeatureV7 = 7 // release 0.7.0
-	FeatureV8 = 8 // release 0.8.0
-	FeatureV9 = 9
-
-	// OldestFeature is the lowest version at which a node serves. Lower ones are only applied.
-	OldestFeature = FeatureV8
-	LatestFeature = FeatureV9
 )
 
 // Limits of one entry.
@@ -76,11 +60,11 @@ func (e *Entry) version() byte {
 	case Wall:
 		return 2
 	case Skip:
-		return FeatureV4
+		return features.V4
 	case Forget:
-		return FeatureV5
+		return features.V5
 	case Feature:
-		return byte(max(e.Value, FeatureV2))
+		return byte(max(e.Value, features.V2))
 	}
 	return 0
 }
@@ -109,16 +93,16 @@ func Parse(b []byte) (Entry, error) {
 	if len(b) < 2 {
 		return Entry{}, ErrMalformed
 	}
-	if b[0] == 0 || b[0] > LatestFeature {
-		return Entry{}, fmt.Errorf("%w: version %d, this binary supports %d", ErrMalformed, b[0], LatestFeature)
+	if b[0] == 0 || b[0] > features.Latest {
+		return Entry{}, fmt.Errorf("%w: version %d, this binary supports %d", ErrMalformed, b[0], features.Latest)
 	}
 	r := varint.Reader{Rest: b[2:]}
 	e := Entry{Kind: Kind(b[1]), Now: int64(r.Uint())}
 	if e.Kind.hasValue() {
 		e.Value = int64(r.Uint())
 	}
-	if e.Kind == Feature && e.Value > LatestFeature {
-		return Entry{}, fmt.Errorf("%w: feature version %d, this binary supports %d", ErrMalformed, e.Value, LatestFeature)
+	if e.Kind == Feature && e.Value > features.Latest {
+		return Entry{}, fmt.Errorf("%w: feature version %d, this binary supports %d", ErrMalformed, e.Value, features.Latest)
 	}
 	if e.version() != b[0] {
 		return Entry{}, fmt.Errorf("%w: kind %q", ErrMalformed, b[1])
@@ -140,8 +124,8 @@ func Validate(dir string, l *raft.Log) error {
 	switch _, err := Parse(l.Data); {
 	case err == nil:
 		return nil
-	case len(l.Data) > 0 && l.Data[0] > LatestFeature:
-		return &storage.VersionError{File: dir, What: fmt.Sprintf("entry %d has version %d, this binary supports %d", l.Index, l.Data[0], LatestFeature)}
+	case len(l.Data) > 0 && l.Data[0] > features.Latest:
+		return &storage.VersionError{File: dir, What: fmt.Sprintf("entry %d has version %d, this binary supports %d", l.Index, l.Data[0], features.Latest)}
 	default:
 		return storage.Damaged(dir, "entry %d: %v", l.Index, err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"coordd/internal/features"
 	"coordd/internal/varint"
 )
 
@@ -49,7 +50,7 @@ func TestEntryOfAnotherVersionIsRefused(t *testing.T) {
 func FuzzParseEntry(f *testing.F) {
 	e := Entry{Kind: Batch, Now: 5, Sections: []Section{{Origin: "a", Start: 1, First: 3, Cmds: [][]byte{{}, []byte("x y")}}}}
 	f.Add(e.Encode())
-	f.Add([]byte{LatestFeature, 'b', 1, 0xff, 0xff, 0xff, 0xff, 0x0f})
+	f.Add([]byte{features.Latest, 'b', 1, 0xff, 0xff, 0xff, 0xff, 0x0f})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		e, err := Parse(b)
 		if err != nil {
@@ -63,7 +64,7 @@ func FuzzParseEntry(f *testing.F) {
 }
 
 func TestEntryOfUnsupportedFeatureVersionIsRejected(t *testing.T) {
-	e := Entry{Kind: Feature, Value: LatestFeature + 1}
+	e := Entry{Kind: Feature, Value: features.Latest + 1}
 	if _, err := Parse(e.Encode()); !strings.Contains(fmt.Sprint(err), "this binary supports") {
 		t.Errorf("got %v", err)
 	}

@@ -1,5 +1,5 @@
 // Package feature decides which feature version a cluster may have. A group's leader raises it once every node
-// allows that, and it is never lowered. A node serves from entry.OldestFeature on; upgrade.go gets it there.
+// allows that, and it is never lowered. A node serves from features.Oldest on; upgrade.go gets it there.
 package feature
 
 import (
@@ -9,8 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"coordd/internal/features"
 	"coordd/raftfsm/internal/cluster"
-	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/route"
 )
@@ -45,22 +45,22 @@ func (v *Versions) Note(version int) {
 
 // Committed returns the highest version that any group is known to have reached.
 func (v *Versions) Committed() int {
-	return max(v.applied(), int(v.noted.Load()), entry.OldestFeature)
+	return max(v.applied(), int(v.noted.Load()), features.Oldest)
 }
 
 // Allowed returns the highest version that this node allows.
 func (v *Versions) Allowed() int {
 	if limit := int(v.Limit.Load()); limit > 0 {
-		return min(limit, entry.LatestFeature)
+		return min(limit, features.Latest)
 	}
-	return entry.LatestFeature
+	return features.Latest
 }
 
 // Expected returns the lowest version of this node's groups, and the highest of the cluster. Unlike Committed, it
-// counts a raise that a restarted replica has yet to replay. No group serves below entry.OldestFeature.
+// counts a raise that a restarted replica has yet to replay. No group serves below features.Oldest.
 func (v *Versions) Expected() (lowest, highest int) {
 	lowest, highest = v.span((*route.Local).ExpectedFeatureVersion)
-	return max(lowest, entry.OldestFeature), max(highest, int(v.noted.Load()), entry.OldestFeature)
+	return max(lowest, features.Oldest), max(highest, int(v.noted.Load()), features.Oldest)
 }
 
 // applied returns the highest version that this node's replicas have applied.
@@ -71,7 +71,7 @@ func (v *Versions) applied() int {
 
 // span returns the lowest and highest version of this node's replicas.
 func (v *Versions) span(versionOf func(*route.Local) int) (lowest, highest int) {
-	lowest = entry.LatestFeature
+	lowest = features.Latest
 	for _, g := range v.Groups.Locals() {
 		at := versionOf(g)
 		highest = max(highest, at)
@@ -92,7 +92,7 @@ func (v *Versions) Next(group uint32, s monitor.Survey) int {
 		return reached
 	}
 	nodes := v.Groups.Nodes() // includes nodes that joined since the survey
-	if reached < entry.OldestFeature {
+	if reached < features.Oldest {
 		nodes = neededForUpgrade(v.Groups)
 	}
 	allowed := v.Allowed()

@@ -3,7 +3,7 @@ package feature
 import (
 	"testing"
 
-	"coordd/raftfsm/internal/entry"
+	"coordd/internal/features"
 	"coordd/raftfsm/internal/fsm"
 	"coordd/raftfsm/internal/registry"
 	"coordd/raftfsm/internal/replica"
@@ -21,12 +21,12 @@ func (g groups) Placed() bool           { return false }
 
 func TestRequireDoesNotWaitForALeaderlessGroup(t *testing.T) {
 	var g groups
-	for id, version := range []int{entry.LatestFeature, entry.OldestFeature} {
+	for id, version := range []int{features.Latest, features.Oldest} {
 		f := fsm.NewOffline(uint32(id), registry.New())
 		f.Seed(1, version, 0, 0)
 		g.locals = append(g.locals, &route.Local{Replica: &replica.Replica{FSM: f}})
 	}
-	if err := (&Versions{Groups: g}).Require(t.Context(), entry.LatestFeature); err != nil {
+	if err := (&Versions{Groups: g}).Require(t.Context(), features.Latest); err != nil {
 		t.Error(err)
 	}
 }

@@ -9,18 +9,18 @@ import (
 	"slices"
 	"time"
 
+	"coordd/internal/features"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
-	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/rpc"
 	"coordd/raftfsm/peer"
 )
 
-// ErrOldPeer means that another node does not allow entry.OldestFeature.
+// ErrOldPeer means that another node does not allow features.Oldest.
 var ErrOldPeer = errors.New("this node cannot run beside it, and has changed no data")
 
-// Upgrade takes a node whose files are below entry.OldestFeature to that version.
+// Upgrade takes a node whose files are below features.Oldest to that version.
 //
 // Only Raft knows which of the stored entries are committed, so the node starts its groups as usual. But their
 // leaders serve nothing before the raise (see package logtime), and that needs every member. Until then the node
@@ -42,18 +42,18 @@ func neededForUpgrade(groups Groups) map[string]cluster.Member {
 	return nodes
 }
 
-// CheckPeer returns nil if a node confirms that it allows entry.OldestFeature, and ErrOldPeer if it does not allow it.
+// CheckPeer returns nil if a node confirms that it allows features.Oldest, and ErrOldPeer if it does not allow it.
 // Any other error means that it has not answered.
 func (u *Upgrade) CheckPeer(m cluster.Member) error {
 	report, err := u.Ask(m, monitor.Request{}, monitor.ProbeTimeout)
 	_, refused := errors.AsType[peer.RemoteError](err) // every later release tells any caller its status
 	switch {
-	case refused, err == nil && report.Supported < entry.OldestFeature:
+	case refused, err == nil && report.Supported < features.Oldest:
 		return fmt.Errorf("the node at %s runs a release before 0.8.0: %w; to upgrade, either stop all nodes and then start "+
 			"them with this binary, or first take them to 0.8.0 one by one", m.PeerAddr, ErrOldPeer)
-	case err == nil && report.Allowed < entry.OldestFeature:
+	case err == nil && report.Allowed < features.Oldest:
 		return fmt.Errorf("the node at %s has max-feature-version %d: %w; remove that setting from every node, and wait until "+
-			"INFO shows feature_version:%d before you start this binary", m.PeerAddr, report.Allowed, ErrOldPeer, entry.OldestFeature)
+			"INFO shows feature_version:%d before you start this binary", m.PeerAddr, report.Allowed, ErrOldPeer, features.Oldest)
 	}
 	return err
 }
@@ -61,11 +61,11 @@ func (u *Upgrade) CheckPeer(m cluster.Member) error {
 // CheckCluster returns an error if the cluster of the node at addr has a version at which this node cannot join. The
 // member that holds it there may be another one, and a node that found out as a member would leave a dead voter behind.
 func CheckCluster(addr string, version int) error {
-	if version >= entry.OldestFeature {
+	if version >= features.Oldest {
 		return nil
 	}
 	return fmt.Errorf("the cluster of %s is at feature version %d, so this node has not joined it; every member must be up, run 0.8.0 or later "+
-		"and have no max-feature-version below %d: wait until INFO shows feature_version:%[3]d before you start this binary", addr, version, entry.OldestFeature)
+		"and have no max-feature-version below %d: wait until INFO shows feature_version:%[3]d before you start this binary", addr, version, features.Oldest)
 }
 
 // checkPeers returns ErrOldPeer, or else why each node that has not answered is missing.
@@ -90,7 +90,7 @@ func (u *Upgrade) checkPeers(nodes []cluster.Member) (missing map[string]error, 
 // Begin takes the version and the members in the meta group's files, before Raft starts. It fails with ErrOldPeer.
 func (u *Upgrade) Begin(stored int, servers []cluster.Server) error {
 	u.stored = stored
-	if stored >= entry.OldestFeature {
+	if stored >= features.Oldest {
 		return nil
 	}
 	var members []cluster.Member
@@ -103,7 +103,7 @@ func (u *Upgrade) Begin(stored int, servers []cluster.Server) error {
 
 // done reports whether the meta group has been raised.
 func (u *Upgrade) done() bool {
-	return u.stored >= entry.OldestFeature || u.Groups.Local(cluster.MetaGroup).FeatureVersion() >= entry.OldestFeature
+	return u.stored >= features.Oldest || u.Groups.Local(cluster.MetaGroup).FeatureVersion() >= features.Oldest
 }
 
 // Pending reports whether the node has older entries, and has not applied the raise. A new cluster

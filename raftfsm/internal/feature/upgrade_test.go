@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"coordd/internal/features"
 	"coordd/raftfsm/internal/cluster"
-	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/fsm"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/registry"
@@ -48,7 +48,7 @@ func (p *pair) upgrade(log *bytes.Buffer) *Upgrade {
 }
 
 func TestOldFilesAreRefusedBesideAnOldNode(t *testing.T) {
-	const oldest, latest = entry.OldestFeature, entry.LatestFeature
+	const oldest, latest = features.Oldest, features.Latest
 	for _, c := range []struct {
 		name   string
 		peer   pair
@@ -78,10 +78,10 @@ func TestOnlyOldEntriesMakeANodeWait(t *testing.T) {
 		want            bool
 	}{
 		{"a new cluster", 0, 1, 0, false},
-		{"a new member of an old cluster", 0, entry.OldestFeature - 1, 1, true},
-		{"old files before the replay", entry.OldestFeature - 1, 1, 0, true},
-		{"old files after the raise", 1, entry.OldestFeature, 1, false},
-		{"raised files during the replay", entry.OldestFeature, 1, 1, false},
+		{"a new member of an old cluster", 0, features.Oldest - 1, 1, true},
+		{"old files before the replay", features.Oldest - 1, 1, 0, true},
+		{"old files after the raise", 1, features.Oldest, 1, false},
+		{"raised files during the replay", features.Oldest, 1, 1, false},
 	} {
 		var p pair
 		u := p.upgrade(new(bytes.Buffer))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/features"
 	"coordd/internal/stall"
 	"coordd/internal/testhook"
 	"coordd/raftfsm/internal/clock"
@@ -70,7 +71,7 @@ func New(group uint32, m Machine, source clock.Source, hooks Hooks) *FSM {
 	if traced, ok := m.(TracedMachine); ok {
 		traced.OnCommand(f.trace.command)
 	}
-	f.raiseFeatureVersion(entry.FeatureV1)
+	f.raiseFeatureVersion(features.V1)
 	return f
 }
 
@@ -130,7 +131,7 @@ func (f *FSM) stampFor(deadline int64) int64 {
 
 // HasLeases reports whether an outage would extend any deadline.
 func (f *FSM) HasLeases() bool {
-	return f.FeatureVersion() >= entry.FeatureV2 && f.versioned != nil && f.versioned.HasLeases()
+	return f.FeatureVersion() >= features.V2 && f.versioned != nil && f.versioned.HasLeases()
 }
 
 // Due reports whether the machine has a deadline at or before a log time.

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"pgregory.net/rapid"
 
+	"coordd/internal/features"
 	"coordd/internal/testhook"
 	"coordd/internal/varint"
 	"coordd/raftfsm/internal/entry"
@@ -171,7 +172,7 @@ func (backlogged) NextDeadline() int64 { return 1 }
 
 func TestReadWaitsUntilTheMachineHasTheTime(t *testing.T) {
 	f := NewOffline(1, backlogged{newApplier()})
-	f.Seed(1, entry.FeatureV5, 10, 0)
+	f.Seed(1, features.V5, 10, 0)
 	var waits []bool
 	f.hooks.Trace = func(testhook.Stage, uint32, [][]byte) { waits = append(waits, f.ReadNeedsTick(20)) }
 	tick := entry.Entry{Kind: entry.Tick, Now: 20}

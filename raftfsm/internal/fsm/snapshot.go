@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/features"
 	"coordd/internal/varint"
 	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/storage"
@@ -53,7 +54,7 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	f.work.Store(0)
 	chain := f.Hashes().Latest
 	h := []byte{byte(f.FeatureVersion())}
-	if f.FeatureVersion() >= entry.FeatureV2 {
+	if f.FeatureVersion() >= features.V2 {
 		h = binary.AppendUvarint(h, uint64(f.FeatureVersion()))
 		h = binary.AppendUvarint(h, uint64(f.WallOffset()))
 	}
@@ -139,11 +140,11 @@ func readHeader(src io.Reader) (h header, err error) {
 		return h, errors.New("unsupported version")
 	}
 	r := varint.Reader{Rest: b[1:]}
-	if h.feature = entry.FeatureV1; b[0] > 1 {
+	if h.feature = features.V1; b[0] > 1 {
 		h.feature, h.wallOffset = r.Uint(), int64(r.Uint())
 	}
-	if h.feature > entry.LatestFeature {
-		return h, fmt.Errorf("feature version %d, this binary supports %d", h.feature, entry.LatestFeature)
+	if h.feature > features.Latest {
+		return h, fmt.Errorf("feature version %d, this binary supports %d", h.feature, features.Latest)
 	}
 	h.logTime, h.applied, h.chain.Index = int64(r.Uint()), r.Uint(), r.Uint()
 	if hash := r.Next(8); r.Err == nil {

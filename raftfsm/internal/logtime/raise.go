@@ -1,6 +1,7 @@
 package logtime
 
 import (
+	"coordd/internal/features"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
@@ -11,16 +12,16 @@ import (
 // this node serves. Log time stands still meanwhile, so the wait counts as an outage and costs no lock its holder.
 func (k *Keeper) reachOldestVersion() error {
 	r := k.replica
-	if r.FeatureVersion() >= entry.OldestFeature {
+	if r.FeatureVersion() >= features.Oldest {
 		return nil
 	}
 	s := k.cfg.Surveys.Survey(monitor.SurveyInterval, nil)
 	for {
 		to := k.cfg.NextVersion(r.ID, s)
 		if r.ID == cluster.MetaGroup && r.LogTime() == 0 { // a new cluster has nothing to roll back to
-			to = max(to, entry.OldestFeature)
+			to = max(to, features.Oldest)
 		}
-		if to >= entry.OldestFeature {
+		if to >= features.Oldest {
 			return k.raise(to, r.LogTime())
 		}
 		if !wait.Sleep(r.Context, cluster.PollInterval) || !r.IsLeader() {

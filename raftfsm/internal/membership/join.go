@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 
+	"coordd/internal/features"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/bootstrap"
 	"coordd/raftfsm/internal/cluster"
-	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/rpc"
 )
@@ -48,7 +48,7 @@ func (j *Joiner) register() (err error) {
 		defer cancel()
 		return j.Registry.Register(ctx, j.Self, j.Zone)
 	}
-	body, _ := json.Marshal(bootstrap.JoinRequest{Member: j.Self, FeatureVersion: entry.LatestFeature, Zone: j.Zone}) // always marshals
+	body, _ := json.Marshal(bootstrap.JoinRequest{Member: j.Self, FeatureVersion: features.Latest, Zone: j.Zone}) // always marshals
 	for _, m := range j.knownAddresses() {
 		if _, err = j.Peers.Call(m, rpc.Join, body, bootstrap.JoinTimeout); err == nil {
 			break

@@ -15,9 +15,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"coordd/internal/features"
 	"coordd/raftfsm/internal/clock"
 	"coordd/raftfsm/internal/cluster"
-	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/fsm"
 	"coordd/raftfsm/internal/replica"
 	"coordd/raftfsm/internal/rpc"
@@ -131,7 +131,7 @@ func (m *Monitor) serve(r rpc.Request, req Request) Report {
 }
 
 func (m *Monitor) report(req Request) Report {
-	report := Report{Supported: entry.LatestFeature, Allowed: m.cfg.Allowed(), Groups: map[uint32]Group{}, sent: m.cfg.Clock.Monotonic()}
+	report := Report{Supported: features.Latest, Allowed: m.cfg.Allowed(), Groups: map[uint32]Group{}, sent: m.cfg.Clock.Monotonic()}
 	report.Wall, report.CPU = m.cfg.Clock.Wall(), m.CPU.state()
 	report.Yields = m.cfg.Yields()
 	for _, r := range m.cfg.Replicas() {

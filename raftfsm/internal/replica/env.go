@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/features"
 	"coordd/internal/testhook"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/clock"
@@ -114,10 +115,10 @@ func (e *Env) EnableJournal(ctx context.Context, useful func() bool) {
 	})
 }
 
-// UpgradeStable converts the stable store once group 0 is at entry.OldestFeature. Older releases read that
+// UpgradeStable converts the stable store once group 0 is at features.Oldest. Older releases read that
 // group's log first, and refuse the directory for its version. It returns then, or when ctx ends.
 func (e *Env) UpgradeStable(ctx context.Context, registryVersion func() int) {
-	e.Activity.Poll(ctx, formatPoll, nil, func() bool { return registryVersion() < entry.OldestFeature })
+	e.Activity.Poll(ctx, formatPoll, nil, func() bool { return registryVersion() < features.Oldest })
 	if ctx.Err() == nil {
 		e.Stable.Upgrade(&e.Descriptors, e.Fatal)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"coordd/internal/features"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
 	"coordd/raftfsm/internal/entry"
@@ -132,7 +133,7 @@ func (r *Replica) Replaying() bool { return r.Applied() < min(r.replayEnd, r.Raf
 // lacks even what it had before a restart, since only a leader can tell which entries are committed.
 // The data of an old release must also have been raised.
 func (r *Replica) Loaded() bool {
-	if !r.loaded.Load() && r.FeatureVersion() >= entry.OldestFeature {
+	if !r.loaded.Load() && r.FeatureVersion() >= features.Oldest {
 		replayed := r.Transport.Replayed() && r.Applied() >= min(r.replayEnd, r.Raft.LastIndex())
 		r.loaded.CompareAndSwap(false, replayed)
 	}

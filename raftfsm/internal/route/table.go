@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"coordd/internal/features"
 	"coordd/internal/testhook"
 	"coordd/internal/wait"
 	"coordd/raftfsm/internal/cluster"
-	"coordd/raftfsm/internal/entry"
 	"coordd/raftfsm/internal/monitor"
 	"coordd/raftfsm/internal/proposal"
 	"coordd/raftfsm/internal/registry"
@@ -220,7 +220,7 @@ func (t *Table) UpdateStandby(l *Local) {
 			t.relocate.Notify()
 			t.cfg.Activity.Notify()
 		}
-	case leader != "" && l.FeatureVersion() >= entry.OldestFeature:
+	case leader != "" && l.FeatureVersion() >= features.Oldest:
 		l.Standby.Store(false)
 	}
 }

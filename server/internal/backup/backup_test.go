@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/features"
 	"coordd/ring"
 	"coordd/store"
 )
@@ -119,7 +120,7 @@ func TestUnreadableContentFailsABackup(t *testing.T) {
 
 func TestCopyAcceptsANewerFeatureVersion(t *testing.T) {
 	var file, copied bytes.Buffer
-	if err := encode(&file, Header{FeatureVersion: store.LatestFeatureVersion + 1}, nil, writing([]byte("unknown"))); err != nil {
+	if err := encode(&file, Header{FeatureVersion: features.Latest + 1}, nil, writing([]byte("unknown"))); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Copy(&copied, bytes.NewReader(file.Bytes())); err != nil || !bytes.Equal(copied.Bytes(), file.Bytes()) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/crossgroup"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
@@ -87,7 +88,7 @@ func (s *Service) freezeOnce(ctx context.Context) (cut frozenCluster, err error)
 	if s.Raft.Map().Groups == 1 {
 		return cut, s.takeViews(ctx, cut)
 	}
-	barrier, err := s.Transactions.Await(ctx, time.Now(), commands.AllGroups>>(64-len(cut.views)), commands.AllKeys)
+	barrier, err := s.Transactions.Await(ctx, time.Now(), core.AllGroups>>(64-len(cut.views)), commands.AllKeys)
 	if err != nil {
 		return cut, err
 	}

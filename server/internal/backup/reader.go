@@ -11,6 +11,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"coordd/internal/features"
 	"coordd/ring"
 	"coordd/server/internal/shards"
 	"coordd/store"
@@ -37,8 +38,8 @@ func NewReader(r io.Reader) (*Reader, error) {
 }
 
 func newReader(h Header, frames *frameReader) (*Reader, error) {
-	if h.FeatureVersion > store.LatestFeatureVersion {
-		return nil, fmt.Errorf("%w: it has feature version %d, and this binary supports %d", ErrVersion, h.FeatureVersion, store.LatestFeatureVersion)
+	if h.FeatureVersion > features.Latest {
+		return nil, fmt.Errorf("%w: it has feature version %d, and this binary supports %d", ErrVersion, h.FeatureVersion, features.Latest)
 	}
 	if len(h.Groups) == 0 || len(h.Groups) > ring.MaxGroups {
 		return nil, fmt.Errorf("%w: it lists %d groups", ErrCorrupt, len(h.Groups))
@@ -166,7 +167,7 @@ func Copy(w io.Writer, r io.Reader) (Header, error) {
 	if err != nil {
 		return h, err
 	}
-	if h.FeatureVersion > store.LatestFeatureVersion {
+	if h.FeatureVersion > features.Latest {
 		_, err = io.Copy(io.Discard, frames)
 	} else {
 		err = checkContent(h, frames)

@@ -11,17 +11,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/acl"
 	"coordd/frontend/admin"
 	"coordd/frontend/crossgroup"
+	"coordd/internal/features"
 	"coordd/internal/syntax"
 	"coordd/resp"
 	"coordd/server/internal/frozen"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
-	"coordd/store"
 )
 
 // Service runs a node's backups and exports, and lends views to those of other nodes.
@@ -31,7 +31,7 @@ type Service struct {
 	Version string
 	Users   *acl.Users
 	// Authorize checks a command against the latest users.
-	Authorize func(c *commands.Client, args []string) (refusal resp.Reply)
+	Authorize func(c *core.Client, args []string) (refusal resp.Reply)
 	// Registry returns the latest users and settings, or nil while the first group holds them.
 	Registry func() (map[string]string, error)
 	Commands func() uint64 // counts the commands that the node has answered
@@ -114,22 +114,22 @@ func (s *Service) writeBackup(w io.Writer) error {
 var dumpAllUsage = syntax.NewUsage("dumpall", "STREAM", nil)
 
 // Specs returns DUMPALL, and the part of Redis's replication protocol that redis-cli --rdb uses.
-func (s *Service) Specs() commands.Group {
-	const flags = commands.Exports | commands.Admin | commands.NoScript | commands.NoMulti
-	return commands.Group{Name: "server", Specs: []commands.Spec{{
-		Name: "dumpall", Arity: 2, Flags: flags, SinceFeature: store.FeatureV2, Traits: trait.NeedsQuorum, Since: "coordd", Conn: s.dumpAll,
+func (s *Service) Specs() core.Group {
+	const flags = core.Exports | core.Admin | core.NoScript | core.NoMulti
+	return core.Group{Name: "server", Specs: []core.Spec{{
+		Name: "dumpall", Arity: 2, Flags: flags, SinceFeature: features.V2, Traits: trait.NeedsQuorum, Since: "coordd", Conn: s.dumpAll,
 		Syntax: dumpAllUsage.Syntax, Summary: "Streams a backup of the whole cluster, for coordd backup.",
 	}, {
-		Name: "replconf", Arity: -1, Flags: flags, SinceFeature: store.FeatureV2, Since: "3.0.0", Conn: replconf,
+		Name: "replconf", Arity: -1, Flags: flags, SinceFeature: features.V2, Since: "3.0.0", Conn: replconf,
 		Syntax: "[option value [option value ...]]", Summary: "Sets the options of the next SYNC.",
 	}, {
-		Name: "sync", Arity: 1, Flags: flags, SinceFeature: store.FeatureV2, Traits: trait.NeedsQuorum, Since: "1.0.0", Conn: s.sendRDB,
+		Name: "sync", Arity: 1, Flags: flags, SinceFeature: features.V2, Traits: trait.NeedsQuorum, Since: "1.0.0", Conn: s.sendRDB,
 		Summary: "Sends the data of the whole cluster as an RDB file.",
 	}}}
 }
 
 // dumpAll sends a backup file as any number of bulk strings, followed by OK or an error.
-func (s *Service) dumpAll(c *commands.Client, args []string) resp.Reply {
+func (s *Service) dumpAll(c *core.Client, args []string) resp.Reply {
 	if !strings.EqualFold(args[1], "stream") {
 		return dumpAllUsage.SyntaxError(args)
 	}

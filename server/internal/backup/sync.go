@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/rdb"
 	"coordd/internal/resputil"
 	"coordd/resp"
@@ -16,7 +16,7 @@ import (
 
 const noReplicas = "ERR Redis cannot be a replica of coordd, which replicates through Raft; for a one-time copy use coordd export or redis-cli --rdb"
 
-func replconf(c *commands.Client, args []string) resp.Reply {
+func replconf(c *core.Client, args []string) resp.Reply {
 	if len(args)%2 == 0 {
 		return resputil.ErrSyntax
 	}
@@ -27,23 +27,23 @@ func replconf(c *commands.Client, args []string) resp.Reply {
 			return resp.Several() // these never get a reply
 		case "listening-port", "ip-address":
 			// A replica ignores this error and PSYNC's, and falls back to SYNC.
-			c.Change(func(s *commands.ClientState) { s.Sync.Replica = true })
+			c.Change(func(s *core.ClientState) { s.Sync.Replica = true })
 			return resp.Error(noReplicas)
 		case "rdb-filter-only":
 			if !strings.EqualFold(value, "functions") {
 				return resp.Error(fmt.Sprintf("ERR Unsupported rdb-filter-only option: %.100s", value))
 			}
-			c.Change(func(s *commands.ClientState) { s.Sync.FunctionsOnly = true })
+			c.Change(func(s *core.ClientState) { s.Sync.FunctionsOnly = true })
 		case rdb.AcceptLossesOption:
 			if value != "0" && value != "1" {
 				return resputil.ErrSyntax
 			}
-			c.Change(func(s *commands.ClientState) { s.Sync.AcceptsLosses = value == "1" })
+			c.Change(func(s *core.ClientState) { s.Sync.AcceptsLosses = value == "1" })
 		case "rdb-target":
 			if _, err := rdb.ParseTarget(value); err != nil {
 				return resp.Error("ERR " + err.Error())
 			}
-			c.Change(func(s *commands.ClientState) { s.Sync.Target = strings.Clone(value) })
+			c.Change(func(s *core.ClientState) { s.Sync.Target = strings.Clone(value) })
 		default:
 			return resp.Error(fmt.Sprintf("ERR Unrecognized REPLCONF option: %.100s", pair[0]))
 		}
@@ -52,7 +52,7 @@ func replconf(c *commands.Client, args []string) resp.Reply {
 }
 
 // sendRDB implements SYNC.
-func (s *Service) sendRDB(c *commands.Client, args []string) resp.Reply {
+func (s *Service) sendRDB(c *core.Client, args []string) resp.Reply {
 	options := c.State().Sync
 	if options.Replica {
 		return resp.Error(noReplicas)
@@ -90,7 +90,7 @@ func (s *Service) sendRDB(c *commands.Client, args []string) resp.Reply {
 		s.Log.Info("exported an RDB file", "client", c.Addr(), "keys", summary.Keys, "rdb_version", summary.Version, "omitted", summary.Omitted)
 	}
 	// No writes follow, and a client would wait forever for the rest of an interrupted file.
-	c.Change(func(state *commands.ClientState) { state.Closing = true })
+	c.Change(func(state *core.ClientState) { state.Closing = true })
 	return resp.Several()
 }
 

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/resp"
@@ -24,7 +24,7 @@ var errUnconfirmed = errors.New("no leader has answered")
 // that do not answer then get this node's copy, or fail, without any further wait.
 type copies struct {
 	shard.Cluster
-	unconfirmed commands.GroupSet
+	unconfirmed core.GroupSet
 
 	served  atomic.Bool   // a copy has been read
 	missing atomic.Uint64 // the groups that were needed, and of which this node has no copy
@@ -35,11 +35,11 @@ func confirmGroups(ctx context.Context, cluster shard.Cluster) *copies {
 	defer cancel()
 	groups := cluster.Map().Ring.Groups()
 	c := &copies{Cluster: cluster, unconfirmed: 1<<groups - 1}
-	confirmed := make(chan commands.GroupSet, groups)
-	probe := [][]byte{commands.EncodeCommand(nil, 0, crossgroupstate.ReadingQuery())} // which waits for no expiry
+	confirmed := make(chan core.GroupSet, groups)
+	probe := [][]byte{core.EncodeCommand(nil, 0, crossgroupstate.ReadingQuery())} // which waits for no expiry
 	for i := range groups {
 		go func() {
-			var group commands.GroupSet
+			var group core.GroupSet
 			if _, err := cluster.Group(i).View(ctx, probe); err == nil {
 				group = 1 << i
 			}

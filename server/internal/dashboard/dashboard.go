@@ -24,6 +24,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/lease"
 	"coordd/frontend/observe"
 	"coordd/frontend/session"
@@ -147,7 +148,7 @@ func (r request) open(db int) (request, error) {
 	}
 	r.session, r.db = s, db
 	if user, password, ok := r.BasicAuth(); ok {
-		if _, err := r.do("AUTH", cmp.Or(user, commands.DefaultUser), password); err != nil {
+		if _, err := r.do("AUTH", cmp.Or(user, core.DefaultUser), password); err != nil {
 			s.Close()
 			return request{}, err
 		}

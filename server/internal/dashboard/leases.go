@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"coordd/commands"
+	"coordd/commands/glob"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
@@ -23,7 +23,7 @@ func leases(r request) (any, error) {
 		}
 		reply.Elems[1].Elems = slices.DeleteFunc(reply.Elems[1].Elems, func(lease resp.Reply) bool {
 			steps := maxMatchSteps
-			return !commands.MatchWithin(match, resputil.Field(lease, "name").Str, &steps) && !commands.MatchWithin(match, resputil.Field(lease, "id").Str, &steps)
+			return !glob.MatchWithin(match, resputil.Field(lease, "name").Str, &steps) && !glob.MatchWithin(match, resputil.Field(lease, "id").Str, &steps)
 		})
 		return reply, nil
 	})

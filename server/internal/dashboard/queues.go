@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )
@@ -58,7 +58,7 @@ func deadLetters(r request) (any, error) {
 	}
 	if errorCode(err) == "NOPERM" && !strings.HasPrefix(err.Error(), "NOPERM User") {
 		queue, _ := r.key()
-		dead, _ := commands.DeadLetterKey(queue)
+		dead, _ := core.DeadLetterKey(queue)
 		err = fmt.Errorf("%w: the dead letters need read access to %s and %s", err, display(queue), display(dead))
 	}
 	return result, err

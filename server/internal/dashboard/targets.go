@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/server/internal/hostport"
@@ -163,7 +163,7 @@ func (cfg Config) appendReadable(r request, keys []string, pattern, kind string)
 		}
 		for _, key := range reply.Elems[1].Elems {
 			if user != nil { // asking first keeps the other keys out of ACL LOG
-				if why, ok := user.Judge(read, []string{read.Name, key.Str}); !ok && why.Reason == commands.DeniedKey {
+				if why, ok := user.Judge(read, []string{read.Name, key.Str}); !ok && why.Reason == core.DeniedKey {
 					continue
 				}
 			}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/state/queries"
 	"coordd/internal/wait"
 	"coordd/resp"
@@ -73,7 +74,7 @@ func (r *poolRead) run(ctx context.Context, key string) (resp.Reply, error) {
 func (r *poolRead) readPool(ctx context.Context, key string) (resp.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	cmds := [][]byte{commands.EncodeCommand(nil, 0, queries.Eligible(key))}
+	cmds := [][]byte{core.EncodeCommand(nil, 0, queries.Eligible(key))}
 	for {
 		m := r.raft.Map()
 		replies, err := r.view(ctx, m.Ring.Owner(ring.SlotOf(key)), cmds)

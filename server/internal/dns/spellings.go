@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/state/queries"
 	"coordd/internal/slots"
 	"coordd/resp"
@@ -39,7 +40,7 @@ func (r *poolRead) spellings(ctx context.Context, name string) (keys []string, e
 
 // spellingsIn asks one group, and returns those of its slots that it served.
 func (r *poolRead) spellingsIn(ctx context.Context, group int, owned slots.Set, name string) (served slots.Set, keys []string, err error) {
-	cmds := [][]byte{commands.EncodeCommand(nil, 0, commands.InSlots(owned, true, queries.Capitalized(r.prefix, name)))}
+	cmds := [][]byte{core.EncodeCommand(nil, 0, commands.InSlots(owned, true, queries.Capitalized(r.prefix, name)))}
 	for ctx.Err() == nil {
 		replies, err := r.view(ctx, group, cmds)
 		if err != nil {

@@ -9,7 +9,7 @@ import (
 	"net/netip"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/acl"
 )
 
@@ -29,7 +29,7 @@ var (
 
 // Login authenticates a request against the users that the node knows now. The client that it
 // returns does not follow later ACL changes.
-func (a Auth) Login(r *http.Request) (*commands.Client, error) {
+func (a Auth) Login(r *http.Request) (*core.Client, error) {
 	if remote, _ := netip.ParseAddrPort(r.RemoteAddr); a.Protected() && !remote.Addr().IsLoopback() {
 		return nil, errProtected
 	}
@@ -41,13 +41,13 @@ func (a Auth) Login(r *http.Request) (*commands.Client, error) {
 			return nil, errNoCert
 		}
 	}
-	c := commands.NewClient(commands.ClientConfig{
+	c := core.NewClient(core.ClientConfig{
 		Addr: r.RemoteAddr, LocalAddr: fmt.Sprint(r.Context().Value(http.LocalAddrContextKey)), TLS: r.TLS != nil, Created: time.Now(),
 	})
-	c.Change(func(s *commands.ClientState) { s.Name = "http" }) // for ACL LOG
-	defer c.End()                                               // Users need not keep it
+	c.Change(func(s *core.ClientState) { s.Name = "http" }) // for ACL LOG
+	defer c.End()                                           // Users need not keep it
 	a.Users.Enter(c)
-	if user, password, ok := r.BasicAuth(); ok && !a.Users.Login(c, cmp.Or(user, commands.DefaultUser), password, "AUTH") {
+	if user, password, ok := r.BasicAuth(); ok && !a.Users.Login(c, cmp.Or(user, core.DefaultUser), password, "AUTH") {
 		return nil, errWrongPass
 	}
 	if !c.State().Authenticated {
@@ -59,8 +59,8 @@ func (a Auth) Login(r *http.Request) (*commands.Client, error) {
 type clientKey struct{}
 
 // Client returns the user of an authenticated request.
-func Client(r *http.Request) *commands.Client {
-	return r.Context().Value(clientKey{}).(*commands.Client)
+func Client(r *http.Request) *core.Client {
+	return r.Context().Value(clientKey{}).(*core.Client)
 }
 
 // Authenticated passes on the requests that Login accepts, once the node is serving.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/admin"
 	"coordd/internal/slots"
 	"coordd/internal/wait"
@@ -53,7 +54,7 @@ func countEngine(e *commands.Engine, now int64) (counts groupCounts) {
 // Counts implements admin.Config.Keyspace. INFO must work during an outage, so groups
 // without a local replica or a reachable leader are left out. So are those that are replaying
 // their log, since a slow entry holds the engine's lock.
-func (k *Reader) Counts(groups commands.GroupSet) admin.Keyspace {
+func (k *Reader) Counts(groups core.GroupSet) admin.Keyspace {
 	ctx, cancel := context.WithTimeout(k.Running, countTimeout)
 	defer cancel()
 	return sumCounts(ctx, func() []groupCounts {

@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/raftfsm"
 	"coordd/resp"
 	"coordd/server/internal/shards"
@@ -100,7 +101,7 @@ func readSlot(ctx context.Context, r shards.Replica, q slotQuery) (a slotAnswer,
 	if err != nil {
 		return a, err
 	}
-	scan := &commands.Spec{Flags: commands.Read | commands.Internal, Data: func(tx *store.Tx, _ []string) resp.Reply {
+	scan := &core.Spec{Flags: core.Read | core.Internal, Data: func(tx *store.Tx, _ []string) resp.Reply {
 		served, restricted := tx.Slots()
 		if a = (slotAnswer{Served: !restricted || served.Has(q.Slot)}); !a.Served { // it runs again if a key is due
 			return resp.OK

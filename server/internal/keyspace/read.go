@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/state/queries"
 	"coordd/frontend/shard"
 	"coordd/resp"
@@ -18,7 +19,7 @@ func (k *Reader) ReadKey(db int, args []string) resp.Reply {
 }
 
 // slotOfKeys returns the slot of a command's first key, or 0.
-func slotOfKeys(spec *commands.Spec, args []string) uint16 {
+func slotOfKeys(spec *core.Spec, args []string) uint16 {
 	for i := range spec.Keys.In(args) {
 		return ring.SlotOf(args[i])
 	}
@@ -29,7 +30,7 @@ func slotOfKeys(spec *commands.Spec, args []string) uint16 {
 func (k *Reader) ViewSlot(slot uint16, db int, args []string) resp.Reply {
 	ctx, cancel := k.Raft.RequestContext()
 	defer cancel()
-	cmds := [][]byte{commands.EncodeCommand(nil, db, args)}
+	cmds := [][]byte{core.EncodeCommand(nil, db, args)}
 	for {
 		m := k.Raft.Map()
 		replies, err := shard.Read(ctx, k.Raft.Shard(m.Ring.Owner(slot)), cmds)
@@ -43,10 +44,10 @@ func (k *Reader) ViewSlot(slot uint16, db int, args []string) resp.Reply {
 }
 
 // ReadOnlyScript implements session.Scripts.
-func (k *Reader) ReadOnlyScript(spec *commands.Spec, args []string) bool {
+func (k *Reader) ReadOnlyScript(spec *core.Spec, args []string) bool {
 	ctx, cancel := k.Raft.RequestContext()
 	defer cancel()
-	cmd := commands.EncodeCommand(nil, 0, queries.NoWrites(spec, args))
+	cmd := core.EncodeCommand(nil, 0, queries.NoWrites(spec, args))
 	replies, err := k.Raft.Shard(k.Raft.Map().Ring.Owner(slotOfKeys(spec, args))).View(ctx, [][]byte{cmd})
 	return err == nil && replies[0].Int == 1
 }

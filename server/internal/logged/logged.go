@@ -16,10 +16,12 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/script"
 	"coordd/commands/script/lua"
 	changesstate "coordd/commands/state/changes"
 	"coordd/frontend/shard"
+	"coordd/internal/logcmd"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/resp"
@@ -63,7 +65,7 @@ type setting struct {
 func (s *Syncer) settings() []setting {
 	return []setting{{
 		names:   []string{"fence-max-released"},
-		command: func(group int) []string { return []string{commands.FenceTrimName, strconv.Itoa(s.fenceShare(group))} },
+		command: func(group int) []string { return []string{logcmd.FenceTrim, strconv.Itoa(s.fenceShare(group))} },
 		outdated: func(r shards.Replica) bool {
 			return r.Engine.FenceStatus().Limit != s.fenceShare(r.ID)
 		},
@@ -103,15 +105,15 @@ func (s *Syncer) settings() []setting {
 		outdated: func(r shards.Replica) (outdated bool) {
 			want := s.requestLimits()
 			r.Engine.Inspect(0, func(tx *store.Tx) {
-				outdated = commands.RequestLimitsOf(tx) != want
+				outdated = core.LimitsOf(tx) != want
 			})
 			return outdated
 		},
 	}}
 }
 
-func (s *Syncer) requestLimits() commands.RequestLimits {
-	return commands.RequestLimits{Steps: int(s.Value("request-max-steps")), Budget: s.Budget()}
+func (s *Syncer) requestLimits() core.RequestLimits {
+	return core.RequestLimits{Steps: int(s.Value("request-max-steps")), Budget: s.Budget()}
 }
 
 // fenceShare is a group's part of the limit. Those of the groups with slots add up to it.
@@ -211,7 +213,7 @@ func (s *Syncer) pauseRepeats(ctx context.Context) {
 	for r := range s.Raft.Led() {
 		full, outdated := s.Full(r.ID), false
 		r.Engine.Inspect(0, func(tx *store.Tx) {
-			outdated = commands.RepeatsPaused(tx) != full
+			outdated = core.IsGroupFull(tx) != full
 		})
 		if outdated {
 			ctx, cancel := context.WithTimeout(ctx, s.RequestTimeout)
@@ -226,7 +228,7 @@ func (s *Syncer) trimFences(ctx context.Context) (progress bool) {
 	for r := range s.Raft.Led() {
 		if status := r.Engine.FenceStatus(); status.Backlog && status.Limit == s.fenceShare(r.ID) {
 			ctx, cancel := context.WithTimeout(ctx, s.RequestTimeout)
-			_, err := s.Raft.Do(ctx, r.ID, commands.FenceTrimName)
+			_, err := s.Raft.Do(ctx, r.ID, logcmd.FenceTrim)
 			cancel()
 			progress = progress || err == nil
 		}

@@ -8,11 +8,11 @@ import (
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
-	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // MaxBudget is the budget of a node without memory limits.
-const MaxBudget = commands.MaxBudget
+const MaxBudget = core.MaxBudget
 
 const (
 	minBudget          = 1 << 20 // so that no setting locks out the command that would raise it

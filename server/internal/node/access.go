@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/observe"
 	"coordd/resp"
 	"coordd/server/internal/shared"
@@ -14,8 +14,8 @@ import (
 // This file does the same for the local commands that show data or change the cluster.
 
 // guardMonitor makes MONITOR wait on a node that has just started.
-func guardMonitor(groups []commands.Group, users *shared.State) []commands.Group {
-	return guardLocal(groups, func(name string, c *commands.Client, args []string) resp.Reply {
+func guardMonitor(groups []core.Group, users *shared.State) []core.Group {
+	return guardLocal(groups, func(name string, c *core.Client, args []string) resp.Reply {
 		if name != "monitor" || users.HasConfirmedUsers() {
 			return resp.Reply{}
 		}
@@ -24,8 +24,8 @@ func guardMonitor(groups []commands.Group, users *shared.State) []commands.Group
 }
 
 // guardClusterChanges makes the commands wait that need a quorum of group 0 anyway. Without one they answer ERR.
-func guardClusterChanges(groups []commands.Group, users *shared.State) []commands.Group {
-	return guardLocal(groups, func(name string, c *commands.Client, args []string) resp.Reply {
+func guardClusterChanges(groups []core.Group, users *shared.State) []core.Group {
+	return guardLocal(groups, func(name string, c *core.Client, args []string) resp.Reply {
 		if !changesCluster(name, args) {
 			return resp.Reply{}
 		}
@@ -49,13 +49,13 @@ func changesCluster(name string, args []string) bool {
 }
 
 // guardLocal runs check before each local command in groups. An error becomes the reply.
-func guardLocal(groups []commands.Group, check func(name string, c *commands.Client, args []string) resp.Reply) []commands.Group {
+func guardLocal(groups []core.Group, check func(name string, c *core.Client, args []string) resp.Reply) []core.Group {
 	for _, g := range groups {
 		for i, spec := range g.Specs {
 			if spec.Conn == nil {
 				continue
 			}
-			g.Specs[i].Conn = func(c *commands.Client, args []string) resp.Reply {
+			g.Specs[i].Conn = func(c *core.Client, args []string) resp.Reply {
 				if refusal := check(spec.Name, c, args); refusal.IsError() {
 					return refusal
 				}
@@ -74,7 +74,7 @@ type guardedRecorder struct {
 }
 
 // Slow implements session.Recorder.
-func (r guardedRecorder) Slow(c *commands.Client, spec *commands.Spec, args []string, took time.Duration) {
+func (r guardedRecorder) Slow(c *core.Client, spec *core.Spec, args []string, took time.Duration) {
 	if r.users.HasConfirmedUsers() {
 		r.Recorder.Slow(c, spec, args, took)
 	}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/transcript"
 )
 
@@ -17,7 +17,7 @@ func TestCategoriesAgainstRedis(t *testing.T) {
 	}
 	table := fullTable(t)
 	for _, s := range table.All() {
-		for _, spec := range append([]*commands.Spec{s}, table.Subs(s.Name)...) {
+		for _, spec := range append([]*core.Spec{s}, table.Subs(s.Name)...) {
 			theirs, err := redis.Do("COMMAND", "INFO", spec.Name)
 			if err != nil || len(theirs.Elems) != 1 {
 				t.Fatalf("COMMAND INFO %s: %v %v", spec.Name, theirs, err)

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/admin"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/shared"
@@ -44,7 +44,7 @@ func (c *clientControl) atPeers(args []string) (killed int, err error) {
 		timeout = admin.KillTimeout + queryTimeout
 	}
 	var missed []string
-	for _, r := range c.raft.Query(c.running, timeout, clientControlQuery, commands.EncodeCommand(nil, 0, args), isExcused) {
+	for _, r := range c.raft.Query(c.running, timeout, clientControlQuery, core.EncodeCommand(nil, 0, args), isExcused) {
 		switch {
 		case r.Err == nil:
 			count, _ := strconv.Atoi(string(r.Reply)) // written by serve
@@ -60,7 +60,7 @@ func (c *clientControl) atPeers(args []string) (killed int, err error) {
 }
 
 func (c *clientControl) serve(_ string, request []byte) ([]byte, error) {
-	_, args, err := commands.DecodeCommand(request)
+	_, args, err := core.DecodeCommand(request)
 	if err != nil {
 		return nil, err
 	}

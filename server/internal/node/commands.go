@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
 	"coordd/commands/script"
 	"coordd/frontend/admin"
@@ -44,7 +45,7 @@ func (n *Node) buildMachine() error {
 		Process: func(id string) uint64 { return routableProcess(n.exchange, id) },
 	}
 	local := slices.Concat(
-		[]commands.Group{session.Transactions(), n.backups.Specs(), routes.Specs()}, n.hub.Groups(), n.tracker.Groups(), n.users.Groups(), own,
+		[]core.Group{session.Transactions(), n.backups.Specs(), routes.Specs()}, n.hub.Groups(), n.tracker.Groups(), n.users.Groups(), own,
 		guardClusterChanges(forCluster, n.shared), forSentinel, forConfig, guardMonitor(n.observed.Groups(), n.shared),
 	)
 	n.machine = machine.New(n.raft.InitialRing, machine.Config{Commands: local, Scripts: n.scriptConfig(), ViewEffects: n.users.Effects})
@@ -116,9 +117,9 @@ func (n *Node) sentinelConfig() sentinel.Config {
 }
 
 // dataInfo returns the INFO of this node as a data server, also for a client of the Sentinel port.
-func (n *Node) dataInfo(c *commands.Client) string {
+func (n *Node) dataInfo(c *core.Client) string {
 	if c.OnSentinelPort() {
-		c = commands.NewClient(commands.ClientConfig{TLS: c.TLS()})
+		c = core.NewClient(core.ClientConfig{TLS: c.TLS()})
 	}
 	return n.table.Lookup("info").Conn(c, []string{"info"}).Str
 }

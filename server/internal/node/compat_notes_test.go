@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // redis74 names the commands of Redis 7.4. The rest of docs/reference/COMPATIBILITY.md derives
@@ -126,15 +127,15 @@ func strayNotes(t *commands.Table) []string {
 
 // own lists the rows that Redis 7.4 does not have, but for internal ones and
 // the containers of others, by group.
-func (b *book) own() map[string][]*commands.Spec {
+func (b *book) own() map[string][]*core.Spec {
 	redis := map[string]bool{}
 	for _, c := range ofRedis() {
 		redis[c.name] = true
 	}
-	own := map[string][]*commands.Spec{}
+	own := map[string][]*core.Spec{}
 	for _, s := range b.table.All() {
-		for _, each := range append([]*commands.Spec{s}, b.table.Subs(s.Name)...) {
-			if !redis[each.Name] && each.Flags&commands.Internal == 0 {
+		for _, each := range append([]*core.Spec{s}, b.table.Subs(s.Name)...) {
+			if !redis[each.Name] && each.Flags&core.Internal == 0 {
 				group := b.table.GroupOf(each)
 				own[group] = append(own[group], each)
 			}

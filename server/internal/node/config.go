@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/config"
 	"coordd/frontend/observe"
 	"coordd/resp"
@@ -34,7 +34,7 @@ func (n *Node) watchSettings() {
 func (n *Node) watchEvents() {
 	n.live.Watch("notify-keyspace-events", func(value string) {
 		classes, _ := config.Events(value) // already validated
-		if classes&(commands.EventsByKey|commands.EventsByName|commands.SubkeyChannels) == 0 {
+		if classes&(core.EventsByKey|core.EventsByName|core.SubkeyChannels) == 0 {
 			classes = 0 // no kind of channel, so nothing is published
 		}
 		n.raft.Listen(classes)

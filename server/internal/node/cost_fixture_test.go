@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	blockstate "coordd/commands/state/block"
 	"coordd/internal/rdb"
 	"coordd/resp"
@@ -184,7 +185,7 @@ func (r *sweepStore) reloaded(t *testing.T, snapshot []byte) *sweepStore {
 
 // apply applies a log command that is not a batch.
 func (r *sweepStore) apply(args ...string) string {
-	return string(r.engine.Apply(2, sweepTime, [][]byte{commands.EncodeCommand(nil, 0, args)})[0])
+	return string(r.engine.Apply(2, sweepTime, [][]byte{core.EncodeCommand(nil, 0, args)})[0])
 }
 
 // run runs a command with the default limits, and returns its reply and what it was charged.

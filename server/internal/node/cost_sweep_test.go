@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
 	"coordd/commands/script"
 	"coordd/commands/script/lua"
@@ -59,7 +60,7 @@ func TestCostSweepCoversEveryCommand(t *testing.T) {
 		}
 	}
 	for _, container := range table.All() {
-		for _, spec := range append([]*commands.Spec{container}, table.Subs(container.Name)...) {
+		for _, spec := range append([]*core.Spec{container}, table.Subs(container.Name)...) {
 			if spec.Data != nil && !covered[spec.Name] && !strings.HasSuffix(spec.Name, "|help") {
 				t.Errorf("%s has no case in testdata/cost_cases.txt", spec.Name)
 			}
@@ -106,9 +107,9 @@ func isRefusal(reply string) bool {
 func ways(r *sweepStore, args []string) map[string]func() func() string {
 	spec, _ := r.table.Resolve(args)
 	logged := func(args ...string) func() string {
-		batch := commands.EncodeCommand(commands.BatchHeader{Budget: sweepBudget}.Append(nil), 0, args)
+		batch := core.EncodeCommand(core.BatchHeader{Budget: sweepBudget}.Append(nil), 0, args)
 		return func() string {
-			_, replies := commands.CutBatchReplies(nil, r.engine.Apply(2, sweepTime, [][]byte{batch})[0])
+			_, replies := core.CutBatchReplies(nil, r.engine.Apply(2, sweepTime, [][]byte{batch})[0])
 			if len(replies) == 0 {
 				return "left to the read path"
 			}
@@ -122,14 +123,14 @@ func ways(r *sweepStore, args []string) map[string]func() func() string {
 			return logged(append([]string{"EVAL", "return redis.call(unpack(ARGV))", "0"}, args...)...)
 		},
 	}
-	if spec.Flags&commands.Read != 0 {
+	if spec.Flags&core.Read != 0 {
 		all["in a view"] = func() func() string {
 			views := r.engine.Views(sweepTime, 0)
 			views.EncodeFor(resp.RESP2)
 			return func() string { defer views.Unlock(); return string(views.Run(1, spec, args).Kind) }
 		}
 	}
-	if spec.Flags&commands.Blocking != 0 && spec.Name != "lock" {
+	if spec.Flags&core.Blocking != 0 && spec.Name != "lock" {
 		all["woken"] = func() func() string {
 			r.apply("SWAPDB", "0", "1")
 			if spec.Name == "xreadgroup" {
@@ -143,7 +144,7 @@ func ways(r *sweepStore, args []string) map[string]func() func() string {
 }
 
 func setSweepLimits(r *sweepStore) {
-	r.apply(commands.RequestLimits{Steps: sweepSteps, Budget: sweepBudget}.Command()...)
+	r.apply(core.RequestLimits{Steps: sweepSteps, Budget: sweepBudget}.Command()...)
 	r.apply(script.SetLimits(lua.Limits{Steps: sweepSteps / 16, Bytes: sweepBudget})...) // its commands may take 32 times that
 	r.apply("EVAL", "return redis.call(unpack(ARGV))", "0", "PING")
 	r.start = nil
@@ -188,7 +189,7 @@ func TestCostSweepBoundsWork(t *testing.T) {
 			if !c.linear {
 				return
 			}
-			reply, cost := r.run(inTransaction(c.args, 10, false), store.Cost{Budget: commands.MaxBudget})
+			reply, cost := r.run(inTransaction(c.args, 10, false), store.Cost{Budget: core.MaxBudget})
 			if !strings.Contains(reply.Str, "'request-max-steps'") {
 				t.Errorf("%s: ten in a transaction count as %d steps, and are not refused", c.text, cost.Account.Steps)
 			}
@@ -238,7 +239,7 @@ func TestCostSweepReadsBesideWrites(t *testing.T) {
 	table := machine.Standalone(1).Table()
 	for kind, cases := range costCases(t) {
 		r := newSweepStore(t, table, kind, shape{20, 70})
-		run := func(tx *store.Tx, flag commands.Flags) (replies []byte) {
+		run := func(tx *store.Tx, flag core.Flags) (replies []byte) {
 			tx.Seed(1)
 			for _, c := range cases {
 				if spec, _ := table.Resolve(c.args); spec.Flags&flag != 0 && !strings.Contains(c.text, "000000") && !strings.HasPrefix(c.text, "OBJECT") && spec.Name != "lcs" {
@@ -249,10 +250,10 @@ func TestCostSweepReadsBesideWrites(t *testing.T) {
 			}
 			return replies
 		}
-		want, view, got := run(r.store.View(0), commands.Read), r.store.View(0), make(chan []byte)
+		want, view, got := run(r.store.View(0), core.Read), r.store.View(0), make(chan []byte)
 		view.Detach()
-		go func() { got <- run(view, commands.Read) }()
-		if run(r.store.Begin(2, sweepTime), commands.Write); !bytes.Equal(<-got, want) || !bytes.Equal(run(view, commands.Read), want) {
+		go func() { got <- run(view, core.Read) }()
+		if run(r.store.Begin(2, sweepTime), core.Write); !bytes.Equal(<-got, want) || !bytes.Equal(run(view, core.Read), want) {
 			t.Errorf("%s: a detached view has seen later writes", kind)
 		}
 	}
@@ -273,7 +274,7 @@ func TestCostSweepAccountsForGrowth(t *testing.T) {
 		before := r.snapshot(t)
 		heap := heapAfterReload(t, r, before)
 		return func(c costCase) {
-			if spec, _ := r.table.Resolve(c.args); spec.Flags&commands.Write == 0 {
+			if spec, _ := r.table.Resolve(c.args); spec.Flags&core.Write == 0 {
 				return
 			}
 			_, cost := r.run(inTransaction(c.args, 1, false), store.Cost{Budget: 4 << 20})

@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
@@ -132,7 +132,7 @@ func (p *player) usesKeysOnce(step sequenceStep) bool {
 	differs := func(args []string) bool {
 		keys := slices.DeleteFunc(slices.Clone(sequenceKeys), func(key string) bool { return !slices.Contains(args, key) })
 		spec, _ := p.node.table.Resolve(args)
-		maySplit := step.action != sendInScript && (len(keys) > 1 && spec.Flags&commands.Write != 0 || args[0] == "LEASE" || args[0] == "FENCE")
+		maySplit := step.action != sendInScript && (len(keys) > 1 && spec.Flags&core.Write != 0 || args[0] == "LEASE" || args[0] == "FENCE")
 		return maySplit || args[0] == "SWAPDB" || slices.Contains(args, "500000000")
 	}
 	return len(step.calls) > 0 && step.action != sendBlocking && step.action != sendWatching &&

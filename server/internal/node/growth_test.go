@@ -10,7 +10,9 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/ring"
@@ -47,7 +49,7 @@ func newReplica(t *testing.T, version int) *replica {
 
 func (r *replica) apply(args ...string) resp.Reply {
 	r.index++
-	reply, _, _ := resp.Parse(r.Apply(r.index, int64(r.index), [][]byte{commands.EncodeCommand(nil, 0, args)})[0])
+	reply, _, _ := resp.Parse(r.Apply(r.index, int64(r.index), [][]byte{core.EncodeCommand(nil, 0, args)})[0])
 	return reply
 }
 
@@ -250,7 +252,7 @@ func TestReloadedStateTakesWhatWasAccounted(t *testing.T) {
 	} {
 		for _, padding := range []string{"", strings.Repeat("x", 400)} {
 			t.Run(kind, func(t *testing.T) {
-				r := newMeasuredReplica(t, store.LatestFeatureVersion)
+				r := newMeasuredReplica(t, features.Latest)
 				r.runPaced(lines, elements, padding)
 				r.checkAccounting(runningFactorOf(kind))
 			})
@@ -263,9 +265,9 @@ func TestHiddenStateTakesWhatWasAccounted(t *testing.T) {
 	short.Skip(t)
 	for _, s := range readHiddenSamples(t) {
 		t.Run(s.prefix, func(t *testing.T) {
-			version := store.LatestFeatureVersion
+			version := features.Latest
 			if s.is("version-6") {
-				version = store.FeatureV6
+				version = features.V6
 			}
 			r := newMeasuredReplica(t, version)
 			var setup []string

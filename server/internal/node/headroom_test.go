@@ -6,7 +6,8 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/store"
+	"coordd/commands/core"
+	"coordd/internal/features"
 )
 
 const headroomData = "XADD s #-1 f v; XGROUP CREATE s g 0; XREADGROUP GROUP g c COUNT 1 STREAMS s >; SADD set #; SADD other x;" +
@@ -53,8 +54,8 @@ func TestEveryWriteHasAGrowthLimit(t *testing.T) {
 	}
 	table := fullTable(t)
 	for _, s := range table.All() {
-		for _, spec := range append([]*commands.Spec{s}, table.Subs(s.Name)...) {
-			if spec.Data != nil && spec.Flags&(commands.Write|commands.DenyOOM) == commands.Write && !slices.Contains(known, spec.Name) {
+		for _, spec := range append([]*core.Spec{s}, table.Subs(s.Name)...) {
+			if spec.Data != nil && spec.Flags&(core.Write|core.DenyOOM) == core.Write && !slices.Contains(known, spec.Name) {
 				t.Errorf("%s needs DenyOOM, or a place in growingCalls or boundedWrites", spec.Name)
 			}
 		}
@@ -64,7 +65,7 @@ func TestEveryWriteHasAGrowthLimit(t *testing.T) {
 func TestWritesWithoutHeadroom(t *testing.T) {
 	for _, call := range growingCalls {
 		call, runs := strings.CutPrefix(call, "+")
-		for _, version := range []int{store.FeatureV3, store.FeatureV4} {
+		for _, version := range []int{features.V3, features.V4} {
 			r, untouched := newReplica(t, version), newReplica(t, version)
 			data := headroomData
 			if words := strings.Fields(call); words[0] == "EVAL" {
@@ -72,9 +73,9 @@ func TestWritesWithoutHeadroom(t *testing.T) {
 			}
 			r.run(data, 3, "")
 			untouched.run(data+"; DEL absent", 3, "")
-			reply := r.apply(commands.Request{Full: true, Shortage: commands.HeadroomFull, Command: strings.Fields(call)}.Encode()...)
+			reply := r.apply(commands.Request{Full: true, Shortage: core.HeadroomFull, Command: strings.Fields(call)}.Encode()...)
 			switch {
-			case runs || version < store.FeatureV4:
+			case runs || version < features.V4:
 				if reply.IsError() {
 					t.Errorf("%s at version %d: %s", call, version, reply.Str)
 				}

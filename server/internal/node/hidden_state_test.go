@@ -13,6 +13,7 @@ import (
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/move"
 	"coordd/frontend/shard/shardtest"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/server/internal/backup"
@@ -57,11 +58,11 @@ func withHiddenState(t *testing.T, f func(*hiddenRig)) {
 		time.Sleep(time.Until(realTime)) // sets the simulated clock, so that a real node finds nothing due in a backup
 		r := &hiddenRig{player: newPlayer(newSimulation(t, 2)), samples: readHiddenSamples(t), made: map[*hiddenSample]hiddenState{}}
 		r.run("LEASE", "GRANT", strconv.FormatInt(2*pastAllDeadlines.Milliseconds(), 10))
-		r.cluster.Engine(0).SetFeatureVersion(store.FeatureV6)
+		r.cluster.Engine(0).SetFeatureVersion(features.V6)
 		r.setUp(func(s *hiddenSample) bool { return s.is("version-6") })
-		r.cluster.Engine(0).SetFeatureVersion(store.FeatureV8)
+		r.cluster.Engine(0).SetFeatureVersion(features.V8)
 		r.setUp(func(s *hiddenSample) bool { return s.is("version-8") })
-		r.cluster.Engine(0).SetFeatureVersion(store.LatestFeatureVersion)
+		r.cluster.Engine(0).SetFeatureVersion(features.Latest)
 		r.setUp(func(s *hiddenSample) bool { return !s.is("version-6") && !s.is("version-8") })
 		for _, s := range r.samples {
 			r.made[s] = r.state(s, 0)
@@ -334,7 +335,7 @@ func checkHiddenStateInBackup(t *testing.T) {
 }
 
 func (r *hiddenRig) writeBackup(w io.Writer) {
-	header := backup.Header{Created: time.Now(), FeatureVersion: store.LatestFeatureVersion}
+	header := backup.Header{Created: time.Now(), FeatureVersion: features.Latest}
 	views := []frozen.Local{frozen.Take(r.cluster.Engine(0)), frozen.Take(r.cluster.Engine(1))}
 	for id := range shards.ByID(views) {
 		header.Groups = append(header.Groups, backup.Group{ID: id, Slots: backup.Slots(r.cluster.Map().Ring, id)})

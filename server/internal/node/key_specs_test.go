@@ -7,14 +7,15 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/transcript"
 	"coordd/internal/testing/redistest"
 	"coordd/resp"
 )
 
 // sampleCalls returns the calls of each command in the transcripts that are well formed.
-func sampleCalls(t *testing.T, table *commands.Table) map[*commands.Spec][][]string {
-	calls := map[*commands.Spec][][]string{}
+func sampleCalls(t *testing.T, table *commands.Table) map[*core.Spec][][]string {
+	calls := map[*core.Spec][][]string{}
 	for _, pattern := range []string{"commands/testdata/*.txt", "commands/testdata/*/*.txt", "commands/*/testdata/*.txt", "frontend/*/testdata/*.txt"} {
 		paths, _ := filepath.Glob("../../../" + pattern)
 		for _, path := range paths {
@@ -48,12 +49,12 @@ func TestKeySpecsAndFlagsAgainstRedis(t *testing.T) {
 	}
 	table := fullTable(t)
 	calls := sampleCalls(t, table)
-	var left []*commands.Spec
+	var left []*core.Spec
 	for _, s := range table.All() {
 		left = append(append(left, s), table.Subs(s.Name)...)
 	}
 	compareWith := func(peer *resp.Client) {
-		left = slices.DeleteFunc(left, func(s *commands.Spec) bool { return compareKeys(t, table, peer, s.Name, calls[s]) })
+		left = slices.DeleteFunc(left, func(s *core.Spec) bool { return compareKeys(t, table, peer, s.Name, calls[s]) })
 	}
 	compareWith(redis7)
 	for _, server := range []redistest.Server{redistest.Redis8, redistest.Valkey9} {

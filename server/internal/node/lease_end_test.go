@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -16,7 +17,7 @@ func TestEndOfALeaseIsTheSameAtEveryVersion(t *testing.T) {
 	} {
 		for _, others := range []string{"DEL absent", "OTHER " + strings.Replace(add, "#", "#0", 1), strings.Replace(add, "#", "#0", 1)} {
 			var results []string
-			for _, version := range []int{store.FeatureV3, store.FeatureV4} {
+			for _, version := range []int{features.V3, features.V4} {
 				r := newReplica(t, version)
 				other := r.apply("LEASE", "GRANT", "900000").Str
 				r.run("LEASED "+add+";"+strings.Replace(others, "OTHER", "LEASE DO "+other, 1), 200, "")

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"coordd/internal/features"
 	"coordd/raftfsm"
 	"coordd/server/internal/shards"
-	"coordd/store"
 )
 
 // startNode starts a node on free loopback ports, and closes it when the test ends.
@@ -52,7 +52,7 @@ func startAtVersion(t *testing.T, version int) *Node {
 
 // Slots can hold state of the cluster's version, such as the messages of idempotent producers.
 func TestSlotsWaitForTheDestinationsFeatureVersion(t *testing.T) {
-	held, latest := startAtVersion(t, store.OldestFeatureVersion), startAtVersion(t, store.LatestFeatureVersion)
+	held, latest := startAtVersion(t, features.Oldest), startAtVersion(t, features.Latest)
 	for _, c := range []struct {
 		registry, group *Node
 		want            error

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
 	"coordd/commands/script"
 	"coordd/commands/script/lua"
@@ -78,10 +79,10 @@ func TestCostSweepEndsEndlessScripts(t *testing.T) {
 		redis.pcall('RENAME', 'd', 'a much longer name') redis.call('DEL', 'a much longer name')
 	end`
 	sweep(t, []shape{{20, 0}}, func(t *testing.T, r *sweepStore, _ shape) func(costCase) {
-		r.apply(script.SetLimits(lua.Limits{Steps: sweepSteps / 16, Bytes: commands.MaxBudget})...)
+		r.apply(script.SetLimits(lua.Limits{Steps: sweepSteps / 16, Bytes: core.MaxBudget})...)
 		r.start = nil
 		return func(c costCase) {
-			reply, _ := r.run(append([]string{"EVAL", endless, "0"}, c.args...), store.Cost{Budget: commands.MaxBudget})
+			reply, _ := r.run(append([]string{"EVAL", endless, "0"}, c.args...), store.Cost{Budget: core.MaxBudget})
 			if !strings.Contains(reply.Str, commands.ScriptLimitPrefix) {
 				t.Errorf("%s: the script has ended with %q", c.text, reply.Str)
 			}
@@ -102,7 +103,7 @@ func sweptWrites(t *testing.T, table *commands.Table) map[string][]costCase {
 	for kind, cases := range all {
 		all[kind] = slices.DeleteFunc(cases, func(c costCase) bool {
 			spec, _ := table.Resolve(c.args)
-			return spec.Flags&commands.Write == 0 || strings.Contains(c.text, "000000")
+			return spec.Flags&core.Write == 0 || strings.Contains(c.text, "000000")
 		})
 	}
 	return all

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/shard/shardtest"
 	"coordd/resp"
@@ -117,7 +117,7 @@ func (p *player) pipelined(s sequenceStep, calls [][]string) (replies []resp.Rep
 	}
 	acked := strconv.Itoa(p.requests)
 	for _, args := range calls {
-		if spec, _ := p.node.table.Resolve(args); s.once && spec.Flags&commands.AllShards == 0 {
+		if spec, _ := p.node.table.Resolve(args); s.once && spec.Flags&core.AllShards == 0 {
 			p.requests++
 			args = append([]string{"ONCE", "sweep", strconv.Itoa(p.requests), acked}, args...)
 		}
@@ -173,7 +173,7 @@ func (p *player) request(once bool, calls ...[]string) resp.Reply {
 // alone follows the cursor of a command that visits one group after another.
 func (p *player) alone(once bool, args []string) resp.Reply {
 	if spec, _ := p.node.table.Resolve(args); !spec.Is(trait.Scan | trait.Listing) {
-		return p.request(once && spec.Flags&commands.AllShards == 0 && spec.Name != "changes", args)
+		return p.request(once && spec.Flags&core.AllShards == 0 && spec.Name != "changes", args)
 	}
 	var found []resp.Reply
 	for cursor := slices.Index(args, "0"); ; {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/ring"
 )
@@ -198,7 +199,7 @@ func (g sequencer) send(calls [][]string) []sequenceStep {
 	if g.blocks(calls[0]) && !g.allows(s.action, calls) {
 		return g.block(calls[0])
 	}
-	if spec, _ := g.table.Resolve(calls[0]); spec.Flags&commands.AllShards != 0 && !spec.Is(trait.Scan) && len(calls) == 1 && g.IntN(2) == 0 {
+	if spec, _ := g.table.Resolve(calls[0]); spec.Flags&core.AllShards != 0 && !spec.Is(trait.Scan) && len(calls) == 1 && g.IntN(2) == 0 {
 		s.action, s.calls = sendInMulti, [][]string{{"SET", "other", "1"}, calls[0], {"EXISTS", "other", s.key}} // copies no values
 		return []sequenceStep{s}
 	}
@@ -220,14 +221,14 @@ func (g sequencer) send(calls [][]string) []sequenceStep {
 func (g sequencer) blocks(args []string) bool {
 	spec, _ := g.table.Resolve(args)
 	_, waits := commands.BlockTimeout(spec, args)
-	return spec.Flags&commands.Blocking != 0 && waits && spec.Name != "changes"
+	return spec.Flags&core.Blocking != 0 && waits && spec.Name != "changes"
 }
 
 // allows leaves out what would stall the connection, and the calls under "Calls that fail" in SHARDING.md.
 func (g sequencer) allows(a action, calls [][]string) bool {
 	return !slices.ContainsFunc(calls, func(args []string) bool {
 		spec, _ := g.table.Resolve(args)
-		wide := spec.Flags&commands.AllShards != 0 || spec.Is(trait.Lease) && !spec.Is(trait.LeaseDo)
+		wide := spec.Flags&core.AllShards != 0 || spec.Is(trait.Lease) && !spec.Is(trait.LeaseDo)
 		switch {
 		case spec.Is(trait.Scan|trait.Listing) || spec.Name == "changes": // pages differ
 			return a != sendAlone
@@ -278,7 +279,7 @@ func TestSequencesCoverEveryCommand(t *testing.T) {
 		}
 	}
 	for _, container := range g.table.All() {
-		for _, spec := range append([]*commands.Spec{container}, g.table.Subs(container.Name)...) {
+		for _, spec := range append([]*core.Spec{container}, g.table.Subs(container.Name)...) {
 			if spec.Data != nil && !covered[spec.Name] && !strings.HasSuffix(spec.Name, "|help") {
 				t.Errorf("%s has no case in testdata/cost_cases.txt or sequence_cases.txt", spec.Name)
 			}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/acl"
 	"coordd/frontend/crossgroup"
 	"coordd/frontend/lease"
@@ -77,7 +77,7 @@ func (m sessionMemory) Full(group int) bool {
 	return m.n.pressure.GroupFull(shards.ID(group))
 }
 
-func (m sessionMemory) Shortage(group int) commands.Shortage {
+func (m sessionMemory) Shortage(group int) core.Shortage {
 	return m.n.pressure.Shortage(shards.ID(group))
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/store"
+	"coordd/internal/features"
 )
 
 // Many collections that were large and are now small must not keep the space that they had.
@@ -38,7 +38,7 @@ func TestShrunkenCollectionsTakeWhatWasAccounted(t *testing.T) {
 	} {
 		for _, every := range []int{elements, 20} {
 			t.Run(fmt.Sprint(kind, ", one in ", every, " kept"), func(t *testing.T) {
-				r := newMeasuredReplica(t, store.LatestFeatureVersion)
+				r := newMeasuredReplica(t, features.Latest)
 				for key := range keys {
 					apply := func(line string, number int) {
 						names := strings.NewReplacer(" k ", fmt.Sprint(" k", key, " "), "#", strconv.Itoa(number))

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/script"
 	"coordd/commands/script/lua"
 	blockstate "coordd/commands/state/block"
@@ -23,10 +24,10 @@ import (
 	"coordd/frontend/pubsub"
 	"coordd/frontend/session"
 	"coordd/frontend/shard/shardtest"
+	"coordd/internal/features"
 	"coordd/raftfsm"
 	"coordd/resp"
 	"coordd/ring"
-	"coordd/store"
 )
 
 // simulation is a node's command table and sessions on groups in memory, inside testing/synctest.
@@ -44,7 +45,7 @@ type simulation struct {
 }
 
 const (
-	simulatedEvents = ^commands.MissEvents
+	simulatedEvents = ^core.MissEvents
 	simulatedBudget = 1 << 20
 )
 
@@ -84,7 +85,7 @@ func (s *simulation) start() {
 	n.hub.Start(pubsub.Cluster{Origin: "node", Start: 1, Cluster: s.groups})
 	for group := range s.cluster.Map().Groups {
 		s.groups.Group(group).WantTouched()
-		s.cluster.Do(group, commands.RequestLimits{Steps: 5_000_000, Budget: simulatedBudget}.Command()...)
+		s.cluster.Do(group, core.RequestLimits{Steps: 5_000_000, Budget: simulatedBudget}.Command()...)
 		s.cluster.Do(group, script.SetLimits(lua.Limits{Steps: 5_000_000, Bytes: simulatedBudget})...)
 	}
 	wiring := n.sessionNode()
@@ -126,11 +127,11 @@ func (s *simulation) deliver(group int, e *commands.Effects) {
 	}
 	for _, effect := range e.Emitted {
 		switch e := effect.(type) {
-		case commands.Event:
+		case core.Event:
 			note(e.Key, fmt.Sprint(e.DB), e.Name)
-		case commands.SubkeyEvent:
+		case core.SubkeyEvent:
 			note(e.Key, fmt.Sprint(e.DB), e.Name, e.Fields)
-		case commands.Message:
+		case core.Message:
 			note(e.Channel, e.Payload)
 		}
 	}
@@ -177,25 +178,25 @@ type healthyNode struct {
 	*sessionReplication // for its marks on contexts
 }
 
-func (healthyNode) Ready() bool                                  { return true }
-func (healthyNode) HasLeader(int) bool                           { return true }
-func (healthyNode) FeatureVersion() int                          { return store.LatestFeatureVersion }
-func (healthyNode) CommittedFeatureVersion() int                 { return store.LatestFeatureVersion }
-func (healthyNode) RequireFeatureVersion(int) error              { return nil }
-func (healthyNode) Batches() bool                                { return true }
-func (healthyNode) Redirect(uint16, bool) string                 { return "" }
-func (healthyNode) ScopeFor(string, bool) commands.Scope         { return nil }
-func (healthyNode) Confirm(context.Context, int) error           { return nil }
-func (healthyNode) Protected() bool                              { return false }
-func (healthyNode) Budget() int                                  { return simulatedBudget }
-func (healthyNode) Full(int) bool                                { return false }
-func (healthyNode) Shortage(int) (none commands.Shortage)        { return none }
-func (healthyNode) LogsShortages() bool                          { return true }
-func (healthyNode) Refresh()                                     {}
-func (healthyNode) ReadOnlyScript(*commands.Spec, []string) bool { return false }
-func (healthyNode) Behind() bool                                 { return false }
-func (healthyNode) Stuck() bool                                  { return false }
-func (healthyNode) Throttle()                                    {}
+func (healthyNode) Ready() bool                              { return true }
+func (healthyNode) HasLeader(int) bool                       { return true }
+func (healthyNode) FeatureVersion() int                      { return features.Latest }
+func (healthyNode) CommittedFeatureVersion() int             { return features.Latest }
+func (healthyNode) RequireFeatureVersion(int) error          { return nil }
+func (healthyNode) Batches() bool                            { return true }
+func (healthyNode) Redirect(uint16, bool) string             { return "" }
+func (healthyNode) ScopeFor(string, bool) core.Scope         { return nil }
+func (healthyNode) Confirm(context.Context, int) error       { return nil }
+func (healthyNode) Protected() bool                          { return false }
+func (healthyNode) Budget() int                              { return simulatedBudget }
+func (healthyNode) Full(int) bool                            { return false }
+func (healthyNode) Shortage(int) (none core.Shortage)        { return none }
+func (healthyNode) LogsShortages() bool                      { return true }
+func (healthyNode) Refresh()                                 {}
+func (healthyNode) ReadOnlyScript(*core.Spec, []string) bool { return false }
+func (healthyNode) Behind() bool                             { return false }
+func (healthyNode) Stuck() bool                              { return false }
+func (healthyNode) Throttle()                                {}
 
 func (healthyNode) Annotate(_ *commands.Engine, _ int, _ bool, args []string) []string { return args }
 

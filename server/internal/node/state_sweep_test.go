@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
@@ -62,7 +63,7 @@ func newStateSweep(t *testing.T) *stateSweep {
 		})
 	}
 	for _, container := range s.node.table.All() {
-		for _, spec := range append([]*commands.Spec{container}, s.node.table.Subs(container.Name)...) {
+		for _, spec := range append([]*core.Spec{container}, s.node.table.Subs(container.Name)...) {
 			s.recordCharges(spec)
 		}
 	}
@@ -76,7 +77,7 @@ func cloneAll(all [][]byte) (clones [][]byte) {
 	return clones
 }
 
-func (s *stateSweep) recordCharges(spec *commands.Spec) {
+func (s *stateSweep) recordCharges(spec *core.Spec) {
 	handler := spec.Data
 	if handler == nil {
 		return
@@ -157,7 +158,7 @@ func (s *stateSweep) deleteLists() {
 			for db := range 2 {
 				tx.On(db).Each(func(key string, kind store.Type) bool {
 					if kind == store.ListType {
-						cmds = append(cmds, commands.EncodeCommand(nil, db, []string{"DEL", key}))
+						cmds = append(cmds, core.EncodeCommand(nil, db, []string{"DEL", key}))
 					}
 					return true
 				})

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/glob"
 	"coordd/raftfsm"
 	"coordd/server/internal/shards"
 	"coordd/store"
@@ -32,7 +33,7 @@ type droppedKey struct {
 }
 
 func (m *droppingMachine) matches(key string) bool {
-	return slices.ContainsFunc(m.patterns, func(pattern string) bool { return commands.Match(pattern, key) })
+	return slices.ContainsFunc(m.patterns, func(pattern string) bool { return glob.Match(pattern, key) })
 }
 
 // Restore implements raftfsm.Machine.
@@ -58,7 +59,7 @@ func (m *droppingMachine) finish(group int) []raftfsm.Finding {
 	written := 0
 	m.Inspect(0, func(tx *store.Tx) {
 		for db := range store.Databases {
-			add := func(args ...string) { cmds = append(cmds, commands.EncodeCommand(nil, db, args)) }
+			add := func(args ...string) { cmds = append(cmds, core.EncodeCommand(nil, db, args)) }
 			for _, key := range tx.On(db).Attachments().Orphans() {
 				add("RPUSH", key, "")
 				add("DEL", key)

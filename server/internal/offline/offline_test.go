@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/acl"
 	"coordd/raftfsm"
 	"coordd/ring"
@@ -17,7 +17,7 @@ import (
 
 func TestRestoreCachesTheUsersOfTheBackup(t *testing.T) {
 	e := newEngine(1, 1).Engine
-	e.Apply(1, time.Now().UnixMilli(), [][]byte{commands.EncodeCommand(nil, 0, []string{"SET", "k", "v"})})
+	e.Apply(1, time.Now().UnixMilli(), [][]byte{core.EncodeCommand(nil, 0, []string{"SET", "k", "v"})})
 	saved := shared.Copy{Users: acl.Decided{Index: 4, Users: map[string]string{"default": "off"}}}
 	header := backup.Header{FeatureVersion: 1, Keys: 1, Groups: []backup.Group{{ID: 1, Index: 1, Keys: 1, Slots: backup.Slots(ring.New(1), 1)}}}
 	var file bytes.Buffer

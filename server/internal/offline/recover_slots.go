@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands"
 	movestate "coordd/commands/state/move"
+	"coordd/internal/features"
 	"coordd/raftfsm"
 	"coordd/resp"
 	"coordd/ring"
@@ -136,7 +137,7 @@ func (r *recovery) replace(id, like int) error {
 
 func resetSlots(e *commands.Engine, slots ring.SlotSet) error {
 	at := positionOf(e)
-	if at.FeatureVersion < store.FeatureV2 {
+	if at.FeatureVersion < features.V2 {
 		return errors.New("it is at feature version 1, which cannot do without a group; restore a backup")
 	}
 	reply, _, err := resp.Parse(e.Apply(at.Index, at.LogTime, [][]byte{movestate.Reset(slots)})[0])

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
 	blockstate "coordd/commands/state/block"
 	movestate "coordd/commands/state/move"
@@ -121,7 +122,7 @@ func seed(group int, r *backup.Reader, result *Restored, caches *shared.Copy, pa
 func forgetClients(e *commands.Engine) (cmds [][]byte) {
 	e.Inspect(0, func(tx *store.Tx) {
 		for _, args := range slices.Concat(blockstate.ForgetAll(tx), pubsubstate.ForgetAll(tx), crossgroup.ForgetAll(tx)) {
-			cmds = append(cmds, commands.EncodeCommand(nil, 0, args))
+			cmds = append(cmds, core.EncodeCommand(nil, 0, args))
 		}
 	})
 	return cmds

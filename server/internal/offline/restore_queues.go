@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/store"
 )
 
@@ -37,16 +39,16 @@ func withBacklog(queues []commands.QueueSummary, backlogs *store.Backlogs) (foun
 
 // pauseAll returns the log commands that pause queues until they are resumed. An earlier pause keeps its reason.
 func pauseAll(queues []commands.QueueSummary, version int) (cmds [][]byte, err error) {
-	if version < store.OldestFeatureVersion {
+	if version < features.Oldest {
 		return nil, fmt.Errorf("the backup has feature version %d, which cannot pause queues; restore it as it is, "+
 			"start the node on a port that the workers do not know, and pause them there", version)
 	}
 	for _, q := range queues {
 		args := []string{"QUEUEPAUSE", q.Name}
-		if !q.Paused && version >= store.FeatureV9 {
+		if !q.Paused && version >= features.V9 {
 			args = append(args, "REASON", restorePauseReason)
 		}
-		cmds = append(cmds, commands.EncodeCommand(nil, q.DB, args))
+		cmds = append(cmds, core.EncodeCommand(nil, q.DB, args))
 	}
 	return cmds, nil
 }

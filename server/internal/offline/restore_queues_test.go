@@ -10,9 +10,10 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/ring"
 	"coordd/server/internal/backup"
-	"coordd/store"
 )
 
 // backupOf returns a backup that was taken an hour ago, after some commands.
@@ -21,7 +22,7 @@ func backupOf(t *testing.T, version int, lines ...string) io.Reader {
 	e.SetFeatureVersion(version)
 	var cmds [][]byte
 	for _, line := range lines {
-		cmds = append(cmds, commands.EncodeCommand(nil, 0, strings.Fields(line)))
+		cmds = append(cmds, core.EncodeCommand(nil, 0, strings.Fields(line)))
 	}
 	e.Apply(1, time.Now().Add(-time.Hour).UnixMilli(), cmds)
 	header := backup.Header{FeatureVersion: version, Groups: []backup.Group{{ID: 1, Index: 1, Slots: backup.Slots(ring.New(1), 1)}}}
@@ -37,7 +38,7 @@ func backupOf(t *testing.T, version int, lines ...string) io.Reader {
 
 func TestRestoreCountsOverdueSchedules(t *testing.T) {
 	past := fmt.Sprint("SCHEDULE q a AT ", time.Now().Add(-time.Minute).UnixMilli())
-	for _, version := range []int{store.FeatureV3, store.FeatureV8, store.FeatureV9} {
+	for _, version := range []int{features.V3, features.V8, features.V9} {
 		file := backupOf(t, version, past, "SCHEDULE q a DELAY 60000 EVERY 60000", "SCHEDULE q a DELAY 7200000", "LPUSH q a b", "LPUSH plain a")
 		restored, err := Restore(t.TempDir(), "bolt", file)
 		if err != nil || !slices.Equal(restored.Queues, []RestoredQueue{{Name: "q", Ready: 2, Overdue: 2}}) {
@@ -47,7 +48,7 @@ func TestRestoreCountsOverdueSchedules(t *testing.T) {
 }
 
 func TestABackupThatCannotBePausedIsRefused(t *testing.T) {
-	_, err := RestorePaused(t.TempDir(), "bolt", backupOf(t, store.FeatureV7, "SCHEDULE q a DELAY 1"))
+	_, err := RestorePaused(t.TempDir(), "bolt", backupOf(t, features.V7, "SCHEDULE q a DELAY 1"))
 	if err == nil || !strings.Contains(err.Error(), "cannot pause queues") {
 		t.Errorf("got %v", err)
 	}
@@ -60,12 +61,12 @@ func TestPauseHasAReasonOnlyWhereItIsAccepted(t *testing.T) {
 		isPaused bool
 		want     []string
 	}{
-		{store.FeatureV8, false, []string{"QUEUEPAUSE", "mail"}},
-		{store.FeatureV9, false, []string{"QUEUEPAUSE", "mail", "REASON", restorePauseReason}},
-		{store.FeatureV9, true, []string{"QUEUEPAUSE", "mail"}},
+		{features.V8, false, []string{"QUEUEPAUSE", "mail"}},
+		{features.V9, false, []string{"QUEUEPAUSE", "mail", "REASON", restorePauseReason}},
+		{features.V9, true, []string{"QUEUEPAUSE", "mail"}},
 	} {
 		cmds, err := pauseAll([]commands.QueueSummary{{DB: 3, Name: "mail", Paused: test.isPaused}}, test.version)
-		if want := commands.EncodeCommand(nil, 3, test.want); err != nil || len(cmds) != 1 || !bytes.Equal(cmds[0], want) {
+		if want := core.EncodeCommand(nil, 3, test.want); err != nil || len(cmds) != 1 || !bytes.Equal(cmds[0], want) {
 			t.Errorf("version %d, paused %v: got %q (error: %v), want %q", test.version, test.isPaused, cmds, err, want)
 		}
 	}

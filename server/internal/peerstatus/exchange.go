@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/server/internal/shards"
@@ -60,7 +60,7 @@ type DNS struct {
 }
 
 // quiet reports whether s means the same to a peer as no status.
-func (s Status) quiet() bool { return s == Status{} || s == Status{Budget: commands.MaxBudget} }
+func (s Status) quiet() bool { return s == Status{} || s == Status{Budget: core.MaxBudget} }
 
 // Ports are the cluster ports or the Sentinel ports that a node advertises; 0 means none.
 type Ports struct {
@@ -73,8 +73,8 @@ type Pressure struct {
 	Full    shards.Set // the groups that must not grow
 	Lagging bool       // writers outpace eviction
 
-	Shortage commands.Shortage `json:",omitempty"`
-	Short    shards.Set        `json:",omitempty"` // the groups that Shortage applies to
+	Shortage core.Shortage `json:",omitempty"`
+	Short    shards.Set    `json:",omitempty"` // the groups that Shortage applies to
 }
 
 // message is both the request and the reply of statusQuery, which can overtake each other.
@@ -218,7 +218,7 @@ func (x *Exchange) update(id string, change func(*peer)) {
 // combine requires mu.
 func (x *Exchange) combine() {
 	var pressure []Pressure
-	least := int64(commands.MaxBudget)
+	least := int64(core.MaxBudget)
 	for _, p := range x.peers {
 		if p.Pressure != (Pressure{}) && time.Since(p.heard) <= pressureExpiry {
 			pressure = append(pressure, p.Pressure)

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 )
@@ -73,14 +73,14 @@ func TestSwapInformsBothSides(t *testing.T) {
 		t.Errorf("a knows %+v, and b knows %+v", a.peers, b.peers)
 	}
 	b.removed = true
-	if b.Swap(t.Context()); b.least.Load() != commands.MaxBudget {
+	if b.Swap(t.Context()); b.least.Load() != core.MaxBudget {
 		t.Errorf("the budget of a removed node still counts: %d", b.least.Load())
 	}
 }
 
 func TestPressureLastsWhileItIsRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, b := newNode(Status{Budget: commands.MaxBudget}), newNode(Status{})
+		a, b := newNode(Status{Budget: core.MaxBudget}), newNode(Status{})
 		a.remote = b.Queries()
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()

@@ -3,7 +3,7 @@
 //
 // With placement, a write can fill nodes other than the one that admits it, and disks differ
 // in any cluster. So a node that is short reports the groups that it hosts (package peerstatus).
-// Sessions refuse growing writes to those. Other writes carry a commands.Shortage into the log,
+// Sessions refuse growing writes to those. Other writes carry a core.Shortage into the log,
 // where a new lock can be told from a renewal. Committed entries always apply.
 package pressure
 
@@ -11,7 +11,7 @@ import (
 	"iter"
 	"slices"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/evict"
 	"coordd/raftfsm"
 	"coordd/server/internal/peerstatus"
@@ -58,25 +58,25 @@ func (m *Monitor) hosts(group int) bool {
 	return hosted
 }
 
-func (m *Monitor) ownShortage() (s commands.Shortage) {
+func (m *Monitor) ownShortage() (s core.Shortage) {
 	disk := m.Raft.Disk()
 	if disk.Low {
-		s |= commands.DiskLow
+		s |= core.DiskLow
 	}
 	if disk.Critical {
-		s |= commands.DiskCritical
+		s |= core.DiskCritical
 	}
 	if m.Evictor.ReserveFull() {
-		s |= commands.ReserveFull
+		s |= core.ReserveFull
 	}
 	if m.Evictor.HeadroomFull() {
-		s |= commands.HeadroomFull
+		s |= core.HeadroomFull
 	}
 	return s
 }
 
 // Shortage returns what the hosts of a data group lack. shards.Registry stands for all groups.
-func (m *Monitor) Shortage(group int) commands.Shortage {
+func (m *Monitor) Shortage(group int) core.Shortage {
 	all, s := group < shards.First, m.ownShortage()
 	if s != 0 && !all && !m.hosts(group) {
 		s = 0
@@ -105,7 +105,7 @@ func (m *Monitor) GroupFull(group int) bool {
 
 // RefusesGrowth reports whether any host of a group is short of memory or disk space for more data.
 func (m *Monitor) RefusesGrowth(group int) bool {
-	return m.GroupFull(group) || m.Shortage(group)&commands.DiskLow != 0
+	return m.GroupFull(group) || m.Shortage(group)&core.DiskLow != 0
 }
 
 // PeerLagging reports whether writers outpace eviction on another node.
@@ -117,7 +117,7 @@ func (m *Monitor) PeerLagging() bool {
 // memory or disk space.
 func (m *Monitor) Overfills(from, to int) bool {
 	for _, r := range m.Peers() {
-		if r.Shortage&commands.DiskLow != 0 {
+		if r.Shortage&core.DiskLow != 0 {
 			r.Full |= r.Short
 		}
 		if r.Full.Has(to) && !r.Full.Has(from) {

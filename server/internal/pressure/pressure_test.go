@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/evict"
 	"coordd/raftfsm"
 	"coordd/server/internal/peerstatus"
@@ -28,10 +28,10 @@ func TestReportsApplyToHostedGroups(t *testing.T) {
 	if m.GroupFull(2) || !m.GroupFull(3) || !m.PeerLagging() || !m.Overfills(1, 3) || m.Overfills(3, 1) {
 		t.Error("the peer's report does not apply to exactly group 3")
 	}
-	if m.Shortage(1) != 0 || m.Shortage(2) != commands.DiskLow || m.Shortage(shards.Registry) != commands.DiskLow {
+	if m.Shortage(1) != 0 || m.Shortage(2) != core.DiskLow || m.Shortage(shards.Registry) != core.DiskLow {
 		t.Error("the node's own shortage does not apply to exactly group 2")
 	}
-	if want := (peerstatus.Pressure{Shortage: commands.DiskLow, Short: 2}); m.Own() != want {
+	if want := (peerstatus.Pressure{Shortage: core.DiskLow, Short: 2}); m.Own() != want {
 		t.Errorf("reports %+v, want %+v", m.Own(), want)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	blockstate "coordd/commands/state/block"
 	pubsubstate "coordd/commands/state/pubsub"
 	"coordd/frontend/block"
@@ -70,8 +70,8 @@ func forgetStarts(ctx context.Context, group shards.Replica, node string, starts
 	ctx, cancel := context.WithTimeout(ctx, failureCheckInterval)
 	defer cancel()
 	_, err := group.Raft.Propose(ctx, [][]byte{
-		commands.EncodeCommand(nil, 0, blockstate.Node{Origin: node, Start: starts}.Forget()),
-		commands.EncodeCommand(nil, 0, pubsubstate.Forget{Node: node, Before: starts}.Command()),
+		core.EncodeCommand(nil, 0, blockstate.Node{Origin: node, Start: starts}.Forget()),
+		core.EncodeCommand(nil, 0, pubsubstate.Forget{Node: node, Before: starts}.Command()),
 	})
 	return err
 }

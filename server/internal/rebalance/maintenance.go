@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/cluster"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
@@ -32,9 +32,9 @@ const (
 type Maintainer struct {
 	Raft     *shards.Raft
 	Topology *topology.View
-	Clients  func() []*commands.Client
+	Clients  func() []*core.Client
 
-	remover atomic.Pointer[commands.Client] // the client that asked this node to remove itself
+	remover atomic.Pointer[core.Client] // the client that asked this node to remove itself
 }
 
 // Find returns the ID of the node with an address or ID prefix.
@@ -111,7 +111,7 @@ func (m *Maintainer) Undrain(id string) error { return m.change(m.Raft.Undrain, 
 func (m *Maintainer) Forget(id string) error { return m.change(m.Raft.Remove, id) }
 
 // Remove removes any node, including this one.
-func (m *Maintainer) Remove(caller *commands.Client, id string) error {
+func (m *Maintainer) Remove(caller *core.Client, id string) error {
 	if id != m.Raft.ID() {
 		return m.Forget(id)
 	}

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"coordd/frontend/shard"
+	"coordd/internal/features"
 	"coordd/raftfsm"
 	"coordd/ring"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/topology"
-	"coordd/store"
 )
 
 // fakeRaft is the registry's leader in a cluster of three nodes and one group, with one replica per group.
@@ -30,7 +30,7 @@ func (*fakeRaft) Silent(string) time.Duration          { return 0 }
 func (*fakeRaft) Zone(string) string                   { return "" }
 func (*fakeRaft) IsDrained(string) bool                { return false }
 func (*fakeRaft) Leads(int) bool                       { return true }
-func (*fakeRaft) ClusterFeatureVersion() int           { return store.LatestFeatureVersion }
+func (*fakeRaft) ClusterFeatureVersion() int           { return features.Latest }
 func (*fakeRaft) ReadIndex(context.Context, int) error { return nil }
 func (*fakeRaft) Map() *shard.Map                      { return &shard.Map{Ring: ring.New(1), Groups: 1} }
 func (r *fakeRaft) Placement() raftfsm.Placement       { return r.placement }

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/shard"
 	"coordd/internal/stall"
 	"coordd/internal/submit"
@@ -125,7 +126,7 @@ func (c *Cluster) Open(id int, e *commands.Engine) raftfsm.Machine {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e.Listen(commands.EventClass(c.events.Load()))
+	e.Listen(core.EventClass(c.events.Load()))
 	g.replica.Store(r)
 	if c.raft.Load() == nil {
 		g.source.Store(r)
@@ -143,7 +144,7 @@ func (c *Cluster) Drop(id int) {
 }
 
 // Listen enables keyspace events in all present and future replicas.
-func (c *Cluster) Listen(classes commands.EventClass) {
+func (c *Cluster) Listen(classes core.EventClass) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.events.Store(uint32(classes))

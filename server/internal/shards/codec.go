@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/varint"
 	"coordd/store"
 )
@@ -52,9 +53,9 @@ func appendEmitted(b []byte, emitted []any, expired []store.Touch) []byte {
 // encodeValue returns no name for a value that stays on its node.
 func encodeValue(b []byte, value any) (name string, body []byte) {
 	switch v := value.(type) {
-	case commands.Message:
+	case core.Message:
 		return messageItem, appendFields(varint.AppendUints(b, bit(v.Shard)), v.Channel, v.Author, v.Payload)
-	case commands.Event:
+	case core.Event:
 		return eventItem, appendFields(varint.AppendUints(b, uint64(v.Class), uint64(v.DB)), v.Name, v.Key, v.Author)
 	case commands.SlotsChanged:
 		body, _ = json.Marshal(v) // numbers and slot sets always encode
@@ -115,9 +116,9 @@ func (d Decoders) decodeValue(name string, body []byte) (value any, err error) {
 	in := varint.Reader{Rest: body}
 	switch name {
 	case messageItem:
-		value = commands.Message{Shard: in.Uint() != 0, Channel: in.Text(), Author: in.Text(), Payload: in.Text()}
+		value = core.Message{Shard: in.Uint() != 0, Channel: in.Text(), Author: in.Text(), Payload: in.Text()}
 	case eventItem:
-		value = commands.Event{Class: commands.EventClass(in.Uint()), DB: int(in.Uint()), Name: in.Text(), Key: in.Text(), Author: in.Text()}
+		value = core.Event{Class: core.EventClass(in.Uint()), DB: int(in.Uint()), Name: in.Text(), Key: in.Text(), Author: in.Text()}
 	case slotsItem:
 		var changed commands.SlotsChanged
 		in.Err = json.Unmarshal(body, &changed)

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/varint"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
@@ -21,7 +21,7 @@ type Copies struct{ Raft *Raft }
 
 // Replicas returns how many copies of a client's writes exist besides one, in the group that has the fewest.
 // It waits until there are so many, or until every voter that is up has one. A timeout of 0 is none.
-func (c Copies) Replicas(client *commands.Client, wanted int64, timeout time.Duration) (replicas int64, refusal resp.Reply) {
+func (c Copies) Replicas(client *core.Client, wanted int64, timeout time.Duration) (replicas int64, refusal resp.Reply) {
 	ctx, cancel := c.Raft.RequestContext()
 	defer cancel()
 	if longest := c.Raft.RequestTimeout / 2; timeout == 0 || timeout > longest { // the rest is for reaching the leaders

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 )
 
 // Effects come from one source at a time: the local replica or the leader's history. Both
@@ -24,9 +25,9 @@ func (g *group) applied(r *replica, e *commands.Effects) {
 	case e.Restored:
 		r.history.reset(index)
 	case c.placed.Load():
-		r.history.add(e, commands.EventClass(c.events.Load()), int(c.historyBytes.Load()))
+		r.history.add(e, core.EventClass(c.events.Load()), int(c.historyBytes.Load()))
 	default:
-		r.history.skip(e, commands.EventClass(c.events.Load()))
+		r.history.skip(e, core.EventClass(c.events.Load()))
 	}
 	if g.source.Load() != r {
 		return

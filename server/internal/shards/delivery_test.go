@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/wait"
 	"coordd/raftfsm"
 	"coordd/store"
@@ -73,7 +74,7 @@ func TestEffectsArriveOnceWhileSourcesChange(t *testing.T) {
 			e, text, kind := &log[i], strconv.Itoa(i), random.IntN(3)
 			e.Index, e.Now = uint64(i+1), int64(i)
 			if kind != 0 {
-				e.Emitted = []any{commands.Message{Channel: "c", Payload: text, Shard: true, Author: "a"}, commands.Event{Class: 4, Name: "n", DB: 2, Key: text, Author: "b"}}
+				e.Emitted = []any{core.Message{Channel: "c", Payload: text, Shard: true, Author: "a"}, core.Event{Class: 4, Name: "n", DB: 2, Key: text, Author: "b"}}
 			}
 			if kind != 1 {
 				e.Touched = []store.Touch{{DB: 15, Key: text, Author: "a", Expired: true, ExpiredMembers: 3}, {All: true}}
@@ -117,7 +118,7 @@ func TestNodeGetsOnlyWhatConcernsIt(t *testing.T) {
 		t.Fatal("the poll was woken")
 	default:
 	}
-	h.add(&commands.Effects{Index: 2, Touched: touched, Emitted: []any{note("other"), note("me")}}, commands.ExpiredEvents, emittedBytes)
+	h.add(&commands.Effects{Index: 2, Touched: touched, Emitted: []any{note("other"), note("me")}}, core.ExpiredEvents, emittedBytes)
 	<-ready
 	r.ask(&h, pageBytes)()
 	r.expect(commands.Effects{Index: 2, Touched: touched[1:], Emitted: []any{note("me")}})
@@ -137,7 +138,7 @@ func TestHistoryOverflow(t *testing.T) {
 			t.Fatalf("lost keys must flush caches and keep the messages: %.40v", r.got)
 		}
 		for range 40 {
-			h.add(&commands.Effects{Index: h.last + 1, Emitted: []any{commands.Message{Payload: megabyte}}}, 0, emittedBytes)
+			h.add(&commands.Effects{Index: h.last + 1, Emitted: []any{core.Message{Payload: megabyte}}}, 0, emittedBytes)
 		}
 		r.got = nil
 		r.ask(&h, pageBytes)()
@@ -218,7 +219,7 @@ func TestHistoryShrinksToItsShareAfterABurst(t *testing.T) {
 		c.groups[0].replica.Store(r)
 		h := &r.history
 		for range 1000 {
-			h.add(&commands.Effects{Index: h.last + 1, Emitted: []any{commands.Message{Payload: strings.Repeat("x", 1000)}}}, 0, burstBytes)
+			h.add(&commands.Effects{Index: h.last + 1, Emitted: []any{core.Message{Payload: strings.Repeat("x", 1000)}}}, 0, burstBytes)
 		}
 		time.Sleep(minHistoryAge) // the longest that a reader may lag
 		c.LimitHistory(share, share)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/store"
 )
 
@@ -89,7 +90,7 @@ func (rs *records) take(after uint64, limit int, through *uint64) []record {
 }
 
 // add records an entry and wakes the polls that it concerns. limit bounds the emitted values.
-func (h *history) add(e *commands.Effects, events commands.EventClass, limit int) {
+func (h *history) add(e *commands.Effects, events core.EventClass, limit int) {
 	const keepScratch = 64 << 10
 	h.scratch = appendEmitted(h.scratch[:0], e.Emitted, expiries(e, events))
 	emitted := slices.Clone(h.scratch)
@@ -120,8 +121,8 @@ func (h *history) add(e *commands.Effects, events commands.EventClass, limit int
 }
 
 // expiries returns the touches that become keyspace events.
-func expiries(e *commands.Effects, events commands.EventClass) (expired []store.Touch) {
-	if events&commands.ExpiredEvents != 0 {
+func expiries(e *commands.Effects, events core.EventClass) (expired []store.Touch) {
+	if events&core.ExpiredEvents != 0 {
 		for _, t := range e.Touched {
 			if t.Expired {
 				expired = append(expired, t)
@@ -132,7 +133,7 @@ func expiries(e *commands.Effects, events commands.EventClass) (expired []store.
 }
 
 // skip notes an entry without recording it, while every node hosts every group.
-func (h *history) skip(e *commands.Effects, events commands.EventClass) {
+func (h *history) skip(e *commands.Effects, events core.EventClass) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.last = e.Index

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/session"
+	"coordd/internal/features"
 	"coordd/internal/stall"
 	"coordd/raftfsm"
 	"coordd/resp"
@@ -42,11 +44,11 @@ func ByID[T any](perGroup []T) iter.Seq2[int, *T] {
 	}
 }
 
-// Set is a commands.GroupSet that takes the IDs of data groups.
-type Set commands.GroupSet
+// Set is a core.GroupSet that takes the IDs of data groups.
+type Set core.GroupSet
 
 // Has reports whether the set contains a group.
-func (s Set) Has(id int) bool { return commands.GroupSet(s).Has(Index(id)) }
+func (s Set) Has(id int) bool { return core.GroupSet(s).Has(Index(id)) }
 
 // Add adds a group.
 func (s *Set) Add(id int) { *s |= 1 << Index(id) }
@@ -88,7 +90,7 @@ func (r *Raft) CommittedFeatureVersion() int {
 	if node := r.raft.Load(); node != nil {
 		return node.CommittedFeatureVersion()
 	}
-	return raftfsm.OldestFeatureVersion
+	return features.Oldest
 }
 
 // Route returns the way to a group's leader, or nil if there is no such group.
@@ -158,7 +160,7 @@ func (r *Raft) IsMember(ctx context.Context) bool {
 
 // Do commits one command in a data group.
 func (r *Raft) Do(ctx context.Context, id int, args ...string) (reply resp.Reply, err error) {
-	replies, err := r.Route(id).Propose(ctx, [][]byte{commands.EncodeCommand(nil, 0, args)})
+	replies, err := r.Route(id).Propose(ctx, [][]byte{core.EncodeCommand(nil, 0, args)})
 	if err == nil {
 		reply, _, err = resp.Parse(replies[0])
 	}

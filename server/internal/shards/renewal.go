@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/renewal"
 	"coordd/internal/stall"
 	"coordd/internal/submit"
@@ -22,7 +22,7 @@ func (c *Cluster) announceStall(stalled int, notice stall.Notice) {
 	if log == nil || !log.Leads() {
 		return
 	}
-	cmds := [][]byte{commands.EncodeCommand(nil, 0, notice.Postpone())}
+	cmds := [][]byte{core.EncodeCommand(nil, 0, notice.Postpone())}
 	for id := First; id <= c.Map().Groups; id++ {
 		submit.Post(context.Background(), raft.Route(uint32(id)), renewal.Timeout, cmds, submit.Options{Renewal: true})
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/acl"
 	"coordd/frontend/config"
 	"coordd/server/internal/settings"
@@ -24,10 +25,10 @@ func load(t *testing.T, conf settings.Settings) (*State, error) {
 	var table *commands.Table
 	s, err := New(Config{Settings: &conf, Live: live, Log: slog.New(slog.DiscardHandler), ACL: acl.Config{
 		Table:      func() *commands.Table { return table },
-		Clients:    func() []*commands.Client { return nil },
-		Find:       func(int64) *commands.Client { return nil },
-		Topics:     func(*commands.Client) (_, _ []string) { return nil, nil },
-		Reconsider: func(*commands.Client) (_ commands.Denial, _ bool) { return },
+		Clients:    func() []*core.Client { return nil },
+		Find:       func(int64) *core.Client { return nil },
+		Topics:     func(*core.Client) (_, _ []string) { return nil, nil },
+		Reconsider: func(*core.Client) (_ core.Denial, _ bool) { return },
 		Origin:     "test",
 	}})
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/acl"
 	"coordd/internal/textfile"
 	"coordd/resp"
@@ -59,7 +59,7 @@ func (s *State) ConfirmRegistry() error {
 }
 
 // Reauthorize checks a command against the latest ACLs.
-func (s *State) Reauthorize(c *commands.Client, args []string) (refusal resp.Reply) {
+func (s *State) Reauthorize(c *core.Client, args []string) (refusal resp.Reply) {
 	if s.ConfirmRegistry() != nil {
 		return s.raft.NoLeader()
 	}

@@ -20,6 +20,7 @@ import (
 	"coordd/frontend/admin"
 	"coordd/frontend/config"
 	"coordd/internal/defaultuser"
+	"coordd/internal/features"
 	"coordd/internal/health"
 	"coordd/raftfsm"
 	"coordd/ring"
@@ -29,7 +30,6 @@ import (
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
 	"coordd/server/internal/topology"
-	"coordd/store"
 )
 
 // downTimeout applies to nodes known to be down, so that they delay reports less.
@@ -145,7 +145,7 @@ func (r *Reporter) ServeHealth(string, []byte) ([]byte, error) {
 func (r *Reporter) ownHealth(started bool) nodeHealth {
 	h := nodeHealth{
 		Addr: r.Settings.Advertise, Version: r.Version, UptimeSeconds: new(int64(time.Since(r.Started).Seconds())),
-		MaxFeatureVersion: min(cmp.Or(int(r.Live.Int("max-feature-version")), store.LatestFeatureVersion), store.LatestFeatureVersion),
+		MaxFeatureVersion: min(cmp.Or(int(r.Live.Int("max-feature-version")), features.Latest), features.Latest),
 		Backup:            backupHealth(r.Backups()),
 		Groups:            map[int]health.View{},
 	}

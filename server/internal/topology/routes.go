@@ -4,12 +4,12 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/internal/resputil"
 	"coordd/internal/syntax"
 	"coordd/resp"
 	"coordd/ring"
-	"coordd/store"
 )
 
 var routesUsage = syntax.NewUsage("routes", "[epoch [UNORDERED]]", nil)
@@ -18,21 +18,21 @@ var routesUsage = syntax.NewUsage("routes", "[epoch [UNORDERED]]", nil)
 type Routes struct {
 	View *View
 	// Events returns the classes of keyspace events that are published.
-	Events func() commands.EventClass
+	Events func() core.EventClass
 	// Process returns what the next client IDs of another node have above their counter, or 0 if it should get no routes.
 	Process func(node string) uint64
 }
 
 // Specs returns the command.
-func (r Routes) Specs() commands.Group {
-	const flags = commands.Loading | commands.Stale | commands.NoScript | commands.Fast
-	return commands.Group{Name: "connection", Specs: []commands.Spec{{
-		Name: "routes", Arity: -1, Flags: flags, SinceFeature: store.FeatureV7, Since: "coordd", Conn: r.reply,
+func (r Routes) Specs() core.Group {
+	const flags = core.Loading | core.Stale | core.NoScript | core.Fast
+	return core.Group{Name: "connection", Specs: []core.Spec{{
+		Name: "routes", Arity: -1, Flags: flags, SinceFeature: features.V7, Since: "coordd", Conn: r.reply,
 		Syntax: routesUsage.Syntax, Summary: "Returns where writes take the fewest hops: the group of each slot, and the leader of each group.",
 	}}}
 }
 
-func (r Routes) reply(c *commands.Client, args []string) resp.Reply {
+func (r Routes) reply(c *core.Client, args []string) resp.Reply {
 	unordered := len(args) == 3 && strings.EqualFold(args[2], "UNORDERED")
 	if len(args) > 2 && !unordered {
 		return routesUsage.SyntaxError(args)
@@ -40,7 +40,7 @@ func (r Routes) reply(c *commands.Client, args []string) resp.Reply {
 	m, known := r.View.Raft.Map(), int64(-1)
 	if len(args) > 1 {
 		var isNumber bool
-		known, isNumber = commands.ParseInt(args[1])
+		known, isNumber = core.ParseInt(args[1])
 		if !isNumber {
 			return resputil.ErrNotInteger
 		}
@@ -73,7 +73,7 @@ func groupsOfSlots(r ring.Ring) string {
 
 // mayRoute reports whether a client's writes mean the same at another node's ordinary port. With stale
 // reads, the client would no longer see them at once.
-func (r Routes) mayRoute(c *commands.Client) bool {
+func (r Routes) mayRoute(c *core.Client) bool {
 	s := r.View.Settings
 	onClusterPort := c.Scope() != nil && s.Redirect == "no"
 	return !onClusterPort && s.Reads != "stale"
@@ -82,8 +82,8 @@ func (r Routes) mayRoute(c *commands.Client) bool {
 // writesCauseEvents reports whether a client's writes publish. Messages from several groups keep their order only on one
 // connection. That matters to callers without UNORDERED, which may route a program's own writes.
 func (r Routes) writesCauseEvents() bool {
-	const channels = commands.EventsByKey | commands.EventsByName | commands.SubkeyChannels
-	return r.Events()&^(channels|commands.ExpiredEvents|commands.EvictedEvents|commands.MissEvents) != 0
+	const channels = core.EventsByKey | core.EventsByName | core.SubkeyChannels
+	return r.Events()&^(channels|core.ExpiredEvents|core.EvictedEvents|core.MissEvents) != 0
 }
 
 // leader returns null if a group's writes should stay at this node.

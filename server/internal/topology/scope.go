@@ -4,12 +4,13 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/internal/wait"
 	"coordd/server/internal/settings"
 	"coordd/server/internal/shards"
 )
 
-// masterScope implements commands.Scope for a connection on the cluster port. It limits
+// masterScope implements core.Scope for a connection on the cluster port. It limits
 // keyspace-wide commands and notifications to the groups that the node leads.
 type masterScope struct {
 	view  *View
@@ -19,7 +20,7 @@ type masterScope struct {
 }
 
 // ScopeFor returns the scope of a new connection, or nil if it sees the whole cluster.
-func (v *View) ScopeFor(localAddr string, tls bool) commands.Scope {
+func (v *View) ScopeFor(localAddr string, tls bool) core.Scope {
 	s, m := v.Settings, v.Raft.Map()
 	if !s.IsClusterPort(localAddr) && (s.Redirect == "no" || m.Ring.Groups() == 1) {
 		return nil
@@ -35,11 +36,11 @@ func (v *View) ScopeFor(localAddr string, tls bool) commands.Scope {
 
 // StandaloneClients returns the test for connections that see a Redis without cluster support,
 // or nil if there are none.
-func StandaloneClients(s *settings.Settings) func(*commands.Client) bool {
+func StandaloneClients(s *settings.Settings) func(*core.Client) bool {
 	if !s.Standalone() {
 		return nil
 	}
-	return func(c *commands.Client) bool {
+	return func(c *core.Client) bool {
 		name := c.State().Name
 		return c.Scope() == nil && name != commands.ToolClientName && name != commands.ImportClientName
 	}
@@ -60,12 +61,12 @@ func (v *View) leadership() (led, leaderless shards.Set) {
 
 // Groups follows CLUSTER SLOTS, where any node may stand in for unknown leaders, and one that
 // leads nothing is a replica for all slots.
-func (s *masterScope) Groups() commands.GroupSet {
+func (s *masterScope) Groups() core.GroupSet {
 	led, leaderless := s.view.leadership()
 	if led == 0 {
-		return commands.AllGroups
+		return core.AllGroups
 	}
-	return commands.GroupSet(led | leaderless)
+	return core.GroupSet(led | leaderless)
 }
 
 func (s *masterScope) AwaitLeaders() {

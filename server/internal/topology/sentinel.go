@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/sentinel"
 	"coordd/internal/wait"
 	"coordd/ring"
@@ -22,7 +22,7 @@ const sentinelInterval = 100 * time.Millisecond
 type Sentinel struct {
 	view      *View
 	peerPorts func(id string) peerstatus.Ports
-	publish   func(channel, payload string, to func(*commands.Client) bool)
+	publish   func(channel, payload string, to func(*core.Client) bool)
 
 	mu        sync.Mutex // guards the watchers, and keeps topologies and events in order
 	audiences []audience
@@ -34,13 +34,13 @@ type audience struct {
 	watcher           *sentinel.Watcher
 }
 
-func (a audience) has(c *commands.Client) bool {
+func (a audience) has(c *core.Client) bool {
 	return c.TLS() == a.tls && c.OnSentinelPort() == a.sentinelPort
 }
 
 // NewSentinel returns a Sentinel that publishes to this node's subscribers. peerPorts returns
 // the Sentinel ports of another node.
-func NewSentinel(v *View, peerPorts func(id string) peerstatus.Ports, publish func(channel, payload string, to func(*commands.Client) bool)) *Sentinel {
+func NewSentinel(v *View, peerPorts func(id string) peerstatus.Ports, publish func(channel, payload string, to func(*core.Client) bool)) *Sentinel {
 	s, name := &Sentinel{view: v, peerPorts: peerPorts, publish: publish}, v.Settings.MasterName
 	for _, tls := range []bool{false, true} {
 		s.audiences = append(s.audiences, audience{tls: tls, watcher: sentinel.NewWatcher(name)})

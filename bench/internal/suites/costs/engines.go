@@ -11,6 +11,7 @@ import (
 	"coordd/bench/internal/runner"
 	"coordd/bench/internal/system"
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -25,7 +26,7 @@ func coorddEngine(b *runner.B) engine {
 	return func(cmds [][]string) (time.Duration, bool) {
 		entry := make([][]byte, len(cmds))
 		for i, args := range cmds {
-			entry[i] = commands.EncodeCommand(nil, 0, args)
+			entry[i] = core.EncodeCommand(nil, 0, args)
 		}
 		index++
 		start := cpuTime()

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"coordd/cmd/coordd/internal/remote"
+	"coordd/internal/features"
 	"coordd/internal/testing/redistest"
 	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server/servertest"
-	"coordd/store"
 )
 
 const waitLimit = time.Minute
@@ -38,7 +38,7 @@ func startRedis(t *testing.T, args ...string) node {
 
 func startCoordd(t *testing.T, opts ...servertest.Option) node {
 	n := node{t, servertest.Start(t, opts...).Addr()}
-	n.await("INFO server", fmt.Sprint("\nfeature_version:", store.LatestFeatureVersion))
+	n.await("INFO server", fmt.Sprint("\nfeature_version:", features.Latest))
 	return n
 }
 

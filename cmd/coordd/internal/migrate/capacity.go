@@ -9,11 +9,12 @@ import (
 
 	"coordd/cmd/coordd/internal/remote"
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/machine"
+	"coordd/internal/features"
 	"coordd/internal/rdb"
 	"coordd/internal/resputil"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // Capacity is what a cluster can load. What the cluster does not report is assumed to be no obstacle.
@@ -31,13 +32,13 @@ func ParseCapacity(info map[string]string) Capacity {
 		return n
 	}
 	c := Capacity{
-		feature: store.LatestFeatureVersion,
-		budget:  cmp.Or(number("request_max_memory"), commands.MaxBudget),
-		steps:   cmp.Or(number("request_max_steps"), commands.DefaultMaxSteps),
+		feature: features.Latest,
+		budget:  cmp.Or(number("request_max_memory"), core.MaxBudget),
+		steps:   cmp.Or(number("request_max_steps"), core.DefaultMaxSteps),
 		free:    -1,
 	}
 	if version := number("feature_version"); version > 0 {
-		c.feature = min(c.feature, max(version, store.OldestFeatureVersion)) // a node reports less until it has replayed its log
+		c.feature = min(c.feature, max(version, features.Oldest)) // a node reports less until it has replayed its log
 	}
 	if limit := number("maxmemory"); limit > 0 {
 		c.free = max(0, limit-number("used_memory"))
@@ -87,8 +88,8 @@ func (c Capacity) TryLibrary(source string) (functions []string, refusal string)
 	if reply := t.apply("FUNCTION", "LOAD", source); reply.IsError() {
 		return nil, remote.Printable(fmt.Sprintf("%.200s", reply.Str))
 	}
-	t.limit(commands.RequestLimits{Steps: commands.DefaultMaxSteps, Budget: commands.MaxBudget})
-	list, err := t.engine.ViewEncoded(time.Now().UnixMilli(), 0, [][]byte{commands.EncodeCommand(nil, 0, []string{"FUNCTION", "LIST"})})
+	t.limit(core.RequestLimits{Steps: core.DefaultMaxSteps, Budget: core.MaxBudget})
+	list, err := t.engine.ViewEncoded(time.Now().UnixMilli(), 0, [][]byte{core.EncodeCommand(nil, 0, []string{"FUNCTION", "LIST"})})
 	if err != nil {
 		return nil, err.Error()
 	}
@@ -112,21 +113,21 @@ func (c Capacity) newTrial() *trial {
 	m := trialMachine()
 	t := &trial{engine: m.NewEngine(m.NewStore(0))}
 	t.engine.SetFeatureVersion(c.feature)
-	t.limit(commands.RequestLimits{Steps: c.steps, Budget: c.budget})
+	t.limit(core.RequestLimits{Steps: c.steps, Budget: c.budget})
 	return t
 }
 
-func (t *trial) limit(limits commands.RequestLimits) {
+func (t *trial) limit(limits core.RequestLimits) {
 	t.budget = limits.Budget
 	t.apply(limits.Command()...)
 }
 
 // apply runs a write as the log entry that a node would propose.
 func (t *trial) apply(args ...string) resp.Reply {
-	entry := commands.BatchHeader{Budget: t.budget}.Append(nil)
+	entry := core.BatchHeader{Budget: t.budget}.Append(nil)
 	t.index++
-	replies := t.engine.Apply(t.index, time.Now().UnixMilli(), [][]byte{commands.EncodeCommand(entry, 0, args)})
-	_, replies = commands.CutBatchReplies(nil, replies[0])
+	replies := t.engine.Apply(t.index, time.Now().UnixMilli(), [][]byte{core.EncodeCommand(entry, 0, args)})
+	_, replies = core.CutBatchReplies(nil, replies[0])
 	return asRESP2(replies[0])
 }
 

@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
+	"coordd/internal/features"
 	"coordd/internal/minserver"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // nextAddrDelay is how long an address may stay silent before the next is tried as well.
@@ -51,7 +51,7 @@ func (c *Conn) checkVersion() error {
 // checkFeatureVersion refuses a cluster that is held below the version of minserver.Probe. INFO also shows a lower
 // version while a node replays its log, so the server decides, by whether it would queue that command.
 func (c *Conn) checkFeatureVersion() error {
-	if version, err := strconv.Atoi(c.Info["feature_version"]); err != nil || version >= store.OldestFeatureVersion {
+	if version, err := strconv.Atoi(c.Info["feature_version"]); err != nil || version >= features.Oldest {
 		return nil
 	}
 	replies, err := c.exchange([][]string{{"MULTI"}, {minserver.Probe, "coordd:version-check", "id"}, {"DISCARD"}})
@@ -63,7 +63,7 @@ func (c *Conn) checkFeatureVersion() error {
 	}
 	if strings.HasPrefix(replies[1].Str, "CLUSTERDOWN") {
 		return fmt.Errorf("%s reports feature version %s, and has no leader to raise it; this command requires version %d",
-			c.Addr, c.Info["feature_version"], store.OldestFeatureVersion)
+			c.Addr, c.Info["feature_version"], features.Oldest)
 	}
 	return nil
 }

@@ -3,7 +3,7 @@ package fence
 import (
 	"fmt"
 
-	"coordd/commands/internal/errs"
+	"coordd/commands/errs"
 	"coordd/resp"
 )
 

@@ -3,14 +3,15 @@ package fence
 import (
 	"fmt"
 
-	"coordd/commands/internal/errs"
+	"coordd/commands/errs"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // Check refuses a token, or records the use of the name.
 func Check(tx *store.Tx, name string, token uint64) (refusal resp.Reply) {
-	if tx.FeatureVersion() < store.FeatureV2 {
+	if tx.FeatureVersion() < features.V2 {
 		return checkV1(tx, name, token)
 	}
 	records, key := fenceRecordsOf(tx), fenceKey(tx.DB(), name)
@@ -26,7 +27,7 @@ func Check(tx *store.Tx, name string, token uint64) (refusal resp.Reply) {
 	case token < newest && (exclusive || !holds):
 		return errFenced(token, newest, name)
 	case holds:
-	case recorded == 0 && tx.FeatureVersion() < store.FeatureV6:
+	case recorded == 0 && tx.FeatureVersion() < features.V6:
 		return errFencedUnknown(token, name)
 	case recorded == 0:
 		return errNotHeld(token, name)
@@ -66,7 +67,7 @@ func NoteGrant(tx *store.Tx, name string, token uint64) {
 		return
 	}
 	key := fenceKey(tx.DB(), name)
-	if tx.FeatureVersion() < store.FeatureV2 {
+	if tx.FeatureVersion() < features.V2 {
 		noteGrantV1(records, key, token)
 	} else if records.token(key) != 0 {
 		records.activate(key, token)

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/internal/slots"
 	"coordd/store"
 )

@@ -4,8 +4,9 @@ import (
 	"math"
 	"strconv"
 
-	"coordd/commands/internal/errs"
-	"coordd/commands/internal/handler"
+	"coordd/commands/core"
+	"coordd/commands/errs"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -49,7 +50,7 @@ func Trim(tx *store.Tx, args []string) resp.Reply {
 	if len(args) == 1 {
 		return resp.OK
 	}
-	if n, ok := handler.ParseInt(args[1]); !ok || n < 0 || n > math.MaxInt32 {
+	if n, ok := core.ParseInt(args[1]); !ok || n < 0 || n > math.MaxInt32 {
 		return errs.NotInteger
 	}
 	tx.On(store.System).Set(fenceLimitKey, args[1])
@@ -66,7 +67,7 @@ func fenceLimit(tx *store.Tx) int {
 // NoteReleases releases the records of touched keys that are no longer locks.
 func NoteReleases(tx *store.Tx, touched []store.Touch) {
 	records := fenceRecordsOf(tx)
-	if records.empty() || tx.FeatureVersion() < store.FeatureV2 {
+	if records.empty() || tx.FeatureVersion() < features.V2 {
 		return
 	}
 	for _, t := range touched {
@@ -86,7 +87,7 @@ func NoteReleases(tx *store.Tx, touched []store.Touch) {
 // there was any to do.
 func Maintain(root *store.Tx) bool {
 	records := fenceRecordsOf(root)
-	if root.FeatureVersion() < store.FeatureV2 || !records.backlog() {
+	if root.FeatureVersion() < features.V2 || !records.backlog() {
 		return false
 	}
 	records.sweep()

@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands/internal/coordination/fence"
 	"coordd/commands/internal/enginetest"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/store"
 )
@@ -84,13 +85,13 @@ func TestFenceRefusesForeignTokens(t *testing.T) {
 func TestFencePoisonedAtVersion1(t *testing.T) {
 	for _, poison := range []int64{2, 3, 5, 1 << 62} {
 		log := enginetest.NewLog(t)
-		log.Engine.SetFeatureVersion(store.FeatureV1)
+		log.Engine.SetFeatureVersion(features.V1)
 		first := lockAndFence(log, "f")
 		lockAndFence(log, "other")
 		wantFence(log, "f", poison, true)
 		wantFence(log, "f", first, false)
 
-		log.Engine.SetFeatureVersion(store.FeatureV2)
+		log.Engine.SetFeatureVersion(features.V2)
 		wantFence(log, "f", poison, false)
 		log.Do(1, "UNLOCK", "f", "me")
 		lockAndFence(log, "third")
@@ -146,7 +147,7 @@ func TestFenceLimitCoversEveryRelease(t *testing.T) {
 func TestFenceTrimsVersion1Records(t *testing.T) {
 	const names = 8 * fence.FenceBatch
 	log := enginetest.NewLog(t)
-	log.Engine.SetFeatureVersion(store.FeatureV1)
+	log.Engine.SetFeatureVersion(features.V1)
 	for i := 1; i <= names; i++ {
 		lockAndFence(log, strconv.Itoa(i))
 		log.Do(1, "UNLOCK", strconv.Itoa(i), "me")
@@ -155,7 +156,7 @@ func TestFenceTrimsVersion1Records(t *testing.T) {
 	if tx := log.Store.View(0); tx.On(store.Fences).Len() != names+1 || tx.On(store.System).Len() != 0 {
 		t.Fatal("version 1 keeps one key per name and nothing else")
 	}
-	log.Engine.SetFeatureVersion(store.FeatureV2)
+	log.Engine.SetFeatureVersion(features.V2)
 	for _, limit := range []int{names / 2, 3} {
 		log.Do(1, logcmd.FenceTrim, strconv.Itoa(limit))
 		drainFences(log)

@@ -5,10 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
-	"coordd/commands/internal/glob"
+	"coordd/commands/core"
+	"coordd/commands/errs"
+	"coordd/commands/glob"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -32,7 +33,7 @@ func Parse(args []string) (handler.ScanOptions, resp.Reply) {
 // CutOption removes an option of feature version 4 from the arguments of Parse. The option, which is
 // nil if it is absent, has size arguments including its name.
 func CutOption(tx *store.Tx, args []string, name string, size int) (rest, option []string) {
-	for i := 2; i+size <= len(args) && tx.FeatureVersion() >= store.FeatureV4; i += 2 {
+	for i := 2; i+size <= len(args) && tx.FeatureVersion() >= features.V4; i += 2 {
 		if strings.EqualFold(args[i], name) {
 			return slices.Concat(args[:i], args[i+size:]), args[i : i+size]
 		}
@@ -42,7 +43,7 @@ func CutOption(tx *store.Tx, args []string, name string, size int) (rest, option
 
 // CutFull removes the option FULL, of feature version 7, from the arguments of Parse.
 func CutFull(tx *store.Tx, args []string) (rest []string, full bool) {
-	if tx.FeatureVersion() < store.FeatureV7 {
+	if tx.FeatureVersion() < features.V7 {
 		return args, false
 	}
 	rest, option := CutOption(tx, args, "full", 1)

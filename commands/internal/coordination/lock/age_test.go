@@ -6,15 +6,15 @@ import (
 	"testing"
 
 	"coordd/commands/internal/enginetest"
+	"coordd/internal/features"
 	"coordd/internal/resputil"
-	"coordd/store"
 )
 
 func TestAgeRestartsOnlyWithANewToken(t *testing.T) {
 	log, now := enginetest.NewLog(t), int64(1_700_000_000_000)
-	log.Store.SetFeatureVersion(store.FeatureV6)
+	log.Store.SetFeatureVersion(features.V6)
 	log.Do(now, "LOCK", "l", "old", "600000", "SHARED")
-	log.Store.SetFeatureVersion(store.FeatureV7)
+	log.Store.SetFeatureVersion(features.V7)
 	for _, step := range []struct{ command, ages string }{
 		{"LOCK l old 600000 SHARED", "[-1]"},
 		{"LOCK l a 600000 SHARED", "[-1 1000]"},

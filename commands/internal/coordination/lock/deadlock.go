@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/resp"
 	"coordd/store"
 )

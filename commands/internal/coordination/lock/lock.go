@@ -1,11 +1,12 @@
 package lock
 
 import (
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/coordination/listing"
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -26,15 +27,15 @@ var Specs = handler.WithUsage([]core.Spec{
 		Summary: "Returns a lock's holders, with their tokens and TTLs, and its waiters.",
 	},
 	{
-		Name: "lockscan", Arity: -2, Flags: listing.Flags, SinceFeature: store.FeatureV2, Traits: trait.Listing, Categories: []string{"keyspace"}, Since: "coordd", Data: lockScan,
+		Name: "lockscan", Arity: -2, Flags: listing.Flags, SinceFeature: features.V2, Traits: trait.Listing, Categories: []string{"keyspace"}, Since: "coordd", Data: lockScan,
 		Syntax:       "cursor [MATCH pattern] [COUNT count] [FULL]",
-		OptionsSince: map[string]int{"FULL": store.FeatureV7},
+		OptionsSince: map[string]int{"FULL": features.V7},
 		Summary:      "Iterates over the held locks, with their holders and waiters.",
 	},
 	{
 		Name: "unlock", Arity: 3, Flags: core.Write | core.Fast, Traits: trait.Renews, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"keyspace"}, Since: "coordd", Data: unlock,
 		Syntax:       "name owner [TOKEN token]",
-		OptionsSince: map[string]int{"TOKEN": store.FeatureV5},
+		OptionsSince: map[string]int{"TOKEN": features.V5},
 		Summary:      "Releases a lock.",
 	},
 }, tokenConflicts...)
@@ -49,7 +50,7 @@ func lock(tx *store.Tx, args []string) resp.Reply {
 		return renew(tx, args)
 	}
 	r, refusal := parseLock(args, tx.Now())
-	if r.modeTwice && tx.FeatureVersion() >= store.FeatureV6 {
+	if r.modeTwice && tx.FeatureVersion() >= features.V6 {
 		return errs.Syntax
 	}
 	if refusal.IsError() {

@@ -3,9 +3,10 @@ package lock
 import (
 	"strconv"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/internal/syntax"
 	"coordd/resp"
 	"coordd/store"
@@ -16,11 +17,11 @@ var tokenConflicts = []syntax.Conflict{{"TOKEN", "WAIT"}, {"TOKEN", "SHARED"}, {
 
 // namesToken reports whether the option TOKEN is at a position.
 func namesToken(tx *store.Tx, args []string, at int) bool {
-	return len(args) > at+1 && handler.IsKeyword(args[at], "TOKEN") && tx.FeatureVersion() >= store.FeatureV5
+	return len(args) > at+1 && handler.IsKeyword(args[at], "TOKEN") && tx.FeatureVersion() >= features.V5
 }
 
 func isToken(text string) bool {
-	n, ok := handler.ParseInt(text)
+	n, ok := core.ParseInt(text)
 	return ok && n > 0
 }
 
@@ -31,7 +32,7 @@ func hasToken(h store.Holder, text string) bool { return strconv.FormatUint(h.To
 func renew(tx *store.Tx, args []string) resp.Reply {
 	r, refusal := parseLock(args[:4], tx.Now())
 	options := args[6:]
-	exclusive := len(options) > 0 && handler.IsKeyword(options[0], "EXCLUSIVE") && tx.FeatureVersion() >= store.FeatureV6
+	exclusive := len(options) > 0 && handler.IsKeyword(options[0], "EXCLUSIVE") && tx.FeatureVersion() >= features.V6
 	if exclusive {
 		options = options[1:]
 	}

@@ -3,10 +3,11 @@ package lock
 import (
 	"math"
 
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/coordination/fence"
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -29,7 +30,7 @@ func parseLock(args []string, now int64) (r lockRequest, refusal resp.Reply) {
 		return r, errLockOwner
 	}
 	var ok bool
-	r.ttlMillis, ok = handler.ParseInt(args[3])
+	r.ttlMillis, ok = core.ParseInt(args[3])
 	if !ok || r.ttlMillis <= 0 || r.ttlMillis > math.MaxInt64-now {
 		return r, errLockTTL
 	}
@@ -41,7 +42,7 @@ func parseLock(args []string, now int64) (r lockRequest, refusal resp.Reply) {
 		switch {
 		case handler.IsKeyword(word, "WAIT") && i+1 < len(args) && !r.waits:
 			i++
-			r.waitMillis, r.waits = handler.ParseInt(value)
+			r.waitMillis, r.waits = core.ParseInt(value)
 			if !r.waits || r.waitMillis < 0 {
 				return r, errLockWait
 			}
@@ -49,7 +50,7 @@ func parseLock(args []string, now int64) (r lockRequest, refusal resp.Reply) {
 			refusal = r.setMode(store.Shared)
 		case handler.IsKeyword(word, "PERMITS") && i+1 < len(args):
 			i++
-			n, ok := handler.ParseInt(value)
+			n, ok := core.ParseInt(value)
 			if !ok || n <= 0 {
 				return r, errLockPermits
 			}
@@ -110,7 +111,7 @@ func (r lockRequest) take(tx *store.Tx, held *store.Lock) (token uint64) {
 	}
 	l.SetMode(r.mode)
 	l.Hold(store.Holder{Owner: r.owner, Token: h.Token, Permits: r.permits})
-	if isNew && tx.FeatureVersion() >= store.FeatureV7 {
+	if isNew && tx.FeatureVersion() >= features.V7 {
 		l.SetSince(r.owner, tx.Now())
 	}
 	l.SetMemberExpiry(r.owner, r.expiry(tx))

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"coordd/commands/internal/coordination/listing"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -29,7 +30,7 @@ func describeLock(tx *store.Tx, name string, full bool) []resp.Reply {
 		if full {
 			fields = append(fields, resp.Bulk("age"), resp.Int(listing.Age(tx, held.Since(h.Owner))))
 		}
-		if full && tx.FeatureVersion() >= store.FeatureV9 {
+		if full && tx.FeatureVersion() >= features.V9 {
 			lease := tx.Attachments().LeaseOf(store.Attachment{Kind: store.AttachedMember, DB: tx.DB(), Key: name, Name: h.Owner})
 			fields = append(fields, resp.Bulk("leased"), resp.Int(int64(min(len(lease), 1))))
 		}

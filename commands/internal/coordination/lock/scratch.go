@@ -1,7 +1,7 @@
 package lock
 
 import (
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/store"
 )
 

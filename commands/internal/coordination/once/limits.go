@@ -3,6 +3,7 @@ package once
 import (
 	"strconv"
 
+	"coordd/commands/core"
 	"coordd/commands/internal/handler"
 	"coordd/internal/logcmd"
 	"coordd/internal/varint"
@@ -31,8 +32,8 @@ func (l Limits) Command() []string {
 func SetLimits(tx *store.Tx, args []string) resp.Reply {
 	db := tx.On(store.Once)
 	t := loadTotals(db)
-	t.Retention, _ = handler.ParseInt(args[1])
-	t.MaxBytes, _ = handler.ParseInt(args[2])
+	t.Retention, _ = core.ParseInt(args[1])
+	t.MaxBytes, _ = core.ParseInt(args[2])
 	if t.store(db); Sessions(db) > 0 {
 		db.SetAlarm(tx.LeaseTime() + 1) // the retention may be shorter now
 	}

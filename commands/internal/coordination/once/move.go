@@ -3,8 +3,7 @@ package once
 import (
 	"strconv"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/handler"
+	"coordd/commands/core"
 	"coordd/internal/slots"
 	"coordd/store"
 )
@@ -35,8 +34,8 @@ func exportSessions(view *store.Tx, _ *slots.Set) (data []string) {
 // groups have different lease clocks.
 func importSessions(tx *store.Tx, _ *slots.Set, data []string) {
 	for len(data) > 0 {
-		acked, _ := handler.ParseInt(data[1])
-		records, _ := handler.ParseInt(data[2])
+		acked, _ := core.ParseInt(data[1])
+		records, _ := core.ParseInt(data[2])
 		update(tx.On(store.Once), data[0], uint64(acked), tx.LeaseTime(), data[exportHead:][:records]...)
 		data = data[exportHead+records:]
 	}

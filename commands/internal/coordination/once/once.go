@@ -3,7 +3,7 @@ package once
 import (
 	"encoding/binary"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"

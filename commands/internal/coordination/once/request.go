@@ -12,6 +12,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"coordd/commands/core"
 	"coordd/commands/internal/handler"
 	"coordd/internal/varint"
 	"coordd/resp"
@@ -30,8 +31,8 @@ type Request struct {
 
 // Parse reads the arguments "session seq acked" of ONCE.
 func Parse(user string, args []string) (r Request, invalid resp.Reply) {
-	seq, seqOK := handler.ParseInt(args[1])
-	acked, ackedOK := handler.ParseInt(args[2])
+	seq, seqOK := core.ParseInt(args[1])
+	acked, ackedOK := core.ParseInt(args[2])
 	switch {
 	case args[0] == "" || len(args[0]) > maxSessionBytes:
 		return r, resp.Error("ERR the session of ONCE must have 1 to " + strconv.Itoa(maxSessionBytes) + " bytes")

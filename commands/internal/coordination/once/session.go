@@ -4,8 +4,9 @@ import (
 	"encoding/binary"
 	"sort"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/internal/varint"
 	"coordd/store"
 )
@@ -128,7 +129,7 @@ func update(db *store.Tx, key string, acked uint64, used int64, records ...strin
 	}
 	var room [4*binary.MaxVarintLen64 + 1]byte
 	header := varint.AppendUints(room[:0], s.acked, s.highest, uint64(s.used), uint64(s.bytes))
-	s.byUser = db.FeatureVersion() >= store.FeatureV4
+	s.byUser = db.FeatureVersion() >= features.V4
 	if s.byUser {
 		header = append(header, 1)
 	}

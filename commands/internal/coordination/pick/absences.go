@@ -3,6 +3,7 @@ package pick
 import (
 	"coordd/commands/internal/coordination/records"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/store"
@@ -51,7 +52,7 @@ func OnExpiry(tx *store.Tx, expired store.ExpiredMembers) {
 
 // classify does not know the DNS prefix, so a set outside a pool may still be listed as one.
 func classify(tx *store.Tx, expired store.ExpiredMembers) (kind string, index absenceIndex) {
-	isV8, isKnown := tx.FeatureVersion() >= store.FeatureV8, expired.Picked || drainsOf(tx, expired.Key) != nil
+	isV8, isKnown := tx.FeatureVersion() >= features.V8, expired.Picked || drainsOf(tx, expired.Key) != nil
 	switch {
 	case !isV8 && (isKnown || expired.Leased):
 		return store.AbsenceGuessed, poolIndex

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/internal/coordination/pick"
 	"coordd/commands/internal/enginetest"
 	"coordd/internal/resputil"
@@ -146,7 +146,7 @@ func TestAFullPoolReplacesItsOldestRecordsButNotInABurst(t *testing.T) {
 func TestRecordsOfManyPoolsAreLimitedAndGiveWay(t *testing.T) {
 	const affordable = 128
 	c := newClocked(t)
-	c.Do(c.now, commands.RequestLimits{Steps: commands.DefaultMaxSteps, Budget: affordable * 8 << 10}.Command()...)
+	c.Do(c.now, core.RequestLimits{Steps: core.DefaultMaxSteps, Budget: affordable * 8 << 10}.Command()...)
 	c.do("POOLDRAIN kept a")
 	for i := range 5 * affordable {
 		c.now++
@@ -156,7 +156,7 @@ func TestRecordsOfManyPoolsAreLimitedAndGiveWay(t *testing.T) {
 	if n := len(c.listedPools(1000)); n != affordable+1 {
 		t.Errorf("%d pools are listed", n)
 	}
-	c.Do(c.now, commands.RequestLimits{Steps: commands.DefaultMaxSteps, Budget: affordable * 4 << 10}.Command()...)
+	c.Do(c.now, core.RequestLimits{Steps: core.DefaultMaxSteps, Budget: affordable * 4 << 10}.Command()...)
 	for i := range affordable {
 		c.now++
 		c.do("POOLFAIL q%d a sick", i)
@@ -170,7 +170,7 @@ func TestRecordsOfManyPoolsAreLimitedAndGiveWay(t *testing.T) {
 func TestCachesNeitherDisplaceNorPassForPools(t *testing.T) {
 	const affordable = 128
 	c := newClocked(t)
-	c.Do(c.now, commands.RequestLimits{Steps: commands.DefaultMaxSteps, Budget: affordable * 8 << 10}.Command()...)
+	c.Do(c.now, core.RequestLimits{Steps: core.DefaultMaxSteps, Budget: affordable * 8 << 10}.Command()...)
 	c.do("SADD picked a; PICK picked; SADD drained a; POOLDRAIN drained b; SADD checked a")
 	c.do("PEXPIREMEMBER picked a 1; PEXPIREMEMBER drained a 1; PEXPIREMEMBER checked a 1")
 	c.pass(1)

@@ -2,6 +2,7 @@ package pick
 
 import (
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -10,7 +11,7 @@ import (
 // is a setting of each node, so the caller says whether it includes the name.
 func isPool(tx *store.Tx, name string, included bool) bool {
 	exists := tx.Type(name) != store.NoneType // first, because the lookup records expiries
-	if tx.FeatureVersion() < store.FeatureV8 {
+	if tx.FeatureVersion() < features.V8 {
 		return exists && (included || looksUsed(tx, name)) || isRemembered(tx, name)
 	}
 	return tx.IsPool(name) || included && (exists || isRemembered(tx, name))
@@ -27,7 +28,7 @@ func isUnavailable(tx *store.Tx, name string, included bool, up int) bool {
 func looksUsed(tx *store.Tx, name string) bool { return isLeased(tx, name) || tx.HasMemberState(name) }
 
 func isLeased(tx *store.Tx, name string) bool {
-	return tx.FeatureVersion() >= store.FeatureV4 && tx.Attachments().AnyIn(name)
+	return tx.FeatureVersion() >= features.V4 && tx.Attachments().AnyIn(name)
 }
 
 func isRemembered(tx *store.Tx, name string) bool {

@@ -3,10 +3,11 @@ package pick
 import (
 	"strings"
 
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/coordination/records"
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -22,7 +23,7 @@ const (
 func drainsOf(tx *store.Tx, pool string) *store.Hash { return hiddenHash(tx, store.DrainsPrefix, pool) }
 
 func hiddenHash(tx *store.Tx, prefix, pool string) *store.Hash {
-	if tx.FeatureVersion() < store.FeatureV7 {
+	if tx.FeatureVersion() < features.V7 {
 		return nil
 	}
 	h, _ := tx.Reserved().Hash(prefix + pool)

@@ -3,8 +3,9 @@ package pick
 import (
 	"slices"
 
-	"coordd/commands/internal/errs"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -13,7 +14,7 @@ import (
 // those members whose state a client that follows the pool with CHANGES cannot tell.
 func pickInfo(tx *store.Tx, args []string) resp.Reply {
 	full := len(args) > 2 // the command table admits no other option
-	if full && tx.FeatureVersion() < store.FeatureV7 {
+	if full && tx.FeatureVersion() < features.V7 {
 		return errs.Arity("pickinfo")
 	}
 	s, refusal := statusOf(tx, args[1])
@@ -66,7 +67,7 @@ func memberInfo(tx *store.Tx, s status, m member, full bool) resp.Reply {
 	if full {
 		more = []resp.Reply{resp.Bulk("reason"), resp.Bulk(record.Reason), resp.Bulk("since"), resp.Int(record.Time)}
 	}
-	if full && tx.FeatureVersion() >= store.FeatureV8 {
+	if full && tx.FeatureVersion() >= features.V8 {
 		more = append(more, healthAndDrain(s, m)...)
 	}
 	return resp.Map(slices.Concat(fields[:], more)...)

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"testing"
 
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
-	"coordd/store"
 )
 
 // largePool has n members with weights from 1 to heaviest.
@@ -28,7 +28,7 @@ func TestUpdatedPoolMatchesRebuiltPool(t *testing.T) {
 	if testing.Short() {
 		steps = 400
 	}
-	for _, version := range []int{store.FeatureV1, store.FeatureV2} {
+	for _, version := range []int{features.V1, features.V2} {
 		for _, add := range [][]string{{"SADD", "pool"}, {"ZADD", "pool", "2"}} {
 			p, rng := newPicker(t), rand.New(rand.NewPCG(1, 2))
 			p.steady.Engine.SetFeatureVersion(version)

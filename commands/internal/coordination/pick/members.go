@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"slices"
 
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/coordination/records"
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -16,7 +17,7 @@ import (
 func pickDone(tx *store.Tx, args []string) resp.Reply {
 	ids := make([]uint64, 0, len(args)-2)
 	for _, arg := range args[2:] {
-		id, ok := handler.ParseInt(arg)
+		id, ok := core.ParseInt(arg)
 		if !ok || id < 0 {
 			return errs.Ticket
 		}
@@ -70,7 +71,7 @@ func pickMark(tx *store.Tx, args []string) resp.Reply {
 		return resp.Int(0)
 	}
 	of.SetMark(m, mark)
-	if mark != 0 && tx.FeatureVersion() >= store.FeatureV8 {
+	if mark != 0 && tx.FeatureVersion() >= features.V8 {
 		explainMark(tx, of, m, reason)
 	}
 	core.Notify(tx, core.GenericEvents, "pickmark", args[1])
@@ -79,7 +80,7 @@ func pickMark(tx *store.Tx, args []string) resp.Reply {
 
 // cutReason removes "REASON text" from the options after DOWN. reason is nil without it.
 func cutReason(tx *store.Tx, options []string) (rest []string, reason *string) {
-	if tx.FeatureVersion() < store.FeatureV8 || !handler.IsKeyword(options[0], "DOWN") {
+	if tx.FeatureVersion() < features.V8 || !handler.IsKeyword(options[0], "DOWN") {
 		return options, nil
 	}
 	for at := 1; at+1 < len(options); at += 2 {
@@ -110,7 +111,7 @@ func parseMark(tx *store.Tx, args []string) (mark int64, refusal resp.Reply) {
 	case len(args) == 1 && handler.IsKeyword(args[0], "DOWN"):
 		return store.Down, refusal
 	case len(args) == 3 && handler.IsKeyword(args[0], "DOWN") && handler.IsKeyword(args[1], "PX"):
-		ms, ok := handler.ParseInt(args[2])
+		ms, ok := core.ParseInt(args[2])
 		if !ok || ms <= 0 || ms > maxPickPX {
 			return 0, errPickPX
 		}

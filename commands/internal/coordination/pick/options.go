@@ -1,7 +1,8 @@
 package pick
 
 import (
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 )
@@ -79,23 +80,23 @@ func (o *pickOptions) next(args []string) (used int, refusal resp.Reply) {
 		o.ruled, o.rule, o.subject = true, hashed, args[1]
 		return 2, refusal
 	case o.bound == 0 && handler.IsKeyword(word, "BOUND") && more:
-		if o.bound, ok = handler.ParseInt(args[1]); !ok || o.bound < 100 || o.bound > maxBound {
+		if o.bound, ok = core.ParseInt(args[1]); !ok || o.bound < 100 || o.bound > maxBound {
 			return 0, errBound
 		}
 		return 2, refusal
 	case o.px == 0 && handler.IsKeyword(word, "PX") && more:
-		if o.px, ok = handler.ParseInt(args[1]); !ok || o.px <= 0 || o.px > maxPickPX {
+		if o.px, ok = core.ParseInt(args[1]); !ok || o.px <= 0 || o.px > maxPickPX {
 			return 0, errPickPX
 		}
 		return 2, refusal
 	case !o.counted && handler.IsKeyword(word, "COUNT") && more:
-		if o.count, ok = handler.ParseInt(args[1]); !ok || o.count <= 0 {
+		if o.count, ok = core.ParseInt(args[1]); !ok || o.count <= 0 {
 			return 0, errs.CountPositive
 		}
 		o.counted = true
 		return 2, refusal
 	case !o.named && handler.IsKeyword(word, "EXCLUDE") && more:
-		n, ok := handler.ParseInt(args[1])
+		n, ok := core.ParseInt(args[1])
 		if !ok || n < 0 || n > int64(len(args)-2) {
 			return 0, errExclude
 		}

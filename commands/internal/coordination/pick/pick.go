@@ -1,10 +1,11 @@
 package pick
 
 import (
+	"coordd/commands/core"
 	"coordd/commands/internal/coordination/listing"
-	"coordd/commands/internal/core"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -24,53 +25,53 @@ var Specs = handler.WithUsage([]core.Spec{
 	{
 		Name: "pickinfo", Arity: 2, Flags: core.Read | core.NonDeterministicOrder, Keys: core.OneKey, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: pickInfo,
 		Syntax:       "pool [FULL | MARKED]",
-		OptionsSince: map[string]int{"FULL": store.FeatureV7, "MARKED": store.FeatureV7},
+		OptionsSince: map[string]int{"FULL": features.V7, "MARKED": features.V7},
 		Summary:      "Returns each pool member's weight, state, outstanding tickets, pick count and timeouts.",
 	},
 	{
 		Name: "pickmark", Arity: -4, Flags: core.Write | core.Fast, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: pickMark,
 		Syntax:       "pool member <DOWN [PX ms] [REASON text] | UP>",
-		OptionsSince: map[string]int{"REASON": store.FeatureV8},
+		OptionsSince: map[string]int{"REASON": features.V8},
 		Summary:      "Marks a pool member DOWN, optionally with a timeout, or UP again.",
 	},
 	{
-		Name: "poolconvert", Arity: 2, Flags: core.Write | core.DenyOOM, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolConvert,
+		Name: "poolconvert", Arity: 2, Flags: core.Write | core.DenyOOM, SinceFeature: features.V7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolConvert,
 		Syntax:  "pool",
 		Summary: "Turns a set into a sorted set with weights of 1. Its members keep their expiry, leases and marks.",
 	},
 	{
-		Name: "pooldeclare", Arity: 2, Flags: core.Write | core.DenyOOM, SinceFeature: store.FeatureV8, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolDeclare,
+		Name: "pooldeclare", Arity: 2, Flags: core.Write | core.DenyOOM, SinceFeature: features.V8, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolDeclare,
 		Syntax:  "pool",
 		Summary: "Makes a set or sorted set count as a pool in listings, metrics and alerts.",
 	},
 	{
-		Name: "pooldrain", Arity: -3, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV7, Traits: trait.Operates, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolDrain,
+		Name: "pooldrain", Arity: -3, Flags: core.Write | core.Fast, SinceFeature: features.V7, Traits: trait.Operates, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolDrain,
 		Syntax:  "pool member [REASON text]",
 		Summary: "Keeps a member out of rotation until POOLUNDRAIN, also if it leaves and registers again.",
 	},
 	{
-		Name: "poolfail", Arity: 4, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolFail,
+		Name: "poolfail", Arity: 4, Flags: core.Write | core.Fast, SinceFeature: features.V7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolFail,
 		Syntax:  "pool member reason",
 		Summary: "Records why a member is not in its pool, such as a failed health check.",
 	},
 	{
-		Name: "poolforget", Arity: 3, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolForget,
+		Name: "poolforget", Arity: 3, Flags: core.Write | core.Fast, SinceFeature: features.V7, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolForget,
 		Syntax:  "pool member",
 		Summary: "Deletes the record of a member that has failed or expired.",
 	},
 	{
-		Name: "poolretire", Arity: 2, Flags: core.Write, SinceFeature: store.FeatureV8, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolRetire,
+		Name: "poolretire", Arity: 2, Flags: core.Write, SinceFeature: features.V8, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolRetire,
 		Syntax:  "pool",
 		Summary: "Deletes the drains and records of a pool that has no members, so that it is no longer listed.",
 	},
 	{
-		Name: "poolscan", Arity: -2, Flags: listing.Flags, SinceFeature: store.FeatureV2, Traits: trait.Listing, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolScan,
+		Name: "poolscan", Arity: -2, Flags: listing.Flags, SinceFeature: features.V2, Traits: trait.Listing, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolScan,
 		Syntax:       "cursor [MATCH pattern] [COUNT count] [INCLUDE prefix] [FULL]",
-		OptionsSince: map[string]int{"FULL": store.FeatureV7},
+		OptionsSince: map[string]int{"FULL": features.V7},
 		Summary:      "Iterates over the sets and sorted sets that are used as pools.",
 	},
 	{
-		Name: "poolundrain", Arity: 3, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV7, Traits: trait.Operates, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolUndrain,
+		Name: "poolundrain", Arity: 3, Flags: core.Write | core.Fast, SinceFeature: features.V7, Traits: trait.Operates, Keys: core.OneKey, KeyMode: core.KeyUpdate, Categories: []string{"set", "sortedset"}, Since: "coordd", Data: poolUndrain,
 		Syntax:  "pool member",
 		Summary: "Ends a member's drain.",
 	},
@@ -127,7 +128,7 @@ func pickFrom(tx *store.Tx, key string, drains *store.Hash, o pickOptions) resp.
 	}
 	core.Searched(tx, n*len(p.names), stepsPerMember)
 	picked := p.pick(tx, o, n, out)
-	if p.state != nil && !o.reads() && tx.FeatureVersion() >= store.FeatureV8 {
+	if p.state != nil && !o.reads() && tx.FeatureVersion() >= features.V8 {
 		p.state.Declare()
 	}
 	if n > 0 && !o.reads() {
@@ -159,7 +160,7 @@ func (p *pool) pick(tx *store.Tx, o pickOptions, n int, out []bool) []resp.Reply
 	switch {
 	case o.rule != roundRobin:
 		choose = p.chooser(tx, o)
-	case tx.FeatureVersion() >= store.FeatureV2 && p.state.Len() > maxSmooth:
+	case tx.FeatureVersion() >= features.V2 && p.state.Len() > maxSmooth:
 		s := p.schedule()
 		defer s.save()
 		choose = s.chooser(n, out != nil)

@@ -10,8 +10,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"coordd/commands/core"
 	"coordd/commands/internal/coordination/pick"
-	"coordd/commands/internal/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/resp"
 )

@@ -3,7 +3,7 @@ package pick
 import (
 	"math"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 )
 
 // rotation is the state of smooth weighted round robin, nginx's algorithm

@@ -6,6 +6,7 @@ import (
 
 	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -46,12 +47,12 @@ func describePool(tx *store.Tx, name string, included, full bool) []resp.Reply {
 	for state, n := range counts.Members {
 		fields = append(fields, resp.Bulk(state), resp.Int(int64(n)))
 	}
-	if tx.FeatureVersion() >= store.FeatureV8 {
+	if tx.FeatureVersion() >= features.V8 {
 		for health, n := range counts.Unhealthy {
 			fields = append(fields, resp.Bulk("health-"+health), resp.Int(int64(n)))
 		}
 	}
-	if tx.FeatureVersion() >= store.FeatureV9 {
+	if tx.FeatureVersion() >= features.V9 {
 		weightless := counts.members[stateDrained] - s.drains.Len()
 		fields = append(fields, resp.Bulk("zero-weight"), resp.Int(int64(weightless)), resp.Bulk("infinite-weight"), resp.Int(int64(infiniteWeights(tx, name))))
 	}

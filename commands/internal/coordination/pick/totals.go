@@ -3,7 +3,7 @@ package pick
 import (
 	"strings"
 
-	"coordd/commands/internal/glob"
+	"coordd/commands/glob"
 	"coordd/store"
 )
 

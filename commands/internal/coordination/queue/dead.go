@@ -1,11 +1,12 @@
 package queue
 
 import (
+	"coordd/commands/core"
+	"coordd/commands/glob"
 	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/coordination/records"
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -46,7 +47,7 @@ func pushDeadLetter(tx *store.Tx, list string, dead *store.List, f failure) {
 		f.digest = hashItem(f.value)
 	}
 	core.Notify(tx, core.ListEvents, "dead", list)
-	if tx.FeatureVersion() < store.FeatureV7 {
+	if tx.FeatureVersion() < features.V7 {
 		return
 	}
 	name, _ := core.DeadLetterKey(list)

@@ -3,7 +3,7 @@ package queue
 import (
 	"slices"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/store"
 )
 

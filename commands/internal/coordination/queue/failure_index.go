@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"coordd/commands/internal/coordination/records"
+	"coordd/internal/features"
 	"coordd/internal/hiddenkey"
 	"coordd/store"
 )
@@ -41,7 +42,7 @@ func logNamed(tx *store.Tx, name string) failureLog {
 }
 
 // hasOneBound reports whether the index exists. Before it, the queues have equal shares.
-func hasOneBound(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV8 }
+func hasOneBound(tx *store.Tx) bool { return tx.FeatureVersion() >= features.V8 }
 
 // add appends a record. If there are too many in all it drops up to two, so that they shrink to a lowered bound.
 func (l failureLog) add(f failure, limit int) {

@@ -3,11 +3,12 @@ package queue
 import (
 	"strconv"
 
+	"coordd/commands/core"
+	"coordd/commands/glob"
 	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/coordination/records"
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/store"
@@ -105,7 +106,7 @@ func failureLimit(tx *store.Tx) int {
 }
 
 func logFailure(tx *store.Tx, list string, f failure) {
-	if tx.FeatureVersion() >= store.FeatureV7 {
+	if tx.FeatureVersion() >= features.V7 {
 		failuresOf(tx, list).add(f, failureLimit(tx))
 		addOutcomes(tx, list, outcomes{failed: 1})
 	}

@@ -7,9 +7,10 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/internal/coordination/queue"
+	"coordd/internal/features"
 	"coordd/internal/testing/short"
-	"coordd/store"
 )
 
 func TestEveryKindOfFailureIsRecorded(t *testing.T) {
@@ -64,7 +65,7 @@ func TestDeadLettersKeepTheirErrorsWhenOthersLeave(t *testing.T) {
 		"QUEUEDISCARD q DEAD TICKET last": "[e3 e2 e1]",
 	} {
 		r := newRig(t)
-		r.Engine.SetFeatureVersion(store.FeatureV8) // the last that goes by the text
+		r.Engine.SetFeatureVersion(features.V8) // the last that goes by the text
 		var ticket int64
 		for i, item := range []string{"a", "b", "a", "a"} {
 			ticket = r.fail("q", item, "MAXTRIES 1", fmt.Sprint("e", i+1))
@@ -94,7 +95,7 @@ func TestFailuresAreLimitedInNumber(t *testing.T) {
 
 func TestFailuresFitASmallMemoryLimit(t *testing.T) {
 	r := newRig(t)
-	r.Do(r.now, commands.RequestLimits{Steps: commands.DefaultMaxSteps, Budget: 1 << 20}.Command()...)
+	r.Do(r.now, core.RequestLimits{Steps: core.DefaultMaxSteps, Budget: 1 << 20}.Command()...)
 	for range 200 {
 		r.fail("q", "a", "MAXTRIES 1", "e")
 	}
@@ -109,7 +110,7 @@ func TestFailuresFitASmallMemoryLimit(t *testing.T) {
 
 func TestQueuesHaveEqualSharesAtVersion7(t *testing.T) {
 	r := newRig(t)
-	r.Engine.SetFeatureVersion(store.FeatureV7)
+	r.Engine.SetFeatureVersion(features.V7)
 	for i := range 499 {
 		r.do("RESERVE q%d w PX 100", i)
 	}
@@ -122,7 +123,7 @@ func TestQueuesHaveEqualSharesAtVersion7(t *testing.T) {
 // The bound is 512 records, and each log has at most 128.
 func TestOneBoundDropsTheOldestFailures(t *testing.T) {
 	r := newRig(t)
-	r.Do(r.now, commands.RequestLimits{Steps: commands.DefaultMaxSteps, Budget: 1 << 20}.Command()...)
+	r.Do(r.now, core.RequestLimits{Steps: core.DefaultMaxSteps, Budget: 1 << 20}.Command()...)
 	fail := func(q string, times int) {
 		for range times {
 			r.now++
@@ -161,10 +162,10 @@ func TestOneBoundDropsTheOldestFailures(t *testing.T) {
 
 func TestFailuresFromVersion7JoinTheBound(t *testing.T) {
 	r := newRig(t)
-	r.Engine.SetFeatureVersion(store.FeatureV7)
+	r.Engine.SetFeatureVersion(features.V7)
 	r.fail("old", "a", "MAXTRIES 1", "e")
-	r.Engine.SetFeatureVersion(store.FeatureV8)
-	r.Do(r.now, commands.RequestLimits{Steps: commands.DefaultMaxSteps, Budget: 1 << 20}.Command()...)
+	r.Engine.SetFeatureVersion(features.V8)
+	r.Do(r.now, core.RequestLimits{Steps: core.DefaultMaxSteps, Budget: 1 << 20}.Command()...)
 	r.pass(20 * minute)
 	for i := range 512 {
 		r.fail(fmt.Sprint("q", i%4), "a", "", "e")

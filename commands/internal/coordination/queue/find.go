@@ -3,8 +3,8 @@ package queue
 import (
 	"strconv"
 
+	"coordd/commands/core"
 	"coordd/commands/internal/coordination/records"
-	"coordd/commands/internal/core"
 	"coordd/resp"
 	"coordd/store"
 )

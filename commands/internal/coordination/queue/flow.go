@@ -3,8 +3,8 @@ package queue
 import (
 	"math"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/internal/varint"
 	"coordd/resp"
@@ -182,6 +182,6 @@ func (l limits) with(options []string) (_ limits, refusal resp.Reply) {
 }
 
 func parseLimit(arg string) (n int64, ok bool) {
-	n, ok = handler.ParseInt(arg)
+	n, ok = core.ParseInt(arg)
 	return n, ok && n >= 0 && n <= math.MaxInt32
 }

@@ -3,8 +3,9 @@ package queue
 import (
 	"strings"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/internal/varint"
 	"coordd/store"
 )
@@ -213,7 +214,7 @@ func (i item) afterTimeout(tx *store.Tx) item {
 		i.tries = min(i.tries, i.maxTries-1)
 		i.batched = false
 	}
-	if tx.FeatureVersion() >= store.FeatureV7 {
+	if tx.FeatureVersion() >= features.V7 {
 		i.timeouts = min(i.timeouts+1, isolatingTimeouts)
 		i.back = i.back && i.timeouts >= repeatedTimeouts
 	}
@@ -222,7 +223,7 @@ func (i item) afterTimeout(tx *store.Tx) item {
 
 // isolates reports whether items that time out are delivered alone afterwards.
 func isolates(tx *store.Tx, maxTries uint64) bool {
-	return maxTries != 0 && tx.FeatureVersion() >= store.FeatureV3
+	return maxTries != 0 && tx.FeatureVersion() >= features.V3
 }
 
 // requeue returns an unacknowledged item to its list. An item with MAXTRIES goes to the dead-letter list, with
@@ -245,7 +246,7 @@ func requeue(tx *store.Tx, list, ticket string, i item, event string, last failu
 			return
 		}
 	}
-	i.parked = tx.FeatureVersion() >= store.FeatureV7
+	i.parked = tx.FeatureVersion() >= features.V7
 	items, _ := tx.Reserved().MakeHash(itemsPrefix + list)
 	putItem(tx, items, ticket, i)
 	items.SetMemberExpiry(ticket, tx.ExpiryIn(store.LogClock, again))
@@ -254,7 +255,7 @@ func requeue(tx *store.Tx, list, ticket string, i item, event string, last failu
 // OnListLost drops what is known of the elements of a list that is deleted or replaced.
 func OnListLost(tx *store.Tx, list string) {
 	tx.Reserved().Delete(triesPrefix + list)
-	if tx.FeatureVersion() < store.FeatureV7 {
+	if tx.FeatureVersion() < features.V7 {
 		return
 	}
 	tx.Reserved().Delete(returnedPrefix + list)

@@ -8,6 +8,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/store"
@@ -24,7 +25,7 @@ type job struct {
 }
 
 // hasIdentities reports whether items get a job.
-func hasIdentities(tx *store.Tx) bool { return tx.FeatureVersion() >= store.FeatureV9 }
+func hasIdentities(tx *store.Tx) bool { return tx.FeatureVersion() >= features.V9 }
 
 // newJob needs a number that no other job of the list has in that millisecond.
 func newJob(list string, enqueued int64, number uint64) job {

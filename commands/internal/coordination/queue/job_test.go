@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/internal/features"
 	"coordd/internal/resputil"
-	"coordd/store"
 )
 
 // delivery is one item of RESERVE with WITHID.
@@ -251,12 +251,12 @@ func TestAgeOfTheOldestReadyJob(t *testing.T) {
 
 func TestItemsOfFeatureVersion8KeepTheirHistories(t *testing.T) {
 	r := newRig(t)
-	r.Engine.SetFeatureVersion(store.FeatureV8)
+	r.Engine.SetFeatureVersion(features.V8)
 	r.fail("q", "dead", "MAXTRIES 1", "old")
 	r.fail("q", "a", "", "boom")
 	r.do("RPUSH q b")
 	reserved := r.do("RESERVE q w PX 1000").Elems[0].Int
-	r.Engine.SetFeatureVersion(store.FeatureV9)
+	r.Engine.SetFeatureVersion(features.V9)
 	r.do("QUEUEPUSH q a")
 	r.do("NACK q %d", reserved)
 	r.fail("q", "dead", "MAXTRIES 1", "new")

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/commands"
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/resp"
 	"coordd/store"

@@ -5,7 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
+	"coordd/internal/features"
 	"coordd/internal/slots"
 	"coordd/store"
 )
@@ -33,7 +34,7 @@ func releaseNames(tx *store.Tx, set *slots.Set) {
 		})
 		for _, list := range moving {
 			head := strconv.Itoa(db)
-			if tx.FeatureVersion() >= store.FeatureV7 {
+			if tx.FeatureVersion() >= features.V7 {
 				text, _ := names.Get(list)
 				head += " " + text
 			}

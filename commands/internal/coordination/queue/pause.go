@@ -1,10 +1,11 @@
 package queue
 
 import (
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/coordination/records"
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -38,7 +39,7 @@ func parsePause(options []string) (o pauseOptions, refusal resp.Reply) {
 
 // queuePause replies 1 unless the queue is paused already. The name need not be a queue yet.
 func queuePause(tx *store.Tx, args []string) resp.Reply {
-	list, hasDetails := args[1], tx.FeatureVersion() >= store.FeatureV9
+	list, hasDetails := args[1], tx.FeatureVersion() >= features.V9
 	if !hasDetails && len(args) > 2 {
 		return errs.Arity("queuepause")
 	}

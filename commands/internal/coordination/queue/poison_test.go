@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"coordd/commands/internal/enginetest"
-	"coordd/store"
+	"coordd/internal/features"
 )
 
 // deadLetters runs a worker that dies of any batch with "poison", until the queue is empty.
@@ -38,7 +38,7 @@ func deadLetters(t *testing.T, version, maxTries int) (dead []string) {
 }
 
 func TestOnlyThePoisonItemOfABatchIsDeadLettered(t *testing.T) {
-	for version, want := range map[int][]string{store.FeatureV2: {"a", "b", "poison"}, store.FeatureV3: {"poison"}} {
+	for version, want := range map[int][]string{features.V2: {"a", "b", "poison"}, features.V3: {"poison"}} {
 		for maxTries := 1; maxTries <= 3; maxTries++ {
 			if got := deadLetters(t, version, maxTries); !slices.Equal(got, want) {
 				t.Errorf("feature version %d, MAXTRIES %d: dead letters %q, want %q", version, maxTries, got, want)
@@ -60,7 +60,7 @@ func TestUntriedItemKeepsItsTry(t *testing.T) {
 		}
 	}
 	old := enginetest.NewLog(t)
-	old.Engine.SetFeatureVersion(store.FeatureV2)
+	old.Engine.SetFeatureVersion(features.V2)
 	if got := old.Do(1, "NACK", "q", "1", "UNTRIED"); !got.IsError() {
 		t.Errorf("feature version 2: %v", got)
 	}

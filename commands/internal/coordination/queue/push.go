@@ -1,8 +1,8 @@
 package queue
 
 import (
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -65,7 +65,7 @@ func queuePushNX(tx *store.Tx, args []string) resp.Reply {
 
 // parseMillis reads a time from 1 ms to 100 years.
 func parseMillis(arg string) (ms int64, ok bool) {
-	ms, ok = handler.ParseInt(arg)
+	ms, ok = core.ParseInt(arg)
 	return ms, ok && ms > 0 && ms <= maxScheduleMillis
 }
 

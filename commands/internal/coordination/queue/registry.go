@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"strings"
 
+	"coordd/commands/core"
 	"coordd/commands/internal/coordination/listing"
-	"coordd/commands/internal/core"
+	"coordd/internal/features"
 	"coordd/internal/hiddenkey"
 	"coordd/internal/varint"
 	"coordd/store"
@@ -104,11 +105,11 @@ func putRegistration(tx *store.Tx, list string, r registration, ms int64) {
 // register records a queue for at least half of registryTimeout.
 func register(tx *store.Tx, list string) {
 	switch version := tx.FeatureVersion(); {
-	case version >= store.FeatureV7:
+	case version >= features.V7:
 		if r, _ := registrationOf(tx, list); !isRecent(tx, r.used) {
 			putRegistration(tx, list, r.usedNow(tx), registryTimeout)
 		}
-	case version >= store.FeatureV2:
+	case version >= features.V2:
 		halfway := tx.ExpiryIn(store.LogClock, registryTimeout/2).At
 		if names, _ := tx.Reserved().Hash(registryKey); names == nil || names.MemberDeadline(list) <= halfway {
 			putRegistration(tx, list, registration{}, registryTimeout)
@@ -118,7 +119,7 @@ func register(tx *store.Tx, list string) {
 
 // registerWorker is register for a worker that asks for an item.
 func registerWorker(tx *store.Tx, list string) registration {
-	if tx.FeatureVersion() < store.FeatureV7 {
+	if tx.FeatureVersion() < features.V7 {
 		register(tx, list)
 		return registration{}
 	}
@@ -133,7 +134,7 @@ func registerWorker(tx *store.Tx, list string) registration {
 
 // addOutcomes adds to the totals of a queue.
 func addOutcomes(tx *store.Tx, list string, more outcomes) {
-	if tx.FeatureVersion() < store.FeatureV8 {
+	if tx.FeatureVersion() < features.V8 {
 		return
 	}
 	r, registered := registrationOf(tx, list)
@@ -159,7 +160,7 @@ func importRegistration(tx *store.Tx, list, text string) {
 func reviewRegistration(tx *store.Tx, list, text string) {
 	dead, _ := core.DeadLetterKey(list)
 	hasItems := hasHiddenState(tx, list) || tx.Type(list) == store.ListType || tx.Type(dead) == store.ListType
-	if tx.FeatureVersion() < store.FeatureV7 {
+	if tx.FeatureVersion() < features.V7 {
 		if hasItems {
 			register(tx, list)
 		}

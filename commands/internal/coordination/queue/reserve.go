@@ -4,9 +4,10 @@ import (
 	"math"
 	"strconv"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -32,7 +33,7 @@ func parseReserve(args []string, now int64, version int) (r reservation, refusal
 		return r, errWorker
 	}
 	for rest := args[3:]; len(rest) > 0; {
-		if version >= store.FeatureV7 && r.setFlag(rest[0], version) {
+		if version >= features.V7 && r.setFlag(rest[0], version) {
 			rest = rest[1:]
 			continue
 		}
@@ -67,11 +68,11 @@ func (r *reservation) setFlag(name string, version int) bool {
 		r.concurrent = true
 	case handler.IsKeyword(name, "BACK") && !r.back:
 		r.back = true
-	case handler.IsKeyword(name, "SUSPECTS") && !r.suspects && version >= store.FeatureV8:
+	case handler.IsKeyword(name, "SUSPECTS") && !r.suspects && version >= features.V8:
 		r.suspects = true
-	case handler.IsKeyword(name, "CRASHES") && !r.crashes && version >= store.FeatureV9:
+	case handler.IsKeyword(name, "CRASHES") && !r.crashes && version >= features.V9:
 		r.crashes = true
-	case handler.IsKeyword(name, "WITHID") && !r.withID && version >= store.FeatureV9:
+	case handler.IsKeyword(name, "WITHID") && !r.withID && version >= features.V9:
 		r.withID = true
 	default:
 		return false
@@ -80,7 +81,7 @@ func (r *reservation) setFlag(name string, version int) bool {
 }
 
 func (r *reservation) setOption(name, value string, now int64) (refusal resp.Reply) {
-	n, ok := handler.ParseInt(value)
+	n, ok := core.ParseInt(value)
 	switch {
 	case handler.IsKeyword(name, "PX") && r.px == 0:
 		r.px = n
@@ -206,7 +207,7 @@ func takeItems(tx *store.Tx, r reservation, l *store.List, deliver func(item)) {
 		i.tries++
 		i.batched = (taken > 0 || r.concurrent) && r.isolates(tx)
 		i.back, i.reports, i.spared = r.back, r.suspects, r.crashes
-		if tx.FeatureVersion() >= store.FeatureV7 {
+		if tx.FeatureVersion() >= features.V7 {
 			i.since = tx.Now()
 		}
 		deliver(i)
@@ -255,6 +256,6 @@ func markBatched(tx *store.Tx, r reservation, ticket string) {
 
 // BlockTimeout reports whether a RESERVE blocks, and for how long.
 func BlockTimeout(args []string) (ms int64, waits bool, refusal resp.Reply) {
-	r, refusal := parseReserve(args, 0, store.LatestFeatureVersion)
+	r, refusal := parseReserve(args, 0, features.Latest)
 	return r.block, r.blocks, refusal
 }

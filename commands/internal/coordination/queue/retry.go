@@ -3,10 +3,11 @@ package queue
 import (
 	"slices"
 
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/coordination/records"
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -45,13 +46,13 @@ func queueRetry(tx *store.Tx, args []string) resp.Reply {
 
 func queueDiscard(tx *store.Tx, args []string) resp.Reply {
 	list := args[1]
-	takesReserved, delayed := tx.FeatureVersion() >= store.FeatureV8, handler.IsKeyword(args[2], "DELAYED")
+	takesReserved, delayed := tx.FeatureVersion() >= features.V8, handler.IsKeyword(args[2], "DELAYED")
 	if delayed || takesReserved && handler.IsKeyword(args[2], "RESERVED") {
 		defer flow{tx, list}.released()
 		return takeHidden(tx, list, args[3:], delayed, func(string, item) { core.Notify(tx, core.ListEvents, "ack", list) })
 	}
 	selection := args[2:]
-	finishes := len(selection) == 4 && handler.IsKeyword(selection[3], "FINISHED") && tx.FeatureVersion() >= store.FeatureV9
+	finishes := len(selection) == 4 && handler.IsKeyword(selection[3], "FINISHED") && tx.FeatureVersion() >= features.V9
 	if finishes {
 		selection = selection[:3]
 	}
@@ -100,7 +101,7 @@ func takeDead(tx *store.Tx, list string, selection []string) (letters []store.It
 	var indexes []int // descending
 	switch option, arg := selection[1], selection[2]; {
 	case handler.IsKeyword(option, "COUNT"):
-		n, ok := handler.ParseInt(arg)
+		n, ok := core.ParseInt(arg)
 		if !ok || n < 1 || n > maxReserve {
 			return nil, errReserveMost
 		}
@@ -157,7 +158,7 @@ func oldestEqual(dead *store.List, value string) (indexes []int) {
 
 // takeFailure removes the failure with a ticket from log, and returns the index of its dead letter, if there is any.
 func takeFailure(tx *store.Tx, log records.Log, dead *store.List, ticket string) (indexes []int) {
-	id, _ := handler.ParseInt(ticket)
+	id, _ := core.ParseInt(ticket)
 	for i, at := range pairFailures(tx, log, dead, dead.Len()) {
 		if at >= 0 && parseFailure(log.At(at)).ticket == uint64(id) {
 			log.Remove(at)

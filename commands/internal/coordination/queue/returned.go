@@ -6,13 +6,14 @@ import (
 	"strings"
 
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/internal/varint"
 	"coordd/store"
 )
 
 // pushReturned puts an item back into its list, and keeps its history.
 func pushReturned(tx *store.Tx, list string, l *store.List, ticket string, i item) {
-	if tx.FeatureVersion() < store.FeatureV7 {
+	if tx.FeatureVersion() < features.V7 {
 		l.PushBack(i.value)
 		saveTries(tx, list, i, l)
 		return
@@ -63,7 +64,7 @@ func peek(tx *store.Tx, list string, l *store.List) frontItem {
 		first.job, first.history = t.job, t.history
 		return first
 	}
-	if tx.FeatureVersion() >= store.FeatureV7 {
+	if tx.FeatureVersion() >= features.V7 {
 		if first.member = returnedTo(tx, list).find(l, first.value); first.member != "" {
 			first.history = historyIn(first.member)
 			return first
@@ -81,7 +82,7 @@ func (first frontItem) pop(tx *store.Tx, list string, l *store.List) {
 		known, _ := tx.Reserved().MakeHash(triesPrefix + list)
 		putTries(known, first.value, first.rest)
 	}
-	if tx.FeatureVersion() < store.FeatureV7 {
+	if tx.FeatureVersion() < features.V7 {
 		return
 	}
 	returned := returnedTo(tx, list)

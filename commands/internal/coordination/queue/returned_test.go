@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"coordd/store"
+	"coordd/internal/features"
 )
 
 // Each item has its own count, although there are only two values.
@@ -20,7 +20,7 @@ func TestTriesOfEqualItemsAreExact(t *testing.T) {
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		r := newRig(t)
-		r.Engine.SetFeatureVersion(rapid.IntRange(store.FeatureV8, store.FeatureV9).Draw(t, "version"))
+		r.Engine.SetFeatureVersion(rapid.IntRange(features.V8, features.V9).Draw(t, "version"))
 		var ready []job // from the front
 		reserved := map[int64]job{}
 		t.Repeat(map[string]func(*rapid.T){
@@ -81,8 +81,8 @@ func (r *rig) drain(maxTries int) map[string]int {
 func TestOtherCommandsCostNoItemItsTries(t *testing.T) {
 	for _, shift := range []string{"LLEN q", "RPOP q", "LREM q 1 other", "RPUSH q other other", "LINSERT q BEFORE x other", "LTRIM q 0 -3"} {
 		r := newRig(t)
-		r.Engine.SetFeatureVersion(store.FeatureV8) // the last that goes by the text
-		const equal = 200                           // more than version 6 can tell apart
+		r.Engine.SetFeatureVersion(features.V8) // the last that goes by the text
+		const equal = 200                       // more than version 6 can tell apart
 		r.do("LPUSH q %s other other other", strings.Repeat("x ", equal))
 		for range equal {
 			r.do("NACK q %d BACK", r.do("RESERVE q w PX 1000").Elems[0].Int)
@@ -95,12 +95,12 @@ func TestOtherCommandsCostNoItemItsTries(t *testing.T) {
 
 func TestTriesSurviveTheUpgradeToVersion7(t *testing.T) {
 	r := newRig(t)
-	r.Engine.SetFeatureVersion(store.FeatureV6)
+	r.Engine.SetFeatureVersion(features.V6)
 	r.do("LPUSH q returned delayed reserved")
 	got := r.do("RESERVE q w PX 1000 COUNT 3").Elems
 	r.do("NACK q %d", got[0].Elems[0].Int)
 	r.do("NACK q %d DELAY 500", got[1].Elems[0].Int)
-	r.Engine.SetFeatureVersion(store.FeatureV7)
+	r.Engine.SetFeatureVersion(features.V7)
 	expect(t, "ages", r.column("age", "RESERVEDSCAN q", "FULL"), "[-1 -1]")
 	r.pass(1000)
 	expect(t, "deliveries", r.drain(2), "map[delayed2:1 reserved2:1 returned2:1]")

@@ -3,10 +3,12 @@ package queue
 import (
 	"slices"
 
+	"coordd/commands/core"
+	"coordd/commands/errs"
+	"coordd/commands/glob"
 	"coordd/commands/internal/coordination/listing"
-	"coordd/commands/internal/errs"
-	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -23,10 +25,10 @@ func queueScan(tx *store.Tx, args []string) resp.Reply {
 			return withPause(fields, r)
 		}
 		fields = append(fields, resp.Bulk("idle"), resp.Int(r.idle(tx)))
-		if tx.FeatureVersion() >= store.FeatureV8 {
+		if tx.FeatureVersion() >= features.V8 {
 			fields = append(fields, r.fields()...)
 		}
-		if tx.FeatureVersion() >= store.FeatureV9 {
+		if tx.FeatureVersion() >= features.V9 {
 			control := flow{tx, list}
 			fields = append(fields, resp.Bulk("ready-age"), resp.Int(readyAge(tx, ready)))
 			fields = slices.Concat(fields, control.limits().fields(), control.pauseFields())
@@ -91,7 +93,7 @@ func reservedScan(tx *store.Tx, args []string) resp.Reply {
 		if wanted != "" && state != wanted || !workers.Fits(i.worker) {
 			return
 		}
-		id, _ := handler.ParseInt(ticket)
+		id, _ := core.ParseInt(ticket)
 		fields := []resp.Reply{
 			resp.Bulk("ticket"), resp.Int(id),
 			resp.Bulk("state"), resp.Bulk(state),
@@ -114,7 +116,7 @@ func reservedScan(tx *store.Tx, args []string) resp.Reply {
 // cutState removes the option STATE from the arguments of listing.Parse. state is "" without it.
 func cutState(tx *store.Tx, args []string) (rest []string, state string, refusal resp.Reply) {
 	rest, option := listing.CutOption(tx, args, "state", 2)
-	if option == nil || tx.FeatureVersion() < store.FeatureV8 {
+	if option == nil || tx.FeatureVersion() < features.V8 {
 		return args, "", refusal
 	}
 	state = string(handler.AppendLower(nil, option[1]))

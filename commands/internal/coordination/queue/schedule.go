@@ -4,12 +4,13 @@ import (
 	"strconv"
 	"strings"
 
+	"coordd/commands/core"
+	"coordd/commands/errs"
+	"coordd/commands/glob"
 	"coordd/commands/internal/coordination/calendar"
 	"coordd/commands/internal/coordination/listing"
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
-	"coordd/commands/internal/glob"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -34,7 +35,7 @@ const (
 )
 
 func schedule(tx *store.Tx, args []string) resp.Reply {
-	list, v4 := args[1], tx.FeatureVersion() >= store.FeatureV4
+	list, v4 := args[1], tx.FeatureVersion() >= features.V4
 	o, refusal := parseSchedule(tx, args)
 	if refusal.IsError() {
 		return refusal
@@ -177,7 +178,7 @@ func scheduledIn(tx *store.Tx, list string) *store.Hash {
 func scheduleScan(tx *store.Tx, args []string) resp.Reply {
 	options, withDue := listing.CutOption(tx, args[1:], "withdue", 1)
 	var sorted []string
-	if tx.FeatureVersion() >= store.FeatureV5 {
+	if tx.FeatureVersion() >= features.V5 {
 		options, sorted = listing.CutOption(tx, options, "sorted", 1)
 	}
 	options, full := listing.CutFull(tx, options)

@@ -3,9 +3,11 @@ package queue
 import (
 	"cmp"
 
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/coordination/calendar"
-	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/internal/resputil"
 	"coordd/internal/syntax"
 	"coordd/resp"
@@ -33,7 +35,7 @@ type scheduling struct {
 func (o *scheduling) errTime() resp.Reply {
 	const text = "ERR exactly one of DELAY, AT and CRON must be given"
 	switch {
-	case o.version < store.FeatureV6:
+	case o.version < features.V6:
 		return errScheduleTimeV5
 	case o.every != 0 && !o.timed:
 		return scheduleUsage.At(o.version).Error(text + ": EVERY needs DELAY or AT for its first push")
@@ -44,7 +46,7 @@ func (o *scheduling) errTime() resp.Reply {
 func parseSchedule(tx *store.Tx, args []string) (o scheduling, refusal resp.Reply) {
 	o.value = args[2]
 	o.version = tx.FeatureVersion()
-	v4 := tx.FeatureVersion() >= store.FeatureV4
+	v4 := tx.FeatureVersion() >= features.V4
 	for options := args[scheduleHead:]; len(options) > 0; options = options[1:] {
 		name := options[0]
 		if v4 && handler.IsKeyword(name, "SKIPIFPENDING") {
@@ -57,7 +59,7 @@ func parseSchedule(tx *store.Tx, args []string) (o scheduling, refusal resp.Repl
 			refusal = errs.Option("SCHEDULE", name)
 		case v4 && handler.IsKeyword(name, "CRON") && o.expression == "":
 			parse := calendar.Parse
-			if tx.FeatureVersion() == store.FeatureV4 {
+			if tx.FeatureVersion() == features.V4 {
 				parse = calendar.ParseV4
 			}
 			var err error
@@ -86,7 +88,7 @@ func invalid(option string, err error) resp.Reply {
 
 // set reads an option of feature version 3, at wall time now (ms).
 func (o *scheduling) set(name, value string, now int64) (refusal resp.Reply) {
-	switch n, ok := handler.ParseInt(value); {
+	switch n, ok := core.ParseInt(value); {
 	case handler.IsKeyword(name, "DELAY") && !o.timed:
 		if o.timed, o.clock, o.delay = true, store.PacedLogClock, n; !ok || n < 0 || n > maxScheduleMillis {
 			return errScheduleDelay

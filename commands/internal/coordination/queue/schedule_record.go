@@ -7,6 +7,7 @@ import (
 
 	"coordd/commands/internal/coordination/calendar"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/internal/varint"
 	"coordd/store"
 )
@@ -37,13 +38,13 @@ type runs struct {
 }
 
 func (r *runs) notePush(tx *store.Tx) {
-	if tx.FeatureVersion() >= store.FeatureV7 {
+	if tx.FeatureVersion() >= features.V7 {
 		r.lastPush = tx.Now()
 	}
 }
 
 func (r *runs) noteSkip(tx *store.Tx) {
-	if tx.FeatureVersion() >= store.FeatureV7 {
+	if tx.FeatureVersion() >= features.V7 {
 		r.skipped++
 	}
 }
@@ -145,7 +146,7 @@ func (s scheduled) untilNext(version int, now, late int64) int64 {
 	}
 	zone, _ := calendar.ParseZone(s.zone) // SCHEDULE has checked it
 	next := s.cron.Next
-	if version >= store.FeatureV9 && s.cron.HasWildcardTime(s.expression) {
+	if version >= features.V9 && s.cron.HasWildcardTime(s.expression) {
 		next = s.cron.NextOnClock
 	}
 	return max(next(zone, now/1000)*1000-now, 1)
@@ -162,7 +163,7 @@ func (s scheduled) pending(tx *store.Tx, list string) (found bool, bytes int) {
 	if s.pushed == 0 {
 		return false, 0
 	}
-	if tx.FeatureVersion() >= store.FeatureV5 {
+	if tx.FeatureVersion() >= features.V5 {
 		return tx.Type(list) == store.ListType && tx.HasValue(list, s.pushed, hashItem) ||
 			tx.Reserved().HasValue(itemsPrefix+list, s.pushed, hashReserved), 0
 	}

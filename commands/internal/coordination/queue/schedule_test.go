@@ -14,6 +14,7 @@ import (
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/machine"
 	"coordd/frontend/shard/shardtest"
+	"coordd/internal/features"
 	"coordd/ring"
 	"coordd/store"
 )
@@ -141,7 +142,7 @@ func TestScheduledQueueStaysInUse(t *testing.T) {
 
 func TestScheduleNeedsFeatureVersion3(t *testing.T) {
 	l := enginetest.NewLog(t)
-	l.Engine.SetFeatureVersion(store.FeatureV2)
+	l.Engine.SetFeatureVersion(features.V2)
 	for _, line := range []string{"SCHEDULE q a DELAY 1", "UNSCHEDULE q 1", "SCHEDULESCAN q 0"} {
 		if reply := l.Do(1000, strings.Fields(line)...); !strings.HasPrefix(reply.Str, "ERR unknown command") {
 			t.Errorf("%s: %v", line, reply)
@@ -178,12 +179,12 @@ func TestCronInARepeatedHour(t *testing.T) {
 		expression    string
 		feature, runs int
 	}{
-		{"*/5 * * * *", store.FeatureV8, 24},
-		{"*/5 * * * *", store.FeatureV9, 36},
-		{"30 2 * * *", store.FeatureV9, 1},
+		{"*/5 * * * *", features.V8, 24},
+		{"*/5 * * * *", features.V9, 36},
+		{"30 2 * * *", features.V9, 1},
 	} {
 		l := enginetest.NewLog(t)
-		l.Engine.SetFeatureVersion(store.FeatureV8)
+		l.Engine.SetFeatureVersion(features.V8)
 		args := []string{"SCHEDULE", "q", "a", "CRON", c.expression, "TZ", "Europe/Berlin"}
 		l.Do(start.UnixMilli(), commands.ResolveZone(args, func() time.Time { return start })...)
 		l = l.Restored()

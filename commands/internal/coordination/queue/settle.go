@@ -3,16 +3,17 @@ package queue
 import (
 	"math"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // isTicket reports whether an argument is a ticket in canonical form.
 func isTicket(arg string) bool {
-	n, ok := handler.ParseInt(arg)
+	n, ok := core.ParseInt(arg)
 	return ok && n > 0
 }
 
@@ -20,7 +21,7 @@ func isTicket(arg string) bool {
 // worker which acknowledges after its own NACK does not lose it.
 func ack(tx *store.Tx, args []string) resp.Reply {
 	tickets, last := args[2:], args[len(args)-1]
-	force := len(tickets) > 1 && handler.IsKeyword(last, "FORCE") && tx.FeatureVersion() >= store.FeatureV6
+	force := len(tickets) > 1 && handler.IsKeyword(last, "FORCE") && tx.FeatureVersion() >= features.V6
 	if force {
 		tickets = tickets[:len(tickets)-1]
 	}
@@ -53,7 +54,7 @@ type nackOptions struct {
 }
 
 func parseNack(tx *store.Tx, args []string) (o nackOptions, refusal resp.Reply) {
-	if tx.FeatureVersion() < store.FeatureV7 {
+	if tx.FeatureVersion() < features.V7 {
 		return parseNackV6(tx, args)
 	}
 	hasReason := false
@@ -72,7 +73,7 @@ func parseNack(tx *store.Tx, args []string) (o nackOptions, refusal resp.Reply) 
 			if o.delay, refusal = parseDelay(tx, rest[0]); refusal.IsError() {
 				return o, refusal
 			}
-		case handler.IsKeyword(name, "POSTPONE") && hasValue && isUndecided && tx.FeatureVersion() >= store.FeatureV8:
+		case handler.IsKeyword(name, "POSTPONE") && hasValue && isUndecided && tx.FeatureVersion() >= features.V8:
 			rest, o.untried = rest[1:], true
 			if o.delay, refusal = parseDelay(tx, rest[0]); refusal.IsError() {
 				return o, errPostpone
@@ -87,7 +88,7 @@ func parseNack(tx *store.Tx, args []string) (o nackOptions, refusal resp.Reply) 
 // parseNackV6 reads the options of feature versions up to 6, whose errors differ.
 func parseNackV6(tx *store.Tx, args []string) (o nackOptions, refusal resp.Reply) {
 	switch {
-	case len(args) == 4 && handler.IsKeyword(args[3], "UNTRIED") && tx.FeatureVersion() >= store.FeatureV3:
+	case len(args) == 4 && handler.IsKeyword(args[3], "UNTRIED") && tx.FeatureVersion() >= features.V3:
 		o.untried = true
 	case len(args) == 5 && handler.IsKeyword(args[3], "DELAY"):
 		o.delay, refusal = parseDelay(tx, args[4])
@@ -100,7 +101,7 @@ func parseNackV6(tx *store.Tx, args []string) (o nackOptions, refusal resp.Reply
 }
 
 func parseDelay(tx *store.Tx, arg string) (ms int64, refusal resp.Reply) {
-	ms, ok := handler.ParseInt(arg)
+	ms, ok := core.ParseInt(arg)
 	if !ok || ms <= 0 || ms > math.MaxInt64-tx.Now() {
 		return 0, errDelay
 	}
@@ -139,7 +140,7 @@ func nack(tx *store.Tx, args []string) resp.Reply {
 		return resp.Int(1)
 	}
 	i.delayed = true
-	if tx.FeatureVersion() >= store.FeatureV7 {
+	if tx.FeatureVersion() >= features.V7 {
 		i.since = tx.Now()
 	}
 	putItem(tx, items, ticket, i)
@@ -177,12 +178,12 @@ func deadLetter(tx *store.Tx, args []string) resp.Reply {
 }
 
 func extend(tx *store.Tx, args []string) resp.Reply {
-	alone := handler.IsKeyword(args[3], "ALONE") && tx.FeatureVersion() >= store.FeatureV7
-	concurrent := handler.IsKeyword(args[3], "CONCURRENT") && tx.FeatureVersion() >= store.FeatureV8
+	alone := handler.IsKeyword(args[3], "ALONE") && tx.FeatureVersion() >= features.V7
+	concurrent := handler.IsKeyword(args[3], "CONCURRENT") && tx.FeatureVersion() >= features.V8
 	if !alone && !concurrent && !handler.IsKeyword(args[3], "PX") {
 		return errs.Option("EXTEND", args[3])
 	}
-	px, ok := handler.ParseInt(args[4])
+	px, ok := core.ParseInt(args[4])
 	if !ok || px <= 0 || px > math.MaxInt64-tx.Now() {
 		switch {
 		case alone:

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"strings"
 
+	"coordd/commands/core"
+	"coordd/commands/glob"
 	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/coordination/records"
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/glob"
 	"coordd/store"
 )
 

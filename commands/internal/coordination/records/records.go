@@ -8,7 +8,7 @@ package records
 import (
 	"unicode/utf8"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/commands/internal/handler"
 	"coordd/internal/varint"
 	"coordd/store"

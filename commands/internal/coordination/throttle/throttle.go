@@ -12,16 +12,16 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
-	"coordd/commands/internal/handler"
+	"coordd/commands/core"
+	"coordd/commands/errs"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // Specs has the row of CL.THROTTLE.
 var Specs = []core.Spec{{
-	Name: "cl.throttle", Arity: -5, Flags: core.Write | core.DenyOOM | core.Fast, SinceFeature: store.FeatureV3, Keys: core.OneKey, Categories: []string{"string"}, Since: "coordd", Data: throttle,
+	Name: "cl.throttle", Arity: -5, Flags: core.Write | core.DenyOOM | core.Fast, SinceFeature: features.V3, Keys: core.OneKey, Categories: []string{"string"}, Since: "coordd", Data: throttle,
 	Syntax:  "key max_burst count period [quantity]",
 	Summary: "Applies a rate limit of count per period seconds, with bursts of max_burst + 1, as in redis-cell and Dragonfly.",
 }}
@@ -51,7 +51,7 @@ func parse(args []string, refunds bool) (r request, refusal resp.Reply) {
 		return r, errs.Arity("cl.throttle")
 	}
 	for i, arg := range args[2:] {
-		n, ok := handler.ParseInt(arg)
+		n, ok := core.ParseInt(arg)
 		if refunds && i == len(numbers)-1 && n < 0 {
 			r.refund, n = true, -max(n, -math.MaxInt64)
 		}
@@ -75,7 +75,7 @@ func parse(args []string, refunds bool) (r request, refusal resp.Reply) {
 }
 
 func throttle(tx *store.Tx, args []string) resp.Reply {
-	r, refusal := parse(args, tx.FeatureVersion() >= store.FeatureV4)
+	r, refusal := parse(args, tx.FeatureVersion() >= features.V4)
 	if refusal.IsError() {
 		return refusal
 	}
@@ -124,8 +124,8 @@ func load(tx *store.Tx, key string, r rate) (backlog span, refusal resp.Reply) {
 	}
 	fraction, hasPrefix := strings.CutPrefix(value, valuePrefix)
 	above, below, _ := strings.Cut(fraction, "/")
-	numerator, ok1 := handler.ParseInt(above)
-	denominator, ok2 := handler.ParseInt(below)
+	numerator, ok1 := core.ParseInt(above)
+	denominator, ok2 := core.ParseInt(below)
 	if !hasPrefix || !ok1 || !ok2 || numerator < 0 || numerator >= denominator {
 		return span{}, errNotLimiter
 	}

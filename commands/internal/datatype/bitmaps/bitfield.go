@@ -3,8 +3,8 @@ package bitmaps
 import (
 	"strings"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -167,7 +167,7 @@ func parseFieldStep(args []string) (s fieldStep, rest []string, refusal resp.Rep
 		return s, nil, errBitOffset
 	}
 	if s.word != fieldGet {
-		if s.operand, ok = handler.ParseInt(args[3]); !ok {
+		if s.operand, ok = core.ParseInt(args[3]); !ok {
 			return s, nil, errs.NotInteger
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/store"
 )
 

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 
+	"coordd/commands/core"
 	"coordd/commands/internal/handler"
 )
 
@@ -21,7 +22,7 @@ func parseBitInt(arg string) (t bitInt, ok bool) {
 	}
 	t = bitInt{signed: arg[0] == 'i'}
 	digits, _, _ := strings.Cut(arg[1:], "\x00")
-	width, ok := handler.ParseInt(digits)
+	width, ok := core.ParseInt(digits)
 	if !ok || width < 1 || width > 64 || width == 64 && !t.signed {
 		return t, false
 	}

@@ -5,8 +5,8 @@ import (
 	"math"
 	"unsafe"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -70,7 +70,7 @@ func setBit(tx *store.Tx, args []string) resp.Reply {
 	if !ok {
 		return errBitOffset
 	}
-	bit, ok := handler.ParseInt(args[3])
+	bit, ok := core.ParseInt(args[3])
 	if !ok || bit != 0 && bit != 1 {
 		return errBitValue
 	}
@@ -95,7 +95,7 @@ func setBit(tx *store.Tx, args []string) resp.Reply {
 
 // parseBitOffset parses a bit offset within the maximum string size.
 func parseBitOffset(arg string) (int, bool) {
-	n, ok := handler.ParseInt(arg)
+	n, ok := core.ParseInt(arg)
 	return int(n), ok && n >= 0 && n/8 < handler.MaxString
 }
 
@@ -105,7 +105,7 @@ func parseFieldOffset(arg string, width int) (int, bool) {
 	if arg == "" || arg[0] != '#' {
 		return parseBitOffset(arg)
 	}
-	n, ok := handler.ParseInt(arg[1:])
+	n, ok := core.ParseInt(arg[1:])
 	if !ok || n < 0 || n > math.MaxInt64/int64(width) {
 		return 0, false
 	}

@@ -14,9 +14,9 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/commands"
+	"coordd/commands/errs"
 	"coordd/commands/internal/datatype/bitmaps"
 	"coordd/commands/internal/enginetest"
-	"coordd/commands/internal/errs"
 	"coordd/resp"
 	"coordd/store"
 )

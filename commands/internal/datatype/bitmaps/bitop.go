@@ -5,9 +5,10 @@ import (
 	"crypto/subtle"
 	"slices"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -42,7 +43,7 @@ func bitOp(tx *store.Tx, args []string) resp.Reply {
 	destination, keys := args[2], args[3:]
 	operation := handler.Keyword(args[1], "AND", "OR", "XOR", "NOT")
 	comparison := handler.Keyword(args[1], "DIFF", "DIFF1", "ANDOR", "ONE")
-	if operation == "" && (comparison == "" || tx.FeatureVersion() < store.FeatureV2) {
+	if operation == "" && (comparison == "" || tx.FeatureVersion() < features.V2) {
 		return errs.Syntax
 	}
 	if comparison != "" && comparison != "ONE" && len(keys) < 2 {

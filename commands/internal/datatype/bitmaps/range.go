@@ -3,9 +3,10 @@ package bitmaps
 import (
 	"math/bits"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -14,7 +15,7 @@ import (
 // has a string, and an invalid unit only if the range may hold something, as Redis 7 does.
 func bitCount(tx *store.Tx, args []string) resp.Reply {
 	start, end, unit, refusal := parseBitCountRange(args[2:])
-	if refusal.IsError() && tx.FeatureVersion() >= store.FeatureV3 {
+	if refusal.IsError() && tx.FeatureVersion() >= features.V3 {
 		return refusal
 	}
 	v, exists, err := tx.StringValue(args[1])
@@ -42,8 +43,8 @@ func parseBitCountRange(args []string) (start, end int64, unit bitUnit, refusal 
 	if len(args) == 1 || len(args) > 3 {
 		return 0, 0, unit, errs.Syntax
 	}
-	start, ok1 := handler.ParseInt(args[0])
-	end, ok2 := handler.ParseInt(args[1])
+	start, ok1 := core.ParseInt(args[0])
+	end, ok2 := core.ParseInt(args[1])
 	if !ok1 || !ok2 {
 		return 0, 0, unit, errs.NotInteger
 	}
@@ -55,7 +56,7 @@ func parseBitCountRange(args []string) (start, end int64, unit bitUnit, refusal 
 }
 
 func bitPos(tx *store.Tx, args []string) resp.Reply {
-	bit, ok := handler.ParseInt(args[2])
+	bit, ok := core.ParseInt(args[2])
 	if !ok {
 		return errs.NotInteger
 	}
@@ -63,7 +64,7 @@ func bitPos(tx *store.Tx, args []string) resp.Reply {
 		return errBitSought
 	}
 	start, end, unit, refusal := parseBitPosRange(args[3:])
-	if refusal.IsError() && tx.FeatureVersion() >= store.FeatureV3 { // before that, only for a string
+	if refusal.IsError() && tx.FeatureVersion() >= features.V3 { // before that, only for a string
 		return refusal
 	}
 	v, exists, err := tx.StringValue(args[1])
@@ -97,7 +98,7 @@ func searched(tx *store.Tx, n int) { core.Searched(tx, n/bitsPerStep, 1) }
 // affordable returns where a search from one bit to another can end, because searched will then stop the
 // request anyway. That holds only for a command of its own, whose failure has a fixed price.
 func affordable(tx *store.Tx, from, to int) int {
-	alone := tx.Cost().Direct && tx.Account().Counting() && tx.FeatureVersion() >= store.FeatureV2
+	alone := tx.Cost().Direct && tx.Account().Counting() && tx.FeatureVersion() >= features.V2
 	if steps := tx.Account().Limits().Steps; alone && (to-from)/bitsPerStep > steps {
 		return from + (steps+1)*bitsPerStep
 	}
@@ -112,7 +113,7 @@ func parseBitPosRange(args []string) (start, end int64, unit bitUnit, refusal re
 	}
 	ok := true
 	if len(args) > 0 {
-		if start, ok = handler.ParseInt(args[0]); !ok {
+		if start, ok = core.ParseInt(args[0]); !ok {
 			return 0, 0, unit, errs.NotInteger
 		}
 	}
@@ -122,7 +123,7 @@ func parseBitPosRange(args []string) (start, end int64, unit bitUnit, refusal re
 		}
 	}
 	if len(args) > 1 {
-		if end, ok = handler.ParseInt(args[1]); !ok {
+		if end, ok = core.ParseInt(args[1]); !ok {
 			return 0, 0, unit, errs.NotInteger
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/datatype/zsets"
-	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
 	"coordd/resp"

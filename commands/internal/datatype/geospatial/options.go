@@ -3,7 +3,8 @@ package geospatial
 import (
 	"slices"
 
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -102,7 +103,7 @@ func (o *geoOptions) readOption(z *store.ZSet, rest []string, form geoForm) (use
 	switch word := rest[0]; {
 	case handler.IsKeyword(word, "COUNT") && len(rest) > 1:
 		var ok bool
-		if o.count, ok = handler.ParseInt(rest[1]); !ok {
+		if o.count, ok = core.ParseInt(rest[1]); !ok {
 			return 0, errs.NotInteger
 		}
 		if o.count <= 0 {

@@ -3,9 +3,9 @@ package geospatial
 import (
 	"slices"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/datatype/zsets"
-	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"

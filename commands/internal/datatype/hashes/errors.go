@@ -3,7 +3,7 @@ package hashes
 import (
 	"strings"
 
-	"coordd/commands/internal/errs"
+	"coordd/commands/errs"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )

@@ -4,7 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -22,7 +23,7 @@ type fieldDeadline struct {
 // parseDeadline parses the argument of EX, PX, EXAT or PXAT. Unlike a key's TTL, it may
 // be zero.
 func parseDeadline(command string, e handler.Expiry, now int64) (d fieldDeadline, refusal resp.Reply) {
-	n, ok := handler.ParseInt(e.Arg)
+	n, ok := core.ParseInt(e.Arg)
 	switch {
 	case !ok:
 		return d, errs.NotInteger
@@ -45,7 +46,7 @@ func parseDeadline(command string, e handler.Expiry, now int64) (d fieldDeadline
 // hashAndFields parses "key FIELDS numfields field ..." and returns the hash for reading.
 func hashAndFields(tx *store.Tx, args []string) (h *store.Hash, fields []string, refusal resp.Reply) {
 	h, err := tx.Hash(args[1])
-	n, ok := handler.ParseInt(args[3])
+	n, ok := core.ParseInt(args[3])
 	switch {
 	case err != nil:
 		refusal = errs.FromStore(err)
@@ -75,7 +76,7 @@ func (o *fieldOptions) expires() bool {
 
 // parseFields parses a count and that many items of width arguments each.
 func (o *fieldOptions) parseFields(args []string, width int, badCount resp.Reply) (refusal resp.Reply) {
-	n, ok := handler.ParseInt(args[0])
+	n, ok := core.ParseInt(args[0])
 	switch {
 	case !ok || n < 1 || n > math.MaxInt32:
 		return badCount

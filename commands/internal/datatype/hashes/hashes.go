@@ -1,10 +1,11 @@
 package hashes
 
 import (
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -22,17 +23,17 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Checks whether a hash has a field.",
 	},
 	{
-		Name: "hexpire", Arity: -6, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "7.4.0", Data: hexpire("EX"),
+		Name: "hexpire", Arity: -6, Flags: core.Write | core.Fast, SinceFeature: features.V2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "7.4.0", Data: hexpire("EX"),
 		Syntax:  "key seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
 		Summary: "Sets the TTL of fields in seconds.",
 	},
 	{
-		Name: "hexpireat", Arity: -6, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "7.4.0", Data: hexpire("EXAT"),
+		Name: "hexpireat", Arity: -6, Flags: core.Write | core.Fast, SinceFeature: features.V2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "7.4.0", Data: hexpire("EXAT"),
 		Syntax:  "key unix-time-seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
 		Summary: "Sets the expiry of fields as a Unix time in seconds.",
 	},
 	{
-		Name: "hexpiretime", Arity: -5, Flags: core.Read | core.Fast, SinceFeature: store.FeatureV2, Keys: core.OneKey, Since: "7.4.0", Data: hexpireTime,
+		Name: "hexpiretime", Arity: -5, Flags: core.Read | core.Fast, SinceFeature: features.V2, Keys: core.OneKey, Since: "7.4.0", Data: hexpireTime,
 		Syntax:  "key FIELDS numfields field [field ...]",
 		Summary: "Returns the expiry of fields as a Unix time in seconds.",
 	},
@@ -47,12 +48,12 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Returns all fields of a hash with their values.",
 	},
 	{
-		Name: "hgetdel", Arity: -5, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV2, Unbounded: core.Always, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "8.0.0", Data: hgetDel,
+		Name: "hgetdel", Arity: -5, Flags: core.Write | core.Fast, SinceFeature: features.V2, Unbounded: core.Always, Keys: core.OneKey, KeyMode: core.KeyPop, Since: "8.0.0", Data: hgetDel,
 		Syntax:  "key FIELDS numfields field [field ...]",
 		Summary: "Returns the values of fields and removes the fields.",
 	},
 	{
-		Name: "hgetex", Arity: -5, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV2, Unbounded: core.Always, Keys: core.OneKey, Since: "8.0.0", Data: hgetEx,
+		Name: "hgetex", Arity: -5, Flags: core.Write | core.Fast, SinceFeature: features.V2, Unbounded: core.Always, Keys: core.OneKey, Since: "8.0.0", Data: hgetEx,
 		Syntax:  "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] FIELDS numfields field [field ...]",
 		Summary: "Returns the values of fields and changes their TTL.",
 	},
@@ -87,27 +88,27 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Sets fields of a hash; the old name of HSET.",
 	},
 	{
-		Name: "hpersist", Arity: -5, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "7.4.0", Data: hpersist,
+		Name: "hpersist", Arity: -5, Flags: core.Write | core.Fast, SinceFeature: features.V2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "7.4.0", Data: hpersist,
 		Syntax:  "key FIELDS numfields field [field ...]",
 		Summary: "Removes the TTL of fields.",
 	},
 	{
-		Name: "hpexpire", Arity: -6, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "7.4.0", Data: hexpire("PX"),
+		Name: "hpexpire", Arity: -6, Flags: core.Write | core.Fast, SinceFeature: features.V2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "7.4.0", Data: hexpire("PX"),
 		Syntax:  "key milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
 		Summary: "Sets the TTL of fields in milliseconds.",
 	},
 	{
-		Name: "hpexpireat", Arity: -6, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "7.4.0", Data: hexpire("PXAT"),
+		Name: "hpexpireat", Arity: -6, Flags: core.Write | core.Fast, SinceFeature: features.V2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "7.4.0", Data: hexpire("PXAT"),
 		Syntax:  "key unix-time-milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
 		Summary: "Sets the expiry of fields as a Unix time in milliseconds.",
 	},
 	{
-		Name: "hpexpiretime", Arity: -5, Flags: core.Read | core.Fast, SinceFeature: store.FeatureV2, Keys: core.OneKey, Since: "7.4.0", Data: hpexpireTime,
+		Name: "hpexpiretime", Arity: -5, Flags: core.Read | core.Fast, SinceFeature: features.V2, Keys: core.OneKey, Since: "7.4.0", Data: hpexpireTime,
 		Syntax:  "key FIELDS numfields field [field ...]",
 		Summary: "Returns the expiry of fields as a Unix time in milliseconds.",
 	},
 	{
-		Name: "hpttl", Arity: -5, Flags: core.Read | core.Fast | core.NonDeterministic, SinceFeature: store.FeatureV2, Keys: core.OneKey, Since: "7.4.0", Data: hpttl,
+		Name: "hpttl", Arity: -5, Flags: core.Read | core.Fast | core.NonDeterministic, SinceFeature: features.V2, Keys: core.OneKey, Since: "7.4.0", Data: hpttl,
 		Syntax:  "key FIELDS numfields field [field ...]",
 		Summary: "Returns the TTL of fields in milliseconds.",
 	},
@@ -127,7 +128,7 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Sets fields of a hash, creating it if needed.",
 	},
 	{
-		Name: "hsetex", Arity: -6, Flags: core.Write | core.DenyOOM | core.Fast, SinceFeature: store.FeatureV2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "8.0.0", Data: hsetEx,
+		Name: "hsetex", Arity: -6, Flags: core.Write | core.DenyOOM | core.Fast, SinceFeature: features.V2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "8.0.0", Data: hsetEx,
 		Syntax:  "key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]",
 		Summary: "Sets fields of a hash together with their TTL.",
 	},
@@ -143,7 +144,7 @@ var Group = core.Group{Name: "hash", Specs: []core.Spec{
 		Summary: "Returns the length of the value of a field.",
 	},
 	{
-		Name: "httl", Arity: -5, Flags: core.Read | core.Fast | core.NonDeterministic, SinceFeature: store.FeatureV2, Keys: core.OneKey, Since: "7.4.0", Data: httl,
+		Name: "httl", Arity: -5, Flags: core.Read | core.Fast | core.NonDeterministic, SinceFeature: features.V2, Keys: core.OneKey, Since: "7.4.0", Data: httl,
 		Syntax:  "key FIELDS numfields field [field ...]",
 		Summary: "Returns the TTL of fields in seconds.",
 	},

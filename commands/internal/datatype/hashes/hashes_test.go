@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/commands/errs"
 	"coordd/commands/internal/enginetest"
-	"coordd/commands/internal/errs"
 	"coordd/resp"
 )
 

@@ -4,15 +4,15 @@ import (
 	"math"
 	"strconv"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
 )
 
 func hincrBy(tx *store.Tx, args []string) resp.Reply {
-	by, ok := handler.ParseInt(args[3])
+	by, ok := core.ParseInt(args[3])
 	if !ok {
 		return errs.NotInteger
 	}
@@ -20,7 +20,7 @@ func hincrBy(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	n, ok := handler.ParseInt(v)
+	n, ok := core.ParseInt(v)
 	if !ok {
 		return errHashNotInteger
 	}

@@ -3,8 +3,8 @@ package hashes
 import (
 	"math"
 
-	"coordd/commands/internal/errs"
-	"coordd/commands/internal/glob"
+	"coordd/commands/errs"
+	"coordd/commands/glob"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"

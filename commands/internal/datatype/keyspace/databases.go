@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"math"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -39,11 +39,11 @@ func moveKey(tx *store.Tx, args []string) resp.Reply {
 // swapDB runs in every group, each of which swaps its part of the two
 // databases at once. It is atomic as a whole where there is one group.
 func swapDB(tx *store.Tx, args []string) resp.Reply {
-	first, ok := handler.ParseInt(args[1])
+	first, ok := core.ParseInt(args[1])
 	if !ok || first < math.MinInt32 || first > math.MaxInt32 {
 		return errFirstDB
 	}
-	second, ok := handler.ParseInt(args[2])
+	second, ok := core.ParseInt(args[2])
 	if !ok || second < math.MinInt32 || second > math.MaxInt32 {
 		return errSecondDB
 	}
@@ -63,7 +63,7 @@ func memoryUsage(tx *store.Tx, args []string) resp.Reply {
 			return errs.Syntax
 		}
 		var ok bool
-		if samples, ok = handler.ParseInt(args[i+1]); !ok {
+		if samples, ok = core.ParseInt(args[i+1]); !ok {
 			return errs.NotInteger
 		}
 		if samples < 0 {

@@ -7,9 +7,9 @@ import (
 
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/transcript"
+	"coordd/internal/features"
 	"coordd/internal/testing/redistest"
 	"coordd/resp"
-	"coordd/store"
 )
 
 // endpoint is either side of a DUMP and RESTORE.
@@ -72,7 +72,7 @@ func checkCopy(from, to endpoint, reads ...string) {
 
 func TestDumpsOfCurrentServers(t *testing.T) {
 	for _, name := range []redistest.Server{redistest.Redis8, redistest.Valkey9} {
-		server, engine := newServer(t, name), newEngine(t, store.FeatureV2)
+		server, engine := newServer(t, name), newEngine(t, features.V2)
 		for _, fill := range fillings() {
 			if len(fill) > 2000 {
 				continue
@@ -87,7 +87,7 @@ func TestDumpsOfCurrentServers(t *testing.T) {
 				t.Errorf("%s: %.20q with %d arguments changed", name, fill[:3], len(fill))
 			}
 		}
-		if reply := newEngine(t, store.FeatureV1).restoreFrom(server); !strings.Contains(reply.Str, "version or checksum") {
+		if reply := newEngine(t, features.V1).restoreFrom(server); !strings.Contains(reply.Str, "version or checksum") {
 			t.Errorf("%s at feature version 1: %s", name, reply.Str)
 		}
 	}
@@ -99,17 +99,17 @@ func TestDumpKeepsFieldTTLs(t *testing.T) {
 	reads := []string{"HMGET k a b c", "HPEXPIRETIME k FIELDS 3 a b c"}
 	for _, source := range []endpoint{redis, hashTable, newServer(t, redistest.Valkey9)} {
 		source.run("HSET k a 1 b two c 3", "HPEXPIREAT k 5000000000000 FIELDS 1 a", "HPEXPIREAT k 5000000000007 FIELDS 1 b")
-		engine := newEngine(t, store.FeatureV2)
+		engine := newEngine(t, features.V2)
 		checkCopy(source, engine, reads...)
 		checkCopy(engine, redis, reads...)
-		if reply := newEngine(t, store.FeatureV1).restoreFrom(engine); !reply.IsError() {
+		if reply := newEngine(t, features.V1).restoreFrom(engine); !reply.IsError() {
 			t.Error("feature version 1 restored field TTLs")
 		}
 	}
 }
 
 func TestRestoreDropsExpiredFields(t *testing.T) {
-	source, later := newEngine(t, store.FeatureV2), newEngine(t, store.FeatureV2)
+	source, later := newEngine(t, features.V2), newEngine(t, features.V2)
 	later.player.Advance(2000)
 	source.run("HSET k a 1 b 2", "HEXPIRE k 1 FIELDS 1 a")
 	checkCopy(source, later)
@@ -124,7 +124,7 @@ func TestRestoreDropsExpiredFields(t *testing.T) {
 }
 
 func TestDumpKeepsReleasedEntries(t *testing.T) {
-	redis, engine := newServer(t, redistest.Redis8), newEngine(t, store.FeatureV2)
+	redis, engine := newServer(t, redistest.Redis8), newEngine(t, features.V2)
 	redis.run("XADD k 1 f v", "XADD k 2 f v", "XADD k 3 f v", "XGROUP CREATE k g 0", "XREADGROUP GROUP g c STREAMS k >",
 		"XNACK k g FAIL IDS 1 3", "XNACK k g FAIL IDS 1 1", "XADD k IDMP producer message * f v")
 	checkCopy(redis, engine, "XRANGE k - +", "XPENDING k g")
@@ -146,7 +146,7 @@ func TestAmbiguousBackLengthCrashesNoServer(t *testing.T) {
 	redis8 := newServer(t, redistest.Redis8)
 	servers := []endpoint{{t, old}, redis8, newServer(t, redistest.Valkey9)}
 	for size, ambiguous := range map[int]bool{16377: false, 16378: true, 16379: false, 2097146: true} {
-		engine := newEngine(t, store.FeatureV2)
+		engine := newEngine(t, features.V2)
 		for _, server := range servers {
 			server.run("DEL k", "XADD k 1 f "+strings.Repeat("x", size)+" g v")
 			checkCopy(server, engine, "XRANGE k - +")

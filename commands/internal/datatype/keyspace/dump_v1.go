@@ -1,8 +1,9 @@
 package keyspace
 
 import (
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/internal/rdb"
 	"coordd/store"
 )
@@ -10,7 +11,7 @@ import (
 // encodePayload writes a DUMP payload. At feature version 1 it cannot hold field TTLs.
 func encodePayload(tx *store.Tx, v *rdb.Value) (payload []byte, ok bool) {
 	switch {
-	case tx.FeatureVersion() >= store.FeatureV2:
+	case tx.FeatureVersion() >= features.V2:
 		size := payloadSize(v)
 		tx.Account().Allocate(size)
 		return rdb.Append(make([]byte, 0, size), v), true
@@ -21,11 +22,11 @@ func encodePayload(tx *store.Tx, v *rdb.Value) (payload []byte, ok bool) {
 }
 
 func decodePayload(tx *store.Tx, payload string) (rdb.Value, error) {
-	if tx.FeatureVersion() < store.FeatureV2 {
+	if tx.FeatureVersion() < features.V2 {
 		return rdb.DecodeV1(payload, handler.MaxString)
 	}
 	decode := rdb.DecodeCharged
-	if tx.FeatureVersion() < store.FeatureV7 {
+	if tx.FeatureVersion() < features.V7 {
 		decode = rdb.DecodeV6
 	}
 	return decode(payload, min(handler.MaxString, core.Allocatable(tx)), tx.Account().Allocate)

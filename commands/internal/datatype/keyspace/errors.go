@@ -1,7 +1,7 @@
 package keyspace
 
 import (
-	"coordd/commands/internal/errs"
+	"coordd/commands/errs"
 	"coordd/internal/resputil"
 	"coordd/resp"
 )

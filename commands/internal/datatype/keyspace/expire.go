@@ -1,7 +1,7 @@
 package keyspace
 
 import (
-	"coordd/commands/internal/errs"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"

@@ -1,7 +1,7 @@
 package keyspace
 
 import (
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
 	"coordd/resp"

@@ -3,10 +3,11 @@ package keyspace
 import (
 	"cmp"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/internal/syntax"
 	"coordd/resp"
 	"coordd/store"
@@ -37,7 +38,7 @@ var MemberExpirySpecs = []core.Spec{
 		Renewal:      &core.Renewal{TTLAt: 3, Lost: handler.MemberLost},
 		TakesEarly:   earlyWithLease,
 		Syntax:       "key member milliseconds [LEASE id [EARLY]]",
-		OptionsSince: map[string]int{"LEASE": store.FeatureV6},
+		OptionsSince: map[string]int{"LEASE": features.V6},
 		Summary:      "Sets or renews the TTL of a set, sorted set or hash member in milliseconds.",
 	},
 	{
@@ -88,7 +89,7 @@ func expireMember(tx *store.Tx, args []string) resp.Reply {
 	case len(args) > 5:
 		return errs.Arity("expiremember")
 	case len(args) == 5 && !handler.IsKeyword(args[4], "S") && !handler.IsKeyword(args[4], "MS"):
-		if tx.FeatureVersion() >= store.FeatureV6 {
+		if tx.FeatureVersion() >= features.V6 {
 			return expireMemberUsage.At(tx.FeatureVersion()).Error(errUnit.Str)
 		}
 		return errUnit
@@ -107,7 +108,7 @@ func earlyWithLease(args []string) bool {
 // That form is the heartbeat of a registration, and declares the pool.
 func pexpireMember(tx *store.Tx, args []string) resp.Reply {
 	if len(args) > 4 {
-		if id, ok := handler.ParseInt(args[5]); !ok || id < 0 {
+		if id, ok := core.ParseInt(args[5]); !ok || id < 0 {
 			return errLeaseOption
 		}
 		if _, refusal := handler.DeadlineOf(args[0], args[3], tx.Now(), 1); refusal.IsError() {

@@ -1,9 +1,10 @@
 package keyspace
 
 import (
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -49,7 +50,7 @@ func renameKey(tx *store.Tx, from, to string) {
 // limitedWithLeases puts a fast command under the limits of a request if its key may have attachments, which it copies.
 func limitedWithLeases(run func(*store.Tx, []string) resp.Reply) func(*store.Tx, []string) resp.Reply {
 	return func(tx *store.Tx, args []string) resp.Reply {
-		if tx.FeatureVersion() < store.FeatureV5 || tx.On(store.Leases).Len() == 0 {
+		if tx.FeatureVersion() < features.V5 || tx.On(store.Leases).Len() == 0 {
 			return run(tx, args)
 		}
 		return core.RunRequest(&core.Spec{Flags: core.Write}, tx, func() resp.Reply { return run(tx, args) })
@@ -122,7 +123,7 @@ func copyTo(tx, dst *store.Tx, from, to string, replace bool) resp.Reply {
 		dst.RevokeReturns(to)
 	}
 	tx.CopyTo(dst, from, to)
-	if user, restricted := tx.Caller().(core.Judge); restricted && tx.FeatureVersion() >= store.FeatureV5 {
+	if user, restricted := tx.Caller().(core.Judge); restricted && tx.FeatureVersion() >= features.V5 {
 		dst.DetachLeases(to, func(lease string) bool { return !keepsLease(tx, user, lease, from) })
 	}
 	core.Notify(dst, core.GenericEvents, "copy_to", to)

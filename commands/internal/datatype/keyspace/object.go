@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -11,7 +12,7 @@ var errNoLRU = resp.Error("ERR An LFU maxmemory policy is selected, idle time no
 func objectEncoding(tx *store.Tx, args []string) resp.Reply {
 	return ofKey(tx, args[2], func(key string) resp.Reply {
 		encoding := tx.Encoding(key)
-		if encoding == "listpack" && tx.FeatureVersion() >= store.FeatureV3 && tx.HasExpiringFields(key) {
+		if encoding == "listpack" && tx.FeatureVersion() >= features.V3 && tx.HasExpiringFields(key) {
 			encoding = "listpackex"
 		}
 		return resp.Bulk(encoding)
@@ -50,7 +51,7 @@ func ofKey(tx *store.Tx, key string, f func(key string) resp.Reply) resp.Reply {
 
 func objectHelp(tx *store.Tx, _ []string) resp.Reply {
 	freq, idle := "Logarithmic access counter. Needs an LFU policy.", "Seconds since the key was used."
-	if tx.FeatureVersion() == store.FeatureV1 { // the reply may be part of a log entry's
+	if tx.FeatureVersion() == features.V1 { // the reply may be part of a log entry's
 		freq, idle = "How often the key is used. Not kept by this server.", idle+" Always 0: not kept by this server."
 	}
 	return handler.HelpReply("OBJECT",

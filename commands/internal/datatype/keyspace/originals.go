@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"coordd/commands/internal/glob"
+	"coordd/commands/glob"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"

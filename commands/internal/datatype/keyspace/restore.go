@@ -3,10 +3,10 @@ package keyspace
 import (
 	"math"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/datatype/streams"
 	"coordd/commands/internal/datatype/zsets"
-	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
 	"coordd/internal/rdb"
 	"coordd/resp"
@@ -31,21 +31,21 @@ func parseRestore(args []string) (o restoreOptions, refusal resp.Reply) {
 		case handler.IsKeyword(word, "IDLETIME") && more && !o.freq:
 			i++
 			o.idle = true
-			if n, ok := handler.ParseInt(args[i]); !ok {
+			if n, ok := core.ParseInt(args[i]); !ok {
 				return o, errs.NotInteger
 			} else if n < 0 {
 				return o, errIdleTime
 			}
-			o.idleSeconds, _ = handler.ParseInt(args[i])
+			o.idleSeconds, _ = core.ParseInt(args[i])
 		case handler.IsKeyword(word, "FREQ") && more && !o.idle:
 			i++
 			o.freq = true
-			if n, ok := handler.ParseInt(args[i]); !ok {
+			if n, ok := core.ParseInt(args[i]); !ok {
 				return o, errs.NotInteger
 			} else if n < 0 || n > math.MaxUint8 {
 				return o, errFreq
 			}
-			o.frequency, _ = handler.ParseInt(args[i])
+			o.frequency, _ = core.ParseInt(args[i])
 		default:
 			return o, errs.Syntax
 		}
@@ -67,7 +67,7 @@ func restore(tx *store.Tx, args []string) resp.Reply {
 	if over == store.LockType { // ended by UNLOCK, DEL or its deadline only
 		return errs.WrongType
 	}
-	at, ok := handler.ParseInt(args[2])
+	at, ok := core.ParseInt(args[2])
 	if !ok {
 		return errs.NotInteger
 	}

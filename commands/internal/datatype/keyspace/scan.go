@@ -1,7 +1,7 @@
 package keyspace
 
 import (
-	"coordd/commands/internal/glob"
+	"coordd/commands/glob"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"

@@ -1,8 +1,8 @@
 package keyspace
 
 import (
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
 	"coordd/resp"

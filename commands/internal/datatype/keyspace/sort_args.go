@@ -3,7 +3,8 @@ package keyspace
 import (
 	"strings"
 
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -33,8 +34,8 @@ func parseSort(args []string, stores bool) (o sortOptions, refusal resp.Reply) {
 			o.alpha = true
 		case handler.IsKeyword(word, "LIMIT") && left >= 2:
 			var ok1, ok2 bool
-			o.offset, ok1 = handler.ParseInt(args[i+1])
-			o.count, ok2 = handler.ParseInt(args[i+2])
+			o.offset, ok1 = core.ParseInt(args[i+1])
+			o.count, ok2 = core.ParseInt(args[i+2])
 			if !ok1 || !ok2 {
 				return o, errs.NotInteger
 			}

@@ -1,8 +1,9 @@
 package lists
 
 import (
-	"coordd/commands/internal/errs"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -59,7 +60,7 @@ func blmpop(tx *store.Tx, args []string) resp.Reply {
 	if _, refusal := handler.ParseBlockTimeout(args[1]); refusal.IsError() {
 		return refusal
 	}
-	if tx.Cost().Budget == 0 && tx.FeatureVersion() >= store.FeatureV3 {
+	if tx.Cost().Budget == 0 && tx.FeatureVersion() >= features.V3 {
 		o.count = min(o.count, maxBlockingPop)
 	}
 	return o.pop(tx)

@@ -4,13 +4,14 @@ import (
 	"slices"
 	"testing"
 
+	"coordd/internal/features"
 	"coordd/store"
 )
 
 func TestBlockingPopIsBounded(t *testing.T) {
 	const length = maxBlockingPop + 1
 	for _, c := range []struct{ version, budget, want int }{
-		{store.FeatureV2, 0, length}, {store.FeatureV3, 0, maxBlockingPop}, {store.FeatureV3, 1 << 30, length},
+		{features.V2, 0, length}, {features.V3, 0, maxBlockingPop}, {features.V3, 1 << 30, length},
 	} {
 		s := store.New(func(string) uint16 { return 0 })
 		s.SetFeatureVersion(c.version)

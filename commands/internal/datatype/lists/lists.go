@@ -1,8 +1,8 @@
 package lists
 
 import (
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
 	"coordd/resp"
@@ -191,7 +191,7 @@ func lindex(l *store.List, args []string) resp.Reply {
 	if l == nil {
 		return resp.Null
 	}
-	n, ok := handler.ParseInt(args[2])
+	n, ok := core.ParseInt(args[2])
 	if !ok {
 		return errs.NotInteger
 	}
@@ -203,8 +203,8 @@ func lindex(l *store.List, args []string) resp.Reply {
 }
 
 func lrange(tx *store.Tx, args []string) resp.Reply {
-	start, ok1 := handler.ParseInt(args[2])
-	stop, ok2 := handler.ParseInt(args[3])
+	start, ok1 := core.ParseInt(args[2])
+	stop, ok2 := core.ParseInt(args[3])
 	if !ok1 || !ok2 {
 		return errs.NotInteger
 	}

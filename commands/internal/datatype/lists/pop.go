@@ -4,9 +4,10 @@ import (
 	"math"
 	"slices"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -23,7 +24,7 @@ func pop(tx *store.Tx, args []string, name string, end listEnd) resp.Reply {
 	counted, n := len(args) == 3, int64(1)
 	if counted {
 		var ok bool
-		if n, ok = handler.ParseInt(args[2]); !ok || n < 0 {
+		if n, ok = core.ParseInt(args[2]); !ok || n < 0 {
 			return errs.NotPositive
 		}
 	}
@@ -61,7 +62,7 @@ type lmpopOptions struct {
 
 // parseLMPop reads everything after the command's name.
 func parseLMPop(args []string) (o lmpopOptions, refusal resp.Reply) {
-	n, ok := handler.ParseInt(args[0])
+	n, ok := core.ParseInt(args[0])
 	if !ok || n <= 0 {
 		return o, errs.NumKeys
 	}
@@ -103,8 +104,8 @@ func (o lmpopOptions) pop(tx *store.Tx) resp.Reply {
 }
 
 func ltrim(tx *store.Tx, args []string) resp.Reply {
-	start, ok1 := handler.ParseInt(args[2])
-	stop, ok2 := handler.ParseInt(args[3])
+	start, ok1 := core.ParseInt(args[2])
+	stop, ok2 := core.ParseInt(args[3])
 	if !ok1 || !ok2 {
 		return errs.NotInteger
 	}
@@ -130,11 +131,11 @@ func trimsAll(start, stop int64) bool { return start > stop && (start < 0) == (s
 var errCountRange = resp.Error("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
 
 func lrem(tx *store.Tx, args []string) resp.Reply {
-	count, ok := handler.ParseInt(args[2])
+	count, ok := core.ParseInt(args[2])
 	if !ok {
 		return errs.NotInteger
 	}
-	if count == math.MinInt64 && tx.FeatureVersion() >= store.FeatureV3 {
+	if count == math.MinInt64 && tx.FeatureVersion() >= features.V3 {
 		return errCountRange
 	}
 	l, err := tx.List(args[1])
@@ -159,7 +160,7 @@ func lrem(tx *store.Tx, args []string) resp.Reply {
 // list for many, which can change its encoding.
 func removeAll(tx *store.Tx, l *store.List, falling []int) {
 	const many = 1000
-	if len(falling) <= many || tx.FeatureVersion() >= store.FeatureV4 {
+	if len(falling) <= many || tx.FeatureVersion() >= features.V4 {
 		l.RemoveEach(falling)
 		return
 	}

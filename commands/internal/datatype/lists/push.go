@@ -1,9 +1,10 @@
 package lists
 
 import (
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -76,7 +77,7 @@ func lset(tx *store.Tx, args []string) resp.Reply {
 	if l == nil {
 		return errs.NoSuchKey
 	}
-	n, ok := handler.ParseInt(args[2])
+	n, ok := core.ParseInt(args[2])
 	if !ok {
 		return errs.NotInteger
 	}
@@ -117,7 +118,7 @@ func move(tx *store.Tx, source, destination string, from, to listEnd) resp.Reply
 	if err != nil {
 		return errs.FromStore(err)
 	}
-	if into == nil && core.OutOfHeadroom(tx) && tx.FeatureVersion() >= store.FeatureV9 {
+	if into == nil && core.OutOfHeadroom(tx) && tx.FeatureVersion() >= features.V9 {
 		return errs.OOM
 	}
 	l, _ = tx.MakeList(source) // both are lists, or absent

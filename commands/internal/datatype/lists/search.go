@@ -3,8 +3,8 @@ package lists
 import (
 	"math"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -72,7 +72,7 @@ func parseLPos(args []string) (o lposOptions, refusal resp.Reply) {
 		if i+1 == len(args) {
 			return o, errs.Syntax
 		}
-		n, ok := handler.ParseInt(args[i+1])
+		n, ok := core.ParseInt(args[i+1])
 		switch word := args[i]; {
 		case handler.IsKeyword(word, "RANK"):
 			switch {

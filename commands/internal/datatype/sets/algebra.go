@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -217,7 +217,7 @@ func sinterCard(tx *store.Tx, args []string) resp.Reply {
 }
 
 func parseInterCard(args []string) (keys []string, limit int64, refusal resp.Reply) {
-	n, ok := handler.ParseInt(args[0])
+	n, ok := core.ParseInt(args[0])
 	switch {
 	case !ok || n <= 0:
 		return nil, 0, errs.NumKeys
@@ -229,7 +229,7 @@ func parseInterCard(args []string) (keys []string, limit int64, refusal resp.Rep
 		if !handler.IsKeyword(rest[0], "LIMIT") || len(rest) == 1 {
 			return nil, 0, errs.Syntax
 		}
-		if limit, ok = handler.ParseInt(rest[1]); !ok || limit < 0 {
+		if limit, ok = core.ParseInt(rest[1]); !ok || limit < 0 {
 			return nil, 0, errs.LimitNegative
 		}
 	}

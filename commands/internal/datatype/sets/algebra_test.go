@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"coordd/commands/errs"
 	"coordd/commands/internal/datatype/sets"
 	"coordd/commands/internal/enginetest"
-	"coordd/commands/internal/errs"
 )
 
 // A command that names one large set again and again is refused before it begins.

@@ -1,8 +1,8 @@
 package sets
 
 import (
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -29,7 +29,7 @@ func spop(tx *store.Tx, args []string) resp.Reply {
 }
 
 func spopCount(tx *store.Tx, args []string) resp.Reply {
-	count, ok := handler.ParseInt(args[2])
+	count, ok := core.ParseInt(args[2])
 	if !ok || count < 0 {
 		return errs.NotPositive
 	}

@@ -4,9 +4,10 @@ import (
 	"math"
 	"strings"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -27,7 +28,7 @@ type addOptions struct {
 // parseAddOptions reads the options of XADD (add) or XTRIM.
 func parseAddOptions(tx *store.Tx, args []string, add bool) (o addOptions, refusal resp.Reply) {
 	limit, limited := int64(0), false
-	takesPolicy := tx.FeatureVersion() >= store.FeatureV2
+	takesPolicy := tx.FeatureVersion() >= features.V2
 	i := 2
 options:
 	for ; i < len(args); i++ {
@@ -44,7 +45,7 @@ options:
 		case handler.IsKeyword(args[i], "LIMIT") && more:
 			i++
 			var ok bool
-			if limit, ok = handler.ParseInt(args[i]); !ok {
+			if limit, ok = core.ParseInt(args[i]); !ok {
 				return o, errs.NotInteger
 			} else if limit < 0 {
 				return o, errTrimLimit
@@ -52,7 +53,7 @@ options:
 			limited = true
 		case add && handler.IsKeyword(args[i], "NOMKSTREAM"):
 			o.noMake = true
-		case add && tx.FeatureVersion() >= store.FeatureV3 && isIdempotencyOption(args[i:]):
+		case add && tx.FeatureVersion() >= features.V3 && isIdempotencyOption(args[i:]):
 			if i, refusal = o.idempotency.parse(args, i); refusal.IsError() {
 				return o, refusal
 			}
@@ -94,7 +95,7 @@ func (o *addOptions) parseThreshold(args []string, i int) (last int, refusal res
 		}
 		return i, resp.Reply{}
 	}
-	n, ok := handler.ParseInt(args[i])
+	n, ok := core.ParseInt(args[i])
 	switch {
 	case !ok:
 		return i, errs.NotInteger

@@ -3,8 +3,8 @@ package streams
 import (
 	"math"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -22,7 +22,7 @@ func parseAutoClaim(args []string) (o autoClaimOptions, refusal resp.Reply) {
 	const usualCount, maxCount = 100, math.MaxInt64 / 16
 	o.count = usualCount
 	var ok bool
-	if o.minIdle, ok = handler.ParseInt(args[0]); !ok {
+	if o.minIdle, ok = core.ParseInt(args[0]); !ok {
 		return o, errAutoClaimIdle
 	}
 	if o.from, refusal = parseStart(args[1]); refusal.IsError() {
@@ -32,7 +32,7 @@ func parseAutoClaim(args []string) (o autoClaimOptions, refusal resp.Reply) {
 		switch {
 		case handler.IsKeyword(args[i], "COUNT") && i+1 < len(args):
 			i++
-			if o.count, ok = handler.ParseInt(args[i]); !ok || o.count < 1 || o.count > maxCount {
+			if o.count, ok = core.ParseInt(args[i]); !ok || o.count < 1 || o.count > maxCount {
 				return o, errs.CountNotAbove0
 			}
 		case handler.IsKeyword(args[i], "JUSTID"):

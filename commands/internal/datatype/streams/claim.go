@@ -1,8 +1,8 @@
 package streams
 
 import (
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -104,18 +104,18 @@ func parseClaim(args []string, now int64) (o claimOptions, refusal resp.Reply) {
 			o.justID = true
 		case handler.IsKeyword(word, "IDLE") && more:
 			i++
-			if o.at, ok = handler.ParseInt(args[i]); !ok {
+			if o.at, ok = core.ParseInt(args[i]); !ok {
 				return o, errClaimIdleOption
 			}
 			o.at = now - o.at
 		case handler.IsKeyword(word, "TIME") && more:
 			i++
-			if o.at, ok = handler.ParseInt(args[i]); !ok {
+			if o.at, ok = core.ParseInt(args[i]); !ok {
 				return o, errClaimTime
 			}
 		case handler.IsKeyword(word, "RETRYCOUNT") && more:
 			i++
-			if o.retryCount, ok = handler.ParseInt(args[i]); !ok {
+			if o.retryCount, ok = core.ParseInt(args[i]); !ok {
 				return o, errClaimRetryCount
 			}
 		case handler.IsKeyword(word, "LASTID") && more:
@@ -139,7 +139,7 @@ func xclaim(tx *store.Tx, args []string) resp.Reply {
 	case s.Group(args[2]) == nil:
 		return errNoGroup(args[1], args[2], "")
 	}
-	minIdle, ok := handler.ParseInt(args[4])
+	minIdle, ok := core.ParseInt(args[4])
 	if !ok {
 		return errClaimIdle
 	}

@@ -3,8 +3,8 @@ package streams
 import (
 	"slices"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -29,7 +29,7 @@ func parseRefPolicy(arg string) (policy store.RefPolicy, ok bool) {
 
 // countedIDs returns the IDs of "numids id ...", unparsed.
 func countedIDs(args []string, badCount, tooFew resp.Reply) (ids []string, refusal resp.Reply) {
-	n, ok := handler.ParseInt(args[0])
+	n, ok := core.ParseInt(args[0])
 	switch {
 	case !ok || n < 1:
 		return nil, badCount

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -13,7 +14,7 @@ import (
 // deliver makes an entry pending for a consumer. Feature version 1 cannot store the
 // order of deliveries.
 func deliver(tx *store.Tx, g *store.Group, p store.Pending) {
-	if tx.FeatureVersion() < store.FeatureV2 {
+	if tx.FeatureVersion() < features.V2 {
 		g.Assign(p)
 	} else {
 		g.Deliver(p)
@@ -22,7 +23,7 @@ func deliver(tx *store.Tx, g *store.Group, p store.Pending) {
 
 // nextDelivery increments a delivery count. The maximum is XNACK FATAL's mark, and stays.
 func nextDelivery(tx *store.Tx, deliveries int64) int64 {
-	if deliveries == math.MaxInt64 && tx.FeatureVersion() >= store.FeatureV2 {
+	if deliveries == math.MaxInt64 && tx.FeatureVersion() >= features.V2 {
 		return deliveries
 	}
 	return deliveries + 1
@@ -31,7 +32,7 @@ func nextDelivery(tx *store.Tx, deliveries int64) int64 {
 // ClaimProbe returns a read-only check of whether an XREADGROUP would claim an entry, or
 // nil if it has no CLAIM option.
 func ClaimProbe(args []string) func(*store.Tx) bool {
-	o, _ := parseXRead(args, 0, store.LatestFeatureVersion)
+	o, _ := parseXRead(args, 0, features.Latest)
 	if !o.claims {
 		return nil
 	}

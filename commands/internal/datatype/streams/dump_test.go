@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"coordd/commands/errs"
 	"coordd/commands/internal/enginetest"
-	"coordd/commands/internal/errs"
 	"coordd/commands/transcript"
 	"coordd/internal/rdb"
 	"coordd/resp"

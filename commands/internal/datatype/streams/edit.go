@@ -1,8 +1,8 @@
 package streams
 
 import (
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -42,7 +42,7 @@ func xsetID(tx *store.Tx, args []string) resp.Reply {
 	for i := 3; i < len(args); i += 2 {
 		switch {
 		case handler.IsKeyword(args[i], "ENTRIESADDED") && i+1 < len(args):
-			if added, ok = handler.ParseInt(args[i+1]); !ok {
+			if added, ok = core.ParseInt(args[i+1]); !ok {
 				return errs.NotInteger
 			} else if added < 0 {
 				return errEntriesAdded

@@ -1,8 +1,8 @@
 package streams
 
 import (
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -23,7 +23,7 @@ func parseGroupOptions(args []string, create bool) (o groupOptions, refusal resp
 		case handler.IsKeyword(args[i], "ENTRIESREAD") && i+1 < len(args):
 			i++
 			var ok bool
-			if o.read, ok = handler.ParseInt(args[i]); !ok {
+			if o.read, ok = core.ParseInt(args[i]); !ok {
 				return o, errs.NotInteger
 			} else if o.read < store.Unknown {
 				return o, errEntriesRead

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands/internal/errs"
-	"coordd/commands/internal/handler"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -40,7 +40,7 @@ func parseID(arg string, missing uint64) (id store.StreamID, ok bool) {
 // parseUnsigned takes what C's strtoull takes, as Redis does with ids: blanks, a
 // sign (a minus counts from the top) and zeros before the digits.
 func parseUnsigned(s string) (uint64, bool) {
-	if n, ok := handler.ParseInt(s); ok {
+	if n, ok := core.ParseInt(s); ok {
 		return uint64(n), n >= 0
 	}
 	s = strings.TrimLeft(s, " \t\n\v\f\r")

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -107,7 +108,7 @@ func parseIdempotencyLimits(args []string) (l store.IdempotencyLimits, refusal r
 
 // parseLimit reads an option's value, from 1 to most, into a limit that is still 0.
 func parseLimit(limit *int64, option []string, most int64, outOfRange resp.Reply) (refusal resp.Reply) {
-	n, ok := handler.ParseInt(option[1])
+	n, ok := core.ParseInt(option[1])
 	switch {
 	case *limit != 0:
 		return resp.Error("ERR " + strings.ToUpper(option[0]) + " specified multiple times")

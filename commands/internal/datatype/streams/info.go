@@ -1,7 +1,8 @@
 package streams
 
 import (
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -129,7 +130,7 @@ func parseInfoStream(args []string) (full bool, count int64, refusal resp.Reply)
 	case len(options) == 1:
 		return true, usual, resp.Reply{}
 	default:
-		n, ok := handler.ParseInt(options[2])
+		n, ok := core.ParseInt(options[2])
 		if !ok {
 			return false, 0, errs.NotInteger
 		}

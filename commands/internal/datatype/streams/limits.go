@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"strconv"
 
-	"coordd/commands/internal/errs"
-	"coordd/commands/internal/handler"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -24,7 +24,7 @@ func setLimits(tx *store.Tx, args []string) resp.Reply {
 	var l store.StreamLimits
 	for i, limit := range []*int64{&l.Node.Entries, &l.Node.Bytes, &l.Idempotency.Seconds, &l.Idempotency.PerProducer} {
 		var ok bool
-		if *limit, ok = handler.ParseInt(args[i+1]); !ok || *limit < 0 {
+		if *limit, ok = core.ParseInt(args[i+1]); !ok || *limit < 0 {
 			return errs.NotInteger
 		}
 	}

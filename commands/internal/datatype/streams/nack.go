@@ -3,8 +3,8 @@ package streams
 import (
 	"math"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -36,7 +36,7 @@ func parseNack(args []string) (o nackOptions, refusal resp.Reply) {
 		case handler.IsKeyword(args[i], "RETRYCOUNT") && more:
 			i++
 			var ok bool
-			if o.retryCount, ok = handler.ParseInt(args[i]); !ok {
+			if o.retryCount, ok = core.ParseInt(args[i]); !ok {
 				return o, errs.NotInteger
 			} else if o.retryCount < 0 {
 				return o, errNackRetryCount

@@ -3,7 +3,8 @@ package streams
 import (
 	"strconv"
 
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -24,14 +25,14 @@ func parsePending(args []string) (o pendingOptions, refusal resp.Reply) {
 	}
 	var ok bool
 	if handler.IsKeyword(args[0], "IDLE") {
-		if o.minIdle, ok = handler.ParseInt(args[1]); !ok {
+		if o.minIdle, ok = core.ParseInt(args[1]); !ok {
 			return o, errs.NotInteger
 		}
 		if args = args[2:]; len(args) < 3 {
 			return o, errs.Syntax
 		}
 	}
-	if o.count, ok = handler.ParseInt(args[2]); !ok {
+	if o.count, ok = core.ParseInt(args[2]); !ok {
 		return o, errs.NotInteger
 	}
 	if o.from, refusal = parseStart(args[0]); refusal.IsError() {

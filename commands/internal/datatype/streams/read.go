@@ -3,8 +3,10 @@ package streams
 import (
 	"math"
 
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -37,13 +39,13 @@ func parseXRead(args []string, now int64, version int) (o xreadOptions, refusal 
 			o.blocks = true
 		case handler.IsKeyword(args[i], "COUNT") && more > 0:
 			i++
-			if o.count, ok = handler.ParseInt(args[i]); !ok {
+			if o.count, ok = core.ParseInt(args[i]); !ok {
 				return o, errs.NotInteger
 			}
 			o.count = max(o.count, 0)
-		case handler.IsKeyword(args[i], "CLAIM") && more > 0 && version >= store.FeatureV2:
+		case handler.IsKeyword(args[i], "CLAIM") && more > 0 && version >= features.V2:
 			i++
-			switch o.minIdle, o.claims = handler.ParseInt(args[i]); {
+			switch o.minIdle, o.claims = core.ParseInt(args[i]); {
 			case !inGroup:
 				return o, errReadClaim
 			case !o.claims:
@@ -82,7 +84,7 @@ func parseXRead(args []string, now int64, version int) (o xreadOptions, refusal 
 
 // parseTimeoutMillis reads how long to wait, in ms; 0 is forever.
 func parseTimeoutMillis(arg string, now int64) (millis int64, refusal resp.Reply) {
-	millis, ok := handler.ParseInt(arg)
+	millis, ok := core.ParseInt(arg)
 	switch {
 	case !ok:
 		return 0, errTimeoutNotInt
@@ -106,7 +108,7 @@ func HasBlock(args []string) bool {
 			return true
 		case handler.IsKeyword(args[i], "COUNT"):
 			i++
-			if _, ok := handler.ParseInt(args[i]); !ok {
+			if _, ok := core.ParseInt(args[i]); !ok {
 				return false
 			}
 		case handler.IsKeyword(args[i], "GROUP"):
@@ -156,7 +158,7 @@ func xread(tx *store.Tx, args []string) resp.Reply {
 		case "$":
 			behind[i] = s.Last()
 		case "+":
-			if tx.FeatureVersion() < store.FeatureV2 {
+			if tx.FeatureVersion() < features.V2 {
 				return errStreamID
 			}
 			if s.Len() > 0 {
@@ -191,6 +193,6 @@ func xread(tx *store.Tx, args []string) resp.Reply {
 // BlockTimeout reports whether an XREAD or XREADGROUP blocks, and for how long.
 // name is the command in lower case.
 func BlockTimeout(name string, args []string) (ms int64, waits bool, refusal resp.Reply) {
-	o, refusal := parseXRead(args, 0, store.LatestFeatureVersion)
+	o, refusal := parseXRead(args, 0, features.Latest)
 	return o.blockMillis, o.blocks && (name == "xread" || !o.asksHistory()), refusal
 }

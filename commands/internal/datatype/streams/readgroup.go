@@ -3,9 +3,10 @@ package streams
 import (
 	"slices"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -31,7 +32,7 @@ func xreadGroup(tx *store.Tx, args []string) resp.Reply {
 		case "$":
 			return errReadLast
 		case "+":
-			if tx.FeatureVersion() < store.FeatureV2 {
+			if tx.FeatureVersion() < features.V2 {
 				return errStreamID
 			}
 			return errReadTop

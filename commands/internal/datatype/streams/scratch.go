@@ -3,7 +3,7 @@ package streams
 import (
 	"fmt"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/store"
 )
 

@@ -1,10 +1,11 @@
 package streams
 
 import (
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/internal/resputil"
 	"coordd/resp"
@@ -25,7 +26,7 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Acknowledges entries delivered to a consumer group.",
 	},
 	{
-		Name: "xackdel", Arity: -6, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV2, Unbounded: core.Always, Keys: core.OneKey, KeyMode: "RW update delete", Since: "8.2.0", Data: xackDel,
+		Name: "xackdel", Arity: -6, Flags: core.Write | core.Fast, SinceFeature: features.V2, Unbounded: core.Always, Keys: core.OneKey, KeyMode: "RW update delete", Since: "8.2.0", Data: xackDel,
 		Syntax:  "key group [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
 		Summary: "Acknowledges entries and removes them from the stream.",
 	},
@@ -40,7 +41,7 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Scans for idle pending entries and transfers them to a consumer.",
 	},
 	{
-		Name: "xcfgset", Arity: -2, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV3, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "8.6.0", Data: xcfgSet,
+		Name: "xcfgset", Arity: -2, Flags: core.Write | core.Fast, SinceFeature: features.V3, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "8.6.0", Data: xcfgSet,
 		Syntax:  "key [IDMP-DURATION seconds] [IDMP-MAXSIZE count]",
 		Summary: "Sets how long a stream remembers the messages of idempotent producers.",
 	},
@@ -55,7 +56,7 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Removes entries from a stream.",
 	},
 	{
-		Name: "xdelex", Arity: -5, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV2, Unbounded: core.Always, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "8.2.0", Data: xdelEx,
+		Name: "xdelex", Arity: -5, Flags: core.Write | core.Fast, SinceFeature: features.V2, Unbounded: core.Always, Keys: core.OneKey, KeyMode: core.KeyDelete, Since: "8.2.0", Data: xdelEx,
 		Syntax:  "key [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
 		Summary: "Removes entries, with a policy for the groups that refer to them.",
 	},
@@ -121,7 +122,7 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Returns the number of entries of a stream.",
 	},
 	{
-		Name: "xnack", Arity: -7, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "8.8.0", Data: xnack,
+		Name: "xnack", Arity: -7, Flags: core.Write | core.Fast, SinceFeature: features.V2, Keys: core.OneKey, KeyMode: core.KeyUpdate, Since: "8.8.0", Data: xnack,
 		Syntax:  "key group <SILENT | FAIL | FATAL> IDS numids id [id ...] [RETRYCOUNT count] [FORCE]",
 		Summary: "Releases pending entries, so that any consumer can claim them at once.",
 	},
@@ -163,7 +164,7 @@ var Group = core.Group{Name: "stream", Specs: []core.Spec{
 		Summary: "Removes the oldest entries of a stream.",
 	},
 	{
-		Name: logcmd.StreamLimits, Arity: 5, Flags: core.Write | core.Internal, SinceFeature: store.FeatureV3, Since: "coordd", Data: setLimits,
+		Name: logcmd.StreamLimits, Arity: 5, Flags: core.Write | core.Internal, SinceFeature: features.V3, Since: "coordd", Data: setLimits,
 		Summary: "Sets a group's limits for stream nodes and idempotent producers.",
 	},
 }}
@@ -228,7 +229,7 @@ func streamRange(tx *store.Tx, args []string, start, stop string,
 		if !handler.IsKeyword(args[i], "COUNT") || i+1 == len(args) {
 			return errs.Syntax
 		}
-		n, ok := handler.ParseInt(args[i+1])
+		n, ok := core.ParseInt(args[i+1])
 		if !ok {
 			return errs.NotInteger
 		}

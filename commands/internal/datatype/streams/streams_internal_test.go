@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/store"
+	"coordd/internal/features"
 )
 
 func TestParseXRead(t *testing.T) {
@@ -20,7 +20,7 @@ func TestParseXRead(t *testing.T) {
 		"XREADGROUP NOACK BLOCK 5 COUNT 2 GROUP STREAMS c STREAMS a >": {
 			group: "STREAMS", consumer: "c", noAck: true, count: 2, blocks: true, blockMillis: 5, keys: []string{"a"}, ids: []string{">"}},
 	} {
-		got, refusal := parseXRead(strings.Fields(line), 1000, store.LatestFeatureVersion)
+		got, refusal := parseXRead(strings.Fields(line), 1000, features.Latest)
 		if refusal.IsError() || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v, %s, want %+v", line, got, refusal.Str, want)
 		}
@@ -30,7 +30,7 @@ func TestParseXRead(t *testing.T) {
 		wait    int64
 		refused bool
 	}{{most - 1000, false}, {most - 999, true}} {
-		_, refusal := parseXRead([]string{"XREAD", "BLOCK", fmt.Sprint(c.wait), "STREAMS", "a", "0"}, 1000, store.LatestFeatureVersion)
+		_, refusal := parseXRead([]string{"XREAD", "BLOCK", fmt.Sprint(c.wait), "STREAMS", "a", "0"}, 1000, features.Latest)
 		if refusal.IsError() != c.refused {
 			t.Errorf("to wait %d ms: %q", c.wait, refusal.Str)
 		}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"coordd/commands"
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
 	"coordd/commands/transcript"
 	"coordd/resp"

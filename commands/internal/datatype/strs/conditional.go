@@ -8,8 +8,8 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -95,7 +95,7 @@ func delEx(tx *store.Tx, args []string) resp.Reply {
 
 // msetExPairs returns the keys and values of MSETEX.
 func msetExPairs(args []string) (pairs []string, refusal resp.Reply) {
-	n, ok := handler.ParseInt(args[1])
+	n, ok := core.ParseInt(args[1])
 	switch {
 	case !ok || n < 1 || n > math.MaxInt32:
 		return nil, errNumKeys

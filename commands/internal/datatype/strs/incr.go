@@ -4,8 +4,8 @@ import (
 	"math"
 	"strconv"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -15,7 +15,7 @@ func incr(tx *store.Tx, args []string) resp.Reply { return addInt(tx, args[1], 1
 func decr(tx *store.Tx, args []string) resp.Reply { return addInt(tx, args[1], -1) }
 
 func incrBy(tx *store.Tx, args []string) resp.Reply {
-	n, ok := handler.ParseInt(args[2])
+	n, ok := core.ParseInt(args[2])
 	if !ok {
 		return errs.NotInteger
 	}
@@ -23,7 +23,7 @@ func incrBy(tx *store.Tx, args []string) resp.Reply {
 }
 
 func decrBy(tx *store.Tx, args []string) resp.Reply {
-	n, ok := handler.ParseInt(args[2])
+	n, ok := core.ParseInt(args[2])
 	if !ok {
 		return errs.NotInteger
 	}
@@ -41,7 +41,7 @@ func addInt(tx *store.Tx, key string, by int64) resp.Reply {
 	n := int64(0)
 	if exists {
 		var ok bool
-		if n, ok = handler.ParseInt(v); !ok {
+		if n, ok = core.ParseInt(v); !ok {
 			return errs.NotInteger
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"math/big"
 	"strconv"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -61,7 +61,7 @@ func parseIncrex(args []string) (o increxOptions, refusal resp.Reply) {
 func (o *increxOptions) parseIncrement(option, arg string) (refusal resp.Reply) {
 	var ok bool
 	if option == "BYINT" {
-		if o.byInt, ok = handler.ParseInt(arg); !ok {
+		if o.byInt, ok = core.ParseInt(arg); !ok {
 			return errNumber("Increment", notInteger)
 		}
 	} else if o.byFloat, ok = handler.ParseLongDouble(arg); !ok {
@@ -94,12 +94,12 @@ type boundedAdder func(old string) (value string, reply resp.Reply)
 
 func (o *increxOptions) intAdder() (boundedAdder, resp.Reply) {
 	lower, upper := int64(math.MinInt64), int64(math.MaxInt64)
-	refusal := parseBounds(o, &lower, &upper, handler.ParseInt, notInteger)
+	refusal := parseBounds(o, &lower, &upper, core.ParseInt, notInteger)
 	if !refusal.IsError() && lower > upper {
 		refusal = errBounds
 	}
 	return func(text string) (string, resp.Reply) {
-		old, ok := handler.ParseInt(text)
+		old, ok := core.ParseInt(text)
 		if !ok {
 			return "", errs.NotInteger
 		}

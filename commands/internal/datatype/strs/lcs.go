@@ -1,8 +1,8 @@
 package strs
 
 import (
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -56,7 +56,7 @@ func parseLCSOptions(args []string) (o lcsOptions, refusal resp.Reply) {
 			o.withMatchLen = true
 		case handler.IsKeyword(word, "MINMATCHLEN") && i+1 < len(args):
 			i++
-			n, ok := handler.ParseInt(args[i])
+			n, ok := core.ParseInt(args[i])
 			if !ok {
 				return o, errs.NotInteger
 			}

@@ -1,16 +1,16 @@
 package strs
 
 import (
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
 )
 
 func getRange(tx *store.Tx, args []string) resp.Reply {
-	start, ok1 := handler.ParseInt(args[2])
-	end, ok2 := handler.ParseInt(args[3])
+	start, ok1 := core.ParseInt(args[2])
+	end, ok2 := core.ParseInt(args[3])
 	if !ok1 || !ok2 {
 		return errs.NotInteger
 	}
@@ -31,7 +31,7 @@ func getRange(tx *store.Tx, args []string) resp.Reply {
 }
 
 func setRange(tx *store.Tx, args []string) resp.Reply {
-	offset, ok := handler.ParseInt(args[2])
+	offset, ok := core.ParseInt(args[2])
 	if !ok {
 		return errs.NotInteger
 	}

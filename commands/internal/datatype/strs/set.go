@@ -1,9 +1,10 @@
 package strs
 
 import (
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -59,10 +60,10 @@ func expiryKeyword(arg string) string {
 
 func set(tx *store.Tx, args []string) resp.Reply {
 	o, ok := parseSetOptions(args[3:], false)
-	if !ok || o.condition.option != "" && tx.FeatureVersion() < store.FeatureV2 {
+	if !ok || o.condition.option != "" && tx.FeatureVersion() < features.V2 {
 		return errs.Syntax
 	}
-	if ttl, _ := handler.ParseInt(o.expiry.Arg); core.LastsWithLease(tx, ttl) && !o.expiry.Absolute() {
+	if ttl, _ := core.ParseInt(o.expiry.Arg); core.LastsWithLease(tx, ttl) && !o.expiry.Absolute() {
 		o.expiry = handler.Expiry{}
 	}
 	at, refusal := o.expiry.Deadline(tx.Now(), "set")

@@ -3,10 +3,11 @@ package strs
 import (
 	"strings"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -32,17 +33,17 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Summary: "Subtracts a number from an integer.",
 	},
 	{
-		Name: "delex", Arity: -2, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV2, Keys: core.OneKey, KeyMode: core.KeyDelete, KeyModeOf: delexKeyMode, Since: "8.4.0", Data: delEx,
+		Name: "delex", Arity: -2, Flags: core.Write | core.Fast, SinceFeature: features.V2, Keys: core.OneKey, KeyMode: core.KeyDelete, KeyModeOf: delexKeyMode, Since: "8.4.0", Data: delEx,
 		Syntax:  "key [IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest]",
 		Summary: "Deletes a key, optionally depending on its value or digest.",
 	},
 	{
-		Name: "delifeq", Arity: 3, Flags: core.Write | core.Fast, SinceFeature: store.FeatureV2, Keys: core.OneKey, KeyMode: core.KeyRemove, Since: "9.0.0", Data: delIfEq,
+		Name: "delifeq", Arity: 3, Flags: core.Write | core.Fast, SinceFeature: features.V2, Keys: core.OneKey, KeyMode: core.KeyRemove, Since: "9.0.0", Data: delIfEq,
 		Syntax:  "key value",
 		Summary: "Deletes a string if it has the given value.",
 	},
 	{
-		Name: "digest", Arity: 2, Flags: core.Read | core.Fast, SinceFeature: store.FeatureV2, Keys: core.OneKey, Since: "8.4.0", Data: digest,
+		Name: "digest", Arity: 2, Flags: core.Read | core.Fast, SinceFeature: features.V2, Keys: core.OneKey, Since: "8.4.0", Data: digest,
 		Syntax:  "key",
 		Summary: "Returns the XXH3 hash of a string.",
 	},
@@ -87,7 +88,7 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Summary: "Adds a number to a floating-point number.",
 	},
 	{
-		Name: "increx", Arity: -2, Flags: core.Write | core.DenyOOM | core.Fast, SinceFeature: store.FeatureV2, Keys: core.OneKey, Since: "8.8.0", Data: increx,
+		Name: "increx", Arity: -2, Flags: core.Write | core.DenyOOM | core.Fast, SinceFeature: features.V2, Keys: core.OneKey, Since: "8.8.0", Data: increx,
 		Syntax:  "key [BYFLOAT float | BYINT integer] [SATURATE] [LBOUND lowerbound] [UBOUND upperbound] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] [ENX]",
 		Summary: "Adds to a number within bounds and changes its TTL.",
 	},
@@ -107,7 +108,7 @@ var Group = core.Group{Name: "string", Specs: []core.Spec{
 		Summary: "Sets several strings at once.",
 	},
 	{
-		Name: "msetex", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, SinceFeature: store.FeatureV2, Keys: core.Keys{Find: msetExKeys}, Since: "8.4.0", Data: msetEx,
+		Name: "msetex", Arity: -4, Flags: core.Write | core.DenyOOM | core.Movable, SinceFeature: features.V2, Keys: core.Keys{Find: msetExKeys}, Since: "8.4.0", Data: msetEx,
 		KeyLayout: []core.KeySpec{{Flags: core.KeyOverwrite, Index: 1, Counted: true, Step: 2}},
 		Syntax:    "numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
 		Summary:   "Sets several strings at once, with one TTL.",

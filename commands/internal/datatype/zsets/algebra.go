@@ -5,10 +5,11 @@ import (
 	"math/bits"
 	"slices"
 
-	"coordd/commands/internal/core"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/datatype/sets"
-	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -74,7 +75,7 @@ func Replace(tx *store.Tx, key, event string, members []Scored) resp.Reply {
 		return resp.Int(0)
 	}
 	const stepsPerMember = 256
-	if tx.FeatureVersion() >= store.FeatureV2 { // for scripts; the request is charged for the writes
+	if tx.FeatureVersion() >= features.V2 { // for scripts; the request is charged for the writes
 		tx.Toil().Steps += len(members) * stepsPerMember
 	}
 	z, _ := tx.MakeZSet(key) // there is nothing now

@@ -1,7 +1,8 @@
 package zsets
 
 import (
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
@@ -16,7 +17,7 @@ type zmpopOptions struct {
 
 // parseZMPop reads from numkeys on.
 func parseZMPop(args []string) (o zmpopOptions, refusal resp.Reply) {
-	n, ok := handler.ParseInt(args[0])
+	n, ok := core.ParseInt(args[0])
 	if !ok || n <= 0 {
 		return o, errs.NumKeys
 	}

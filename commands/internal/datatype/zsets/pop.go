@@ -3,9 +3,10 @@ package zsets
 import (
 	"math"
 
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -23,7 +24,7 @@ func zpop(tx *store.Tx, args []string, highest bool) resp.Reply {
 	count, kind := int64(1), resp.ArrayKind
 	if len(args) == 3 {
 		var ok bool
-		if count, ok = handler.ParseInt(args[2]); !ok || count < 0 {
+		if count, ok = core.ParseInt(args[2]); !ok || count < 0 {
 			return errs.NotPositive
 		}
 		kind = resp.PairsKind
@@ -73,7 +74,7 @@ func removeSpan(tx *store.Tx, args []string, event string, o zrangeOptions) resp
 		return resp.Int(0)
 	}
 	left := z.Len() - (to - from)
-	if tx.FeatureVersion() >= store.FeatureV5 {
+	if tx.FeatureVersion() >= features.V5 {
 		tx.RemoveRanks(args[1], from, to)
 	} else {
 		removeRanksV4(tx, args[1], z, from, to)

@@ -1,8 +1,10 @@
 package zsets
 
 import (
-	"coordd/commands/internal/errs"
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -37,8 +39,8 @@ func (o *zrangeOptions) readRest(args []string, free, stores bool) resp.Reply {
 			o.withScores = true
 		case handler.IsKeyword(word, "LIMIT") && i+2 < len(args):
 			var ok1, ok2 bool
-			o.offset, ok1 = handler.ParseInt(args[i+1])
-			o.limit, ok2 = handler.ParseInt(args[i+2])
+			o.offset, ok1 = core.ParseInt(args[i+1])
+			o.limit, ok2 = core.ParseInt(args[i+2])
 			if !ok1 || !ok2 {
 				return errs.NotInteger
 			}
@@ -69,8 +71,8 @@ type zspan func(z *store.ZSet) (from, to int)
 // reverse has its highest end first.
 func (o zrangeOptions) parseSpan(tx *store.Tx, first, second string) (zspan, resp.Reply) {
 	if o.kind == byRank {
-		start, ok1 := handler.ParseInt(first)
-		stop, ok2 := handler.ParseInt(second)
+		start, ok1 := core.ParseInt(first)
+		stop, ok2 := core.ParseInt(second)
 		if !ok1 || !ok2 {
 			return nil, errs.NotInteger
 		}
@@ -96,7 +98,7 @@ func (o zrangeOptions) parseSpan(tx *store.Tx, first, second string) (zspan, res
 	if !ok {
 		return nil, errMinMaxLex
 	}
-	r.anyScores = tx.FeatureVersion() >= store.FeatureV3
+	r.anyScores = tx.FeatureVersion() >= features.V3
 	return r.ranks, resp.Reply{}
 }
 

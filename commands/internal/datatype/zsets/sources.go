@@ -4,9 +4,11 @@ import (
 	"math"
 	"slices"
 
+	"coordd/commands/core"
+	"coordd/commands/errs"
 	"coordd/commands/internal/datatype/sets"
-	"coordd/commands/internal/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -104,7 +106,7 @@ type zcombineForm struct {
 // parseZCombine reads from numkeys on. The types of the keys are checked before the
 // options are, as in Redis.
 func parseZCombine(tx *store.Tx, args []string, name string, form zcombineForm) (o zcombineOptions, refusal resp.Reply) {
-	n, ok := handler.ParseInt(args[0])
+	n, ok := core.ParseInt(args[0])
 	switch {
 	case !ok:
 		return o, errs.NotInteger
@@ -146,7 +148,7 @@ func (o *zcombineOptions) readOption(rest []string, form zcombineForm, version i
 		}
 		return 1 + len(o.sources), resp.Reply{}
 	case form.aggregates && handler.IsKeyword(word, "AGGREGATE") && len(rest) > 1:
-		o.unitScores = handler.IsKeyword(rest[1], "COUNT") && version >= store.FeatureV2
+		o.unitScores = handler.IsKeyword(rest[1], "COUNT") && version >= features.V2
 		switch {
 		case handler.IsKeyword(rest[1], "SUM"), o.unitScores:
 			o.aggregate = sumOfScores
@@ -163,7 +165,7 @@ func (o *zcombineOptions) readOption(rest []string, form zcombineForm, version i
 		return 1, resp.Reply{}
 	case form.counts && handler.IsKeyword(word, "LIMIT") && len(rest) > 1:
 		var ok bool
-		if o.limit, ok = handler.ParseInt(rest[1]); !ok || o.limit < 0 {
+		if o.limit, ok = core.ParseInt(rest[1]); !ok || o.limit < 0 {
 			return 0, errs.LimitNegative
 		}
 		return 2, resp.Reply{}

@@ -1,9 +1,9 @@
 package zsets
 
 import (
-	"coordd/commands/internal/core"
-	"coordd/commands/internal/errs"
-	"coordd/commands/internal/glob"
+	"coordd/commands/core"
+	"coordd/commands/errs"
+	"coordd/commands/glob"
 	"coordd/commands/internal/handler"
 	"coordd/commands/trait"
 	"coordd/resp"

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/txn"
 )
@@ -18,13 +19,13 @@ import (
 type Tracker interface {
 	// Reading reports that a client's command, identified by its number, is about to read keys.
 	// cached says that the client wants invalidations for them.
-	Reading(c *commands.Client, number uint64, keys []string, cached bool)
+	Reading(c *core.Client, number uint64, keys []string, cached bool)
 	// Sent reports that all values announced by Reading have been sent.
-	Sent(c *commands.Client)
+	Sent(c *core.Client)
 	// Unsent reports that none of them will be sent.
-	Unsent(c *commands.Client)
+	Unsent(c *core.Client)
 	// Scripting is Reading for a command with scripts.
-	Scripting(c *commands.Client, number uint64, cached bool)
+	Scripting(c *core.Client, number uint64, cached bool)
 	// ScriptRead takes the keys of a script that has run outside the log.
 	ScriptRead(commands.ScriptReads)
 	// AwaitMoves waits for the invalidations from the previous owner of a slot that has moved.
@@ -34,8 +35,8 @@ type Tracker interface {
 // Reads holds the reads of one connection that are not announced yet.
 type Reads struct {
 	Tracker Tracker
-	Client  *commands.Client
-	State   *commands.ClientState
+	Client  *core.Client
+	State   *core.ClientState
 
 	pending []read
 }
@@ -50,7 +51,7 @@ type read struct {
 func (r *Reads) Active() bool { return r.State.Tracking.On }
 
 // Add collects the keys of a command that is about to run. For EXEC, queue is its transaction.
-func (r *Reads) Add(number uint64, spec *commands.Spec, args []string, queue []txn.Command) {
+func (r *Reads) Add(number uint64, spec *core.Spec, args []string, queue []txn.Command) {
 	if spec.Is(trait.Exec) {
 		r.AddQueue(number, queue)
 	}
@@ -70,8 +71,8 @@ func (r *Reads) AddQueue(number uint64, queue []txn.Command) {
 	}
 }
 
-func (r *Reads) add(number uint64, spec *commands.Spec, args []string) {
-	if spec.Data == nil || spec.Flags&(commands.PubSub|commands.NotKeys) != 0 || spec.Flags&commands.Read == 0 && !spec.Is(trait.Script) {
+func (r *Reads) add(number uint64, spec *core.Spec, args []string) {
+	if spec.Data == nil || spec.Flags&(core.PubSub|core.NotKeys) != 0 || spec.Flags&core.Read == 0 && !spec.Is(trait.Script) {
 		return
 	}
 	t := r.State.Tracking
@@ -90,7 +91,7 @@ func (r *Reads) add(number uint64, spec *commands.Spec, args []string) {
 // EndCaching ends the effect of CLIENT CACHING, which lasts for one command or transaction.
 func (r *Reads) EndCaching() {
 	if r.State.Tracking.Caching {
-		r.Client.Change(func(state *commands.ClientState) { state.Tracking.Caching = false })
+		r.Client.Change(func(state *core.ClientState) { state.Tracking.Caching = false })
 		r.State.Tracking.Caching = false
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 )
 
 type fakeTracker struct {
@@ -13,15 +14,15 @@ type fakeTracker struct {
 	calls []string
 }
 
-func (f *fakeTracker) Unsent(*commands.Client) { f.calls = append(f.calls, "unsent") }
+func (f *fakeTracker) Unsent(*core.Client) { f.calls = append(f.calls, "unsent") }
 
-func (f *fakeTracker) Reading(_ *commands.Client, number uint64, keys []string, cached bool) {
+func (f *fakeTracker) Reading(_ *core.Client, number uint64, keys []string, cached bool) {
 	f.calls = append(f.calls, fmt.Sprint(number, keys, cached))
 }
 
 func TestABlockingReadIsAnnouncedForEachAttempt(t *testing.T) {
-	tracker, state := &fakeTracker{}, &commands.ClientState{Tracking: commands.Tracking{On: true, OptIn: true, Caching: true}}
-	r := &Reads{Tracker: tracker, Client: commands.NewClient(commands.ClientConfig{}), State: state}
+	tracker, state := &fakeTracker{}, &core.ClientState{Tracking: core.Tracking{On: true, OptIn: true, Caching: true}}
+	r := &Reads{Tracker: tracker, Client: core.NewClient(core.ClientConfig{}), State: state}
 	get := commands.NewTable(commands.DataGroups()...).Lookup("get")
 	r.Add(1, get, []string{"GET", "a"}, nil)
 	r.AnnounceBlocking()()

@@ -8,6 +8,7 @@ package fanout
 
 import (
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/failure"
 	"coordd/frontend/session/internal/routing"
@@ -22,13 +23,13 @@ type Sender interface {
 	// Await waits until a part that a group has refused may be sent again. The layout may change.
 	Await(group int, refusal resp.Reply) error
 	// AsUser adds the user's ACL rules to a read.
-	AsUser(spec *commands.Spec, args []string) (*commands.Spec, []string)
+	AsUser(spec *core.Spec, args []string) (*core.Spec, []string)
 }
 
 // Call is one group's part.
 type Call struct {
 	Group int
-	Spec  *commands.Spec
+	Spec  *core.Spec
 	Args  []string
 }
 
@@ -51,22 +52,22 @@ type Planner struct {
 type command struct {
 	*Planner
 	Sender
-	spec *commands.Spec
+	spec *core.Spec
 	args []string
 }
 
 // Covers reports whether a command is for Run although it is not routed by keys.
-func (p *Planner) Covers(spec *commands.Spec) bool {
-	const wideWrite = commands.AllShards | commands.Write
+func (p *Planner) Covers(spec *core.Spec) bool {
+	const wideWrite = core.AllShards | core.Write
 	return spec.Flags&wideWrite == wideWrite || p.Groups > 1 && isWide(spec)
 }
 
-func isWide(spec *commands.Spec) bool {
-	return spec.Flags&commands.AllShards != 0 || spec.Is(trait.Scan|trait.Listing|trait.RandomKey)
+func isWide(spec *core.Spec) bool {
+	return spec.Flags&core.AllShards != 0 || spec.Is(trait.Scan|trait.Listing|trait.RandomKey)
 }
 
 // Run answers such a command, or else splits it by its keys.
-func (p *Planner) Run(s Sender, spec *commands.Spec, args []string) resp.Reply {
+func (p *Planner) Run(s Sender, spec *core.Spec, args []string) resp.Reply {
 	switch c := (command{p, s, spec, args}); {
 	case !isWide(spec):
 		return c.byKey()
@@ -82,7 +83,7 @@ func (p *Planner) Run(s Sender, spec *commands.Spec, args []string) resp.Reply {
 }
 
 // ReadKey runs "spec key" in the group that owns the key, wherever it moves.
-func (p *Planner) ReadKey(s Sender, spec *commands.Spec, key string) resp.Reply {
+func (p *Planner) ReadKey(s Sender, spec *core.Spec, key string) resp.Reply {
 	for c := (command{Planner: p, Sender: s}); ; {
 		reply := c.read(p.GroupOfKey(key), spec, []string{spec.Name, key})
 		if !commands.IsWrongGroup(reply) {
@@ -94,7 +95,7 @@ func (p *Planner) ReadKey(s Sender, spec *commands.Spec, key string) resp.Reply 
 	}
 }
 
-func (c command) read(group int, spec *commands.Spec, args []string) resp.Reply {
+func (c command) read(group int, spec *core.Spec, args []string) resp.Reply {
 	result := c.Send(Call{group, spec, args})[0]
 	if result.Err != nil {
 		return c.Failures.Reply(result.Err, false)
@@ -115,8 +116,8 @@ func (c command) readSlots(group int) (slots.Set, resp.Reply) {
 }
 
 // onSlots limits the command to a set of slots.
-func (c command) onSlots(set string) (*commands.Spec, []string) {
-	args := commands.Request{Slots: set, View: c.spec.Flags&commands.Write == 0, Command: c.args}.Encode()
+func (c command) onSlots(set string) (*core.Spec, []string) {
+	args := commands.Request{Slots: set, View: c.spec.Flags&core.Write == 0, Command: c.args}.Encode()
 	return c.Table.Lookup(args[0]), args
 }
 

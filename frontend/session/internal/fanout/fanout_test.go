@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/shard"
 	"coordd/frontend/testnode"
@@ -38,7 +39,7 @@ func TestOnlyRefusedKeysAreSentAgain(t *testing.T) {
 	cluster := testnode.Fixed(make([]shard.Group, 2), func(slot uint16) int { return int(slot) / 8192 })
 	p, run := &Planner{Router: &routing.Router{Node: &routing.Node{Cluster: cluster, HasLeader: func(int) bool { return true }}}}, &echoSender{}
 	p.Refresh()
-	mget := p.Run(run, &commands.Spec{Flags: commands.Read}, []string{"MGET", "a", "b", "{a}2"})
+	mget := p.Run(run, &core.Spec{Flags: core.Read}, []string{"MGET", "a", "b", "{a}2"})
 	if want := []string{"a {a}2", "b", "a {a}2"}; !slices.Equal(run.calls, want) {
 		t.Errorf("sent %q, want %q", run.calls, want)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/session/internal/routing"
 	"coordd/resp"
 	"coordd/ring"
@@ -50,7 +51,7 @@ func (c command) list() resp.Reply {
 		found := page.Elems[1].Elems
 		next, _ := strconv.ParseUint(page.Elems[0].Str, 10, 64)
 		if next == 0 {
-			if group = routing.Lowest(c.Active & (commands.AllGroups << (group + 1))); group >= c.Groups {
+			if group = routing.Lowest(c.Active & (core.AllGroups << (group + 1))); group >= c.Groups {
 				return scanReply(0, found)
 			}
 		}

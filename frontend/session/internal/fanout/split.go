@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/failure"
 	"coordd/internal/slots"
@@ -23,7 +24,7 @@ type part struct {
 // not be reported as having changed nothing.
 func (c command) failed(done []part) (refusal resp.Reply) {
 	var err error
-	applied, write := false, c.spec.Flags&commands.Write != 0
+	applied, write := false, c.spec.Flags&core.Write != 0
 	for _, p := range done {
 		switch {
 		case p.Err == nil:
@@ -93,7 +94,7 @@ func (c command) byKey() resp.Reply {
 	switch refusal := c.failed(done); {
 	case refusal.IsError():
 		return refusal
-	case c.spec.Flags&commands.AggSum != 0:
+	case c.spec.Flags&core.AggSum != 0:
 		return sum(done)
 	}
 	width := len(done[0].Reply.Elems) / len(done[0].keys)
@@ -152,7 +153,7 @@ func (c command) bySlot() (done []part) {
 // scope returns the slots that the command must cover.
 func (c command) scope() slots.Set {
 	groups := c.Covered(c.spec)
-	if c.spec.Is(trait.BestEffort) && c.spec.Flags&commands.Read != 0 {
+	if c.spec.Is(trait.BestEffort) && c.spec.Flags&core.Read != 0 {
 		groups = cmp.Or(c.WithLeader(groups&c.Active), groups)
 	}
 	return c.SlotsOf(groups)
@@ -169,7 +170,7 @@ func (c command) partOf(call Call, result Result, sent slots.Set) (p part, cover
 
 // RunAll is Run for several calls of a trait.BestEffort command, which each group gets together. It returns
 // the replies to the first of them, at least one. The others may have run in some groups, and must be repeated.
-func (p *Planner) RunAll(s Sender, spec *commands.Spec, all [][]string) (replies []resp.Reply) {
+func (p *Planner) RunAll(s Sender, spec *core.Spec, all [][]string) (replies []resp.Reply) {
 	c := command{p, s, spec, nil}
 	scope := c.scope()
 	var calls []Call
@@ -218,14 +219,14 @@ func (c command) mergeSlots(done []part) resp.Reply {
 	switch refusal := c.failed(done); {
 	case refusal.IsError():
 		return refusal
-	case c.spec.Flags&commands.AggSum != 0:
+	case c.spec.Flags&core.AggSum != 0:
 		return sum(done)
-	case c.spec.Flags&commands.AllSucceeded != 0, len(done) == 1:
+	case c.spec.Flags&core.AllSucceeded != 0, len(done) == 1:
 		return done[0].Reply
 	}
 	all := slices.Clone(done[0].Reply.Elems)
 	for _, p := range done[1:] {
-		if c.spec.Flags&commands.AggLogicalAnd == 0 {
+		if c.spec.Flags&core.AggLogicalAnd == 0 {
 			all = append(all, p.Reply.Elems...)
 			continue
 		}

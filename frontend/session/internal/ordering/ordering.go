@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/arrival"
 	"coordd/frontend/session/internal/txn"
@@ -56,18 +56,18 @@ func (n *Node) Flush() {
 	n.Subscriptions.Flush()
 }
 
-func (n *Node) isOrderedPush(spec *commands.Spec) bool {
+func (n *Node) isOrderedPush(spec *core.Spec) bool {
 	return spec.Is(trait.AddsData) && n.pushes.Load() < orderedPushes
 }
 
 // role returns the traits by which a command is ordered. A push is ordered like a publish, and so
 // is every write while keyspace events are enabled.
-func (n *Node) role(spec *commands.Spec, events bool) trait.Set {
+func (n *Node) role(spec *core.Spec, events bool) trait.Set {
 	switch {
 	case spec == nil:
 	case spec.Is(ordered):
 		return spec.Traits & ordered
-	case n.isOrderedPush(spec) && n.pushes.Add(1) <= orderedPushes, events && spec.Flags&commands.Write != 0:
+	case n.isOrderedPush(spec) && n.pushes.Add(1) <= orderedPushes, events && spec.Flags&core.Write != 0:
 		return trait.MayPublish
 	}
 	return 0
@@ -87,7 +87,7 @@ type Turn struct {
 // for an unknown command, first is the number of specs[0], and queue is the open transaction.
 // blocks says that specs[0] waits for data. A later blocking command is not ordered: it would
 // hold up other connections until the commands ahead of it have committed.
-func (t *Turn) Await(first uint64, specs []*commands.Spec, queue []txn.Command, blocks bool) {
+func (t *Turn) Await(first uint64, specs []*core.Spec, queue []txn.Command, blocks bool) {
 	roles := t.classify(first, specs, queue)
 	var kind arrival.Kind
 	if roles&changes != 0 || blocks {
@@ -111,7 +111,7 @@ func (t *Turn) Await(first uint64, specs []*commands.Spec, queue []txn.Command, 
 
 // Register is Await without the wait, for a pipeline of commands that at most publish. If it reports
 // true, either Wait, or Ready and Node.Flush, must precede their proposal.
-func (t *Turn) Register(first uint64, specs []*commands.Spec) (ordered bool) {
+func (t *Turn) Register(first uint64, specs []*core.Spec) (ordered bool) {
 	if t.classify(first, specs, nil) == 0 {
 		t.Begin(0)
 		return false
@@ -135,7 +135,7 @@ func (t *Turn) Skip() {
 }
 
 // classify returns the roles of a pipeline and records the last command that has one.
-func (t *Turn) classify(first uint64, specs []*commands.Spec, queue []txn.Command) (roles trait.Set) {
+func (t *Turn) classify(first uint64, specs []*core.Spec, queue []txn.Command) (roles trait.Set) {
 	t.last = 0
 	events := t.Node.Subscriptions.EventsEnabled()
 	for i, spec := range specs {

@@ -8,7 +8,7 @@ package output
 import (
 	"slices"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/session/internal/replymem"
 	"coordd/resp"
 )
@@ -29,14 +29,14 @@ type Conn interface {
 
 // ErrorCounter counts error replies, including suppressed ones.
 type ErrorCounter interface {
-	Error(spec *commands.Spec, text string)
+	Error(spec *core.Spec, text string)
 }
 
 // Target is the client of a Writer.
 type Target struct {
 	Conn   Conn
-	Client *commands.Client
-	State  *commands.ClientState
+	Client *core.Client
+	State  *core.ClientState
 	Memory *replymem.Account
 	Errors ErrorCounter
 }
@@ -54,7 +54,7 @@ type Writer struct {
 func (w *Writer) Begin(to Target) { w.to, w.Served, w.Gone = to, 0, false }
 
 // Write appends a reply. spec is nil for a command that was not admitted.
-func (w *Writer) Write(spec *commands.Spec, reply resp.Reply) {
+func (w *Writer) Write(spec *core.Spec, reply resp.Reply) {
 	if w.Served++; reply.IsError() {
 		w.to.Errors.Error(spec, reply.Str)
 	}
@@ -66,7 +66,7 @@ func (w *Writer) Write(spec *commands.Spec, reply resp.Reply) {
 }
 
 // WriteWire is Write for a reply in resp.Wire form.
-func (w *Writer) WriteWire(spec *commands.Spec, wire []byte) {
+func (w *Writer) WriteWire(spec *core.Spec, wire []byte) {
 	if w.Served++; wire[0] == '-' {
 		w.to.Errors.Error(spec, string(wire[1:]))
 	}
@@ -86,8 +86,8 @@ func (w *Writer) WriteWire(spec *commands.Spec, wire []byte) {
 }
 
 // WriteView is Write for a reply that may be too large to encode at once.
-func (w *Writer) WriteView(spec *commands.Spec, reply resp.Reply) {
-	if memory, size := Measure(&reply); size < 2*SendAt || reply.IsError() || w.to.State.Quiet != commands.Loud {
+func (w *Writer) WriteView(spec *core.Spec, reply resp.Reply) {
+	if memory, size := Measure(&reply); size < 2*SendAt || reply.IsError() || w.to.State.Quiet != core.Loud {
 		w.Write(spec, reply)
 	} else {
 		w.stream(reply, memory, size)
@@ -119,16 +119,16 @@ func (w *Writer) flush(n int) { w.Gone = w.to.Memory.Send(n, w.to.Conn.Flush) !=
 
 // suppress reports whether CLIENT REPLY drops the next reply, and advances CLIENT REPLY SKIP.
 func (w *Writer) suppress() bool {
-	next := commands.Loud
+	next := core.Loud
 	switch w.to.State.Quiet {
-	case commands.Loud:
+	case core.Loud:
 		return false
-	case commands.QuietOff:
+	case core.QuietOff:
 		return true
-	case commands.QuietForTwo:
-		next = commands.QuietForOne
+	case core.QuietForTwo:
+		next = core.QuietForOne
 	}
-	w.to.Client.Change(func(state *commands.ClientState) { state.Quiet = next })
+	w.to.Client.Change(func(state *core.ClientState) { state.Quiet = next })
 	w.to.State.Quiet = next
 	return true
 }
@@ -181,5 +181,5 @@ func (w *Writer) empty() {
 func Measure(reply *resp.Reply) (memory, wire int) {
 	const head = 6 // of the shortest element on the wire
 	values, text := reply.Count()
-	return values*commands.ReplyElementBytes + text, values*head + text
+	return values*core.ReplyElementBytes + text, values*head + text
 }

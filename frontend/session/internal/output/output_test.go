@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/session/internal/replymem"
 	"coordd/resp"
 )
@@ -21,7 +21,7 @@ func (c *fakeConn) Flush() error                     { return c.err }
 func (c *fakeConn) WriteInParts(_ int, write func()) { write() }
 
 func targetOf(conn Conn) Target {
-	client, memory := commands.NewClient(commands.ClientConfig{}), replymem.New(func() int { return 1 << 30 })
+	client, memory := core.NewClient(core.ClientConfig{}), replymem.New(func() int { return 1 << 30 })
 	return Target{Conn: conn, Client: client, State: new(client.State()), Memory: memory.Open(nil)}
 }
 

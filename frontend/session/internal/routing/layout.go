@@ -9,6 +9,7 @@ import (
 	"math/bits"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/shard"
 	"coordd/internal/slots"
@@ -24,11 +25,11 @@ const NoGroup = -1
 // Layout is a slot map with what routing derives from it. It is immutable.
 type Layout struct {
 	*shard.Map
-	Owned  []slots.Set       // by group
-	Texts  []string          // Owned, as command arguments
-	Active commands.GroupSet // the groups that own slots
-	First  int               // the lowest of them
-	Sole   bool              // there is only one
+	Owned  []slots.Set   // by group
+	Texts  []string      // Owned, as command arguments
+	Active core.GroupSet // the groups that own slots
+	First  int           // the lowest of them
+	Sole   bool          // there is only one
 }
 
 func newLayout(m *shard.Map) *Layout {
@@ -45,10 +46,10 @@ func newLayout(m *shard.Map) *Layout {
 }
 
 // Lowest returns the first group of a set, or 64 if it is empty.
-func Lowest(groups commands.GroupSet) int { return bits.TrailingZeros64(uint64(groups)) }
+func Lowest(groups core.GroupSet) int { return bits.TrailingZeros64(uint64(groups)) }
 
 // SlotsOf returns the slots that groups own.
-func (l *Layout) SlotsOf(groups commands.GroupSet) (set slots.Set) {
+func (l *Layout) SlotsOf(groups core.GroupSet) (set slots.Set) {
 	for g := range l.Owned {
 		if groups.Has(g) {
 			set = set.Union(l.Owned[g])
@@ -67,7 +68,7 @@ func (l *Layout) GroupOfKey(key string) int {
 
 // GroupOfKeys finds the group that owns all keys of a command, including those that SORT
 // looks up. They must be in group, unless that is NoGroup.
-func (l *Layout) GroupOfKeys(group int, spec *commands.Spec, args []string) (_ int, one bool) {
+func (l *Layout) GroupOfKeys(group int, spec *core.Spec, args []string) (_ int, one bool) {
 	if l.Sole {
 		return l.First, true
 	}
@@ -88,12 +89,12 @@ func (l *Layout) GroupOfKeys(group int, spec *commands.Spec, args []string) (_ i
 
 // SpansGroups reports whether a command can be part of a transaction only while one group
 // owns every slot.
-func SpansGroups(spec *commands.Spec) bool {
-	return spec.Data != nil && (spec.Flags&commands.AllShards != 0 || spec.Is(trait.Scan|trait.PerChannel) || VisitsGroups(spec))
+func SpansGroups(spec *core.Spec) bool {
+	return spec.Data != nil && (spec.Flags&core.AllShards != 0 || spec.Is(trait.Scan|trait.PerChannel) || VisitsGroups(spec))
 }
 
 // VisitsGroups reports whether a read visits one group after another, and so cannot be part of a
 // transaction across groups.
-func VisitsGroups(spec *commands.Spec) bool {
-	return spec.Is(trait.Listing) || spec.Is(trait.FollowsLease) && spec.Flags&commands.Read != 0
+func VisitsGroups(spec *core.Spec) bool {
+	return spec.Is(trait.Listing) || spec.Is(trait.FollowsLease) && spec.Flags&core.Read != 0
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/shard"
 	"coordd/ring"
@@ -34,7 +35,7 @@ func (n *Node) Current() *Layout {
 }
 
 // WithLeader returns those of groups that have a leader. All of them must exist.
-func (n *Node) WithLeader(groups commands.GroupSet) commands.GroupSet {
+func (n *Node) WithLeader(groups core.GroupSet) core.GroupSet {
 	for rest := groups; rest != 0; rest &= rest - 1 {
 		if g := Lowest(rest); !n.HasLeader(g) {
 			groups &^= 1 << g
@@ -45,7 +46,7 @@ func (n *Node) WithLeader(groups commands.GroupSet) commands.GroupSet {
 
 // Available returns the lowest of groups, or another if that one stays without a leader. It
 // waits out an election, because only the usual group has the scripts that EVAL has cached.
-func (n *Node) Available(groups commands.GroupSet) int {
+func (n *Node) Available(groups core.GroupSet) int {
 	const poll = 5 * time.Millisecond
 	usual := Lowest(groups)
 	if n.HasLeader(usual) {
@@ -68,7 +69,7 @@ func (n *Node) Available(groups commands.GroupSet) int {
 }
 
 // granting spreads new leases over those of groups that have a leader.
-func (n *Node) granting(groups commands.GroupSet) int {
+func (n *Node) granting(groups core.GroupSet) int {
 	later := groups
 	for range n.grants.Add(1) % uint64(bits.OnesCount64(uint64(groups))) {
 		later &= later - 1
@@ -81,15 +82,15 @@ func (n *Node) granting(groups commands.GroupSet) int {
 type Router struct {
 	*Node
 	*Layout
-	Scope commands.Scope // nil unless the connection is on a cluster port
-	State *commands.ClientState
+	Scope core.Scope // nil unless the connection is on a cluster port
+	State *core.ClientState
 }
 
 // Refresh takes the newest layout. The commands that have not run must be routed again.
 func (r *Router) Refresh() { r.Layout = r.Current() }
 
 // GroupOf finds the group that runs a command; one is false if its keys are in several.
-func (r *Router) GroupOf(spec *commands.Spec, args []string) (group int, one bool) {
+func (r *Router) GroupOf(spec *core.Spec, args []string) (group int, one bool) {
 	switch group, one = r.GroupOfKeys(NoGroup, spec, args); {
 	case group != NoGroup:
 		return group, one
@@ -102,9 +103,9 @@ func (r *Router) GroupOf(spec *commands.Spec, args []string) (group int, one boo
 }
 
 // Covered returns the groups that a keyspace-wide command of this connection covers.
-func (r *Router) Covered(spec *commands.Spec) commands.GroupSet {
+func (r *Router) Covered(spec *core.Spec) core.GroupSet {
 	if !r.scoped() || r.Sole || spec.Is(trait.Unscoped) {
-		return commands.AllGroups
+		return core.AllGroups
 	}
 	if !r.State.ReadOnly {
 		r.Scope.AwaitLeaders()
@@ -118,6 +119,6 @@ func (r *Router) scoped() bool { return r.Scope != nil && r.State.Name != comman
 
 // activeInScope returns the groups of the scope that own slots. A node that is the master of
 // no slot answers for all.
-func (r *Router) activeInScope() commands.GroupSet {
+func (r *Router) activeInScope() core.GroupSet {
 	return cmp.Or(r.Scope.Groups()&r.Active, r.Active)
 }

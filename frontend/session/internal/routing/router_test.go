@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/shard"
 	"coordd/frontend/testnode"
@@ -22,7 +22,7 @@ func newRouter() *Router {
 func TestLeasesAreSpreadOverGroupsWithALeader(t *testing.T) {
 	r, got := newRouter(), []int{}
 	for range 3 {
-		group, _ := r.GroupOf(&commands.Spec{Traits: trait.GrantsLease}, []string{"LEASE"})
+		group, _ := r.GroupOf(&core.Spec{Traits: trait.GrantsLease}, []string{"LEASE"})
 		got = append(got, group)
 	}
 	if want := []int{2, 2, 0}; !slices.Equal(got, want) {

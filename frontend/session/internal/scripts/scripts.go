@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/shard"
@@ -100,7 +101,7 @@ func (c *Copier) missing(ctx context.Context, g shard.Group, group int, digests 
 }
 
 // find returns the sources of those digests that one of groups has.
-func find(ctx context.Context, cluster shard.Cluster, groups commands.GroupSet, digests []string) (sources []string) {
+func find(ctx context.Context, cluster shard.Cluster, groups core.GroupSet, digests []string) (sources []string) {
 	ctx, cancel := context.WithTimeout(ctx, Wait)
 	defer cancel()
 	answers, asked := make(chan []resp.Reply, cluster.Map().Groups), 0
@@ -125,7 +126,7 @@ func find(ctx context.Context, cluster shard.Cluster, groups commands.GroupSet, 
 func viewEach(ctx context.Context, g shard.Group, name string, digests []string) ([]resp.Reply, error) {
 	cmds := make([][]byte, len(digests))
 	for i, digest := range digests {
-		cmds[i] = commands.EncodeCommand(nil, 0, []string{name, digest})
+		cmds[i] = core.EncodeCommand(nil, 0, []string{name, digest})
 	}
 	return g.View(ctx, cmds)
 }
@@ -138,7 +139,7 @@ func load(ctx context.Context, r *routing.Router, group int, sources []string) e
 	cmds := make([][]byte, len(sources))
 	for i, source := range sources {
 		request := commands.Request{Command: []string{"SCRIPT", "LOAD", source}, Slots: r.Texts[group]}
-		cmds[i] = commands.EncodeCommand(nil, 0, request.Encode())
+		cmds[i] = core.EncodeCommand(nil, 0, request.Encode())
 	}
 	g := r.Cluster.Group(group)
 	_, err := g.Propose(ctx, cmds)

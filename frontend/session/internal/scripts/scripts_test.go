@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/shard"
 	"coordd/frontend/testnode"
@@ -26,14 +27,14 @@ func (g *fakeGroup) ReadIndex(context.Context) (int64, error) { return 0, nil }
 
 func (g *fakeGroup) View(_ context.Context, cmds [][]byte) ([]resp.Reply, error) {
 	g.views++
-	if _, args, _ := commands.DecodeCommand(cmds[0]); args[0] == commands.ScriptSourceName {
+	if _, args, _ := core.DecodeCommand(cmds[0]); args[0] == commands.ScriptSourceName {
 		return []resp.Reply{resp.Bulk(g.source)}, nil
 	}
 	return []resp.Reply{resp.Int(int64(min(len(g.source), 1)))}, nil
 }
 
 func (g *fakeGroup) Propose(_ context.Context, cmds [][]byte) ([][]byte, error) {
-	_, args, err := commands.DecodeCommand(cmds[0])
+	_, args, err := core.DecodeCommand(cmds[0])
 	g.source = commands.DecodeRequest(args).Command[2]
 	return nil, err
 }

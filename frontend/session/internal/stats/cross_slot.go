@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/crossgroup"
 	"coordd/frontend/session/internal/routing"
@@ -44,7 +45,7 @@ type CrossSlot struct {
 }
 
 type crossSlotRow struct {
-	keys    commands.KeySpec // of a command that has only one
+	keys    core.KeySpec // of a command that has only one
 	calls   atomic.Uint64
 	example atomic.Pointer[[2]string]
 }
@@ -57,7 +58,7 @@ func NewCrossSlot(table *commands.Table) *CrossSlot {
 func crossSlotRows(table *commands.Table) map[string]*crossSlotRow {
 	rows := map[string]*crossSlotRow{UndeclaredKeys: {}, StrictScripts: {}, wholeKeyspace: {}}
 	for _, container := range table.All() {
-		for _, spec := range append([]*commands.Spec{container}, table.Subs(container.Name)...) {
+		for _, spec := range append([]*core.Spec{container}, table.Subs(container.Name)...) {
 			rows[spec.Name] = new(crossSlotRow)
 			if keys := spec.KeySpecs(); len(keys) == 1 {
 				rows[spec.Name].keys = keys[0]
@@ -93,9 +94,9 @@ func (c *CrossSlot) Undeclared(example [2]string) {
 }
 
 // Command counts a command if it depends on two slots being in one group.
-func (c *CrossSlot) Command(spec *commands.Spec, args []string, strict bool) {
+func (c *CrossSlot) Command(spec *core.Spec, args []string, strict bool) {
 	c.countScript(spec, args, strict)
-	if spec.Keys.Find == nil && spec.Keys.First == spec.Keys.Last || spec.Flags&(commands.MultiShard|commands.NotKeys) != 0 || !strict {
+	if spec.Keys.Find == nil && spec.Keys.First == spec.Keys.Last || spec.Flags&(core.MultiShard|core.NotKeys) != 0 || !strict {
 		return
 	}
 	var pair keyPair
@@ -140,15 +141,15 @@ func (c *CrossSlot) cannotCross(t *txn.Transaction) bool {
 	return crossgroup.MayRefuse(c.table, calls)
 }
 
-func (c *CrossSlot) countScript(spec *commands.Spec, args []string, strict bool) {
+func (c *CrossSlot) countScript(spec *core.Spec, args []string, strict bool) {
 	if strict && c.table.RunsProgram(spec, args) {
 		c.byName()[StrictScripts].calls.Add(1)
 	}
 }
 
 // addKeys adds the keys of a command. It avoids Keys.Find for frequent commands, because that allocates.
-func (c *CrossSlot) addKeys(p *keyPair, spec *commands.Spec, args []string) {
-	var keys commands.KeySpec
+func (c *CrossSlot) addKeys(p *keyPair, spec *core.Spec, args []string) {
+	var keys core.KeySpec
 	if spec.Keys.Find != nil {
 		keys = c.byName()[spec.Name].keys
 	}
@@ -157,7 +158,7 @@ func (c *CrossSlot) addKeys(p *keyPair, spec *commands.Spec, args []string) {
 		p.addCounted(args, keys.Index)
 	case keys.Keyword == "STREAMS":
 		p.addStreams(args[keys.Index:])
-	case spec.Is(trait.MayPublish) && spec.Flags&commands.NotKeys != 0:
+	case spec.Is(trait.MayPublish) && spec.Flags&core.NotKeys != 0:
 		p.add(args[1])
 	case spec.Is(trait.Fence):
 		p.add(args[1])

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/txn"
 	"coordd/resp"
@@ -21,18 +22,18 @@ type Observer interface {
 	// Ran takes the commands of an interval and the time of each. If it reports that this is
 	// slow, Slow is called for every one of them.
 	Ran(done []commands.Tally, share time.Duration) (slow bool)
-	Slow(c *commands.Client, spec *commands.Spec, args []string, share time.Duration)
+	Slow(c *core.Client, spec *core.Spec, args []string, share time.Duration)
 	// Failed takes the code of an error reply, its first word.
 	Failed(code string)
 	// Rejected takes a command that was not admitted.
-	Rejected(spec *commands.Spec)
+	Rejected(spec *core.Spec)
 	// Monitor returns the function that feeds MONITOR, or nil if no client monitors.
-	Monitor() func(c *commands.Client, db int, spec *commands.Spec, args []string)
+	Monitor() func(c *core.Client, db int, spec *core.Spec, args []string)
 }
 
 // Commands yields the commands that were given to Recorder.Count in the current interval.
 type Commands interface {
-	Counted(yield func(*commands.Spec, []string) bool)
+	Counted(yield func(*core.Spec, []string) bool)
 }
 
 // Recorder measures one pipeline at a time.
@@ -41,14 +42,14 @@ type Recorder struct {
 	Began  time.Time // the start of the interval
 
 	observer Observer
-	client   *commands.Client
+	client   *core.Client
 	tallies  []commands.Tally
 	instant  []commands.Tally // the independent commands of a run
 	noted    []txn.Command
 }
 
 // Begin starts the first interval of a pipeline.
-func (r *Recorder) Begin(observer Observer, client *commands.Client, now time.Time) {
+func (r *Recorder) Begin(observer Observer, client *core.Client, now time.Time) {
 	r.observer, r.client, r.Errors, r.Began = observer, client, 0, now
 }
 
@@ -56,7 +57,7 @@ func (r *Recorder) Begin(observer Observer, client *commands.Client, now time.Ti
 func (r *Recorder) SkipWait() { r.Began = time.Now() }
 
 // Count counts a command that the caller will pass to Report.
-func (r *Recorder) Count(spec *commands.Spec) {
+func (r *Recorder) Count(spec *core.Spec) {
 	if spec.Is(trait.Independent) {
 		r.instant = tally(r.instant, spec)
 	} else {
@@ -64,7 +65,7 @@ func (r *Recorder) Count(spec *commands.Spec) {
 	}
 }
 
-func tally(tallies []commands.Tally, spec *commands.Spec) []commands.Tally {
+func tally(tallies []commands.Tally, spec *core.Spec) []commands.Tally {
 	for i := range tallies {
 		if tallies[i].Spec == spec {
 			tallies[i].Calls++
@@ -75,7 +76,7 @@ func tally(tallies []commands.Tally, spec *commands.Spec) []commands.Tally {
 }
 
 // Note counts a command, and remembers it in case the interval is slow.
-func (r *Recorder) Note(spec *commands.Spec, args []string) {
+func (r *Recorder) Note(spec *core.Spec, args []string) {
 	r.tallies = tally(r.tallies, spec)
 	r.noted = append(r.noted, txn.Command{Spec: spec, Args: args})
 }
@@ -85,7 +86,7 @@ func (r *Recorder) HasNotes() bool { return len(r.noted) > 0 }
 
 // Error counts an error reply. spec is nil for a command that was not admitted, and internal
 // for a transaction.
-func (r *Recorder) Error(spec *commands.Spec, text string) {
+func (r *Recorder) Error(spec *core.Spec, text string) {
 	r.Errors++
 	if !countFailure(r.instant, spec) {
 		countFailure(r.tallies, spec)
@@ -93,9 +94,9 @@ func (r *Recorder) Error(spec *commands.Spec, text string) {
 	r.observer.Failed(commands.ErrorCode(text))
 }
 
-func countFailure(tallies []commands.Tally, spec *commands.Spec) (found bool) {
+func countFailure(tallies []commands.Tally, spec *core.Spec) (found bool) {
 	for i, t := range tallies {
-		if t.Spec == spec || spec != nil && spec.Flags&commands.Internal != 0 && t.Spec.Is(trait.Exec) {
+		if t.Spec == spec || spec != nil && spec.Flags&core.Internal != 0 && t.Spec.Is(trait.Exec) {
 			tallies[i].Failed++
 			return true
 		}

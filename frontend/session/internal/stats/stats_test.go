@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"coordd/commands"
+	"coordd/commands/core"
 )
 
 type fakeObserver struct {
@@ -24,7 +25,7 @@ func (o *fakeObserver) Ran(done []commands.Tally, share time.Duration) bool {
 
 func TestAnIntervalIsSharedWithoutItsWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, o, get := &Recorder{}, &fakeObserver{}, &commands.Spec{Name: "get"}
+		r, o, get := &Recorder{}, &fakeObserver{}, &core.Spec{Name: "get"}
 		r.Begin(o, nil, time.Now())
 		time.Sleep(time.Hour)
 		r.SkipWait()

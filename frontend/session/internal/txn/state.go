@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/resp"
 )
@@ -29,8 +30,8 @@ type Budget interface {
 type State struct {
 	Budget      Budget
 	Watchers    *Watchers
-	Client      *commands.Client
-	ClientState *commands.ClientState // refreshed after each change
+	Client      *core.Client
+	ClientState *core.ClientState // refreshed after each change
 	collected
 }
 
@@ -45,7 +46,7 @@ type collected struct {
 }
 
 // Queues reports whether a command must wait for EXEC.
-func (s *State) Queues(spec *commands.Spec) bool { return s.Open && !spec.Is(trait.NotQueued) }
+func (s *State) Queues(spec *core.Spec) bool { return s.Open && !spec.Is(trait.NotQueued) }
 
 // Multi runs MULTI.
 func (s *State) Multi() resp.Reply {
@@ -116,7 +117,7 @@ func TooLarge(limit int) string {
 }
 
 // Add queues a command. It copies the arguments, which would keep their pipeline in memory.
-func (s *State) Add(spec *commands.Spec, args []string, judge commands.Judge) {
+func (s *State) Add(spec *core.Spec, args []string, judge core.Judge) {
 	clones := make([]string, len(args))
 	for i, arg := range args {
 		clones[i] = strings.Clone(arg)
@@ -170,7 +171,7 @@ func (s *State) Close() {
 }
 
 func (s *State) publish() {
-	s.Client.Change(func(state *commands.ClientState) {
+	s.Client.Change(func(state *core.ClientState) {
 		state.InMulti, state.Queued, state.QueuedBytes, state.Watched = s.Open, len(s.Queue), s.bytes, len(s.Watched)
 	})
 	*s.ClientState = s.Client.State()

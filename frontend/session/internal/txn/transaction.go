@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/routing"
 	"coordd/resp"
@@ -17,12 +18,12 @@ import (
 
 // Command is a command that waits for EXEC.
 type Command struct {
-	Spec   *commands.Spec
+	Spec   *core.Spec
 	Args   []string
-	Judge  commands.Judge // that authorized it
-	Denied string         // its error, if it is no longer allowed
-	Logged bool           // a local command that also has a call in the log
-	Early  *resp.Reply    // of a local command that has run before the data commands
+	Judge  core.Judge  // that authorized it
+	Denied string      // its error, if it is no longer allowed
+	Logged bool        // a local command that also has a call in the log
+	Early  *resp.Reply // of a local command that has run before the data commands
 }
 
 // Transaction is what EXEC runs.
@@ -62,7 +63,7 @@ func (t *Transaction) Group(r *routing.Router, group int) (_ int, one bool) {
 
 // Name returns that of the log command, which depends on whether the transaction writes.
 func (t *Transaction) Name() string {
-	if slices.ContainsFunc(t.Queue, func(q Command) bool { return q.Denied == "" && q.Spec.Data != nil && q.Spec.Flags&commands.Write != 0 }) {
+	if slices.ContainsFunc(t.Queue, func(q Command) bool { return q.Denied == "" && q.Spec.Data != nil && q.Spec.Flags&core.Write != 0 }) {
 		return commands.ExecName
 	}
 	return commands.ViewName

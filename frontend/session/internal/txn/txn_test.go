@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/resp"
 )
@@ -15,11 +16,11 @@ func (b *fakeBudget) Retain(bytes int) bool { b.retained = bytes; return true }
 
 func TestTakeEncodesTheTransactionAndFreesItsState(t *testing.T) {
 	budget, set := &fakeBudget{}, commands.NewTable(commands.DataGroups()...).Lookup("set")
-	s := &State{Budget: budget, Watchers: &Watchers{}, Client: commands.NewClient(commands.ClientConfig{}), ClientState: &commands.ClientState{}}
+	s := &State{Budget: budget, Watchers: &Watchers{}, Client: core.NewClient(core.ClientConfig{}), ClientState: &core.ClientState{}}
 	s.Watch([]string{"w", "w"}, func(string) resp.Reply { return resp.Int(7) })
 	s.Multi()
 	s.Add(set, []string{"SET", "a", "1"}, nil)
-	s.Add(&commands.Spec{Traits: trait.SelectsDB}, []string{"SELECT", "3"}, nil)
+	s.Add(&core.Spec{Traits: trait.SelectsDB}, []string{"SELECT", "3"}, nil)
 	s.Add(set, []string{"SET", "b", "2"}, nil)
 	if s.ClientState.Queued != 3 || s.Watchers.Keys() != 1 {
 		t.Errorf("%d commands are shown as queued, and %d keys as watched", s.ClientState.Queued, s.Watchers.Keys())

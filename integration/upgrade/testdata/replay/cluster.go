@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/frontend/move"
 	"coordd/resp"
 	"coordd/ring"
@@ -35,7 +36,7 @@ func runStep(replicas []*replica, args []string) bool {
 	case "@move":
 		fmt.Fprint(replicas[0].out, moveSlot(ctx, replicas, ring.SlotOf(args[1])))
 	case "@view":
-		replies, err := replicas[0].View(ctx, [][]byte{commands.EncodeCommand(nil, 0, args[1:])})
+		replies, err := replicas[0].View(ctx, [][]byte{core.EncodeCommand(nil, 0, args[1:])})
 		check(err)
 		fmt.Fprintf(replicas[0].out, "%q", replies[0].Append(nil, resp.RESP3))
 	default:
@@ -66,7 +67,7 @@ func moveSlot(ctx context.Context, replicas []*replica, slot uint16) error {
 // that load keys are left out, because they carry the local record of key use.
 func (r *replica) Propose(_ context.Context, cmds [][]byte) ([][]byte, error) {
 	for _, cmd := range cmds {
-		if _, args, _ := commands.DecodeCommand(cmd); args[1] != "load" {
+		if _, args, _ := core.DecodeCommand(cmd); args[1] != "load" {
 			fmt.Fprintf(r.out, "command %s, ", abridge(string(cmd)))
 		}
 	}

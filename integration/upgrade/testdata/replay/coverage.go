@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -20,7 +21,7 @@ func (c coverage) watch(table *commands.Table) {
 		specs = append(specs, table.Subs(spec.Name)...)
 	}
 	for _, spec := range specs {
-		if spec.Data == nil || spec.Flags&(commands.Write|commands.Internal) == 0 {
+		if spec.Data == nil || spec.Flags&(core.Write|core.Internal) == 0 {
 			continue
 		}
 		name, handler := spec.Name, spec.Data

@@ -18,6 +18,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/commands/core"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -105,7 +106,7 @@ func replay(out *bufio.Writer, machines *machines, l replayLog, feature, restore
 
 func (r *replica) start(out *bufio.Writer) {
 	r.out, r.now = out, 1_720_000_000_000
-	r.engine.Listen(^commands.EventClass(0))
+	r.engine.Listen(^core.EventClass(0))
 	r.engine.Observe(r.printEffects)
 	r.tx = r.store.Begin(0, r.now)
 }
@@ -122,7 +123,7 @@ func (r *replica) applyEntry(e entry) resp.Reply {
 		const batchMark, slowBatch, deferrals = 0xff, 0, 0
 		cmd = binary.AppendUvarint([]byte{batchMark, slowBatch, deferrals}, uint64(e.Budget>>10))
 	}
-	wire := r.apply([][]byte{commands.EncodeCommand(cmd, 0, e.Args)})[0]
+	wire := r.apply([][]byte{core.EncodeCommand(cmd, 0, e.Args)})[0]
 	if spec, _ := r.resolve(e.Args); spec != nil {
 		fmt.Fprintf(r.out, "permissions %.200q; ", fmt.Sprint(spec.KeyUses(e.Args))) // scripts check them in apply
 	}
@@ -188,9 +189,9 @@ func (r *replica) snapshot(restore bool) {
 }
 
 // resolve finds a command as a script does.
-func (r *replica) resolve(args []string) (*commands.Spec, resp.Reply) {
+func (r *replica) resolve(args []string) (*core.Spec, resp.Reply) {
 	if t, ok := any(r.table).(interface {
-		ResolveAt(*store.Tx, []string) (*commands.Spec, resp.Reply)
+		ResolveAt(*store.Tx, []string) (*core.Spec, resp.Reply)
 	}); ok {
 		return t.ResolveAt(r.tx, args)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"coordd/internal/features"
 	"coordd/store"
 )
 
@@ -28,7 +29,7 @@ type SubkeyEvent struct {
 
 // WantsSubkeys reports whether NotifyFields needs the fields.
 func WantsSubkeys(tx *store.Tx) bool {
-	return wantsSubkeys(EventClass(tx.Wanted())) && tx.FeatureVersion() >= store.FeatureV3
+	return wantsSubkeys(EventClass(tx.Wanted())) && tx.FeatureVersion() >= features.V3
 }
 
 func wantsSubkeys(wanted EventClass) bool {

@@ -6,10 +6,11 @@ import (
 	"strconv"
 	"strings"
 
-	"coordd/commands/internal/errs"
+	"coordd/commands/errs"
 	"coordd/commands/internal/rollback"
 	"coordd/commands/trait"
 	"coordd/internal/budget"
+	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -106,7 +107,7 @@ const briefSteps, briefBytes = 50_000, 64 << 10
 
 // MayLimit reports whether a request can be put under limits now.
 func MayLimit(tx *store.Tx) bool {
-	return !tx.Account().IsOpen() && (!tx.IsWriter() || tx.FeatureVersion() >= store.FeatureV4 && rollback.Of(tx) != nil)
+	return !tx.Account().IsOpen() && (!tx.IsWriter() || tx.FeatureVersion() >= features.V4 && rollback.Of(tx) != nil)
 }
 
 // RunRequest calls run, which runs one command, under the limits of a request. At a limit it undoes the
@@ -148,8 +149,8 @@ func (r request) run(run func() (resp.Reply, bool)) (reply resp.Reply) {
 		} else if !r.streamed {
 			cost.ReplyCopies = 1
 		}
-		cost.Account.Refunds.Enabled = r.tx.FeatureVersion() >= store.FeatureV5
-		cost.Account.Refunds.Exact = r.tx.FeatureVersion() >= store.FeatureV6
+		cost.Account.Refunds.Enabled = r.tx.FeatureVersion() >= features.V5
+		cost.Account.Refunds.Exact = r.tx.FeatureVersion() >= features.V6
 		cost.Account.Open(r.limits)
 		if exceeded := budget.Catch(func() { reply, undo = run() }); exceeded != budget.None {
 			return limitError(exceeded), true

@@ -3,6 +3,7 @@ package core
 import (
 	"slices"
 
+	"coordd/internal/features"
 	"coordd/store"
 )
 
@@ -14,7 +15,7 @@ import (
 
 // OutOfHeadroom reports whether the running command must add nothing.
 func OutOfHeadroom(tx *store.Tx) bool {
-	return ShortageOf(tx)&HeadroomFull != 0 && tx.FeatureVersion() >= store.FeatureV4
+	return ShortageOf(tx)&HeadroomFull != 0 && tx.FeatureVersion() >= features.V4
 }
 
 // RefusesConsumer is for a command that creates its consumer, and may add pending entries.

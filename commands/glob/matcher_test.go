@@ -5,8 +5,9 @@ import (
 	"testing"
 
 	"coordd/commands"
+	"coordd/commands/core"
+	"coordd/commands/glob"
 	"coordd/commands/internal/enginetest"
-	"coordd/commands/internal/glob"
 	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
@@ -17,11 +18,11 @@ import (
 func TestAPatternThatTakesTooLong(t *testing.T) {
 	short.Skip(t)
 	// SPEND uses most of the entry's budget at once, and leaves enough for the hard command below.
-	spend := commands.Spec{Name: "spend", Since: "1.0.0", Summary: "Spends.", Arity: 1, Flags: commands.Write, Data: func(tx *store.Tx, _ []string) resp.Reply {
+	spend := core.Spec{Name: "spend", Since: "1.0.0", Summary: "Spends.", Arity: 1, Flags: core.Write, Data: func(tx *store.Tx, _ []string) resp.Reply {
 		tx.Toil().Beyond += glob.MaxExtraSteps - 1<<20
 		return resp.Bulk("spent")
 	}}
-	groups := append(commands.DataGroups(), commands.Group{Name: "test", Specs: []commands.Spec{spend}})
+	groups := append(commands.DataGroups(), core.Group{Name: "test", Specs: []core.Spec{spend}})
 	e := commands.NewEngine(commands.NewTable(groups...), store.New(enginetest.Slot))
 	long, pattern := strings.Repeat("a", 60_000), "*"+strings.Repeat("a", 30_000)+"b"
 	enginetest.Apply(e, 1, "SADD s "+long, "HSET h "+long+" v", "ZADD z 1 "+long, "SET "+long+" v", "SADD few member "+long[:1000])

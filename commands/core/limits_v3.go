@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"coordd/commands/internal/errs"
+	"coordd/commands/errs"
 	"coordd/internal/budget"
 	"coordd/resp"
 	"coordd/store"
