@@ -51,7 +51,7 @@ func eachClockStep(t *testing.T, nodes int, test func(*testing.T, *sim.Cluster, 
 }
 
 func TestLeaderClockSteps(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	eachClockStep(t, 3, func(t *testing.T, c *sim.Cluster, step time.Duration) {
 		leader := c.Leader(t)
 		long, short := createBatch(t, leader, "long", longTTL), createBatch(t, leader, "short", shortTTL)
@@ -71,7 +71,7 @@ func TestLeaderClockSteps(t *testing.T) {
 
 // A node is elected while its clock is wrong, as it has been since it started.
 func TestNextLeaderClockSteps(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	eachClockStep(t, 3, func(t *testing.T, c *sim.Cluster, step time.Duration) {
 		_, wrong, other := roles(t, c)
 		long := createBatch(t, wrong, "long", longTTL)

@@ -12,6 +12,7 @@ import (
 	"coordd/commands/machine"
 	"coordd/commands/transcript"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 )
 
@@ -113,7 +114,7 @@ func firstError(c *testConn, form string, args []string) (text string) {
 }
 
 func TestSeveralGroupsRefuseOnlyWhatTheManualLists(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	type call struct{ form, name string }
 	table := machine.Standalone(1).Table()
 	examples := commandExamples(t, table)

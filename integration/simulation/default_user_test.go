@@ -12,6 +12,7 @@ import (
 
 	"coordd/integration/internal/sim"
 	"coordd/internal/health"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/raftfsm"
 	"coordd/resp"
@@ -85,7 +86,7 @@ func TestDefaultUserAtEveryStart(t *testing.T) {
 				}
 				t.Run(fmt.Sprint(start, "/", stored, "/", source.flag, " ", source.value), func(t *testing.T) {
 					if source.flag != "" {
-						skipIfShort(t)
+						short.Skip(t)
 					}
 					sim.Run(t, cluster.Options{Nodes: 2}, startCase{start, stored, source}.run)
 				})

@@ -12,6 +12,7 @@ import (
 
 	"coordd/integration/internal/sim"
 	"coordd/internal/health"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/server/standalone"
 )
@@ -49,7 +50,7 @@ func TestLostDirectoryIsReportedAndCanBeBackedUp(t *testing.T) {
 		for _, flags := range []string{"", "--groups 3", "--raft-log bolt"} {
 			t.Run(name+" "+flags, func(t *testing.T) {
 				if name != "deleted" {
-					skipIfShort(t)
+					short.Skip(t)
 				}
 				simulate(t, 1, flags+" --snapshot-entries 10", func(t *testing.T, c *sim.Cluster) {
 					n := c.Nodes[0]

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9/maintnotifications"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -59,7 +60,7 @@ func writeToAllGroups(t *testing.T, db redis.Cmdable) error {
 }
 
 func TestCutOffNodeSendsNewClientsToTheMajority(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	for name, test := range map[string]struct {
 		nodes            int
 		flags            string
@@ -98,7 +99,7 @@ func TestCutOffNodeSendsNewClientsToTheMajority(t *testing.T) {
 
 // A cluster port covers only the groups that its node leads, so a stand-in must not be shown with one.
 func TestCutOffNodeNamesAPortThatCoversAllKeys(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	simulate(t, 3, "--groups 3 --cluster-port 7000", func(t *testing.T, c *sim.Cluster) {
 		awaitDiscovery(t, c)
 		lone := c.Nodes[2]
@@ -115,7 +116,7 @@ func TestCutOffNodeNamesAPortThatCoversAllKeys(t *testing.T) {
 }
 
 func TestClientsLeaveALeaderThatIsCutOff(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	for mode, redirect := range map[string]string{"Cluster": "yes", "Sentinel": "no"} {
 		t.Run(mode, func(t *testing.T) {
 			simulate(t, 3, "--redirect "+redirect, func(t *testing.T, c *sim.Cluster) {
@@ -133,7 +134,7 @@ func TestClientsLeaveALeaderThatIsCutOff(t *testing.T) {
 }
 
 func TestClientsConnectWithoutALeader(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {
 		awaitDiscovery(t, c)
 		heal := c.Cut(func(_, _ *sim.Machine) bool { return true })

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -27,7 +28,7 @@ func setRoundTrips(c *sim.Cluster, roundTrip time.Duration) {
 // distantCluster runs test on four nodes with 32 groups, all a longestRoundTrip apart.
 // A round trip for each group in turn would exceed the timeout of any membership change.
 func distantCluster(t *testing.T, replicas int, test func(t *testing.T, c *sim.Cluster, flags string)) {
-	skipIfShort(t)
+	short.Skip(t)
 	flags := "--groups 32 --remove-dead-after 15s --bootstrap-expect 3"
 	if replicas < 4 {
 		flags += fmt.Sprint(" --replicas ", replicas)

@@ -21,7 +21,7 @@
 //     timeouts, log stores, disk speeds, leave-on-shutdown, remove-dead-after, self-repair, and a feature version
 //     that is held back.
 //   - workloads= (shape_test.go): three to five at a time, or one of hot-key, cache and memory alone. In
-//     "make test-all" the histories share out the workloads, so that each runs once.
+//     CI and "make test-all" the histories share out the workloads, so that each runs once.
 //   - actions=, for faults (faults_test.go, faults_client_test.go): kill, power loss, pause, partitions in one or both
 //     directions, a firewall, a small MTU, slow links and disks, broken and half-open connections, clock steps, slow
 //     commands and readers, and outages that end around request-timeout.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/simnet"
 	"coordd/internal/testing/testrig/cluster"
 )
@@ -98,7 +99,7 @@ func TestEveryOrderlyEnding(t *testing.T) {
 			for _, e := range endings {
 				t.Run(layout+"/"+role+"/"+e.name, func(t *testing.T) {
 					if layout != "OneGroup" && role == "Leader" {
-						skipIfShort(t)
+						short.Skip(t)
 					}
 					simulate(t, 4, flags+e.flags, func(t *testing.T, c *sim.Cluster) {
 						n, other, _ := roles(t, c)

@@ -104,7 +104,7 @@ func remainingTTL(t *testing.T, n *cluster.Node, key string) time.Duration {
 
 // An outage extends leases by no more than its length, and keys not at all.
 func TestOutageExtendsLeases(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	const (
 		ttl       = 3 * time.Second
 		downtime  = 4 * time.Second

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -27,7 +28,7 @@ func TestAWipedFirstNodeCreatesNoSecondCluster(t *testing.T) {
 	} {
 		flags, removed := way.flags, way.removed
 		t.Run(name, func(t *testing.T) {
-			skipIfShort(t)
+			short.Skip(t)
 			sim.Run(t, cluster.Options{Nodes: 3}, func(t *testing.T, c *sim.Cluster) {
 				first, machine := c.Nodes[0], sim.MachineOf(c.Nodes[0])
 				machine.Start(t, strings.Fields(flags))

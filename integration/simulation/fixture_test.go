@@ -24,11 +24,6 @@ const (
 
 func settle() { time.Sleep(settleTime) }
 
-func skipIfShort(t *testing.T) {
-	t.Helper()
-	short.Skip(t)
-}
-
 // simulate runs a test on a new cluster that has reached its feature version and placed its replicas.
 func simulate(t *testing.T, nodes int, flags string, test func(*testing.T, *sim.Cluster)) {
 	t.Helper()
@@ -47,7 +42,7 @@ func simulate(t *testing.T, nodes int, flags string, test func(*testing.T, *sim.
 func eachGrouping(t *testing.T, test func(*testing.T, *sim.Cluster)) {
 	t.Run("OneGroup", func(t *testing.T) { simulate(t, 3, "", test) })
 	t.Run("ThreeGroups", func(t *testing.T) {
-		skipIfShort(t)
+		short.Skip(t)
 		simulate(t, 3, "--groups 3", test)
 	})
 	t.Run("OneReplica", func(t *testing.T) { simulate(t, 3, "--groups 3 --replicas 1", test) })

@@ -26,6 +26,9 @@ const (
 // plainCluster fixes the choices of a history that is meant to be quick.
 const plainCluster = "nodes=3 replicas=0 version=latest reads=quorum leave-on-shutdown=no remove-dead-after=no small-thresholds=no"
 
+// everyThreshold fixes the choices of a history that crosses each of the server's thresholds.
+const everyThreshold = "nodes=3 groups=2 workloads=jobs,expiry-bursts,holders,watches small-thresholds=yes"
+
 // childResult is how a history has ended.
 type childResult struct {
 	spec, output string
@@ -113,18 +116,19 @@ func TestHistories(t *testing.T) {
 		}
 		workers.Wait()
 	case testing.Short():
-		for range 2 {
-			run("small-thresholds=no") // which would compile the server again
+		for _, choices := range dealWorkloads(first) {
+			run(choices + " small-thresholds=no") // which would compile the server again
 		}
 	default:
 		for _, choices := range dealWorkloads(first) {
 			run(choices)
 		}
+		run(everyThreshold)
 	}
 	t.Logf("%d histories from seed %d on", started.Load(), first)
 }
 
-// dealWorkloads returns the choices of histories that run each workload once, and cross every threshold.
+// dealWorkloads returns the choices of histories that run each workload once.
 func dealWorkloads(seed uint64) (histories []string) {
 	var together []string
 	for _, w := range historyWorkloads() {
@@ -138,5 +142,26 @@ func dealWorkloads(seed uint64) (histories []string) {
 	for names := range slices.Chunk(together, 4) {
 		histories = append(histories, "workloads="+strings.Join(names, ","))
 	}
-	return append(histories, "nodes=3 groups=2 workloads=jobs,expiry-bursts,holders,watches small-thresholds=yes")
+	return histories
+}
+
+// CI runs the dealt histories, so a workload that they left out would never run there.
+func TestEveryWorkloadIsDealtOnce(t *testing.T) {
+	for seed := range uint64(20) {
+		runs := map[string]int{}
+		for _, choices := range dealWorkloads(seed) {
+			s, err := newShape(fmt.Sprint("seed=", seed, " ", choices))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, name := range s.workloads {
+				runs[name]++
+			}
+		}
+		for _, w := range historyWorkloads() {
+			if runs[w.name] != 1 {
+				t.Errorf("seed %d: the workload %s is in %d histories", seed, w.name, runs[w.name])
+			}
+		}
+	}
 }

@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/simnet"
 )
 
 // A joining node is stopped after each round trip of its start.
 func TestStopDuringTheStart(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	const roundTrip = 100 * time.Millisecond
 	stayed := 0
 	for after := time.Duration(0); after <= 12*roundTrip; after += roundTrip {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/simnet"
 	"coordd/internal/testing/testrig/cluster"
 )
@@ -69,7 +70,7 @@ func TestDiscoveryDuringALongLeave(t *testing.T) {
 	for _, layout := range []string{"--replicas 3", "--replicas 1", "--replicas 3 --groups 4", "--replicas 1 --groups 4"} {
 		for _, how := range []string{"stop", "remove"} {
 			t.Run(layout+" "+how, func(t *testing.T) {
-				skipIfShort(t)
+				short.Skip(t)
 				simulate(t, 4, layout+" --leave-on-shutdown yes --cluster-port "+clusterPort, func(t *testing.T, c *sim.Cluster) {
 					for i := range keys {
 						c.Nodes[0].Do(t, "SET", fmt.Sprint("k", i), strings.Repeat("v", 20_000))
@@ -168,7 +169,7 @@ func TestAbandonedLeave(t *testing.T) {
 }
 
 func TestNodeWithoutAVoteStopsInAnOutage(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	// Five nodes vote in group 0, and a sixth may have group 1.
 	simulate(t, 7, "--leave-on-shutdown yes --replicas 1 --request-timeout 2s", func(t *testing.T, c *sim.Cluster) {
 		report := c.Nodes[0].WaitLayout(t, cluster.Layout{Nodes: 7, Replicas: 1})
@@ -194,7 +195,7 @@ func TestWholeClusterStopsPromptly(t *testing.T) {
 		for _, apart := range []time.Duration{0, 3 * time.Millisecond, 300 * time.Millisecond} {
 			t.Run(fmt.Sprint(flags, " ", apart), func(t *testing.T) {
 				if apart > 0 {
-					skipIfShort(t)
+					short.Skip(t)
 				}
 				simulate(t, 3, flags, func(t *testing.T, c *sim.Cluster) {
 					var stops sync.WaitGroup
@@ -214,7 +215,7 @@ func TestWholeClusterStopsPromptly(t *testing.T) {
 }
 
 func TestDiscoveryThroughEveryOperation(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	t.Parallel()
 	needs := map[string]string{"leave": "leave-on-shutdown=yes", "leave-in-outage": "leave-on-shutdown=yes", "raise-version": "version=8"}
 	for _, op := range operations() {

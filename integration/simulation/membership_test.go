@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -88,7 +89,7 @@ func TestJoin(t *testing.T) {
 
 // Forwarding works across continents, although peer authentication takes three round trips.
 func TestNodesFarApart(t *testing.T) {
-	skipIfShort(t) // deriving keys from the secret takes seconds
+	short.Skip(t) // deriving keys from the secret takes seconds
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte("the secret of this cluster\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
 // Each node leads in turn, and every node sends commands whose results depend on the settings.
 func TestReplicasAgreeUnderMixedSettings(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	sim.Run(t, cluster.Options{}, replicasAgreeUnderMixedSettings)
 }
 

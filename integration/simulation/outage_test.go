@@ -10,6 +10,7 @@ import (
 
 	"coordd/integration/internal/sim"
 	"coordd/internal/testhook"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/ring"
 )
@@ -68,7 +69,7 @@ func everyCommand(t *testing.T, n *cluster.Node) []string {
 // Each command comes first in one pipeline, and follows a failed write in another. If it waited for a timeout of
 // its own, or its failure went unnoticed, the last write would run once the quorum is back.
 func TestEveryCommandSharesAnOutage(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	for name, restart := range map[string]bool{"Running": false, "Restarted": true} {
 		t.Run(name, func(t *testing.T) {
 			eachLayout(t, func(t *testing.T, c *sim.Cluster) { sweepOutage(t, c, restart) })

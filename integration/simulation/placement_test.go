@@ -13,6 +13,7 @@ import (
 	"coordd/integration/internal/sim"
 	"coordd/internal/health"
 	"coordd/internal/testhook"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
@@ -138,7 +139,7 @@ func countInOrder(ctx context.Context, db redis.Cmdable, name string, round int)
 
 // A SCAN and a transaction stay open through three reshards, beside pipelines, KEYS and new functions.
 func TestRoutingAcrossReshards(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	simulate(t, 3, "--replicas 1", func(t *testing.T, c *sim.Cluster) {
 		const keys = 200
 		conns := []*testConn{connect(t, c.Nodes[0]), connect(t, c.Nodes[1]), connect(t, c.Nodes[2]), connect(t, c.Nodes[1])}
@@ -195,7 +196,7 @@ func TestRoutingAcrossReshards(t *testing.T) {
 
 // Subscribers of every node get each message and keyspace event once and in order, and are counted throughout.
 func TestSubscribersFollowSlotsAndReplicas(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	simulate(t, 3, "--replicas 1 --notify-keyspace-events K$", func(t *testing.T, c *sim.Cluster) {
 		var publishers []func()
 		for _, name := range keysOfGroups(3) {

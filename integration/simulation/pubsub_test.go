@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
 // Subscribers of all nodes get each message once and in one order, and every node counts them.
 func TestPubSubOverAllNodes(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	eachGrouping(t, func(t *testing.T, c *sim.Cluster) {
 		const count, messages = 999, 20 // subscribers in all, and messages from each node
 		subscribers := make([]*testConn, count)
@@ -107,7 +108,7 @@ func TestSubscribingAtANodeThatIsCutOff(t *testing.T) {
 
 // A subscriber that does not read is disconnected, and other clients do not notice.
 func TestSlowSubscriber(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	simulate(t, 1, "", func(t *testing.T, c *sim.Cluster) {
 		n, payload := c.Nodes[0], strings.Repeat("x", 1<<20)
 		slow, quick := subscribe(t, n, "flood"), subscribe(t, n, "flood")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/simnet"
 	"coordd/internal/testing/testrig/cluster"
 )
@@ -89,7 +90,7 @@ func TestNewNodeIsReadyOnlyWithItsReplicas(t *testing.T) {
 
 // New nodes that have the flags of a cluster join it, however long it is silent and whichever of them names it.
 func TestNoSecondCluster(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	for _, flags := range []string{"--leave-on-shutdown yes", "--remove-dead-after 5m", "--self-repair yes"} {
 		for _, informed := range [][]int{{0, 1, 2}, {0}, {1}, {2}} {
 			t.Run(fmt.Sprint(flags, informed), func(t *testing.T) {
@@ -133,7 +134,7 @@ func TestReplacementAtADeadNodesAddress(t *testing.T) {
 }
 
 func TestAllAddressesChange(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	for _, flags := range []string{"--groups 6 --replicas 3", "--groups 6 --replicas 2"} {
 		simulate(t, 5, flags, func(t *testing.T, c *sim.Cluster) {
 			for _, key := range keysOfGroups(6) {
@@ -156,7 +157,7 @@ func TestAllAddressesChange(t *testing.T) {
 
 // Two nodes take a group's quorum with them. Neither is removed when they return, together or nearly so.
 func TestReturningNodesAreNotRemoved(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	for _, apart := range []time.Duration{0, 1500 * time.Millisecond} {
 		const flags = "--groups 6 --replicas 3 --remove-dead-after 6s --bootstrap-expect 3"
 		sim.Run(t, cluster.Options{Nodes: 5}, func(t *testing.T, c *sim.Cluster) {
@@ -186,7 +187,7 @@ func TestReturningNodesAreNotRemoved(t *testing.T) {
 
 // A partition ends in each second around the decision, while earlier probes still wait for their timeouts.
 func TestNodeIsRemovedOnlyWhileItIsUnreachable(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	outcomes := map[bool]int{}
 	for i := range 20 {
 		away := time.Duration(7+i%5) * time.Second
@@ -226,7 +227,7 @@ func TestNodeIsRemovedOnlyWhileItIsUnreachable(t *testing.T) {
 
 // After many later removals no snapshot has a trace of a node, and it still learns that it was removed.
 func TestRemovedMembersArePruned(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	simulate(t, 1, "--groups 2", func(t *testing.T, c *sim.Cluster) {
 		stays, first, other := c.Nodes[0], c.Add(t), c.Add(t)
 		join := func(n *cluster.Node) (id string) {
@@ -372,7 +373,7 @@ func TestAddressOfARemovedFirstNodeCanBeReused(t *testing.T) {
 
 // The cluster goes on calling after a mistaken start, but not once another cluster has settled at the address.
 func TestCallsToARemovedFirstNodeEnd(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	for ran, want := range map[time.Duration]string{10 * time.Second: "nil", 310 * time.Second: ":1"} {
 		afterRemovalOfTheFirstNode(t, "--self-repair yes", func(t *testing.T, c *sim.Cluster) {
 			m := sim.MachineOf(c.Nodes[0])

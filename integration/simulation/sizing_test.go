@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/short"
 )
 
 func TestAdmittedConnectionsMayBlock(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	simulate(t, 1, "--groups 2 --maxmemory 8mb", func(t *testing.T, c *sim.Cluster) {
 		n, keys := c.Nodes[0], keysOfGroups(2)
 		expect(t, n, "LOCK held first 60000", ":...")

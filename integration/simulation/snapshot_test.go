@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/short"
 )
 
 // The log is compacted after so many entries or bytes, and the node restarts from what is left.
 func TestLogIsCut(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	for name, flags := range map[string]string{"Entries": "--snapshot-entries 100", "Bytes": "--snapshot-bytes 64kb"} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 1, flags, func(t *testing.T, c *sim.Cluster) {

@@ -10,6 +10,7 @@ import (
 	"coordd/integration/internal/sim"
 	"coordd/internal/logcmd"
 	"coordd/internal/testhook"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/ring"
 )
@@ -46,7 +47,7 @@ func setSyncTime(c *sim.Cluster, d time.Duration) {
 }
 
 func TestHotKeyDoesNotTimeOut(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	simulate(t, 3, "--groups 3", func(t *testing.T, c *sim.Cluster) {
 		if timeouts := onSlowDisks(t, c, 1, []load.Crew{load.HotKey()}, func(*load.Workload) { time.Sleep(2 * requestTimeout) }); timeouts > 0 {
 			t.Errorf("%d timeouts", timeouts)
@@ -55,7 +56,7 @@ func TestHotKeyDoesNotTimeOut(t *testing.T) {
 }
 
 func TestContendedKeysTimeOutInASeriesOfSlowCommands(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	const seeds, commands, each = 20, 13, 950 * time.Millisecond // too short for a gap between them
 	var timeouts int64
 	for seed := uint64(1); seed <= seeds && timeouts == 0 && !t.Failed(); seed++ {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
@@ -49,7 +50,7 @@ func (c cachingConn) get(key string) int {
 // A writer sets four keys in order, again and again. When a client reads the last key, the values
 // that it has cached for the others are no older, however replies and invalidations interleave.
 func TestCachesAreNeverStale(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	for name, options := range map[string]string{"Default": "", "Broadcast": "BCAST"} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 3, "", func(t *testing.T, c *sim.Cluster) {

@@ -9,6 +9,7 @@ import (
 
 	"coordd/commands/transcript"
 	"coordd/integration/internal/sim"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 	"coordd/resp"
 )
@@ -106,7 +107,7 @@ func startForTranscripts(t *testing.T, o cluster.Options, test func(*testing.T, 
 }
 
 func TestTranscriptsOnSixGroups(t *testing.T) {
-	skipIfShort(t)
+	short.Skip(t)
 	for _, pkg := range []string{"commands", "commands/script", "frontend/session", "frontend/pubsub"} {
 		t.Run(filepath.Base(pkg), func(t *testing.T) {
 			startForTranscripts(t, cluster.Options{Nodes: 1, Args: []string{"--groups", "6"}}, func(t *testing.T, c *sim.Cluster) {
