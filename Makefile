@@ -19,8 +19,8 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64
 # Seed of the property tests; 0 picks a random one.
 export RAPID_SEED ?= 1
 # Seeds of the fault tests and the random ACL rules. Other targets take them from the clock.
-test $(SUITES) race race-all: export COORDD_SEED ?= 1
-test $(SUITES) race race-all: export COORDD_ACL_SEED ?= 1
+test $(SUITES) race race-nodes race-all: export COORDD_SEED ?= 1
+test $(SUITES) race race-nodes race-all: export COORDD_ACL_SEED ?= 1
 
 # The Redis version that replies are compared with, and where "make redis" installs it.
 REDIS_VERSION = 7.4
@@ -39,7 +39,7 @@ export GOFLAGS := $(filter-out -trimpath,$(USER_GOFLAGS)) -trimpath
 # cost of that library, and of each package that imports it.
 QUICK_BUILD = -pgo=off -gcflags=all=-dwarf=false '-gcflags=github.com/redis/...=-dwarf=false -l' $(LESS_GC)
 LESS_GC = '-toolexec=env GOGC=off GOMEMLIMIT=1GiB $(COMPILER_ENV)'
-check lint platforms docs $(SUITES) race race-all simulate vuln fuzz-short can-mount release-planted: export GOFLAGS += $(QUICK_BUILD)
+check lint platforms docs $(SUITES) race race-nodes race-all simulate vuln vuln-binary fuzz-short can-mount: export GOFLAGS += $(QUICK_BUILD)
 
 # Nested modules keep test and benchmark dependencies out of the server's go.mod.
 MODULES = . bench/etcd bench/workers internal/tools/apidiff integration/clients/go internal/tools/gosec
@@ -64,16 +64,15 @@ UNOPTIMIZED = '-gcflags=coordd/...=-N -l -dwarf=false'
 GO_TEST = go test -vet=off -parallel 4 -timeout $(TEST_TIMEOUT) $(TEST_FLAGS)
 # To cache a result, go test resolves every path that the tests opened. For the simulated
 # clusters of raftfsm, that takes minutes.
-$(SUITES) race: GO_TEST += -count=1
+test $(SUITES) race race-nodes race-all: GO_TEST += -count=1
 
 # These write the pages in bench/, like "make bench".
 PUBLISHED = $(addprefix bench-,failover roundtrips slow watch workers libraries crossgroup scaleout idle survey size cache backup)
 BENCHMARKS = $(PUBLISHED) bench-isolation bench-complexity
 INSTALLERS = redis redis-conda etcd deploy-tools container-tools kubernetes monitoring-tools dns-tools python-redis python-tools nginx qemu
-RELEASE_TESTS = $(addprefix release-,deploy upgrade arm64 processes memory liveness planted)
 
-.PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all $(SUITES) test-bench-etcd test-newest-go-redis test-release can-mount race race-all fuzz fuzz-short vuln differ simulate torture soak
-.PHONY: bench bench-all bench-quick bench-micro pgo test-deps dist $(BENCHMARKS) $(INSTALLERS) $(RELEASE_TESTS) arm64-transcripts
+.PHONY: help build run cluster check lint lint-web lint-python platforms docs test test-all $(SUITES) test-bench-etcd test-newest-go-redis test-release can-mount race race-nodes race-all fuzz fuzz-short vuln vuln-deps vuln-binary differ simulate torture soak
+.PHONY: bench bench-all bench-quick bench-micro pgo test-deps dist $(BENCHMARKS) $(INSTALLERS) arm64-transcripts
 
 ### help        list the targets
 help:
@@ -146,11 +145,13 @@ if-cached = $(if $(filter false,$(shell GOFLAGS="$(1)" go list -f '{{.Stale}}' g
 TEST_GOFLAGS = $(or $(call if-cached,$(CHECK_GOFLAGS)),$(call if-cached,$(INSTALL_GOFLAGS)),$(CHECK_GOFLAGS))
 # The benchmarks, the sample programs, the long suites and their tools are left to "make test-all".
 QUICK_PACKAGES = $$($(LIST_TESTED) | grep -Ev '^coordd/(bench|examples|integration/|internal/testing/testrig)')
+# The server is linked once, before the tests that start it; go test reports a failure to build it.
 # Tests often wait, so more packages run at once than there are cores.
 test:
-	@export GOFLAGS="$(TEST_GOFLAGS)"; \
-	go run -exec true ./cmd/coordd && \
-	$(GO_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) $(QUICK_PACKAGES)
+	@export GOFLAGS="$(TEST_GOFLAGS)"; . internal/tools/steps.sh; \
+	go run -exec true ./cmd/coordd 2>/dev/null; \
+	step quick-tests $(GO_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) $(QUICK_PACKAGES); \
+	finish
 
 ### test-all    run the next four targets; they install Redis and client libraries, and disk faults need root
 # One runs at a time: on a few cores, clients that share them with everything else miss their deadlines.
@@ -163,7 +164,7 @@ test-unit: test-deps
 	@echo "comparing with $$(redis-server --version | cut -d ' ' -f 1-3)"
 	@GOGC=400 $(GO_TEST) $(LONGEST_PACKAGES) $(UNIT_PACKAGES)
 
-### test-processes test real nodes, upgrades, the Go client and the source rules
+### test-processes test real nodes, upgrades, the Go client, the manual and the source rules
 test-processes: test-deps
 	@$(GO_TEST) -p 1 $$(echo "$(PROCESS_PACKAGES)" | grep -vx -e $(SIMULATION) -e $(CLIENTS))
 
@@ -189,45 +190,34 @@ test-newest-go-redis:
 can-mount:
 	@$(GO_TEST) -count=1 -run '^TestMountsArePossible$$' ./integration/internal/faultfs
 
-### race        run in-process clusters, the request path and the Go client under the race detector
-RACE_PACKAGES = ./server ./server/servertest ./server/internal/dns ./resp $(addprefix ./frontend/,block crossgroup pubsub session) \
-	$(addprefix ./raftfsm/internal/,proposal readindex storage transport)
-# These take many inputs through code that shorter tests cover too.
-RACE_SKIP = .*AtEveryStep|.*LimitsOfOneGroup|.*CrashPoints.*|.*AgreeWithOneGroup|RandomKeyOverGroups|TranscriptsWithoutReplica|CoordinationReserve|$(RACE_SKIP_MOVES)
-RACE_SKIP_MOVES = Recover.*|Discovery.*|.*During(A?Move|AReshard)|.*(Across|Survives|Replica)Moves|NothingDependsOnAnIdleGroup|Groups?(Serve)?Without.*|ScheduledItemsArePushedOnce
+### race        run the request path and the store under the race detector
 # The timers of a synctest bubble share one race detector context, and the detector crashes when two threads
 # fire timers at once (golang/go#78156). It needs no parallelism to find races, so each test binary gets one CPU.
-RACE_TEST = $(GO_TEST) -short -race -cpu 1
 # An instrumented cluster needs much CPU time even when idle. Four at once can lose their quorums.
+RACE_TEST = $(GO_TEST) -race -cpu 1 -parallel 2
+# The slow tests of the second group take many inputs through code that its quick tests cover too.
 race:
-	@$(RACE_TEST) -parallel 2 -skip '^Test($(RACE_SKIP))$$' $(RACE_PACKAGES)
-	@COORDD_RACE=1 GORACE=halt_on_error=1 $(RACE_TEST) -count=1 ./client/...
+	@status=0; \
+	$(RACE_TEST) ./resp ./internal/submit ./raftfsm/internal/proposal ./raftfsm/internal/readindex || status=1; \
+	$(RACE_TEST) -short ./store ./commands/state/block ./frontend/block ./frontend/crossgroup ./frontend/session && exit $$status
 
-### race-all    the same, with simulated clusters and the quick tests of every concurrent package
-# These packages and tests start no goroutines, or only drive other processes.
+### race-nodes  run in-process clusters and the Go client under the race detector
+race-nodes:
+	@$(RACE_TEST) ./server ./server/servertest ./server/internal/dns ./frontend/pubsub ./raftfsm/internal/storage ./raftfsm/internal/transport
+	@COORDD_RACE=1 GORACE=halt_on_error=1 $(RACE_TEST) ./client/...
+
+### race-all    both, with simulated clusters and the quick tests of every concurrent package
+# These packages start no goroutines, or only drive other processes.
 race-all: SEQUENTIAL = ^coordd/(bench|commands/internal/(datatype|coordination|handler)|frontend/move|commands/script/codec|internal/rdb|store/|ring)
-race-all: RACE_SKIP = CommentDoesNotAuthenticate|SecretWithByteOrderMark|FreezeDoesNotHoldUpTheWriter|ChunksMayEndAnywhere
-race-all: RACE_PACKAGES = $(LONGEST_PACKAGES) $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
-race-all: race
-	@GORACE=halt_on_error=1 COORDD_HISTORY='nodes=3 groups=3 episodes=2' $(RACE_TEST) -run '^Test(Histories|CachesFollow|PushesWithout)' ./integration/simulation
+race-all: race race-nodes
+	@$(RACE_TEST) ./raftfsm
+	@$(RACE_TEST) -short $$(grep -Ev '$(SEQUENTIAL)' <<<"$(UNIT_PACKAGES)")
+	@GORACE=halt_on_error=1 COORDD_HISTORY='nodes=3 groups=3 episodes=2' $(RACE_TEST) -short -run '^Test(Histories|CachesFollow|PushesWithout)' $(SIMULATION)
 
-### test-release run what .ci/run leaves out, before a release, and list what was skipped; needs root for containers
+### test-release run everything with COORDD_RELEASE=1, before a release, and list what was skipped; needs root for containers
+test-release: export PATH := $(PATH):$(CACHE_DIR)/kubernetes/bin
 test-release:
-	@COORDD_RELEASE= internal/tools/release.sh test-deps container-tools kubernetes platforms vuln test-unit test-clients test-simulation test-bench-etcd test-newest-go-redis $(RELEASE_TESTS) race-all fuzz-short
-
-release-deploy: TESTS = -p 1 -timeout 30m -run '^Test(Packages|Containers|ChartInKubernetes|UnitUnderSystemd)$$' ./integration/deploy
-release-upgrade: TESTS = -skip '^TestARM64$$' ./integration/upgrade ./integration/expiry
-release-arm64: TESTS = -run '^TestARM64$$' ./integration/upgrade
-release-arm64: arm64-transcripts
-release-processes: TESTS = -run '^Test(PowerLossWhileAFolderIsMade|ClusterSecretIsReplaced|NodePackage|ForbiddenFusion)$$' ./integration ./integration/rules $(CLIENTS)
-release-memory: TESTS = -run '^TestShrunkenCollectionsTakeWhatWasAccounted$$' ./server/internal/node
-release-liveness: TESTS = -run '^TestLiveness$$' ./raftfsm
-release-liveness: export COORDD_LIVENESS_SEEDS = 200
-release-planted: TESTS = -run '^TestPlantedBugsAreCaught$$' ./integration/simulation
-$(RELEASE_TESTS): TEST_TIMEOUT = 2h
-$(RELEASE_TESTS): export PATH := $(PATH):$(CACHE_DIR)/kubernetes/bin
-$(RELEASE_TESTS):
-	@COORDD_RELEASE=1 $(GO_TEST) -count=1 -v $(TESTS)
+	@COORDD_RELEASE= internal/tools/release.sh
 
 arm64-transcripts: TRANSCRIPT_PACKAGES = $$(grep -rl --include='*_test.go' '^func TestTranscriptsInProcess' ./commands ./frontend | xargs dirname)
 arm64-transcripts: qemu
@@ -253,17 +243,32 @@ fuzz-short:
 	@corpus=$$(mktemp -d) && trap 'rm -rf "$$corpus"' EXIT && \
 	  GOGC=400 $(MAKE) -j 2 fuzz FUZZ_TIME=1000x FUZZ_FLAGS="$(INSTRUMENTED) -v -args -test.fuzzcachedir '$$corpus/\$$(*D)'"
 
+# Releases are built with this toolchain, so its standard library is the one to scan.
+TOOLCHAIN = $$(awk '$$1 == "toolchain" { print $$2 }' go.mod)
+VULNDB_DIR = $$(go mod download -json golang.org/x/vulndb@$(VULNDB) | sed -n 's/.*"Dir": "\(.*\)".*/\1/p')
+VULNCHECK = golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK) -db "file://$(VULNDB_DIR)/data/osv"
+
+# Fails if govulncheck's database or that toolchain cannot be downloaded.
+vuln-deps:
+	@go mod download golang.org/x/vulndb@$(VULNDB)
+	@GOTOOLCHAIN=$(TOOLCHAIN) go version >/dev/null
+
+### vuln-binary scan the server's binary with govulncheck
+# Without inlining, the binary has a symbol for every function that it calls, and compiles faster.
+vuln-binary: vuln-deps
+	@dir=$$(mktemp -d) && trap 'rm -r "$$dir"' EXIT && \
+	GOTOOLCHAIN=$(TOOLCHAIN) go build -gcflags='all=-N -l -dwarf=false' -o "$$dir/coordd" ./cmd/coordd && \
+	go run $(VULNCHECK) -mode binary "$$dir/coordd"
+
 ### vuln        scan dependencies with govulncheck and the source with gosec
-vuln: TOOLCHAIN = $$(awk '$$1 == "toolchain" { print $$2 }' go.mod)
-vuln: LIST = $$(go mod download -json golang.org/x/vulndb@$(VULNDB) | sed -n 's/.*"Dir": "\(.*\)".*/\1/p')
 # Excluded gosec rules, which flag intended behaviour or are too noisy: names containing
 # "secret" (101), unsafe (103), unchecked Close (104), integer conversions (115), goroutines
 # that outlive a call (118), operator-supplied paths (204, 304, 702), SHA-1 where Redis uses
 # it (401, 505), non-cryptographic randomness (404), slice bounds (602).
 vuln: EXCLUDED = G101,G103,G104,G115,G118,G204,G304,G401,G404,G505,G602,G702
 vuln: TEST_CODE = ^coordd/(bench|integration|internal/testing|examples|commands/transcript|raftfsm/internal/crashpoint)
-vuln:
-	@go run -exec "env GOTOOLCHAIN=$(TOOLCHAIN)" golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK) -db "file://$(LIST)/data/osv" ./cmd/... ./server/... ./client/...
+vuln: vuln-deps
+	@go run -exec "env GOTOOLCHAIN=$(TOOLCHAIN)" $(VULNCHECK) ./cmd/... ./server/... ./client/...
 	@go run -C internal/tools/gosec . "$(CURDIR)" $(EXCLUDED) $$(go list ./... | grep -Ev '$(TEST_CODE)')
 
 ### differ      compare coordd with Redis on 100,000 new random command sequences

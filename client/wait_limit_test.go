@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"coordd/client/internal/failover"
+	"coordd/internal/testing/short"
 )
 
 // modelWaiter returns once it has blocked for three holds of its lock without a break, or the test
@@ -38,6 +39,7 @@ func modelWaiter(ctx context.Context, limit *waitLimit, lock string, hold time.D
 }
 
 func TestNoWaiterStarves(t *testing.T) {
+	short.Skip(t)
 	const slots, brief, long, never = 4, 20 * time.Millisecond, 5 * time.Second, 1000 * time.Hour
 	for name, c := range map[string]struct {
 		standing, busy int

@@ -194,6 +194,7 @@ func TestRecover(t *testing.T) {
 // At feature version 1, changes behind the damage are lost with the keys: users and
 // settings are what the recovered state says, from the start, and can be changed.
 func TestRecoveredDecisions(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	first := variants.Releases()[0].Source(t).Build(t)
 	n := cluster.Start(t, cluster.Options{Binary: first, Nodes: 1}).Nodes[0]

@@ -44,9 +44,6 @@ const (
 //     acknowledged write once. The check is repeated 3 s later.
 func TestLiveness(t *testing.T) {
 	seeds := 25
-	if testing.Short() {
-		seeds = 8
-	}
 	if text := os.Getenv("COORDD_LIVENESS_SEEDS"); text != "" {
 		var err error
 		if seeds, err = strconv.Atoi(text); err != nil {

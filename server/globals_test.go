@@ -65,6 +65,7 @@ func TestImportChangesNothingGlobal(t *testing.T) {
 
 // A test cannot inspect expvar or Prometheus's default registry without creating them.
 func TestUnwantedPackagesAreNotLinked(t *testing.T) {
+	short.Skip(t)
 	global := []string{"expvar", "net/http/pprof", "golang.org/x/net/trace", "github.com/prometheus/client_golang/prometheus"}
 	for pkg, other := range map[string]string{"coordd/server": "github.com/redis/go-redis/v9", "coordd/client": "coordd/server"} {
 		out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", pkg).Output()

@@ -1,4 +1,4 @@
-# Runs the checks of .ci/run side by side, without -short, and also the clients, the race detector, the scanners and the fuzz targets.
+# Runs the checks of .ci/run side by side, with the whole simulation, and adds race-nodes, the source scanners and the fuzz targets.
 name: CI
 
 on:
@@ -26,7 +26,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [check, lint-web, lint-python, vuln, test, test-unit, test-processes, test-clients, test-simulation, race, fuzz-short]
+        target: [check, lint-web, lint-python, vuln, vuln-binary, test, test-unit, test-processes, test-clients, test-simulation, race, race-nodes, fuzz-short]
     steps:
       - run: mkdir "$COORDD_ARTIFACTS"
       - uses: actions/checkout@v4.2.2

@@ -1,13 +1,8 @@
 #!/bin/bash
-# Usage: release.sh TARGET...
-#
-# Runs the steps of "make test-release", also after one has failed. It ends with the result of
-# each step, and with what was skipped and why.
+# Runs the steps of "make test-release", also after one has failed. It ends with what was skipped
+# and why, and with the result of each step.
 set -uo pipefail
-
-logs=$(mktemp -d) || exit 1
-results=()
-status=0
+. "$(dirname "${BASH_SOURCE[0]}")/steps.sh"
 
 # list_skipped reads the output of "go test -v", where a test's last message is the reason for its skip.
 list_skipped() {
@@ -20,24 +15,16 @@ list_skipped() {
 	' "$@"
 }
 
-for target; do
-	echo "== make $target"
-	start=$SECONDS
-	result=passed
-	if ! make "$target" 2>&1 | tee "$logs/$target.log"; then
-		result=FAILED
-		status=1
-	fi
-	results+=("$(printf '%s in %4d s: make %s' "$result" $((SECONDS - start)) "$target")")
+for target in test-deps container-tools kubernetes qemu platforms vuln; do
+	step "$target" make "$target"
+done
+for target in test-unit test-processes test-clients test-simulation; do
+	step "$target" env COORDD_RELEASE=1 COORDD_LIVENESS_SEEDS=200 make TEST_FLAGS=-v TEST_TIMEOUT=4h "$target"
+done
+for target in arm64-transcripts test-bench-etcd test-newest-go-redis race-all fuzz-short; do
+	step "$target" make TEST_TIMEOUT=2h "$target"
 done
 
-echo
-printf '== %s\n' "${results[@]}"
-if [ $status != 0 ]; then
-	grep -ahE '^( *--- FAIL: |FAIL\s)' "$logs"/*.log
-	echo "== the output of each step is in $logs"
-fi
-skipped=$(list_skipped "$logs"/*.log)
-printf '== skipped:\n%s\n' "${skipped:-  nothing}"
-[ $status != 0 ] || rm -r "$logs"
-exit $status
+skipped=$(list_skipped "$COORDD_ARTIFACTS"/*.log)
+printf '\n== skipped:\n%s\n' "${skipped:-  nothing}"
+finish

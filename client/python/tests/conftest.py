@@ -1,4 +1,4 @@
-"""Fixtures. TestPythonPackage in integration/ starts the nodes, and names them in the environment."""
+"""Fixtures. TestPythonPackage in integration/clients starts the nodes, and names them in the environment."""
 
 import contextlib
 import os
