@@ -52,9 +52,6 @@ func fewSnapshotEntries(c *Config) { c.SnapshotEntries = 20 }
 
 func TestAReturningNodeIsServedAtOnce(t *testing.T) {
 	absences := []time.Duration{15 * time.Second, 400 * time.Second}
-	if testing.Short() {
-		absences = absences[:1]
-	}
 	for name, meanwhile := range map[string]func(leader *simHost){
 		"entries":    func(leader *simHost) { leader.mustWrite("k v", time.Second) },
 		"a snapshot": func(leader *simHost) { outrun(leader, "v") },

@@ -349,10 +349,7 @@ var harms = []harm{
 // onEachHarm runs f on a folder to which each harm was done.
 func onEachHarm(t *testing.T, f func(t *testing.T, h harm, cfg Config)) {
 	folders := map[string]Config{"wal": wholeFolder(t, "wal"), "bolt": wholeFolder(t, "bolt")}
-	for i, h := range harms {
-		if i%8 != 0 && testing.Short() {
-			continue
-		}
+	for _, h := range harms {
 		if h.kind == "" {
 			h.kind = "wal"
 		}

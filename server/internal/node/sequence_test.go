@@ -77,13 +77,11 @@ func sequenceCases(t *testing.T) map[string][]costCase {
 }
 
 // eachSequence runs a subtest for each seed and kind of value. Its sequence has every case of that kind,
-// or half with -short, mixed with some of the others. keep selects the commands.
+// mixed with some of the others. keep selects the commands.
 func eachSequence(t *testing.T, keep func(args []string) bool, test func(*testing.T, []sequenceStep)) {
 	seeds := 3
 	if n, err := strconv.Atoi(os.Getenv("COORDD_SWEEP_SEEDS")); err == nil {
 		seeds = n
-	} else if testing.Short() {
-		seeds = 1
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the heap is small, and its garbage is not
 	table, cases := fullTable(t), sequenceCases(t)
@@ -91,7 +89,7 @@ func eachSequence(t *testing.T, keep func(args []string) bool, test func(*testin
 	for seed := range seeds {
 		for i, kind := range kinds {
 			t.Run(fmt.Sprint(kind, "-", seed), func(t *testing.T) {
-				g := sequencer{rand.New(rand.NewPCG(uint64(seed), uint64(i))), table, cases, kinds, kind, keep, testing.Short()}
+				g := sequencer{rand.New(rand.NewPCG(uint64(seed), uint64(i))), table, cases, kinds, kind, keep}
 				test(t, g.sequence())
 			})
 		}
@@ -105,8 +103,6 @@ type sequencer struct {
 	kinds []string
 	kind  string
 	keep  func(args []string) bool
-
-	halved bool // a sequence has half of its cases
 }
 
 func oneOf[T any](g sequencer, of ...T) T { return of[g.IntN(len(of))] }
@@ -117,11 +113,7 @@ func (g sequencer) sequence() []sequenceStep {
 		steps = append(steps, g.fill(key))
 	}
 	blocking := slices.DeleteFunc(slices.Clone(g.cases[g.kind]), func(c costCase) bool { return slices.Contains(c.args, "&") || !g.blocks(c.args) })
-	order := g.Perm(len(g.cases[g.kind]))
-	if g.halved {
-		order = order[:len(order)/2]
-	}
-	for _, i := range order {
+	for _, i := range g.Perm(len(g.cases[g.kind])) {
 		if calls := g.calls(g.cases[g.kind][i]); len(calls) > 0 {
 			steps = append(steps, g.send(calls)...)
 		}

@@ -24,10 +24,7 @@ func largePool(t *testing.T, n, heaviest int) (*picker, map[string]int) {
 
 func TestUpdatedPoolMatchesRebuiltPool(t *testing.T) {
 	short.Skip(t)
-	steps := 2000
-	if testing.Short() {
-		steps = 400
-	}
+	const steps = 2000
 	for _, version := range []int{features.V1, features.V2} {
 		for _, add := range [][]string{{"SADD", "pool"}, {"ZADD", "pool", "2"}} {
 			p, rng := newPicker(t), rand.New(rand.NewPCG(1, 2))
