@@ -46,7 +46,7 @@ test("users, URLs and AUTH", async ({ db, key, open, proxied }) => {
 
 test("an old server is refused until it is upgraded", async ({ key, open, proxyOf, closing }) => {
   const proxy = await proxyOf(nodes[0]);
-  proxy.intercept = (data) => data.replace("QUEUEFIND", "UNKNOWN-ONE");
+  proxy.intercept = (data) => data.replace("QUEUEFIND", "UNKNOWN-1");
   await assert.rejects(open({}, proxy.address), { name: "ServerTooOldError", message: /upgrade it/ });
   const lazy = closing(new coordd.Client(proxy.address, { lazyConnect: true })).on("error", () => {});
   for (const call of [

@@ -89,7 +89,7 @@ def test_a_transaction_under_watch_is_not_repeated(proxy, proxied, key):
 
 
 def test_an_old_server_is_refused_until_it_is_upgraded(proxy, key):
-    proxy.intercept = lambda data: data.replace(b"QUEUEFIND", b"UNKNOWN-ONE")
+    proxy.intercept = lambda data: data.replace(b"QUEUEFIND", b"UNKNOWN-1")
     with pytest.raises(coordd.ServerTooOldError, match="upgrade it"):
         coordd.connect(proxy.address)
     with coordd.Client.from_url(f"redis://{proxy.address}") as lazy:
