@@ -101,5 +101,5 @@ func (e *Engine) notifyWatcher(root *store.Tx, touched []store.Touch) {
 	}
 	view := e.beginView(0, 0, 0)
 	e.watcher.Changed(view, touched, root.Emitted())
-	view.Release()
+	view.View().Release()
 }

@@ -14,6 +14,7 @@ import (
 	"coordd/internal/wait"
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/keyuse"
 )
 
 // Databases is the number of databases that clients can select.
@@ -178,7 +179,7 @@ func (e *Engine) TotalTTL(db int, now int64) float64 {
 }
 
 // Track is store.Store.Track.
-func (e *Engine) Track(t store.Tracking) { e.store.Track(t) }
+func (e *Engine) Track(t keyuse.Tracking) { e.store.Track(t) }
 
 // CacheStats is store.Store.CacheStats.
 func (e *Engine) CacheStats() store.CacheStats { return e.store.CacheStats() }

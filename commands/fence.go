@@ -133,7 +133,7 @@ func (e *Engine) FenceStatus() FenceStatus {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	tx := e.store.View(0)
-	defer tx.Release()
+	defer tx.View().Release()
 	return fence.StatusOf(tx)
 }
 

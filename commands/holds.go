@@ -12,7 +12,7 @@ import (
 	"coordd/store"
 )
 
-// While a transaction across groups holds a key (store.Tx.Hold), other commands on it are refused,
+// While a transaction across groups holds a key (store.Holds), other commands on it are refused,
 // and their node sends them again after the hold. What apply would do by itself is deferred.
 
 // AllKeys is the HoldName that stands for every key of a group.
@@ -26,7 +26,7 @@ func (t *Table) holdsGroup() core.Group {
 		Name: logcmd.Grace, Arity: 3, Flags: core.Write | core.Internal, SinceFeature: features.V3, Since: "coordd",
 		Summary: "Extends a lease whose renewal has met a held key.",
 		Data: func(tx *store.Tx, args []string) resp.Reply {
-			tx.ExtendLease(args[1], args[2], renewalGrace)
+			tx.HolderDeadlines().Extend(args[1], args[2], renewalGrace)
 			return resp.OK
 		},
 	}}}
@@ -41,26 +41,26 @@ func RefuseHeld(tx *store.Tx, spec *core.Spec, args []string) resp.Reply {
 		return HeldAll() // which a script cannot catch
 	case tx.IsScratch() && spec.Is(trait.Script): // it needs only the keys of its calls
 		return resp.Reply{}
-	case tx.ExpiryStopped() && tx.IsWriter() && spec.Flags&core.Read != 0: // only a view finds out whether it is overdue
+	case tx.ExpiryStop().Active() && tx.IsWriter() && spec.Flags&core.Read != 0: // only a view finds out whether it is overdue
 		return core.Held(spec.Name)
 	case spec.Flags&core.NotKeys != 0:
 		// From feature version 5. A message could otherwise overtake the one of a transaction that has caused it.
-		if spec.Is(trait.MayPublish) && tx.FeatureVersion() >= features.V5 && (tx.Held(args[1]) || tx.KeyspaceHeld(false)) {
+		if spec.Is(trait.MayPublish) && tx.FeatureVersion() >= features.V5 && (tx.Holds().Has(args[1]) || tx.KeyspaceHold().Blocks(false)) {
 			return core.Held(args[1])
 		}
 		return resp.Reply{}
-	case ReplacesKeyspace(spec) && tx.AnyHeld():
+	case ReplacesKeyspace(spec) && tx.Holds().Any():
 		return HeldAll()
 	}
 	reading := spec.Flags&core.Read != 0
 	for i := range spec.Keys.In(args) {
-		if (tx.Use(args[i]) || reading && tx.Readable(args[i])) && !tx.KeyspaceHeld(reading) {
+		if (tx.Use(args[i]) || reading && tx.Holds().Readable(args[i])) && !tx.KeyspaceHold().Blocks(reading) {
 			continue
 		}
-		if tx.FeatureVersion() >= features.V9 && !tx.Held(args[i]) && onlyRenews(tx, spec, args) {
+		if tx.FeatureVersion() >= features.V9 && !tx.Holds().Has(args[i]) && onlyRenews(tx, spec, args) {
 			continue // past a hold on the whole keyspace
 		}
-		if spec.Is(trait.Renews) && tx.IsWriter() && tx.Held(args[1]) && tx.HasLease(args[1], args[2]) {
+		if spec.Is(trait.Renews) && tx.IsWriter() && tx.Holds().Has(args[1]) && tx.HolderDeadlines().Has(args[1], args[2]) {
 			DeferOnce(tx, args[1], []string{logcmd.Grace, args[1], args[2]})
 		}
 		return core.Held(args[i])
@@ -74,7 +74,7 @@ func onlyRenews(tx *store.Tx, spec *core.Spec, args []string) bool {
 		return false
 	}
 	ttl, _ := core.ParseInt(args[spec.Renewal.TTLAt])
-	return ttl > 0 && tx.HasLease(args[1], args[2])
+	return ttl > 0 && tx.HolderDeadlines().Has(args[1], args[2])
 }
 
 // ReplacesKeyspace reports whether a command writes to all keys, as FLUSHALL and SWAPDB do.
@@ -83,28 +83,28 @@ func ReplacesKeyspace(spec *core.Spec) bool {
 }
 
 // Defer runs an internal command, on the database of tx, when the hold on a key ends.
-func Defer(tx *store.Tx, key string, args []string) { tx.Defer(key, deferred(tx, args)) }
+func Defer(tx *store.Tx, key string, args []string) { tx.Holds().Defer(key, deferred(tx, args)) }
 
 // DeferIfStopped is for an internal command that may add or remove keys. It reports whether expiry is stopped, and
 // if so runs the command when that ends.
 func DeferIfStopped(tx *store.Tx, args []string) bool {
-	if tx.ExpiryStopped() {
-		tx.DeferToKeyspace(deferred(tx, args))
+	if tx.ExpiryStop().Active() {
+		tx.KeyspaceHold().Defer(deferred(tx, args))
 	}
-	return tx.ExpiryStopped()
+	return tx.ExpiryStop().Active()
 }
 
 // DeferOnce is Defer unless the same command is deferred already.
 func DeferOnce(tx *store.Tx, key string, args []string) {
-	if text := deferred(tx, args); !strings.Contains(tx.Deferred(key), text) {
-		tx.Defer(key, text)
+	if text := deferred(tx, args); !strings.Contains(tx.Holds().Deferred(key), text) {
+		tx.Holds().Defer(key, text)
 	}
 }
 
 // DeferOnceToKeyspace is DeferOnce for the hold on the whole keyspace.
 func DeferOnceToKeyspace(tx *store.Tx, args []string) {
-	if text := deferred(tx, args); !strings.Contains(tx.DeferredToKeyspace(), text) {
-		tx.DeferToKeyspace(text)
+	if text := deferred(tx, args); !strings.Contains(tx.KeyspaceHold().Deferred(), text) {
+		tx.KeyspaceHold().Defer(text)
 	}
 }
 
@@ -112,7 +112,7 @@ func deferred(tx *store.Tx, args []string) string {
 	return string(varint.AppendBytes(nil, core.EncodeCommand(nil, tx.DB(), args)))
 }
 
-// RunDeferred runs the commands that store.Tx.Unhold or UnholdKeyspace has returned.
+// RunDeferred runs the commands that store.Holds.Remove or KeyspaceHold.End has returned.
 func (t *Table) RunDeferred(tx *store.Tx, deferred string) {
 	for r := (varint.Reader{Rest: []byte(deferred)}); r.More(); tx.Done() {
 		db, args, err := core.DecodeCommand(r.Bytes())

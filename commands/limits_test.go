@@ -101,7 +101,7 @@ func TestSlowReadLetsWritesPassAndKeepsItsState(t *testing.T) {
 			hash, _ := tx.Hash("compact")
 			other, ones, applied := tx.On(1), 0, false
 			list.Range(0, list.Len(), func(v string) bool {
-				if ones += strings.Count(v, "1"); tx.Detached() && !applied {
+				if ones += strings.Count(v, "1"); tx.View().Detached() && !applied {
 					applied = true
 					enginetest.Apply(l.Engine, 2, "RPOP list", "RPUSH list 2", "HINCRBY compact f2 1", "HSET compact f new", "SADD pool new", "SREM pool old", "SWAPDB 1 2")
 				}

@@ -23,9 +23,9 @@ func (v *Views) RunNoOp(spec *core.Spec, args []string) (reply resp.Reply, ok bo
 	if spec.NoOp == nil || refuseView(tx, spec, args).IsError() {
 		return reply, false
 	}
-	tx.CheckDeadlines(v.now)
+	tx.DeadlineCheck().Begin(v.now)
 	reply, ok = spec.NoOp(tx, args)
-	return reply, !tx.TakeOverdue() && ok
+	return reply, !tx.DeadlineCheck().TakeOverdue() && ok
 }
 
 // TouchNoOp counts a write that RunNoOp has answered as a use of its keys. seed decides whether that raises an LFU counter.

@@ -92,13 +92,13 @@ func (t *Table) onceKeys(args []string) (keys []int) {
 // runOnce records every reply but those after which the sender routes the command again.
 func (t *Table) runOnce(tx *store.Tx, args []string) resp.Reply {
 	r, command := once.Decode(args[1]), args[2:]
-	if served, restricted := tx.Slots(); restricted {
+	if served, restricted := tx.Slots().Served(); restricted {
 		// Run would apply a DEL to those of its keys that are still here.
 		if spec, _ := t.resolve(command, tx.FeatureVersion()); !served.Has(r.Slot) || spec != nil && !Serves(tx, spec, command) {
 			return WrongGroup()
 		}
 	}
-	if tx.AnyHeld() && tx.Held(r.ID()) { // by an attempt across groups that has not recorded its reply yet
+	if tx.Holds().Any() && tx.Holds().Has(r.ID()) { // by an attempt across groups that has not recorded its reply yet
 		return core.Held(r.ID())
 	}
 	if r.Waits && t.endWait != nil {

@@ -31,21 +31,21 @@ func (t *Table) renewalsGroup() core.Group {
 func postpone(tx *store.Tx, args []string) resp.Reply {
 	id, _ := core.ParseInt(args[1])
 	ms, _ := core.ParseInt(args[2])
-	tx.PostponeLeases(uint64(id), ms)
+	tx.Clocks().PostponeLeases(uint64(id), ms)
 	return resp.OK
 }
 
 // renewEarly runs a renewal now, or when the hold on its key ends. It only moves a deadline, so it may pass a hold
 // on the whole keyspace.
 func (t *Table) renewEarly(tx *store.Tx, args []string) resp.Reply {
-	if tx.AnyHeld() && tx.KeyspaceHeld(false) {
-		defer tx.LiftKeyspaceHold()()
+	if tx.Holds().Any() && tx.KeyspaceHold().Blocks(false) {
+		defer tx.KeyspaceHold().Lift()()
 	}
 	reply := t.Run(tx, args[1:])
 	inner := DecodeRequest(args[1:]).Inner
 	if _, held := HeldName(reply); held {
 		if tx.FeatureVersion() >= features.V6 {
-			args = append([]string{logcmd.RenewAt, strconv.FormatInt(tx.LeaseTime(), 10)}, args...)
+			args = append([]string{logcmd.RenewAt, strconv.FormatInt(tx.Clocks().LeaseTime(), 10)}, args...)
 		}
 		DeferOnce(tx, inner[1], args)
 		return resp.Simple(renewal.Committed)
@@ -69,8 +69,8 @@ func (t *Table) recordOutcome(id renewal.ID, facts *core.Renewal, reply resp.Rep
 // renewAt counts the TTL from the time at which the renewal was confirmed, since its holder may have died then.
 func (t *Table) renewAt(tx *store.Tx, args []string) resp.Reply {
 	confirmed, _ := core.ParseInt(args[1])
-	defer tx.SetNow(tx.Now())
-	tx.SetNow(tx.Now() + confirmed - tx.LeaseTime())
+	defer tx.Clocks().SetNow(tx.Now())
+	tx.Clocks().SetNow(tx.Now() + confirmed - tx.Clocks().LeaseTime())
 	return t.Run(tx, args[2:])
 }
 
@@ -81,17 +81,17 @@ func (t *Table) renewLate(tx *store.Tx, args []string) resp.Reply {
 	inner := DecodeRequest(args[2:]).Inner
 	facts := t.renewalOf(inner)
 	switch {
-	case facts == nil, !tx.LeasesPostponed():
+	case facts == nil, !tx.Clocks().LeasesPostponed():
 	case facts.OfLease:
 		t.Run(tx, args[2:])
-	case tx.Held(inner[1]):
+	case tx.Holds().Has(inner[1]):
 		DeferOnce(tx, inner[1], args)
 	default:
 		ttl, _ := core.ParseInt(inner[facts.TTLAt])
 		if facts.Unit != nil {
 			ttl *= facts.Unit(inner)
 		}
-		tx.DelayLease(inner[1], inner[2], waited, ttl)
+		tx.HolderDeadlines().Delay(inner[1], inner[2], waited, ttl)
 	}
 	return resp.OK
 }

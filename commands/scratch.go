@@ -50,7 +50,7 @@ const everyEvent = ^core.EventClass(0)
 func (t *Table) RunScratch(s *store.Scratch, r ScratchRun, load func(tx *store.Tx)) (resp.Reply, Effects, *store.Tx) {
 	e := NewEngine(t, s.Store)
 	tx := s.Begin(1, cmp.Or(r.AsOf, r.Now))
-	tx.SetNow(r.Now)
+	tx.Clocks().SetNow(r.Now)
 	load(tx)
 	tx.Done()
 	s.Mark()
@@ -69,7 +69,7 @@ func (t *Table) ContinueScratch(s *store.Scratch, r ScratchRun) (resp.Reply, Eff
 func (t *Table) runInScratch(tx *store.Tx, r ScratchRun) (resp.Reply, Effects, *store.Tx) {
 	tx.Seed(r.Seed)
 	tx.Cost().Budget = r.Budget
-	tx.SetNow(r.Now)
+	tx.Clocks().SetNow(r.Now)
 	reply := t.Run(tx.On(r.DB), r.Args)
 	tx.Done()
 	return reply, Effects{Touched: tx.Touched(), Emitted: core.ExpiryEvents(tx.Emitted(), everyEvent)}, tx

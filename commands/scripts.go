@@ -161,7 +161,7 @@ func WithScriptReads(spec *core.Spec, author string, report func(ScriptReads)) *
 		reply := viewIfServed(tx, spec, args)
 		for _, effect := range tx.Emitted() {
 			if reads, ok := effect.(ScriptReads); ok {
-				reads.Overflow = reads.Overflow || tx.Detached() // the keys may have changed since
+				reads.Overflow = reads.Overflow || tx.View().Detached() // the keys may have changed since
 				report(reads)
 			}
 		}

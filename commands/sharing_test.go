@@ -78,7 +78,7 @@ var sharers = map[string]func(*commands.Table, *commands.Engine) (describe func(
 	"view": func(table *commands.Table, e *commands.Engine) func() string {
 		view := new(store.Tx)
 		e.Inspect(0, func(tx *store.Tx) {
-			tx.Detach()
+			tx.View().Detach()
 			view = tx
 		})
 		return func() string {

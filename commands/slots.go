@@ -78,7 +78,7 @@ func (t *Table) inSlots(tx *store.Tx, args []string) resp.Reply {
 		return resp.Error("ERR " + err.Error())
 	}
 	reply := resp.Null
-	covered := tx.Within(set, func() { reply = t.Run(tx, args[2:]) })
+	covered := tx.Slots().Within(set, func() { reply = t.Run(tx, args[2:]) })
 	if _, held := HeldName(reply); held {
 		return reply
 	}
@@ -88,40 +88,40 @@ func (t *Table) inSlots(tx *store.Tx, args []string) resp.Reply {
 // Serves reports whether the group serves all slots that a command names. Outside InSlots, a
 // keyspace-wide command names every slot.
 func Serves(tx *store.Tx, spec *core.Spec, args []string) bool {
-	return tx.ServesAll() || servesKeys(tx, spec, args)
+	return tx.Slots().ServesAll() || servesKeys(tx, spec, args)
 }
 
 func servesKeys(tx *store.Tx, spec *core.Spec, args []string) bool {
 	for i := range spec.Keys.In(args) {
-		if !tx.Serves(args[i]) {
+		if !tx.Slots().Serves(args[i]) {
 			return false
 		}
 	}
 	switch {
 	case spec.Is(trait.Scan | trait.Listing):
-		return tx.Scoped()
+		return tx.Slots().Scoped()
 	case spec.Is(trait.Patterns | trait.Fence):
 		return !slices.ContainsFunc(SortPatterns(spec, args), func(pattern string) bool {
 			prefix, _, _ := strings.Cut(pattern, "*")
 			_, tagged, _ := strings.Cut(prefix, "{")
-			return strings.IndexByte(tagged, '}') < 1 || !tx.Serves(prefix)
+			return strings.IndexByte(tagged, '}') < 1 || !tx.Slots().Serves(prefix)
 		})
 	}
-	return spec.Flags&core.AllShards == 0 || tx.Scoped()
+	return spec.Flags&core.AllShards == 0 || tx.Slots().Scoped()
 }
 
 // runServedPart answers a command that Serves rejects. One that adds up a result per key runs
 // on the served keys, or else the next command of a pipeline could overtake it on those. A
 // batch, which is what has a budget, stops instead. Nodes now send such commands only in batches.
 func runServedPart(tx *store.Tx, spec *core.Spec, args []string) resp.Reply {
-	if spec.Flags&(core.MultiShard|core.AggSum) != core.MultiShard|core.AggSum || tx.Cost().Budget > 0 || tx.AnyHeld() {
+	if spec.Flags&(core.MultiShard|core.AggSum) != core.MultiShard|core.AggSum || tx.Cost().Budget > 0 || tx.Holds().Any() {
 		return WrongGroup()
 	}
-	keys := slices.DeleteFunc(slices.Clone(args[1:]), func(key string) bool { return !tx.Serves(key) })
+	keys := slices.DeleteFunc(slices.Clone(args[1:]), func(key string) bool { return !tx.Slots().Serves(key) })
 	if len(keys) == 0 {
 		return WrongGroup()
 	}
-	served, _ := tx.Slots()
+	served, _ := tx.Slots().Served()
 	return resp.Array(resp.Bulk(served.String()), core.RunLimited(spec, tx, append(args[:1:1], keys...)))
 }
 
@@ -141,7 +141,7 @@ func refuseView(tx *store.Tx, spec *core.Spec, args []string) resp.Reply {
 	switch {
 	case !Serves(tx, spec, args):
 		return WrongGroup()
-	case tx.AnyHeld():
+	case tx.Holds().Any():
 		return RefuseHeld(tx, spec, args)
 	}
 	return resp.Reply{}
@@ -149,7 +149,7 @@ func refuseView(tx *store.Tx, spec *core.Spec, args []string) resp.Reply {
 
 // servesTransaction is Serves for everything that is watched or queued.
 func (t *Table) servesTransaction(tx *store.Tx, work *Transaction) bool {
-	if _, restricted := tx.Slots(); !restricted {
+	if _, restricted := tx.Slots().Served(); !restricted {
 		return true
 	}
 	for _, c := range work.Calls {
@@ -158,12 +158,12 @@ func (t *Table) servesTransaction(tx *store.Tx, work *Transaction) bool {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(work.Watched, func(w Watched) bool { return !tx.Serves(w.Key) })
+	return !slices.ContainsFunc(work.Watched, func(w Watched) bool { return !tx.Slots().Serves(w.Key) })
 }
 
 // refuseHeldIn is RefuseHeld for everything that is watched or queued.
 func (t *Table) refuseHeldIn(tx *store.Tx, work *Transaction) resp.Reply {
-	if !tx.AnyHeld() {
+	if !tx.Holds().Any() {
 		return resp.Reply{}
 	}
 	for _, c := range work.Calls {
@@ -175,7 +175,7 @@ func (t *Table) refuseHeldIn(tx *store.Tx, work *Transaction) resp.Reply {
 		}
 	}
 	for _, w := range work.Watched {
-		if tx.Held(w.Key) && !tx.On(w.DB).Readable(w.Key) || tx.KeyspaceHeld(true) {
+		if tx.Holds().Has(w.Key) && !tx.On(w.DB).Holds().Readable(w.Key) || tx.KeyspaceHold().Blocks(true) {
 			return core.Held(w.Key)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"coordd/internal/testing/redistest"
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/stream"
 )
 
 func TestIdempotencyNeedsFeatureVersion3(t *testing.T) {
@@ -54,7 +55,7 @@ func TestIdempotencySettingsAgainstRedis(t *testing.T) {
 	}
 	configure := func(seconds, size int64) {
 		do(fmt.Sprintf("CONFIG SET stream-idmp-duration %d stream-idmp-maxsize %d", seconds, size))
-		l.Do(1, commands.SetStreamLimits(store.StreamLimits{Idempotency: store.IdempotencyLimits{Seconds: seconds, PerProducer: size}})...)
+		l.Do(1, commands.SetStreamLimits(store.StreamLimits{Idempotency: stream.IdempotencyLimits{Seconds: seconds, PerProducer: size}})...)
 		l = l.Restored()
 	}
 	both("XADD old * f v")
@@ -75,9 +76,9 @@ func TestIdempotencySettingsAgainstRedis(t *testing.T) {
 
 func TestStreamNodeLimitsAgainstRedis(t *testing.T) {
 	do := startRedis8(t)
-	for _, limits := range []store.StreamNodeLimits{{Entries: 1}, {Entries: 7, Bytes: 4096}, {Bytes: 200}, {Entries: 150}, {}} {
+	for _, limits := range []stream.NodeLimits{{Entries: 1}, {Entries: 7, Bytes: 4096}, {Bytes: 200}, {Entries: 150}, {}} {
 		l := enginetest.NewLog(t)
-		l.Do(1, commands.SetStreamLimits(store.StreamLimits{Node: limits, Idempotency: store.IdempotencyLimits{Seconds: 100, PerProducer: 100}})...)
+		l.Do(1, commands.SetStreamLimits(store.StreamLimits{Node: limits, Idempotency: stream.IdempotencyLimits{Seconds: 100, PerProducer: 100}})...)
 		do("FLUSHALL")
 		do(fmt.Sprintf("CONFIG SET stream-node-max-entries %d stream-node-max-bytes %d", limits.Entries, limits.Bytes))
 		for range 320 {

@@ -160,7 +160,7 @@ func Unchanged(tx *store.Tx, watched []Watched) bool {
 // mayBeRefusedLater reports whether a call after the first may reach a key that it does not declare,
 // and find it held or in another group.
 func (t *Table) mayBeRefusedLater(tx *store.Tx, calls []Call) bool {
-	if len(calls) < 2 || tx.FeatureVersion() < features.V3 || !tx.AnyHeld() && tx.OwnsAll() {
+	if len(calls) < 2 || tx.FeatureVersion() < features.V3 || !tx.Holds().Any() && tx.Slots().OwnsAll() {
 		return false
 	}
 	return slices.ContainsFunc(calls[1:], func(c Call) bool {

@@ -126,7 +126,7 @@ type Views struct {
 	err      error
 
 	backlogReply *resp.Reply // see OnBacklog
-	duringStop   int64       // store.Tx.CheckedDuringStop of the last overdue read
+	duringStop   int64       // store.DeadlineCheck.UntilDuringStop of the last overdue read
 }
 
 // Views returns Views at a log time, on a database.
@@ -168,15 +168,15 @@ func (v *Views) try(seed uint64, spec *core.Spec, args []string) (reply resp.Rep
 		return v.takeTurn(seed, spec, args, tentative)
 	}
 	v.lock(seed)
-	v.tx.CheckDeadlines(v.until)
+	v.tx.DeadlineCheck().Begin(v.until)
 	reply = viewIfServed(v.tx, spec, args)
 	return reply, v.takeOverdue(v.tx)
 }
 
 func (v *Views) takeOverdue(tx *store.Tx) bool {
-	overdue := tx.TakeOverdue()
+	overdue := tx.DeadlineCheck().TakeOverdue()
 	if overdue {
-		v.duringStop = tx.CheckedDuringStop()
+		v.duringStop = tx.DeadlineCheck().UntilDuringStop()
 	}
 	return overdue
 }
@@ -238,7 +238,7 @@ func (v *Views) runAlone(seed uint64, spec *core.Spec, args []string, kind attem
 		tx.Want(wanted)
 	}
 	if kind == tentative {
-		tx.CheckDeadlines(v.until)
+		tx.DeadlineCheck().Begin(v.until)
 	}
 	reply = viewIfServed(tx, spec, args)
 	overdue = kind == tentative && v.takeOverdue(tx)
@@ -251,7 +251,7 @@ func (v *Views) runAlone(seed uint64, spec *core.Spec, args []string, kind attem
 // Unlock lets apply continue. It may be called at any time, and Run may follow.
 func (v *Views) Unlock() {
 	if v.tx != nil {
-		v.tx.Release()
+		v.tx.View().Release()
 		v.tx = nil
 		v.engine.mu.RUnlock()
 	}
@@ -268,7 +268,7 @@ func (e *Engine) Inspect(now int64, f func(tx *store.Tx)) {
 	defer e.mu.RUnlock()
 	tx := e.store.View(now)
 	f(tx)
-	tx.Release()
+	tx.View().Release()
 }
 
 // WithoutTouch returns a read command for Engine.View that leaves key usage alone.

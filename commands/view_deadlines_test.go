@@ -255,13 +255,13 @@ func TestKeysAreWalkedOnce(t *testing.T) {
 	for kind, setup := range deadlineKinds {
 		l := newDeadlineLog(t, setup, 0)
 		tx := l.Store.View(dueAt)
-		tx.CheckDeadlines(dueAt)
+		tx.DeadlineCheck().Begin(dueAt)
 		visited := 0
 		tx.Each(func(string, store.Type) bool {
 			visited++
 			return true
 		})
-		if overdue := tx.TakeOverdue(); !overdue || visited > 0 {
+		if overdue := tx.DeadlineCheck().TakeOverdue(); !overdue || visited > 0 {
 			t.Errorf("%s: visited %d keys, and overdue is %v", kind, visited, overdue)
 		}
 	}

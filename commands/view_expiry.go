@@ -75,7 +75,7 @@ func (v *Views) awaitExpiry() error {
 		var stopped bool
 		applied := e.views.applied.Next()
 		e.Inspect(0, func(tx *store.Tx) {
-			now, next, logTime, stopped = tx.ExpiryTime(), tx.NextExpiry(), tx.LogTime(), tx.ExpiryStopped()
+			now, next, logTime, stopped = tx.Clocks().ExpiryTime(), tx.Clocks().NextExpiry(), tx.Clocks().LogTime(), tx.ExpiryStop().Active()
 		})
 		until = cmp.Or(until, now)
 		done := (next == 0 || next > until) && !(stopped && now < until)

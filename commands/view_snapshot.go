@@ -25,7 +25,7 @@ func (e *Engine) Snapshot(ctx context.Context, now int64) (*Snapshot, error) {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	s.views.snapshot = e.beginView(now, 0, 0)
-	s.views.snapshot.Detach()
+	s.views.snapshot.View().Detach()
 	return s, nil
 }
 
@@ -42,7 +42,7 @@ func (s *Snapshot) Read(seed uint64, cmd []byte) (resp.Reply, error) {
 // Release does nothing for a nil Snapshot, or after Read.
 func (s *Snapshot) Release() {
 	if s != nil && s.views.snapshot != nil {
-		s.views.snapshot.Release()
+		s.views.snapshot.View().Release()
 		s.views.snapshot = nil
 	}
 }

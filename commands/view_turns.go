@@ -46,8 +46,8 @@ type runningView struct {
 }
 
 func (v *runningView) Slow() {
-	if !v.tx.Detached() {
-		v.tx.Detach()
+	if !v.tx.View().Detached() {
+		v.tx.View().Detach()
 		v.engine.mu.RUnlock()
 	}
 }
@@ -63,8 +63,8 @@ func (v *runningView) end() {
 	if v.large {
 		<-v.engine.views.large
 	}
-	if !v.tx.Detached() {
+	if !v.tx.View().Detached() {
 		v.engine.mu.RUnlock()
 	}
-	v.tx.Release()
+	v.tx.View().Release()
 }

@@ -35,8 +35,8 @@ func TestBackupBesideATransactionWhoseDeciderHasNoSlots(t *testing.T) {
 			file, err := dumpAll(ctx, node.Addr())
 			must(t, err)
 			cluster.Group(0).Engine().Inspect(0, func(tx *store.Tx) {
-				if tx.AnyHeld() != (groups == "1") {
-					t.Errorf("held after the backup: %v", tx.AnyHeld())
+				if tx.Holds().Any() != (groups == "1") {
+					t.Errorf("held after the backup: %v", tx.Holds().Any())
 				}
 			})
 			restored := start(t, server.Config{Dir: restoreSaved(t, file), Settings: map[string]string{"raft-log": savedLog}})

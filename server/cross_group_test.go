@@ -62,7 +62,7 @@ func TestBackupHasWholeTransactions(t *testing.T) {
 	}
 	for r := range restored.Node().Shards().Hosted() {
 		r.Engine.Inspect(0, func(tx *store.Tx) {
-			if n := tx.On(store.Transactions).Len(); n > 0 || tx.AnyHeld() {
+			if n := tx.On(store.Transactions).Len(); n > 0 || tx.Holds().Any() {
 				t.Errorf("group %d has %d keys of transactions", r.ID, n)
 			}
 		})

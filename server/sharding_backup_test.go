@@ -288,7 +288,7 @@ func TestRecoverEndsOpenTransactions(t *testing.T) {
 	t.Parallel()
 	c := startPlaced(t, 2, [][]int{{0}, {1}})
 	anyHeld := func(srv *server.Server) (held bool) {
-		srv.Node().Shards().Group(0).Engine().Inspect(0, func(tx *store.Tx) { held = tx.AnyHeld() })
+		srv.Node().Shards().Group(0).Engine().Inspect(0, func(tx *store.Tx) { held = tx.Holds().Any() })
 		return held
 	}
 	barrier, err := crossgroup.New(crossgroup.Config{

@@ -1,12 +1,16 @@
 package store
 
-import "testing"
+import (
+	"testing"
+
+	"coordd/store/keyuse"
+)
 
 // The last overwritten entry is only a hint: an insertion may have moved it.
 func TestNoteWriteStampsTheKeyThatItIsGiven(t *testing.T) {
 	s, keys := New(testSlot), []string{"a", "b", "c", "d", "e", "f"}
 	for i := range keys {
-		now := int64(i+1) * 1000 * tickMillis
+		now := int64(i+1) * 1000 * keyuse.TickMillis
 		tx := s.Begin(uint64(i+1), now)
 		for _, overwritten := range keys[:i] {
 			before := tx.Changes()

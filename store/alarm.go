@@ -3,32 +3,34 @@ package store
 // alarmKey is a hash whose only field expires when the alarm is due.
 const alarmKey = "alarm"
 
-// LeaseTime returns the reading of the lease clock (ms) at the last entry or, in a view, at the
-// view's time.
-func (tx *Tx) LeaseTime() int64 { return tx.turn.now + tx.s.head.offsets[LeaseClock] }
+// Alarm asks for a log entry on behalf of a hidden database: Leases, Feeds or Once. A feature that keeps its
+// own deadlines behind one alarm can spread a backlog over entries without holding up reads.
+type Alarm struct{ tx *Tx }
 
-// SetAlarm makes NextDeadline ask for an entry at a time on the lease clock, unless the alarm of
-// this database, Leases, Feeds or Once, is already set for earlier. A feature that keeps its own
-// deadlines behind one alarm can spread a backlog over entries without holding up reads.
-func (tx *Tx) SetAlarm(at int64) { tx.setAlarm(Expiry{LeaseClock, at}) }
+// Alarm returns the alarm of the database of tx.
+func (tx *Tx) Alarm() Alarm { return Alarm{tx} }
 
-// SetAlarmIn is SetAlarm for the next part of a backlog, which PostponeLeases must not delay again.
-func (tx *Tx) SetAlarmIn(ms int64) {
-	if tx.LeasesPostponed() {
-		tx.setAlarm(tx.ExpiryIn(LogClock, ms))
+// Set makes Store.NextDeadline ask for an entry at a time on the lease clock, unless the alarm is already set
+// for earlier.
+func (a Alarm) Set(at int64) { a.set(Expiry{LeaseClock, at}) }
+
+// SetIn is Set for the next part of a backlog, which Clocks.PostponeLeases must not delay again.
+func (a Alarm) SetIn(ms int64) {
+	if a.tx.Clocks().LeasesPostponed() {
+		a.set(a.tx.ExpiryIn(LogClock, ms))
 	} else {
-		tx.SetAlarm(tx.LeaseTime() + ms)
+		a.Set(a.tx.Clocks().LeaseTime() + ms)
 	}
 }
 
-func (tx *Tx) setAlarm(e Expiry) {
-	if h, _ := tx.Hash(alarmKey); h != nil && !tx.s.head.precedes(e, h.MemberExpiry("")) {
+func (a Alarm) set(e Expiry) {
+	if h, _ := a.tx.Hash(alarmKey); h != nil && !a.tx.s.head.precedes(e, h.MemberExpiry("")) {
 		return
 	}
-	h, _ := tx.MakeHash(alarmKey)
+	h, _ := a.tx.MakeHash(alarmKey)
 	h.Put("", "")
 	h.SetMemberExpiry("", e)
 }
 
-// AlarmPending reports whether the database's alarm is set and not yet due.
-func (tx *Tx) AlarmPending() bool { return tx.find(alarmKey) != nil }
+// Pending reports whether the alarm is set and not yet due.
+func (a Alarm) Pending() bool { return a.tx.find(alarmKey) != nil }

@@ -25,7 +25,7 @@ func (as Attachments) Expire(ids []string, fail func(waiters []string)) int {
 	for _, id := range ids {
 		as.dropIndex(id)
 	}
-	for _, a := range held { // Unhold reports their leases as foreign, which has them ended again
+	for _, a := range held { // Holds.Remove reports their leases as foreign, which has them ended again
 		as.add(as.LeaseOf(a), a)
 		as.tx.Done()
 	}
@@ -68,7 +68,7 @@ func (as Attachments) ofAll(ids []string) (all []Attachment, waiters []string) {
 }
 
 func (as Attachments) expire(all []Attachment) {
-	now := Expiry{LogClock, max(as.tx.ExpiryTime(), 1)}
+	now := Expiry{LogClock, max(as.tx.Clocks().ExpiryTime(), 1)}
 	// All deadlines of a key are set before it is looked up again, so that they expire in order.
 	all = sortedByKey(all)
 	for fetched := 0; len(all) > 0; {

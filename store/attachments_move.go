@@ -19,10 +19,10 @@ func (as Attachments) moving() bool {
 // filtered reports whether readers must skip some of the index.
 func (as Attachments) filtered() bool { return as.tx.turn.partial || as.moving() }
 
-// serves reports whether an attachment is in one of Tx.Slots.
+// serves reports whether an attachment is in one of Slots.Served.
 func (as Attachments) serves(a Attachment) bool {
 	key, inSlot := ownerOf(reserved, a.record())
-	return a.Kind == AttachedWaiter || !inSlot || as.tx.Serves(key)
+	return a.Kind == AttachedWaiter || !inSlot || as.tx.Slots().Serves(key)
 }
 
 // unserved returns the attachments in a lease's index that readers skip.

@@ -8,8 +8,10 @@ import (
 	"strconv"
 	"strings"
 
+	"coordd/internal/hiddenkey"
 	"coordd/store/internal/deadline"
 	"coordd/store/internal/dict"
+	"coordd/store/internal/packed"
 	"coordd/store/internal/seq"
 	"coordd/store/internal/trie"
 )
@@ -19,7 +21,7 @@ import (
 func (tx *Tx) CheckInvariants() (err error) {
 	s := tx.s
 	// Holds suspend deadlines, and moves update the indexes in steps.
-	settled := !tx.AnyHeld() && s.slots.released == nil && s.slots.staged == nil
+	settled := !tx.Holds().Any() && s.slots.released == nil && s.slots.staged == nil
 	for i := range s.dbs {
 		trie.Ascend(&s.dbs[i].keys, 0, func(pos uint64, e *entry) bool {
 			if broken := s.checkEntry(&s.dbs[i], pos, e); broken != nil {
@@ -56,7 +58,7 @@ func (s *Store) checkEntry(db *database, pos uint64, e *entry) error {
 		return err
 	}
 	o := e.collection()
-	if last := lastTokenIn(o, db.isReserved() && strings.HasPrefix(e.Name(), ItemsPrefix)); last > s.head.tokens {
+	if last := lastTokenIn(o, db.isReserved() && strings.HasPrefix(e.Name(), hiddenkey.ItemsPrefix)); last > s.head.tokens {
 		return fmt.Errorf("token %d is above the counter, %d", last, s.head.tokens)
 	}
 	if o.notes != nil && !e.compact() {
@@ -90,11 +92,11 @@ func checkCollection(c collection) error {
 	ok := true
 	switch c := c.(type) {
 	case *List:
-		packed := packedHeader
+		size := packed.ListpackHeader
 		for i := range c.Len() {
-			packed += packedLen(c.At(i))
+			size += packed.ListpackLen(c.At(i))
 		}
-		ok = packed == c.listpackBytes
+		ok = size == c.listpackBytes
 	case *Hash:
 		text := 0
 		c.Each(func(name, value string) bool {
@@ -112,39 +114,15 @@ func checkCollection(c collection) error {
 	case *Stream:
 		entries, text := 0, 0
 		for _, n := range c.nodes {
-			entries += n.entries.Len()
-			text += n.textBytes()
+			entries += n.Entries.Len()
+			text += nodeTextBytes(n)
 		}
 		ok = entries == c.n && text == c.textBytes
 		for i := range seq.Len(&c.groups) {
-			ok = ok && seq.At(&c.groups, i).consistent()
+			ok = ok && seq.At(&c.groups, i).Consistent()
 		}
 	}
 	return invariant(ok, "its size or an index disagrees with its elements")
-}
-
-func (g *Group) consistent() bool {
-	owned, listed := map[StreamID]string{}, map[StreamID]string{}
-	pending, timed := map[StreamID]int{}, map[StreamID]int{}
-	for i := range seq.Len(&g.pending) {
-		p := seq.At(&g.pending, i)
-		pending[p.ID]++
-		if !p.unowned {
-			owned[p.ID] = p.Consumer
-		}
-	}
-	for i := range seq.Len(&g.byTime) {
-		timed[seq.At(&g.byTime, i).id]++
-	}
-	names := 0
-	for i := range seq.Len(&g.consumers) {
-		c := seq.At(&g.consumers, i)
-		names += textBytes(len(c.name))
-		for j := range seq.Len(&c.pending) {
-			listed[seq.At(&c.pending, j)] += c.name
-		}
-	}
-	return maps.Equal(owned, listed) && maps.Equal(pending, timed) && names == g.nameBytes
 }
 
 // check rebuilds the indexes and counts of the notes, and compares them.

@@ -4,7 +4,7 @@ import (
 	"coordd/internal/budget"
 	"coordd/internal/features"
 	"coordd/store/internal/dict"
-	"coordd/store/internal/seq"
+	"coordd/store/stream"
 )
 
 // Cost counts what a request has consumed, for the limits of package commands. It starts at zero with
@@ -48,7 +48,7 @@ func (tx *Tx) account() *budget.Account {
 // Replicas differ in whether that must be rebuilt, so nothing is charged, except in a detached view,
 // which always rebuilds it.
 func (tx *Tx) UsingDerived(f func()) {
-	if !tx.Detached() {
+	if !tx.View().Detached() {
 		defer tx.Account().SetCounting(tx.Account().SetCounting(false))
 	}
 	f()
@@ -56,13 +56,11 @@ func (tx *Tx) UsingDerived(f func()) {
 
 // The bytes that new data is charged, besides its text.
 const (
-	keyPrice     = 64
-	itemPrice    = 24 // of a list
-	memberPrice  = 40 // of a set or lock
-	rankPrice    = 72 // of a sorted set
-	entryPrice   = 40 // of a stream
-	pendingPrice = 128
-	readerPrice  = 192 // a consumer or group
+	keyPrice    = 64
+	itemPrice   = 24 // of a list
+	memberPrice = 40 // of a set or lock
+	rankPrice   = 72 // of a sorted set
+	entryPrice  = 40 // of a stream
 )
 
 // fieldPrice includes short texts at a flat rate, so that a compact hash need not be read for it.
@@ -104,10 +102,10 @@ func (tx *Tx) priceOf(e *entry, limit int) int {
 	case *Lock:
 		c.Each(func(h Holder) bool { return add(memberPrice + len(h.Owner)) })
 	case *Stream:
-		for i := 0; i < len(c.nodes) && add(c.nodes[i].price()); i++ {
-			elements += c.nodes[i].entries.Len()
+		for i := 0; i < len(c.nodes) && add(nodePrice(c.nodes[i])); i++ {
+			elements += c.nodes[i].Entries.Len()
 		}
-		c.EachGroup(func(g *Group) { add(g.price()) })
+		c.EachGroup(func(g *stream.Group) { add(g.Price()) })
 	}
 	if n := o.notes; n != nil { // they have their own copies of the members' names
 		dict.Each(&n.deadlines, func(m string, _ Expiry) bool { return add(len(m)) })
@@ -159,24 +157,18 @@ func (tx *Tx) refund(e *entry) {
 	}
 }
 
-func (n *streamNode) price() int { return n.namesPrice() + n.entriesPrice(0, n.entries.Len()) }
+func nodePrice(n *stream.Node) int { return namesPrice(n) + entriesPrice(n, 0, n.Entries.Len()) }
 
-func (n *streamNode) namesPrice() (price int) {
-	for _, name := range n.fields {
+func namesPrice(n *stream.Node) (price int) {
+	for _, name := range n.Fields {
 		price += itemPrice + len(name)
 	}
 	return price
 }
 
-func (n *streamNode) entriesPrice(from, to int) (price int) {
+func entriesPrice(n *stream.Node, from, to int) (price int) {
 	for i := from; i < to; i++ {
-		price += entryPrice + len(n.entries.Text(i))
+		price += entryPrice + len(n.Entries.Text(i))
 	}
-	return price
-}
-
-func (g *Group) price() int {
-	price := readerPrice + len(g.name) + pendingPrice*g.Pending()
-	seq.Each(&g.consumers, 0, g.Consumers(), func(c *Consumer) bool { price += readerPrice + len(c.name); return true })
 	return price
 }

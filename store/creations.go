@@ -129,11 +129,11 @@ func (s *Store) versionAbsent(db *database, pos uint64) uint64 {
 func (c *creations) encode(w *encoder) {
 	n := uint64(0)
 	c.each(func(_, _ uint64) { n++ })
-	w.uint(n)
+	w.Uint(n)
 	next := uint64(0)
 	c.each(func(place, change uint64) {
-		w.uint(place - next)
-		w.uint(change)
+		w.Uint(place - next)
+		w.Uint(change)
 		next = place + 1
 	})
 }
@@ -154,13 +154,13 @@ func (c *creations) each(f func(place, change uint64)) {
 
 // decode reads what encode wrote.
 func (c *creations) decode(d *decoder, mine *uint64, changes uint64) {
-	n, next := d.uint(), uint64(0)
-	d.demand(n <= creationBuckets, "too many creations")
-	for ; n > 0 && d.err == nil; n-- {
-		gap, change := d.uint(), d.uint()
-		d.demand(gap < creationBuckets-next, "creations out of order")
-		d.demand(change != 0 && change <= changes, "creation out of range")
-		if d.err == nil {
+	n, next := d.Uint(), uint64(0)
+	d.Demand(n <= creationBuckets, "too many creations")
+	for ; n > 0 && d.Err == nil; n-- {
+		gap, change := d.Uint(), d.Uint()
+		d.Demand(gap < creationBuckets-next, "creations out of order")
+		d.Demand(change != 0 && change <= changes, "creation out of range")
+		if d.Err == nil {
 			place := next + gap
 			c.set(mine, place, change)
 			next = place + 1

@@ -94,14 +94,14 @@ func TestBadCreationsAreRefused(t *testing.T) {
 		var buf bytes.Buffer
 		w := newEncoder(&buf)
 		for _, n := range numbers {
-			w.uint(n)
+			w.Uint(n)
 		}
-		w.trailer()
+		w.Trailer()
 		d := newDecoder(&buf)
 		s := New(testSlot)
 		s.head.changes = 5
 		s.made.decode(d, &s.mine, s.head.changes)
-		if d.err == nil {
+		if d.Err == nil {
 			t.Errorf("%s: not refused", name)
 		}
 	}

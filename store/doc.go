@@ -11,6 +11,20 @@
 // keys, also of large sets, hashes and sorted sets), internal/seq (the sequence
 // behind ranks), internal/deadline (the index of expiry), store.go and tx.go (how they are used), then the types.
 //
+// These packages stand alone: stream (the nodes, consumer groups and IDs of streams), codec (the primitives of
+// snapshots), keyuse (stamps for eviction), geo, hll and elementary.
+//
+// # Accessors
+//
+// The methods of Tx are for the handlers of data types. The rest of the state machine reaches its mechanisms through
+// accessors, each with a type of its own, and a source rule keeps those handlers from calling them:
+//
+//   - Holds, KeyspaceHold and ExpiryStop: what a transaction across groups does to this group.
+//   - Clocks, Alarm, HolderDeadlines and LeaseDeadlines: log time and the lease clock.
+//   - Slots and Mover: which slots the group serves, and their moves.
+//   - View and DeadlineCheck: a read's snapshot, and whether it has met something that is due.
+//   - Copies: keys on their way to and from a Scratch.
+//
 // # Duties of the caller
 //
 //  1. One writer at a time, and nobody beside it: Begin, all use of its Tx until
@@ -25,7 +39,7 @@
 // No lock in the store keeps the writer apart from views; the caller does that. Three
 // mutexes guard what concurrent readers change:
 //
-//   - Store.detaching serializes Tx.Detach, which starts a new copy-on-write epoch.
+//   - Store.detaching serializes View.Detach, which starts a new copy-on-write epoch.
 //   - caseIndexes.mu guards the index of pool names that views build for DNS.
 //   - pagedString.joining lets the readers of a paged string share one joined copy.
 //
@@ -53,7 +67,7 @@
 //
 // Replicated state that is not a client's key lives in hidden databases: System, Waiting, Fences,
 // Leases, Feeds, Once, Holds, Transactions, and one per database for reservations, schedules and lease attachments, which are flushed,
-// swapped and moved with their keys. hidden_state.go declares each kind of key in those.
+// swapped and moved with their keys. Package hiddenkey declares each kind of key in those.
 // Member deadlines and PICK state hang off their collection (notes.go).
 // Leases and CHANGES see every write through tap.go, so handlers need no code for them.
 //

@@ -111,7 +111,7 @@ func (x *SlotExporter) Export(f *Frozen, send func(chunk []byte) error) error {
 		x.counters(f)
 	}
 	x.endChunk()
-	return x.w.err
+	return x.w.Err
 }
 
 func (x *SlotExporter) clocks(h *head, released *slotData) {
@@ -119,36 +119,30 @@ func (x *SlotExporter) clocks(h *head, released *slotData) {
 	if released != nil {
 		paused = h.reading(LeaseClock) - released.lease
 	}
-	x.op(opClocks).ints(h.now, h.offsets[LeaseClock], h.offsets[WallClock], paused)
+	x.op(opClocks).Ints(h.now, h.offsets[LeaseClock], h.offsets[WallClock], paused)
 }
 
 func (x *SlotExporter) counters(f *Frozen) {
-	x.op(opCounters).uint(f.head.changes)
-	x.w.uint(f.head.tokens)
-	x.w.ints(f.head.now, f.slots.released.lease)
+	x.op(opCounters).Uint(f.head.changes)
+	x.w.Uint(f.head.tokens)
+	x.w.Ints(f.head.now, f.slots.released.lease)
 	for slot := range uint16(slots.Count) {
 		if x.slots.Has(slot) {
-			x.w.uint(f.slots.created.at(uint64(slot)))
+			x.w.Uint(f.slots.created.at(uint64(slot)))
 		}
-	}
-}
-
-func (e *encoder) ints(values ...int64) {
-	for _, v := range values {
-		e.int(v)
 	}
 }
 
 // op starts an operation, in a new chunk if this one is full.
 func (x *SlotExporter) op(code byte) *encoder {
-	if x.ops >= x.limit || x.chunk.Len()+len(x.w.buf) >= chunkBytes {
+	if x.ops >= x.limit || x.chunk.Len()+len(x.w.Buf) >= chunkBytes {
 		if x.endChunk(); code > opOpen {
-			x.w.byte(opOpen)
+			x.w.Byte(opOpen)
 			x.openHeader(false)
 		}
 	}
 	x.ops++
-	x.w.byte(code)
+	x.w.Byte(code)
 	return x.w
 }
 
@@ -156,9 +150,9 @@ func (x *SlotExporter) endChunk() {
 	if x.ops == 0 {
 		return
 	}
-	x.w.byte(opEnd)
-	if x.w.flush(); x.w.err == nil {
-		x.w.err = x.send(x.chunk.Bytes())
+	x.w.Byte(opEnd)
+	if x.w.Flush(); x.w.Err == nil {
+		x.w.Err = x.send(x.chunk.Bytes())
 	}
 	x.chunk.Reset()
 	x.ops = 0
@@ -168,42 +162,42 @@ func (x *SlotExporter) database(db int, keys keyTrie) {
 	old := x.sent[db]
 	x.db, x.sent[db] = db, keys
 	if trie.Len(&old) > 0 && trie.Len(&keys) == 0 {
-		x.op(opFlush).uint(uint64(db))
+		x.op(opFlush).Uint(uint64(db))
 		return
 	}
 	trie.Diff(&old, &keys, func(old, e *entry) bool {
 		switch {
 		case e == nil:
-			x.op(opDelete).uint(uint64(db))
-			x.w.string(old.Name())
+			x.op(opDelete).Uint(uint64(db))
+			x.w.String(old.Name())
 		case old == nil:
 			x.entry(nil, e)
 		case old.version != e.version || old.obj != e.obj || old.expiry() != e.expiry() || old.text != e.text:
 			x.entry(old, e)
 		}
-		return x.w.err == nil
+		return x.w.Err == nil
 	})
 }
 
 func (x *SlotExporter) keyHeader(e *entry) {
-	x.w.uint(uint64(x.db))
-	x.w.ints(e.deadline, int64(e.stamp()))
-	x.w.bool(e.absolute())
-	x.w.uint(e.version)
-	x.w.string(e.Name())
+	x.w.Uint(uint64(x.db))
+	x.w.Ints(e.deadline, int64(e.stamp()))
+	x.w.Bool(e.absolute())
+	x.w.Uint(e.version)
+	x.w.String(e.Name())
 }
 
 func (x *SlotExporter) openHeader(empty bool) {
 	x.keyHeader(x.open)
-	x.w.byte(byte(x.open.kind()))
-	x.w.bool(empty)
+	x.w.Byte(byte(x.open.kind()))
+	x.w.Bool(empty)
 }
 
 func (x *SlotExporter) entry(old, e *entry) {
 	if value := e.stringValue(); e.kind() == StringType && value.Len() <= longString {
 		x.op(opString)
 		x.keyHeader(e)
-		x.w.string(value.String())
+		x.w.String(value.String())
 		return
 	}
 	empty := !worthEditing(old, e)

@@ -11,6 +11,7 @@ import (
 
 	"coordd/internal/testing/short"
 	"coordd/store/internal/seq"
+	"coordd/store/stream"
 )
 
 // large is a store with n keys, and one key of every type with n members.
@@ -21,9 +22,9 @@ func large(n int) *Store {
 	set, _ := tx.On(1).MakeSet("set")
 	h, _ := tx.On(1).MakeHash("hash")
 	z, _ := tx.On(1).MakeZSet("zset")
-	stream, _ := tx.On(1).MakeStream("stream")
-	stream.MakeGroup("g", StreamID{}, Unknown)
-	g := stream.OpenGroup("g")
+	events, _ := tx.On(1).MakeStream("stream")
+	events.MakeGroup("g", stream.ID{}, stream.Unknown)
+	g := events.OpenGroup("g")
 	g.MakeConsumer("c", 1)
 	for i := range n {
 		w := "w" + strconv.Itoa(i)
@@ -32,8 +33,8 @@ func large(n int) *Store {
 		set.Add(w)
 		h.Put(w, w)
 		z.Put(w, float64(i))
-		stream.Append(StreamID{1, uint64(i) + 1}, []string{w, w})
-		g.Assign(Pending{StreamID{1, uint64(i) + 1}, "c", 1, 1})
+		events.Append(stream.ID{Millis: 1, Seq: uint64(i) + 1}, []string{w, w})
+		g.Assign(stream.Pending{ID: stream.ID{Millis: 1, Seq: uint64(i) + 1}, Consumer: "c", At: 1, Deliveries: 1})
 	}
 	set.SetStanding("w1", Standing{Credit: 1})
 	tx.Done()
@@ -72,7 +73,7 @@ var changes = map[string]func(tx *Tx, i int){
 	},
 	"xdel": func(tx *Tx, i int) {
 		s, _ := tx.On(1).MakeStream("stream")
-		s.Remove(StreamID{1, uint64(i*7919%s.Len() + 1)})
+		s.Remove(stream.ID{Millis: 1, Seq: uint64(i*7919%s.Len() + 1)})
 	},
 	"xtrim": func(tx *Tx, i int) {
 		s, _ := tx.On(1).MakeStream("stream")
@@ -80,7 +81,7 @@ var changes = map[string]func(tx *Tx, i int){
 	},
 	"xack": func(tx *Tx, i int) {
 		s, _ := tx.On(1).MakeStream("stream")
-		s.OpenGroup("g").Release(StreamID{1, uint64(i*7919%50_000 + 1)})
+		s.OpenGroup("g").Release(stream.ID{Millis: 1, Seq: uint64(i*7919%50_000 + 1)})
 	},
 	"pexpire": func(tx *Tx, i int) {
 		tx.On(1).SetDeadline("list", int64(1<<40+i))
@@ -184,8 +185,8 @@ func readBeside(s *Store) {
 			l.Range(0, 10, func(string) bool { return true })
 			z, _ := tx.On(1).ZSet("zset")
 			z.Rank("w2999")
-			stream, _ := tx.On(1).Stream("stream")
-			stream.RangeBack(StreamID{}, MaxStreamID, func(id StreamID, _ []string) bool { return stream.Group("g").Pending() < 0 })
+			events, _ := tx.On(1).Stream("stream")
+			events.RangeBack(stream.ID{}, stream.MaxID, func(id stream.ID, _ []string) bool { return events.Group("g").Pending() < 0 })
 			set, _ := tx.On(1).SetOf("set")
 			set.Each(func(m string) bool { return set.Standing(m).Credit == 0 })
 			if set.Derived() == nil {

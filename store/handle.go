@@ -15,7 +15,7 @@ type readable interface {
 
 // forReading returns a collection in the form in which tx may read it.
 func (tx *Tx) forReading(o *object) *object {
-	if a := tx.account(); o != nil && !o.open && (a.Counting() || tx.Detached()) {
+	if a := tx.account(); o != nil && !o.open && (a.Counting() || tx.View().Detached()) {
 		if c, ok := o.self.(readable); ok {
 			return c.handle(a)
 		}
@@ -56,22 +56,4 @@ func (l *Lock) handle(a *budget.Account) *object {
 func (s *Stream) handle(a *budget.Account) *object {
 	c := &Stream{nodes: s.nodes, n: s.n, last: s.last, deleted: s.deleted, added: s.added, groups: seq.ReadOnly(&s.groups), window: s.window}
 	return c.asHandle(c, &s.object, a)
-}
-
-// forReading returns a group, which may be nil, in a form that charges the stream's Account.
-func (s *Stream) forReading(g *Group) *Group {
-	if g == nil || g.by == &s.object || !s.account.Counting() {
-		return g
-	}
-	return &Group{
-		by: &s.object, name: g.name, last: g.last, read: g.read,
-		pending: seq.ReadOnly(&g.pending), byTime: seq.ReadOnly(&g.byTime), consumers: seq.ReadOnly(&g.consumers),
-	}
-}
-
-func (g *Group) account() *budget.Account {
-	if g.by == nil {
-		return nil
-	}
-	return g.by.account
 }

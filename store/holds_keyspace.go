@@ -10,62 +10,70 @@ import (
 
 // The keys of Transactions that the store reads itself, from feature version 4 on.
 const (
-	keyspaceKey = "all"      // exists while the whole keyspace is held; its value is as in Holds
+	keyspaceKey = "all"      // exists while the whole keyspace is held; its value is as in holdsDB
 	pauseKey    = "pause"    // the log time until which the lease clock stands still
-	heldAtKey   = "all at"   // the log time of HoldKeyspace, from feature version 6
-	deferredKey = "deferred" // the text of DeferToKeyspace, from feature version 9
+	heldAtKey   = "all at"   // the log time of KeyspaceHold.Begin, from feature version 6
+	deferredKey = "deferred" // the text of KeyspaceHold.Defer, from feature version 9
 )
 
 // briefHold is how long (ms) the keyspace may be held before that is an outage.
 const briefHold = 250
 
-// HoldKeyspace makes callers refuse commands on any key, or only writes. Unlike Hold it does not suspend expiry
-// (see StopExpiry), except that the lease clock may stop, since nobody can renew. Some key must be held too.
-func (tx *Tx) HoldKeyspace(forReading bool) {
+// KeyspaceHold is the hold of a transaction across groups on all keys of this group.
+type KeyspaceHold struct{ tx *Tx }
+
+// KeyspaceHold returns the hold on the group's whole keyspace, which may not have begun.
+func (tx *Tx) KeyspaceHold() KeyspaceHold { return KeyspaceHold{tx} }
+
+// Begin makes callers refuse commands on any key, or only writes. Unlike Holds.Add it does not suspend expiry
+// (see ExpiryStop), except that the lease clock may stop, since nobody can renew. Some key must be held too.
+func (k KeyspaceHold) Begin(forReading bool) {
+	tx := k.tx
 	tx.On(Transactions).Set(keyspaceKey, holdMark(forReading))
 	if tx.FeatureVersion() >= features.V6 {
-		tx.On(Transactions).Set(heldAtKey, strconv.FormatInt(tx.LogTime(), 10))
+		tx.On(Transactions).Set(heldAtKey, strconv.FormatInt(tx.Clocks().LogTime(), 10))
 	}
 }
 
-// LiftKeyspaceHold interrupts HoldKeyspace for one command.
-func (tx *Tx) LiftKeyspaceHold() (restore func()) {
-	mark := holdMark(!tx.KeyspaceHeld(true))
-	tx.On(Transactions).Delete(keyspaceKey)
-	return func() { tx.On(Transactions).Set(keyspaceKey, mark) }
+// Lift interrupts the hold for one command.
+func (k KeyspaceHold) Lift() (restore func()) {
+	mark := holdMark(!k.Blocks(true))
+	k.tx.On(Transactions).Delete(keyspaceKey)
+	return func() { k.tx.On(Transactions).Set(keyspaceKey, mark) }
 }
 
-// DeferToKeyspace appends to the text that UnholdKeyspace returns. The keyspace must be held.
-func (tx *Tx) DeferToKeyspace(text string) {
-	tx.On(Transactions).Set(deferredKey, tx.DeferredToKeyspace()+text)
+// Defer appends to the text that End returns. The keyspace must be held.
+func (k KeyspaceHold) Defer(text string) {
+	k.tx.On(Transactions).Set(deferredKey, k.Deferred()+text)
 }
 
-// DeferredToKeyspace returns the text of DeferToKeyspace.
-func (tx *Tx) DeferredToKeyspace() string {
-	text, _ := tx.s.transactionValue(deferredKey)
+// Deferred returns the text that Defer has collected.
+func (k KeyspaceHold) Deferred() string {
+	text, _ := k.tx.s.transactionValue(deferredKey)
 	return text
 }
 
-// UnholdKeyspace ends HoldKeyspace and StopExpiry.
-func (tx *Tx) UnholdKeyspace() (deferred string) {
+// End ends the hold and any ExpiryStop.
+func (k KeyspaceHold) End() (deferred string) {
+	tx := k.tx
 	tx.On(Transactions).Delete(keyspaceKey)
 	tx.On(Transactions).Delete(heldAtKey)
-	if deferred = tx.DeferredToKeyspace(); deferred != "" {
+	if deferred = k.Deferred(); deferred != "" {
 		tx.On(Transactions).Delete(deferredKey)
 	}
-	tx.resumeExpiry()
+	tx.ExpiryStop().end()
 	return deferred
 }
 
-// KeyspaceHeld reports whether HoldKeyspace keeps out a read, or a write.
-func (tx *Tx) KeyspaceHeld(reading bool) bool {
-	mark, held := tx.s.transactionValue(keyspaceKey)
+// Blocks reports whether the hold keeps out a read, or a write.
+func (k KeyspaceHold) Blocks(reading bool) bool {
+	mark, held := k.tx.s.transactionValue(keyspaceKey)
 	return held && (!reading || mark != readingMark)
 }
 
 // PauseLeases stops the lease clock for the next ms milliseconds of log time.
-func (tx *Tx) PauseLeases(ms int64) {
-	tx.On(Transactions).Set(pauseKey, strconv.FormatInt(tx.LogTime()+ms, 10))
+func (c Clocks) PauseLeases(ms int64) {
+	c.tx.On(Transactions).Set(pauseKey, strconv.FormatInt(c.LogTime()+ms, 10))
 }
 
 // skipPause keeps the paused part of the time up to now off the lease clock, unless an outage already does.

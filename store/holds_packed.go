@@ -7,7 +7,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// packedKey, in Transactions, has the hashes of the keys of HoldMany.
+// packedKey, in Transactions, has the hashes of the keys of Holds.AddMany.
 const packedKey = "held"
 
 func appendHashes(b []byte, keys ...string) []byte {
@@ -17,24 +17,24 @@ func appendHashes(b []byte, keys ...string) []byte {
 	return b
 }
 
-// HoldMany is a cheaper Hold for up to a few thousand keys that are not held. Some other key must be held
+// AddMany is a cheaper Add for up to a few thousand keys that are not held. Some other key must be held
 // too. It requires features.V4.
-func (tx *Tx) HoldMany(keys []string) {
-	packed, _ := tx.s.transactionValue(packedKey)
-	tx.setPacked(packed + string(appendHashes(make([]byte, 0, 8*len(keys)), keys...)))
+func (h Holds) AddMany(keys []string) {
+	packed, _ := h.tx.s.transactionValue(packedKey)
+	h.setPacked(packed + string(appendHashes(make([]byte, 0, 8*len(keys)), keys...)))
 }
 
-// UnholdMany takes the keys of one HoldMany. Unhold must follow for each.
-func (tx *Tx) UnholdMany(keys []string) {
-	packed, _ := tx.s.transactionValue(packedKey)
-	tx.setPacked(strings.Replace(packed, string(appendHashes(make([]byte, 0, 8*len(keys)), keys...)), "", 1))
+// RemoveMany takes the keys of one AddMany. Remove must follow for each.
+func (h Holds) RemoveMany(keys []string) {
+	packed, _ := h.tx.s.transactionValue(packedKey)
+	h.setPacked(strings.Replace(packed, string(appendHashes(make([]byte, 0, 8*len(keys)), keys...)), "", 1))
 }
 
-func (tx *Tx) setPacked(packed string) {
+func (h Holds) setPacked(packed string) {
 	if packed == "" {
-		tx.On(Transactions).Delete(packedKey)
+		h.tx.On(Transactions).Delete(packedKey)
 	} else {
-		tx.On(Transactions).Set(packedKey, packed)
+		h.tx.On(Transactions).Set(packedKey, packed)
 	}
 }
 

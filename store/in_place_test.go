@@ -24,7 +24,7 @@ var sharers = map[string]func(s *Store) (describe func() string){
 	},
 	"Detach": func(s *Store) func() string {
 		view := s.View(0)
-		view.Detach()
+		view.View().Detach()
 		return func() string { return elementsOf(view, "k") }
 	},
 	"CopyTo": func(s *Store) func() string {

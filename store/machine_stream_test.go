@@ -10,26 +10,27 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/internal/testing/short"
+	"coordd/store/stream"
 )
 
 // modelStream is a stream without nodes, and with everything spelled out.
 type modelStream struct {
 	Entries       []modelEntry
-	Last, Deleted StreamID
+	Last, Deleted stream.ID
 	Added         int64
 	Groups        map[string]*modelGroup
 }
 
 type modelEntry struct {
-	ID     StreamID
+	ID     stream.ID
 	Fields []string
 }
 
 type modelGroup struct {
-	Last      StreamID
+	Last      stream.ID
 	Read      int64
 	Consumers map[string][2]int64 // seen, active
-	Pending   map[StreamID]Pending
+	Pending   map[stream.ID]stream.Pending
 }
 
 // Among all types, streams would seldom have much in them.
@@ -70,14 +71,14 @@ func (s *modelStream) orEmpty() *modelStream {
 // observed is everything that can be seen of a stream, by every way to see it.
 func observed(s *Stream) *modelStream {
 	m := &modelStream{Last: s.Last(), Deleted: s.Deleted(), Added: s.Added(), Groups: map[string]*modelGroup{}}
-	s.Range(StreamID{}, MaxStreamID, func(id StreamID, fields []string) bool {
+	s.Range(stream.ID{}, stream.MaxID, func(id stream.ID, fields []string) bool {
 		m.Entries = append(m.Entries, modelEntry{id, fields})
 		return true
 	})
-	s.EachGroup(func(g *Group) {
-		seen := &modelGroup{g.Last(), g.Read(), map[string][2]int64{}, map[StreamID]Pending{}}
-		g.EachConsumer(func(c *Consumer) { seen.Consumers[c.Name()] = [2]int64{c.Seen(), c.Active()} })
-		for p, ok := g.NextPending(StreamID{}); ok; p, ok = g.NextPending(next(p.ID)) {
+	s.EachGroup(func(g *stream.Group) {
+		seen := &modelGroup{g.Last(), g.Read(), map[string][2]int64{}, map[stream.ID]stream.Pending{}}
+		g.EachConsumer(func(c *stream.Consumer) { seen.Consumers[c.Name()] = [2]int64{c.Seen(), c.Active()} })
+		for p, ok := g.NextPending(stream.ID{}); ok; p, ok = g.NextPending(next(p.ID)) {
 			seen.Pending[p.ID] = p
 		}
 		m.Groups[g.Name()] = seen
@@ -85,7 +86,7 @@ func observed(s *Stream) *modelStream {
 	return m
 }
 
-func next(id StreamID) StreamID {
+func next(id stream.ID) stream.ID {
 	id, _ = id.Next()
 	return id
 }
@@ -125,14 +126,14 @@ func (m *machine) streamWords(t *rapid.T) {
 		switch word {
 		case "append":
 			for i := range count {
-				id := StreamID{s.Last().Millis + step, uint64(i) * step}
+				id := stream.ID{Millis: s.Last().Millis + step, Seq: uint64(i) * step}
 				s.Append(id, m.args(fields))
 				answer = append(answer, id)
 			}
 			return answer, true
 		case "remove":
 			for i := range count {
-				answer = append(answer, s.Remove(StreamID{pick.Millis, pick.Seq + uint64(i)}))
+				answer = append(answer, s.Remove(stream.ID{Millis: pick.Millis, Seq: pick.Seq + uint64(i)}))
 			}
 			return answer, fresh || slices.Contains(answer, any(true))
 		case "trim":
@@ -143,7 +144,7 @@ func (m *machine) streamWords(t *rapid.T) {
 			removed := s.Trim(t)
 			return []any{pick, removed}, fresh || removed > 0
 		}
-		last := StreamID{s.Top().Millis + step, 0}
+		last := stream.ID{Millis: s.Top().Millis + step, Seq: 0}
 		s.SetID(last, int64(number), pick)
 		return []any{last, pick}, fresh
 	})
@@ -157,9 +158,9 @@ func (m *machine) streamWords(t *rapid.T) {
 	case "remove":
 		m.want(t, got, v.stream.remove(m.pickOf(v.stream, number), count)...)
 	case "trim":
-		v.stream.trim(t, StreamTrim{ByID: byID, MinID: got[0].(StreamID), MaxLen: number, About: about}, got[1].(int))
+		v.stream.trim(t, StreamTrim{ByID: byID, MinID: got[0].(stream.ID), MaxLen: number, About: about}, got[1].(int))
 	case "setid":
-		v.stream.Last, v.stream.Added, v.stream.Deleted = got[0].(StreamID), int64(number), got[1].(StreamID)
+		v.stream.Last, v.stream.Added, v.stream.Deleted = got[0].(stream.ID), int64(number), got[1].(stream.ID)
 	}
 	s, _ := m.real.View(0).On(db).Stream(key)
 	m.checkStream(t, s, v.stream, number)
@@ -172,9 +173,9 @@ func (s *modelStream) orMade() {
 }
 
 // idAt is the id of some entry, or of none.
-func idAt(s *Stream, number int) (pick StreamID) {
+func idAt(s *Stream, number int) (pick stream.ID) {
 	n := 0
-	s.Range(StreamID{}, MaxStreamID, func(id StreamID, _ []string) bool {
+	s.Range(stream.ID{}, stream.MaxID, func(id stream.ID, _ []string) bool {
 		pick = id
 		n++
 		return n <= number
@@ -182,24 +183,24 @@ func idAt(s *Stream, number int) (pick StreamID) {
 	return pick
 }
 
-func (m *machine) pickOf(s *modelStream, number int) StreamID {
+func (m *machine) pickOf(s *modelStream, number int) stream.ID {
 	if len(s.Entries) == 0 {
-		return StreamID{}
+		return stream.ID{}
 	}
 	return s.Entries[min(number, len(s.Entries)-1)].ID
 }
 
 func (s *modelStream) append(ids []any, fields []string) {
 	for _, id := range ids {
-		s.Last = id.(StreamID)
+		s.Last = id.(stream.ID)
 		s.Entries = append(s.Entries, modelEntry{s.Last, fields})
 		s.Added++
 	}
 }
 
-func (s *modelStream) remove(from StreamID, count int) (answer []any) {
+func (s *modelStream) remove(from stream.ID, count int) (answer []any) {
 	for i := range count {
-		id := StreamID{from.Millis, from.Seq + uint64(i)}
+		id := stream.ID{Millis: from.Millis, Seq: from.Seq + uint64(i)}
 		before := len(s.Entries)
 		s.Entries = slices.DeleteFunc(s.Entries, func(e modelEntry) bool { return e.ID == id })
 		removed := len(s.Entries) < before
@@ -231,7 +232,7 @@ func (m *machine) checkStream(t *rapid.T, s *Stream, want *modelStream, number i
 	t.Helper()
 	n := len(want.Entries)
 	from, to := min(number/2, n), min(number, n)
-	first, top := StreamID{}, StreamID{}
+	first, top := stream.ID{}, stream.ID{}
 	if n > 0 {
 		first, top = want.Entries[0].ID, want.Entries[n-1].ID
 	}
@@ -243,8 +244,8 @@ func (m *machine) checkStream(t *rapid.T, s *Stream, want *modelStream, number i
 	}
 	lo, hi := want.Entries[from].ID, want.Entries[to-1].ID
 	var there, back []modelEntry
-	s.Range(lo, hi, func(id StreamID, fields []string) bool { there = append(there, modelEntry{id, fields}); return true })
-	s.RangeBack(lo, hi, func(id StreamID, fields []string) bool { back = append(back, modelEntry{id, fields}); return true })
+	s.Range(lo, hi, func(id stream.ID, fields []string) bool { there = append(there, modelEntry{id, fields}); return true })
+	s.RangeBack(lo, hi, func(id stream.ID, fields []string) bool { back = append(back, modelEntry{id, fields}); return true })
 	slices.Reverse(back)
 	if !reflect.DeepEqual(there, want.Entries[from:to]) || !reflect.DeepEqual(back, there) {
 		t.Fatalf("from %v to %v there are %v, and backwards %v", lo, hi, there, back)
@@ -260,7 +261,7 @@ func (m *machine) groupWords(t *rapid.T) {
 	word := rapid.SampledFrom([]string{"make", "remove", "setlast", "consumer", "assign", "assign", "assign", "release", "saw", "forget"}).Draw(t, "word")
 	group := rapid.SampledFrom([]string{"", "g", "h"}).Draw(t, "group")
 	consumer := rapid.SampledFrom([]string{"", "c", "d"}).Draw(t, "consumer")
-	id := StreamID{rapid.Uint64Range(0, 3).Draw(t, "ms"), rapid.Uint64Range(0, 300).Draw(t, "seq")}
+	id := stream.ID{Millis: rapid.Uint64Range(0, 3).Draw(t, "ms"), Seq: rapid.Uint64Range(0, 300).Draw(t, "seq")}
 	count := rapid.SampledFrom([]int{1, 1, 2, 200}).Draw(t, "count")
 	number := rapid.Int64Range(-1, 9).Draw(t, "number")
 	fresh := m.find(db, key) == nil
@@ -283,7 +284,7 @@ func (m *machine) groupWords(t *rapid.T) {
 	}
 }
 
-func (m *machine) doInGroup(s *Stream, word, group, consumer string, id StreamID, count int, number int64) (answer []any) {
+func (m *machine) doInGroup(s *Stream, word, group, consumer string, id stream.ID, count int, number int64) (answer []any) {
 	switch word {
 	case "make":
 		return []any{s.MakeGroup(m.arg(group), id, number)}
@@ -308,13 +309,13 @@ func (m *machine) doInGroup(s *Stream, word, group, consumer string, id StreamID
 		return []any{g.MakeConsumer(m.arg(consumer), number)}
 	case word == "release":
 		for i := range count {
-			answer = append(answer, g.Release(StreamID{id.Millis, id.Seq + uint64(i)}))
+			answer = append(answer, g.Release(stream.ID{Millis: id.Millis, Seq: id.Seq + uint64(i)}))
 		}
 		return answer
 	case c == nil:
 	case word == "assign":
 		for i := range count {
-			g.Assign(Pending{StreamID{id.Millis, id.Seq + uint64(i)}, m.arg(consumer), number, int64(i)})
+			g.Assign(stream.Pending{ID: stream.ID{Millis: id.Millis, Seq: id.Seq + uint64(i)}, Consumer: m.arg(consumer), At: number, Deliveries: int64(i)})
 		}
 	case word == "saw":
 		g.SawConsumer(m.arg(consumer), number, count > 1)
@@ -325,23 +326,23 @@ func (m *machine) doInGroup(s *Stream, word, group, consumer string, id StreamID
 }
 
 // pendingOf is what a consumer's own list holds.
-func pendingOf(g *Group, consumer string) string {
+func pendingOf(g *stream.Group, consumer string) string {
 	c := g.Consumer(consumer)
 	if c == nil {
 		return "nobody"
 	}
 	text := fmt.Sprint(c.Pending())
-	for id, ok := c.NextPending(StreamID{}); ok; id, ok = c.NextPending(next(id)) {
+	for id, ok := c.NextPending(stream.ID{}); ok; id, ok = c.NextPending(next(id)) {
 		p, found := g.FindPending(id)
 		text += fmt.Sprint(id, found && p.Consumer == consumer)
 	}
 	return text
 }
 
-func (s *modelStream) doInGroup(word, group, consumer string, id StreamID, count int, number int64) (answer []any) {
+func (s *modelStream) doInGroup(word, group, consumer string, id stream.ID, count int, number int64) (answer []any) {
 	g := s.Groups[group]
 	if g == nil && (word == "make" || word == "assign") {
-		s.Groups[group] = &modelGroup{id, number, map[string][2]int64{}, map[StreamID]Pending{}}
+		s.Groups[group] = &modelGroup{id, number, map[string][2]int64{}, map[stream.ID]stream.Pending{}}
 	}
 	switch {
 	case word == "make":
@@ -349,7 +350,7 @@ func (s *modelStream) doInGroup(word, group, consumer string, id StreamID, count
 	case word == "assign":
 		g = s.Groups[group]
 		if _, known := g.Consumers[consumer]; !known {
-			g.Consumers[consumer] = [2]int64{number, Unknown}
+			g.Consumers[consumer] = [2]int64{number, stream.Unknown}
 		}
 	case word == "remove":
 		delete(s.Groups, group)
@@ -363,12 +364,12 @@ func (s *modelStream) doInGroup(word, group, consumer string, id StreamID, count
 		g.Last, g.Read = id, number
 	case word == "consumer":
 		if !known {
-			g.Consumers[consumer] = [2]int64{number, Unknown}
+			g.Consumers[consumer] = [2]int64{number, stream.Unknown}
 		}
 		return []any{!known}
 	case word == "release":
 		for i := range count {
-			at := StreamID{id.Millis, id.Seq + uint64(i)}
+			at := stream.ID{Millis: id.Millis, Seq: id.Seq + uint64(i)}
 			_, found := g.Pending[at]
 			delete(g.Pending, at)
 			answer = append(answer, found)
@@ -377,8 +378,8 @@ func (s *modelStream) doInGroup(word, group, consumer string, id StreamID, count
 	case !known:
 	case word == "assign":
 		for i := range count {
-			at := StreamID{id.Millis, id.Seq + uint64(i)}
-			g.Pending[at] = Pending{at, consumer, number, int64(i)}
+			at := stream.ID{Millis: id.Millis, Seq: id.Seq + uint64(i)}
+			g.Pending[at] = stream.Pending{ID: at, Consumer: consumer, At: number, Deliveries: int64(i)}
 		}
 	case word == "saw":
 		times := g.Consumers[consumer]
@@ -388,16 +389,16 @@ func (s *modelStream) doInGroup(word, group, consumer string, id StreamID, count
 		g.Consumers[consumer] = times
 	case word == "forget":
 		delete(g.Consumers, consumer)
-		maps.DeleteFunc(g.Pending, func(_ StreamID, p Pending) bool { return p.Consumer == consumer })
+		maps.DeleteFunc(g.Pending, func(_ stream.ID, p stream.Pending) bool { return p.Consumer == consumer })
 	}
 	return append(answer, len(g.Pending), g.lastPending(), g.pendingOf(consumer))
 }
 
-func (g *modelGroup) sorted() []StreamID {
-	return slices.SortedFunc(maps.Keys(g.Pending), StreamID.Compare)
+func (g *modelGroup) sorted() []stream.ID {
+	return slices.SortedFunc(maps.Keys(g.Pending), stream.ID.Compare)
 }
 
-func (g *modelGroup) lastPending() (last StreamID) {
+func (g *modelGroup) lastPending() (last stream.ID) {
 	for _, last = range g.sorted() {
 	}
 	return last

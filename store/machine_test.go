@@ -13,6 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"coordd/store/internal/packed"
 	"coordd/store/internal/trie"
 )
 
@@ -235,9 +236,9 @@ func compareValue(t *rapid.T, tx *Tx, key string, v *modelValue) {
 	case ListType:
 		l, _ := tx.List(key)
 		got, want = elements(l), v.words
-		size := packedHeader
+		size := packed.ListpackHeader
 		for _, w := range v.words {
-			size += packedLen(w)
+			size += packed.ListpackLen(w)
 		}
 		if got := listpackBytes(tx, key); got != size {
 			t.Fatalf("%q takes %d bytes, want %d", key, got, size)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"coordd/internal/testing/short"
+	"coordd/store/stream"
 )
 
 // The estimate is no more than a third off what the runtime says for many keys
@@ -38,15 +39,15 @@ func TestMemoryIsNearTheTruth(t *testing.T) {
 		},
 		"short streams": func(tx *Tx, key string) {
 			s, _ := tx.MakeStream(key)
-			s.Append(StreamID{1, 1}, []string{"f", "v"})
+			s.Append(stream.ID{Millis: 1, Seq: 1}, []string{"f", "v"})
 		},
 		"pending entries": func(tx *Tx, key string) {
 			s, _ := tx.MakeStream(key)
-			s.MakeGroup("g", StreamID{}, 0)
+			s.MakeGroup("g", stream.ID{}, 0)
 			g := s.OpenGroup("g")
 			g.MakeConsumer("c", 1)
 			for i := range uint64(1000) {
-				g.Assign(Pending{ID: StreamID{1, i}, Consumer: "c"})
+				g.Assign(stream.Pending{ID: stream.ID{Millis: 1, Seq: i}, Consumer: "c"})
 			}
 		},
 		"large sort sets": func(tx *Tx, key string) { z, _ := tx.MakeZSet(key); addNumbered(2000, func(m string) { z.Put(m, 1) }) },

@@ -4,6 +4,7 @@ import (
 	"coordd/internal/features"
 	"coordd/store/internal/dict"
 	"coordd/store/internal/seq"
+	"coordd/store/stream"
 )
 
 const (
@@ -56,7 +57,7 @@ func (o *object) elementBytes() (bytes int) {
 	case *Lock:
 		return dict.KeyBytes(&c.holders) + c.Len()*holderBytes()
 	case *Stream:
-		c.EachGroup(func(g *Group) { bytes += groupIndexBytes + textBytes(len(g.name)) + g.nameBytes })
+		c.EachGroup(func(g *stream.Group) { bytes += groupIndexBytes + g.NameBytes() })
 		return bytes + streamBytes + len(c.nodes)*nodeBytes + slack(c.textBytes)
 	}
 	return 0
@@ -82,10 +83,10 @@ func (n *notes) ticketBytes() int64 {
 	return int64(slack(seq.Len(&n.tickets)*(ticketBytes+lapseBytes+headBytes+wordBytes)) + n.ticketNameBytes)
 }
 
-// textBytes is the size of a node's entries and field names.
-func (n *streamNode) textBytes() int {
-	bytes := n.entries.Bytes()
-	for _, name := range n.fields {
+// nodeTextBytes is the size of a node's entries and field names.
+func nodeTextBytes(n *stream.Node) int {
+	bytes := n.Entries.Bytes()
+	for _, name := range n.Fields {
 		bytes += headBytes + textBytes(len(name))
 	}
 	return bytes

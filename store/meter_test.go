@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"coordd/internal/testing/short"
+	"coordd/store/stream"
 )
 
 func measureAll(m *Meter, s *Store, now int64) (bytes int64) {
@@ -19,17 +20,17 @@ func measureAll(m *Meter, s *Store, now int64) (bytes int64) {
 func TestMeterCountsRareLargeElements(t *testing.T) {
 	short.Skip(t)
 	const small, large, size = 20_000, 3, 1 << 20
-	stream := func(tx *Tx) *Stream { s, _ := tx.MakeStream("k"); return s }
+	makeStream := func(tx *Tx) *Stream { s, _ := tx.MakeStream("k"); return s }
 	for name, add := range map[string]func(tx *Tx, i int, v string){
 		"list":         func(tx *Tx, _ int, v string) { l, _ := tx.MakeList("k"); l.PushBack(v) },
 		"set":          func(tx *Tx, _ int, v string) { s, _ := tx.MakeSet("k"); s.Add("m" + v) },
 		"hash":         func(tx *Tx, i int, v string) { h, _ := tx.MakeHash("k"); h.Put(strconv.Itoa(i), v) },
 		"sorted set":   func(tx *Tx, i int, v string) { z, _ := tx.MakeZSet("k"); z.Put(v, float64(i)) },
-		"stream":       func(tx *Tx, _ int, v string) { s := stream(tx); s.Append(next(s.Last()), []string{"f", v}) },
-		"stream field": func(tx *Tx, _ int, v string) { s := stream(tx); s.Append(next(s.Last()), []string{v, "v"}) },
+		"stream":       func(tx *Tx, _ int, v string) { s := makeStream(tx); s.Append(next(s.Last()), []string{"f", v}) },
+		"stream field": func(tx *Tx, _ int, v string) { s := makeStream(tx); s.Append(next(s.Last()), []string{v, "v"}) },
 		"consumer": func(tx *Tx, i int, v string) {
-			s := stream(tx)
-			s.MakeGroup("g", StreamID{}, 0)
+			s := makeStream(tx)
+			s.MakeGroup("g", stream.ID{}, 0)
 			s.OpenGroup("g").MakeConsumer(strconv.Itoa(1e6+i)+v, 1)
 		},
 	} {

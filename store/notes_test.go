@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"reflect"
 	"testing"
+
+	"coordd/store/codec"
 )
 
 // crowd is a store with a set, a sorted set and a hash of n members each, the
@@ -324,7 +326,7 @@ func TestReadFromKnowsNotes(t *testing.T) {
 		"timeless ticket":  set(u(0), u(0), 4, u(1), u(7), "m", 0),
 		"a field's ticket": one(HashType, byte(0), u(1), "f", "v", byte(1), u(0), u(0), 0, u(1), u(7), "f", 9),
 	} {
-		if _, err := New(testSlot).ReadFrom(bytes.NewReader(data)); !errors.Is(err, ErrBadSnapshot) {
+		if _, err := New(testSlot).ReadFrom(bytes.NewReader(data)); !errors.Is(err, codec.ErrBadSnapshot) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

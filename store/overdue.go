@@ -3,6 +3,7 @@ package store
 import (
 	"strings"
 
+	"coordd/internal/hiddenkey"
 	"coordd/store/internal/deadline"
 	"coordd/store/internal/trie"
 )
@@ -14,57 +15,9 @@ import (
 // attached to, and of the hidden items of queues. It does not depend on a blocked command that a deadline
 // will wake, since that is a concurrent write. Nor does it wait for a backlog of leases or scheduled members.
 
-// deadlineCheck is what a view knows about deadlines. The zero value checks nothing.
-type deadlineCheck struct {
-	until  int64 // log time
-	anyDue bool  // the store has a deadline up to then
-	urgent bool  // it has one that is no TTL; see NextUrgentDeadline
-	met    bool  // the read depends on one
-
-	// A tentative read is counted only if it is not repeated.
-	tentative    bool
-	hits, misses uint64
-}
-
-func (s *Store) checkUntil(logTime int64) deadlineCheck {
-	next, urgent := s.nextAny, s.nextUrgent
-	return deadlineCheck{
-		until:  logTime,
-		anyDue: next != 0 && next <= logTime,
-		urgent: urgent != 0 && urgent <= logTime,
-	}
-}
-
-// CheckDeadlines begins a read in a view that will be repeated if it depends on a deadline up to a log time, or
-// up to that of the last entry if that is later. TakeOverdue must end it.
-func (tx *Tx) CheckDeadlines(logTime int64) {
-	tx.turn.check = tx.s.checkUntil(max(logTime, tx.s.head.now))
-	tx.turn.check.tentative = tx.turn.check.anyDue
-}
-
-// TakeOverdue reports whether a view has read something that is due but not removed yet, since the last call.
-func (tx *Tx) TakeOverdue() bool {
-	c := &tx.turn.check
-	met := c.met
-	if c.tentative && !met {
-		tx.s.access.hits.Add(c.hits)
-		tx.s.access.misses.Add(c.misses)
-	}
-	c.met, c.tentative = false, false
-	return met
-}
-
-// CheckWatch makes a view overdue if the next entry may expire something that w covers. It does not
-// wait for a backlog, whose events the watcher must go on reading.
-func (tx *Tx) CheckWatch(w Watch) {
-	if tx.turn.check.anyDue && (w.Prefix || tx.changes(w.Key, tx.stored(w.Key))) {
-		tx.dependOnTime()
-	}
-}
-
 // dependOnTime makes a view overdue if any deadline has passed since the last entry, or the stop of expiry.
 func (tx *Tx) dependOnTime() {
-	if c := &tx.turn.check; c.anyDue && c.until > tx.ExpiryTime() {
+	if c := &tx.turn.check; c.anyDue && c.until > tx.Clocks().ExpiryTime() {
 		c.met = true
 	}
 }
@@ -119,10 +72,6 @@ func (tx *Tx) checkAllKeys() {
 		tx.dependOnTime()
 	}
 }
-
-// WillRepeat reports whether the reply of the running read will be discarded. The read should then stop,
-// because what it gets from the store may be incomplete.
-func (tx *Tx) WillRepeat() bool { return tx.turn.check.tentative && tx.turn.check.met }
 
 // anyPassed takes an index for each clock, and reports whether one has a deadline within the check.
 func (tx *Tx) anyPassed(indexes []deadline.Index) bool {
@@ -224,7 +173,7 @@ func (tx *Tx) gainsItems(list string) bool {
 	if trie.Len(&hidden.db.keys) == 0 {
 		return false
 	}
-	if hidden.anySourceDue(listSourcePrefixes, list) {
+	if hidden.anySourceDue(hiddenkey.ListSources, list) {
 		return true
 	}
 	queue, isDeadLetterList := strings.CutSuffix(list, ":dead")
@@ -232,7 +181,7 @@ func (tx *Tx) gainsItems(list string) bool {
 		return false
 	}
 	untagged := strings.TrimSuffix(strings.TrimPrefix(queue, "{"), "}")
-	return hidden.anySourceDue(deadListSourcePrefixes, queue) || hidden.anySourceDue(deadListSourcePrefixes, untagged)
+	return hidden.anySourceDue(hiddenkey.DeadListSources, queue) || hidden.anySourceDue(hiddenkey.DeadListSources, untagged)
 }
 
 // anySourceDue reports whether something expires in the hidden keys of a list that have one of the prefixes.

@@ -170,7 +170,7 @@ var keySteps = []step{
 	},
 	func(tx *Tx, o operands, see func(...any) bool) {
 		see(tx.Size("k"))
-		see(tx.Memory("k", 1+o.i), tx.Lendable("k"), tx.HasExpiringFields("k"), tx.NextDeadlineOf("k"), tx.Type("k"))
+		see(tx.Memory("k", 1+o.i), tx.Copies().Lendable("k"), tx.HasExpiringFields("k"), tx.Clocks().NextDeadlineOf("k"), tx.Type("k"))
 	},
 }
 

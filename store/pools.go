@@ -2,19 +2,13 @@ package store
 
 import (
 	"coordd/internal/features"
+	"coordd/internal/hiddenkey"
 	"coordd/store/internal/trie"
 )
 
 // From feature version 7, a pool has two hashes in the Reserved database, which outlive its key: its drains and
 // the records of its absent members. Package pick writes them. The store tells it of expiries, and drops
 // a record when its member is back, so that no command needs code for that.
-
-// These keys of a Reserved database limit the records of all its pools. They do not move.
-const (
-	AbsenceIndex       = "p"
-	UnsureAbsenceIndex = AbsenceIndex + "?" // for sets that are not known to be pools
-	LeasedAbsenceIndex = AbsenceIndex + "@" // for those of them with leased members, from feature version 8
-)
 
 // The record of an absent member ends with its kind.
 const (
@@ -33,7 +27,7 @@ func (tx *Tx) IsPool(name string) bool {
 		return true
 	}
 	kind := tx.newestAbsence(name)
-	return kind != "" && kind != AbsenceOutsidePool || tx.Reserved().find(DrainsPrefix+name) != nil
+	return kind != "" && kind != AbsenceOutsidePool || tx.Reserved().find(hiddenkey.DrainsPrefix+name) != nil
 }
 
 // RemembersPool reports whether a name was known to be a pool when its newest record was written. Unlike IsPool it does
@@ -45,7 +39,7 @@ func (tx *Tx) RemembersPool(name string) bool {
 
 // newestAbsence returns the kind of a name's newest record, or "".
 func (tx *Tx) newestAbsence(name string) string {
-	absences, _ := tx.Reserved().Hash(AbsencesPrefix + name)
+	absences, _ := tx.Reserved().Hash(hiddenkey.AbsencesPrefix + name)
 	if absences == nil {
 		return ""
 	}
@@ -70,7 +64,7 @@ func (tx *Tx) DeclarePool(key string) {
 
 // ForgetAbsences deletes the records of a name, and reports whether it had any. Below feature version 8 it does nothing.
 func (tx *Tx) ForgetAbsences(name string) bool {
-	return tx.FeatureVersion() >= features.V8 && tx.hasAbsences(name, SetType) && tx.Reserved().Delete(AbsencesPrefix+name)
+	return tx.FeatureVersion() >= features.V8 && tx.hasAbsences(name, SetType) && tx.Reserved().Delete(hiddenkey.AbsencesPrefix+name)
 }
 
 // IsDrained reports whether a member has a drain. It costs a request nothing.
@@ -78,7 +72,7 @@ func (tx *Tx) IsDrained(pool, m string) bool {
 	if trie.Len(&tx.Reserved().db.keys) == 0 {
 		return false
 	}
-	_, drained := tx.Reserved().PeekField(DrainsPrefix+pool, m)
+	_, drained := tx.Reserved().PeekField(hiddenkey.DrainsPrefix+pool, m)
 	return drained
 }
 
@@ -103,13 +97,13 @@ func (tx *Tx) reportsExpiries(kind Type) bool {
 }
 
 func (tx *Tx) hasAbsences(key string, kind Type) bool {
-	return tx.keepsAbsences(kind) && trie.Len(&tx.Reserved().db.keys) > 0 && tx.Reserved().stored(AbsencesPrefix+key) != nil
+	return tx.keepsAbsences(kind) && trie.Len(&tx.Reserved().db.keys) > 0 && tx.Reserved().stored(hiddenkey.AbsencesPrefix+key) != nil
 }
 
 func (tx *Tx) endAbsence(pool, m string) {
-	absences, _ := tx.Reserved().Hash(AbsencesPrefix + pool)
+	absences, _ := tx.Reserved().Hash(hiddenkey.AbsencesPrefix + pool)
 	if _, ok := absences.Get(m); ok {
-		absences, _ = tx.Reserved().MakeHash(AbsencesPrefix + pool)
+		absences, _ = tx.Reserved().MakeHash(hiddenkey.AbsencesPrefix + pool)
 		absences.Remove(m)
 	}
 }
@@ -121,7 +115,7 @@ func (tx *Tx) endAbsencesIn(pool string, e *entry) {
 	}
 	var back []string
 	members := e.collection().self
-	absences, _ := tx.Reserved().Hash(AbsencesPrefix + pool)
+	absences, _ := tx.Reserved().Hash(hiddenkey.AbsencesPrefix + pool)
 	absences.Each(func(m, _ string) bool {
 		if _, ok := scoreIn(members, m); ok {
 			back = append(back, m)

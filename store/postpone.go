@@ -49,25 +49,25 @@ func (ws windows) postponed(deadline int64) int64 {
 
 // PostponeLeases keeps what would expire on the lease clock within ms until that time has passed. Another
 // call with the same id before then keeps it longer. It requires features.V6.
-func (tx *Tx) PostponeLeases(id uint64, ms int64) {
-	now := tx.s.head.reading(LeaseClock)
-	list := slices.Collect(tx.s.head.windows.each)
+func (c Clocks) PostponeLeases(id uint64, ms int64) {
+	now := c.tx.s.head.reading(LeaseClock)
+	list := slices.Collect(c.tx.s.head.windows.each)
 	if i := slices.IndexFunc(list, func(w window) bool { return w.id == id && w.until > now }); i >= 0 {
 		list[i].until = max(list[i].until, now+ms)
 	} else {
 		list = append(list, window{id, now, now + ms})
 	}
-	tx.s.setWindows(list)
+	c.tx.s.setWindows(list)
 }
 
 // LeasesPostponed reports whether the time of a call to PostponeLeases is still running.
-func (tx *Tx) LeasesPostponed() bool {
-	now := tx.s.head.reading(LeaseClock)
-	return tx.s.head.windows.postponed(now+1) > now+1
+func (c Clocks) LeasesPostponed() bool {
+	now := c.tx.s.head.reading(LeaseClock)
+	return c.tx.s.head.windows.postponed(now+1) > now+1
 }
 
 // LeaseDue returns the reading of the lease clock at which a deadline on it expires.
-func (tx *Tx) LeaseDue(deadline int64) int64 { return tx.s.head.windows.postponed(deadline) }
+func (c Clocks) LeaseDue(deadline int64) int64 { return c.tx.s.head.windows.postponed(deadline) }
 
 // ExpiryPostponed reports whether PostponeLeases delays the first deadline of some database. It may be called
 // at any time from any goroutine.
@@ -78,7 +78,7 @@ func (s *Store) dropEndedWindows() {
 		return
 	}
 	ended := s.head.reading(LeaseClock)
-	if s.txs[0].AnyHeld() || s.slots.staged != nil {
+	if s.txs[0].Holds().Any() || s.slots.staged != nil {
 		ended -= heldWindowAge
 	}
 	list := slices.Collect(s.head.windows.each)

@@ -33,7 +33,7 @@ func TestPostponedDeadlines(t *testing.T) {
 		}
 		tx = s.Begin(uint64(now), now)
 		if w, found := notices[now]; found {
-			tx.PostponeLeases(w.id, w.until-now)
+			tx.Clocks().PostponeLeases(w.id, w.until-now)
 		}
 		pool, _ = tx.Hash("pool")
 		var next int64

@@ -1,16 +1,16 @@
 package store
 
 import (
-	"encoding/binary"
 	"io"
 	"math"
 
 	"coordd/internal/features"
+	"coordd/store/stream"
 )
 
 // ReadFrom replaces the whole state by a snapshot made by Frozen.WriteTo and
 // returns the bytes read. It checks header, version, order and checksum; on
-// error, which wraps ErrBadSnapshot, the store stays as it was. It reads nothing
+// error, which wraps codec.ErrBadSnapshot, the store stays as it was. It reads nothing
 // behind the snapshot's end if r has ReadByte, as a *bufio.Reader has; else it
 // may. Writer only, between entries.
 func (s *Store) ReadFrom(r io.Reader) (int64, error) {
@@ -18,9 +18,9 @@ func (s *Store) ReadFrom(r io.Reader) (int64, error) {
 	loaded := New(s.slotOf)
 	loaded.decodeHead(d)
 	loaded.decodeDatabases(d, func(*database, *entry) bool { return true })
-	d.trailer()
-	if d.err != nil {
-		return d.n, d.err
+	d.Trailer()
+	if d.Err != nil {
+		return d.N, d.Err
 	}
 	s.head, s.made, s.mine = loaded.head, loaded.made, loaded.mine
 	s.slots, s.mineBySlot = loaded.slots, loaded.mineBySlot
@@ -33,22 +33,22 @@ func (s *Store) ReadFrom(r io.Reader) (int64, error) {
 	s.loadWindows()
 	s.loadStop()
 	s.deadlinesChanged()
-	return d.n, nil
+	return d.N, nil
 }
 
 func (s *Store) decodeHead(d *decoder) {
-	d.demand(string(d.bytes(uint64(len(snapshotMagic)))) == snapshotMagic, "not a snapshot of coordd")
-	d.version = d.uint()
-	d.demand(1 <= d.version && d.version <= snapshotVersion, "unknown version")
-	s.head = head{index: d.uint(), now: d.int(), changes: d.uint(), tokens: d.uint(), feature: features.V1}
+	d.Demand(string(d.Bytes(uint64(len(snapshotMagic)))) == snapshotMagic, "not a snapshot of coordd")
+	d.version = d.Uint()
+	d.Demand(1 <= d.version && d.version <= snapshotVersion, "unknown version")
+	s.head = head{index: d.Uint(), now: d.Int(), changes: d.Uint(), tokens: d.Uint(), feature: features.V1}
 	if d.version > 2 {
 		s.made.decode(d, &s.mine, s.head.changes)
 	}
 	if d.version > featureV1Snapshot {
-		feature := d.uint()
-		d.demand(features.V2 <= feature && feature <= features.Latest, "unknown feature version")
+		feature := d.Uint()
+		d.Demand(features.V2 <= feature && feature <= features.Latest, "unknown feature version")
 		s.head.feature = int(feature)
-		s.head.offsets[LeaseClock], s.head.offsets[WallClock] = d.int(), d.int()
+		s.head.offsets[LeaseClock], s.head.offsets[WallClock] = d.Int(), d.Int()
 	}
 }
 
@@ -61,15 +61,15 @@ func (s *Store) decodeDatabases(d *decoder, keep entryFilter) {
 	if next == slotSection && d.version > featureV1Snapshot {
 		d.partial.Omit = nil // the log may still edit the keys of a slot that is arriving
 		s.decodeSlots(d, keep)
-		next = d.uint()
+		next = d.Uint()
 	}
-	d.demand(next == noMore, "databases out of order")
+	d.Demand(next == noMore, "databases out of order")
 }
 
 // decodeInto reads databases while their numbers rise, and returns the number that follows.
 func (s *Store) decodeInto(dbs *[allDatabases]database, d *decoder, keep entryFilter) uint64 {
 	for least := uint64(1); ; {
-		n := d.uint()
+		n := d.Uint()
 		if n < least || n > allDatabases {
 			return n
 		}
@@ -78,29 +78,23 @@ func (s *Store) decodeInto(dbs *[allDatabases]database, d *decoder, keep entryFi
 	}
 }
 
-func (d *decoder) trailer() {
-	sum := d.hash()
-	trailer := d.bytes(8)
-	d.demand(d.err != nil || binary.LittleEndian.Uint64(trailer) == sum, "checksum is wrong")
-}
-
 func (db *database) decode(d *decoder, s *Store, keep entryFilter) {
 	var lastPos uint64
 	var last string
-	for first := true; d.err == nil; first = false {
-		kind := Type(d.byte())
+	for first := true; d.Err == nil; first = false {
+		kind := Type(d.Byte())
 		if kind == noMore {
-			d.demand(!first, "database without keys")
+			d.Demand(!first, "database without keys")
 			return
 		}
 		e := decodeEntry(d, kind)
-		if d.err != nil {
+		if d.Err != nil {
 			return
 		}
 		pos := s.positionIn(db.number, e.Name())
 		inOrder := first || pos > lastPos || pos == lastPos && e.Name() > last
-		d.demand(inOrder, "keys out of order")
-		d.demand(e.version <= s.head.changes, "version out of range")
+		d.Demand(inOrder, "keys out of order")
+		d.Demand(e.version <= s.head.changes, "version out of range")
 		lastPos, last = pos, e.Name()
 		if keep(db, &e) && !d.partial.omits(db.number, &e) {
 			db.insert(pos, e)
@@ -109,20 +103,20 @@ func (db *database) decode(d *decoder, s *Store, keep entryFilter) {
 }
 
 func decodeEntry(d *decoder, kind Type) entry {
-	keyLen := d.uint()
-	d.demand(keyLen <= math.MaxUint32, "key too long")
-	d.bytes(keyLen) // stays in d.buf, where a string's value joins it
-	e := entry{keyLen: uint32(keyLen), deadline: d.int()}
+	keyLen := d.Uint()
+	d.Demand(keyLen <= math.MaxUint32, "key too long")
+	d.Bytes(keyLen) // stays in the decoder, where a string's value joins it
+	e := entry{keyLen: uint32(keyLen), deadline: d.Int()}
 	if e.deadline != 0 && d.version > featureV1Snapshot {
-		e.setAbsolute(d.bool())
+		e.setAbsolute(d.Bool())
 	}
-	e.version = d.uint()
+	e.version = d.Uint()
 	if kind == StringType {
-		d.more(d.uint())
-		e.text = d.text()
+		d.More(d.Uint())
+		e.text = d.Text()
 		return e
 	}
-	e.text = d.text()
+	e.text = d.Text()
 	switch kind {
 	case ListType:
 		e.obj = decodeList(d)
@@ -136,19 +130,11 @@ func decodeEntry(d *decoder, kind Type) entry {
 		e.obj = decodeStream(d)
 	case windowedStream:
 		e.obj = decodeStream(d)
-		e.obj.self.(*Stream).window = decodeWindow(d)
+		e.obj.self.(*Stream).window = stream.DecodeWindow(&d.Decoder)
 	case LockType:
 		e.obj = decodeLock(d, &e)
 	default:
-		d.demand(false, "unknown type")
+		d.Demand(false, "unknown type")
 	}
 	return e
-}
-
-// times runs f n times, but no more after an error. A collection is never empty.
-func (d *decoder) times(n uint64, f func()) {
-	d.demand(n > 0 || d.staged, "empty collection")
-	for ; n > 0 && d.err == nil; n-- {
-		f()
-	}
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"strconv"
 
+	"coordd/internal/hiddenkey"
 	"coordd/store/internal/trie"
 )
 
@@ -13,18 +14,15 @@ import (
 // Whatever removes or replaces the key as a whole revokes its permits. Taking its last element does not.
 // The value of a permit is the deadline (Unix ms) that the key had when it was emptied, or 0.
 
-// permitsPrefix is followed by a client's key.
-const permitsPrefix = "u"
-
 // PermitReturn adds a permit to a key, which need not exist.
 func (tx *Tx) PermitReturn(key, id string) {
-	permits, _ := tx.Reserved().MakeHash(permitsPrefix + key)
+	permits, _ := tx.Reserved().MakeHash(hiddenkey.PermitsPrefix + key)
 	permits.Put(id, "0")
 }
 
 // ReturnPermit returns the deadline of a permit, which may have passed, or false if the key has no such permit.
 func (tx *Tx) ReturnPermit(key, id string) (deadline int64, ok bool) {
-	text, ok := tx.Reserved().PeekField(permitsPrefix+key, id)
+	text, ok := tx.Reserved().PeekField(hiddenkey.PermitsPrefix+key, id)
 	deadline, _ = strconv.ParseInt(text, 10, 64)
 	return deadline, ok
 }
@@ -32,7 +30,7 @@ func (tx *Tx) ReturnPermit(key, id string) (deadline int64, ok bool) {
 // EndReturnPermit removes one permit.
 func (tx *Tx) EndReturnPermit(key, id string) {
 	if _, ok := tx.ReturnPermit(key, id); ok {
-		permits, _ := tx.Reserved().MakeHash(permitsPrefix + key)
+		permits, _ := tx.Reserved().MakeHash(hiddenkey.PermitsPrefix + key)
 		permits.Remove(id)
 	}
 }
@@ -42,7 +40,7 @@ func (tx *Tx) EndReturnPermit(key, id string) {
 func (tx *Tx) RevokeReturns(key string) {
 	if tx.hasPermits(key) {
 		defer tx.Account().SetCounting(tx.Account().SetCounting(false))
-		tx.Reserved().Delete(permitsPrefix + key)
+		tx.Reserved().Delete(hiddenkey.PermitsPrefix + key)
 	}
 }
 
@@ -57,7 +55,7 @@ func (tx *Tx) LimitReturnsIf(key string, deadline int64, allows func(old int64) 
 		return
 	}
 	defer tx.Account().SetCounting(tx.Account().SetCounting(false))
-	permits, _ := tx.Reserved().MakeHash(permitsPrefix + key)
+	permits, _ := tx.Reserved().MakeHash(hiddenkey.PermitsPrefix + key)
 	var valid []string
 	permits.Each(func(id, text string) bool {
 		if old, _ := strconv.ParseInt(text, 10, 64); (old == 0 || old > tx.Now()) && allows(old) {
@@ -75,5 +73,5 @@ func (tx *Tx) hasPermits(key string) bool {
 		return false
 	}
 	hidden := tx.Reserved()
-	return trie.Len(&hidden.db.keys) > 0 && hidden.stored(permitsPrefix+key) != nil
+	return trie.Len(&hidden.db.keys) > 0 && hidden.stored(hiddenkey.PermitsPrefix+key) != nil
 }

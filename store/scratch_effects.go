@@ -89,31 +89,31 @@ func (s *Scratch) effectsOn(key DBKey, isChanged bool) (e keyEffects) {
 
 func (e *keyEffects) encode(w *encoder) {
 	if u := &e.use; e.bits&withUse != 0 {
-		w.ints(int64(u.hits), int64(u.misses), int64(u.reads), int64(u.writes), u.idle, u.freq)
-		w.bool(u.isSet)
+		w.Ints(int64(u.hits), int64(u.misses), int64(u.reads), int64(u.writes), u.idle, u.freq)
+		w.Bool(u.isSet)
 	}
 	if e.bits&withChanges == 0 {
 		return
 	}
-	w.uint(uint64(len(e.changes)))
+	w.Uint(uint64(len(e.changes)))
 	for _, c := range e.changes {
-		w.byte(byte(c.Kind))
-		w.byte(byte(c.Type))
-		w.bool(c.HasMember)
-		w.string(c.Member)
-		w.string(c.Value)
-		w.float(c.Score)
+		w.Byte(byte(c.Kind))
+		w.Byte(byte(c.Type))
+		w.Bool(c.HasMember)
+		w.String(c.Member)
+		w.String(c.Value)
+		w.Float(c.Score)
 	}
 }
 
 func (d *decoder) keyEffects(bits uint64, key DBKey) keyEffects {
 	e := keyEffects{bits: bits}
 	if bits&withUse != 0 {
-		e.use = keyUse{hits: uint64(d.int()), misses: uint64(d.int()), reads: uint64(d.int()), writes: uint64(d.int()), idle: d.int(), freq: d.int(), isSet: d.bool()}
+		e.use = keyUse{hits: uint64(d.Int()), misses: uint64(d.Int()), reads: uint64(d.Int()), writes: uint64(d.Int()), idle: d.Int(), freq: d.Int(), isSet: d.Bool()}
 	}
 	if bits&withChanges != 0 {
-		for n := d.uint(); n > 0 && d.err == nil; n-- {
-			e.changes = append(e.changes, Change{ChangeKind(d.byte()), Type(d.byte()), d.bool(), key.DB, key.Key, d.string(), d.string(), d.float()})
+		for n := d.Uint(); n > 0 && d.Err == nil; n-- {
+			e.changes = append(e.changes, Change{ChangeKind(d.Byte()), Type(d.Byte()), d.Bool(), key.DB, key.Key, d.String(), d.String(), d.Float()})
 		}
 	}
 	return e

@@ -12,22 +12,22 @@ import (
 const slotSection = 127
 
 func (st *slotState) encode(w *encoder) {
-	w.uint(slotSection)
-	w.string(st.served.String())
+	w.Uint(slotSection)
+	w.String(st.served.String())
 	st.created.encode(w)
-	w.uint(st.arrived)
+	w.Uint(st.arrived)
 	for _, data := range []*slotData{st.staged, st.released} {
-		if w.bool(data != nil); data == nil {
+		if w.Bool(data != nil); data == nil {
 			continue
 		}
-		w.string(data.slots.String())
+		w.String(data.slots.String())
 		for _, ms := range data.times() {
-			w.int(*ms)
+			w.Int(*ms)
 		}
 		for i := range data.dbs {
 			encodeDatabase(w, i, new(trie.ReadOnly(&data.dbs[i].keys)))
 		}
-		w.uint(noMore)
+		w.Uint(noMore)
 	}
 }
 
@@ -38,7 +38,7 @@ func (d *slotData) times() []*int64 {
 func (s *Store) decodeSlots(d *decoder, keep entryFilter) {
 	s.slots.served = keptSlots(d.slots())
 	s.slots.created.decode(d, &s.mineBySlot, s.head.changes)
-	s.slots.arrived = d.uint()
+	s.slots.arrived = d.Uint()
 	d.staged = true
 	s.slots.staged = s.decodeSlotData(d, keep)
 	d.staged = false
@@ -46,22 +46,22 @@ func (s *Store) decodeSlots(d *decoder, keep entryFilter) {
 }
 
 func (s *Store) decodeSlotData(d *decoder, keep entryFilter) *slotData {
-	if !d.bool() {
+	if !d.Bool() {
 		return nil
 	}
 	data := newSlotData(d.slots())
-	d.demand(data.slots.Intersect(*s.slots.served).Len() == 0, "moving slots are served")
+	d.Demand(data.slots.Intersect(*s.slots.served).Len() == 0, "moving slots are served")
 	for _, ms := range data.times() {
-		*ms = d.int()
+		*ms = d.Int()
 	}
-	d.demand(s.decodeInto(&data.dbs, d, keep) == noMore, "databases out of order")
+	d.Demand(s.decodeInto(&data.dbs, d, keep) == noMore, "databases out of order")
 	return data
 }
 
 func (d *decoder) slots() slots.Set {
-	set, err := slots.Parse(d.string())
+	set, err := slots.Parse(d.String())
 	if err != nil {
-		d.fail(err)
+		d.Fail(err)
 	}
 	return set
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"coordd/internal/hiddenkey"
 	"coordd/store/internal/dict"
 )
 
@@ -44,9 +45,9 @@ func (b *Backlogs) count(h *head, db *database, e *entry) {
 	case db.number < Databases && e.kind() == ListType:
 		b.add(db.number, e.Name(), Backlog{Ready: e.obj.self.Len()})
 	case !db.isReserved() || e.kind() != HashType:
-	case strings.HasPrefix(e.Name(), ItemsPrefix):
-		b.add(db.number-reserved, e.Name()[len(ItemsPrefix):], Backlog{Hidden: e.obj.self.Len()})
-	case strings.HasPrefix(e.Name(), SchedulePrefix):
+	case strings.HasPrefix(e.Name(), hiddenkey.ItemsPrefix):
+		b.add(db.number-reserved, e.Name()[len(hiddenkey.ItemsPrefix):], Backlog{Hidden: e.obj.self.Len()})
+	case strings.HasPrefix(e.Name(), hiddenkey.SchedulePrefix):
 		overdue := 0
 		dict.Each(&orEmpty(e.obj.notes).deadlines, func(_ string, due Expiry) bool {
 			if h.convert(due, WallClock) <= b.now {
@@ -54,7 +55,7 @@ func (b *Backlogs) count(h *head, db *database, e *entry) {
 			}
 			return true
 		})
-		b.add(db.number-reserved, e.Name()[len(SchedulePrefix):], Backlog{Overdue: overdue})
+		b.add(db.number-reserved, e.Name()[len(hiddenkey.SchedulePrefix):], Backlog{Overdue: overdue})
 	}
 }
 

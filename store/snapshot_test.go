@@ -17,6 +17,7 @@ import (
 
 	"coordd/internal/features"
 	"coordd/internal/testing/short"
+	"coordd/store/codec"
 )
 
 // sample is a store with a bit of everything.
@@ -159,7 +160,7 @@ func TestReadFromRefusesDamage(t *testing.T) {
 	before := s.Hash()
 	refuse := func(what string, damaged []byte) {
 		t.Helper()
-		if _, err := s.ReadFrom(bytes.NewReader(damaged)); !errors.Is(err, ErrBadSnapshot) {
+		if _, err := s.ReadFrom(bytes.NewReader(damaged)); !errors.Is(err, codec.ErrBadSnapshot) {
 			t.Fatalf("%s: %v", what, err)
 		}
 	}
@@ -182,22 +183,22 @@ func TestReadFromRefusesDamage(t *testing.T) {
 // int (zigzag varint), byte, float64, string.
 func body(fields ...any) []byte {
 	e := newEncoder(io.Discard)
-	e.buf = append(e.buf, snapshotMagic...)
+	e.Buf = append(e.Buf, snapshotMagic...)
 	for _, f := range fields {
 		switch f := f.(type) {
 		case uint64:
-			e.uint(f)
+			e.Uint(f)
 		case int:
-			e.int(int64(f))
+			e.Int(int64(f))
 		case byte:
-			e.byte(f)
+			e.Byte(f)
 		case float64:
-			e.float(f)
+			e.Float(f)
 		case string:
-			e.string(f)
+			e.String(f)
 		}
 	}
-	return e.buf
+	return e.Buf
 }
 
 func sealed(data []byte) []byte {
@@ -291,7 +292,7 @@ func TestReadFromRefusesNonsense(t *testing.T) {
 	}
 	for name, data := range bad {
 		_, err := New(testSlot).ReadFrom(bytes.NewReader(sealed(data)))
-		if !errors.Is(err, ErrBadSnapshot) || strings.Contains(err.Error(), "checksum") {
+		if !errors.Is(err, codec.ErrBadSnapshot) || strings.Contains(err.Error(), "checksum") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -360,7 +361,7 @@ func (w *brokenWriter) Write(p []byte) (int, error) {
 
 func TestWriteToTellsErrors(t *testing.T) {
 	s := sample(t)
-	s.Begin(8, 0).Set("big", strings.Repeat("x", 5*encoderBuffer))
+	s.Begin(8, 0).Set("big", strings.Repeat("x", 5*codec.BufferSize))
 	size := len(snapshotOf(t, s))
 	for left := 0; left < size; left += 1000 {
 		n, err := s.Freeze().WriteTo(&brokenWriter{left})

@@ -8,10 +8,11 @@ import (
 	"pgregory.net/rapid"
 
 	"coordd/internal/features"
+	"coordd/store/stream"
 )
 
 // produce adds an entry to a stream and remembers it as a message.
-func produce(tx *Tx, key string, m MessageKey) {
+func produce(tx *Tx, key string, m stream.MessageKey) {
 	s, _ := tx.MakeStream(key)
 	id, _ := s.Last().Next()
 	s.Append(id, []string{"f", "v"})
@@ -36,11 +37,11 @@ func TestMessageWindowsMove(t *testing.T) {
 				tx.CopyTo(tx, key, name.Draw(t, "to"))
 			case 2:
 				s, _ := tx.MakeStream(key)
-				s.SetIdempotencyLimits(IdempotencyLimits{PerProducer: rapid.Int64Range(1, 3).Draw(t, "size")})
+				s.SetIdempotencyLimits(stream.IdempotencyLimits{PerProducer: rapid.Int64Range(1, 3).Draw(t, "size")})
 			case 3, 4:
 				c.round(source)
 			default:
-				produce(tx, key, MessageKey{name.Draw(t, "producer"), name.Draw(t, "name")})
+				produce(tx, key, stream.MessageKey{Producer: name.Draw(t, "producer"), Name: name.Draw(t, "name")})
 			}
 			tx.Done()
 		}
@@ -49,7 +50,7 @@ func TestMessageWindowsMove(t *testing.T) {
 }
 
 func TestMessageKeepsItsTimeInAMove(t *testing.T) {
-	source, c, m := New(testSlot), newSmallChunkMove(t, 500_000, chunkOps), MessageKey{"p", "a"}
+	source, c, m := New(testSlot), newSmallChunkMove(t, 500_000, chunkOps), stream.MessageKey{Producer: "p", Name: "a"}
 	produce(source.Begin(1, 1000), "s", m)
 	Mover{source}.Restrict(c.exporter.slots)
 	Mover{source}.Release(c.exporter.slots)
@@ -70,7 +71,7 @@ func TestMessagesMoveToAGroupAtFeatureVersion2(t *testing.T) {
 	for _, s := range c.replicas {
 		s.SetFeatureVersion(features.V2)
 	}
-	produce(source.Begin(1, 1000), "s", MessageKey{"p", "a"})
+	produce(source.Begin(1, 1000), "s", stream.MessageKey{Producer: "p", Name: "a"})
 	c.round(source)
 	c.finish(source)
 }
@@ -78,10 +79,10 @@ func TestMessagesMoveToAGroupAtFeatureVersion2(t *testing.T) {
 func TestMessageWindowIsHashedAndRolledBack(t *testing.T) {
 	s := New(testSlot)
 	tx := s.Begin(1, 1000)
-	produce(tx, "s", MessageKey{"p", "a"})
+	produce(tx, "s", stream.MessageKey{Producer: "p", Name: "a"})
 	before, point := s.Hash(), s.Savepoint()
-	stream, _ := tx.MakeStream("s")
-	stream.Remember(tx, MessageKey{"p", "b"}, stream.Last())
+	events, _ := tx.MakeStream("s")
+	events.Remember(tx, stream.MessageKey{Producer: "p", Name: "b"}, events.Last())
 	tx.Done()
 	if s.Hash() == before {
 		t.Error("a message does not change the hash")
@@ -94,7 +95,9 @@ func TestMessageWindowIsHashedAndRolledBack(t *testing.T) {
 func TestExpiredMessagesAreHiddenAndFreed(t *testing.T) {
 	const messages, size = 200, 1000
 	s := New(testSlot)
-	key := func(i int) MessageKey { return MessageKey{strconv.Itoa(i), strings.Repeat("x", size)} }
+	key := func(i int) stream.MessageKey {
+		return stream.MessageKey{Producer: strconv.Itoa(i), Name: strings.Repeat("x", size)}
+	}
 	for i := range messages {
 		produce(s.Begin(1, 1000), "s", key(i))
 	}
@@ -104,8 +107,8 @@ func TestExpiredMessagesAreHiddenAndFreed(t *testing.T) {
 	}
 	tx := s.Begin(2, 101_000)
 	produce(tx, "s", key(messages-1)) // expired, and beyond what one write frees
-	stream, _ := tx.Stream("s")
-	if state, _ := stream.Idempotency(tx); state.Producers != 1 || state.Messages != 1 {
+	events, _ := tx.Stream("s")
+	if state, _ := events.Idempotency(tx); state.Producers != 1 || state.Messages != 1 {
 		t.Errorf("state is %+v", state)
 	}
 	produce(tx, "s", key(0))

@@ -4,26 +4,20 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"coordd/store/stream"
 )
 
 // StreamLimits are the settings for streams that a group's log has set.
 type StreamLimits struct {
-	Node        StreamNodeLimits
-	Idempotency IdempotencyLimits // of new streams
+	Node        stream.NodeLimits
+	Idempotency stream.IdempotencyLimits // of new streams
 }
-
-// StreamNodeLimits are Redis's stream-node-max-entries and stream-node-max-bytes: a node that
-// has reached one of them takes no more entries. 0 means no limit.
-type StreamNodeLimits struct{ Entries, Bytes int64 }
 
 const (
 	// The limits of a group whose log has not set others. They are part of the log's format.
 	defaultNodeEntries = 100
 	defaultNodeBytes   = 4096
-
-	// maxNodeBytes holds whatever the limits are, because a node is copied whole by the first
-	// write after a snapshot, and sent whole in a slot move.
-	maxNodeBytes = 1 << 20
 
 	streamLimitsKey = "stream limits" // in System: the numbers of StreamLimits, in order
 )
@@ -36,7 +30,7 @@ func (tx *Tx) SetStreamLimits(l StreamLimits) {
 
 // StreamLimits returns the limits in effect.
 func (tx *Tx) StreamLimits() StreamLimits {
-	l := StreamLimits{StreamNodeLimits{defaultNodeEntries, defaultNodeBytes}, defaultIdempotencyLimits()}
+	l := StreamLimits{stream.NodeLimits{Entries: defaultNodeEntries, Bytes: defaultNodeBytes}, stream.DefaultIdempotencyLimits()}
 	if text, ok, _ := tx.On(System).Get(streamLimitsKey); ok {
 		for _, limit := range []*int64{&l.Node.Entries, &l.Node.Bytes, &l.Idempotency.Seconds, &l.Idempotency.PerProducer} {
 			var number string
@@ -45,9 +39,4 @@ func (tx *Tx) StreamLimits() StreamLimits {
 		}
 	}
 	return l
-}
-
-// exceededBy reports whether a node of so many entries and bytes is too large.
-func (l StreamNodeLimits) exceededBy(entries, bytes int) bool {
-	return l.Entries > 0 && int64(entries) > l.Entries || l.Bytes > 0 && int64(bytes) >= l.Bytes || bytes >= maxNodeBytes
 }

@@ -3,6 +3,8 @@ package store
 import (
 	"slices"
 	"testing"
+
+	"coordd/store/stream"
 )
 
 // sampleWithStreams is sample and a bit of everything that streams are.
@@ -11,23 +13,23 @@ func sampleWithStreams(t testing.TB) *Store {
 	s := sample(t)
 	tx := s.Begin(7, 0)
 	empty, _ := tx.MakeStream("empty stream")
-	empty.SetID(StreamID{9, 9}, 7, StreamID{8, 8})
+	empty.SetID(stream.ID{Millis: 9, Seq: 9}, 7, stream.ID{Millis: 8, Seq: 8})
 	long, _ := tx.On(3).MakeStream("stream")
 	for i := range uint64(250) {
-		long.Append(StreamID{1000 + i/3, i}, []string{"field", "value", "n", string(rune('a' + i%26))})
+		long.Append(stream.ID{Millis: 1000 + i/3, Seq: i}, []string{"field", "value", "n", string(rune('a' + i%26))})
 	}
-	long.Append(StreamID{2000, 0}, []string{"other", "", "field", "value"})
-	long.Remove(StreamID{1040, 120})
+	long.Append(stream.ID{Millis: 2000, Seq: 0}, []string{"other", "", "field", "value"})
+	long.Remove(stream.ID{Millis: 1040, Seq: 120})
 	long.Trim(StreamTrim{MaxLen: 230})
-	long.MakeGroup("idle", StreamID{}, Unknown)
-	long.MakeGroup("busy", StreamID{1010, 30}, 31)
+	long.MakeGroup("idle", stream.ID{}, stream.Unknown)
+	long.MakeGroup("busy", stream.ID{Millis: 1010, Seq: 30}, 31)
 	g := long.OpenGroup("busy")
 	for i, name := range []string{"first", "second", "third"} {
 		g.MakeConsumer(name, int64(1000+i))
 		g.SawConsumer(name, int64(1005+i), i > 0)
 	}
 	for i := range uint64(200) {
-		g.Assign(Pending{StreamID{1000 + i/3, i}, []string{"first", "third"}[i%2], 1003, int64(i)})
+		g.Assign(stream.Pending{ID: stream.ID{Millis: 1000 + i/3, Seq: i}, Consumer: []string{"first", "third"}[i%2], At: 1003, Deliveries: int64(i)})
 	}
 	tx.Done()
 	return s
@@ -53,7 +55,7 @@ func badStreams(one func(kind Type, fields ...any) []byte) map[string][]byte {
 		"a last id too low":           {0, uint64(8)},
 		"nodes that overlap":          {8, uint64(6)},
 		"no fields":                   {12, uint64(0)},
-		"a node with too many":        {11, uint64(maxNodeBytes)},
+		"a node with too many":        {11, uint64(stream.MaxNodeBytes)},
 		"an entry behind its node":    {15, uint64(3)},
 		"a word too long":             {17, "\x00\x02v"},
 		"a word too short":            {17, "\x00\x01vv"},

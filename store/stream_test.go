@@ -6,16 +6,18 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"coordd/store/stream"
 )
 
 func TestStreamIDNeighbours(t *testing.T) {
 	const most = 1<<64 - 1
 	for _, c := range []struct {
-		id, next StreamID
+		id, next stream.ID
 	}{
-		{StreamID{0, 0}, StreamID{0, 1}},
-		{StreamID{5, most}, StreamID{6, 0}},
-		{StreamID{most, most - 1}, StreamID{most, most}},
+		{stream.ID{Millis: 0, Seq: 0}, stream.ID{Millis: 0, Seq: 1}},
+		{stream.ID{Millis: 5, Seq: most}, stream.ID{Millis: 6, Seq: 0}},
+		{stream.ID{Millis: most, Seq: most - 1}, stream.ID{Millis: most, Seq: most}},
 	} {
 		if next, ok := c.id.Next(); !ok || next != c.next {
 			t.Errorf("behind %v stands %v, %v, want %v", c.id, next, ok, c.next)
@@ -24,16 +26,16 @@ func TestStreamIDNeighbours(t *testing.T) {
 			t.Errorf("before %v stands %v, %v, want %v", c.next, before, ok, c.id)
 		}
 	}
-	if id, ok := MaxStreamID.Next(); ok || id != (StreamID{}) {
+	if id, ok := stream.MaxID.Next(); ok || id != (stream.ID{}) {
 		t.Errorf("behind the last: %v, %v", id, ok)
 	}
-	if id, ok := (StreamID{}).Previous(); ok || id != MaxStreamID {
+	if id, ok := (stream.ID{}).Previous(); ok || id != stream.MaxID {
 		t.Errorf("before the first: %v, %v", id, ok)
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		draw := func(name string) StreamID {
+		draw := func(name string) stream.ID {
 			number := rapid.SampledFrom([]uint64{0, 1, 2, most - 1, most})
-			return StreamID{number.Draw(t, name), number.Draw(t, name)}
+			return stream.ID{Millis: number.Draw(t, name), Seq: number.Draw(t, name)}
 		}
 		a, b := draw("a"), draw("b")
 		if a.Before(b) != (a.Compare(b) < 0) || a.Compare(b) != -b.Compare(a) || (a == b) != (a.Compare(b) == 0) {
@@ -85,14 +87,14 @@ func TestStreamLastSetBack(t *testing.T) {
 		}
 		gone := s.Last()
 		s.Remove(gone)
-		s.Trim(StreamTrim{ByID: true, MinID: StreamID{0, uint64(2 + left)}, MaxLen: left})
-		s.SetID(StreamID{0, 1}, 9, StreamID{})
+		s.Trim(StreamTrim{ByID: true, MinID: stream.ID{Millis: 0, Seq: uint64(2 + left)}, MaxLen: left})
+		s.SetID(stream.ID{Millis: 0, Seq: 1}, 9, stream.ID{})
 		for range 300 {
 			appendTo(s, "f", "v")
 		}
-		var ids []StreamID
-		s.Range(StreamID{}, MaxStreamID, func(id StreamID, _ []string) bool { ids = append(ids, id); return true })
-		if len(ids) != s.Len() || !slices.IsSortedFunc(ids, StreamID.Compare) || !s.Has(StreamID{0, 2}) {
+		var ids []stream.ID
+		s.Range(stream.ID{}, stream.MaxID, func(id stream.ID, _ []string) bool { ids = append(ids, id); return true })
+		if len(ids) != s.Len() || !slices.IsSortedFunc(ids, stream.ID.Compare) || !s.Has(stream.ID{Millis: 0, Seq: 2}) {
 			t.Errorf("%d entries of %d are seen, from %v", len(ids), s.Len(), s.First())
 		}
 	}
@@ -111,16 +113,16 @@ func TestStreamTrimsWholeNodes(t *testing.T) {
 		{StreamTrim{MaxLen: 0, About: true, Limit: 350}, 300},
 		{StreamTrim{MaxLen: 0, About: true, Limit: 99}, 0},
 		{StreamTrim{MaxLen: 2000}, 0},
-		{StreamTrim{ByID: true, MinID: StreamID{0, 251}}, 250},
-		{StreamTrim{ByID: true, MinID: StreamID{0, 251}, About: true}, 200},
-		{StreamTrim{ByID: true, MinID: StreamID{0, 301}, About: true}, 300},
-		{StreamTrim{ByID: true, MinID: MaxStreamID, About: true}, 1000},
+		{StreamTrim{ByID: true, MinID: stream.ID{Millis: 0, Seq: 251}}, 250},
+		{StreamTrim{ByID: true, MinID: stream.ID{Millis: 0, Seq: 251}, About: true}, 200},
+		{StreamTrim{ByID: true, MinID: stream.ID{Millis: 0, Seq: 301}, About: true}, 300},
+		{StreamTrim{ByID: true, MinID: stream.MaxID, About: true}, 1000},
 	} {
 		s := openStream()
 		for range 1000 {
 			appendTo(s, "f", "v")
 		}
-		if got := s.Trim(c.trim); got != c.want || s.Len() != 1000-c.want || s.First() != (StreamID{0, uint64(c.want) + 1}) && got != 1000 {
+		if got := s.Trim(c.trim); got != c.want || s.Len() != 1000-c.want || s.First() != (stream.ID{Millis: 0, Seq: uint64(c.want) + 1}) && got != 1000 {
 			t.Errorf("%+v trims %d, want %d; left are %d from %v", c.trim, got, c.want, s.Len(), s.First())
 		}
 	}
@@ -129,18 +131,18 @@ func TestStreamTrimsWholeNodes(t *testing.T) {
 // The numbers are those that a Redis answers.
 func TestRadixTree(t *testing.T) {
 	for _, c := range []struct {
-		ids         []StreamID
+		ids         []stream.ID
 		keys, nodes int
 	}{
 		{nil, 0, 1},
-		{[]StreamID{{1, 1}}, 1, 2},
-		{[]StreamID{{1, 1}, {1, 2}}, 2, 4},
-		{[]StreamID{{1, 1}, {2, 1}}, 2, 6},
-		{[]StreamID{{1, 1}, {1, 256}, {1 << 60, 1}}, 3, 9},
+		{[]stream.ID{{Millis: 1, Seq: 1}}, 1, 2},
+		{[]stream.ID{{Millis: 1, Seq: 1}, {Millis: 1, Seq: 2}}, 2, 4},
+		{[]stream.ID{{Millis: 1, Seq: 1}, {Millis: 2, Seq: 1}}, 2, 6},
+		{[]stream.ID{{Millis: 1, Seq: 1}, {Millis: 1, Seq: 256}, {Millis: 1 << 60, Seq: 1}}, 3, 9},
 	} {
 		s := openStream()
 		for _, id := range c.ids {
-			s.nodes = append(s.nodes, newNode(nil, id, nil))
+			s.nodes = append(s.nodes, stream.NewNode(nil, id, nil))
 		}
 		if keys, nodes := s.RadixTree(); keys != c.keys || nodes != c.nodes {
 			t.Errorf("%v: %d keys, %d nodes, want %d, %d", c.ids, keys, nodes, c.keys, c.nodes)
@@ -159,13 +161,16 @@ func TestGroupsLeaveTheVersion(t *testing.T) {
 		do      func(s *Stream)
 		changes bool
 	}{
-		"make":   {func(s *Stream) { s.MakeGroup("h", StreamID{}, Unknown) }, false},
-		"within": {func(s *Stream) { s.OpenGroup("g").MakeConsumer("c", 1); s.OpenGroup("g").SetLast(StreamID{1, 1}, 1) }, false},
+		"make": {func(s *Stream) { s.MakeGroup("h", stream.ID{}, stream.Unknown) }, false},
+		"within": {func(s *Stream) {
+			s.OpenGroup("g").MakeConsumer("c", 1)
+			s.OpenGroup("g").SetLast(stream.ID{Millis: 1, Seq: 1}, 1)
+		}, false},
 		"nobody": {func(s *Stream) { s.RemoveGroup("nobody") }, false},
-		"setid":  {func(s *Stream) { s.SetID(StreamID{9, 9}, 0, StreamID{}) }, false},
+		"setid":  {func(s *Stream) { s.SetID(stream.ID{Millis: 9, Seq: 9}, 0, stream.ID{}) }, false},
 		"remove": {func(s *Stream) { s.RemoveGroup("g") }, true},
 	} {
-		open().MakeGroup("g", StreamID{}, Unknown)
+		open().MakeGroup("g", stream.ID{}, stream.Unknown)
 		tx.Done()
 		before := tx.Version("s")
 		c.do(open())
@@ -180,7 +185,7 @@ func TestGroupsLeaveTheVersion(t *testing.T) {
 func TestGroupsAreNotChangedUnopened(t *testing.T) {
 	tx := New(testSlot).Begin(1, 1)
 	s, _ := tx.MakeStream("s")
-	s.MakeGroup("g", StreamID{}, Unknown)
+	s.MakeGroup("g", stream.ID{}, stream.Unknown)
 	s.OpenGroup("g").MakeConsumer("c", 1)
 	tx.Done()
 	s, _ = tx.Stream("s")
@@ -188,11 +193,13 @@ func TestGroupsAreNotChangedUnopened(t *testing.T) {
 	for name, change := range map[string]func(){
 		"append":   func() { appendTo(s, "f", "v") },
 		"open":     func() { s.OpenGroup("g") },
-		"set":      func() { g.SetLast(StreamID{}, 0) },
+		"set":      func() { g.SetLast(stream.ID{}, 0) },
 		"consumer": func() { g.MakeConsumer("d", 1) },
 		"remove":   func() { g.RemoveConsumer("c") },
-		"assign":   func() { g.Assign(Pending{StreamID{1, 1}, "c", 1, 1}) },
-		"saw":      func() { g.SawConsumer("c", 1, true) },
+		"assign": func() {
+			g.Assign(stream.Pending{ID: stream.ID{Millis: 1, Seq: 1}, Consumer: "c", At: 1, Deliveries: 1})
+		},
+		"saw": func() { g.SawConsumer("c", 1, true) },
 	} {
 		func() {
 			defer func() {

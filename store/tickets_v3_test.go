@@ -73,6 +73,6 @@ func damageTickets(tx *Tx, random *rand.Rand, members []string) {
 		tx.UnderLease([]string{"", "1"}[action%2])
 		defer tx.UnderLease("")
 		pool, _ = tx.MakeSet("pool")
-		pool.Give(Ticket{id, m, tx.LeaseTime() + 1 + random.Int64N(40)})
+		pool.Give(Ticket{id, m, tx.Clocks().LeaseTime() + 1 + random.Int64N(40)})
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"coordd/store/internal/packed"
 )
 
 func TestStringEncoding(t *testing.T) {
@@ -106,7 +108,7 @@ func TestPackedLen(t *testing.T) {
 		"0": 2, "127": 2, "128": 3, "-1": 3, "4095": 3, "-4096": 3, "4096": 4, "-32768": 4, "32768": 5,
 		"8388608": 6, "2147483648": 10, "-9223372036854775808": 10,
 	} {
-		if got := packedLen(v); got != want {
+		if got := packed.ListpackLen(v); got != want {
 			t.Errorf("%.20q: %d, want %d", v, got, want)
 		}
 	}

@@ -25,9 +25,16 @@ func (v *view) bind(s *Store) {
 	}
 }
 
-// Release ends a view, which makes the next one cheaper. It is optional. Neither tx nor what On
-// made of it may be used afterwards.
-func (tx *Tx) Release() {
+// View controls how long a Tx from Store.View lasts, and whether it reads the store or a snapshot.
+type View struct{ tx *Tx }
+
+// View returns the view that tx belongs to. It is not for a writer's Tx.
+func (tx *Tx) View() View { return View{tx} }
+
+// Release ends a view, which makes the next one cheaper. It is optional. Neither its Tx nor what On
+// made of that may be used afterwards.
+func (v View) Release() {
+	tx := v.tx
 	if from := tx.s.detachedFrom; from != nil {
 		from.access.hits.Add(tx.s.access.hits.Load())
 		from.access.misses.Add(tx.s.access.misses.Load())
@@ -39,8 +46,8 @@ func (tx *Tx) Release() {
 // Detach moves a view to a copy-on-write snapshot of the store, so that writers may run beside it
 // from then on. It may be called in the middle of a command, whose collections and iterators stay
 // valid. A detached view does not record the use of keys.
-func (tx *Tx) Detach() {
-	s := tx.s
+func (v View) Detach() {
+	s := v.tx.s
 	s.detaching.Lock() // other views read none of the fields that this writes
 	defer s.detaching.Unlock()
 	c := &Store{
@@ -56,11 +63,8 @@ func (tx *Tx) Detach() {
 		s.compactor.decoded[i].Store(nil)
 	}
 	s.beginEpoch()
-	tx.turn.view.bind(c)
+	v.tx.turn.view.bind(c)
 }
 
 // Detached reports whether Detach has been called.
-func (tx *Tx) Detached() bool { return tx.s.detachedFrom != nil }
-
-// NextExpiry returns the earliest log time at which something is due, which may have passed, or 0.
-func (tx *Tx) NextExpiry() int64 { return tx.s.nextExpiry }
+func (v View) Detached() bool { return v.tx.s.detachedFrom != nil }

@@ -14,7 +14,7 @@ const NotServed uint64 = math.MaxUint64
 // another store. For an absent key it is the number of the store's latest change.
 func (tx *Tx) WatchVersion(key string) uint64 {
 	switch {
-	case !tx.Serves(key):
+	case !tx.Slots().Serves(key):
 		return NotServed
 	case tx.FeatureVersion() < features.V2 || tx.find(key) != nil:
 		return tx.Version(key)

@@ -113,7 +113,7 @@ func (r *run) carryOut(c *lua.Call, args []string) (reply resp.Reply, why string
 		return resp.Reply{}, textUnknown
 	}
 	reply, why = r.dispatch(c.M, spec, args)
-	if r.tx.WillRepeat() {
+	if r.tx.DeadlineCheck().WillRepeat() {
 		c.M.Abort("the script must wait for expiry")
 	}
 	switch {

@@ -45,7 +45,7 @@ func exportScripts(view *store.Tx, _ *slots.Set) (data []string) {
 
 func importScripts(tx *store.Tx, gained *slots.Set, data []string) {
 	system := tx.On(store.System)
-	served, _ := tx.Slots()
+	served, _ := tx.Slots().Served()
 	wasIdle := *served == *gained
 	if wasIdle {
 		forget(system)

@@ -94,7 +94,7 @@ func (h *host) groupOf(tx *store.Tx, keys []string) int {
 	case h.servesAll(tx):
 		return 0
 	case len(keys) == 0 && atLeastV3(tx):
-		return tx.Group()
+		return tx.Slots().Group()
 	case len(keys) == 0:
 		return noGroup
 	}
@@ -103,15 +103,15 @@ func (h *host) groupOf(tx *store.Tx, keys []string) int {
 
 // servesAll reports whether every key belongs to the group of tx.
 func (h *host) servesAll(tx *store.Tx) bool {
-	if _, restricted := tx.Slots(); restricted {
-		return tx.ServesAll()
+	if _, restricted := tx.Slots().Served(); restricted {
+		return tx.Slots().ServesAll()
 	}
 	return tx.IsScratch() || h.Groups() == 1
 }
 
 // owns reports whether the script may use the keys of a slot.
 func (r *run) owns(slot uint16) bool {
-	if served, restricted := r.tx.Slots(); restricted {
+	if served, restricted := r.tx.Slots().Served(); restricted {
 		return r.group != noGroup && served.Has(slot)
 	}
 	return r.Owner(slot) == r.group

@@ -134,7 +134,7 @@ func (r *reader) confirm(ctx context.Context, g shard.Group) error {
 	}
 	check := core.Spec{Name: logcmd.ChangesRead, Flags: core.Read | core.Fast | core.Internal}
 	check.Data = func(tx *store.Tx, _ []string) resp.Reply {
-		tx.CheckWatch(r.watch)
+		tx.DeadlineCheck().AddWatch(r.watch)
 		return resp.OK
 	}
 	views := e.Views(now, r.watch.DB)

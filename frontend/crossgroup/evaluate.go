@@ -299,7 +299,7 @@ func (e *evaluation) runNext(run commands.ScratchRun) (r result) {
 		return r
 	}
 	r.reply, r.effects, r.tx = e.table.RunScratch(r.scratch, run, func(tx *store.Tx) {
-		tx.DrawTokens(e.lastToken)
+		tx.Copies().DrawTokens(e.lastToken)
 		for _, s := range e.copies[e.imported:] {
 			if s.Kind == store.NeedsKey {
 				e.importKey(tx, s, &e.existing)

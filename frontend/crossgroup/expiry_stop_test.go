@@ -139,7 +139,7 @@ func (r *rig) expectChange(c keyChange, want string) {
 }
 
 func (r *rig) hasStopped(group int) (stopped bool) {
-	r.cluster.Engine(group).Inspect(0, func(tx *store.Tx) { stopped = tx.ExpiryStopped() })
+	r.cluster.Engine(group).Inspect(0, func(tx *store.Tx) { stopped = tx.ExpiryStop().Active() })
 	return stopped
 }
 

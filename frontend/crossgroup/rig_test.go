@@ -169,7 +169,7 @@ func (r *rig) dump() string {
 	for group := range r.cluster.Map().Groups {
 		r.cluster.Do(group, "DBSIZE") // expires what is due
 		r.cluster.Engine(group).Inspect(0, func(tx *store.Tx) {
-			if tx.AnyHeld() {
+			if tx.Holds().Any() {
 				r.Errorf("group %d holds keys", group)
 			}
 			for db := range 2 {

@@ -206,7 +206,7 @@ func (e *Evictor) round(ctx context.Context) (again bool, err error) {
 
 // defersEviction reports whether the group would keep a request for later, and so still have the excess.
 func (g *group) defersEviction() (defers bool) {
-	g.Engine.Inspect(0, func(tx *store.Tx) { defers = tx.ExpiryStopped() })
+	g.Engine.Inspect(0, func(tx *store.Tx) { defers = tx.ExpiryStop().Active() })
 	return defers
 }
 

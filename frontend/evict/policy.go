@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"coordd/store"
+	"coordd/store/keyuse"
 )
 
 // NoEviction is the default policy.
@@ -27,8 +27,8 @@ func (s *Settings) algorithm() string {
 	return name
 }
 
-func (s *Settings) tracking() store.Tracking {
-	return store.Tracking{
+func (s *Settings) tracking() keyuse.Tracking {
+	return keyuse.Tracking{
 		WritesOnly: s.algorithm() == "lrm", Frequency: s.algorithm() == "lfu",
 		LogFactor: s.LogFactor, DecayMinutes: s.DecayMinutes,
 	}

@@ -9,6 +9,7 @@ import (
 
 	"coordd/internal/wait"
 	"coordd/store"
+	"coordd/store/keyuse"
 )
 
 // Reads bypass the log, so each node sends the stamps that its reads changed to the others.
@@ -28,7 +29,7 @@ type readBuffer struct {
 	message []byte
 }
 
-func (b *readBuffer) add(group int, a store.Access) {
+func (b *readBuffer) add(group int, a keyuse.Access) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.message) == 0 {
@@ -60,11 +61,11 @@ func (e *Evictor) ShareReads(ctx context.Context) {
 
 // Receive merges the reads that another node has broadcast. Malformed records are ignored.
 func (e *Evictor) Receive(message []byte) {
-	byGroup := map[byte][]store.Access{}
+	byGroup := map[byte][]keyuse.Access{}
 	for r := range slices.Chunk(message, recordBytes) {
 		if len(r) == recordBytes {
-			byGroup[r[0]] = append(byGroup[r[0]], store.Access{
-				DB: r[1], Position: binary.LittleEndian.Uint64(r[2:]), Stamp: store.Stamp(binary.LittleEndian.Uint32(r[10:])),
+			byGroup[r[0]] = append(byGroup[r[0]], keyuse.Access{
+				DB: r[1], Position: binary.LittleEndian.Uint64(r[2:]), Stamp: keyuse.Stamp(binary.LittleEndian.Uint32(r[10:])),
 			})
 		}
 	}

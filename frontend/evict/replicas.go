@@ -8,6 +8,7 @@ import (
 
 	"coordd/commands"
 	"coordd/store"
+	"coordd/store/keyuse"
 )
 
 // Log is the Raft log of a local replica.
@@ -64,7 +65,7 @@ func (e *Evictor) Drop(index int) {
 func (e *Evictor) track(g Group, s *Settings) {
 	t := s.tracking()
 	if s.Policy != NoEviction {
-		t.OnRead = func(a store.Access) { e.reads.add(g.Index, a) }
+		t.OnRead = func(a keyuse.Access) { e.reads.add(g.Index, a) }
 	}
 	g.Engine.Track(t)
 }

@@ -18,6 +18,7 @@ import (
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
+	"coordd/store/keyuse"
 )
 
 // enclosedReads has a call of each read that may be enclosed, on the values of fill. @ is a hash tag.
@@ -325,7 +326,7 @@ func TestAReadThatLeavesTheLogCountsOnce(t *testing.T) {
 				e.Inspect(time.Now().UnixMilli(), func(tx *store.Tx) { n = tx.Usage(r.tags[0] + c.key).Freq })
 				return n
 			}
-			e.Track(store.Tracking{Frequency: true})
+			e.Track(keyuse.Tracking{Frequency: true})
 			before, used := e.CacheStats(), frequency()
 			r.repeat(1, "SET @w 1\n"+c.read+"\nSET @w 1")
 			after := e.CacheStats()

@@ -89,7 +89,7 @@ var plantedBugs = []plantedBug{
 	}},
 	// Commands do not wait for a transaction across groups that holds their keys.
 	{"holds-ignored", byHistories("groups=3 workloads=across-groups actions=slow-route"), []build.Edit{
-		{File: "commands/state/crossgroup/steps.go", Old: "\t\tm.tx.Hold(key)\n", New: "if !PLANTED { m.tx.Hold(key) }\n"},
+		{File: "commands/state/crossgroup/steps.go", Old: "\t\tm.tx.Holds().Add(key)\n", New: "if !PLANTED { m.tx.Holds().Add(key) }\n"},
 	}},
 	// A voter confirms a read although it is in another term.
 	{"read-ignores-term", byHistories("groups=1 workloads=keys actions=brief-firewall"), []build.Edit{
@@ -238,6 +238,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"coordd/store"
+	"coordd/commands/core"
 )
 
 var unsynced, lastLater sync.Map

@@ -86,7 +86,7 @@ func (h *Handlers) rejoin(tx *store.Tx, args []string) resp.Reply {
 	if s.find(w.id) != "" {
 		return resp.OK
 	}
-	if set, restricted := tx.Slots(); restricted && !set.Has(HomeSlot(s.table, w.args)) {
+	if set, restricted := tx.Slots().Served(); restricted && !set.Has(HomeSlot(s.table, w.args)) {
 		return commands.WrongGroup()
 	}
 	if !s.reenter(w) || s.serveNow(w) {
@@ -204,7 +204,7 @@ func (s *serving) results(ids []ID, unserved func(w *waiter) resp.Reply) resp.Re
 		}
 	}
 	s.run()
-	if _, restricted := s.root.Slots(); restricted && missing {
+	if _, restricted := s.root.Slots().Served(); restricted && missing {
 		results = append(results, servedSlots(s.root))
 	}
 	return resp.Array(results...)

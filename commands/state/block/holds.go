@@ -52,14 +52,14 @@ func (s *serving) refuseHeld(w *waiter) resp.Reply {
 func (s *serving) scheduleAfterHold(w *waiter) bool {
 	tx, args := s.root.On(w.db), commands.DecodeRequest(w.args).Leased
 	for i := range s.table.Lookup(args[0]).Keys.In(args) {
-		if tx.Held(args[i]) {
+		if tx.Holds().Has(args[i]) {
 			for _, q := range QueuesOf(s.table, w.db, w.args) {
 				commands.DeferOnce(tx, args[i], []string{logcmd.AfterHold, scheduleStep, q.Key})
 			}
 			return true
 		}
 	}
-	if tx.FeatureVersion() < features.V9 || !tx.KeyspaceHeld(false) {
+	if tx.FeatureVersion() < features.V9 || !tx.KeyspaceHold().Blocks(false) {
 		return false
 	}
 	for _, q := range QueuesOf(s.table, w.db, w.args) {
@@ -71,8 +71,8 @@ func (s *serving) scheduleAfterHold(w *waiter) bool {
 // deferUndo reports whether a key of an undo is held or expiry is stopped, and if so applies it later. If
 // later writes have made it impossible by then, the elements stay taken, as after a disconnect in Redis.
 func deferUndo(tx *store.Tx, u *undo) bool {
-	at := slices.IndexFunc(u.keys, tx.Held)
-	if at < 0 && !tx.ExpiryStopped() {
+	at := slices.IndexFunc(u.keys, tx.Holds().Has)
+	if at < 0 && !tx.ExpiryStop().Active() {
 		return false
 	}
 	if step := []string{logcmd.AfterHold, undoStep, u.encode()}; !commands.DeferIfStopped(tx, step) {

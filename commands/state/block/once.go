@@ -97,8 +97,8 @@ func Untried(request string) []string { return []string{logcmd.Untried, request}
 
 func untried(tx *store.Tx, args []string) resp.Reply {
 	r := commands.DecodeOnce(args[1])
-	served, restricted := tx.Slots()
+	served, restricted := tx.Slots().Served()
 	_, waits, _ := tx.On(store.Waiting).Get(oncePrefix + r.ID())
 	isHome := !restricted || served.Has(r.Slot)
-	return resp.Bool(isHome && !waits && !tx.Held(r.ID()) && r.IsNew(tx))
+	return resp.Bool(isHome && !waits && !tx.Holds().Has(r.ID()) && r.IsNew(tx))
 }

@@ -78,10 +78,10 @@ func (h *Handlers) probe(tx *store.Tx, args []string) resp.Reply {
 	command := args[1:]
 	found, wrongType := false, false
 	for _, q := range QueuesOf(h.table(), tx.DB(), command) {
-		if !tx.Serves(q.Key) {
+		if !tx.Slots().Serves(q.Key) {
 			return commands.WrongGroup()
 		}
-		if tx.Held(q.Key) {
+		if tx.Holds().Has(q.Key) {
 			return core.Held(q.Key)
 		}
 		found = found || available(tx, q) > 0

@@ -43,7 +43,7 @@ func (s *serving) servesKeys(w *waiter) bool {
 
 // servedSlots replies with the group's slots, or OK if it has never been resharded.
 func servedSlots(tx *store.Tx) resp.Reply {
-	if set, restricted := tx.Slots(); restricted {
+	if set, restricted := tx.Slots().Served(); restricted {
 		return resp.Bulk(set.String())
 	}
 	return resp.OK

@@ -203,7 +203,7 @@ func (u *undo) dropEndedMembers(tx *store.Tx) {
 	var kept []string
 	for f := range slices.Chunk(u.data, zPopFields) {
 		_, wasOwn := slices.BinarySearch(u.leases, f[4])
-		if ended := wasOwn && tx.Serves(f[4]) && !hasLease(tx, f[4]); !ended {
+		if ended := wasOwn && tx.Slots().Serves(f[4]) && !hasLease(tx, f[4]); !ended {
 			kept = append(kept, f...)
 		}
 	}

@@ -102,7 +102,7 @@ func (u *undo) endPermits(root *store.Tx) {
 }
 
 func endPermit(root *store.Tx, key, id string) {
-	if root.Held(key) {
+	if root.Holds().Has(key) {
 		commands.Defer(root.On(0), key, []string{logcmd.AfterHold, endPermitStep, encodeRecord([]string{key, id})})
 		return
 	}

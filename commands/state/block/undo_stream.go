@@ -3,13 +3,14 @@ package block
 import (
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/stream"
 )
 
 // groupRead is how XREADGROUP advanced the consumer group of one stream.
 type groupRead struct {
-	from, to store.StreamID // the last delivered ID before and after
-	read     int64          // entries-read before
-	pending  int            // entries that became pending
+	from, to stream.ID // the last delivered ID before and after
+	read     int64     // entries-read before
+	pending  int       // entries that became pending
 }
 
 func (r groupRead) encode() string {
@@ -20,16 +21,16 @@ func (r groupRead) encode() string {
 func parseGroupRead(text string) groupRead {
 	field := func(i int) uint64 { return decodeUint(text[8*i:]) }
 	return groupRead{
-		from: store.StreamID{Millis: field(0), Seq: field(1)}, to: store.StreamID{Millis: field(2), Seq: field(3)},
+		from: stream.ID{Millis: field(0), Seq: field(1)}, to: stream.ID{Millis: field(2), Seq: field(3)},
 		read: int64(field(4)), pending: int(field(5)),
 	}
 }
 
 // untouched returns the entries of the read that have not been acknowledged, claimed or
 // read again.
-func (r groupRead) untouched(g *store.Group, consumer string) (ids []store.StreamID) {
+func (r groupRead) untouched(g *stream.Group, consumer string) (ids []stream.ID) {
 	first, _ := r.from.Next()
-	g.EachPending(first, r.to, func(p store.Pending) bool {
+	g.EachPending(first, r.to, func(p stream.Pending) bool {
 		if p.Consumer == consumer && p.Deliveries == 1 {
 			ids = append(ids, p.ID)
 		}
@@ -39,7 +40,7 @@ func (r groupRead) untouched(g *store.Group, consumer string) (ids []store.Strea
 }
 
 // findGroup returns a consumer group for reading, or nil.
-func findGroup(tx *store.Tx, key, name string) *store.Group {
+func findGroup(tx *store.Tx, key, name string) *stream.Group {
 	s, err := tx.Stream(key)
 	if err != nil {
 		return nil

@@ -95,7 +95,7 @@ func commit(tx *store.Tx) {
 		if b.incomplete {
 			historyOf(tx).restart(b.name, revision)
 		} else {
-			copy(b.record, numbers(revision, b.count, uint64(tx.LeaseTime())))
+			copy(b.record, numbers(revision, b.count, uint64(tx.Clocks().LeaseTime())))
 			historyOf(tx).add(b.name, b.tagged(tx.Part(), revision), limits)
 		}
 	}

@@ -145,9 +145,9 @@ func (h history) keep(w store.Watch, floor uint64) {
 }
 
 func (h history) renew(w store.Watch) {
-	until := h.tx.LeaseTime() + 2*limitsOf(h.tx).retentionMillis()
+	until := h.tx.Clocks().LeaseTime() + 2*limitsOf(h.tx).retentionMillis()
 	h.tx.AddWatch(w, float64(until))
-	h.tx.SetAlarm(until)
+	h.tx.Alarm().Set(until)
 }
 
 // restart forgets the records of a watch.
@@ -217,7 +217,7 @@ func (h history) add(name, record string, limits Limits) {
 	h.indexPart(name, record)
 	if records.Len() == 1 {
 		h.fileOldest(name, records, s.offset)
-		h.tx.SetAlarm(max(int64(numberAt(record, timeField))+limits.retentionMillis(), h.tx.LeaseTime()+1))
+		h.tx.Alarm().Set(max(int64(numberAt(record, timeField))+limits.retentionMillis(), h.tx.Clocks().LeaseTime()+1))
 	}
 	// A backlog after the limit was lowered is left to maintain.
 	before := h.bytes()
@@ -243,16 +243,16 @@ func (h history) dropOldest() (size int64) {
 // maintain drops records and watches that are too old, and records above a lowered size limit.
 func maintain(tx *store.Tx) {
 	h := historyOf(tx)
-	if h.tx.Len() == 0 || h.tx.AlarmPending() {
+	if h.tx.Len() == 0 || h.tx.Alarm().Pending() {
 		return
 	}
-	limits, now, budget := limitsOf(tx), tx.LeaseTime(), maintainBudget
+	limits, now, budget := limitsOf(tx), tx.Clocks().LeaseTime(), maintainBudget
 	// again sets the alarm, at most once a second unless there is a backlog.
 	again := func(due int64) {
 		if due <= now {
-			h.tx.SetAlarm(now + 1)
+			h.tx.Alarm().Set(now + 1)
 		} else {
-			h.tx.SetAlarm(max(due, now+1000))
+			h.tx.Alarm().Set(max(due, now+1000))
 		}
 	}
 	bytes := h.bytes()

@@ -61,7 +61,7 @@ func setLimits(tx *store.Tx, args []string) resp.Reply {
 	}
 	tx.On(store.System).Set(limitsKey, numbers(uint64(retention), uint64(bytes)))
 	if h := historyOf(tx); h.tx.Len() > 0 {
-		h.tx.SetAlarm(tx.LeaseTime() + 1)
+		h.tx.Alarm().Set(tx.Clocks().LeaseTime() + 1)
 	}
 	return resp.OK
 }

@@ -17,7 +17,7 @@ const exportHead = 16
 const gainedKey = "changes.gained"
 
 func hasHadSlots(tx *store.Tx) bool {
-	return tx.HadInitialSlots() || tx.On(store.System).Type(gainedKey) != store.NoneType
+	return tx.Slots().HadInitial() || tx.On(store.System).Type(gainedKey) != store.NoneType
 }
 
 // detachWatches moves the pinned watches of slots to the outbox. The store takes their records next.
@@ -60,7 +60,7 @@ func (h history) attach(w store.Watch, s summary) {
 	h.setSummary(name, s)
 	h.fileOldest(name, records, s.offset)
 	h.setBytes(h.bytes() + s.size)
-	h.tx.SetAlarm(h.tx.LeaseTime() + 1)
+	h.tx.Alarm().Set(h.tx.Clocks().LeaseTime() + 1)
 }
 
 // exportWatches returns the group and its revision, then for each watch its name, its floor with the
@@ -68,7 +68,7 @@ func (h history) attach(w store.Watch, s summary) {
 // no records, and its summary, with an offset relative to now, follows their number.
 func exportWatches(view *store.Tx, set *slots.Set) []string {
 	h, watches := historyOf(view), view.Watches()
-	data := []string{numbers(uint64(view.Group()), view.Changes())}
+	data := []string{numbers(uint64(view.Slots().Group()), view.Changes())}
 	watches.Range(0, watches.Len(), func(name string, _ float64) bool {
 		switch w, _ := store.ParseWatch(name); {
 		case !w.Pinned():
@@ -76,7 +76,7 @@ func exportWatches(view *store.Tx, set *slots.Set) []string {
 		case set.Has(view.SlotOf(w.Key)):
 			data = append(data, name, numbers(h.floor(name), uint64(h.list(historyPrefix+name).Len())))
 			h.after(name, 0, func(record string) bool {
-				data = append(data, shifted(record, -view.LeaseTime()))
+				data = append(data, shifted(record, -view.Clocks().LeaseTime()))
 				return true
 			})
 		}
@@ -85,7 +85,7 @@ func exportWatches(view *store.Tx, set *slots.Set) []string {
 	outbox := h.list(outboxKey)
 	for i := 0; i < outbox.Len(); i += 2 {
 		s := parseSummary(outbox.At(i + 1))
-		s.offset -= view.LeaseTime()
+		s.offset -= view.Clocks().LeaseTime()
 		data = append(data, outbox.At(i), numbers(s.floor, 0)+s.encode())
 	}
 	return data
@@ -106,17 +106,17 @@ func importWatches(tx *store.Tx, _ *slots.Set, data []string) {
 		switch w, _ := store.ParseWatch(name); {
 		case len(data[1]) > exportHead:
 			s := parseSummary(data[1][exportHead:])
-			s.offset += tx.LeaseTime()
+			s.offset += tx.Clocks().LeaseTime()
 			h.attach(w, s)
 		case w.Pinned():
 			h.keep(w, 0)
 			h.restart(name, numberAt(data[1], 0))
 		default:
 			h.keep(w, floor)
-			h.add(name, numbers(revision, 0, uint64(tx.LeaseTime()))+source, limits)
+			h.add(name, numbers(revision, 0, uint64(tx.Clocks().LeaseTime()))+source, limits)
 		}
 		for _, record := range records {
-			h.add(name, shifted(record, tx.LeaseTime()), limits)
+			h.add(name, shifted(record, tx.Clocks().LeaseTime()), limits)
 		}
 		data = data[2+len(records):]
 	}

@@ -107,11 +107,11 @@ func readPage(tx *store.Tx, args []string) resp.Reply {
 	switch {
 	case !isQuery || !isWatch:
 		return errInternal
-	case w.Pinned() && !tx.Owns(w.Key):
+	case w.Pinned() && !tx.Slots().Owns(w.Key):
 		return commands.WrongGroup()
 	}
 	r := pageReader{tx: tx.On(w.DB), watch: w, query: q}
-	r.tx.CheckWatch(w)
+	r.tx.DeadlineCheck().AddWatch(w)
 	r.read()
 	return r.Page.reply()
 }
@@ -130,13 +130,13 @@ func (r *pageReader) read() {
 	tx, h := r.tx, historyOf(r.tx)
 	r.Position = r.query.From.At(0)
 	if !r.watch.Pinned() {
-		r.Position = r.query.From.At(tx.Group())
-		r.Slots = tx.OwnedSlots().Len()
-		r.LastGain = tx.LastGain()
+		r.Position = r.query.From.At(tx.Slots().Group())
+		r.Slots = tx.Slots().Owned().Len()
+		r.LastGain = tx.Slots().LastGain()
 	}
 	r.Retention = limitsOf(tx).retentionMillis()
 	until, watched := tx.Watches().Score(r.query.Watch)
-	r.Refresh = watched && int64(until)-tx.LeaseTime() < r.Retention*3/2
+	r.Refresh = watched && int64(until)-tx.Clocks().LeaseTime() < r.Retention*3/2
 	switch {
 	case !watched && r.Revision == 0 && !hasHadSlots(tx): // the watch will come with the first ones
 	case !watched:

@@ -68,7 +68,7 @@ func watch(tx *store.Tx, args []string) resp.Reply {
 	switch {
 	case !ok:
 		return errInternal
-	case w.Pinned() && !tx.Owns(w.Key):
+	case w.Pinned() && !tx.Slots().Owns(w.Key):
 		return commands.WrongGroup()
 	case tx.Watches().Len() >= maxWatches && !h.exists(args[1]):
 		return errManyWatches

@@ -54,7 +54,7 @@ func (m applier) reserve(args []string) resp.Reply {
 	if barrier, _ := m.queue(commands.AllKeys).first(exclusive); barrier != noPosition || m.get(wanted.ID) != nil {
 		return notYet
 	}
-	r := &Record{Phase: Holding, Seq: granted, HeldAt: m.tx.LogTime(), Terms: wanted.Terms}
+	r := &Record{Phase: Holding, Seq: granted, HeldAt: m.tx.Clocks().LogTime(), Terms: wanted.Terms}
 	r.Batch = true
 	r.Requests = nil // they count as keys
 	r.Keys = make([]string, 0, len(wanted.Keys)+len(wanted.Requests))
@@ -65,8 +65,8 @@ func (m applier) reserve(args []string) resp.Reply {
 	tooLarge := m.tooLarge(wanted)
 	for i, key := range slices.Concat(wanted.Keys, wanted.Requests) {
 		name := core.HoldName(key)
-		elsewhere := i < len(wanted.Keys) && !m.tx.Serves(key)
-		if tooLarge[i] || elsewhere || m.tx.Held(key) || queued && m.queue(name).Len() > 0 {
+		elsewhere := i < len(wanted.Keys) && !m.tx.Slots().Serves(key)
+		if tooLarge[i] || elsewhere || m.tx.Holds().Has(key) || queued && m.queue(name).Len() > 0 {
 			refused = append(refused, resp.Int(int64(i)))
 			continue
 		}
@@ -75,19 +75,19 @@ func (m applier) reserve(args []string) resp.Reply {
 	}
 	batches, _ := m.db.MakeHash(batchesKey)
 	batches.Put(r.ID, names.String())
-	m.tx.Hold(r.ID)
-	m.tx.HoldMany(r.Keys)
+	m.tx.Holds().Add(r.ID)
+	m.tx.Holds().AddMany(r.Keys)
 	m.enqueue(r)
 	m.put(r)
 	return resp.Array(refused...)
 }
 
-// releaseBatch leaves a record whose keys only need Unhold.
+// releaseBatch leaves a record whose keys only need store.Holds.Remove.
 func (m applier) releaseBatch(r *Record) {
 	batches, _ := m.db.MakeHash(batchesKey)
 	batches.Remove(r.ID)
-	m.tx.Unhold(r.ID)
-	m.tx.UnholdMany(r.Keys)
+	m.tx.Holds().Remove(r.ID)
+	m.tx.Holds().RemoveMany(r.Keys)
 	r.Batch, r.Queued = false, nil
 }
 

@@ -22,9 +22,9 @@ type Reading struct {
 
 // ReadingOf returns the Reading of some keys.
 func ReadingOf(tx *store.Tx, keys []string) Reading {
-	r := Reading{Now: tx.AppliedTime()}
+	r := Reading{Now: tx.Clocks().AppliedTime()}
 	for _, key := range keys {
-		r.Add(Reading{Deadline: tx.NextDeadlineOf(key)})
+		r.Add(Reading{Deadline: tx.Clocks().NextDeadlineOf(key)})
 	}
 	return r
 }
@@ -69,13 +69,13 @@ func timed(part []string, wall int64) []string {
 
 func (m applier) at(args []string) resp.Reply {
 	wall, _ := strconv.ParseInt(args[0], 10, 64)
-	defer m.tx.SetNow(m.tx.Now())
-	m.tx.SetNow(min(max(wall, m.tx.AppliedTime()), m.tx.Now()+MaxSkew)) // not before the hold, even after a clock step
+	defer m.tx.Clocks().SetNow(m.tx.Now())
+	m.tx.Clocks().SetNow(min(max(wall, m.tx.Clocks().AppliedTime()), m.tx.Now()+MaxSkew)) // not before the hold, even after a clock step
 	return m.table.Run(m.tx, args[1:])
 }
 
 func (m applier) pause(args []string) resp.Reply {
 	ms, _ := strconv.ParseInt(args[0], 10, 64)
-	m.tx.PauseLeases(ms)
+	m.tx.Clocks().PauseLeases(ms)
 	return resp.OK
 }

@@ -44,7 +44,7 @@ func (c *codec) need(n *store.Need) {
 // Copy is what a group has for one need, or what a command has changed in it.
 type Copy struct {
 	store.Need
-	Key    string // from store.Tx.ExportKey or store.Scratch.Patch, or ""
+	Key    string // from store.Copies.Export or store.Scratch.Patch, or ""
 	Hidden []HiddenState
 
 	Version uint64 // of a value that Key leaves to a loan, or 0
@@ -123,11 +123,11 @@ func (m applier) export(args []string) resp.Reply {
 		s, fits := Copy{Need: need}, true
 		switch tx := m.tx.On(need.DB); {
 		case need.Kind != store.NeedsKey:
-		case o.Loans && tx.Lendable(need.Name):
-			s.Key, fits = tx.ExportHidden(need.Name, o.Limit)
+		case o.Loans && tx.Copies().Lendable(need.Name):
+			s.Key, fits = tx.Copies().ExportHidden(need.Name, o.Limit)
 			s.Version = tx.Version(need.Name)
 		default:
-			s.Key, fits = tx.ExportKey(need.Name, o.Limit)
+			s.Key, fits = tx.Copies().Export(need.Name, o.Limit)
 		}
 		o.Limit -= len(s.Key)
 		if !fits {
@@ -148,9 +148,9 @@ func Import(changed *Copy, lastToken uint64) []string {
 func (m applier) importCopy(args []string) resp.Reply {
 	s := decode[Copy](args[0])
 	lastToken, _ := strconv.ParseUint(args[1], 10, 64)
-	m.tx.DrawTokens(lastToken)
+	m.tx.Copies().DrawTokens(lastToken)
 	if s.Key != "" {
-		if err := m.tx.On(s.DB).PatchKey(s.Name, s.Key); err != nil {
+		if err := m.tx.On(s.DB).Copies().Patch(s.Name, s.Key); err != nil {
 			return resp.Error("ERR " + err.Error())
 		}
 	}
@@ -183,7 +183,7 @@ func Used(key, patch string, misses int) []string {
 }
 
 func (m applier) used(args []string) resp.Reply {
-	if err := m.tx.PatchKey(args[0], args[1]); err != nil {
+	if err := m.tx.Copies().Patch(args[0], args[1]); err != nil {
 		return resp.Error("ERR " + err.Error())
 	}
 	for misses, _ := strconv.Atoi(args[2]); misses > 0; misses-- {

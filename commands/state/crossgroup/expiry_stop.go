@@ -7,7 +7,7 @@ import (
 	"coordd/resp"
 )
 
-// Each group stops expiry (store.Tx.StopExpiry) when it grants a Claim with StopsExpiry, and so at its own time. All
+// Each group stops expiry (store.ExpiryStop) when it grants a Claim with StopsExpiry, and so at its own time. All
 // then move their stop to the latest of those times. The reply to Hold cannot say whether a group needs that, because
 // replicas differ in their earliest deadline.
 
@@ -19,8 +19,8 @@ func MoveStop(id string, wall int64) []string {
 func (m applier) moveStop(args []string) resp.Reply {
 	wall, _ := strconv.ParseInt(args[1], 10, 64)
 	r := m.get(args[0])
-	if r != nil && r.Phase == Holding && m.tx.ExpiryStopped() {
-		m.tx.MoveExpiryStop(wall)
+	if r != nil && r.Phase == Holding && m.tx.ExpiryStop().Active() {
+		m.tx.ExpiryStop().Move(wall)
 		m.table.BeginEntry(m.tx) // which ends leases
 	}
 	return resp.OK
@@ -30,6 +30,6 @@ func (m applier) moveStop(args []string) resp.Reply {
 func AtStop(read []string) []string { return append([]string{logcmd.TxnAtStop}, read...) }
 
 func (m applier) atStop(read []string) resp.Reply {
-	m.tx.CheckOnlyToStop()
+	m.tx.DeadlineCheck().OnlyToStop()
 	return m.table.Run(m.tx, read)
 }

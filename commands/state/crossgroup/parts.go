@@ -33,7 +33,7 @@ func (m applier) part(args []string) (reply resp.Reply) {
 	}
 	if args[0] == "" {
 		run()
-	} else if set, err := slots.Parse(args[0]); err != nil || m.tx.Within(set, run) != set {
+	} else if set, err := slots.Parse(args[0]); err != nil || m.tx.Slots().Within(set, run) != set {
 		return commands.WrongGroup()
 	}
 	return reply

@@ -35,7 +35,7 @@ const (
 // position returns the place of a request that began age milliseconds ago. The revision breaks ties.
 func position(tx *store.Tx, age int64) uint64 {
 	const tieBits = 20
-	return uint64(max(1, tx.LogTime()-age))<<tieBits | tx.NextRevision()&(1<<tieBits-1)
+	return uint64(max(1, tx.Clocks().LogTime()-age))<<tieBits | tx.NextRevision()&(1<<tieBits-1)
 }
 
 type lock struct {

@@ -60,13 +60,13 @@ func (m applier) hold(args []string) resp.Reply {
 // enter returns the record of a claim whose turn it is, or else the reply to the step. The record is
 // not stored yet if it is new.
 func (m applier) enter(c *Claim) (*Record, resp.Reply) {
-	if slices.ContainsFunc(c.Keys, func(key string) bool { return !m.tx.Serves(key) }) {
+	if slices.ContainsFunc(c.Keys, func(key string) bool { return !m.tx.Slots().Serves(key) }) {
 		return nil, commands.WrongGroup()
 	}
 	r := m.get(c.ID)
 	if c.Entry == Extending {
 		barrier, _ := m.queue(commands.AllKeys).first(exclusive)
-		if slices.ContainsFunc(c.Keys, m.tx.Held) || r == nil && barrier != noPosition {
+		if slices.ContainsFunc(c.Keys, m.tx.Holds().Has) || r == nil && barrier != noPosition {
 			return nil, notYet
 		}
 	}
@@ -106,9 +106,9 @@ func (m applier) grant(r *Record, c *Claim) {
 	if len(r.Awaits) == 0 {
 		if r.Phase == Waiting {
 			r.Phase = Holding
-			r.HeldAt = m.tx.LogTime()
+			r.HeldAt = m.tx.Clocks().LogTime()
 			if c.StopsExpiry {
-				m.tx.StopExpiry()
+				m.tx.ExpiryStop().Begin()
 			}
 		}
 		m.holdKeys(r)
@@ -119,17 +119,17 @@ func (m applier) grant(r *Record, c *Claim) {
 
 func (m applier) holdKeys(r *Record) {
 	for _, key := range r.heldKeys() {
-		if m.tx.ExpiryStopped() && !m.tx.Held(key) {
-			m.tx.ExpireIfDue(key)
+		if m.tx.ExpiryStop().Active() && !m.tx.Holds().Has(key) {
+			m.tx.ExpiryStop().ExpireIfDue(key)
 		}
 		if r.ReadOnly {
-			m.tx.HoldForReading(key)
+			m.tx.Holds().AddForReading(key)
 		} else {
-			m.tx.Hold(key)
+			m.tx.Holds().Add(key)
 		}
 	}
 	if r.All && r.V4 {
-		m.tx.HoldKeyspace(r.ReadOnly)
+		m.tx.KeyspaceHold().Begin(r.ReadOnly)
 	}
 }
 
@@ -269,13 +269,13 @@ func (m applier) release(r *Record, part []string) resp.Reply {
 		m.releaseBatch(r)
 	}
 	var deferred []string
-	asOf, wasStopped := m.tx.LogTime(), m.tx.ExpiryStopped()
+	asOf, wasStopped := m.tx.Clocks().LogTime(), m.tx.ExpiryStop().Active()
 	if r.Phase != Waiting {
 		asOf = r.HeldAt
 		deferred = m.unholdKeys(r)
 	}
 	reply := resp.Array()
-	m.tx.AsOf(asOf, func() {
+	m.tx.Clocks().AsOf(asOf, func() {
 		m.tx.Done()
 		if len(part) > 0 {
 			reply = m.table.RunPerCommand(m.tx, part)
@@ -285,8 +285,8 @@ func (m applier) release(r *Record, part []string) resp.Reply {
 			m.table.RunDeferred(m.tx, text)
 		}
 	})
-	if wasStopped && !m.tx.ExpiryStopped() {
-		m.tx.RunScheduled()
+	if wasStopped && !m.tx.ExpiryStop().Active() {
+		m.tx.ExpiryStop().RunScheduled()
 	}
 	return reply
 }
@@ -294,7 +294,7 @@ func (m applier) release(r *Record, part []string) resp.Reply {
 // unholdKeys reverts holdKeys, and returns the commands that were deferred meanwhile.
 func (m applier) unholdKeys(r *Record) (deferred []string) {
 	if r.All && r.V4 {
-		if text := m.tx.UnholdKeyspace(); text != "" {
+		if text := m.tx.KeyspaceHold().End(); text != "" {
 			deferred = append(deferred, text)
 		}
 		if !r.ReadOnly {
@@ -304,7 +304,7 @@ func (m applier) unholdKeys(r *Record) (deferred []string) {
 	keys := r.heldKeys()
 	for i, key := range keys {
 		m.tx.WarmAhead(keys, i)
-		if text := m.tx.Unhold(key); text != "" {
+		if text := m.tx.Holds().Remove(key); text != "" {
 			deferred = append(deferred, text)
 		}
 	}

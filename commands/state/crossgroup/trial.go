@@ -30,12 +30,12 @@ func (m applier) try(args []string) resp.Reply {
 // runTrial runs a part as release would, and undoes it. r is nil if the transaction has no record yet.
 func (m applier) runTrial(r *Record, part []string, before commands.Usage) (used commands.Usage, refusal resp.Reply) {
 	used = commands.RunTrial(m.tx, before, func() {
-		asOf := m.tx.LogTime()
+		asOf := m.tx.Clocks().LogTime()
 		if r != nil && r.Phase == Holding {
 			asOf = r.HeldAt
 			m.unholdKeys(r)
 		}
-		m.tx.AsOf(asOf, func() {
+		m.tx.Clocks().AsOf(asOf, func() {
 			if reply := m.table.Run(m.tx, part); reply.IsError() {
 				refusal = reply
 			}

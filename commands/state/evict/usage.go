@@ -9,6 +9,7 @@ import (
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/keyuse"
 )
 
 // Key usage differs between nodes, so a transaction or script that may call OBJECT IDLETIME or FREQ carries
@@ -68,12 +69,12 @@ func runWithUsage(table *commands.Table, tx *store.Tx, args []string) resp.Reply
 	if err != nil || n < 0 || n > (len(rest)-1)/commands.UsageFields {
 		return resp.Error("ERR malformed key usage in the log")
 	}
-	assumed := store.AssumedUsage{LFU: args[1] == "lfu", WritesOnly: args[1] == "lrm", Keys: map[store.DBKey]store.Usage{}}
+	assumed := store.AssumedUsage{LFU: args[1] == "lfu", WritesOnly: args[1] == "lrm", Keys: map[store.DBKey]keyuse.Usage{}}
 	for f := range slices.Chunk(rest[:n*commands.UsageFields], commands.UsageFields) {
 		db, _ := strconv.Atoi(f[0])
 		idle, _ := strconv.ParseInt(f[2], 10, 64)
 		freq, _ := strconv.Atoi(f[3])
-		assumed.Keys[store.DBKey{DB: db, Key: f[1]}] = store.Usage{Idle: idle, Freq: uint8(freq)}
+		assumed.Keys[store.DBKey{DB: db, Key: f[1]}] = keyuse.Usage{Idle: idle, Freq: uint8(freq)}
 	}
 	tx.AssumeUsage(&assumed)
 	defer tx.AssumeUsage(nil)

@@ -51,7 +51,7 @@ func (h *handlers) do(tx *store.Tx, args []string) resp.Reply {
 		return errNoTicket
 	case !isID(id):
 		return errID
-	case tx.Owns(id):
+	case tx.Slots().Owns(id):
 		if _, refusal := h.lookUp(tx, id, mayUse); refusal.IsError() {
 			return refusal
 		}

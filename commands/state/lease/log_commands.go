@@ -69,7 +69,7 @@ func CheckOwner(id string, user commands.LeaseUser, owner resp.Reply) resp.Reply
 }
 
 func owner(tx *store.Tx, args []string) resp.Reply {
-	if !tx.Owns(args[1]) {
+	if !tx.Slots().Owns(args[1]) {
 		return commands.WrongGroup()
 	}
 	if r, ok := find(tx, args[1]); ok {

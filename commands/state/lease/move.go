@@ -52,8 +52,8 @@ func importLeases(tx *store.Tx, _ *slots.Set, data []string) {
 		tx.On(store.Leases).Set(f[0], f[1])
 		schedule(tx, f[0], left)
 	}
-	if _, at := tx.FirstLease(); at != 0 {
-		tx.On(store.Leases).SetAlarm(max(at, tx.LeaseTime()+1))
+	if _, at := tx.LeaseDeadlines().First(); at != 0 {
+		tx.On(store.Leases).Alarm().Set(max(at, tx.Clocks().LeaseTime()+1))
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 
 // Keys in store.Leases, beside those of the store. They are part of the snapshot format.
 //
-//	<id>    the record, encoded like a command; its deadline is store.Tx.LeaseDeadline
+//	<id>    the record, encoded like a command; its deadline is in store.LeaseDeadlines
 //
 // Up to feature version 2, deadlines are kept apart and the store does not move records:
 //
@@ -65,30 +65,30 @@ func Count(tx *store.Tx) int {
 	if hasDueSet(tx) {
 		return dueSet(tx).Len()
 	}
-	return tx.CountLeases()
+	return tx.LeaseDeadlines().Count()
 }
 
 // schedule makes a lease end ms from now.
 func schedule(tx *store.Tx, id string, ms int64) {
 	leases := tx.On(store.Leases)
-	at := tx.LeaseTime() + ms
+	at := tx.Clocks().LeaseTime() + ms
 	if hasDueSet(tx) {
 		due, _ := leases.MakeZSet(dueKey)
 		due.Put(id, float64(at))
 	} else {
-		tx.SetLeaseDeadline(id, at)
+		tx.LeaseDeadlines().Set(id, at)
 	}
-	leases.SetAlarm(max(at, tx.LeaseTime()+1))
+	leases.Alarm().Set(max(at, tx.Clocks().LeaseTime()+1))
 }
 
 // timeLeft is 0 for a lease that waits for its turn to end. Until then it can be renewed.
 func timeLeft(tx *store.Tx, id string) int64 {
-	at := tx.LeaseDeadline(id)
+	at := tx.LeaseDeadlines().Get(id)
 	if at == 0 {
 		score, _ := dueSet(tx).Score(id)
 		at = int64(score)
 	}
-	return max(0, at-tx.LeaseTime())
+	return max(0, at-tx.Clocks().LeaseTime())
 }
 
 // forget deletes a lease's record and deadline.
@@ -108,16 +108,16 @@ func (h *handlers) expire(tx *store.Tx) {
 		return
 	}
 	upgrade(tx)
-	if leases.AlarmPending() {
+	if leases.Alarm().Pending() {
 		return
 	}
 	for ended, attachments := 0, 0; ; {
 		switch next := nextDeadline(tx); {
 		case next == 0:
-		case tx.LeaseDue(next) > tx.LeaseTime():
-			leases.SetAlarm(next)
+		case tx.Clocks().LeaseDue(next) > tx.Clocks().LeaseTime():
+			leases.Alarm().Set(next)
 		case ended >= BatchSize || attachments >= batchAttachments:
-			leases.SetAlarmIn(batchInterval)
+			leases.Alarm().SetIn(batchInterval)
 		default:
 			ids := takeDue(tx)
 			ended += len(ids)
@@ -135,7 +135,7 @@ func nextDeadline(tx *store.Tx) int64 {
 		_, at := due.At(0)
 		return int64(at)
 	}
-	_, at := tx.FirstLease()
+	_, at := tx.LeaseDeadlines().First()
 	return at
 }
 
@@ -146,11 +146,11 @@ func takeDue(tx *store.Tx) []string {
 	}
 	ids := make([]string, 0, store.WarmAtOnce)
 	for len(ids) < cap(ids) {
-		id, at := tx.FirstLease()
-		if at == 0 || tx.LeaseDue(at) > tx.LeaseTime() {
+		id, at := tx.LeaseDeadlines().First()
+		if at == 0 || tx.Clocks().LeaseDue(at) > tx.Clocks().LeaseTime() {
 			break
 		}
-		tx.SetLeaseDeadline(id, 0)
+		tx.LeaseDeadlines().Set(id, 0)
 		ids = append(ids, id)
 	}
 	return ids

@@ -122,7 +122,7 @@ func (h *handlers) grant(tx *store.Tx, args []string) resp.Reply {
 	default:
 		r.name = options[1]
 	}
-	if tx.OwnedSlots().Len() == 0 {
+	if tx.Slots().Owned().Len() == 0 {
 		return commands.WrongGroup()
 	}
 	if refusal := core.ShortageOf(tx).RefuseNewState(); refusal.IsError() {
@@ -146,7 +146,7 @@ func newID(tx *store.Tx, seed uint64) string {
 	}
 	for {
 		id := strconv.FormatUint(draw(), 10)
-		if _, taken := find(tx, id); !taken && tx.Owns(id) {
+		if _, taken := find(tx, id); !taken && tx.Slots().Owns(id) {
 			return id
 		}
 	}
@@ -165,7 +165,7 @@ func (h *handlers) revoke(tx *store.Tx, args []string) resp.Reply {
 	if _, refusal := h.lookUp(tx, args[2], mayUse); refusal.IsError() {
 		return refusal
 	}
-	if tx.ExpiryStopped() {
+	if tx.ExpiryStop().Active() {
 		return core.Held(args[2])
 	}
 	h.end(tx, args[2:3], true)
@@ -208,7 +208,7 @@ func (h *handlers) list(tx *store.Tx, args []string) resp.Reply {
 	}
 	var ids []string
 	cursor = commands.ScanPage(tx.On(store.Leases), cursor, int(min(count, maxCount)), func(key string, _ store.Type) {
-		if isID(key) && tx.Serves(key) {
+		if isID(key) && tx.Slots().Serves(key) {
 			ids = append(ids, key)
 		}
 	})

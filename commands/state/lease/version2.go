@@ -18,7 +18,7 @@ func firstInDueSet(tx *store.Tx) []string {
 	due := dueSet(tx)
 	ids := make([]string, 0, store.WarmAtOnce)
 	due.Range(0, min(due.Len(), store.WarmAtOnce), func(id string, at float64) bool {
-		if int64(at) > tx.LeaseTime() {
+		if int64(at) > tx.Clocks().LeaseTime() {
 			return false
 		}
 		ids = append(ids, id)
@@ -41,7 +41,7 @@ func upgrade(tx *store.Tx) {
 	leases := tx.On(store.Leases)
 	for i, id := range ids {
 		leases.WarmAhead(ids, i)
-		tx.SetLeaseDeadline(id, times[i])
+		tx.LeaseDeadlines().Set(id, times[i])
 	}
 	leases.Delete(dueKey)
 }

@@ -74,7 +74,7 @@ func marshal(v any) string {
 
 func stateOf(tx *store.Tx) State {
 	s := State{In: get[Record](tx, inKey), Out: get[Record](tx, outKey)}
-	if served, restricted := tx.Slots(); restricted {
+	if served, restricted := tx.Slots().Served(); restricted {
 		s.Restricted, s.Served = true, *served
 	}
 	return s

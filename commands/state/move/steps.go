@@ -81,7 +81,7 @@ func (s *step) run(name, payload string) error {
 }
 
 func (s *step) restrict() {
-	if _, restricted := s.tx.Slots(); !restricted {
+	if _, restricted := s.tx.Slots().Served(); !restricted {
 		s.tx.Mover().Restrict(s.Slots)
 	}
 }
@@ -200,7 +200,7 @@ func (s *step) release() error {
 		return ErrStale
 	case out.Phase != Copying:
 		return nil
-	case s.tx.AnyHeld():
+	case s.tx.Holds().Any():
 		return ErrHeld
 	}
 	out.Phase = Released

@@ -95,7 +95,7 @@ func register(tx *store.Tx, args []string) resp.Reply {
 		}
 	}
 	effect := Registered{Node: strings.Clone(r.Node), Start: r.Start, Batch: r.Batch, AskedSlots: r.AsksSlots}
-	if served, restricted := tx.Slots(); restricted && r.AsksSlots {
+	if served, restricted := tx.Slots().Served(); restricted && r.AsksSlots {
 		effect.Slots = new(*served)
 	}
 	tx.Emit(effect)

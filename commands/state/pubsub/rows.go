@@ -96,7 +96,7 @@ func listChannels(k Kind) func(tx *store.Tx, args []string) resp.Reply {
 		}
 		list := []resp.Reply{}
 		for _, name := range countsOf(tx).matching(k, &pattern) {
-			if tx.Serves(name) {
+			if tx.Slots().Serves(name) {
 				list = append(list, resp.Bulk(name))
 			}
 		}

@@ -58,4 +58,4 @@ func isEventChannel(name string) bool {
 }
 
 // isCountedIn reports whether a group accepts counts for the topic.
-func (t Topic) isCountedIn(tx *store.Tx) bool { return t.Kind == Pattern || tx.Serves(t.Text) }
+func (t Topic) isCountedIn(tx *store.Tx) bool { return t.Kind == Pattern || tx.Slots().Serves(t.Text) }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"coordd/commands"
+	"coordd/internal/hiddenkey"
 	"coordd/internal/logcmd"
 	"coordd/resp"
 	"coordd/store"
@@ -33,20 +34,20 @@ func ParseEligible(reply resp.Reply) iter.Seq2[string, float64] {
 
 func eligible(tx *store.Tx, args []string) resp.Reply {
 	key := args[1]
-	if !tx.Serves(key) {
+	if !tx.Slots().Serves(key) {
 		return commands.WrongGroup()
 	}
 	// Resolvers would not wait for the end of a script that has stopped expiry, so what that has kept is left out here.
-	tx.CheckOnlyToStop()
-	stopped := tx.ExpiryStopped()
+	tx.DeadlineCheck().OnlyToStop()
+	stopped := tx.ExpiryStop().Active()
 	if stopped {
-		if deadline, _ := tx.Deadline(key); tx.KeptByStop(store.Expiry{Clock: store.WallClock, At: deadline}) {
+		if deadline, _ := tx.Deadline(key); tx.ExpiryStop().Keeps(store.Expiry{Clock: store.WallClock, At: deadline}) {
 			return resp.Array()
 		}
 	}
 	var found []resp.Reply
 	examined := 0
-	drains, _ := tx.Reserved().Hash(store.DrainsPrefix + key)
+	drains, _ := tx.Reserved().Hash(hiddenkey.DrainsPrefix + key)
 	visit := func(m string, weight float64, s store.Standing, due bool) bool {
 		if _, drained := drains.Get(m); weight > 0 && s.Mark == 0 && !drained && len(m) <= MaxAddressLen && !due {
 			found = append(found, resp.Bulk(m), resp.Double(weight))
@@ -57,11 +58,13 @@ func eligible(tx *store.Tx, args []string) resp.Reply {
 	switch tx.Type(key) {
 	case store.SetType:
 		s, _ := tx.SetOf(key)
-		s.Each(func(m string) bool { return visit(m, 1, s.Standing(m), stopped && tx.KeptByStop(s.MemberExpiry(m))) })
+		s.Each(func(m string) bool {
+			return visit(m, 1, s.Standing(m), stopped && tx.ExpiryStop().Keeps(s.MemberExpiry(m)))
+		})
 	case store.ZSetType:
 		z, _ := tx.ZSet(key)
 		z.RangeBack(0, z.Len(), func(m string, score float64) bool {
-			return visit(m, score, z.Standing(m), stopped && tx.KeptByStop(z.MemberExpiry(m)))
+			return visit(m, score, z.Standing(m), stopped && tx.ExpiryStop().Keeps(z.MemberExpiry(m)))
 		})
 	}
 	return resp.Array(found...)
@@ -72,7 +75,7 @@ func eligible(tx *store.Tx, args []string) resp.Reply {
 func Capitalized(prefix, name string) []string { return []string{logcmd.Capitalized, prefix, name} }
 
 func capitalized(tx *store.Tx, args []string) resp.Reply {
-	tx.CheckOnlyToStop() // eligible follows
+	tx.DeadlineCheck().OnlyToStop() // eligible follows
 	keys, ok := tx.KeysWithCapitals(args[1], args[2])
 	if !ok {
 		return resp.Null

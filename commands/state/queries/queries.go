@@ -41,7 +41,7 @@ func noWrites(tx *store.Tx, args []string) resp.Reply {
 
 // backlog is logged, since each entry ends some of the leases and pushes some of the scheduled items that are due.
 func backlog(tx *store.Tx, _ []string) resp.Reply {
-	_, firstLease := tx.FirstLease()
+	_, firstLease := tx.LeaseDeadlines().First()
 	next := int64(math.MaxInt64)
 	for _, e := range []store.Expiry{tx.NextScheduled(), {Clock: store.LeaseClock, At: firstLease}} {
 		if e.At != 0 {

@@ -15,6 +15,7 @@ import (
 	"coordd/ring"
 	"coordd/server/internal/shards"
 	"coordd/store"
+	"coordd/store/codec"
 )
 
 // Reader reads a backup in one pass: Next and Copy for each group, then Finish.
@@ -112,7 +113,7 @@ func (r *Reader) CountBacklogs(now int64) *store.Backlogs { return r.snapshot.Co
 // Copy is store.SnapshotReader.CopyTo for the current group.
 func (r *Reader) Copy(w io.Writer, lastToken uint64) (*store.Store, error) {
 	s, err := r.snapshot.CopyTo(w, lastToken)
-	if errors.Is(err, store.ErrBadSnapshot) {
+	if errors.Is(err, codec.ErrBadSnapshot) {
 		err = r.explain(err)
 	}
 	return s, err

@@ -11,6 +11,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/script"
 	blockstate "coordd/commands/state/block"
+	"coordd/internal/hiddenkey"
 	"coordd/internal/rdb"
 	"coordd/ring"
 	"coordd/store"
@@ -120,13 +121,13 @@ func (e *exporter) database(view *store.Tx) {
 		e.omit("scheduled items", view, list)
 	}
 	view.Reserved().Each(func(key string, _ store.Type) bool {
-		if pool, ok := strings.CutPrefix(key, store.DrainsPrefix); ok {
+		if pool, ok := strings.CutPrefix(key, hiddenkey.DrainsPrefix); ok {
 			e.omit("drains (the members are kept)", view, pool)
 		}
-		if list, ok := strings.CutPrefix(key, store.JobIDsPrefix); ok {
+		if list, ok := strings.CutPrefix(key, hiddenkey.JobIDsPrefix); ok {
 			e.omit("chosen job IDs (the jobs are kept)", view, list)
 		}
-		if list, ok := strings.CutPrefix(key, store.FlowPrefix); ok {
+		if list, ok := strings.CutPrefix(key, hiddenkey.FlowPrefix); ok {
 			e.omit("limits and pauses of queues (the jobs are kept)", view, list)
 		}
 		return true

@@ -44,7 +44,7 @@ func Take(e *commands.Engine) Local {
 // Info implements View.
 func (l Local) Info() Info {
 	info := Info{Position: l.Position(), Keys: l.KeyCount()}
-	if served, restricted := l.View(ring.SlotOf).Slots(); restricted {
+	if served, restricted := l.View(ring.SlotOf).Slots().Served(); restricted {
 		info.Restricted, info.Slots = true, *served
 	}
 	return info

@@ -35,7 +35,7 @@ func countEngine(e *commands.Engine, now int64) (counts groupCounts) {
 		before, after  slots.Set
 		purging, timed bool
 	)
-	e.Inspect(0, func(tx *store.Tx) { before, purging = *tx.OwnedSlots(), tx.Purging() })
+	e.Inspect(0, func(tx *store.Tx) { before, purging = *tx.Slots().Owned(), tx.Slots().Purging() })
 	for db := range counts {
 		c := &counts[db]
 		c.Subexpiry = e.KeysWithExpiringMembers(db)
@@ -44,7 +44,7 @@ func countEngine(e *commands.Engine, now int64) (counts groupCounts) {
 		}
 		timed = timed || c.Expires+c.Subexpiry > 0
 	}
-	e.Inspect(0, func(tx *store.Tx) { after = *tx.OwnedSlots() })
+	e.Inspect(0, func(tx *store.Tx) { after = *tx.Slots().Owned() })
 	if counts[0].Slots = &after; before != after || purging && timed {
 		counts[0].Slots = &slots.Set{}
 	}

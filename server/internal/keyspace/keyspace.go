@@ -102,7 +102,7 @@ func readSlot(ctx context.Context, r shards.Replica, q slotQuery) (a slotAnswer,
 		return a, err
 	}
 	scan := &core.Spec{Flags: core.Read | core.Internal, Data: func(tx *store.Tx, _ []string) resp.Reply {
-		served, restricted := tx.Slots()
+		served, restricted := tx.Slots().Served()
 		if a = (slotAnswer{Served: !restricted || served.Has(q.Slot)}); !a.Served { // it runs again if a key is due
 			return resp.OK
 		}

@@ -28,6 +28,7 @@ import (
 	"coordd/server/internal/memory"
 	"coordd/server/internal/shards"
 	"coordd/store"
+	"coordd/store/stream"
 )
 
 // PrepareCall is the group call that readies a group to receive slots.
@@ -147,8 +148,8 @@ func (s *Syncer) onceLimits() commands.OnceLimits {
 
 func (s *Syncer) streamLimits() store.StreamLimits {
 	return store.StreamLimits{
-		Node:        store.StreamNodeLimits{Entries: s.Value("stream-node-max-entries"), Bytes: s.Value("stream-node-max-bytes")},
-		Idempotency: store.IdempotencyLimits{Seconds: s.Value("stream-idmp-duration"), PerProducer: s.Value("stream-idmp-maxsize")},
+		Node:        stream.NodeLimits{Entries: s.Value("stream-node-max-entries"), Bytes: s.Value("stream-node-max-bytes")},
+		Idempotency: stream.IdempotencyLimits{Seconds: s.Value("stream-idmp-duration"), PerProducer: s.Value("stream-idmp-maxsize")},
 	}
 }
 

@@ -251,7 +251,7 @@ func TestCostSweepReadsBesideWrites(t *testing.T) {
 			return replies
 		}
 		want, view, got := run(r.store.View(0), core.Read), r.store.View(0), make(chan []byte)
-		view.Detach()
+		view.View().Detach()
 		go func() { got <- run(view, core.Read) }()
 		if run(r.store.Begin(2, sweepTime), core.Write); !bytes.Equal(<-got, want) || !bytes.Equal(run(view, core.Read), want) {
 			t.Errorf("%s: a detached view has seen later writes", kind)

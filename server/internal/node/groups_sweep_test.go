@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"coordd/commands/core"
+	"coordd/internal/hiddenkey"
 	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
@@ -165,10 +166,10 @@ func (p *player) describe(db int, key string) (lines []string) {
 		if hasHiddenItems(tx, key) {
 			reads += "; RESERVEDSCAN k 0 COUNT 9999; SCHEDULESCAN k 0 COUNT 9999"
 		}
-		if tx.Reserved().Type(store.DrainsPrefix+key) != store.NoneType {
+		if tx.Reserved().Type(hiddenkey.DrainsPrefix+key) != store.NoneType {
 			reads += "; PICKINFO k MARKED"
 		}
-		if tx.Reserved().Type(store.RecordsPrefix+key) != store.NoneType {
+		if tx.Reserved().Type(hiddenkey.RecordsPrefix+key) != store.NoneType {
 			reads += "; FAILEDSCAN k 0 COUNT 9999; DEADSCAN k 0 COUNT 9999"
 		}
 		if kind := tx.Type(key); kind != store.NoneType {

@@ -170,7 +170,7 @@ func TestReloadedHoldsTakeWhatWasAccounted(t *testing.T) {
 	before, s := liveHeap(), store.New(ring.SlotOf)
 	tx := s.Begin(1, 1)
 	for i := range 3000 {
-		tx.Hold(strconv.Itoa(i) + strings.Repeat("x", 400))
+		tx.Holds().Add(strconv.Itoa(i) + strings.Repeat("x", 400))
 		tx.Done()
 	}
 	r := replica{Engine: commands.NewEngine(commands.NewTable(), s), t: t, heapBefore: before}

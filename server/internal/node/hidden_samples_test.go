@@ -14,7 +14,7 @@ import (
 )
 
 // hiddenSamplesFile explains its own format.
-const hiddenSamplesFile = "../../../store/testdata/hidden_state.txt"
+const hiddenSamplesFile = "../../../internal/hiddenkey/testdata/samples.txt"
 
 // The keys of all samples have homeTag, which is in the first of two groups. awayKey is in the second.
 var homeTag, awayKey = tagInGroup(0), tagInGroup(1)
@@ -94,7 +94,7 @@ func (s *hiddenSample) stateIn(table *commands.Table, e *commands.Engine) (state
 	}
 	view := e.Freeze().View(ring.SlotOf)
 	hidden := view.Reserved()
-	view.AsOf(0, func() {
+	view.Clocks().AsOf(0, func() {
 		for _, key := range s.keysIn(view) {
 			args := replaced(strings.Fields(reads[hidden.Type(key)]), "k", key)
 			reply := table.Lookup(args[0]).Data(hidden, args)

@@ -23,7 +23,7 @@ import (
 	"coordd/store"
 )
 
-// TestHiddenState takes a sample of each row of the store's hiddenKinds through all that depends on the row.
+// TestHiddenState takes a sample of each row of hiddenkey's kinds through all that depends on the row.
 func TestHiddenState(t *testing.T) {
 	for name, stage := range map[string]func(*hiddenRig){
 		"kinds":        (*hiddenRig).checkKinds,
@@ -303,9 +303,9 @@ func storeWithDeadlineIn(key string) *store.Store {
 
 // readWaits reports whether a read of a key at a later time would wait for the log.
 func readWaits(view *store.Tx, key string, logTime int64) bool {
-	view.CheckDeadlines(logTime)
+	view.DeadlineCheck().Begin(logTime)
 	view.Type(key)
-	return view.TakeOverdue()
+	return view.DeadlineCheck().TakeOverdue()
 }
 
 // checkHiddenStateInBackup restores a backup of the simulated groups, and starts a real node on it.

@@ -12,6 +12,7 @@ import (
 	crossgroupstate "coordd/commands/state/crossgroup"
 	evictstate "coordd/commands/state/evict"
 	"coordd/frontend/shard/shardtest"
+	"coordd/internal/hiddenkey"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -265,7 +266,7 @@ func (r *escrowRig) requireNoRecords() {
 func (r *escrowRig) elements() (visible, reserved int) {
 	r.cluster.Engine(r.owner(r.key)).Inspect(0, func(tx *store.Tx) {
 		_, visible = tx.Size(r.key)
-		_, reserved = tx.Reserved().Size(store.ItemsPrefix + r.key)
+		_, reserved = tx.Reserved().Size(hiddenkey.ItemsPrefix + r.key)
 	})
 	return visible, reserved
 }

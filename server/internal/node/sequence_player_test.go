@@ -13,6 +13,7 @@ import (
 	"coordd/commands/core"
 	"coordd/commands/trait"
 	"coordd/frontend/shard/shardtest"
+	"coordd/internal/hiddenkey"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -279,7 +280,7 @@ func (p *player) expireAll() {
 }
 
 func hasHiddenItems(tx *store.Tx, key string) bool {
-	return tx.Reserved().Type(store.ItemsPrefix+key) != store.NoneType || tx.Reserved().Type(store.SchedulePrefix+key) != store.NoneType
+	return tx.Reserved().Type(hiddenkey.ItemsPrefix+key) != store.NoneType || tx.Reserved().Type(hiddenkey.SchedulePrefix+key) != store.NoneType
 }
 
 // history describes the last few of some steps.

@@ -179,8 +179,8 @@ func (s *stateSweep) checkEnd() {
 			s.Errorf("group %d: the replica that served reads has another state", group)
 		}
 		e.Inspect(0, func(tx *store.Tx) {
-			if e.NextDeadline() != 0 || tx.AnyHeld() || tx.On(store.Leases).Len() > 0 {
-				s.Errorf("group %d is left with deadline %d, %d holds and %d keys of leases", group, e.NextDeadline(), tx.On(store.Holds).Len(), tx.On(store.Leases).Len())
+			if e.NextDeadline() != 0 || tx.Holds().Any() || tx.On(store.Leases).Len() > 0 {
+				s.Errorf("group %d is left with deadline %d, holds (%v) and %d keys of leases", group, e.NextDeadline(), tx.Holds().Any(), tx.On(store.Leases).Len())
 			}
 		})
 	}

@@ -105,7 +105,7 @@ func (r fenceRecords) excess() int { return max(0, r.lru().Len()-fenceLimit(r.tx
 func (r fenceRecords) locked(key string) bool {
 	db, name, _ := strings.Cut(key, ":")
 	held, _ := r.tx.On(mustFence(strconv.Atoi(db))).Lock(name) // a key of another type is no lock
-	return held.Len() > 0 || !r.tx.Serves(name)
+	return held.Len() > 0 || !r.tx.Slots().Serves(name)
 }
 
 func fenceString(tx *store.Tx, key string) (text string, ok bool) {

@@ -35,7 +35,7 @@ func SetLimits(tx *store.Tx, args []string) resp.Reply {
 	t.Retention, _ = core.ParseInt(args[1])
 	t.MaxBytes, _ = core.ParseInt(args[2])
 	if t.store(db); Sessions(db) > 0 {
-		db.SetAlarm(tx.LeaseTime() + 1) // the retention may be shorter now
+		db.Alarm().Set(tx.Clocks().LeaseTime() + 1) // the retention may be shorter now
 	}
 	return resp.OK
 }
@@ -89,13 +89,15 @@ func watch(db *store.Tx, key string, used int64) {
 	setAlarm(db, used+loadTotals(db).Retention*1000)
 }
 
-func setAlarm(db *store.Tx, at int64) { db.SetAlarm((max(at, db.LeaseTime())/1000 + 1) * 1000) }
+func setAlarm(db *store.Tx, at int64) {
+	db.Alarm().Set((max(at, db.Clocks().LeaseTime())/1000 + 1) * 1000)
+}
 
 // Expire forgets a bounded number of idle sessions. It runs at the start of every entry.
 func Expire(tx *store.Tx) {
 	const perEntry, interval = 256, 3 // ms
 	db := tx.On(store.Once)
-	if db.Len() == 0 || db.AlarmPending() || Sessions(db) == 0 {
+	if db.Len() == 0 || db.Alarm().Pending() || Sessions(db) == 0 {
 		return
 	}
 	defer tx.Done()
@@ -106,7 +108,7 @@ func Expire(tx *store.Tx) {
 			return
 		}
 		key, since := idle.At(0)
-		if due := int64(since) + retention; due > tx.LeaseTime() {
+		if due := int64(since) + retention; due > tx.Clocks().LeaseTime() {
 			setAlarm(db, due)
 			return
 		}
@@ -119,5 +121,5 @@ func Expire(tx *store.Tx) {
 			db.Delete(key)
 		}
 	}
-	db.SetAlarm(tx.LeaseTime() + interval)
+	db.Alarm().Set(tx.Clocks().LeaseTime() + interval)
 }

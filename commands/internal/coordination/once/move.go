@@ -36,7 +36,7 @@ func importSessions(tx *store.Tx, _ *slots.Set, data []string) {
 	for len(data) > 0 {
 		acked, _ := core.ParseInt(data[1])
 		records, _ := core.ParseInt(data[2])
-		update(tx.On(store.Once), data[0], uint64(acked), tx.LeaseTime(), data[exportHead:][:records]...)
+		update(tx.On(store.Once), data[0], uint64(acked), tx.Clocks().LeaseTime(), data[exportHead:][:records]...)
 		data = data[exportHead+records:]
 	}
 }

@@ -70,8 +70,10 @@ func admit(db *store.Tx, s session, r Logged) resp.Reply {
 // Record keeps the reply to a request, unless that has a record or has been acknowledged.
 func (r Logged) Record(tx *store.Tx, reply resp.Reply) {
 	record := append(binary.BigEndian.AppendUint64(make([]byte, 0, recordHead+reply.Size()), r.seq), r.digest...)
-	update(tx.On(store.Once), r.key, r.acked, tx.LeaseTime(), core.UnsafeString(reply.Append(record, resp.Wire)))
+	update(tx.On(store.Once), r.key, r.acked, tx.Clocks().LeaseTime(), core.UnsafeString(reply.Append(record, resp.Wire)))
 }
 
 // Acknowledge drops the records that a request acknowledges, and keeps its session alive.
-func (r Logged) Acknowledge(tx *store.Tx) { update(tx.On(store.Once), r.key, r.acked, tx.LeaseTime()) }
+func (r Logged) Acknowledge(tx *store.Tx) {
+	update(tx.On(store.Once), r.key, r.acked, tx.Clocks().LeaseTime())
+}

@@ -4,6 +4,7 @@ import (
 	"coordd/commands/internal/coordination/records"
 	"coordd/commands/internal/handler"
 	"coordd/internal/features"
+	"coordd/internal/hiddenkey"
 	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/store"
@@ -28,15 +29,15 @@ type absenceIndex struct {
 // Other sets must not displace the records of pools. Nor must caches displace those of sets with leased members,
 // which may be pools by their prefix.
 var (
-	poolIndex   = absenceIndex{store.AbsenceIndex, 1}
-	leasedIndex = absenceIndex{store.LeasedAbsenceIndex, 1}
-	unsureIndex = absenceIndex{store.UnsureAbsenceIndex, 20}
+	poolIndex   = absenceIndex{hiddenkey.AbsenceIndex, 1}
+	leasedIndex = absenceIndex{hiddenkey.LeasedAbsenceIndex, 1}
+	unsureIndex = absenceIndex{hiddenkey.UnsureAbsenceIndex, 20}
 )
 
 const reasonExpired = "its heartbeats stopped"
 
 func absencesOf(tx *store.Tx, pool string) *store.Hash {
-	return hiddenHash(tx, store.AbsencesPrefix, pool)
+	return hiddenHash(tx, hiddenkey.AbsencesPrefix, pool)
 }
 
 // OnExpiry records members that have expired.
@@ -84,7 +85,7 @@ func poolFail(tx *store.Tx, args []string) resp.Reply {
 
 func poolForget(tx *store.Tx, args []string) resp.Reply {
 	tx.Type(args[1]) // the lookup records members that have just expired
-	if !removeHidden(tx, store.AbsencesPrefix, args[1], args[2]) {
+	if !removeHidden(tx, hiddenkey.AbsencesPrefix, args[1], args[2]) {
 		return resp.Int(0)
 	}
 	return resp.Int(1)
@@ -106,7 +107,7 @@ func (x absenceIndex) record(tx *store.Tx, pool, member string, absence records.
 		h.Put(field, value)
 		h.SetMemberExpiry(field, tx.ExpiryIn(store.LogClock, absenceRetention))
 	}
-	put(store.AbsencesPrefix+pool, member, absence.Encode())
+	put(hiddenkey.AbsencesPrefix+pool, member, absence.Encode())
 	put(x.key, name, "")
 	return true
 }
@@ -120,7 +121,7 @@ func makeRoomInPool(tx *store.Tx, pool, member string) bool {
 	if absences.MemberDeadline(oldest) > tx.ExpiryIn(store.LogClock, absenceRetention-minAbsenceAge).At {
 		return false
 	}
-	return removeHidden(tx, store.AbsencesPrefix, pool, oldest)
+	return removeHidden(tx, hiddenkey.AbsencesPrefix, pool, oldest)
 }
 
 // makeRoom drops up to two records, so that too many of them shrink by one.
@@ -134,8 +135,8 @@ func (x absenceIndex) makeRoom(tx *store.Tx, name string) bool {
 		oldest := index.FirstToExpire(store.LogClock)
 		index.Remove(oldest)
 		size, names := handler.MustCutUvarint(oldest)
-		if pool, member := names[:size], names[size:]; !tx.Held(pool) { // or it stays for its day
-			removeHidden(tx, store.AbsencesPrefix, pool, member)
+		if pool, member := names[:size], names[size:]; !tx.Holds().Has(pool) { // or it stays for its day
+			removeHidden(tx, hiddenkey.AbsencesPrefix, pool, member)
 		}
 	}
 	return limit > 0

@@ -3,6 +3,7 @@ package pick
 import (
 	"coordd/commands/internal/handler"
 	"coordd/internal/features"
+	"coordd/internal/hiddenkey"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -55,7 +56,7 @@ func poolRetire(tx *store.Tx, args []string) resp.Reply {
 	if t := tx.Type(pool); t == store.SetType || t == store.ZSetType {
 		return errHasMembers
 	}
-	hadDrains := tx.Reserved().Delete(store.DrainsPrefix + pool)
+	hadDrains := tx.Reserved().Delete(hiddenkey.DrainsPrefix + pool)
 	hadRecords := tx.ForgetAbsences(pool)
 	if !hadDrains && !hadRecords {
 		return resp.Int(0)

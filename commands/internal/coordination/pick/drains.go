@@ -8,6 +8,7 @@ import (
 	"coordd/commands/internal/coordination/records"
 	"coordd/commands/internal/handler"
 	"coordd/internal/features"
+	"coordd/internal/hiddenkey"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -20,7 +21,9 @@ const (
 )
 
 // drainsOf returns the records of a pool's drains by member, or nil.
-func drainsOf(tx *store.Tx, pool string) *store.Hash { return hiddenHash(tx, store.DrainsPrefix, pool) }
+func drainsOf(tx *store.Tx, pool string) *store.Hash {
+	return hiddenHash(tx, hiddenkey.DrainsPrefix, pool)
+}
 
 func hiddenHash(tx *store.Tx, prefix, pool string) *store.Hash {
 	if tx.FeatureVersion() < features.V7 {
@@ -94,7 +97,7 @@ func poolDrain(tx *store.Tx, args []string) resp.Reply {
 	if hasReason {
 		drain.Reason = args[4]
 	}
-	drains, _ := tx.Reserved().MakeHash(store.DrainsPrefix + pool)
+	drains, _ := tx.Reserved().MakeHash(hiddenkey.DrainsPrefix + pool)
 	drains.Put(member, drain.Encode())
 	if exists {
 		return resp.Int(0)
@@ -106,7 +109,7 @@ func poolDrain(tx *store.Tx, args []string) resp.Reply {
 
 func poolUndrain(tx *store.Tx, args []string) resp.Reply {
 	pool, member := args[1], args[2]
-	if !removeHidden(tx, store.DrainsPrefix, pool, member) {
+	if !removeHidden(tx, hiddenkey.DrainsPrefix, pool, member) {
 		return resp.Int(0)
 	}
 	tx.DeclarePool(pool) // until now the drain said so

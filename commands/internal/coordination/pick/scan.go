@@ -7,6 +7,7 @@ import (
 	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/handler"
 	"coordd/internal/features"
+	"coordd/internal/hiddenkey"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -104,10 +105,10 @@ func (c candidates) scan(cursor uint64, count int, visit func(name string)) (nex
 
 // emptyPoolOf returns the name of a pool without a key, for just one of its hidden keys.
 func (c candidates) emptyPoolOf(hiddenKey string) (name string, ok bool) {
-	name, ok = strings.CutPrefix(hiddenKey, store.DrainsPrefix)
+	name, ok = strings.CutPrefix(hiddenKey, hiddenkey.DrainsPrefix)
 	if !ok {
-		name, ok = strings.CutPrefix(hiddenKey, store.AbsencesPrefix)
+		name, ok = strings.CutPrefix(hiddenKey, hiddenkey.AbsencesPrefix)
 		ok = ok && drainsOf(c.tx, name) == nil
 	}
-	return name, ok && c.tx.Serves(name) && c.tx.Type(name) == store.NoneType
+	return name, ok && c.tx.Slots().Serves(name) && c.tx.Type(name) == store.NoneType
 }

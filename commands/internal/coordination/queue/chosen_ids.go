@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"coordd/internal/hiddenkey"
 	"coordd/internal/varint"
 	"coordd/store"
 )
@@ -13,7 +14,7 @@ type chosenIDs struct {
 }
 
 func chosenIDsOf(tx *store.Tx, list string) chosenIDs {
-	return chosenIDs{tx.Reserved(), store.JobIDsPrefix + list}
+	return chosenIDs{tx.Reserved(), hiddenkey.JobIDsPrefix + list}
 }
 
 // idRecord is the value of an ID, in Unix ms. Its encoding is part of the snapshot format.

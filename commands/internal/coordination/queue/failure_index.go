@@ -27,15 +27,15 @@ type failureLog struct {
 }
 
 func failuresOf(tx *store.Tx, list string) failureLog {
-	return failureLog{records.Of(tx, list), tx, store.RecordsPrefix + list}
+	return failureLog{records.Of(tx, list), tx, hiddenkey.RecordsPrefix + list}
 }
 
 func deadFailuresOf(tx *store.Tx, deadList string) failureLog {
-	return failureLog{records.OfElements(tx, deadList), tx, store.DeadPrefix + deadList}
+	return failureLog{records.OfElements(tx, deadList), tx, hiddenkey.DeadPrefix + deadList}
 }
 
 func logNamed(tx *store.Tx, name string) failureLog {
-	if name[:1] == store.DeadPrefix {
+	if name[:1] == hiddenkey.DeadPrefix {
 		return deadFailuresOf(tx, name[1:])
 	}
 	return failuresOf(tx, name[1:])
@@ -64,7 +64,7 @@ func dropOldest(tx *store.Tx) {
 	name, _ := ages.At(0)
 	oldest := logNamed(tx, name)
 	switch owner := name[1:]; {
-	case tx.Held(owner), !tx.Serves(owner): // it must not change now, and is indexed again when it is used
+	case tx.Holds().Has(owner), !tx.Slots().Serves(owner): // it must not change now, and is indexed again when it is used
 		oldest.setIndexed(0)
 	case oldest.Len() != indexedSize(tx, name):
 		oldest.index()

@@ -6,6 +6,7 @@ import (
 	"coordd/commands/core"
 	"coordd/commands/errs"
 	"coordd/commands/internal/handler"
+	"coordd/internal/hiddenkey"
 	"coordd/internal/varint"
 	"coordd/resp"
 	"coordd/store"
@@ -27,12 +28,12 @@ const (
 )
 
 func (f flow) get(field string) string {
-	text, _ := f.tx.Reserved().PeekField(store.FlowPrefix+f.list, field)
+	text, _ := f.tx.Reserved().PeekField(hiddenkey.FlowPrefix+f.list, field)
 	return text
 }
 
 func (f flow) open() *store.Hash {
-	fields, _ := f.tx.Reserved().MakeHash(store.FlowPrefix + f.list)
+	fields, _ := f.tx.Reserved().MakeHash(hiddenkey.FlowPrefix + f.list)
 	return fields
 }
 

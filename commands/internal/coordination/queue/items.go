@@ -6,15 +6,16 @@ import (
 	"coordd/commands/core"
 	"coordd/commands/internal/handler"
 	"coordd/internal/features"
+	"coordd/internal/hiddenkey"
 	"coordd/internal/varint"
 	"coordd/store"
 )
 
 // Key prefixes in the companion database. They are part of the snapshot format.
 const (
-	itemsPrefix    = store.ItemsPrefix    // hash of ticket to item
-	triesPrefix    = store.TriesPrefix    // hash of requeued value to delivery counts, latest first
-	returnedPrefix = store.ReturnedPrefix // sorted set; see returnedItems
+	itemsPrefix    = hiddenkey.ItemsPrefix    // hash of ticket to item
+	triesPrefix    = hiddenkey.TriesPrefix    // hash of requeued value to delivery counts, latest first
+	returnedPrefix = hiddenkey.ReturnedPrefix // sorted set; see returnedItems
 )
 
 // ListOfItems returns the list whose reservations are under a key of the companion database.
@@ -172,7 +173,7 @@ func OnExpiry(hidden *store.Tx, key, field, text string) {
 		reviewRegistration(tx, field, text)
 		return
 	}
-	if list, ok := strings.CutPrefix(key, store.FlowPrefix); ok {
+	if list, ok := strings.CutPrefix(key, hiddenkey.FlowPrefix); ok {
 		flow{tx, list}.expired(field)
 		return
 	}

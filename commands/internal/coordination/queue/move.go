@@ -7,12 +7,13 @@ import (
 
 	"coordd/commands/core"
 	"coordd/internal/features"
+	"coordd/internal/hiddenkey"
 	"coordd/internal/slots"
 	"coordd/store"
 )
 
 // MoveWithLists makes reservations, delivery counts, failures and scheduled items move with the slot of their list.
-func MoveWithLists(s *store.Store) { s.OnReservedKey(store.ListOf, registryKey) }
+func MoveWithLists(s *store.Store) { s.OnReservedKey(hiddenkey.ListOf, registryKey) }
 
 // SlotState moves the entries of the queue registry.
 var SlotState = core.SlotState{Name: "queues", Release: releaseNames, Export: exportNames, Import: importNames, Purge: purgeNames}

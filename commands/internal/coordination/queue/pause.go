@@ -6,6 +6,7 @@ import (
 	"coordd/commands/internal/coordination/records"
 	"coordd/commands/internal/handler"
 	"coordd/internal/features"
+	"coordd/internal/hiddenkey"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -93,7 +94,7 @@ func (f flow) describePause(o pauseOptions, isNew bool) {
 // pauseFields are those of QUEUESCAN.
 func (f flow) pauseFields() []resp.Reply {
 	var until int64
-	if fields, _ := f.tx.Reserved().Hash(store.FlowPrefix + f.list); fields != nil {
+	if fields, _ := f.tx.Reserved().Hash(hiddenkey.FlowPrefix + f.list); fields != nil {
 		until = f.tx.WallTime(fields.MemberExpiry(pauseField))
 	}
 	p := f.pause()

@@ -8,6 +8,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
+	"coordd/internal/hiddenkey"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -35,8 +36,8 @@ func TestMemoryOfTriesIsBounded(t *testing.T) {
 		do("RPOP", "q")
 	}
 	look := core.Spec{Name: "look", Flags: core.Read, Data: func(tx *store.Tx, _ []string) resp.Reply {
-		_, byValue := tx.Reserved().Size(store.TriesPrefix + "q")
-		_, byPosition := tx.Reserved().Size(store.ReturnedPrefix + "q")
+		_, byValue := tx.Reserved().Size(hiddenkey.TriesPrefix + "q")
+		_, byPosition := tx.Reserved().Size(hiddenkey.ReturnedPrefix + "q")
 		return resp.Int(int64(byValue + byPosition))
 	}}
 	if n := e.View(0, 0, 0, &look, nil).Int; n > 100 {

@@ -175,7 +175,7 @@ func reviewRegistration(tx *store.Tx, list, text string) {
 	}
 	left := min(r.used-tx.Now(), 0) + retentionOf(tx, list, r)
 	switch {
-	case tx.Held(list): // its log must not change now
+	case tx.Holds().Has(list): // its log must not change now
 		putRegistration(tx, list, r, registryTimeout)
 	case hasItems:
 		putRegistration(tx, list, r, registryTimeout)

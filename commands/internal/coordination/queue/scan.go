@@ -62,7 +62,7 @@ func (l limits) fields() []resp.Reply {
 func registeredQueues(tx *store.Tx, o handler.ScanOptions, visit func(string)) uint64 {
 	names, _ := tx.Reserved().Hash(registryKey)
 	return handler.ScanPage(tx, o, names.Scan, func(name, _ string) {
-		if tx.Serves(name) {
+		if tx.Slots().Serves(name) {
 			visit(name)
 		}
 	})

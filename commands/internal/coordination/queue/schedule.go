@@ -11,13 +11,14 @@ import (
 	"coordd/commands/internal/coordination/listing"
 	"coordd/commands/internal/handler"
 	"coordd/internal/features"
+	"coordd/internal/hiddenkey"
 	"coordd/resp"
 	"coordd/store"
 )
 
 // A list's scheduled items are a hash in the companion database, by ID. Each is due at the deadline of
 // its field. One entry pushes the item and removes or advances that deadline, so it is pushed once.
-const schedulePrefix = store.SchedulePrefix
+const schedulePrefix = hiddenkey.SchedulePrefix
 
 const (
 	// maxScheduleMillis is a century. It prevents overflows, and catches a time in micro- or nanoseconds.

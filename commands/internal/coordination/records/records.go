@@ -10,6 +10,7 @@ import (
 
 	"coordd/commands/core"
 	"coordd/commands/internal/handler"
+	"coordd/internal/hiddenkey"
 	"coordd/internal/varint"
 	"coordd/store"
 )
@@ -70,10 +71,12 @@ type Log struct {
 }
 
 // Of returns the log of a name in a client's database.
-func Of(tx *store.Tx, name string) Log { return Log{tx.Reserved(), store.RecordsPrefix + name} }
+func Of(tx *store.Tx, name string) Log { return Log{tx.Reserved(), hiddenkey.RecordsPrefix + name} }
 
 // OfElements returns a second log, about the elements of a list. A dead-letter list can have both.
-func OfElements(tx *store.Tx, list string) Log { return Log{tx.Reserved(), store.DeadPrefix + list} }
+func OfElements(tx *store.Tx, list string) Log {
+	return Log{tx.Reserved(), hiddenkey.DeadPrefix + list}
+}
 
 func (l Log) read() *store.List {
 	list, _ := l.hidden.List(l.key)

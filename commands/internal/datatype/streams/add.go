@@ -10,6 +10,7 @@ import (
 	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/stream"
 )
 
 // addOptions holds the arguments of XADD before the fields, and in XTRIM.
@@ -18,7 +19,7 @@ type addOptions struct {
 	trims  bool // a threshold was given
 	trim   store.StreamTrim
 	fixed  bool // XADD: an id was given, not "*"
-	id     store.StreamID
+	id     stream.ID
 	anySeq bool // of the id only the ms were given
 	rest   int  // XADD: the index of what follows the id
 
@@ -124,7 +125,7 @@ func (o *addOptions) setLimit(tx *store.Tx, limit int64, limited, add bool) (ref
 }
 
 // parseNewID reads the id of an entry to add; anySeq says that it was "<ms>-*".
-func parseNewID(arg string) (id store.StreamID, anySeq, ok bool) {
+func parseNewID(arg string) (id stream.ID, anySeq, ok bool) {
 	if millis, seq, _ := strings.Cut(arg, "-"); seq == "*" {
 		id, ok = parseID(millis, 0)
 		return id, true, ok
@@ -134,14 +135,14 @@ func parseNewID(arg string) (id store.StreamID, anySeq, ok bool) {
 }
 
 // next is the id of an entry that comes after last; false when it would not.
-func (o *addOptions) next(last store.StreamID, now int64) (id store.StreamID, ok bool) {
+func (o *addOptions) next(last stream.ID, now int64) (id stream.ID, ok bool) {
 	switch {
 	case o.fixed && o.anySeq && o.id.Millis == last.Millis:
-		return store.StreamID{Millis: last.Millis, Seq: last.Seq + 1}, last.Seq < math.MaxUint64
+		return stream.ID{Millis: last.Millis, Seq: last.Seq + 1}, last.Seq < math.MaxUint64
 	case o.fixed:
 		return o.id, last.Before(o.id)
 	case uint64(now) > last.Millis:
-		return store.StreamID{Millis: uint64(now)}, true
+		return stream.ID{Millis: uint64(now)}, true
 	}
 	return last.Next()
 }
@@ -154,7 +155,7 @@ func xadd(tx *store.Tx, args []string) resp.Reply {
 	if n := len(args) - o.rest; n < 2 || n%2 == 1 {
 		return errs.Arity("xadd")
 	}
-	if o.fixed && !o.anySeq && o.id == (store.StreamID{}) {
+	if o.fixed && !o.anySeq && o.id == (stream.ID{}) {
 		return errAddZero
 	}
 	s, err := tx.Stream(args[1])
@@ -170,7 +171,7 @@ func xadd(tx *store.Tx, args []string) resp.Reply {
 		s.CountDuplicate()
 		return idReply(id)
 	}
-	if s.Last() == store.MaxStreamID {
+	if s.Last() == stream.MaxID {
 		return errAddLast
 	}
 	id, ok := o.next(s.Last(), tx.Now())

@@ -8,12 +8,13 @@ import (
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/stream"
 )
 
 // autoClaimOptions are the arguments after the consumer in XAUTOCLAIM.
 type autoClaimOptions struct {
 	minIdle int64
-	from    store.StreamID
+	from    stream.ID
 	count   int64
 	justID  bool
 }
@@ -63,7 +64,7 @@ func xautoClaim(tx *store.Tx, args []string) resp.Reply {
 	if core.RefusesConsumer(tx, s, args[2], args[3], false) {
 		return errs.OOM
 	}
-	c := claim{consumer: args[3], at: now, retryCount: store.Unknown, justID: o.justID}
+	c := claim{consumer: args[3], at: now, retryCount: stream.Unknown, justID: o.justID}
 	c.open(tx, args[1], args[2])
 	gone := handler.NewReply(tx, resp.ArrayKind, 0)
 	p, more := c.g.NextPending(o.from)
@@ -84,7 +85,7 @@ func xautoClaim(tx *store.Tx, args []string) resp.Reply {
 		}
 	}
 	c.close(now)
-	next := store.StreamID{}
+	next := stream.ID{}
 	if more {
 		next = p.ID
 	}

@@ -6,6 +6,7 @@ import (
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/stream"
 )
 
 func xack(tx *store.Tx, args []string) resp.Reply {
@@ -34,7 +35,7 @@ func xack(tx *store.Tx, args []string) resp.Reply {
 // claim is what XCLAIM and XAUTOCLAIM do to one pending entry after another.
 type claim struct {
 	s          *store.Stream
-	g          *store.Group
+	g          *stream.Group
 	consumer   string
 	at         int64 // the log time (ms) of the delivery
 	retryCount int64 // of the delivery; Unknown counts on
@@ -51,9 +52,9 @@ func (c *claim) open(tx *store.Tx, key, group string) {
 }
 
 // take makes an entry that is in the stream pending for the consumer.
-func (c *claim) take(tx *store.Tx, p store.Pending) {
+func (c *claim) take(tx *store.Tx, p stream.Pending) {
 	p.Consumer, p.At = c.consumer, c.at
-	if c.retryCount != store.Unknown {
+	if c.retryCount != stream.Unknown {
 		p.Deliveries = c.retryCount
 	} else if !c.justID {
 		p.Deliveries = nextDelivery(tx, p.Deliveries)
@@ -75,18 +76,18 @@ func (c *claim) close(now int64) {
 
 // claimOptions are the arguments after the ids in XCLAIM.
 type claimOptions struct {
-	ids        []store.StreamID
+	ids        []stream.ID
 	at         int64 // Unknown: now
 	retryCount int64 // below 0: Unknown
 	force      bool
 	justID     bool
-	last       store.StreamID
+	last       stream.ID
 }
 
 // parseClaim reads what follows the minimal time of XCLAIM. The first argument that
 // is not an ID ends the ids.
 func parseClaim(args []string, now int64) (o claimOptions, refusal resp.Reply) {
-	o.at, o.retryCount = store.Unknown, store.Unknown
+	o.at, o.retryCount = stream.Unknown, stream.Unknown
 	i := 0
 	for ; i < len(args); i++ {
 		id, ok := parseID(args[i], 0)
@@ -153,7 +154,7 @@ func xclaim(tx *store.Tx, args []string) resp.Reply {
 	if o.at < 0 || o.at > now { // a client's clock may be ahead of this one
 		o.at = now
 	}
-	c := claim{consumer: args[3], at: o.at, retryCount: max(o.retryCount, store.Unknown), justID: o.justID}
+	c := claim{consumer: args[3], at: o.at, retryCount: max(o.retryCount, stream.Unknown), justID: o.justID}
 	c.open(tx, args[1], args[2])
 	if c.g.Last().Before(o.last) {
 		c.g.SetLast(o.last, c.g.Read())
@@ -166,7 +167,7 @@ func xclaim(tx *store.Tx, args []string) resp.Reply {
 		case pending && (minIdle <= 0 || now-p.At >= minIdle || c.g.Unowned(p)):
 			c.take(tx, p)
 		case !pending && o.force:
-			c.take(tx, store.Pending{ID: id, Deliveries: 1})
+			c.take(tx, stream.Pending{ID: id, Deliveries: 1})
 		}
 	}
 	c.close(now)

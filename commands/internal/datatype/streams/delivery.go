@@ -9,11 +9,12 @@ import (
 	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/stream"
 )
 
 // deliver makes an entry pending for a consumer. Feature version 1 cannot store the
 // order of deliveries.
-func deliver(tx *store.Tx, g *store.Group, p store.Pending) {
+func deliver(tx *store.Tx, g *stream.Group, p stream.Pending) {
 	if tx.FeatureVersion() < features.V2 {
 		g.Assign(p)
 	} else {
@@ -52,10 +53,10 @@ func ClaimProbe(args []string) func(*store.Tx) bool {
 
 // idleEntries returns the entries that CLAIM selects, longest idle first. It skips
 // deleted entries, which stay pending.
-func (o *xreadOptions) idleEntries(tx *store.Tx, s *store.Stream, g *store.Group) (idle []store.Pending) {
+func (o *xreadOptions) idleEntries(tx *store.Tx, s *store.Stream, g *stream.Group) (idle []stream.Pending) {
 	const stepsPerEntry = 16
 	now, toil := tx.Now(), tx.Toil()
-	g.EachPendingByTime(func(p store.Pending) bool {
+	g.EachPendingByTime(func(p stream.Pending) bool {
 		if max(now-p.At, 0) < o.minIdle {
 			return false
 		}
@@ -69,11 +70,11 @@ func (o *xreadOptions) idleEntries(tx *store.Tx, s *store.Stream, g *store.Group
 }
 
 // claimIdle delivers the idle entries to the consumer.
-func (o *xreadOptions) claimIdle(tx *store.Tx, s *store.Stream, g *store.Group, entries *resp.Builder) {
+func (o *xreadOptions) claimIdle(tx *store.Tx, s *store.Stream, g *stream.Group, entries *resp.Builder) {
 	now, idle := tx.Now(), o.idleEntries(tx, s, g)
 	for _, p := range idle {
 		entries.Add(withDelivery(entryAt(s, p.ID), max(now-p.At, 0), p.Deliveries))
-		g.Deliver(store.Pending{ID: p.ID, Consumer: o.consumer, At: now, Deliveries: nextDelivery(tx, p.Deliveries)})
+		g.Deliver(stream.Pending{ID: p.ID, Consumer: o.consumer, At: now, Deliveries: nextDelivery(tx, p.Deliveries)})
 	}
 	if len(idle) > 0 {
 		g.SawConsumer(o.consumer, now, true)

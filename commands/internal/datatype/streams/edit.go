@@ -6,6 +6,7 @@ import (
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/stream"
 )
 
 func xdel(tx *store.Tx, args []string) resp.Reply {
@@ -38,7 +39,7 @@ func xsetID(tx *store.Tx, args []string) resp.Reply {
 	if !ok {
 		return errStreamID
 	}
-	added, deleted := int64(store.Unknown), store.StreamID{}
+	added, deleted := int64(stream.Unknown), stream.ID{}
 	for i := 3; i < len(args); i += 2 {
 		switch {
 		case handler.IsKeyword(args[i], "ENTRIESADDED") && i+1 < len(args):
@@ -67,13 +68,13 @@ func xsetID(tx *store.Tx, args []string) resp.Reply {
 		return errSetIDOldDeleted
 	case s.Len() > 0 && last.Before(s.Top()):
 		return errSetIDTop
-	case added != store.Unknown && added < int64(s.Len()):
+	case added != stream.Unknown && added < int64(s.Len()):
 		return errSetIDAdded
 	}
-	if added == store.Unknown {
+	if added == stream.Unknown {
 		added = s.Added()
 	}
-	if deleted == (store.StreamID{}) {
+	if deleted == (stream.ID{}) {
 		deleted = s.Deleted()
 	}
 	s, _ = tx.MakeStream(args[1]) // it is a stream

@@ -6,6 +6,7 @@ import (
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/stream"
 )
 
 // groupOptions are the arguments after the id in XGROUP CREATE and SETID.
@@ -15,7 +16,7 @@ type groupOptions struct {
 }
 
 func parseGroupOptions(args []string, create bool) (o groupOptions, refusal resp.Reply) {
-	o.read = store.Unknown
+	o.read = stream.Unknown
 	for i := 5; i < len(args); i++ {
 		switch {
 		case create && handler.IsKeyword(args[i], "MKSTREAM"):
@@ -25,7 +26,7 @@ func parseGroupOptions(args []string, create bool) (o groupOptions, refusal resp
 			var ok bool
 			if o.read, ok = core.ParseInt(args[i]); !ok {
 				return o, errs.NotInteger
-			} else if o.read < store.Unknown {
+			} else if o.read < stream.Unknown {
 				return o, errEntriesRead
 			}
 		default:
@@ -36,7 +37,7 @@ func parseGroupOptions(args []string, create bool) (o groupOptions, refusal resp
 }
 
 // groupID reads the id of a group: "$" is the last of the stream.
-func groupID(s *store.Stream, arg string, parse func(arg string, missing uint64) (store.StreamID, bool)) (id store.StreamID, ok bool) {
+func groupID(s *store.Stream, arg string, parse func(arg string, missing uint64) (stream.ID, bool)) (id stream.ID, ok bool) {
 	if arg == "$" {
 		return s.Last(), true
 	}
@@ -73,7 +74,7 @@ func xgroupCreate(tx *store.Tx, args []string) resp.Reply {
 }
 
 // openGroup is a group for changing; without it the error that XGROUP returns.
-func openGroup(tx *store.Tx, key, name string) (s *store.Stream, g *store.Group, refusal resp.Reply) {
+func openGroup(tx *store.Tx, key, name string) (s *store.Stream, g *stream.Group, refusal resp.Reply) {
 	s, err := tx.Stream(key)
 	switch {
 	case err != nil:

@@ -8,21 +8,21 @@ import (
 	"coordd/commands/core"
 	"coordd/commands/errs"
 	"coordd/resp"
-	"coordd/store"
+	"coordd/store/stream"
 )
 
-func idReply(id store.StreamID) resp.Reply { return resp.Bulk(idText(id)) }
+func idReply(id stream.ID) resp.Reply { return resp.Bulk(idText(id)) }
 
-func idText(id store.StreamID) string { return string(appendID(make([]byte, 0, maxIDBytes), id)) }
+func idText(id stream.ID) string { return string(appendID(make([]byte, 0, maxIDBytes), id)) }
 
 const maxIDBytes = 41
 
-func appendID(b []byte, id store.StreamID) []byte {
+func appendID(b []byte, id stream.ID) []byte {
 	return strconv.AppendUint(append(strconv.AppendUint(b, id.Millis, 10), '-'), id.Seq, 10)
 }
 
 // parseID reads "<ms>-<seq>", or "<ms>" where the number is to be missing.
-func parseID(arg string, missing uint64) (id store.StreamID, ok bool) {
+func parseID(arg string, missing uint64) (id stream.ID, ok bool) {
 	const most = 127
 	if len(arg) > most {
 		return id, false
@@ -56,18 +56,18 @@ func parseUnsigned(s string) (uint64, bool) {
 }
 
 // parseBound reads an id, or - or + for the first and the last there can be.
-func parseBound(arg string, missing uint64) (id store.StreamID, ok bool) {
+func parseBound(arg string, missing uint64) (id stream.ID, ok bool) {
 	switch arg {
 	case "-":
-		return store.StreamID{}, true
+		return stream.ID{}, true
 	case "+":
-		return store.MaxStreamID, true
+		return stream.MaxID, true
 	}
 	return parseID(arg, missing)
 }
 
 // parseStart reads the beginning of an interval; a ( before it leaves it out.
-func parseStart(arg string) (id store.StreamID, refusal resp.Reply) {
+func parseStart(arg string) (id stream.ID, refusal resp.Reply) {
 	id, open, ok := parseEnds(arg, 0)
 	if !ok {
 		return id, errStreamID
@@ -82,7 +82,7 @@ func parseStart(arg string) (id store.StreamID, refusal resp.Reply) {
 
 // parseStop is parseStart for the end of an interval. Without a number it is the
 // last of its ms.
-func parseStop(arg string) (id store.StreamID, refusal resp.Reply) {
+func parseStop(arg string) (id stream.ID, refusal resp.Reply) {
 	id, open, ok := parseEnds(arg, math.MaxUint64)
 	if !ok {
 		return id, errStreamID
@@ -95,7 +95,7 @@ func parseStop(arg string) (id store.StreamID, refusal resp.Reply) {
 	return id, resp.Reply{}
 }
 
-func parseEnds(arg string, missing uint64) (id store.StreamID, open, ok bool) {
+func parseEnds(arg string, missing uint64) (id stream.ID, open, ok bool) {
 	if len(arg) > 1 && arg[0] == '(' {
 		id, ok = parseID(arg[1:], missing)
 		return id, true, ok
@@ -105,8 +105,8 @@ func parseEnds(arg string, missing uint64) (id store.StreamID, open, ok bool) {
 }
 
 // parseIDs reads all of several ids, or none.
-func parseIDs(args []string) (ids []store.StreamID, refusal resp.Reply) {
-	ids = make([]store.StreamID, len(args))
+func parseIDs(args []string) (ids []stream.ID, refusal resp.Reply) {
+	ids = make([]stream.ID, len(args))
 	for i, arg := range args {
 		var ok bool
 		if ids[i], ok = parseID(arg, 0); !ok {

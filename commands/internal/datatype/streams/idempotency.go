@@ -12,6 +12,7 @@ import (
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/stream"
 )
 
 // idempotencyOption is XADD's IDMP or IDMPAUTO. The zero value means neither.
@@ -46,11 +47,11 @@ func (o *idempotencyOption) parse(args []string, i int) (last int, refusal resp.
 }
 
 // key identifies the message with these fields and values.
-func (o idempotencyOption) key(fields []string) store.MessageKey {
+func (o idempotencyOption) key(fields []string) stream.MessageKey {
 	if o.given() && o.name == "" {
-		return store.MessageKey{Producer: o.producer, Name: contentName(fields)}
+		return stream.MessageKey{Producer: o.producer, Name: contentName(fields)}
 	}
-	return store.MessageKey{Producer: o.producer, Name: o.name}
+	return stream.MessageKey{Producer: o.producer, Name: o.name}
 }
 
 // contentName derives a message's name from its field-value pairs, in any order. Names are
@@ -85,7 +86,7 @@ func xcfgSet(tx *store.Tx, args []string) resp.Reply {
 }
 
 // parseIdempotencyLimits reads the options of XCFGSET. A limit that is not given is 0.
-func parseIdempotencyLimits(args []string) (l store.IdempotencyLimits, refusal resp.Reply) {
+func parseIdempotencyLimits(args []string) (l stream.IdempotencyLimits, refusal resp.Reply) {
 	const maxSeconds, maxPerProducer = 86400, 10000
 	if len(args) == 0 {
 		return l, errNoParameter

@@ -6,6 +6,7 @@ import (
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/stream"
 )
 
 // streamOf is a stream that must be there.
@@ -32,9 +33,9 @@ func xinfoConsumers(tx *store.Tx, args []string) resp.Reply {
 		return errNoGroupOfKey(args[2], args[3])
 	}
 	rows := handler.NewReply(tx, resp.ArrayKind, 0)
-	g.EachConsumer(func(c *store.Consumer) {
-		inactive := int64(store.Unknown)
-		if c.Active() != store.Unknown {
+	g.EachConsumer(func(c *stream.Consumer) {
+		inactive := int64(stream.Unknown)
+		if c.Active() != stream.Unknown {
 			inactive = tx.Now() - c.Active()
 		}
 		rows.Add(resp.Map(
@@ -52,7 +53,7 @@ func xinfoGroups(tx *store.Tx, args []string) resp.Reply {
 		return refusal
 	}
 	rows := handler.NewReply(tx, resp.ArrayKind, 0)
-	s.EachGroup(func(g *store.Group) {
+	s.EachGroup(func(g *stream.Group) {
 		rows.Add(resp.Map(
 			resp.Bulk("name"), resp.Bulk(g.Name()),
 			resp.Bulk("consumers"), resp.Int(int64(g.Consumers())),
@@ -64,14 +65,14 @@ func xinfoGroups(tx *store.Tx, args []string) resp.Reply {
 	return rows.Reply()
 }
 
-func readReply(g *store.Group) resp.Reply {
-	if g.Read() == store.Unknown {
+func readReply(g *stream.Group) resp.Reply {
+	if g.Read() == stream.Unknown {
 		return resp.Null
 	}
 	return resp.Int(g.Read())
 }
 
-func lagReply(s *store.Stream, g *store.Group) resp.Reply {
+func lagReply(s *store.Stream, g *stream.Group) resp.Reply {
 	lag, known := lagOf(s, g)
 	if !known {
 		return resp.Null
@@ -143,16 +144,16 @@ func parseInfoStream(args []string) (full bool, count int64, refusal resp.Reply)
 
 func fullInfo(tx *store.Tx, s *store.Stream, count int64) []resp.Reply {
 	t := newCollector(tx, count)
-	s.Range(store.StreamID{}, store.MaxStreamID, t.take)
+	s.Range(stream.ID{}, stream.MaxID, t.take)
 	groups := handler.NewReply(tx, resp.ArrayKind, 0)
-	s.EachGroup(func(g *store.Group) {
+	s.EachGroup(func(g *stream.Group) {
 		pending := handler.NewReply(tx, resp.ArrayKind, 0)
 		consumers := handler.NewReply(tx, resp.ArrayKind, 0)
-		g.EachPending(store.StreamID{}, store.MaxStreamID, func(p store.Pending) bool {
+		g.EachPending(stream.ID{}, stream.MaxID, func(p stream.Pending) bool {
 			pending.Add(resp.Array(idReply(p.ID), resp.Bulk(p.Consumer), resp.Int(p.At), resp.Int(p.Deliveries)))
 			return count == 0 || int64(pending.Len()) < count
 		})
-		g.EachConsumer(func(c *store.Consumer) { consumers.Add(consumerInfo(tx, g, c, count)) })
+		g.EachConsumer(func(c *stream.Consumer) { consumers.Add(consumerInfo(tx, g, c, count)) })
 		groups.Add(resp.Map(
 			resp.Bulk("name"), resp.Bulk(g.Name()),
 			resp.Bulk("last-delivered-id"), idReply(g.Last()),
@@ -165,9 +166,9 @@ func fullInfo(tx *store.Tx, s *store.Stream, count int64) []resp.Reply {
 	return []resp.Reply{resp.Bulk("entries"), t.taken.Reply(), resp.Bulk("groups"), groups.Reply()}
 }
 
-func consumerInfo(tx *store.Tx, g *store.Group, c *store.Consumer, count int64) resp.Reply {
+func consumerInfo(tx *store.Tx, g *stream.Group, c *stream.Consumer, count int64) resp.Reply {
 	pending := handler.NewReply(tx, resp.ArrayKind, 0)
-	g.EachPendingOf(c, store.StreamID{}, store.MaxStreamID, func(p store.Pending) bool {
+	g.EachPendingOf(c, stream.ID{}, stream.MaxID, func(p stream.Pending) bool {
 		pending.Add(resp.Array(idReply(p.ID), resp.Int(p.At), resp.Int(p.Deliveries)))
 		return count == 0 || int64(pending.Len()) < count
 	})

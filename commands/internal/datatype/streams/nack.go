@@ -8,18 +8,19 @@ import (
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/stream"
 )
 
 // nackOptions are the arguments after the group in XNACK.
 type nackOptions struct {
 	mode       string // SILENT, FAIL or FATAL
-	ids        []store.StreamID
+	ids        []stream.ID
 	retryCount int64 // or Unknown
 	force      bool
 }
 
 func parseNack(args []string) (o nackOptions, refusal resp.Reply) {
-	o = nackOptions{mode: handler.Keyword(args[0], "SILENT", "FAIL", "FATAL"), retryCount: store.Unknown}
+	o = nackOptions{mode: handler.Keyword(args[0], "SILENT", "FAIL", "FATAL"), retryCount: stream.Unknown}
 	if o.mode == "" {
 		return o, errNackMode
 	}
@@ -55,7 +56,7 @@ func parseNack(args []string) (o nackOptions, refusal resp.Reply) {
 // deliveries returns the delivery count of an entry after its release.
 func (o *nackOptions) deliveries(before int64) int64 {
 	switch {
-	case o.retryCount != store.Unknown:
+	case o.retryCount != stream.Unknown:
 		return o.retryCount
 	case o.mode == "SILENT":
 		return max(before, 1) - 1

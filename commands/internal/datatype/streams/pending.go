@@ -8,12 +8,13 @@ import (
 	"coordd/commands/internal/handler"
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/stream"
 )
 
 // pendingOptions are the arguments after the group in XPENDING.
 type pendingOptions struct {
 	minIdle  int64
-	from, to store.StreamID
+	from, to stream.ID
 	count    int64
 	named    bool // a consumer was named
 	consumer string
@@ -70,13 +71,13 @@ func xpending(tx *store.Tx, args []string) resp.Reply {
 	return o.list(tx, g)
 }
 
-func pendingSummary(tx *store.Tx, g *store.Group) resp.Reply {
+func pendingSummary(tx *store.Tx, g *stream.Group) resp.Reply {
 	if g.Pending() == 0 {
 		return resp.Array(resp.Int(0), resp.Null, resp.Null, resp.NullArray)
 	}
-	first, _ := g.NextPending(store.StreamID{})
+	first, _ := g.NextPending(stream.ID{})
 	consumers := handler.NewReply(tx, resp.ArrayKind, 0)
-	g.EachConsumer(func(c *store.Consumer) {
+	g.EachConsumer(func(c *stream.Consumer) {
 		if n := c.Pending(); n > 0 {
 			consumers.Add(resp.Array(resp.Bulk(c.Name()), resp.Bulk(strconv.Itoa(n))))
 		}
@@ -85,17 +86,17 @@ func pendingSummary(tx *store.Tx, g *store.Group) resp.Reply {
 }
 
 // list returns up to count pending entries, of all consumers or of one.
-func (o *pendingOptions) list(tx *store.Tx, g *store.Group) resp.Reply {
+func (o *pendingOptions) list(tx *store.Tx, g *stream.Group) resp.Reply {
 	const perEntry = 16 // steps, also where it has not waited for long enough
 	now, toil := tx.Now(), tx.Toil()
 	rows := handler.NewReply(tx, resp.ArrayKind, 0)
-	add := func(p store.Pending) bool {
+	add := func(p stream.Pending) bool {
 		toil.Steps += perEntry
 		idle := max(now-p.At, 0)
 		if g.Unowned(p) {
-			idle = store.Unknown
+			idle = stream.Unknown
 		}
-		if o.minIdle == 0 || now-p.At >= o.minIdle || idle == store.Unknown {
+		if o.minIdle == 0 || now-p.At >= o.minIdle || idle == stream.Unknown {
 			rows.Add(resp.Array(idReply(p.ID), resp.Bulk(p.Consumer), resp.Int(idle), resp.Int(p.Deliveries)))
 		}
 		return int64(rows.Len()) < o.count

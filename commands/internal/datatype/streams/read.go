@@ -9,6 +9,7 @@ import (
 	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/stream"
 )
 
 // xreadOptions holds the arguments of XREAD and XREADGROUP.
@@ -148,7 +149,7 @@ func xread(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	behind := make([]store.StreamID, len(o.keys))
+	behind := make([]stream.ID, len(o.keys))
 	for i, key := range o.keys {
 		s, err := tx.Stream(key)
 		if err != nil {
@@ -181,7 +182,7 @@ func xread(tx *store.Tx, args []string) resp.Reply {
 			continue
 		}
 		t := newCollector(tx, o.count)
-		s.Range(from, store.MaxStreamID, t.take)
+		s.Range(from, stream.MaxID, t.take)
 		found = append(found, resp.Bulk(key), t.taken.Reply())
 	}
 	if len(found) == 0 {

@@ -9,6 +9,7 @@ import (
 	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/stream"
 )
 
 // xreadGroup validates all arguments before it delivers anything.
@@ -17,7 +18,7 @@ func xreadGroup(tx *store.Tx, args []string) resp.Reply {
 	if refusal.IsError() {
 		return refusal
 	}
-	behind := make([]store.StreamID, len(o.keys))
+	behind := make([]stream.ID, len(o.keys))
 	for i, key := range o.keys {
 		s, err := tx.Stream(key)
 		if err != nil {
@@ -28,7 +29,7 @@ func xreadGroup(tx *store.Tx, args []string) resp.Reply {
 		}
 		switch o.ids[i] {
 		case ">":
-			behind[i] = store.MaxStreamID // Redis takes the last id of all for it, too
+			behind[i] = stream.MaxID // Redis takes the last id of all for it, too
 		case "$":
 			return errReadLast
 		case "+":
@@ -42,7 +43,7 @@ func xreadGroup(tx *store.Tx, args []string) resp.Reply {
 				return errStreamID
 			}
 		}
-		if core.RefusesConsumer(tx, s, o.group, o.consumer, behind[i] == store.MaxStreamID && !o.noAck) {
+		if core.RefusesConsumer(tx, s, o.group, o.consumer, behind[i] == stream.MaxID && !o.noAck) {
 			return errs.OOM
 		}
 	}
@@ -63,19 +64,19 @@ func xreadGroup(tx *store.Tx, args []string) resp.Reply {
 func (o *xreadOptions) asksHistory() bool {
 	return slices.ContainsFunc(o.ids, func(text string) bool {
 		id, ok := parseID(text, 0)
-		return ok && id != store.MaxStreamID
+		return ok && id != stream.MaxID
 	})
 }
 
 // readAsConsumer gives the consumer, which is made if necessary, what the group has
 // not read, or what is pending for it after an id. ok is false when there is nothing
 // new.
-func (o *xreadOptions) readAsConsumer(tx *store.Tx, key string, behind store.StreamID) (entries resp.Reply, ok bool) {
+func (o *xreadOptions) readAsConsumer(tx *store.Tx, key string, behind stream.ID) (entries resp.Reply, ok bool) {
 	s, _ := tx.MakeStream(key) // it is a stream, and has the group
 	g := s.OpenGroup(o.group)
 	makeConsumer(tx, key, g, o.consumer)
 	g.SawConsumer(o.consumer, tx.Now(), false)
-	if behind != store.MaxStreamID {
+	if behind != stream.MaxID {
 		return o.pendingEntries(tx, s, g, behind), true
 	}
 	t := newCollector(tx, o.count)
@@ -87,10 +88,10 @@ func (o *xreadOptions) readAsConsumer(tx *store.Tx, key string, behind store.Str
 		return t.taken.Reply(), claimed > 0
 	}
 	from, _ := g.Last().Next()
-	s.Range(from, store.MaxStreamID, func(id store.StreamID, fields []string) bool {
+	s.Range(from, stream.MaxID, func(id stream.ID, fields []string) bool {
 		g.SetLast(id, readUpTo(s, g, id))
 		if !o.noAck {
-			deliver(tx, g, store.Pending{ID: id, Consumer: o.consumer, At: tx.Now(), Deliveries: 1})
+			deliver(tx, g, stream.Pending{ID: id, Consumer: o.consumer, At: tx.Now(), Deliveries: 1})
 		}
 		if !o.claims {
 			return t.take(id, fields)
@@ -106,7 +107,7 @@ func (o *xreadOptions) readAsConsumer(tx *store.Tx, key string, behind store.Str
 
 // makeConsumer makes a consumer unless there is one of this name, and reports
 // whether it did.
-func makeConsumer(tx *store.Tx, key string, g *store.Group, name string) bool {
+func makeConsumer(tx *store.Tx, key string, g *stream.Group, name string) bool {
 	made := g.MakeConsumer(name, tx.Now())
 	if made {
 		core.Notify(tx, core.StreamEvents, "xgroup-createconsumer", key)
@@ -116,7 +117,7 @@ func makeConsumer(tx *store.Tx, key string, g *store.Group, name string) bool {
 
 // pendingEntries redelivers the consumer's pending entries after an ID. For deleted
 // entries it returns only the ID.
-func (o *xreadOptions) pendingEntries(tx *store.Tx, s *store.Stream, g *store.Group, behind store.StreamID) resp.Reply {
+func (o *xreadOptions) pendingEntries(tx *store.Tx, s *store.Stream, g *stream.Group, behind stream.ID) resp.Reply {
 	entries := handler.NewReply(tx, resp.ArrayKind, 0)
 	from, _ := behind.Next() // it is not the last of all
 	for o.count == 0 || int64(entries.Len()) < o.count {

@@ -10,6 +10,7 @@ import (
 	"coordd/internal/resputil"
 	"coordd/resp"
 	"coordd/store"
+	"coordd/store/stream"
 )
 
 // Group holds the stream commands.
@@ -174,13 +175,13 @@ func xlen(s *store.Stream, _ []string) resp.Reply {
 }
 
 // entryReply formats an entry as its ID followed by its fields and values.
-func entryReply(id store.StreamID, fields []string) resp.Reply {
+func entryReply(id stream.ID, fields []string) resp.Reply {
 	return resp.Array(idReply(id), resp.Array(resputil.Bulks(fields)...))
 }
 
 // entryAt is the entry of an id, which must be there.
-func entryAt(s *store.Stream, id store.StreamID) (reply resp.Reply) {
-	s.Range(id, id, func(id store.StreamID, fields []string) bool {
+func entryAt(s *store.Stream, id stream.ID) (reply resp.Reply) {
+	s.Range(id, id, func(id stream.ID, fields []string) bool {
 		reply = entryReply(id, fields)
 		return false
 	})
@@ -198,7 +199,7 @@ func newCollector(tx *store.Tx, count int64) entryCollector {
 	return entryCollector{count, handler.NewReply(tx, resp.ArrayKind, int(min(count, likely)))}
 }
 
-func (t *entryCollector) take(id store.StreamID, fields []string) bool {
+func (t *entryCollector) take(id stream.ID, fields []string) bool {
 	var text [maxIDBytes]byte
 	t.taken.AddEntry(appendID(text[:0], id), fields)
 	return t.wantsMore()
@@ -215,7 +216,7 @@ func xrevRange(tx *store.Tx, args []string) resp.Reply {
 }
 
 func streamRange(tx *store.Tx, args []string, start, stop string,
-	visit func(s *store.Stream, from, to store.StreamID, f func(store.StreamID, []string) bool)) resp.Reply {
+	visit func(s *store.Stream, from, to stream.ID, f func(stream.ID, []string) bool)) resp.Reply {
 	from, refusal := parseStart(start)
 	if refusal.IsError() {
 		return refusal

@@ -1,4 +1,4 @@
-package store
+package stream
 
 import (
 	"cmp"
@@ -6,25 +6,18 @@ import (
 	"coordd/store/internal/seq"
 )
 
-// pendingEntry is a Pending as its group stores it.
-type pendingEntry struct {
-	Pending
-	order   uint64 // among the deliveries of one millisecond
-	unowned bool
-}
-
 // delivery is a pending entry's key in the group's index by delivery time.
 type delivery struct {
 	at    int64 // Unknown if the entry is unowned, which sorts it first
 	order uint64
-	id    StreamID
+	id    ID
 }
 
-func (p pendingEntry) delivery() delivery {
-	if p.unowned {
-		return delivery{Unknown, p.order, p.ID}
+func (p PendingEntry) delivery() delivery {
+	if p.Unowned {
+		return delivery{Unknown, p.Order, p.ID}
 	}
-	return delivery{max(p.At, 0), p.order, p.ID}
+	return delivery{max(p.At, 0), p.Order, p.ID}
 }
 
 func (g *Group) findDelivery(d delivery) seq.Cursor {
@@ -36,30 +29,30 @@ func (g *Group) findDelivery(d delivery) seq.Cursor {
 	})
 }
 
-func (g *Group) indexDelivery(p pendingEntry) {
+func (g *Group) indexDelivery(p PendingEntry) {
 	d := p.delivery()
 	seq.Insert(&g.byTime, g.findDelivery(d), d)
 }
 
-func (g *Group) unindexDelivery(p pendingEntry) { seq.Remove(&g.byTime, g.findDelivery(p.delivery())) }
+func (g *Group) unindexDelivery(p PendingEntry) { seq.Remove(&g.byTime, g.findDelivery(p.delivery())) }
 
 // Deliver is Assign, except that the entry sorts after all others with the same
 // delivery time instead of by ID. It requires features.V2.
-func (g *Group) Deliver(p Pending) { g.putLast(pendingEntry{Pending: p}) }
+func (g *Group) Deliver(p Pending) { g.putLast(PendingEntry{Pending: p}) }
 
-func (g *Group) putLast(p pendingEntry) {
+func (g *Group) putLast(p PendingEntry) {
 	at := p.delivery().at
 	next := seq.Search(&g.byTime, func(d delivery) bool { return d.at <= at })
 	if last, ok := seq.Before(&g.byTime, next); ok && last.at == at {
-		p.order = last.order + 1
+		p.Order = last.order + 1
 	}
-	g.put(p)
+	g.Put(p)
 }
 
 // Nack makes an entry pending without an owner, after the other unowned entries. It
 // requires features.V2.
-func (g *Group) Nack(id StreamID, deliveries int64) {
-	g.putLast(pendingEntry{Pending: Pending{ID: id, Deliveries: deliveries}, unowned: true})
+func (g *Group) Nack(id ID, deliveries int64) {
+	g.putLast(PendingEntry{Pending: Pending{ID: id, Deliveries: deliveries}, Unowned: true})
 }
 
 // Unowned reports whether a pending entry was released by Nack. Its Consumer and At are
@@ -69,7 +62,7 @@ func (g *Group) Unowned(p Pending) bool {
 		return false
 	}
 	_, e, found := g.findPending(p.ID)
-	return found && e.unowned
+	return found && e.Unowned
 }
 
 // EachPendingByTime visits the unowned entries in the order of Nack, then the others

@@ -1,68 +1,53 @@
-package store
+package hiddenkey
 
 import (
 	"strings"
 
 	"coordd/internal/features"
-	"coordd/internal/hiddenkey"
 )
 
-// Prefixes of keys in a Reserved database. They are part of the snapshot format.
-const (
-	ItemsPrefix    = "i" // followed by the key of a list
-	TriesPrefix    = "t" // likewise
-	SchedulePrefix = "s" // likewise
-	ReturnedPrefix = "r" // likewise
-	DeadPrefix     = "d" // likewise
-	RecordsPrefix  = "f" // followed by any key
-	DrainsPrefix   = "o" // followed by the key of a pool; a hash by member
-	AbsencesPrefix = "a" // likewise
-	JobIDsPrefix   = "j" // followed by the key of a list
-	FlowPrefix     = "l" // likewise
-)
-
-// hiddenKinds has a row for each kind of key in a Reserved database, and testdata/hidden_state.txt a sample
+// kinds has a row for each kind of key in a Reserved database, and testdata/samples.txt a sample
 // of each. All kinds are in snapshots and backups, and are flushed and swapped with their whole database.
 //
-// The order of the rows gives the positions of keyParts, which are in logs. So a new row goes last.
-var hiddenKinds = []hiddenKind{
+// The order of the rows gives the positions of Parts, which are in logs. So a new row goes last.
+var kinds = []kind{
 	{prefix: ItemsPrefix, owner: ownedByKey, traits: attachable | delaysReads | delaysDeadLetterReads},
 	{prefix: TriesPrefix, owner: ownedByKey, traits: attachable},
 	{prefix: SchedulePrefix, owner: ownedByKey, traits: countsAsData | delaysReads},
-	{prefix: recordPrefix, owner: recordOfKey},
-	{prefix: reservedRecordPrefix, owner: recordOfHiddenKey},
-	{prefix: hiddenkey.UndoPrefix, owner: ownedByGroup},
-	{prefix: hiddenkey.QueueRegistry, owner: ownedByGroup},
+	{prefix: RecordPrefix, owner: recordOfKey},
+	{prefix: ReservedRecordPrefix, owner: recordOfHiddenKey},
+	{prefix: UndoPrefix, owner: ownedByGroup},
+	{prefix: QueueRegistry, owner: ownedByGroup},
 	{prefix: ReturnedPrefix, owner: ownedByKey, traits: countsAsData, since: features.V7},
 	{prefix: DeadPrefix, owner: ownedByKey, traits: countsAsData, since: features.V7},
 	{prefix: RecordsPrefix, owner: ownedByKey, traits: countsAsData, since: features.V7},
 	{prefix: DrainsPrefix, owner: ownedByKey, since: features.V7},
 	{prefix: AbsencesPrefix, owner: ownedByKey, traits: countsAsData, since: features.V7},
 	{prefix: AbsenceIndex, owner: ownedByGroup, traits: countsAsData}, // and the indexes that begin with it
-	{prefix: hiddenkey.FailureIndex, owner: ownedByGroup, traits: countsAsData},
-	{prefix: permitsPrefix, owner: ownedByKey, since: features.V9},
+	{prefix: FailureIndex, owner: ownedByGroup, traits: countsAsData},
+	{prefix: PermitsPrefix, owner: ownedByKey, since: features.V9},
 	{prefix: JobIDsPrefix, owner: ownedByKey, traits: countsAsData, since: features.V9},
 	{prefix: FlowPrefix, owner: ownedByKey, since: features.V9},
 }
 
-// hiddenKind describes the keys of a Reserved database that begin with a prefix.
-type hiddenKind struct {
+// kind describes the keys of a Reserved database that begin with a prefix.
+type kind struct {
 	prefix string // must not begin with that of another kind
-	owner  hiddenOwner
-	traits hiddenTraits
+	owner  owner
+	traits traits
 	since  int // the feature version from which it is among the parts of its key; 0 for all versions
 }
 
-// hiddenOwner says what a hidden key belongs to. One that belongs to a client's key moves with that key's slot,
+// owner says what a hidden key belongs to. One that belongs to a client's key moves with that key's slot,
 // and a transaction across groups holds and copies the two together.
-type hiddenOwner uint8
+type owner uint8
 
 const (
 	// ownedByKey is for a prefix that is followed by a client's key.
-	ownedByKey hiddenOwner = iota + 1
+	ownedByKey owner = iota + 1
 	// ownedByGroup is for keys that the store neither moves, holds nor copies. Their feature may move or copy
 	// what is in them, with a core.SlotState or KeyState. A flush or swap of only some slots leaves them,
-	// except for the index of OnReservedKey.
+	// except for the index of store.Store.OnReservedKey.
 	ownedByGroup
 	// recordOfKey is for the attachments of a client's key, which follows the prefix.
 	recordOfKey
@@ -71,11 +56,11 @@ const (
 	recordOfHiddenKey
 )
 
-type hiddenTraits uint8
+type traits uint8
 
 const (
-	// countsAsData leaves a kind out of Meter.Coordination.
-	countsAsData hiddenTraits = 1 << iota
+	// countsAsData leaves a kind out of store.Meter.Coordination.
+	countsAsData traits = 1 << iota
 	// delaysReads is for a kind whose expiry pushes items to its list. Reads of that list wait while it is due.
 	delaysReads
 	// delaysDeadLetterReads is the same for the dead-letter list of its list.
@@ -84,17 +69,21 @@ const (
 	attachable
 )
 
-// These derive from hiddenKinds once, because hot paths read them.
+// These derive from kinds once, because hot paths read them.
 var (
-	keyOwnedPrefixes       = prefixesOwnedBy(ownedByKey)
-	dataPrefixes           = prefixesWith(countsAsData)
-	listSourcePrefixes     = prefixesWith(delaysReads)
-	deadListSourcePrefixes = prefixesWith(delaysDeadLetterReads)
-	keyParts               = layOutParts()
+	keyOwnedPrefixes = prefixesOwnedBy(ownedByKey)
+	dataPrefixes     = prefixesWith(countsAsData)
+
+	// ListSources are the prefixes of the keys whose expiry pushes items to their list.
+	ListSources = prefixesWith(delaysReads)
+	// DeadListSources are the prefixes of the keys whose expiry pushes items to their list's dead-letter list.
+	DeadListSources = prefixesWith(delaysDeadLetterReads)
+	// Parts lists what makes up a client's key, in the order of copies and patches.
+	Parts = layOutParts()
 )
 
-func prefixesOwnedBy(owner hiddenOwner) (prefixes []string) {
-	for _, kind := range hiddenKinds {
+func prefixesOwnedBy(owner owner) (prefixes []string) {
+	for _, kind := range kinds {
 		if kind.owner == owner {
 			prefixes = append(prefixes, kind.prefix)
 		}
@@ -102,8 +91,8 @@ func prefixesOwnedBy(owner hiddenOwner) (prefixes []string) {
 	return prefixes
 }
 
-func prefixesWith(trait hiddenTraits) (prefixes []string) {
-	for _, kind := range hiddenKinds {
+func prefixesWith(trait traits) (prefixes []string) {
+	for _, kind := range kinds {
 		if kind.traits&trait != 0 {
 			prefixes = append(prefixes, kind.prefix)
 		}
@@ -111,27 +100,38 @@ func prefixesWith(trait hiddenTraits) (prefixes []string) {
 	return prefixes
 }
 
-// partLayout describes one keyPart of every key.
-type partLayout struct {
-	prefix   string // in the Reserved database; "" for the client's key itself
-	isRecord bool
-	since    int // feature version
+// Part describes one part of every client's key.
+type Part struct {
+	Prefix   string // in the Reserved database; "" for the client's key itself
+	IsRecord bool   // the part has the attachments of another
+	Since    int    // the feature version that added the part
 }
 
 // layOutParts puts the client's key after its record of attachments, and an attachable kind before its own.
-func layOutParts() (parts []partLayout) {
-	for _, kind := range hiddenKinds {
+func layOutParts() (parts []Part) {
+	for _, kind := range kinds {
 		switch kind.owner {
 		case ownedByKey:
-			parts = append(parts, partLayout{prefix: kind.prefix, since: kind.since})
+			parts = append(parts, Part{Prefix: kind.prefix, Since: kind.since})
 		case recordOfKey:
-			parts = append(parts, partLayout{prefix: kind.prefix, isRecord: true, since: kind.since}, partLayout{})
+			parts = append(parts, Part{Prefix: kind.prefix, IsRecord: true, Since: kind.since}, Part{})
 		}
 		if kind.traits&attachable != 0 {
-			parts = append(parts, partLayout{prefix: reservedRecordPrefix + kind.prefix, isRecord: true, since: kind.since})
+			parts = append(parts, Part{Prefix: ReservedRecordPrefix + kind.prefix, IsRecord: true, Since: kind.since})
 		}
 	}
 	return parts
+}
+
+// ListOf returns the list or pool that a key of a Reserved database belongs to, if any.
+func ListOf(key string) (list string, ok bool) {
+	return cutAnyPrefix(key, keyOwnedPrefixes)
+}
+
+// IsData reports whether a key of a Reserved database counts as data, rather than as coordination state.
+func IsData(key string) bool {
+	_, isData := cutAnyPrefix(key, dataPrefixes)
+	return isData
 }
 
 // cutAnyPrefix is strings.CutPrefix for several prefixes, none of which is empty.
