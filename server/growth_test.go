@@ -51,7 +51,6 @@ func TestDeliveriesOnAFullNode(t *testing.T) {
 func TestMovesOnAFullNode(t *testing.T) {
 	t.Parallel()
 	c := startPlaced(t, 2, [][]int{{0}, {1}})
-	testwait.Until(t, "feature version 9", func() bool { return c.raft(0).FeatureVersion() >= features.V9 })
 	db, from := c.client(0), keyIn(1, 2, "from")
 	const call = "EVAL return(redis.call(unpack(ARGV))) 0 "
 	// moveInAllWays returns the error of every move, alone, in a script and in a transaction.

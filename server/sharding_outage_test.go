@@ -89,37 +89,34 @@ func TestGroupsServeWithoutTheRegistry(t *testing.T) {
 }
 
 // A restarted node has only its snapshot of group 0, which may be older than the upgrade. It must not take the cluster
-// for one at version 8, where a transaction across groups that exceeds a limit runs in part.
+// for one at the previous version.
 func TestFeatureVersionIsKnownWithoutTheRegistry(t *testing.T) {
 	t.Parallel()
 	const host, registry, outsider = 0, 1, 2
-	c := startPlaced(t, 3, [][]int{{host}, {host}},
-		servertest.WithSetting("max-feature-version", "8"), servertest.WithSetting("request-max-memory", "16mb"))
+	c := startPlaced(t, 3, [][]int{{host}, {host}}, holdOldestVersion())
 	c.isolateRegistry(registry)
 	c.Nodes[outsider].Restart()
-	if got := c.raft(outsider).ClusterFeatureVersion(); got != features.V8 {
+	if got := c.raft(outsider).ClusterFeatureVersion(); got != features.Oldest {
 		t.Fatalf("before the raise, a restarted node knows feature version %d", got)
 	}
 	for _, node := range c.running() {
-		c.raft(node).SetMaxFeatureVersion(features.V9)
+		c.raft(node).SetMaxFeatureVersion(features.Latest)
 	}
 	for _, node := range c.running() {
-		testwait.Until(t, "the raise", func() bool { return c.raft(node).FeatureVersion() == features.V9 })
+		testwait.Until(t, "the raise", func() bool { return c.raft(node).FeatureVersion() == features.Latest })
 	}
 	c.Nodes[registry].Kill()
 	for _, node := range []int{host, outsider} {
 		c.Nodes[node].Kill()
 		c.Nodes[node].Restart()
-		if got := c.raft(node).Group(raftfsm.MetaGroup).FeatureVersion(); got == features.V9 {
+		if got := c.raft(node).Group(raftfsm.MetaGroup).FeatureVersion(); got == features.Latest {
 			t.Fatalf("group 0 has feature version %d at node %d, so the test shows nothing", got, node)
 		}
-		requireWholeTransactions(t, c.client(node))
-		if got := c.raft(node).FeatureVersion(); got != features.V9 { // by which a full node admits LMOVE
+		if got := c.raft(node).FeatureVersion(); got != features.Latest {
 			t.Errorf("node %d serves at feature version %d", node, got)
 		}
 	}
-	// The last command is new in version 9.
-	for _, command := range [][]any{{"LOCKSCAN", 0}, {"POOLSCAN", 0, "FULL"}, {"QUEUESCAN", 0}, {"QUEUEPUSHNX", "queue", "id", "item"}} {
+	for _, command := range [][]any{{"LOCKSCAN", 0}, {"POOLSCAN", 0, "FULL"}, {"QUEUESCAN", 0}} {
 		must(t, c.client(host).Do(t.Context(), command...).Err())
 	}
 }
@@ -128,32 +125,19 @@ func TestFeatureVersionIsKnownWithoutTheRegistry(t *testing.T) {
 func TestFeatureVersionIsPassedOnWithoutTheRegistry(t *testing.T) {
 	t.Parallel()
 	const host, registry, outsider = 0, 1, 2
-	c := startPlaced(t, 3, [][]int{{host}}, servertest.WithSetting("max-feature-version", "8"))
+	c := startPlaced(t, 3, [][]int{{host}}, holdOldestVersion())
 	c.isolateRegistry(registry)
 	c.Nodes[registry].Kill()
-	c.raft(host).NoteFeatureVersion(features.V9)
+	c.raft(host).NoteFeatureVersion(features.Latest)
 	c.Nodes[outsider].Restart()
 	must(t, c.client(outsider).Set(t.Context(), "k", "v", 0).Err())
-	if got := c.raft(outsider).ClusterFeatureVersion(); got != features.V9 {
+	if got := c.raft(outsider).ClusterFeatureVersion(); got != features.Latest {
 		t.Errorf("a node serves, but knows only feature version %d", got)
 	}
 }
 
-// requireWholeTransactions needs two groups, and a request-max-memory of 16 MB.
-func requireWholeTransactions(t *testing.T, db *redis.Client) {
-	t.Helper()
-	ctx, first, second := t.Context(), keyIn(1, 2, "k"), keyIn(2, 2, "k")
-	must(t, db.MSet(ctx, first, "0", second, "0").Err())
-	for _, keys := range [][2]string{{first, second}, {second, first}} {
-		_, err := db.TxPipelined(ctx, func(tx redis.Pipeliner) error {
-			tx.Incr(ctx, keys[0])
-			tx.SetRange(ctx, keys[1], 200_000_000, "x")
-			return nil
-		})
-		if got := db.Get(ctx, keys[0]).Val(); got != "0" || err == nil {
-			t.Errorf("a transaction beyond the limit (error: %v) has left %s at %q, want 0", err, keys[0], got)
-		}
-	}
+func holdOldestVersion() servertest.Option {
+	return servertest.WithSetting("max-feature-version", fmt.Sprint(features.Oldest))
 }
 
 // runAll runs commands, in which @ stands for a key, and fails if one returns an error.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"coordd/cmd/coordd/internal/remote"
-	"coordd/internal/resputil"
 	"coordd/resp"
 )
 
@@ -39,7 +38,7 @@ func queueListings() []listing {
 			column("DELAYED", remote.IntCell("delayed")), column("SCHEDULED", remote.IntCell("scheduled")), column("DEAD", remote.IntCell("dead")),
 			column("LAST ASKED", remote.DurationCell("idle")), column("PAUSED", pausedCell),
 			column("FINISHED", remote.IntCell("finished")), column("FAILED", remote.IntCell("failed")), column("DEAD-LETTERED", remote.IntCell("dead-lettered")),
-			column("OLDEST", oldestCell), column("LIMITS", limitsCell), column("PAUSE", pauseCell),
+			column("OLDEST", remote.DurationCell("ready-age")), column("LIMITS", limitsCell), column("PAUSE", pauseCell),
 		},
 	}, {
 		use: "ready QUEUE", short: "List the ready jobs, the next one first",
@@ -103,14 +102,6 @@ func pausedCell(r remote.Row) string {
 		return "yes"
 	}
 	return "no"
-}
-
-// oldestCell is empty at feature version 8, whose rows have no age.
-func oldestCell(r remote.Row) string {
-	if resputil.Field(r.Reply, "ready-age").Kind != resp.IntKind {
-		return ""
-	}
-	return remote.DurationCell("ready-age")(r)
 }
 
 func pauseCell(r remote.Row) string {

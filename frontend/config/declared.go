@@ -34,7 +34,7 @@ var declared = [...][]Setting{
 	Limits: {
 		{"max-feature-version", "0", versionLimit, Local,
 			"Holds the cluster feature version at or below this value, to keep a rollback window during an upgrade; 0 for no limit, or " +
-				"at least 8. It never lowers the version."},
+				"at least 9. It never lowers the version."},
 		{"request-max-steps", strconv.Itoa(core.DefaultMaxSteps), number(1_000_000, maxLong/2), Logged,
 			"Most work that one command or transaction may do before it fails and is undone. It counts steps, not time; " +
 				"docs/operations/ISOLATION.md says what the default admits. Scripts have script-max-steps instead."},

@@ -164,7 +164,7 @@ func tlsProtocols(text, _ string) (value, wrong string) {
 var versionLimit = &Kind{Syntax: "N", Max: maxInt, parse: func(text, current string) (value, wrong string) {
 	value, wrong = number(0, maxInt).parse(text, current)
 	if n, _ := strconv.Atoi(value); n > 0 && n < features.Oldest {
-		return "", fmt.Sprintf("argument must be 0, or at least %d: this release cannot keep a rollback window for a release before 0.8.0, "+
+		return "", fmt.Sprintf("argument must be 0, or at least %d: this release cannot keep a rollback window for a release before 0.9.0, "+
 			"so copy the data directories instead", features.Oldest)
 	}
 	return value, wrong

@@ -253,14 +253,14 @@ func TestPrepare(t *testing.T) {
 
 func TestMaxFeatureVersionIsOneAtWhichANodeServes(t *testing.T) {
 	r := newRig(t, map[string]string{"max-feature-version": "0"})
-	for _, version := range strings.Fields("8 9 0") {
+	for _, version := range strings.Fields("9 10 0") {
 		if got := r.do("CONFIG SET max-feature-version " + version); got != "OK" || r.settings.Get("max-feature-version") != version {
 			t.Errorf("%s: %s", version, got)
 		}
 	}
-	for _, version := range strings.Fields("1 2 3 4 5 6 7") {
+	for _, version := range strings.Fields("1 2 3 4 5 6 7 8") {
 		got := r.do("CONFIG SET max-feature-version " + version)
-		if !strings.Contains(got, "must be 0, or at least 8") || r.settings.Get("max-feature-version") != "0" {
+		if !strings.Contains(got, "must be 0, or at least 9") || r.settings.Get("max-feature-version") != "0" {
 			t.Errorf("%s: %s", version, got)
 		}
 		if _, err := Check("max-feature-version", version); err == nil {

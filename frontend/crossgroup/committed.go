@@ -17,7 +17,7 @@ import (
 const maxCommittedPoll = 50 * time.Millisecond
 
 // AwaitCommitted returns once the transactions that any of some groups had committed before the call have run in all of
-// them. It does not wait for those that only hold keys, and needs no log entry. A node of release 0.8.0 reports none.
+// them. It does not wait for those that only hold keys, and needs no log entry.
 func AwaitCommitted(ctx context.Context, cluster shard.Cluster, groups core.GroupSet) error {
 	askAll := func(query []string) ([]resp.Reply, error) {
 		replies, errs := inParallel(slices.Collect(members(groups)), func(group int) (resp.Reply, error) {

@@ -173,23 +173,10 @@ func TestKeysAreReleasedAfterAPanic(t *testing.T) {
 	}
 }
 
-// Its groups may still run release 0.8.0.
-func TestVersion8GetsNoNewerSteps(t *testing.T) {
-	inRig(t, "", func(r *rig) {
-		r.version = features.Oldest
-		for group := range 3 {
-			r.cluster.Engine(group).SetFeatureVersion(features.Oldest)
-		}
-		r.check("INCR @an ; INCR @cn", "[1 1]")
-		r.check("KEYS *", "[@an @cn]")
-		r.check(`EVAL "return redis.call('dbsize')" 0`, "2")
-	})
-}
-
 func TestTransactionsWaitForAGroupThatIsNotRaisedYet(t *testing.T) {
 	for group := range 3 {
 		inRig(t, fmt.Sprint(group), func(r *rig) {
-			r.cluster.Engine(group).SetFeatureVersion(features.Oldest)
+			r.cluster.Engine(group).SetFeatureVersion(features.V8)
 			reply := r.start("INCR @an ; INCR @bn ; INCR @cn")
 			time.Sleep(time.Second)
 			r.cluster.Engine(group).SetFeatureVersion(features.Latest)
@@ -209,7 +196,7 @@ func TestNothingStaysHeldForALostGroupWhoseVersionIsNotKnown(t *testing.T) {
 		`EVAL "redis.call('incr',KEYS[1]) return redis.call('incr',ARGV[1])" 2 @ak @bk @ck`,
 	} {
 		inRig(t, line, func(r *rig) {
-			r.cluster.Engine(2).SetFeatureVersion(features.Oldest)
+			r.cluster.Engine(2).SetFeatureVersion(features.V8)
 			reply := r.start(line)
 			r.setDown(1 << 2)
 			time.Sleep(2 * renewInterval)

@@ -28,7 +28,7 @@ func (e *evaluator) holdKeyspace() { e.holdsAll, e.reads = true, 0 }
 
 // alignExpiry makes the groups that have stopped expiry agree on the time of that, which is then the evaluation's.
 func (e *evaluator) alignExpiry(ctx context.Context, p *plan) error {
-	if !e.holdsAll || !e.atVersion9 {
+	if !e.holdsAll {
 		return nil
 	}
 	e.now, e.joined = e.current.seen.Now, core.AllGroups

@@ -8,7 +8,6 @@ import (
 	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
-	"coordd/internal/features"
 	"coordd/internal/slots"
 	"coordd/internal/wait"
 	"coordd/resp"
@@ -66,9 +65,7 @@ func (c *Coordinator) WhileLed(ctx context.Context, groups core.GroupSet) (conte
 }
 
 func (r *replicas) readGroup(ctx context.Context, group int, db int, args []string) (resp.Reply, error) {
-	if r.cfg.FeatureVersion() >= features.V9 { // a stop of expiry is the caller's, or may be waiting for its keys
-		args = crossgroupstate.AtStop(args)
-	}
+	args = crossgroupstate.AtStop(args) // a stop of expiry is the caller's, or may be waiting for its keys
 	if r.stale {
 		return r.viewOn(ctx, group, false, args)
 	}

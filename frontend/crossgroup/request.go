@@ -8,7 +8,6 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/core"
-	"coordd/commands/errs"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
 	"coordd/resp"
@@ -60,25 +59,8 @@ func (c *Coordinator) Run(ctx context.Context, r Request) (Result, error) {
 	if err == errUnsplit {
 		e := &evaluator{transaction: t, commands: []*evaluatedCommand{t.asOneCommand()}}
 		reply, err = e.run(ctx)
-	} else if t.meta.Command[0] == commands.ExecName && reply.Kind == resp.ArrayKind {
-		reply = withSkippedCommands(reply)
 	}
 	return newResult(reply, t.groups, err)
-}
-
-var errSkipped = resp.Error("ERR the request needs more work than 'request-max-steps' allows; " +
-	"this command was skipped, and the rest of the transaction across Raft groups has run")
-
-// withSkippedCommands corrects the errors of commands that were over their limit. Before feature version 9 a
-// transaction has no trial, and a group cannot undo its part, because the others apply theirs.
-func withSkippedCommands(exec resp.Reply) resp.Reply {
-	exec.Elems = slices.Clone(exec.Elems)
-	for i, reply := range exec.Elems {
-		if reply.IsError() && reply.Str == errs.TooMuchWork.Str {
-			exec.Elems[i] = errSkipped
-		}
-	}
-	return exec
 }
 
 // newResult turns the limits into error replies.
@@ -183,7 +165,7 @@ func (t *transaction) onlyLists(p *plan) bool {
 func (t *transaction) splitReads(ctx context.Context, p *plan) (d draft, err error) {
 	merges, _ := p.merges(nil)
 	var parts crossgroupstate.Replies
-	if p.lists && (t.reads == 0 || !t.atVersion9) {
+	if p.lists && t.reads == 0 {
 		parts, err = t.readKeyspace(ctx, p)
 	} else {
 		parts, err = t.read(ctx, p)

@@ -201,7 +201,7 @@ func (e *evaluator) build(ctx context.Context) (d draft, err error) {
 	probes, withKeyless := e.order(p, e.limit, e.mayBorrow), e.probeKeyless(p)
 	if e.holdsAll {
 		for s := range p.holdKeyspace() {
-			s.StopsExpiry = e.atVersion9
+			s.StopsExpiry = true
 		}
 	}
 	if e.reads > 0 {

@@ -14,7 +14,6 @@ import (
 	"coordd/commands/core"
 	crossgroupstate "coordd/commands/state/crossgroup"
 	"coordd/frontend/shard"
-	"coordd/internal/features"
 	"coordd/internal/logcmd"
 	"coordd/internal/wait"
 	"coordd/resp"
@@ -38,16 +37,15 @@ type transaction struct {
 	shared bool // it has members
 	seed   uint64
 
-	current    *attempt // once a builder has begun it
-	abandon    func()   // ends its context
-	atVersion9 bool     // the cluster, when the attempt began
-	groups     core.GroupSet
-	expiring   int           // attempts that have ended with errExpiring
-	lagging    shard.Group   // of errLagging
-	reads      int           // attempts that are left without holds
-	listed     bool          // readKeyspace has had its reply
-	busy       core.GroupSet // where it waits for its turn
-	localWait  localWait
+	current   *attempt // once a builder has begun it
+	abandon   func()   // ends its context
+	groups    core.GroupSet
+	expiring  int           // attempts that have ended with errExpiring
+	lagging   shard.Group   // of errLagging
+	reads     int           // attempts that are left without holds
+	listed    bool          // readKeyspace has had its reply
+	busy      core.GroupSet // where it waits for its turn
+	localWait localWait
 }
 
 // builder takes one attempt as far as its outcome: it plans, holds and reads.
@@ -105,7 +103,6 @@ func (t *transaction) attempt(request context.Context, build builder) (resp.Repl
 	ctx, abandon := context.WithCancel(request)
 	defer abandon()
 	t.current, t.abandon = nil, abandon
-	t.atVersion9 = t.cfg.FeatureVersion() >= features.V9
 	var d draft
 	err := t.surviving(func() (err error) {
 		d, err = build(ctx)
@@ -162,9 +159,7 @@ func (t *transaction) begin(groups core.GroupSet, decider int) (*attempt, error)
 	a := t.Coordinator.begin(decider, t.since, t.abandon)
 	a.terms.ReadOnly = len(t.work.Calls) > 0 && !slices.ContainsFunc(t.work.Calls, t.writes)
 	a.timed = !t.NoWait
-	if t.atVersion9 { // groups are raised one by one
-		a.newest = t.table.Lookup(logcmd.TxnAdmitted)
-	}
+	a.newest = t.table.Lookup(logcmd.TxnAdmitted) // groups are raised one by one
 	t.current = a
 	return a, nil
 }
@@ -276,7 +271,7 @@ func (t *transaction) outcome(p *plan, merges []crossgroupstate.Merge) *outcome 
 		if part != nil && t.admitsParts() && !t.shared {
 			part = crossgroupstate.Admitted(part)
 		}
-		if part != nil && severalWrite && t.atVersion9 {
+		if part != nil && severalWrite {
 			part = crossgroupstate.Among(t.current.terms.ID, withCalls, part)
 		}
 		o.Parts = append(o.Parts, crossgroupstate.Part{Group: s.group, Command: part})

@@ -17,7 +17,7 @@ type trial struct {
 
 // admitsParts reports whether the parts run without limits. Those of a single command need no trial: they are
 // cheap writes, or else only one of them writes.
-func (t *transaction) admitsParts() bool { return !t.alone && t.atVersion9 }
+func (t *transaction) admitsParts() bool { return !t.alone }
 
 func (t *transaction) newTrial() *trial {
 	mayExceed := func(call commands.Call) bool {

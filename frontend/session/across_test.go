@@ -137,7 +137,7 @@ func TestPipelineOrderOfWrites(t *testing.T) {
 	}{
 		{"SET A 1\nSET B 1", false, 2},
 		{"SET A 1\nSET B 1", true, 2},
-		{"SET A 1\nMSET B 1 C 1", false, 5},
+		{"SET A 1\nMSET B 1 C 1", false, 6}, // one asks for the feature version of the group without a replica
 		{strings.Repeat("SET A 1\nSET B 1\nSET C 1\n", 100), true, 6},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 	"coordd/commands/trait"
 	"coordd/frontend/session/internal/routing"
 	"coordd/frontend/session/internal/txn"
-	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -121,11 +120,9 @@ func (a *admission) inTransaction(spec *core.Spec, _ []string) string {
 }
 
 // withinMemory refuses what may use more memory above maxmemory. Unlike Redis it lets a transaction
-// queue other commands, which consumers need to drain the node. Before feature version 9, a script that is
-// refused would not undo those.
+// queue other commands, which consumers need to drain the node.
 func (a *admission) withinMemory(spec *core.Spec, args []string) string {
-	queuesScript := a.tx.Open && spec.Is(trait.Script) && a.node.Replication.FeatureVersion() < features.V9
-	if !queuesScript && !a.grows(spec, args) || !a.node.Memory.Full(a.growingGroup(spec, args)) {
+	if !a.grows(spec, args) || !a.node.Memory.Full(a.growingGroup(spec, args)) {
 		return ""
 	}
 	if spec.Is(trait.LeaseDo) && !a.tx.Open {

@@ -14,12 +14,12 @@ import (
 
 func TestNewCommandIsGatedByFeatureVersion(t *testing.T) {
 	r := newRigOf(t, 1, "", core.Group{Name: "test", Specs: []core.Spec{{
-		Name: "novel", Arity: 1, Flags: core.Write, SinceFeature: features.V9, Since: "coordd", Summary: "Is new.",
+		Name: "novel", Arity: 1, Flags: core.Write, SinceFeature: features.Latest, Since: "coordd", Summary: "Is new.",
 		Data: func(*store.Tx, []string) resp.Reply { return resp.OK },
 	}}})
-	r.logs[0].Replicas[0].SetFeatureVersion(features.V8)
+	r.logs[0].Replicas[0].SetFeatureVersion(features.Oldest)
 	r.host.VersionError = errors.New("requires version")
-	r.expect(t, "NOVEL", "-ERR 'novel' requires version 9|")
+	r.expect(t, "NOVEL", "-ERR 'novel' requires version 10|")
 
 	r.host.VersionError = errUnavailable // a restarted node without a leader
 	r.expect(t, "NOVEL", unavailableLine)
@@ -28,14 +28,14 @@ func TestNewCommandIsGatedByFeatureVersion(t *testing.T) {
 	r.expect(t, "NOVEL a", "-ERR wrong number of arguments for 'novel' command|")
 	r.expect(t, "NOVEL", "-ERR unknown command 'NOVEL', with args beginning with: |")
 
-	r.logs[0].Replicas[0].SetFeatureVersion(features.V9)
+	r.logs[0].Replicas[0].SetFeatureVersion(features.Latest)
 	r.expect(t, "NOVEL", "+OK|")
 }
 
 // novelCommand is a write that is newer than the oldest version at which a node serves.
 func novelCommand() core.Group {
 	return core.Group{Name: "test", Specs: []core.Spec{{
-		Name: "novel", Arity: 2, Flags: core.Write | core.Fast, Keys: core.Keys{First: 1, Last: 1, Step: 1}, SinceFeature: features.V9, Since: "coordd", Summary: "Is new.",
+		Name: "novel", Arity: 2, Flags: core.Write | core.Fast, Keys: core.Keys{First: 1, Last: 1, Step: 1}, SinceFeature: features.Latest, Since: "coordd", Summary: "Is new.",
 		Data: func(*store.Tx, []string) resp.Reply { return resp.OK },
 	}}}
 }
@@ -46,8 +46,8 @@ func TestNewCommandWaitsForItsGroup(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r := newCrossingRig(t, 3, novelCommand())
 			engine := r.cluster.Engine(group)
-			engine.SetFeatureVersion(features.V8)
-			time.AfterFunc(time.Second, func() { engine.SetFeatureVersion(features.V9) })
+			engine.SetFeatureVersion(features.Oldest)
+			time.AfterFunc(time.Second, func() { engine.SetFeatureVersion(features.Latest) })
 			began := time.Now()
 			r.check(t, "SET "+name+" 1", "+OK|")
 			if waited := time.Since(began); waited > 0 {

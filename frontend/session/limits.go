@@ -5,15 +5,11 @@ import (
 
 	"coordd/commands/core"
 	"coordd/commands/errs"
-	"coordd/internal/features"
 )
 
 // addsData reports whether a full node refuses a command.
 func (n *Node) addsData(spec *core.Spec, args []string) bool {
-	if !n.Table.Grows(spec, args) {
-		return false
-	}
-	return !n.Table.OnlyMoves(spec, args) || n.Replication.FeatureVersion() < features.V9
+	return n.Table.Grows(spec, args) && !n.Table.OnlyMoves(spec, args)
 }
 
 // growthRefusal returns the error of a growing write to a group, or "" if it may run.

@@ -4,8 +4,6 @@ import (
 	"testing"
 
 	"coordd/commands/core"
-	"coordd/commands/errs"
-	"coordd/commands/trait"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -23,7 +21,7 @@ func TestShortMemory(t *testing.T) {
 		{"EXPIRE a 100\n PERSIST a", ":1|:1|"},
 		{"SET b", "-ERR wrong number of arguments for 'set' command|"},
 		{"PING", "+PONG|"},
-		{"RPOPLPUSH k l", oom}, // at feature version 8, apply would not limit it
+		{"RPOPLPUSH k l", "$-1|"}, // it only moves an element
 		// Unlike in Redis, a transaction that adds nothing runs.
 		{"MULTI\n DEL a\n EXEC", "+OK|+QUEUED|*1|:1|"},
 		{"MULTI\n DEL a\n SET b 1\n EXEC", "+OK|+QUEUED|" + oom + "-EXECABORT Transaction discarded because of previous errors.|"},
@@ -77,17 +75,6 @@ func TestShortMemoryIsInTheLog(t *testing.T) {
 	r.expect(t, "EXEC", "*1|:1|")
 	r.host.OutOfMemory = false
 	r.expect(t, "SEESFULL", ":0|")
-}
-
-// At feature version 8, a script that a full node refuses would not undo the commands before it.
-func TestAFullNodeQueuesNoScriptBeforeVersion9(t *testing.T) {
-	script := core.Group{Name: "scripting", Specs: []core.Spec{{
-		Name: "run", Arity: 1, Flags: core.Write, Traits: trait.Script, Since: "coordd", Summary: "Stands in for a script.",
-		Data: func(*store.Tx, []string) resp.Reply { return resp.OK },
-	}}}
-	r := newRigOf(t, 1, "", script)
-	r.host.OutOfMemory = true
-	r.expect(t, "MULTI\n RUN\n DISCARD", "+OK|-"+errs.OOM.Str+"|+OK|")
 }
 
 func TestShortages(t *testing.T) {

@@ -79,8 +79,6 @@ func (n *Node) validate() error {
 type Replication interface {
 	// HasLeader lets commands without keys avoid a group that stays down.
 	HasLeader(group int) bool
-	// FeatureVersion returns the version at which this node's groups serve, without waiting.
-	FeatureVersion() int
 	// CommittedFeatureVersion returns the highest version for which RequireFeatureVersion does not wait.
 	CommittedFeatureVersion() int
 	// RequireFeatureVersion returns why the cluster has not reached a version, or nil.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"coordd/commands"
-	"coordd/internal/features"
 	"coordd/resp"
 	"coordd/ring"
 )
@@ -81,11 +80,10 @@ func (x *executor) countUnchanged(ops []*op, check commands.MarkCheck) int {
 	if check.Idle {
 		return len(ops)
 	}
-	notesHiddenState := x.node.Replication.FeatureVersion() >= features.V9 // release 0.8.0 does not
 	var names []string
 	for n, o := range ops {
 		names = x.node.Table.AppendMarkedNames(names, o.call.spec, o.call.args)
-		if len(names) > check.Unchanged || !notesHiddenState && x.node.Table.ReadsUnversioned(o.call.spec) {
+		if len(names) > check.Unchanged {
 			return n
 		}
 	}

@@ -9,7 +9,6 @@ import (
 
 	"coordd/commands"
 	"coordd/commands/core"
-	"coordd/internal/features"
 )
 
 // inRemoteRig runs a test on a node without replicas.
@@ -19,7 +18,6 @@ func inRemoteRig(t *testing.T, name string, test func(*testing.T, *crossingRig))
 			r := newCrossingRig(t, 3)
 			r.Host(0, false)
 			r.Host(2, false)
-			r.host.Version = features.Latest
 			test(t, r)
 		})
 	})
@@ -81,18 +79,6 @@ func TestWritesToOtherKeysRepeatNoRead(t *testing.T) {
 		}
 		if swept < 60 {
 			t.Errorf("only %d reads", swept)
-		}
-	})
-}
-
-// Nodes of release 0.8.0 do not note changes of hidden state.
-func TestHiddenStateCountsAsChangedBeforeVersion9(t *testing.T) {
-	inRemoteRig(t, "", func(t *testing.T, r *crossingRig) {
-		r.host.Version = features.Oldest
-		r.before = func(group int, _ string) { r.cluster.Do(group, "INCR", keyIn(r.rig, group, 1)) }
-		r.serve(r.names.Replace(strings.Repeat("QUEUEINFO A\nQUEUEINFO B\nQUEUEINFO C\n", 4)))
-		if r.rounds <= 6 {
-			t.Errorf("only %d round trips", r.rounds)
 		}
 	})
 }

@@ -15,10 +15,11 @@ import (
 // GroupVersion is a feature version that one group is known to have reached. It is safe for concurrent use.
 type GroupVersion struct{ reached atomic.Int64 }
 
-// Has reports whether the group knows a command, as far as this node can tell without asking.
+// Has reports whether the group knows a command, as far as this node can tell without asking. A leader
+// of the previous release may still serve below features.Oldest, for a moment after the cluster has been raised to it.
 func (v *GroupVersion) Has(g Group, spec *core.Spec) bool {
 	needs := spec.FeatureVersion()
-	if needs <= features.Oldest || int64(needs) <= v.reached.Load() {
+	if needs < features.Oldest || int64(needs) <= v.reached.Load() {
 		return true
 	}
 	e := g.Engine()

@@ -31,7 +31,7 @@ type State struct {
 // HasLeader implements session.Replication.
 func (s *State) HasLeader(int) bool { return true }
 
-// FeatureVersion implements session.Replication.
+// FeatureVersion returns the version at which the node serves.
 func (s *State) FeatureVersion() int { return cmp.Or(s.Version, features.Oldest) }
 
 // CommittedFeatureVersion implements session.Replication.

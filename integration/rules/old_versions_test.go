@@ -63,8 +63,8 @@ func TestForbiddenOldVersions(t *testing.T) {
 
 func TestForbiddenOldVersionsFindsEachKind(t *testing.T) {
 	for code, want := range map[string]int{
-		`var ok = v >= features.V7`:                 1,
-		`var ok = v >= features.V8`:                 0,
+		`var ok = v >= features.V8`:                 1,
+		`var ok = v >= features.V9`:                 0,
 		`func hasV2() bool { return t.v4 }`:         2,
 		`type Version3 struct{}`:                    1,
 		`var text = "it needs feature version 7"`:   1,

@@ -15,7 +15,6 @@ import (
 
 	"coordd/integration/internal/load"
 	"coordd/integration/internal/sim"
-	"coordd/internal/features"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -146,7 +145,6 @@ func (h *history) startClients() {
 	w.Dialer = h.dialServing
 	w.Pauses = h.has("scenarios")
 	w.ShortHistory = h.shortHistory()
-	w.HeldBack = h.version < features.Latest
 	// Most crews have clients for each node, and each replica spends CPU time on their writes.
 	w.ThinkTime = time.Duration(len(h.all)*max(3, cmp.Or(h.replicas, h.nodes))) * 20 * time.Millisecond
 	w.CheckWith(h.sim.Outside)

@@ -266,28 +266,21 @@ func TestRequestsOverTheMemoryBudgetAreRefused(t *testing.T) {
 	})
 }
 
-func TestAnErrorOfWorkSaysWhatATransactionHasChanged(t *testing.T) {
-	const tooMuch = "-ERR the request needs more work than 'request-max-steps' allows; "
-	type outcome struct{ reply, count string }
-	whole, inPart := outcome{tooMuch + "nothing was changed", "nil"}, outcome{"[:1 " + tooMuch + "this command was skipped...]", "1"}
-	for flags, split := range map[string]outcome{"": whole, " --max-feature-version 8": inPart} {
-		simulate(t, 3, "--groups 3"+flags, func(t *testing.T, c *sim.Cluster) {
-			keys, conn := keysOfGroups(3), connect(t, c.Nodes[0])
-			conn.expect("RPUSH "+keys[0]+strings.Repeat(" 1", 50_000), ":50000")
-			setLimits(t, c.Nodes[0], "request-max-steps 1000000")
-			sort := "SORT " + keys[0] + " LIMIT 0 1"
-			for _, test := range []struct {
-				counter, command string
-				want             outcome
-			}{
-				{keys[0] + "same", sort, whole},
-				{keys[1] + "split", sort, split},
-				{keys[1] + "write", sort + " STORE " + keys[0] + "sorted", split},
-				{keys[1] + "copied", sort + " STORE " + keys[2], whole},
-			} {
-				conn.send("MULTI", "INCR "+test.counter, test.command, "EXEC").receive("OK", "QUEUED", "QUEUED", test.want.reply)
-				conn.expect("GET "+test.counter, test.want.count)
-			}
-		})
-	}
+func TestATransactionThatNeedsTooMuchWorkChangesNothing(t *testing.T) {
+	const tooMuch = "-ERR the request needs more work than 'request-max-steps' allows; nothing was changed"
+	simulate(t, 3, "--groups 3", func(t *testing.T, c *sim.Cluster) {
+		keys, conn := keysOfGroups(3), connect(t, c.Nodes[0])
+		conn.expect("RPUSH "+keys[0]+strings.Repeat(" 1", 50_000), ":50000")
+		setLimits(t, c.Nodes[0], "request-max-steps 1000000")
+		sort := "SORT " + keys[0] + " LIMIT 0 1"
+		for _, test := range []struct{ counter, command string }{
+			{keys[0] + "same", sort},
+			{keys[1] + "split", sort},
+			{keys[1] + "write", sort + " STORE " + keys[0] + "sorted"},
+			{keys[1] + "copied", sort + " STORE " + keys[2]},
+		} {
+			conn.send("MULTI", "INCR "+test.counter, test.command, "EXEC").receive("OK", "QUEUED", "QUEUED", tooMuch)
+			conn.expect("GET "+test.counter, "nil")
+		}
+	})
 }

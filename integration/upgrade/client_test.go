@@ -70,7 +70,7 @@ func TestGoClientWithReleases(t *testing.T) {
 			defer clustered.Close()
 
 			var want error
-			if release.FeatureVersion < features.V8 {
+			if release.FeatureVersion < features.Oldest {
 				want = client.ErrServerTooOld
 			}
 			useClients(t, n, want, plain, clustered)
@@ -118,6 +118,24 @@ func useClients(t *testing.T, n *cluster.Node, want error, clients ...client.Doe
 			if err := use(ctx, db); !errors.Is(err, want) || ctx.Err() != nil {
 				t.Fatalf("%s on a %T: got %v, want %v (context: %v)", name, db, err, want, ctx.Err())
 			}
+		}
+	}
+}
+
+// requireOnlyWorkersRefused uses each recipe on a cluster that is held below the feature version which workers need.
+func requireOnlyWorkersRefused(t *testing.T, n *cluster.Node) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	db, err := client.Dial(ctx, []string{n.Addr}, client.DialConfig{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	want := map[string]error{"worker": client.ErrServerTooOld}
+	for name, use := range recipes {
+		if err := use(ctx, db); !errors.Is(err, want[name]) {
+			t.Errorf("%s: got %v, want %v", name, err, want[name])
 		}
 	}
 }

@@ -6,40 +6,22 @@ import (
 	"coordd/internal/testing/testrig/cluster"
 )
 
-// onEachLogStore runs a test on a single node of the release, with a dataset in its snapshot and one in its log.
-func (b binaries) onEachLogStore(t *testing.T, test func(*testing.T, *cluster.Cluster, []*dataset)) {
-	t.Parallel()
-	for _, logStore := range []string{"wal", "bolt"} {
-		t.Run(logStore, func(t *testing.T) {
-			c := cluster.Start(t, cluster.Options{Binary: b.old, Nodes: 1, Args: []string{"--raft-log", logStore}})
-			test(t, c, b.writeSnapshotAndTail(t, c.Nodes[0], "old"))
-		})
-	}
-}
-
-func (b binaries) testDataDirectory(t *testing.T) {
-	b.onEachLogStore(t, func(t *testing.T, c *cluster.Cluster, data []*dataset) {
-		n := c.Nodes[0]
-		crashAndVerify(t, n, b.new, data)
-		c.WaitUpgraded(t)
-		crashAndVerify(t, n, b.new, data) // replays the old entries, then the raise
-		do(t, n, "SAVE")
-		crashAndVerify(t, n, b.new, data)
-		for _, d := range data {
-			d.resume(t, n)
-		}
-	})
-}
+var logStores = []string{"wal", "bolt"}
 
 func (b binaries) testRollback(t *testing.T) {
-	b.onEachLogStore(t, func(t *testing.T, c *cluster.Cluster, data []*dataset) {
-		n := c.Nodes[0]
-		n.Env = []string{b.HoldVersion()}
-		crashAndVerify(t, n, b.new, data)
-		data = append(data, b.writeSnapshotAndTail(t, n, "new")...)
-		c.RequireFeatureVersion(t, b.FeatureVersion)
-		crashAndVerify(t, n, b.old, data)
-	})
+	t.Parallel()
+	for _, logStore := range logStores {
+		t.Run(logStore, func(t *testing.T) {
+			c := cluster.Start(t, cluster.Options{Binary: b.old, Nodes: 1, Args: []string{"--raft-log", logStore}})
+			n := c.Nodes[0]
+			data := b.writeSnapshotAndTail(t, n, "old")
+			n.Env = []string{b.HoldVersion()}
+			crashAndVerify(t, n, b.new, data)
+			data = append(data, b.writeSnapshotAndTail(t, n, "new")...)
+			c.RequireFeatureVersion(t, b.FeatureVersion)
+			crashAndVerify(t, n, b.old, data)
+		})
+	}
 }
 
 // writeSnapshotAndTail leaves one dataset in a snapshot and another only in the log.
@@ -60,6 +42,11 @@ func (b binaries) writeSnapshotAndTail(t *testing.T, n *cluster.Node, name strin
 func crashAndVerify(t *testing.T, n *cluster.Node, binary string, data []*dataset) {
 	t.Helper()
 	n.Kill(t)
+	openAndVerify(t, n, binary, data)
+}
+
+func openAndVerify(t *testing.T, n *cluster.Node, binary string, data []*dataset) {
+	t.Helper()
 	mustRun(t, binary, "check", n.Dir)
 	startWith(t, n, binary)
 	for _, d := range data {

@@ -71,27 +71,28 @@ var pipelinesSinceV4 = []struct{ write, read string }{
 		"MGET {a}%:sequence {b}%:sequence {c}%:sequence"},
 }
 
-// A dataset records what a cluster at the release's feature version answered about samples.
+// A dataset records what a cluster at the release's feature version answered about samples. The stored directories
+// have it as JSON.
 type dataset struct {
-	name    string
-	written time.Time               // before the first write
-	replies map[string][]resp.Reply // by the commands that read them
+	Name    string
+	Written time.Time               // before the first write
+	Replies map[string][]resp.Reply // by the commands that read them
 
-	holderToken, staleToken, foreignToken, ticket int64
+	HolderToken, StaleToken, ForeignToken, Ticket int64
 
-	lease string // empty at feature version 1
+	Lease string // empty at feature version 1
 }
 
 func (b binaries) writeDataset(t *testing.T, n *cluster.Node, name string) *dataset {
 	t.Helper()
-	d := &dataset{name: name, written: time.Now(), replies: map[string][]resp.Reply{}}
+	d := &dataset{Name: name, Written: time.Now(), Replies: map[string][]resp.Reply{}}
 	var reads []string
 	n.RequireFeatureVersion(t, b.FeatureVersion)
 	all := samples
 	if b.FeatureVersion >= features.V2 {
 		all = slices.Concat(samples, samplesSinceV2)
-		d.lease = do(t, n, "LEASE GRANT 3600000").Str
-		do(t, n, "LEASE DO %s SET %s:leased v", d.lease, name)
+		d.Lease = do(t, n, "LEASE GRANT 3600000").Str
+		do(t, n, "LEASE DO %s SET %s:leased v", d.Lease, name)
 		reads = append(reads, "GET %:leased")
 	}
 	if b.FeatureVersion >= features.V3 {
@@ -116,44 +117,47 @@ func (b binaries) writeDataset(t *testing.T, n *cluster.Node, name string) *data
 	if b.FeatureVersion >= features.V8 {
 		reads = append(reads, d.writeSinceV8(t, n)...)
 	}
+	if b.FeatureVersion >= features.V9 {
+		reads = append(reads, d.writeSinceV9(t, n)...)
+	}
 	for _, s := range all {
 		d.run(t, n, s.write)
 		reads = append(reads, s.read)
 	}
 	n.Do(t, "FUNCTION", "LOAD", fmt.Sprintf("#!lua name=%s\nredis.register_function('%[1]s', function() return 7 end)", d.function()))
 	sha := n.Do(t, "SCRIPT", "LOAD", fmt.Sprintf("return %q", name)).Str
-	d.ticket = do(t, n, "RESERVE %s:queue worker PX 3600000", name).Elems[0].Int
+	d.Ticket = do(t, n, "RESERVE %s:queue worker PX 3600000", name).Elems[0].Int
 
-	d.staleToken = do(t, n, "LOCK %s:fence first 3600000", name).Int
-	d.run(t, n, fmt.Sprint("FENCE %:fence ", d.staleToken, " SET %:fenced first; UNLOCK %:fence first"))
-	d.holderToken = do(t, n, "LOCK %s:fence second 3600000", name).Int
+	d.StaleToken = do(t, n, "LOCK %s:fence first 3600000", name).Int
+	d.run(t, n, fmt.Sprint("FENCE %:fence ", d.StaleToken, " SET %:fenced first; UNLOCK %:fence first"))
+	d.HolderToken = do(t, n, "LOCK %s:fence second 3600000", name).Int
 	d.run(t, n, "UNLOCK %:fence second") // only the fence remembers the token now
 
 	own := do(t, n, "LOCK %s:poisoned holder 3600000", name).Int
-	d.foreignToken = do(t, n, "LOCK %s:other holder 3600000", name).Int
+	d.ForeignToken = do(t, n, "LOCK %s:other holder 3600000", name).Int
 	do(t, n, "FENCE %s:poisoned %d INCR %[1]s:accepted", name, own)
 	if b.FeatureVersion == features.V1 { // it accepts another lock's token; that write must survive every replay
-		do(t, n, "FENCE %s:poisoned %d INCR %[1]s:accepted", name, d.foreignToken)
+		do(t, n, "FENCE %s:poisoned %d INCR %[1]s:accepted", name, d.ForeignToken)
 	}
 
 	for _, read := range append(reads, "FCALL "+d.function()+" 0", "EVALSHA "+sha+" 0", "MGET %:fenced %:accepted") {
-		d.replies[read] = d.run(t, n, read)
+		d.Replies[read] = d.run(t, n, read)
 	}
 	return d
 }
 
 // function is the name of the dataset's library and of its one function.
-func (d *dataset) function() string { return strings.Trim(d.name, "{}") }
+func (d *dataset) function() string { return strings.Trim(d.Name, "{}") }
 
 // writeSinceV5 adds the entries and state that feature version 4 lacks, and returns the commands that read them.
 func (d *dataset) writeSinceV5(t *testing.T, n *cluster.Node) (reads []string) {
 	t.Helper()
-	renewed := do(t, n, "LOCK %s:renewed holder 1800000", d.name).Int
-	do(t, n, "LOCK %s:renewed holder 3600000 TOKEN %d EARLY", d.name, renewed)
-	released := do(t, n, "LOCK %s:released holder 3600000", d.name).Int
-	do(t, n, "UNLOCK %s:released holder TOKEN %d", d.name, released)
-	do(t, n, "LEASE RENEW %s EARLY", d.lease)
-	n.Do(t, "SCHEDULE", d.name+":steps", "a", "CRON", "*/60 22-4/3 29 2 *")
+	renewed := do(t, n, "LOCK %s:renewed holder 1800000", d.Name).Int
+	do(t, n, "LOCK %s:renewed holder 3600000 TOKEN %d EARLY", d.Name, renewed)
+	released := do(t, n, "LOCK %s:released holder 3600000", d.Name).Int
+	do(t, n, "UNLOCK %s:released holder TOKEN %d", d.Name, released)
+	do(t, n, "LEASE RENEW %s EARLY", d.Lease)
+	n.Do(t, "SCHEDULE", d.Name+":steps", "a", "CRON", "*/60 22-4/3 29 2 *")
 	d.run(t, n, "ZADD %:ranks 1 a 2 b 3 c 4 d; ZREMRANGEBYRANK %:ranks 1 2")
 	return []string{"LOCKINFO %:renewed", "EXISTS %:released", "SCHEDULESCAN %:steps 0 SORTED", "ZRANGE %:ranks 0 -1"}
 }
@@ -161,12 +165,12 @@ func (d *dataset) writeSinceV5(t *testing.T, n *cluster.Node) (reads []string) {
 // writeSinceV6 is like writeSinceV5, for what feature version 5 lacks.
 func (d *dataset) writeSinceV6(t *testing.T, n *cluster.Node) (reads []string) {
 	t.Helper()
-	token := do(t, n, "LOCK %s:exclusive holder 1800000", d.name).Int
-	do(t, n, "LOCK %s:exclusive holder 3600000 TOKEN %d EXCLUSIVE EARLY", d.name, token)
-	do(t, n, "LEASE DO %s SADD %s:registered member", d.lease, d.name)
-	do(t, n, "PEXPIREMEMBER %s:registered member 3600000 LEASE %s EARLY", d.name, d.lease)
-	do(t, n, "RPUSH %s:forced job", d.name)
-	ticket := do(t, n, "RESERVE %s:forced worker PX 3600000", d.name).Elems[0].Int
+	token := do(t, n, "LOCK %s:exclusive holder 1800000", d.Name).Int
+	do(t, n, "LOCK %s:exclusive holder 3600000 TOKEN %d EXCLUSIVE EARLY", d.Name, token)
+	do(t, n, "LEASE DO %s SADD %s:registered member", d.Lease, d.Name)
+	do(t, n, "PEXPIREMEMBER %s:registered member 3600000 LEASE %s EARLY", d.Name, d.Lease)
+	do(t, n, "RPUSH %s:forced job", d.Name)
+	ticket := do(t, n, "RESERVE %s:forced worker PX 3600000", d.Name).Elems[0].Int
 	d.run(t, n, fmt.Sprintf("NACK %%:forced %d DELAY 3600000; ACK %%:forced %[1]d FORCE", ticket))
 	return []string{"LOCKINFO %:exclusive", "SMEMBERS %:registered", "RESERVEDSCAN %:forced 0"}
 }
@@ -176,7 +180,7 @@ func (d *dataset) writeSinceV7(t *testing.T, n *cluster.Node) (reads []string) {
 	t.Helper()
 	d.run(t, n, "LPUSH %:failing poison flaky delayed suspect")
 	for _, settle := range []string{"DEADLETTER %s ERROR bad", "NACK %s BACK ERROR again", "NACK %s DELAY 3600000 ERROR later", "EXTEND %s ALONE 3600000"} {
-		ticket := do(t, n, "RESERVE %s:failing worker PX 3600000 MAXTRIES 5 CONCURRENT BACK", d.name).Elems[0].Int
+		ticket := do(t, n, "RESERVE %s:failing worker PX 3600000 MAXTRIES 5 CONCURRENT BACK", d.Name).Elems[0].Int
 		d.run(t, n, fmt.Sprintf(settle, fmt.Sprint("%:failing ", ticket)))
 	}
 	d.run(t, n, "SADD %:web drained up; POOLDRAIN %:web drained REASON upgrade; POOLFAIL %:web sick refused; POOLCONVERT %:web")
@@ -188,16 +192,31 @@ func (d *dataset) writeSinceV8(t *testing.T, n *cluster.Node) (reads []string) {
 	t.Helper()
 	d.run(t, n, "QUEUEPUSH %:paused finished postponed ready")
 	for _, settle := range []string{"ACK %s", "NACK %s POSTPONE 3600000"} {
-		ticket := do(t, n, "RESERVE %s:paused worker PX 3600000", d.name).Elems[0].Int
+		ticket := do(t, n, "RESERVE %s:paused worker PX 3600000", d.Name).Elems[0].Int
 		d.run(t, n, fmt.Sprintf(settle, fmt.Sprint("%:paused ", ticket)))
 	}
 	d.run(t, n, "QUEUEPAUSE %:paused; SADD %:declared sick up; POOLDECLARE %:declared; PICKMARK %:declared sick DOWN REASON refused")
 	return []string{"QUEUEINFO %:paused", "RESERVEDSCAN %:paused 0 FULL", "PICKINFO %:declared FULL"}
 }
 
+// writeSinceV9 is like writeSinceV5, for what feature version 8 lacks.
+func (d *dataset) writeSinceV9(t *testing.T, n *cluster.Node) (reads []string) {
+	t.Helper()
+	d.run(t, n, "QUEUELIMIT %:limited RATE 5 3600000 CONCURRENCY 3; QUEUEPUSHNX %:limited finished a; QUEUEPUSHNX %:limited retried b")
+	for _, settle := range []string{"ACK %s", "NACK %s BACK ERROR again"} {
+		ticket := do(t, n, "RESERVE %s:limited worker PX 3600000 CRASHES WITHID", d.Name).Elems[0].Int
+		d.run(t, n, fmt.Sprintf(settle, fmt.Sprint("%:limited ", ticket)))
+	}
+	d.run(t, n, "QUEUEPUSHNX %:limited ready c; RESERVE %:limited worker PX 3600000; QUEUEPAUSE %:limited REASON upgrade PX 3600000")
+	return []string{
+		"QUEUEPUSHNX %:limited finished again", "QUEUEFIND %:limited retried", "QUEUEFIND %:limited ready",
+		"QUEUEINFO %:limited", "RESERVEDSCAN %:limited 0 FULL", "FAILEDSCAN %:limited 0",
+	}
+}
+
 // parse splits the text of a sample into commands and their arguments.
 func (d *dataset) parse(text string) (commands [][]string) {
-	for command := range strings.SplitSeq(strings.ReplaceAll(text, "%", d.name), ";") {
+	for command := range strings.SplitSeq(strings.ReplaceAll(text, "%", d.Name), ";") {
 		commands = append(commands, strings.Fields(command))
 	}
 	return commands
@@ -274,46 +293,46 @@ func withoutNewFields(got, want resp.Reply) resp.Reply {
 // verify checks that n has the dataset unchanged.
 func (d *dataset) verify(t *testing.T, n *cluster.Node) {
 	t.Helper()
-	for read, want := range d.replies {
+	for read, want := range d.Replies {
 		if got := d.run(t, n, read); !slices.EqualFunc(got, want, sameReply) {
-			t.Errorf("%s, dataset %s: %s\n got %v\nwant %v", n.Name, d.name, read, got, want)
+			t.Errorf("%s, dataset %s: %s\n got %v\nwant %v", n.Name, d.Name, read, got, want)
 		}
 	}
 	for _, read := range []string{"PTTL %:ttl", "PTTL %:lock", "PTTL %:pool a", "PTTL %:hash a"} {
 		left := time.Duration(d.run(t, n, read)[0].Int) * time.Millisecond
-		if left > time.Hour || left < time.Hour-time.Since(d.written)-time.Second {
-			t.Errorf("%s, dataset %s: %s is %v of one hour, after %v", n.Name, d.name, read, left, time.Since(d.written))
+		if left > time.Hour || left < time.Hour-time.Since(d.Written)-time.Second {
+			t.Errorf("%s, dataset %s: %s is %v of one hour, after %v", n.Name, d.Name, read, left, time.Since(d.Written))
 		}
 	}
-	d.requireFenced(t, n, d.staleToken)
+	d.requireFenced(t, n, d.StaleToken)
 }
 
 func (d *dataset) requireFenced(t *testing.T, n *cluster.Node, token int64) {
 	t.Helper()
-	reply, err := cluster.Do(n.Addr, "FENCE", d.name+":fence", fmt.Sprint(token), "DEL", d.name+":fenced")
+	reply, err := cluster.Do(n.Addr, "FENCE", d.Name+":fence", fmt.Sprint(token), "DEL", d.Name+":fenced")
 	if !strings.HasPrefix(reply.Str, "FENCED ") {
-		t.Errorf("dataset %s: FENCE with token %d: got %v (%v), want FENCED", d.name, token, reply, err)
+		t.Errorf("dataset %s: FENCE with token %d: got %v (%v), want FENCED", d.Name, token, reply, err)
 	}
 }
 
 // resume uses the dataset's tokens, tickets and lease at the new feature version.
 func (d *dataset) resume(t *testing.T, n *cluster.Node) {
 	t.Helper()
-	d.requireFenced(t, n, d.foreignToken)
-	do(t, n, "FENCE %s:fence %d SET %[1]s:fenced second", d.name, d.holderToken)
-	if got := do(t, n, "ACK %s:queue %d", d.name, d.ticket); got.Int != 1 {
-		t.Errorf("dataset %s: ACK of a ticket from before the upgrade: %v", d.name, got)
+	d.requireFenced(t, n, d.ForeignToken)
+	do(t, n, "FENCE %s:fence %d SET %[1]s:fenced second", d.Name, d.HolderToken)
+	if got := do(t, n, "ACK %s:queue %d", d.Name, d.Ticket); got.Int != 1 {
+		t.Errorf("dataset %s: ACK of a ticket from before the upgrade: %v", d.Name, got)
 	}
 	d.run(t, n, "UNLOCK %:poisoned holder")
-	token := do(t, n, "LOCK %s:poisoned next 3600000", d.name).Int
-	if token <= d.foreignToken {
-		t.Errorf("dataset %s: token %d granted after %d", d.name, token, d.foreignToken)
+	token := do(t, n, "LOCK %s:poisoned next 3600000", d.Name).Int
+	if token <= d.ForeignToken {
+		t.Errorf("dataset %s: token %d granted after %d", d.Name, token, d.ForeignToken)
 	}
-	do(t, n, "FENCE %s:poisoned %d INCR %[1]s:accepted", d.name, token)
-	if d.lease != "" {
-		do(t, n, "LEASE REVOKE %s", d.lease)
+	do(t, n, "FENCE %s:poisoned %d INCR %[1]s:accepted", d.Name, token)
+	if d.Lease != "" {
+		do(t, n, "LEASE REVOKE %s", d.Lease)
 		cluster.Poll(t, cluster.EqualWithin, "the leased key to be deleted", func() error {
-			if do(t, n, "EXISTS %s:leased", d.name).Int != 0 {
+			if do(t, n, "EXISTS %s:leased", d.Name).Int != 0 {
 				return errors.New("it exists")
 			}
 			return nil

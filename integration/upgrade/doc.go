@@ -1,27 +1,34 @@
-// Package upgrade tests the working tree against every release, which it builds from git
-// history: rolling upgrades, rollbacks, data directories, backups and the Go API.
+// Package upgrade tests the working tree against every release: rolling upgrades, rollbacks, data directories,
+// backups and the Go API.
 //
-// The releases' source is cached under ~/.cache/coordd. Without COORDD_RELEASE=1, only the first and the latest
-// release are built, and TestFutureLogTime is skipped. In TestReplay the latest release then stands in for the
-// others, and replicas are restored only at the first feature version and the last two.
+// TestStoredDirectories opens what each release has left in testdata/releases, and compiles none of them:
+//
+//   - wal, bolt: a snapshot and a log tail, with each kind of state. Old entries keep their meaning.
+//   - in-flight: a node with several groups that was killed while slots moved and transactions across groups ran.
+//
+// The other tests build releases from git history, and cache their source under ~/.cache/coordd. Without
+// COORDD_RELEASE=1 they build only the latest. That stands in for the others: in TestReplay at each feature version,
+// and in TestUpgrade held at the version before its own, in subtests such as 0.9.0-at-8/StopAll. TestReplay then
+// restores replicas only at the first feature version and the last two.
 //
 // TestUpgrade has these subtests for each release that has the feature:
 //
-//   - DataDirectory: a single node opens a snapshot and a log tail, with both log stores. Old entries keep their meaning.
 //   - StopAll: all nodes are killed and upgraded, with snapshots at different indexes.
 //   - StopAllInFlight: the same with replicas set, while slots move and transactions across groups run.
 //   - Reshard: a cluster created by 0.1.0 keeps every kind of state when upgraded, placed and resharded.
 //   - Restore: the release's backup is restored.
 //   - RememberedPassword: upgraded nodes without requirepass still require the password that the cluster remembers.
 //
-// These are for the releases beside which a new node cannot run:
+// These are for the releases beside which a new node cannot run, and for the latest while it is held:
 //
 //   - NewNodeRefused: it stops with advice as a member, as a joining node and at a bootstrap. The old binary opens
 //     its directory.
 //   - MissingMember: upgraded nodes name it and take no clients. They go on or stop, depending on its binary.
 //   - RemovedWhileDown: the upgrade does not wait for a removed node, and that node learns of its removal.
 //   - Daemon: with daemonize, the first node's command returns before the others have started.
-//   - RollingThroughLatest: two rolling upgrades under load.
+//   - RollingThroughLaterReleases: rolling upgrades under load, through each release that the manual requires.
+//   - HeldByOneNode: a new node and the Go client's worker are refused while one node of the latest release holds an
+//     older version. The node starts once it does not.
 //
 // And these are for the latest release:
 //
@@ -32,8 +39,6 @@
 //   - SnapshotsBothWays: each binary installs a snapshot sent by the other.
 //   - StoppedOldNodeHoldsVersion, OldBinaryRefused: the raise waits for every member, and the old binary is
 //     refused after it.
-//   - StopAllInFlightAtOldVersion: StopAllInFlight while the release holds an old version.
-//   - HeldBelowOldest: a new node is refused while the release holds an older version, and starts once it does not.
 //   - Placement: five nodes with three replicas reshard while mixed, roll back and upgrade. New groups and
 //     replicas take the cluster's version.
 //   - Backups: each binary restores the other's backup while the version is held. The old one refuses a later backup.

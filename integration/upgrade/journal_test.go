@@ -14,7 +14,7 @@ import (
 // testJournal takes a directory with several groups back and forth between the binaries.
 func (b binaries) testJournal(t *testing.T) {
 	t.Parallel()
-	for _, logStore := range []string{"wal", "bolt"} {
+	for _, logStore := range logStores {
 		t.Run(logStore, func(t *testing.T) {
 			c := cluster.Start(t, cluster.Options{Binary: b.old, Nodes: 1, Args: []string{"--groups", "4", "--raft-log", logStore}})
 			n := c.Nodes[0]

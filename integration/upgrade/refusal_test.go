@@ -16,7 +16,7 @@ import (
 	"coordd/internal/testing/testrig/cluster"
 )
 
-const stopAllAdvice = "stop all nodes and then start them with this binary, or first take them to 0.8.0"
+const stopAllAdvice = "stop all nodes and then start them with this binary, or first take them one by one to 0.8.0, if they are older, and then to 0.9.0"
 
 // requireRefusal starts a node with binary, which must exit with some advice.
 func requireRefusal(t *testing.T, n *cluster.Node, binary, advice string) {
@@ -66,7 +66,7 @@ func (b binaries) testNewNodeRefused(t *testing.T) {
 	t.Log("as a member")
 	member.Kill(t)
 	before := snapshotsAndLogs(t, member)
-	requireRefusal(t, member, b.new, stopAllAdvice)
+	requireRefusal(t, member, b.new, b.advice)
 	if after := snapshotsAndLogs(t, member); !maps.Equal(after, before) {
 		t.Errorf("the refused node has changed its files from %v to %v", before, after)
 	}
@@ -75,7 +75,7 @@ func (b binaries) testNewNodeRefused(t *testing.T) {
 
 	t.Log("as a joining node")
 	joiner := c.Add(t)
-	requireRefusal(t, joiner, b.new, stopAllAdvice)
+	requireRefusal(t, joiner, b.new, b.advice)
 	if status := raftStatus(t, first); len(status.Voters) != 3 || len(status.Nonvoters) != 0 {
 		t.Fatalf("the new binary was admitted: %+v", status)
 	}
@@ -85,7 +85,7 @@ func (b binaries) testNewNodeRefused(t *testing.T) {
 	t.Log("at a bootstrap")
 	founders := cluster.New(t, cluster.Options{Binary: b.old})
 	founders.Nodes[0].Start(t)
-	requireRefusal(t, founders.Nodes[1], b.new, stopAllAdvice)
+	requireRefusal(t, founders.Nodes[1], b.new, b.advice)
 	founders.Nodes[1].Binary = b.old
 	founders.StartAll(t)
 }
@@ -113,7 +113,7 @@ func (b binaries) testMissingMember(t *testing.T) {
 	logged := startOthers()
 	missing.Start(t)
 	for i, n := range c.Others(missing) {
-		requireExit(t, n, logged[i], stopAllAdvice)
+		requireExit(t, n, logged[i], b.advice)
 	}
 	startAllWith(t, c, b.old)
 	c.RequireFeatureVersion(t, b.FeatureVersion)
@@ -170,34 +170,34 @@ func awaitWarningAbout(t *testing.T, n *cluster.Node, logged int, missing *clust
 	}
 }
 
-// testHeldBelowOldest has the release keep a rollback window, which the new binary cannot.
-func (b binaries) testHeldBelowOldest(t *testing.T) {
+// testHeldByOneNode has one node keep a rollback window, which the new binary cannot. The others run the binary unheld.
+func (b binaries) testHeldByOneNode(t *testing.T, unheld string) {
 	t.Parallel()
-	b.FeatureVersion = features.Oldest - 1
-	c := cluster.New(t, cluster.Options{Binary: b.old})
+	c := cluster.New(t, cluster.Options{Binary: unheld})
 	holder, member := c.Nodes[0], c.Nodes[1]
-	holder.Env = []string{b.HoldVersion()}
+	holder.Binary = b.old
 	c.StartAll(t)
 	data := b.writeDataset(t, holder, "kept")
 
 	member.Stop(t)
-	requireRefusal(t, member, b.new, "has max-feature-version 7")
-	member.Env = holder.Env
-	requireRefusal(t, member, b.new, "must be 0, or at least 8")
+	requireRefusal(t, member, b.new, b.advice)
+	member.Env = []string{b.HoldVersion()}
+	requireRefusal(t, member, b.new, fmt.Sprint("must be 0, or at least ", features.Oldest))
 	member.Env = nil
-	startWith(t, member, b.old)
+	startWith(t, member, unheld)
 	c.RequireFeatureVersion(t, b.FeatureVersion)
 
 	joiner := c.Add(t)
 	joiner.Args[len(joiner.Args)-1] = member.PeerAddr // a node that does not hold the version itself
-	requireRefusal(t, joiner, b.new, "the cluster of "+member.PeerAddr+" is at feature version 7")
+	requireRefusal(t, joiner, b.new, fmt.Sprintf("the cluster of %s is at feature version %d", member.PeerAddr, b.FeatureVersion))
 	if status := raftStatus(t, member); len(status.Voters) != 3 || len(status.Nonvoters) != 0 {
 		t.Fatalf("the new binary was admitted: %+v", status)
 	}
 	listPools := cluster.Spec{Path: b.new, Args: []string{"pool", "list"}, Env: []string{"COORDD_ADDR=" + member.Addr}}
-	if _, stderr, code, err := cluster.Run(listPools, "", cluster.ReadyWithin); code == 0 || !strings.Contains(stderr, "has max-feature-version 7") {
+	if _, stderr, code, err := cluster.Run(listPools, "", cluster.ReadyWithin); code == 0 || !strings.Contains(stderr, b.advice) {
 		t.Errorf("the command line: exit code %d (%v): %s", code, err, stderr)
 	}
+	requireOnlyWorkersRefused(t, member)
 
 	releaseVersion(t, holder)
 	restartWith(t, member, b.new)

@@ -68,7 +68,7 @@ const (
 	transactionCommands = `coordd.txn-hold %claim; coordd.txn-hold %claim; coordd.txn-decide %claim %outcome coordd.txn-part %empty INCR k<3>;
 		coordd.txn-finish t<8> 1 coordd.txn-part %empty RPUSH q<3> a; coordd.txn-finish t<8> %empty coordd.txn-at 1720000000<999> SET k<3> 1 PX 99;
 		coordd.txn-record t<8> %reply; coordd.txn-drop t<8> t<8>; coordd.txn-drop t<8> b<2>; coordd.txn-renew t<8>; coordd.txn-resolve t<8> <2>;
-		coordd.txn-expire t<8> <4>; coordd.txn-ready; coordd.txn-within <9999> GET k<3>; coordd.txn-reading k0 l0; coordd.txn-reserve %reservation;
+		coordd.txn-expire t<8> <4>; coordd.txn-committed; coordd.txn-within <9999> GET k<3>; coordd.txn-reading k0 l0; coordd.txn-reserve %reservation;
 		coordd.txn-finish b<2> %empty coordd.txn-pipelines %pipeline %pipeline; coordd.txn-part 0-<16384> DBSIZE; INCR k<3>; PEXPIRE k<3> <99>;
 		coordd.txn-try t<8> coordd.exec 0 0 2 INCR k<3>; coordd.txn-admitted INCR k<3>; coordd.txn-among t<8> 3 INCR k<3>; coordd.txn-names; coordd.txn-committed;
 		coordd.txn-move-stop t5 1720000<999999>; coordd.txn-at-stop DBSIZE`

@@ -23,9 +23,14 @@ var (
 	wholeMachine = []string{"cluster.go", "from_machine.go", "coverage.go"}
 )
 
-// releasedLayout gives those files the import paths of the releases.
-var releasedLayout = strings.NewReplacer(`"coordd/commands/core"`, `core "coordd/commands"`,
-	"coordd/commands/machine", "coordd/internal/machine", "coordd/frontend/", "coordd/commands/")
+// layoutOf gives those files the import paths of a release.
+func layoutOf(release build.Release) *strings.Replacer {
+	paths := []string{`"coordd/commands/core"`, `core "coordd/commands"`}
+	if release.FeatureVersion < features.V9 {
+		paths = append(paths, "coordd/commands/machine", "coordd/internal/machine", "coordd/frontend/", "coordd/commands/")
+	}
+	return strings.NewReplacer(paths...)
+}
 
 // TestReplay applies the same logs to the latest release and the current code, at every feature version. After
 // each entry it compares the reply, the effects, the charged work and the state hash.
@@ -36,7 +41,7 @@ func TestReplay(t *testing.T) {
 	source, releases := build.Current(t), build.Releases()
 	logs := allLogs(t, source.Root)
 	current := buildReplay(t, source, wholeMachine)
-	latest := buildReplay(t, releases[len(releases)-1].Source(t), wholeMachine)
+	latest := buildReleasedReplay(t, releases[len(releases)-1], wholeMachine)
 	for i, release := range releases {
 		t.Run(release.Version, func(t *testing.T) {
 			t.Parallel()
@@ -76,20 +81,27 @@ func TestReplayOfEarlierReleases(t *testing.T) {
 			}
 			logs = slices.DeleteFunc(logs, func(l replayLog) bool { return l.Ahead > release.FeatureVersion })
 			feature := fmt.Sprint("-feature=", release.FeatureVersion)
-			want := replay(t, logs, buildReplay(t, release.Source(t), theirs), feature)
+			want := replay(t, logs, buildReleasedReplay(t, release, theirs), feature)
 			compareReplays(t, logs, replay(t, logs, buildReplay(t, source, ours), feature), want)
 		})
 	}
 }
 
-// buildReplay compiles testdata/replay as a package of a source tree, where it can import internal packages.
-func buildReplay(t *testing.T, source build.Source, files []string, patches ...build.Patch) string {
+func buildReplay(t *testing.T, current build.Source, files []string, patches ...build.Patch) string {
+	t.Helper()
+	return compileReplay(t, current, strings.NewReplacer(), files, patches...)
+}
+
+func buildReleasedReplay(t *testing.T, release build.Release, files []string) string {
+	t.Helper()
+	return compileReplay(t, release.Source(t), layoutOf(release), files)
+}
+
+// compileReplay compiles testdata/replay as a package of a source tree, where it can import internal packages.
+func compileReplay(t *testing.T, source build.Source, layout *strings.Replacer, files []string, patches ...build.Patch) string {
 	t.Helper()
 	const pkg = "server/internal/replay"
-	patch, layout := build.Patch{Files: map[string]string{}}, strings.NewReplacer()
-	if source.Root != build.Current(t).Root {
-		layout = releasedLayout
-	}
+	patch := build.Patch{Files: map[string]string{}}
 	for _, name := range append([]string{"main.go"}, files...) {
 		text, err := os.ReadFile(filepath.Join("testdata/replay", name))
 		if err != nil {

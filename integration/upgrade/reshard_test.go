@@ -28,7 +28,7 @@ func (b binaries) testReshard(t *testing.T) {
 		for _, n := range c.Nodes {
 			d.verify(t, n)
 		}
-		do(t, first, "FCALL %s 1 %s", d.function(), d.name)
+		do(t, first, "FCALL %s 1 %s", d.function(), d.Name)
 		d.resume(t, c.Nodes[3])
 		c.RequireEqualReplicas(t, i+1)
 	}

@@ -102,10 +102,10 @@ func (b binaries) testRollingUnderLoad(t *testing.T) {
 	c.serve(t)
 }
 
-func (b binaries) testRollingThroughLatest(t *testing.T) {
+func (b binaries) testRollingThrough(t *testing.T, path []string) {
 	c := startLoaded(t, b.old)
 	c.serve(t)
-	for _, binary := range []string{b.latest, b.new} {
+	for _, binary := range path {
 		c.switchTo(t, binary, 0, 1, 2)
 		c.WaitUpgraded(t)
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"coordd/internal/features"
@@ -45,22 +44,32 @@ func (b binaries) testStopAll(t *testing.T) {
 // testStopAllInFlight kills nodes that host some of the groups each, while slots move and transactions run.
 func (b binaries) testStopAllInFlight(t *testing.T) {
 	t.Parallel()
-	c := cluster.New(t, cluster.Options{Binary: b.old, Nodes: 4, Args: []string{"--groups", "2", "--replicas", "3"}})
-	for _, n := range c.Nodes {
-		n.Env = []string{b.HoldVersion()}
-	}
-	c.StartAll(t)
-	first, layout := c.Nodes[0], cluster.Layout{Nodes: 4, Groups: 2, Replicas: 3}
+	c := cluster.Start(t, cluster.Options{Binary: b.old, Nodes: 4, Args: []string{"--groups", "2", "--replicas", "3"}})
+	work, data := b.killInFlight(t, c, 3, 20_000)
+	startAllWith(t, c, b.new)
+	work.verify(t, c, data)
+}
+
+// inFlight is the work that a cluster had when it was killed.
+type inFlight struct {
+	Layout   cluster.Layout // to which it was being resharded
+	Bulk     cluster.Dataset
+	Counters []counterSet
+}
+
+// killInFlight kills a cluster of two groups while slots move to two more, and transactions run.
+func (b binaries) killInFlight(t *testing.T, c *cluster.Cluster, replicas, bulkKeys int) (inFlight, []*dataset) {
+	first, layout := c.Nodes[0], cluster.Layout{Nodes: len(c.Nodes), Groups: 2, Replicas: replicas}
 	first.WaitLayout(t, layout)
-	bulk := cluster.Dataset{Prefix: "bulk", Keys: 20_000}
+	bulk := cluster.Dataset{Prefix: "bulk", Keys: bulkKeys}
 	bulk.Write(t, first.Addr)
 	layout.Groups = 4
 	data := b.writeDatasetPerGroup(t, first, layout.Groups)
 
 	var writers sync.WaitGroup
-	counters := make([]counterSet, 2*len(c.Nodes))
+	counters := make([]counterSet, 8)
 	for i := range counters {
-		counters[i].keys = b.counterKeys(i)
+		counters[i].Keys = b.counterKeys(i)
 		writers.Go(func() { counters[i].incrementUntilFailure(c.Nodes[i%len(c.Nodes)].Addr) })
 	}
 	do(t, first, "CLUSTER RESHARD START %d", layout.Groups)
@@ -76,19 +85,21 @@ func (b binaries) testStopAllInFlight(t *testing.T) {
 	})
 	c.KillAll(t)
 	writers.Wait()
+	return inFlight{layout, bulk, counters}, data
+}
 
-	for _, n := range c.Nodes {
-		n.Env = nil
-	}
-	startAllWith(t, c, b.new)
-	first.WaitLayout(t, layout)
-	bulk.Verify(t, first.Addr)
-	for i := range counters {
-		counters[i].verify(t, first)
+// verify requires that the restarted cluster finishes the reshard, and has every write as a whole.
+func (w inFlight) verify(t *testing.T, c *cluster.Cluster, data []*dataset) {
+	first := c.Nodes[0]
+	first.WaitLayout(t, w.Layout)
+	w.Bulk.Verify(t, first.Addr)
+	for _, counters := range w.Counters {
+		counters.verify(t, first)
 	}
 	for i, d := range data {
-		d.verify(t, c.Nodes[i])
-		d.resume(t, c.Nodes[i])
+		n := c.Nodes[i%len(c.Nodes)]
+		d.verify(t, n)
+		d.resume(t, n)
 		c.RequireEqualReplicas(t, i+1)
 	}
 }
@@ -107,8 +118,8 @@ func (b binaries) counterKeys(set int) (keys []string) {
 
 // A counterSet is keys that each transaction sets to the same, next number.
 type counterSet struct {
-	keys         []string
-	acknowledged atomic.Int64
+	Keys         []string
+	Acknowledged int64
 }
 
 func (s *counterSet) incrementUntilFailure(addr string) {
@@ -118,27 +129,27 @@ func (s *counterSet) incrementUntilFailure(addr string) {
 	}
 	defer conn.Close()
 	for {
-		next, request := s.acknowledged.Load()+1, []string{"MSET"}
-		for _, key := range s.keys {
+		next, request := s.Acknowledged+1, []string{"MSET"}
+		for _, key := range s.Keys {
 			request = append(request, key, fmt.Sprint(next))
 		}
 		if reply, err := conn.Do(request...); err != nil || reply.IsError() {
 			return
 		}
-		s.acknowledged.Store(next)
+		s.Acknowledged = next
 	}
 }
 
 // verify requires the last acknowledged transaction or the one after it, as a whole, and that no key is still held.
 func (s *counterSet) verify(t *testing.T, n *cluster.Node) {
 	t.Helper()
-	acknowledged, values := s.acknowledged.Load(), n.Do(t, append([]string{"MGET"}, s.keys...)...).Elems
+	acknowledged, values := s.Acknowledged, n.Do(t, append([]string{"MGET"}, s.Keys...)...).Elems
 	for _, value := range values {
 		got, _ := strconv.ParseInt(value.Str, 10, 64)
 		if acknowledged == 0 || value.Str != values[0].Str || got != acknowledged && got != acknowledged+1 {
-			t.Errorf("%v are %v after %d acknowledged transactions", s.keys, values, acknowledged)
+			t.Errorf("%v are %v after %d acknowledged transactions", s.Keys, values, acknowledged)
 			break
 		}
 	}
-	n.Do(t, append([]string{"DEL"}, s.keys...)...)
+	n.Do(t, append([]string{"DEL"}, s.Keys...)...)
 }

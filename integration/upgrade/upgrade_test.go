@@ -2,6 +2,9 @@ package upgrade
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,65 +14,95 @@ import (
 	"coordd/resp"
 )
 
-// binaries are the paths of a released and the current server, and of the latest release.
+// binaries are the paths of a released and the current server.
 type binaries struct {
 	build.Release
-	old, new, latest string
+	old, new string
+	advice   string // with which a new node refuses to run beside an old one
 }
 
-// releasesToRun leaves most releases to make test-release, because each must be compiled.
+// releasesToRun leaves all but the latest release to make test-release, because each must be compiled.
 func releasesToRun() []build.Release {
 	all := build.Releases()
 	if cluster.IsReleaseRun() {
 		return all
 	}
-	return []build.Release{all[0], all[len(all)-1]}
+	return all[len(all)-1:]
 }
 
 func TestUpgrade(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the releases from git history")
 	}
-	releases := releasesToRun()
-	current, latest := build.Current(t).Build(t), releases[len(releases)-1].Source(t).Build(t)
-	for _, release := range releases {
-		b := binaries{release, release.Source(t).Build(t), current, latest}
-		// The releases are not subtests of their own, so that their parallel tests overlap.
-		run := func(name string, test func(*testing.T)) { t.Run(release.Version+"/"+name, test) }
-		run("DataDirectory", b.testDataDirectory)
-		run("StopAll", b.testStopAll)
-		if release.FeatureVersion == features.V1 {
-			run("Reshard", b.testReshard)
-		} else {
-			run("StopAllInFlight", b.testStopAllInFlight)
-			run("Restore", b.testRestore)
-		}
-		if release.FeatureVersion >= features.V5 {
-			run("RememberedPassword", b.testRememberedPassword)
-		}
+	current := build.Current(t).Build(t)
+	var later []string // the binaries through which a release upgrades node by node
+	for _, release := range slices.Backward(releasesToRun()) {
+		b := binaries{Release: release, old: release.Source(t).Build(t), new: current, advice: stopAllAdvice}
+		b.runStopAll(t)
 		if release.FeatureVersion < features.Oldest {
-			run("NewNodeRefused", b.testNewNodeRefused)
-			run("MissingMember", b.testMissingMember)
-			run("RemovedWhileDown", b.testRemovedWhileDown)
-			run("Daemon", b.testDaemon)
-			run("RollingThroughLatest", b.testRollingThroughLatest)
-			continue
+			b.runRefusals(t)
+			path := append(slices.Clone(later), current)
+			b.run(t, "RollingThroughLaterReleases", func(t *testing.T) { b.testRollingThrough(t, path) })
+		} else {
+			b.runMixed(t)
+			held := b.heldAt(t, features.Oldest-1)
+			held.runStopAll(t)
+			held.runRefusals(t)
+			held.run(t, "HeldByOneNode", func(t *testing.T) { held.testHeldByOneNode(t, b.old) })
 		}
-		standIn := b // for the releases that are not built by default
-		standIn.FeatureVersion = features.V3
-		run("StopAllInFlightAtOldVersion", standIn.testStopAllInFlight)
-		run("RollingUnderLoad", b.testRollingUnderLoad)
-		run("RedisBenchmark", b.testRedisBenchmark)
-		run("Rollback", b.testRollback)
-		run("Journal", b.testJournal)
-		run("SnapshotsBothWays", b.testSnapshotsBothWays)
-		run("StoppedOldNodeHoldsVersion", b.testStoppedOldNodeHoldsVersion)
-		run("OldBinaryRefused", b.testOldBinaryRefused)
-		run("HeldBelowOldest", b.testHeldBelowOldest)
-		run("Placement", b.testPlacement)
-		run("Backups", b.testBackups)
-		run("NewNodeAcrossGroups", b.testNewNodeAcrossGroups)
+		if release.FeatureVersion >= features.V8 { // it runs beside all earlier releases
+			later = slices.Insert(later, 0, b.old)
+		}
 	}
+}
+
+// run starts a subtest. The releases are not subtests of their own, so that their parallel tests overlap.
+func (b binaries) run(t *testing.T, name string, test func(*testing.T)) {
+	t.Run(b.Version+"/"+name, test)
+}
+
+func (b binaries) runStopAll(t *testing.T) {
+	b.run(t, "StopAll", b.testStopAll)
+	if b.FeatureVersion == features.V1 {
+		b.run(t, "Reshard", b.testReshard)
+	} else {
+		b.run(t, "StopAllInFlight", b.testStopAllInFlight)
+		b.run(t, "Restore", b.testRestore)
+	}
+	if b.FeatureVersion >= features.V5 {
+		b.run(t, "RememberedPassword", b.testRememberedPassword)
+	}
+}
+
+func (b binaries) runRefusals(t *testing.T) {
+	b.run(t, "NewNodeRefused", b.testNewNodeRefused)
+	b.run(t, "MissingMember", b.testMissingMember)
+	b.run(t, "RemovedWhileDown", b.testRemovedWhileDown)
+	b.run(t, "Daemon", b.testDaemon)
+}
+
+func (b binaries) runMixed(t *testing.T) {
+	b.run(t, "RollingUnderLoad", b.testRollingUnderLoad)
+	b.run(t, "RedisBenchmark", b.testRedisBenchmark)
+	b.run(t, "Rollback", b.testRollback)
+	b.run(t, "Journal", b.testJournal)
+	b.run(t, "SnapshotsBothWays", b.testSnapshotsBothWays)
+	b.run(t, "StoppedOldNodeHoldsVersion", b.testStoppedOldNodeHoldsVersion)
+	b.run(t, "OldBinaryRefused", b.testOldBinaryRefused)
+	b.run(t, "Placement", b.testPlacement)
+	b.run(t, "Backups", b.testBackups)
+	b.run(t, "NewNodeAcrossGroups", b.testNewNodeAcrossGroups)
+}
+
+// heldAt returns the release with a script for its binary, which holds an older feature version.
+func (b binaries) heldAt(t *testing.T, version int) binaries {
+	b.Version, b.FeatureVersion = fmt.Sprint(b.Version, "-at-", version), version
+	script := filepath.Join(t.TempDir(), "coordd")
+	if err := os.WriteFile(script, fmt.Appendf(nil, "#!/bin/sh\n%s exec '%s' \"$@\"\n", b.HoldVersion(), b.old), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	b.old, b.advice = script, fmt.Sprint("has max-feature-version ", version)
+	return b
 }
 
 // startAllWith starts every node with binary. None may be running.

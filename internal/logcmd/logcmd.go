@@ -119,7 +119,6 @@ const (
 	TxnResolve = "coordd.txn-resolve" // id epoch
 	TxnExpire  = "coordd.txn-expire"  // id version
 	TxnPause   = "coordd.txn-pause"   // ms
-	TxnReady   = "coordd.txn-ready"   // a read
 
 	TxnCommitted = "coordd.txn-committed" // [id...]; a read
 	TxnMoveStop  = "coordd.txn-move-stop" // id wall-time

@@ -30,7 +30,6 @@ func Commands(table func() *commands.Table) core.Group {
 		row(logcmd.TxnRenew, 2, write, features.V3, "Keeps a transaction from being recovered.", applier.renew),
 		row(logcmd.TxnResolve, 3, write, features.V3, "Returns the outcome of a transaction, or rules one out.", applier.resolve),
 		row(logcmd.TxnExpire, 3, write, features.V3, "Drops an abandoned transaction.", applier.expire),
-		row(logcmd.TxnReady, 1, read, features.V1, "Tells whether the group can apply these steps.", applier.canApply),
 		row(logcmd.TxnPart, -2, write, features.V1, "Runs a group's part of one command.", applier.part),
 		row(logcmd.TxnWithin, -3, read, features.V1, "Runs a read with a smaller memory budget.", applier.within),
 		row(logcmd.TxnAt, -3, write, features.V3, "Runs a part at the time of its transaction.", applier.at),
@@ -59,9 +58,4 @@ type applier struct {
 	table *commands.Table
 	tx    *store.Tx
 	records
-}
-
-// canApply answers logcmd.TxnReady, which nodes of release 0.8.0 ask.
-func (m applier) canApply([]string) resp.Reply {
-	return resp.Bool(m.tx.FeatureVersion() >= features.V3)
 }

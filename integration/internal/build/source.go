@@ -32,6 +32,7 @@ func Releases() []Release {
 		{"0.6.0", "240c314734f25bc119eed5b8f02e441125c4155a", 6, "raftfsm/internal/clock/clock.go"},
 		{"0.7.0", "8ed3c40c005dff77b400c1882eac60a1c1c65014", 7, "raftfsm/internal/clock/clock.go"},
 		{"0.8.0", "3424e9847e3bcacf78ad10564fa12e466532eff9", 8, "raftfsm/internal/clock/clock.go"},
+		{"0.9.0", "2fd03d7c18af1ed7113365fb041ac9be823c6cd1", 9, "raftfsm/internal/clock/clock.go"},
 	}
 }
 
@@ -52,6 +53,10 @@ type Source struct {
 // Dependencies keep their flags, so they are shared with the working tree.
 const unoptimized = "-gcflags=coordd/...=-N -l -dwarf=false"
 
+// lowPriority keeps the compiler of a release from starving the nodes of other tests. Like the
+// Makefile's, which it replaces, it also has the compiler collect less garbage.
+const lowPriority = "-toolexec=nice env GOGC=off GOMEMLIMIT=1GiB"
+
 // Current returns the working tree that contains the current directory.
 func Current(t cluster.T) Source {
 	t.Helper()
@@ -70,7 +75,7 @@ func (r Release) Source(t cluster.T) Source {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := Source{filepath.Join(cache, "coordd", "source-"+r.Commit), []string{unoptimized}, r.clockFile}
+	s := Source{filepath.Join(cache, "coordd", "source-"+r.Commit), []string{unoptimized, lowPriority}, r.clockFile}
 	if _, err := os.Stat(s.Root); err != nil {
 		if err := r.extract(Current(t).Root, s.Root); err != nil {
 			t.Fatal(err)

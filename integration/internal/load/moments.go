@@ -80,11 +80,8 @@ func (c *momentClient) operate() {
 		}
 		return
 	}
-	operations := []func(){c.rename, c.rename, c.listNames, c.takeSeat, c.drainSet}
-	if !c.HeldBack {
-		operations = append(operations, c.incrementPairs, c.incrementPairs, c.watchPairs, c.watchPairs, c.exceedLimit)
-	}
-	draw(c.worker, operations...)()
+	draw(c.worker, c.rename, c.rename, c.listNames, c.takeSeat, c.drainSet,
+		c.incrementPairs, c.incrementPairs, c.watchPairs, c.watchPairs, c.exceedLimit)()
 }
 
 func (c *momentClient) rename() {

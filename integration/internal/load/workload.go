@@ -34,7 +34,6 @@ type Workload struct {
 	Evicts       bool          // any key may be evicted
 	Pauses       bool          // a node may be under CLIENT PAUSE, which blocks its clients
 	ShortHistory bool          // a watcher that pauses may fall behind the history of CHANGES
-	HeldBack     bool          // the cluster may be below the latest feature version
 	PerNode      int           // clients that work on the kinds
 
 	addrs  []string

@@ -46,11 +46,11 @@ func neededForUpgrade(groups Groups) map[string]cluster.Member {
 // Any other error means that it has not answered.
 func (u *Upgrade) CheckPeer(m cluster.Member) error {
 	report, err := u.Ask(m, monitor.Request{}, monitor.ProbeTimeout)
-	_, refused := errors.AsType[peer.RemoteError](err) // every later release tells any caller its status
+	_, refused := errors.AsType[peer.RemoteError](err) // from 0.8.0 on, a node tells any caller its status
 	switch {
 	case refused, err == nil && report.Supported < features.Oldest:
-		return fmt.Errorf("the node at %s runs a release before 0.8.0: %w; to upgrade, either stop all nodes and then start "+
-			"them with this binary, or first take them to 0.8.0 one by one", m.PeerAddr, ErrOldPeer)
+		return fmt.Errorf("the node at %s runs a release before 0.9.0: %w; to upgrade, either stop all nodes and then start "+
+			"them with this binary, or first take them one by one to 0.8.0, if they are older, and then to 0.9.0", m.PeerAddr, ErrOldPeer)
 	case err == nil && report.Allowed < features.Oldest:
 		return fmt.Errorf("the node at %s has max-feature-version %d: %w; remove that setting from every node, and wait until "+
 			"INFO shows feature_version:%d before you start this binary", m.PeerAddr, report.Allowed, ErrOldPeer, features.Oldest)
@@ -64,7 +64,7 @@ func CheckCluster(addr string, version int) error {
 	if version >= features.Oldest {
 		return nil
 	}
-	return fmt.Errorf("the cluster of %s is at feature version %d, so this node has not joined it; every member must be up, run 0.8.0 or later "+
+	return fmt.Errorf("the cluster of %s is at feature version %d, so this node has not joined it; every member must be up, run 0.9.0 or later "+
 		"and have no max-feature-version below %d: wait until INFO shows feature_version:%[3]d before you start this binary", addr, version, features.Oldest)
 }
 

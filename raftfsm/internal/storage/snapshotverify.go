@@ -23,7 +23,7 @@ import (
 
 // SnapshotVersion is the newest snapshot format. A snapshot starts with the four-byte length
 // of its header, whose first byte is the version.
-const SnapshotVersion = 9
+const SnapshotVersion = 10
 
 // SnapshotInfo is a snapshot on disk, which may be corrupt. Until Check succeeds it has only
 // what the directory name gives: ID, term and index.

@@ -11,7 +11,7 @@ import (
 )
 
 // Version is the version of coordd. A release changes it together with the changelog.
-const Version = "0.9.0-dev"
+const Version = "0.10.0-dev"
 
 // Options is what a node takes from its host program. Every field is optional.
 type Options struct {

@@ -36,7 +36,6 @@ type sessionReplication struct {
 }
 
 func (r *sessionReplication) HasLeader(group int) bool { return r.raft.HasLeader(shards.ID(group)) }
-func (r *sessionReplication) FeatureVersion() int      { return r.raft.FeatureVersion() }
 
 func (r *sessionReplication) CommittedFeatureVersion() int { return r.raft.CommittedFeatureVersion() }
 

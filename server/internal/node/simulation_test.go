@@ -180,7 +180,6 @@ type healthyNode struct {
 
 func (healthyNode) Ready() bool                              { return true }
 func (healthyNode) HasLeader(int) bool                       { return true }
-func (healthyNode) FeatureVersion() int                      { return features.Latest }
 func (healthyNode) CommittedFeatureVersion() int             { return features.Latest }
 func (healthyNode) RequireFeatureVersion(int) error          { return nil }
 func (healthyNode) Batches() bool                            { return true }

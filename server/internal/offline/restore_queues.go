@@ -39,7 +39,7 @@ func withBacklog(queues []commands.QueueSummary, backlogs *store.Backlogs) (foun
 
 // pauseAll returns the log commands that pause queues until they are resumed. An earlier pause keeps its reason.
 func pauseAll(queues []commands.QueueSummary, version int) (cmds [][]byte, err error) {
-	if version < features.Oldest {
+	if version < features.V8 {
 		return nil, fmt.Errorf("the backup has feature version %d, which cannot pause queues; restore it as it is, "+
 			"start the node on a port that the workers do not know, and pause them there", version)
 	}

@@ -2,7 +2,6 @@ package shards
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -51,11 +50,8 @@ func (c Copies) Replicas(client *core.Client, wanted int64, timeout time.Duratio
 
 func (c Copies) askLeader(ctx context.Context, id int, request []byte) (replicas int64, err error) {
 	reply, err := c.Raft.Route(id).Call(ctx, replicasCall, request)
-	switch {
-	case errors.Is(err, raftfsm.ErrUnavailable):
+	if err != nil {
 		return 0, err
-	case err != nil: // a leader of release 0.8.0 lacks the call, but has committed each write on a majority
-		return int64(len(c.Raft.Info(id).Voters) / 2), nil
 	}
 	return int64((&varint.Reader{Rest: reply}).Uint()), nil
 }

@@ -97,7 +97,7 @@ type registryState struct {
 	MapEpoch     uint64
 	Map          string
 
-	FeatureVersion int // 0 from release 0.8.0
+	FeatureVersion int
 }
 
 // stateFor returns the versions that this node has, and the parts that are newer than in other.

@@ -207,7 +207,7 @@ func TestTryLibraryAgreesWithFunctionLoad(t *testing.T) {
 		libraryOf("complex", "f", "local x = 0 "+strings.Repeat("x = x + 1 ", 30_000)),
 		libraryOf("long", "f", "--"+textOf(3<<19).Text),
 	}
-	for _, settings := range []string{"", "request-max-memory 1mb", "request-max-steps 1000000", "max-feature-version 8"} {
+	for _, settings := range []string{"", "request-max-memory 1mb", "request-max-steps 1000000", "max-feature-version 9"} {
 		cluster := startCoordd(t, settings)
 		capacity := ParseCapacity(remote.ParseInfo(cluster.run("INFO")))
 		for _, source := range libraries {

@@ -37,9 +37,6 @@ func Export(conn *remote.Conn, options ExportOptions, out io.Writer) (*rdb.Summa
 	if err != io.EOF {
 		return nil, fmt.Errorf("export from %s: %w", conn.Addr, err)
 	}
-	if losses := summary.Losses(); losses != nil && !options.SkipUnsupported { // a node of release 0.8.0 does not refuse
-		return nil, losses
-	}
 	return summary, nil
 }
 
@@ -48,8 +45,9 @@ func requestRDB(conn *remote.Conn, options ExportOptions) (io.Reader, error) {
 		return nil, err
 	}
 	if options.SkipUnsupported {
-		// A node of release 0.8.0 neither knows the option nor needs it. Any other failure shows in SYNC.
-		_, _ = conn.Call("REPLCONF", rdb.AcceptLossesOption, "1")
+		if _, err := conn.Call("REPLCONF", rdb.AcceptLossesOption, "1"); err != nil {
+			return nil, err
+		}
 	}
 	err := conn.Send("SYNC")
 	if err == nil {

@@ -9,13 +9,11 @@ type Named = { name: string; id?: string };
 type Holder = { owner: string; token: Int64; ttl: Int64; permits?: Int64; age?: number; leased?: 0 | 1 };
 type HeldLock = Named & { mode: string; holding: number; holders: Holder[]; waiting: number; waiters: string[]; finished: boolean };
 type Pool = Named & { members: number; outstanding: number; states: Partial<Record<PoolMember["state"], number>>; dns?: { name: string; queries: number } } & PoolHealth & PoolWeights;
-/** These are absent at feature version 8. */
-type PoolWeights = { "zero-weight"?: number; "infinite-weight"?: number };
+type PoolWeights = { "zero-weight": number; "infinite-weight": number };
 /** Counts that include drained members. */
 type PoolHealth = Partial<Record<`health-${PoolMember["state"]}`, number>>;
 type Queue = Named & { ready: number; reserved: number; delayed: number; dead: number; scheduled?: number; idle?: number; paused?: 0 | 1; "without-workers": boolean } & QueueTotals & QueueFlow;
-/** These are absent at feature version 8. */
-type QueueFlow = { "ready-age"?: number; rate?: number; "rate-period"?: number; concurrency?: number } & QueuePause;
+type QueueFlow = { "ready-age": number; rate: number; "rate-period": number; concurrency: number } & QueuePause;
 type QueuePause = { "pause-reason"?: string; "pause-since"?: number; "pause-until"?: number };
 /** These are absent or empty for an item without an ID. */
 type Job = { item: string; id?: string; enqueued?: number };

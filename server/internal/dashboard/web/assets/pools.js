@@ -19,7 +19,7 @@ const tones = { up: "good", down: "bad", drained: "warn", failed: "bad", expired
 
 /** @param {Pool} pool */
 export function health(pool) {
-  const { states, "zero-weight": weightless = 0, "infinite-weight": infinite } = pool;
+  const { states, "zero-weight": weightless, "infinite-weight": infinite } = pool;
   const counts = {
     up: states.up,
     down: pool["health-down"],

@@ -18,7 +18,7 @@ export const pauseNotes = ({ "pause-reason": reason, "pause-since": since, "paus
   [reason, since && `since ${dateTime(since)}`, until && `until ${dateTime(until)}`].flatMap((note) => (note ? remark(note) : []));
 
 /** @param {QueueFlow} flow */
-const flowNotes = ({ "ready-age": oldest = -1, rate, "rate-period": period = 0, concurrency }) =>
+const flowNotes = ({ "ready-age": oldest, rate, "rate-period": period, concurrency }) =>
   [
     oldest >= 0 && `oldest job has waited ${age(oldest)}`,
     rate && `at most ${count(rate)} per ${duration(period)}`,
