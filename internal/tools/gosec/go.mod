@@ -1,9 +1,9 @@
 module coordd/internal/tools/gosec
 
-go 1.26.0
+go 1.26.7
 
 require (
-	github.com/securego/gosec/v2 v2.30.0
+	github.com/securego/gosec/v2 v2.31.0
 	golang.org/x/tools v0.54.0
 )
 
