@@ -50,7 +50,7 @@ func TestUpgrade(t *testing.T) {
 			held.runRefusals(t)
 			held.run(t, "HeldByOneNode", func(t *testing.T) { held.testHeldByOneNode(t, b.old) })
 		}
-		if release.FeatureVersion >= features.V8 { // it runs beside all earlier releases
+		if release.FeatureVersion >= features.V8 { // 0.8.0 runs beside all earlier releases
 			later = slices.Insert(later, 0, b.old)
 		}
 	}

@@ -6,11 +6,6 @@ import { assert, eventually, main, nodes } from './rig.mjs'
 const temporary = (error) =>
   error.name === 'MaxRetriesPerRequestError' || /^(CLUSTERDOWN|UNKNOWN|UNBLOCKED)/.test(error.message)
 
-// Below feature version 8, the server has no POOLDECLARE and needs none.
-function ignoreRefusal (error) {
-  if (!/^(ERR|NOPERM)/.test(error.message)) throw error
-}
-
 // Keeps address in the pool until the AbortSignal fires.
 async function register (redis, pool, address, signal, ttlMs = 10000) {
   let lease = null
@@ -20,7 +15,7 @@ async function register (redis, pool, address, signal, ttlMs = 10000) {
       if (lease === null) {
         const granted = await redis.call('LEASE', 'GRANT', ttlMs, 'NAME', address)
         await redis.call('LEASE', 'DO', granted, 'SADD', pool, address)
-        await redis.call('POOLDECLARE', pool).catch(ignoreRefusal)
+        await redis.call('POOLDECLARE', pool)
         lease = granted
       }
       await redis.call('LEASE', 'RENEW', lease)

@@ -38,7 +38,7 @@ func ParseCapacity(info map[string]string) Capacity {
 		free:    -1,
 	}
 	if version := number("feature_version"); version > 0 {
-		c.feature = min(c.feature, max(version, features.Oldest)) // a node reports less until it has replayed its log
+		c.feature = min(c.feature, version)
 	}
 	if limit := number("maxmemory"); limit > 0 {
 		c.free = max(0, limit-number("used_memory"))

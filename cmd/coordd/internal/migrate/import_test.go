@@ -114,14 +114,6 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// A node of 0.8.0 reports version 1 until it has replayed its log.
-func TestCapacityOfANodeThatIsReplaying(t *testing.T) {
-	capacity := ParseCapacity(map[string]string{"feature_version": "1"})
-	if _, refusal := capacity.TryLibrary(valkeyLibrary); refusal != "" {
-		t.Error(refusal)
-	}
-}
-
 // tripwire calls trip after a write that contains marker.
 type tripwire struct {
 	net.Conn
