@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -13,9 +14,12 @@ import (
 
 	"github.com/redis/go-redis/v9/logging"
 
+	"coordd/commands/state/move"
 	"coordd/integration/internal/load"
 	"coordd/integration/internal/sim"
+	"coordd/internal/logcmd"
 	"coordd/internal/testing/testrig/cluster"
+	"coordd/store"
 )
 
 // historyVariable holds the shape of the history that TestHistory runs.
@@ -127,6 +131,7 @@ func (h *history) startCluster() {
 	h.load = load.New(h.t, h.seed, kinds, addrs...)
 	h.sim.OnFrozenCommand(h.load.Clock.FrozenCommand)
 	h.sim.Observe(func(s sim.Step) { h.load.Clock.ApplyingCommand(s.ApplyTime()) })
+	h.sim.ObserveState(h.noteState)
 	h.tracker = load.NewMembers(h.load.Board, 0)
 	h.featureVersion = h.version
 	h.setReplicas(h.replicas)
@@ -137,6 +142,19 @@ func (h *history) startCluster() {
 	h.addNodes(h.all[:h.nodes], true)
 	h.settle()
 	h.writeBallast()
+}
+
+// noteState tells the checkers of the holds on whole groups and the slot moves, which both delay expiry.
+func (h *history) noteState(tx *store.Tx, args []string) {
+	clock := h.load.Clock
+	switch {
+	case strings.HasPrefix(args[0], "coordd.txn-"): // a renewal lifts the hold while it runs
+		clock.SetGroupHeld(tx.Slots().Group(), tx.KeyspaceHold().Blocks(false))
+	case args[0] == logcmd.Move && args[1] == move.StepBeginIn:
+		clock.BeginMove()
+	case args[0] == logcmd.Move && args[1] == move.StepActivate:
+		clock.EndMove()
+	}
 }
 
 func (h *history) startClients() {

@@ -34,6 +34,27 @@ func TestSlowMoveExtendsNoLock(t *testing.T) {
 	}
 }
 
+// A group has one lease clock, which it sets back for the locks that arrive. So the pause extends its own locks too,
+// also one that is taken at the end of the pause.
+func TestPauseOfAMoveExtendsTheLocksOfTheDestination(t *testing.T) {
+	const ttl, pause = time.Second, 3 * time.Second
+	simulate(t, 3, "--groups 2 --replicas 1", func(t *testing.T, c *sim.Cluster) {
+		key, paused, locked := keysOfGroups(2)[0], make(chan struct{}), make(chan struct{})
+		defer beforeMoveStep(t, c, "activate", func() {
+			time.Sleep(pause)
+			close(paused)
+			<-locked
+		})()
+		c.Nodes[0].Do(t, "CLUSTER", "RESHARD", "START", "1")
+		<-paused
+		requireDuration(t, ttl+pause, ttl+pause+settleTime, func() {
+			expect(t, c.Nodes[0], fmt.Sprint("LOCK ", key, " holder ", ttl.Milliseconds()), ":...")
+			close(locked)
+			expect(t, c.Nodes[0], "LOCK "+key+" waiter 1000 WAIT 0", ":...")
+		})
+	})
+}
+
 // beforeMoveStep runs f ahead of the first proposal of a step of a move. stop fails if there was none.
 func beforeMoveStep(t *testing.T, c *sim.Cluster, step string, f func()) (stop func()) {
 	var reached atomic.Bool

@@ -15,7 +15,11 @@ type Clock struct {
 	spans []span
 	cuts  []span // see CutLink
 
+	listings []span // see Listing
+
 	recorded   delays
+	holds      groupHolds
+	moveBegan  int64         // see BeginMove
 	onReplicas []slowCommand // see FrozenCommand and ApplyingCommand; they delay expiry, but excuse no timeout
 	probing    bool          // see Workload.ProbeOutages
 	served     int64         // when its last probe succeeded

@@ -38,6 +38,8 @@
 //
 //   - An outage: the time for which a probe could not write in every group and read every slot. An outage of
 //     one group counts for all. In a history the probe runs only during operations and faults of nodes or links.
+//   - A hold on a whole group, as by a script that lists keys: its time beyond 250 ms. It too counts for all groups.
+//   - A slot move: when it ends, the outages and such holds since its copy began count for every TTL that is running.
 //   - Slow commands: one more TTL and the longest command, however many there are. While the probe runs, they
 //     count as outages too. A command in which a node was frozen is slow for the second after the node resumes,
 //     in which other groups hear of it. A command also counts while a lagging replica applies it, because a

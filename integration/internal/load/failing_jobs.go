@@ -19,8 +19,11 @@ import (
 
 const (
 	jobTries = 3
-	// roundLimit is ample for a round: each crash costs a reservation's TTL.
+	// roundLimit is ample for a round: each crash costs a reservation's TTL. It counts from the end of the last
+	// random delay of a job that ran beside the crashing one, since chance decides how often that happens.
 	roundLimit = time.Minute
+	// longestCrashDelay is the limit of such a delay (COMMANDS.md), and longestRetryDelay that after a failure.
+	longestCrashDelay, longestRetryDelay = 1024 * time.Second, time.Second
 	// stopLimit is the time limit of a job, the 7 s that a worker may take to stop, and time to finish dialing.
 	stopLimit = 30 * time.Second
 )
@@ -63,6 +66,7 @@ type jobRound struct {
 	operator     *resender
 	queue        string
 	hasCrashLeft bool
+	delayedUntil time.Time // the end of the last crashDelay
 
 	mu   sync.Mutex // guards done
 	done map[string]bool
@@ -89,7 +93,7 @@ func (r *jobRound) run() bool {
 		defer stopped.Store(true)
 		r.work(ctx, process)
 	}()
-	settled := c.awaitCalm(roundLimit, r.isSettled)
+	settled := r.awaitSettled()
 	stop()
 	if !c.awaitCalm(stopLimit, stopped.Load) {
 		c.Fault("failing jobs: the worker of %s has not stopped within %v", r.queue, stopLimit)
@@ -104,24 +108,52 @@ func (r *jobRound) run() bool {
 	return r.check(jobs, c.Board.calmSince(began))
 }
 
+func (r *jobRound) awaitSettled() bool {
+	for limit := roundLimit; limit > 0; limit = time.Until(r.delayedUntil.Add(roundLimit)) {
+		if r.operator.awaitCalm(limit, r.isSettled) {
+			return true
+		}
+	}
+	return false
+}
+
 func (r *jobRound) isSettled() bool {
 	time.Sleep(time.Second)
 	info, f := r.ask("QUEUEINFO", r.queue)
 	left := resputil.Field(info, "ready").Int + resputil.Field(info, "reserved").Int + resputil.Field(info, "delayed").Int
-	if f != answered || left != 1 {
-		return f == answered && left == 0
+	if f != answered || left == 0 {
+		return f == answered
 	}
 	page, f := r.ask("RESERVEDSCAN", r.queue, "0")
-	r.hasCrashLeft = f == answered && slices.ContainsFunc(page.Elems[1].Elems, func(row resp.Reply) bool {
-		return resputil.Field(row, "item").Str == "crash"
-	})
+	if f != answered {
+		return false
+	}
+	for _, row := range page.Elems[1].Elems {
+		delay := crashDelay(row)
+		if delay > 0 && delay > time.Until(r.delayedUntil) {
+			r.delayedUntil = time.Now().Add(delay)
+		}
+	}
+	r.hasCrashLeft = left == 1 && slices.ContainsFunc(page.Elems[1].Elems, isCrashingJob)
 	return r.hasCrashLeft
+}
+
+func isCrashingJob(row resp.Reply) bool { return resputil.Field(row, "item").Str == "crash" }
+
+// crashDelay returns how long the job in a row of RESERVEDSCAN still waits because another has crashed its worker.
+func crashDelay(row resp.Reply) time.Duration {
+	ttl := time.Duration(resputil.Field(row, "ttl").Int) * time.Millisecond
+	isCrashDelay := resputil.Field(row, "state").Str == "delayed" && longestRetryDelay < ttl && ttl <= longestCrashDelay
+	if !isCrashDelay || isCrashingJob(row) {
+		return 0
+	}
+	return ttl
 }
 
 // work starts a worker with a new client after each crash, until ctx ends.
 func (r *jobRound) work(ctx context.Context, process *worker) {
 	cfg := client.QueueConfig{
-		Lease: 3 * time.Second, MaxTries: jobTries, Timeout: time.Second, RetryDelay: 50 * time.Millisecond, MaxRetryDelay: time.Second,
+		Lease: 3 * time.Second, MaxTries: jobTries, Timeout: time.Second, RetryDelay: 50 * time.Millisecond, MaxRetryDelay: longestRetryDelay,
 		ErrorLog: log.New(io.Discard, "", 0),
 	}
 	for ; ctx.Err() == nil; time.Sleep(dialPause) {

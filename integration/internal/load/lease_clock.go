@@ -11,6 +11,10 @@ import (
 type delays struct {
 	outages []span // in order
 	slow    []slowCommand
+	moves   []span // from the start of a copy to the activation of its slots
+
+	// stops are the outages and the long holds on whole groups, in order. Only forLeases sets them.
+	stops []span
 }
 
 // slowCommand ran for a time within its span.
@@ -61,6 +65,20 @@ func (c *Clock) SlowCommand(d time.Duration) (end func()) {
 	}
 }
 
+// BeginMove announces that a group begins to copy slots. Moves follow each other.
+func (c *Clock) BeginMove() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.moveBegan = int64(time.Since(c.start))
+}
+
+// EndMove announces that the group has activated the slots.
+func (c *Clock) EndMove() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.recorded.moves = append(c.recorded.moves, span{c.moveBegan, int64(time.Since(c.start))})
+}
+
 // slowAfter is how long a command runs before it counts as slow.
 const slowAfter = 250 * time.Millisecond
 
@@ -90,10 +108,13 @@ func (c *Clock) forLeases() *Clock {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	allowed := delays{slices.Clone(c.recorded.outages), slices.Concat(c.recorded.slow, c.onReplicas)}
+	allowed := delays{
+		outages: slices.Clone(c.recorded.outages), slow: slices.Concat(c.recorded.slow, c.onReplicas), moves: slices.Clone(c.recorded.moves),
+	}
 	if c.probing {
 		allowed.outages = append(allowed.outages, span{c.served, c.served + openEnded})
 	}
+	allowed.stops = union(allowed.outages, c.holds.stops, c.holds.presentStops())
 	return &Clock{spans: slices.Clone(c.spans), allowed: allowed}
 }
 
@@ -108,10 +129,22 @@ func (d delays) deadline(from, ttl int64) int64 {
 	return end
 }
 
-// afterUptime returns the time at which uptime ns outside outages have passed since from.
+// afterUptime returns the time by which every group's lease clock has run for uptime ns since from. A group that
+// activates slots sets its clock back by the stops since their copy began, also for what is newer than those.
 func (d delays) afterUptime(from, uptime int64) int64 {
+	end := d.afterStops(from, uptime)
+	for _, move := range d.moves {
+		if move.from < from && from < move.to && move.to < end {
+			return d.afterStops(from, uptime+overlap(d.stops, move.from, from))
+		}
+	}
+	return end
+}
+
+// afterStops returns the time at which uptime ns outside stops have passed since from.
+func (d delays) afterStops(from, uptime int64) int64 {
 	end := from + uptime
-	for _, o := range d.outages {
+	for _, o := range d.stops {
 		if o.to > from && o.from < end {
 			end += o.to - max(o.from, from)
 		}
@@ -120,12 +153,7 @@ func (d delays) afterUptime(from, uptime int64) int64 {
 }
 
 // downtime returns the ns of outages between two times.
-func (d delays) downtime(from, to int64) (total int64) {
-	for _, o := range d.outages {
-		total += max(0, min(o.to, to)-max(o.from, from))
-	}
-	return total
-}
+func (d delays) downtime(from, to int64) int64 { return overlap(d.outages, from, to) }
 
 // longestCommand returns the ns of the longest slow command between two times, or 0.
 func (d delays) longestCommand(from, to int64) (longest int64) {

@@ -89,10 +89,16 @@ func (c *momentClient) rename() {
 	c.exec([]string{"RENAME", c.moments.names[order[0]], c.moments.names[order[1]]})
 }
 
+// list is exec for a request that lists keys.
+func (c *momentClient) list(request ...[]string) (resp.Reply, fate) {
+	defer c.Clock.Listing()()
+	return c.exec(request...)
+}
+
 func (c *momentClient) listNames() {
 	keys := []string{"KEYS", "moment:name:*"}
 	request := draw(c.worker, [][]string{keys}, transaction(keys), [][]string{{"EVAL_RO", "return redis.call('KEYS', ARGV[1])", "0", keys[1]}})
-	reply, f := c.exec(request...)
+	reply, f := c.list(request...)
 	if f != answered {
 		return
 	}
@@ -106,7 +112,7 @@ func (c *momentClient) listNames() {
 }
 
 func (c *momentClient) takeSeat() {
-	reply, f := c.exec([]string{"EVAL", takeSeatScript, "1", draw(c.worker, c.moments.seats...)})
+	reply, f := c.list([]string{"EVAL", takeSeatScript, "1", draw(c.worker, c.moments.seats...)})
 	if f == answered && reply.Int > 1 {
 		c.Fault("moments: %d clients have taken the only seat", reply.Int)
 	}

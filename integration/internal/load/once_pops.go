@@ -12,7 +12,8 @@ import (
 	"coordd/resp"
 )
 
-// popWithin is how soon a blocked client of a calm cluster must get a job.
+// popWithin is how soon a blocked client of a calm cluster must get a job. The time does not count while keys are being
+// listed: a pop across groups may take several transactions, and each waits its turn behind the listings.
 const popWithin = 2 * time.Second
 
 // OncePops returns the crew that checks blocking pops under ONCE. Consumers repeat their request on
@@ -80,10 +81,11 @@ func (c *resender) consume(pop []string, pushed <-chan struct{}) (job string) {
 	var reply resp.Reply
 	var err error
 	if last != nil {
-		last.conn.Timeout = popWithin
-		reply, err = last.conn.Receive()
+		reply, err = last.receivePop()
 		if attempts > 1 && strings.HasPrefix(reply.Str, "TRYAGAIN another attempt") { // an earlier one has reached the log later
-			reply, err = last.conn.Do(request[0]...)
+			if err = last.send(request...); err == nil {
+				reply, err = last.receivePop()
+			}
 		}
 		if (os.IsTimeout(err) || reply.IsError()) && c.Board.calmSince(began) {
 			c.Fault("stranded pop: the last attempt at %q, at node %d, got no job although there was one: %v%s", request[0], last.node+1, err, reply.Str)
@@ -98,4 +100,17 @@ func (c *resender) consume(pop []string, pushed <-chan struct{}) (job string) {
 		reply = reply.Elems[len(reply.Elems)-1]
 	}
 	return reply.Str
+}
+
+// receivePop waits for a reply for popWithin, but whatever is listed, for no more than requestTimeout.
+func (c *worker) receivePop() (reply resp.Reply, err error) {
+	began := time.Now()
+	for left := popWithin; left > 0; left = min(popWithin-c.Clock.timeWithoutListings(began), requestTimeout-time.Since(began)) {
+		c.conn.Timeout = left
+		reply, err = c.conn.Receive()
+		if !os.IsTimeout(err) {
+			break
+		}
+	}
+	return reply, err
 }

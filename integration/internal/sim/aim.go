@@ -2,7 +2,6 @@ package sim
 
 import (
 	"bytes"
-	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -136,15 +135,16 @@ func (c *Cluster) Aim(names []string, stage testhook.Stage, limit time.Duration,
 // InternalCommands returns the internal writes of the command table, once a node has started.
 func (c *Cluster) InternalCommands() []string { return slices.Clone(*c.commands.Load()) }
 
-// noteCommands needs reflection, because a table lists only the commands that clients may send.
-func (c *Cluster) noteCommands(table any) {
+// useTable is given the command table of each node that starts.
+func (c *Cluster) useTable(hooked any) {
+	table := hooked.(*commands.Table)
 	var names []string
-	for _, name := range reflect.ValueOf(table).Elem().FieldByName("byName").MapKeys() {
-		const wanted = core.Internal | core.Write
-		if table.(*commands.Table).Lookup(name.String()).Flags&wanted == wanted {
-			names = append(names, name.String())
+	for _, spec := range table.Internal() {
+		if spec.Flags&core.Write != 0 {
+			names = append(names, spec.Name)
 		}
 	}
 	slices.Sort(names)
 	c.commands.Store(&names)
+	c.state.attach(table)
 }

@@ -53,7 +53,7 @@ func startProcess(m *Machine, flags []string) *process {
 	}
 	ctx := testhook.With(context.Background(), testhook.Hooks{
 		Dial: c.Net.Dialer(p.host), Clock: p, BootTime: func() time.Duration { return time.Duration(time.Now().UnixNano()) },
-		Sync: p.sync, Trace: p.trace, Table: c.noteCommands,
+		Sync: p.sync, Trace: p.trace, Table: c.useTable,
 	})
 	ctx, p.terminate = context.WithCancel(ctx)
 	c.processes.Go(func() { p.exit(p.serve(ctx, cfg)) })

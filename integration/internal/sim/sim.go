@@ -58,6 +58,7 @@ type Cluster struct {
 	dirs      atomic.Int32   // and directories
 	commands  atomic.Pointer[[]string]
 	resumed   atomic.Pointer[func(time.Duration)] // see OnFrozenCommand
+	state     stateWatch
 
 	mu        sync.Mutex // guards all below
 	machines  []*Machine
