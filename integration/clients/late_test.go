@@ -6,7 +6,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -15,7 +14,6 @@ import (
 
 	"coordd/integration/internal/late"
 	"coordd/integration/internal/rig"
-	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
@@ -35,35 +33,63 @@ func TestFailingJobsOfThePackagesWithASelector(t *testing.T) {
 	runOnThePackages(t, late.SelectorJobCases(), workerPrograms)
 }
 
-// A holder program reads lines of the form "address step", and answers each with "address answer". It has a client
-// for each address. Each kind of hold has its own process: on a busy machine, one event loop takes longer than a TTL to
-// open the connections of all cases. Together they take a whole core, so these tests are not parallel.
-func runOnThePackages(t *testing.T, cases []late.Case, programs func(*testing.T) map[string]*exec.Cmd) {
-	short.Skip(t)
-	args := []string{"--groups", "3", "--advertise", "127.0.0.1:1"} // so clients keep to their proxies
+// startLateNode starts the node of a table. It is ephemeral, so that a busy disk delays no renewal, and it
+// advertises a closed port, so that clients keep to their proxies.
+func startLateNode(t *testing.T, args ...string) *cluster.Node {
+	args = append(args, "--groups", "3", "--ephemeral", "yes", "--advertise", "127.0.0.1:1")
 	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1, Args: args})
 	c.WaitUpgraded(t)
+	return c.Nodes[0]
+}
+
+// A holderProgram reads lines of the form "address step", and answers each with "address answer". It has a client for each address.
+type holderProgram func(addr, step string) string
+
+// prepareCase gives a case its proxy and a client, and returns a function that runs it and closes the client.
+// The program has started and reached the node by then, so neither counts towards the case's TTLs and timeouts.
+func prepareCase(t *testing.T, node *cluster.Node, program holderProgram, c late.Case, key string) (run func() error) {
+	proxy, operator := &late.Proxy{}, node.Dial(t)
+	addr := serveProxy(t, proxy, node.Addr)
+	holder := func(step string) string { return program(addr, step) }
+	if c.Acquires() {
+		if got := holder("connect"); got != "connected" {
+			t.Fatalf("%s: connect: %s", c.Name, got)
+		}
+	}
+	return func() error {
+		defer holder("close") // or its renewals and retries would take CPU time from the later cases
+		return c.Run(key, holder, proxy, operator)
+	}
+}
+
+// casesAtOnce bounds the cases that run side by side. They share an event loop, and the first steps of all
+// of them together take it longer than a TTL.
+const casesAtOnce = 12
+
+// runOnThePackages runs each case as a subtest for each program. The cases keep a core busy, so these tests are not parallel.
+func runOnThePackages(t *testing.T, cases []late.Case, programs func(*testing.T) map[string]*exec.Cmd) {
+	node := startLateNode(t)
 	for name, program := range programs(t) {
 		t.Run(name, func(t *testing.T) {
-			cases := slices.DeleteFunc(slices.Clone(cases), func(c late.Case) bool { return name == "asyncio" && c.Kind == late.Uncancelled })
-			holders := map[string]func(addr, step string) string{}
-			for _, lateCase := range cases {
-				if holders[lateCase.Kind] == nil {
-					holders[lateCase.Kind] = startHolders(t, program)
-				}
-			}
+			process := startHolders(t, program)
 			var all sync.WaitGroup
 			defer all.Wait()
-			for i, lateCase := range cases {
-				if lateCase.Alone {
+			running := make(chan struct{}, casesAtOnce)
+			for i, c := range cases {
+				if name == "asyncio" && c.Kind == late.Uncancelled {
+					continue
+				}
+				if c.Alone {
 					all.Wait()
 				}
-				proxy, operator := &late.Proxy{}, c.Nodes[0].Dial(t)
-				addr, ask := serveProxy(t, proxy, c.Nodes[0].Addr), holders[lateCase.Kind]
+				running <- struct{}{}
 				all.Go(func() {
-					if err := lateCase.Run(name+strconv.Itoa(i), func(step string) string { return ask(addr, step) }, proxy, operator); err != nil {
-						t.Error(err)
-					}
+					defer func() { <-running }()
+					t.Run(c.Name, func(t *testing.T) {
+						if err := prepareCase(t, node, process, c, name+strconv.Itoa(i))(); err != nil {
+							t.Error(err)
+						}
+					})
 				})
 			}
 		})
@@ -72,11 +98,8 @@ func runOnThePackages(t *testing.T, cases []late.Case, programs func(*testing.T)
 
 // It is not parallel, because its scripts take a whole core.
 func TestSlowCommandsBesideThePackages(t *testing.T) {
-	short.Skip(t)
-	args := []string{"--groups", "3", "--advertise", "127.0.0.1:1", "--script-max-steps", "100000000000", "--request-timeout", "1m"}
-	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1, Args: args})
-	c.WaitUpgraded(t)
-	busy, loops := c.Nodes[0].Dial(t), 10e6
+	node := startLateNode(t, "--script-max-steps", "100000000000", "--request-timeout", "1m")
+	busy, loops := node.Dial(t), 10e6
 	busy.Timeout = time.Minute
 	runScript := func() time.Duration {
 		began := time.Now()
@@ -93,13 +116,11 @@ func TestSlowCommandsBesideThePackages(t *testing.T) {
 	var stall late.Stall
 	var runs []func()
 	for name, program := range holderPrograms(t) {
-		ask := startHolders(t, program)
+		process := startHolders(t, program)
 		for i, slowCase := range stall.Cases() {
-			proxy, operator := &late.Proxy{}, c.Nodes[0].Dial(t)
-			addr := serveProxy(t, proxy, c.Nodes[0].Addr)
+			run := prepareCase(t, node, process, slowCase, late.SlowTag+name+strconv.Itoa(i))
 			runs = append(runs, func() {
-				holder := func(step string) string { return ask(addr, step) }
-				if err := slowCase.Run(late.SlowTag+name+strconv.Itoa(i), holder, proxy, operator); err != nil {
+				if err := run(); err != nil {
 					t.Error(name, err)
 				}
 			})
@@ -131,7 +152,7 @@ func workerPrograms(t *testing.T) map[string]*exec.Cmd {
 	return programs
 }
 
-func startHolders(t *testing.T, template *exec.Cmd) (ask func(addr, step string) string) {
+func startHolders(t *testing.T, template *exec.Cmd) holderProgram {
 	program := &exec.Cmd{Path: template.Path, Args: template.Args, Dir: template.Dir, Env: template.Env, Stderr: t.Output()}
 	stdin, _ := program.StdinPipe() // Start reports an error
 	stdout, _ := program.StdoutPipe()

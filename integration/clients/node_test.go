@@ -109,15 +109,11 @@ func installNodePackage(t *testing.T) string {
 func TestNodePackage(t *testing.T) {
 	short.Skip(t)
 	node := requireNodePackage(t)
-	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "3"}})
 	secure := rig.StartTLS(t, 1, "--once-max-memory", "1mb")
 	// The routing tests pause a node of this cluster, and switch on its keyspace events.
-	routed := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "3"}})
-	c.WaitUpgraded(t)
-	routed.WaitUpgraded(t)
+	routed := startPackageNodes(t)
 	secure.WaitUpgraded(t)
-	rig.WaitKnown(t, c, 3)
-	env := []string{"TEST_NODES=" + strings.Join(rig.Addrs(c), ","), "TEST_TLS_NODE=" + secure.Secure[0], "TEST_CA=" + secure.CA.File,
+	env := []string{"TEST_NODES=" + strings.Join(rig.Addrs(startPackageNodes(t)), ","), "TEST_TLS_NODE=" + secure.Secure[0], "TEST_CA=" + secure.CA.File,
 		"TEST_CERT=" + secure.Own.File, "TEST_KEY=" + secure.Own.KeyFile}
 	scratch := func() string {
 		return cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1, Args: []string{"--ephemeral", "yes"}}).Nodes[0].Addr
@@ -138,7 +134,7 @@ func TestNodePackage(t *testing.T) {
 			}
 		})
 	}
-	t.Run("guides", func(t *testing.T) { runScript(t, c, nodePrograms, node, "guides.mjs") })
+	t.Run("guides", func(t *testing.T) { runScript(t, rig.StartGroups(t, 3, 3), nodePrograms, node, "guides.mjs") })
 	t.Run("libraries", func(t *testing.T) {
 		// After a failover, a queue and its worker may each choose another node.
 		c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--client-list-scope", "cluster"}})

@@ -57,10 +57,7 @@ func TestPythonPackage(t *testing.T) {
 
 // startPythonNodes starts three nodes with three groups, and returns the environment variable that names them.
 func startPythonNodes(t *testing.T) string {
-	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "3"}})
-	c.WaitUpgraded(t)
-	rig.WaitKnown(t, c, 3)
-	return "TEST_NODES=" + strings.Join(rig.Addrs(c), ",")
+	return "TEST_NODES=" + strings.Join(rig.Addrs(startPackageNodes(t)), ",")
 }
 
 // The Python snippets of the manual, and redis-py's RedisCluster with coordd's commands.

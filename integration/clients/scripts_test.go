@@ -26,6 +26,15 @@ const (
 // tests, as the lock file says.
 var nodeModules = sync.OnceValue(func() string { return rig.InstallNodeModules(nodePrograms) })
 
+// startPackageNodes starts three nodes with three groups for a package's own tests. Those restart no node, and
+// make many writes in a row, so the nodes are ephemeral and wait for no disk.
+func startPackageNodes(t *testing.T) *cluster.Cluster {
+	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "3", "--ephemeral", "yes"}})
+	c.WaitUpgraded(t)
+	rig.WaitKnown(t, c, 3)
+	return c
+}
+
 // runScript has a program drive three nodes. It is given the leader last, and
 // may ask for its death; the node is started again when the program has ended.
 func runScript(t *testing.T, c *cluster.Cluster, dir string, command ...string) {

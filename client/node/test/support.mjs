@@ -1,4 +1,4 @@
-// Fixtures. TestNodePackage in integration/ starts the nodes, and names them in the environment.
+// Fixtures. TestNodePackage in integration/clients starts the nodes, and names them in the environment.
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";

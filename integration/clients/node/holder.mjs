@@ -79,6 +79,7 @@ async function take(address, step, kind, name, ttl, wait) {
   attempts.set(address, attempt)
   const db = clients.get(address) ?? await connect(address, { onError: () => {} })
   clients.set(address, db)
+  if (step === 'connect') return 'connected'
   if (step === 'crowd') return Promise.all(Array.from({ length: Number(name) }, () => db.withLock(kind, () => {}))).then(() => 'done')
   if (step === 'stand') {
     Promise.allSettled(Array.from({ length: Number(name) }, (_, i) => db.election(`{${kind}}${i + 1}`).campaign()))
@@ -100,7 +101,7 @@ for await (const line of createInterface({ input: process.stdin })) {
     continue
   }
   if (words[1] === 'close') {
-    clients.get(words[0]).disconnect()
+    clients.get(words[0])?.disconnect()
     continue
   }
   take(...words)

@@ -87,7 +87,7 @@ class Worker {
     if (step === 'logs') return yesIf(this.log.toLowerCase().includes(args.join(' ')))
     if (step === 'stack') return yesIf(this.log.includes('at Worker.handle '))
     if (step === 'also') {
-      void this.work(this.db.queue(name, this.options))
+      void Promise.allSettled([this.work(this.db.queue(name, this.options))]) // it fails when the client closes
       return 'started'
     }
     if (step === 'failures') return this.failures
@@ -114,5 +114,6 @@ async function take(address, step, ...args) {
 
 for await (const line of createInterface({ input: process.stdin })) {
   const words = line.split(' ')
-  take(...words).then((answer) => console.log(words[0], String(answer)))
+  if (words[1] === 'close') workers.get(words[0])?.db.disconnect()
+  else take(...words).then((answer) => console.log(words[0], String(answer)))
 }

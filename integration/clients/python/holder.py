@@ -103,9 +103,11 @@ async def hold_briefly(db, name):
 async def take(address, step, *args):
     hold = holds.get(address)
     try:
+        if step == "connect":
+            clients[address] = await coordd.asyncio.connect(address)
+            return "connected"
         if step == "acquire":
-            db = clients[address] = clients.get(address) or await coordd.asyncio.connect(address)
-            holds[address] = await acquire(db, args[0], args[1], int(args[2]) / 1000, int(args[3]) / 1000)
+            holds[address] = await acquire(clients[address], args[0], args[1], int(args[2]) / 1000, int(args[3]) / 1000)
             return "held"
         if step == "lead":  # the synchronous interface, which cannot cancel lead
             db = await asyncio.to_thread(coordd.connect, address, timeout=3)
@@ -117,7 +119,7 @@ async def take(address, step, *args):
             await asyncio.gather(*(hold_briefly(db, args[0]) for _ in range(int(args[1]))))
             return "done"
         if step == "stand":
-            db = clients[address] = await coordd.asyncio.connect(address)
+            db = clients[address]
             campaigns = (db.election(f"{{{args[0]}}}{i + 1}").campaign() for i in range(int(args[1])))
             background.append(asyncio.gather(*campaigns, return_exceptions=True))
             return "started"
@@ -155,7 +157,8 @@ async def main():
             if step == ["cancel"]:
                 tasks[address].cancel()
             elif step == ["close"]:
-                steps.create_task(clients[address].aclose())
+                if address in clients:
+                    steps.create_task(clients[address].aclose())
             else:
                 tasks[address] = steps.create_task(answer(address, *step))
 

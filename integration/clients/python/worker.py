@@ -165,6 +165,9 @@ class AsyncWorker(Worker):
 
         await queue.work(handle, self.concurrency)
 
+    async def close(self):
+        await self.db.aclose()
+
     async def restart(self, db):
         await db.aclose()
         await self.start()
@@ -173,6 +176,9 @@ class AsyncWorker(Worker):
 class SyncWorker(Worker):
     async def call(self, name, method):
         return await on_thread(lambda: method(self.db.queue(name)))
+
+    async def close(self):
+        await on_thread(self.db.close)
 
     def hang(self, item, error):
         time.sleep(600)
@@ -232,6 +238,10 @@ workers = {}
 
 
 async def answer(address, step, *args):
+    if step == "close":
+        if address in workers:
+            await workers[address].close()
+        return
     if step == "work":
         names, concurrency, *options = args
         kind = SyncWorker if sys.argv[1] == "sync" else AsyncWorker

@@ -10,6 +10,7 @@ import "slices"
 //	unique NAME ITEM ID WINDOW              "added" or "duplicate"; the same client pushes an item with that ID
 //	limit NAME RATE PER CONCURRENCY         "limited"; the same client sets the queue's limits
 //	stop                                    "stopped" when the work has returned
+//	close                                   no answer; only the programs of the packages get it, after a case
 //	failures                                how often the failure hook was called
 //	logged                                  "yes" if the log has a queue, a job, a ticket and a try, but no item
 //	logs TEXT                               "yes" if the log contains that text, ignoring case, or else "no"

@@ -12,6 +12,7 @@ import (
 
 // Holder asks a client, whose requests go through the case's Proxy, for one step:
 //
+//	connect                      "connected"; only the programs of the packages get it, before a case that acquires
 //	acquire KIND NAME TTL WAIT   "held" or "failed"; the durations are in milliseconds
 //	cancel                       no answer; it ends the acquisition under way
 //	close                        no answer; it closes the client
@@ -42,6 +43,9 @@ type Case struct {
 	Alone             bool   // its load would disturb other cases
 	stall             *Stall // nil unless it is a slow case
 }
+
+// Acquires reports whether the case has the step "acquire".
+func (c Case) Acquires() bool { return strings.Contains(c.steps, "acquire ") }
 
 // ttl is that of acquired.
 const ttl = 3 * time.Second
