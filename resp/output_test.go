@@ -85,7 +85,9 @@ func TestSoftOutputLimitOfTheDead(t *testing.T) {
 }
 
 func TestWriteNoCopyKeepsOrderAndItsBytes(t *testing.T) {
+	served := make(chan struct{})
 	s, _ := serving(t, Limits{}, func(conn *Conn, _ []Command) {
+		defer close(served)
 		lent := append(make([]byte, 0, 100), ":2\r\n"...)
 		for _, digit := range []byte("25") {
 			lent[1] = digit
@@ -104,4 +106,5 @@ func TestWriteNoCopyKeepsOrderAndItsBytes(t *testing.T) {
 			t.Fatalf("got %d (error: %v), want %d", reply.Int, err, want)
 		}
 	}
+	<-served // the last reply arrives before Flush returns, which fails once the server is closed
 }
