@@ -28,7 +28,7 @@ func (c Copies) ExportHidden(key string, limit int) (data string, ok bool) {
 
 func (c Copies) exportParts(key string, withValue bool, limit int) (data string, ok bool) {
 	tx := c.tx
-	const mostOverhead = 16 // of memory over the encoding; a huge key is refused without a visit
+	const mostOverhead = 16 // the ratio of memory to encoding; a huge key is refused without a visit
 	offsets := &tx.s.head.offsets
 	w := newKeyWriter(clockShift{offsets[WallClock] - offsets[LeaseClock], offsets[WallClock]}, limit)
 	for i, part := range tx.allPartsOf(key) {
@@ -106,7 +106,7 @@ func (c Copies) load(key, data string, isPatch bool) (head keyHead, effects keyE
 		l.chunk()
 	}
 	if isPatch {
-		tx.s.head.changes = changes // it gives versions of its own
+		tx.s.head.changes = changes // this store gives versions of its own
 	}
 	if l.Err != nil {
 		return head, effects, l.Err

@@ -4,7 +4,7 @@ package store
 type deadlineCheck struct {
 	until  int64 // log time
 	anyDue bool  // the store has a deadline up to then
-	urgent bool  // it has one that is no TTL; see NextUrgentDeadline
+	urgent bool  // the store has one that is no TTL; see NextUrgentDeadline
 	met    bool  // the read depends on one
 
 	// A tentative read is counted only if it is not repeated.

@@ -12,7 +12,7 @@ import (
 type keyPart struct {
 	*Tx
 	key      string
-	isRecord bool // of attachments
+	isRecord bool // the part is a record of attachments
 }
 
 // partsOf returns all that makes up a key. The key itself follows its reservations, because looking

@@ -75,7 +75,7 @@ func (s *Stream) MakeGroup(name string, last stream.ID, read int64) bool {
 }
 
 // RemoveGroup takes a group away, and tells whether it was there. This one is a
-// change of the key: whoever waits for something to read in it must hear of it.
+// change of the key: clients that are blocked on the group must wake.
 func (s *Stream) RemoveGroup(name string) bool {
 	s.mustBeOpen()
 	at, g := s.findGroup(name)

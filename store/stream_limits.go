@@ -11,7 +11,7 @@ import (
 // StreamLimits are the settings for streams that a group's log has set.
 type StreamLimits struct {
 	Node        stream.NodeLimits
-	Idempotency stream.IdempotencyLimits // of new streams
+	Idempotency stream.IdempotencyLimits // the limits of new streams
 }
 
 const (
@@ -19,7 +19,7 @@ const (
 	defaultNodeEntries = 100
 	defaultNodeBytes   = 4096
 
-	streamLimitsKey = "stream limits" // in System: the numbers of StreamLimits, in order
+	streamLimitsKey = "stream limits" // a key of System with the numbers of StreamLimits, in order
 )
 
 // SetStreamLimits sets the limits for the entries and streams that are added from now on. It

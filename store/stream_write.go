@@ -42,7 +42,7 @@ func (s *Stream) Append(id stream.ID, fields []string) {
 	s.last = id
 }
 
-// seal gives back the room of a node that takes no more.
+// seal frees the spare capacity of a full node.
 func (s *Stream) seal(i int) {
 	if n := s.nodes[i]; n.Owner == s.own {
 		n.Entries.Shrink()
@@ -81,8 +81,8 @@ func (s *Stream) take(node, from, to int) {
 // StreamTrim says what Trim takes away.
 type StreamTrim struct {
 	ByID   bool      // what is before MinID, else what is more than MaxLen entries
-	MinID  stream.ID // with ByID
-	MaxLen int       // without
+	MinID  stream.ID // the threshold with ByID
+	MaxLen int       // the threshold without ByID
 	About  bool      // only whole nodes: some that should go may stay
 	Limit  int       // with About: go no further than so many entries; 0 is no limit
 	Refs   RefPolicy

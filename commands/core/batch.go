@@ -36,8 +36,8 @@ type BatchClass byte
 
 // The classes.
 const (
-	SlowBatch    BatchClass = iota // when its entry has used up its work or its memory
-	FastBatch                      // when its entry has used up its memory
+	SlowBatch    BatchClass = iota // a batch that is deferred when its entry has used up its work or its memory
+	FastBatch                      // a batch that is deferred when its entry has used up its memory
 	RenewalBatch                   // never
 )
 
@@ -47,7 +47,7 @@ type BatchHeader struct {
 	Deferrals  int    // how often apply has deferred it; the batch with the most runs first
 	Budget     int    // bytes that each command may use
 	WantsIndex bool   // see BatchIndex
-	Origin     string // as in logcmd.From, for all its commands
+	Origin     string // the origin of all its commands, as in logcmd.From
 }
 
 // Append appends the header, which the commands follow.
@@ -86,7 +86,7 @@ type BatchOutcome byte
 // The bits of a BatchOutcome.
 const (
 	StoppedAtRead BatchOutcome = 1 << iota // the next command is a read with a large reply
-	GrewData                               // by so much that memory should be checked again
+	GrewData                               // the data has grown by so much that memory should be checked again
 	HasIndex                               // see BatchIndex
 )
 

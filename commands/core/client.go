@@ -38,7 +38,7 @@ type Client struct {
 	usedGroups   atomic.Uint64 // a GroupSet
 	written      WrittenGroups
 
-	seen    atomic.Int64 // when it last sent something, in ms since 1970
+	seen    atomic.Int64 // the time of the client's last command, in Unix ms
 	running atomic.Pointer[Spec]
 	leaving atomic.Bool
 	ended   atomic.Bool
@@ -55,7 +55,7 @@ type ClientConfig struct {
 	ID        uint64 // unique on this node, increasing
 	Addr      string // host:port of the client
 	LocalAddr string // host:port it has connected to
-	TLS       bool   // it speaks TLS
+	TLS       bool   // the connection uses TLS
 	Created   time.Time
 	Origin    string // makes ID unique among all nodes and starts of nodes; "" where nothing is signed
 	// Buffers reports how many bytes wait in the connection's buffers. It is called by
@@ -101,14 +101,14 @@ type ClientState struct {
 	ReadOnly      bool       // READONLY: reads may be stale where no leader returns
 	InMulti       bool       // between MULTI and EXEC
 	Queued        int        // commands that wait for EXEC
-	QueuedBytes   int        // their size
+	QueuedBytes   int        // the size of the queued commands
 	Watched       int        // keys of WATCH
 	Blocked       bool       // a command of it waits (BLPOP ...)
 	Closing       bool       // the connection ends after the reply in progress
 	Quiet         Quiet      // CLIENT REPLY
 	Monitoring    bool       // MONITOR: it is shown what others send
 
-	Channels, Patterns, Shards int // that it is subscribed to (SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE)
+	Channels, Patterns, Shards int // the numbers of subscriptions (SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE)
 	Tracking                   Tracking
 	Sync                       SyncOptions
 }
@@ -117,11 +117,11 @@ type ClientState struct {
 type Tracking struct {
 	On       bool  // receives invalidations
 	Broken   bool  // the connection it redirected to has ended
-	BCast    bool  // of all keys of some prefixes, whether read or not
-	OptIn    bool  // only of keys read by the command after CLIENT CACHING YES
-	OptOut   bool  // of no keys read by the command after CLIENT CACHING NO
+	BCast    bool  // invalidations of all keys of some prefixes, whether read or not
+	OptIn    bool  // invalidations only of keys read by the command after CLIENT CACHING YES
+	OptOut   bool  // no invalidations of keys read by the command after CLIENT CACHING NO
 	Caching  bool  // CLIENT CACHING was sent
-	NoLoop   bool  // not of what it has changed itself
+	NoLoop   bool  // no invalidations of the client's own changes
 	Redirect int64 // ID of the connection that receives the invalidations, or 0
 }
 
@@ -144,7 +144,7 @@ const (
 	Loud        Quiet = iota // ON: it does
 	QuietOff                 // OFF: it does not
 	QuietForTwo              // SKIP: not this one, nor the next
-	QuietForOne              // not the next
+	QuietForOne              // no reply to the next command
 )
 
 // NewClient makes the state of a connection that has just opened: RESP2,

@@ -45,7 +45,7 @@ func DecodeCommand(b []byte) (db int, args []string, err error) {
 type Command struct {
 	DB   int
 	Args []string
-	Size int // of its encoding
+	Size int // the bytes of the encoding
 }
 
 // CutCommand decodes the command that b begins with, and appends its arguments to all.

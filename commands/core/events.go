@@ -31,7 +31,7 @@ const (
 // Event is an effect: something that happened to a key.
 type Event struct {
 	Class EventClass
-	Name  string // as Redis names it: "set", "del", "expired" ...
+	Name  string // the event's name in Redis: "set", "del", "expired" ...
 	DB    int
 	Key   string // may alias the log's entry: clone what is kept, here and of Author
 

@@ -4,7 +4,7 @@ import "cmp"
 
 // KeySpec is a Redis key specification: where a command has keys and what it does with them.
 type KeySpec struct {
-	Flags string // as COMMAND shows them, separated by spaces
+	Flags string // the flags as COMMAND shows them, separated by spaces
 
 	// The keys begin at Index or, if Keyword is set, after its first occurrence from
 	// Index on. Index 0 means that no rule describes them.

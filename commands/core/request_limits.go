@@ -26,7 +26,7 @@ const (
 // carries its own memory budget.
 type RequestLimits struct{ Steps, Budget int }
 
-const limitsKey = "request limits" // in store.System
+const limitsKey = "request limits" // a key of store.System
 
 // Command returns the log command that sets l.
 func (l RequestLimits) Command() []string {
@@ -66,7 +66,7 @@ var LimitsState = KeyState{
 // NeedsLimits reports whether a command that is sent alone runs under RunRequest. The others cost no
 // more than the size of the request shows, or must not be refused by one group and run by another.
 func NeedsLimits(s *Spec, args []string) bool {
-	const manyArguments = 1 << 10 // from which a read may hold up writes
+	const manyArguments = 1 << 10 // the count from which a read may hold up writes
 	switch {
 	case s.Flags&Internal != 0:
 		return false
@@ -81,7 +81,7 @@ func NeedsLimits(s *Spec, args []string) bool {
 // Always is a Spec.Unbounded for every call.
 func Always([]string) bool { return true }
 
-// LongerThan returns a Spec.Unbounded for calls with more than n words.
+// LongerThan returns a Spec.Unbounded for calls with more than n arguments, counting the name.
 func LongerThan(n int) func([]string) bool { return func(args []string) bool { return len(args) > n } }
 
 // HasOption returns a Spec.Unbounded for calls that have one of the options at or after a position.
@@ -220,11 +220,11 @@ func RunUntracked(s *Spec, tx *store.Tx, args []string) resp.Reply {
 
 // chargeReply ends a command that began with so much working memory.
 func chargeReply(tx *store.Tx, reply *resp.Reply, working int) {
-	const headBytes = 6 // of an element on the wire
+	const headBytes = 6 // the header of an element on the wire
 	a := tx.Account()
 	values, text := reply.Count()
 	if tx.Cost().ReplyCopies > 0 && tx.IsWriter() && tx.Cost().Replies+text > MaxReplyBytes {
-		a.Allocate(a.Available() + 1) // it would not fit a message between nodes
+		a.Allocate(a.Available() + 1) // the reply would not fit a message between nodes
 	}
 	a.Working = working // only the reply is left
 	a.Allocate(values*ReplyElementBytes + int(tx.Cost().ReplyCopies)*(values*headBytes+text))

@@ -10,12 +10,12 @@ import (
 // page are all derived from it.
 type Spec struct {
 	Name    string // lower case; a subcommand is "client|id"
-	Arity   int    // with the name; -n means at least n
+	Arity   int    // the number of arguments, with the name; -n means at least n
 	Flags   Flags
 	Traits  trait.Set
 	Keys    Keys
 	Since   string // the Redis version that added it, or "coordd"
-	Syntax  string // its arguments, as Redis's documentation writes them
+	Syntax  string // the arguments, as Redis's documentation writes them
 	Summary string // one sentence
 
 	// SinceFeature is the feature version that added the command; 0 means 1. Below it, sessions refuse the
@@ -104,7 +104,7 @@ const (
 
 // Keys says which arguments are keys. The zero value means none.
 type Keys struct {
-	First, Last, Step int                       // as COMMAND: 1-based, Last may be negative
+	First, Last, Step int                       // positions as in COMMAND: 1-based, Last may be negative
 	Find              func(args []string) []int // positions, which must not be changed; overrides the triple where set
 }
 

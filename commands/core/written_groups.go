@@ -5,7 +5,7 @@ import "sync/atomic"
 // WrittenGroups records the groups to which a connection has written, for WAIT. It is safe for concurrent use.
 type WrittenGroups struct {
 	groups atomic.Uint64 // a GroupSet
-	epoch  atomic.Uint64 // of the slot map at the first write
+	epoch  atomic.Uint64 // the slot map's epoch at the first write
 }
 
 // Add records a write under the slot map with that epoch.

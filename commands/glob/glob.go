@@ -18,7 +18,7 @@ func globMatch(pattern, s string) bool {
 // no match if they run out.
 func MatchWithin(pattern, s string, steps *int) bool {
 	p, i := 0, 0
-	star, starAt := -1, 0 // after the last *, and where in s it was tried last
+	star, starAt := -1, 0 // the position after the last *, and where in s that was tried last
 	for i < len(s) && *steps > 0 {
 		if p < len(pattern) && pattern[p] == '*' {
 			p++

@@ -25,6 +25,6 @@ const (
 
 	// These indexes limit the records of the absent members of all pools in a database.
 	AbsenceIndex       = "p"
-	UnsureAbsenceIndex = AbsenceIndex + "?" // for sets that are not known to be pools
-	LeasedAbsenceIndex = AbsenceIndex + "@" // for such sets with leased members, from feature version 8
+	UnsureAbsenceIndex = AbsenceIndex + "?" // the index for sets that are not known to be pools
+	LeasedAbsenceIndex = AbsenceIndex + "@" // the index for such sets with leased members, from feature version 8
 )

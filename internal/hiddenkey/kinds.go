@@ -102,7 +102,7 @@ func prefixesWith(trait traits) (prefixes []string) {
 
 // Part describes one part of every client's key.
 type Part struct {
-	Prefix   string // in the Reserved database; "" for the client's key itself
+	Prefix   string // the prefix in the Reserved database; "" for the client's key itself
 	IsRecord bool   // the part has the attachments of another
 	Since    int    // the feature version that added the part
 }

@@ -9,10 +9,10 @@ import (
 	"coordd/store/internal/seq"
 )
 
-// Group is a group of consumers of a stream: how far it has read, and who got
+// Group is a group of consumers of a stream: how far it has read, and which consumer got
 // what and has not acknowledged it. The methods that change it are for one got
 // from Open. What happens in a group is no change
-// of the key to those who watch it.
+// of the key for WATCH.
 type Group struct {
 	own *cow.Owner // the token of the stream that may change the group
 	by  Host       // the stream that has opened the group
@@ -27,7 +27,7 @@ type Group struct {
 }
 
 // Unknown is in the place of a time that has not been, and of a count that
-// nobody knows.
+// is not known.
 const Unknown = -1
 
 // Host is the stream through which a group is used.

@@ -15,7 +15,7 @@ type Node struct {
 	Owner   *cow.Owner
 	First   ID             // the ID of the entry that the node was made for
 	Last    ID             // the highest ID that the node ever had
-	bytes   int            // its size as a listpack of Redis, which is never given back
+	bytes   int            // the node's size as a listpack of Redis, which never shrinks
 	gone    int            // entries taken out again, which Redis only marks
 	Fields  []string       // the field names of the first entry
 	Entries packed.Entries // see pack; the milliseconds of their IDs count from First
@@ -69,8 +69,8 @@ func (n *Node) Full(fields []string, limits NodeLimits) bool {
 // Add puts an entry behind the others; it is cloned.
 func (n *Node) Add(id ID, fields []string) {
 	text, size := n.pack(make([]byte, 0, 256), fields)
-	// Before the words: flags and the distance to the first id; behind them: how
-	// many words there are.
+	// Before the fields and values: flags and the distance to the first id; behind them: how
+	// many of them there are.
 	size += packedInt(0) + packedInt(int64(id.Millis-n.First.Millis)) + packedInt(int64(id.Seq-n.First.Seq))
 	n.bytes += size
 	n.Last = id
@@ -83,8 +83,8 @@ func (n *Node) ID(at int) ID {
 	return ID{n.First.Millis + millis, seq}
 }
 
-// pack appends the text of an entry, and returns the size that its words have in Redis. The text
-// begins with the number of fields, or with 0 if they are those of the node. The words follow.
+// pack appends the text of an entry, and returns the size that its fields and values have in Redis. The text
+// begins with the number of fields, or with 0 if they are those of the node. The strings follow.
 func (n *Node) pack(b []byte, fields []string) (text []byte, size int) {
 	from, step, count := 0, 1, len(fields)/2
 	if n.hasFieldsOf(fields) {

@@ -16,7 +16,7 @@ type Pending struct {
 // PendingEntry is a Pending as its group stores it.
 type PendingEntry struct {
 	Pending
-	Order   uint64 // its place among the deliveries of one millisecond
+	Order   uint64 // the entry's place among the deliveries of one millisecond
 	Unowned bool   // see Group.Nack
 }
 
@@ -43,7 +43,7 @@ func (g *Group) EachPending(from, to ID, f func(p Pending) bool) {
 	})
 }
 
-// EachPendingOf is EachPending for one consumer, who must be of this group.
+// EachPendingOf is EachPending for one consumer, which must be of this group.
 func (g *Group) EachPendingOf(c *Consumer, from, to ID, f func(p Pending) bool) {
 	at := c.findPending(from)
 	seq.Each(&c.pending, seq.Index(&c.pending, at), seq.Len(&c.pending), func(id ID) bool {

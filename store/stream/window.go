@@ -10,15 +10,15 @@ import (
 
 // IdempotencyLimits say how long a stream remembers the messages of idempotent producers.
 type IdempotencyLimits struct {
-	Seconds     int64 // of log time
+	Seconds     int64 // the age of a message, in log time
 	PerProducer int64 // messages; beyond that a producer's oldest is forgotten
 }
 
 // Idempotency describes a stream's deduplication state.
 type Idempotency struct {
 	IdempotencyLimits
-	Producers, Messages int64 // remembered now
-	Added, Duplicates   int64 // since the stream was created
+	Producers, Messages int64 // producers and messages that are remembered now
+	Added, Duplicates   int64 // messages since the stream was created
 }
 
 // MessageKey identifies a message of an idempotent producer.
