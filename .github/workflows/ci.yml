@@ -1,4 +1,4 @@
-# Runs the checks of .ci/run side by side, with the whole simulation, and adds race-nodes, the source scanners and the fuzz targets.
+# Runs the checks of .ci/run side by side, without -short and with all seeds, and adds race-nodes, the source scanners and the fuzz targets.
 name: CI
 
 on:

@@ -1,5 +1,6 @@
 // Package clients tests the Python and Node packages, and the client libraries of others, on real nodes.
-// The subdirectories have the programs that it runs.
+// The subdirectories have the programs that it runs. With -short, as in .ci/run, it keeps the packages' own tests,
+// the shared table, the manual's programs, TLS and the recipe for one address.
 //
 //   - Shared table (../internal/late): the holders and workers of both packages get late, lost and refused replies from a proxy.
 //   - Client faults: in TestClientsSurviveFaults, the Go and Node clients and both Python interfaces have writes

@@ -14,22 +14,32 @@ import (
 
 	"coordd/integration/internal/late"
 	"coordd/integration/internal/rig"
+	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
 
-func TestLateRequestsOfThePackages(t *testing.T) { runOnThePackages(t, late.Cases(), holderPrograms) }
+func TestLateRequestsOfThePackages(t *testing.T) {
+	short.Keep(t)
+	runOnThePackages(t, late.Cases(), holderPrograms)
+}
 
 func TestErrorRepliesToThePackages(t *testing.T) {
+	short.Keep(t)
 	runOnThePackages(t, late.ErrorCases(), holderPrograms)
 }
 
-func TestFailingJobsOfThePackages(t *testing.T) { runOnThePackages(t, late.JobCases(), workerPrograms) }
+func TestFailingJobsOfThePackages(t *testing.T) {
+	short.Keep(t)
+	runOnThePackages(t, late.JobCases(), workerPrograms)
+}
 
 func TestFailingJobsOfThePackagesWithARestrictedUser(t *testing.T) {
+	short.Keep(t)
 	runOnThePackages(t, late.RestrictedJobCases(), workerPrograms)
 }
 
 func TestFailingJobsOfThePackagesWithASelector(t *testing.T) {
+	short.Keep(t)
 	runOnThePackages(t, late.SelectorJobCases(), workerPrograms)
 }
 
@@ -98,6 +108,7 @@ func runOnThePackages(t *testing.T, cases []late.Case, programs func(*testing.T)
 
 // It is not parallel, because its scripts take a whole core.
 func TestSlowCommandsBesideThePackages(t *testing.T) {
+	short.Keep(t)
 	node := startLateNode(t, "--script-max-steps", "100000000000", "--request-timeout", "1m")
 	busy, loops := node.Dial(t), 10e6
 	busy.Timeout = time.Minute

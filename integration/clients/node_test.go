@@ -107,7 +107,7 @@ func installNodePackage(t *testing.T) string {
 // and libraries through a node's death. Only a release run takes newer versions than those of the lock files.
 // It is not parallel, because it takes a whole core.
 func TestNodePackage(t *testing.T) {
-	short.Skip(t)
+	short.Keep(t)
 	node := requireNodePackage(t)
 	secure := rig.StartTLS(t, 1, "--once-max-memory", "1mb")
 	// The routing tests pause a node of this cluster, and switch on its keyspace events.
@@ -129,8 +129,8 @@ func TestNodePackage(t *testing.T) {
 	}
 	for name, dir := range map[string]string{"newest": app, "oldest": unpackNodePackage(t, nodePackage, "ioredis5")} {
 		t.Run(name, func(t *testing.T) {
-			for _, program := range []string{"test/all.mjs", "test/clock.mjs", "test/transcripts.mjs"} {
-				t.Log(rig.MustRun(t, cluster.Spec{Path: node, Args: []string{"--expose-gc", "--test-reporter=spec", program}, Dir: dir, Env: env}))
+			for _, program := range []string{"test/waiting.mjs", "test/busy.mjs", "test/clock.mjs", "test/transcripts.mjs"} {
+				runSuite(t, cluster.Spec{Path: node, Args: []string{"--expose-gc", "--test-reporter=spec", program}, Dir: dir, Env: env})
 			}
 		})
 	}
@@ -146,7 +146,7 @@ func TestNodePackage(t *testing.T) {
 
 // A frozen node that MOVED has named.
 func TestNodePackageFailover(t *testing.T) {
-	short.Skip(t)
+	short.Keep(t)
 	t.Parallel()
 	node := requireNodePackage(t)
 	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--redirect", "yes", "--client-list-scope", "cluster"}})

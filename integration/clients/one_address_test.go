@@ -79,6 +79,7 @@ func leadAt(t *testing.T, c *cluster.Cluster, leader *cluster.Node) {
 }
 
 func TestOneAddressKeepsAHostAtOneNode(t *testing.T) {
+	short.Keep(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: oneAddressFlags})
 	front := startLoadBalancer(t, c)
@@ -127,7 +128,7 @@ func TestOneAddressTLSOptionsAreInTheManual(t *testing.T) {
 
 // The nodes require client certificates, as they do by default. HAProxy has none.
 func TestOneAddressWithTLS(t *testing.T) {
-	short.Skip(t)
+	short.Keep(t)
 	t.Parallel()
 	c := rig.NewTLS(t, 3, slices.Concat(oneAddressFlags, []string{"--http-tls", "yes"})...)
 	c.StartAll(t)
@@ -154,7 +155,7 @@ func TestOneAddressWithTLS(t *testing.T) {
 
 // The programs that expect one Redis lose the leader, which has all their connections.
 func TestApplicationsBehindOneAddress(t *testing.T) {
-	short.Skip(t)
+	short.Keep(t)
 	t.Parallel()
 	node, python, built := cluster.Require(t, "node", "nodejs"), requirePython(t), buildGoPrograms(t)
 	if diag := nodeModules(); diag != "" {
@@ -187,7 +188,7 @@ func TestApplicationsBehindOneAddress(t *testing.T) {
 
 // A leader that is cut off still answers PING, so only the check of /readyz takes its clients away.
 func TestClientsBehindOneAddress(t *testing.T) {
-	short.Skip(t)
+	short.Keep(t)
 	t.Parallel()
 	node := cluster.Require(t, "node", "nodejs")
 	cluster.Require(t, "npm", "npm")

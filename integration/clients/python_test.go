@@ -32,24 +32,22 @@ func pythonEnv(t *testing.T) []string {
 // TestPythonPackage runs the package's own tests. PYTEST_ADDOPTS passes options to pytest.
 // It is not parallel, because each Python takes a whole core.
 func TestPythonPackage(t *testing.T) {
-	short.Skip(t)
+	short.Keep(t)
 	shared := startPythonNodes(t)
 	secure := rig.StartTLS(t, 1)
 	secure.WaitUpgraded(t)
 	env := append(pythonEnv(t), "TEST_TLS_NODE="+secure.Secure[0],
 		"TEST_CA="+secure.CA.File, "TEST_CERT="+secure.Own.File, "TEST_KEY="+secure.Own.KeyFile)
 	eachPython(t, func(t *testing.T, python string) {
-		const waiting = "test_processes.py or test_waiters.py" // they take half of the time
 		const routing = "test_routing.py"
-		selections := map[string]string{"waiting": waiting, "routing": routing, "others": "not (" + waiting + " or " + routing + ")"}
-		for name, selection := range selections {
+		for name, selection := range map[string]string{"routing": routing, "others": "not " + routing} {
 			t.Run(name, func(t *testing.T) {
 				nodes := shared
 				if selection == routing { // they pause nodes and change settings
 					nodes = startPythonNodes(t)
 				}
 				args := []string{"-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", "-k", selection}
-				t.Log(rig.MustRun(t, cluster.Spec{Path: python, Args: args, Dir: pythonPackage, Env: append(slices.Clip(env), nodes)}))
+				runSuite(t, cluster.Spec{Path: python, Args: args, Dir: pythonPackage, Env: append(slices.Clip(env), nodes)})
 			})
 		}
 	})
@@ -62,7 +60,7 @@ func startPythonNodes(t *testing.T) string {
 
 // The Python snippets of the manual, and redis-py's RedisCluster with coordd's commands.
 func TestPythonGuides(t *testing.T) {
-	short.Skip(t)
+	short.Keep(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Args: []string{"--groups", "3"}})
 	c.WaitUpgraded(t)
@@ -88,7 +86,7 @@ func TestPythonFrameworks(t *testing.T) {
 
 // The package works outside the checkout, installed from a wheel or from a git URL.
 func TestPythonPackageInstalls(t *testing.T) {
-	short.Skip(t)
+	short.Keep(t)
 	t.Parallel()
 	python := cluster.CondaPython(t)
 	node := cluster.Start(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
@@ -123,7 +121,7 @@ with coordd.connect(sys.argv[1]) as db, db.fenced_lock("report", ttl=10) as lock
 }
 
 func TestPytestGuide(t *testing.T) {
-	short.Skip(t)
+	short.Keep(t)
 	t.Parallel()
 	env := append(pythonEnv(t), "PATH="+filepath.Dir(rig.Binary(t)))
 	args := []string{"-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", "test_guide.py"}

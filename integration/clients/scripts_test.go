@@ -35,6 +35,16 @@ func startPackageNodes(t *testing.T) *cluster.Cluster {
 	return c
 }
 
+// runSuite runs hundreds of a package's own tests. Each has its own time limit, so that of the program only ends a runner that hangs.
+func runSuite(t *testing.T, spec cluster.Spec) {
+	t.Helper()
+	out, diag, code, err := cluster.Run(spec, "", 15*time.Minute)
+	t.Log(out)
+	if err != nil || code != 0 {
+		t.Errorf("%s %s: exit code %d, %v\n%s", spec.Path, strings.Join(spec.Args, " "), code, err, diag)
+	}
+}
+
 // runScript has a program drive three nodes. It is given the leader last, and
 // may ask for its death; the node is started again when the program has ended.
 func runScript(t *testing.T, c *cluster.Cluster, dir string, command ...string) {

@@ -17,7 +17,7 @@ import (
 
 // The programs of docs/guides/SERVICE.md end as that page says.
 func TestSmallService(t *testing.T) {
-	short.Skip(t)
+	short.Keep(t)
 	t.Parallel()
 	for language, program := range map[string]func(*testing.T) cluster.Spec{
 		"Go": func(t *testing.T) cluster.Spec {

@@ -15,7 +15,7 @@ import (
 // redis-cli and the three kinds of client of go-redis, over TLS alone: whatever
 // address a page or a message of Sentinel tells them, it is where TLS is spoken.
 func TestTLSClients(t *testing.T) {
-	short.Skip(t)
+	short.Keep(t)
 	t.Parallel()
 	c := rig.StartTLS(t, 3)
 	config := c.CA.Client(t, c.Own)
@@ -90,7 +90,7 @@ func TestTLSClients(t *testing.T) {
 
 // The clients of other languages, over TLS alone.
 func TestTLSOtherLanguages(t *testing.T) {
-	short.Skip(t)
+	short.Keep(t)
 	t.Parallel()
 	node := cluster.Require(t, "node", "nodejs")
 	cluster.Require(t, "npm", "npm")

@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import net from "node:net";
+import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "coordd";
 
@@ -40,6 +41,13 @@ export function test(name, body) {
       return [await open(options, proxy.address), proxy];
     };
     await body({ db: await open(), key: `{${randomUUID()}}`, open, proxied, proxyOf, closing, reported });
+  });
+}
+
+/** Runs the declared tests, so many at a time. */
+export function runTests(concurrency) {
+  describe("coordd", { concurrency }, () => {
+    for (const [name, run] of tests) it(name, { timeout: 60_000 }, run);
   });
 }
 

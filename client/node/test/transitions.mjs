@@ -140,10 +140,13 @@ test("pushes keep their order and their bytes when QUEUEPUSH is refused", async 
 });
 
 test("a result outlasts an outage", async ({ db: admin, key, proxied, reported }) => {
-  const [db, proxy] = await proxied({ timeout: 1000 });
+  const [db, proxy] = await proxied();
   const queue = db.queue(key, { ttl: 600_000 });
   await admin.lpush(key, "a");
-  const working = queue.work(() => proxy.cut({ down: true }));
+  const working = queue.work(() => {
+    db.options.timeout = 1000; // only now, because connecting can take longer
+    proxy.cut({ down: true });
+  });
   await eventually(() => reported.some(({ message }) => message.includes("ending the reservation")));
   proxy.down = false;
   await eventually(async () => (await admin.call("QUEUEINFO", key))[3] === 0);

@@ -1,4 +1,4 @@
-// Package short decides which tests run under go test -short, and so in "make test".
+// Package short decides which tests run under go test -short, as in "make test".
 package short
 
 import (
