@@ -11,6 +11,7 @@ import (
 
 	variants "coordd/integration/internal/build"
 	"coordd/integration/internal/rig"
+	"coordd/integration/internal/stored"
 	"coordd/internal/testing/short"
 	"coordd/internal/testing/testrig/cluster"
 )
@@ -196,14 +197,17 @@ func TestRecover(t *testing.T) {
 func TestRecoveredDecisions(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	first := variants.Releases()[0].Source(t).Build(t)
-	n := cluster.Start(t, cluster.Options{Binary: first, Nodes: 1}).Nodes[0]
-	n.Do(t, "ACL", "SETUSER", "early", "on", ">x")
-	n.Do(t, "CONFIG", "SET", "notify-keyspace-events", "gK")
-	writeEntries(t, n, "k:", 10)
-	n.Do(t, "ACL", "SETUSER", "late", "on", ">x")
-	n.Do(t, "CONFIG", "SET", "notify-keyspace-events", "hK")
-	n.Stop(t)
+	n := cluster.New(t, cluster.Options{Binary: rig.Binary(t), Nodes: 1}).Nodes[0]
+	stored.Unpack(t, "testdata/decisions-0.1.0.tar.zst", n.Dir, func() (dir string, notes struct{}) {
+		old := cluster.Start(t, cluster.Options{Binary: variants.Releases()[0].Source(t).Build(t), Nodes: 1}).Nodes[0]
+		old.Do(t, "ACL", "SETUSER", "early", "on", ">x")
+		old.Do(t, "CONFIG", "SET", "notify-keyspace-events", "gK")
+		writeEntries(t, old, "k:", 10)
+		old.Do(t, "ACL", "SETUSER", "late", "on", ">x")
+		old.Do(t, "CONFIG", "SET", "notify-keyspace-events", "hK")
+		old.Stop(t)
+		return old.Dir, notes
+	})
 	change(t, n.Dir, "group-1/log/*.wal", flipAt("k:5", 0))
 	out, diag, code := onFolder(t, "", "recover", "--yes", n.Dir)
 	if code != 0 || !strings.Contains(out, "does not match its checksum") {
@@ -220,7 +224,6 @@ func TestRecoveredDecisions(t *testing.T) {
 			}
 		}
 	}
-	n.Binary = rig.Binary(t)
 	n.Start(t)
 	n.WaitReady(t)
 	n.Do(t, "ACL", "SETUSER", "new", "on", ">x")
