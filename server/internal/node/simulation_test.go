@@ -75,7 +75,7 @@ func (s *simulation) prepare(group int, e *commands.Engine) {
 func (s *simulation) start() {
 	n, healthy, timeout := s.node, healthyNode{Users: s.node.users}, s.node.settings.RequestTimeout
 	cfg := n.transactionConfig()
-	cfg.Cluster, cfg.Budget, cfg.FeatureVersion, cfg.HasLeader = s.groups, healthy.Budget, healthy.FeatureVersion, healthy.HasLeader
+	cfg.Cluster, cfg.Budget, cfg.FeatureVersion, cfg.HasLeader = s.groups, healthy.Budget, healthy.CommittedFeatureVersion, healthy.HasLeader
 	n.transactions = crossgroup.New(cfg)
 	n.changes = changes.New(changes.Config{Cluster: s.groups, ClusterID: func() string { return "sweep" }, Sleep: n.blocker.Sleep})
 	leader := s.cluster.Node(func(group int, e *commands.Effects) { n.leases.Effects(group, e) }, 0, 1, 2, 3, 4, 5)
