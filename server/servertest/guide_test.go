@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"coordd/client"
-	"coordd/internal/testing/short"
 	"coordd/server/servertest"
 )
 
@@ -35,7 +34,6 @@ func TestSessionExpires(t *testing.T) {
 
 // doc: partition-go
 func TestWriteDuringPartition(t *testing.T) {
-	short.Skip(t)
 	t.Parallel()
 	cluster := servertest.StartCluster(t, 3)
 	isolated := cluster.Leader()
