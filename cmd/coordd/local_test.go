@@ -564,7 +564,7 @@ func TestLocalRefusesToStart(t *testing.T) {
 		{[]string{"--groups", "65"}, `--groups: "65" is not an integer from 1 to 64`, true},
 		{[]string{"--port", "55534"}, "--port: 55534 is too high for 3 nodes and their peer ports", true},
 		{[]string{"--reads", "lease"}, "unknown flag: --reads (settings go after --, as in coordd local -- --reads VALUE); see coordd help local", true},
-		{[]string{"--tls=maybe"}, `invalid argument "maybe" for "--tls" flag: strconv.ParseBool: parsing "maybe": invalid syntax; see coordd help local`, true},
+		{[]string{"--tls=maybe"}, `invalid argument "maybe" for "--tls" flag: must be true or false; see coordd help local`, true},
 		{[]string{"node"}, `unexpected argument "node"; see coordd help local`, true},
 		{[]string{"--", "--addr", "a:1"}, "--addr: coordd local sets this for each node; see coordd help local", true},
 		{[]string{"--", "--reads", "fast"}, `--reads: "fast" is not one of quorum, lease, stale`, true},

@@ -125,7 +125,7 @@ func valueOf(t *testing.T, row setting) string {
 		"join":                "one.example:17001,two.example:17001",
 		"groups":              "5",
 		"master-name":         "coord",
-		"max-feature-version": "8",
+		"max-feature-version": "9",
 		"changes-retention":   "60",
 		"changes-max-bytes":   "2097152", "request-max-memory": "33554432",
 		"request-max-steps":         "5000000",

@@ -12,7 +12,7 @@ import (
 
 // Peers ask before Raft has opened.
 func TestHealthOfAStartingNode(t *testing.T) {
-	live, err := config.New(map[string]string{"max-feature-version": "8"})
+	live, err := config.New(map[string]string{"max-feature-version": "9"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +22,7 @@ func TestHealthOfAStartingNode(t *testing.T) {
 	}
 	reply, err := r.ServeHealth("", nil)
 	h, failure := r.peerHealth(raftfsm.QueryResult{Reply: reply, Err: err})
-	if failure != "" || h.Addr != "a:1" || h.Version != "v" || h.MaxFeatureVersion != 8 || !h.Backup.Failed || len(h.Groups) != 0 {
+	if failure != "" || h.Addr != "a:1" || h.Version != "v" || h.MaxFeatureVersion != 9 || !h.Backup.Failed || len(h.Groups) != 0 {
 		t.Errorf("got %s, failure %q", reply, failure)
 	}
 }
