@@ -52,8 +52,8 @@ func (u *Upgrade) CheckPeer(m cluster.Member) error {
 		return fmt.Errorf("the node at %s runs a release before 0.9.0: %w; to upgrade, either stop all nodes and then start "+
 			"them with this binary, or first take them one by one to 0.8.0, if they are older, and then to 0.9.0", m.PeerAddr, ErrOldPeer)
 	case err == nil && report.Allowed < features.Oldest:
-		return fmt.Errorf("the node at %s has max-feature-version %d: %w; remove that setting from every node, and wait until "+
-			"INFO shows feature_version:%d before you start this binary", m.PeerAddr, report.Allowed, ErrOldPeer, features.Oldest)
+		return fmt.Errorf("the node at %s has max-feature-version %d: %w; remove that setting from every node, start the old binary again "+
+			"if this node is a member, and wait until INFO shows feature_version:%d before you start this binary", m.PeerAddr, report.Allowed, ErrOldPeer, features.Oldest)
 	}
 	return err
 }

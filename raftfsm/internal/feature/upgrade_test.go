@@ -57,7 +57,7 @@ func TestOldFilesAreRefusedBesideAnOldNode(t *testing.T) {
 	}{
 		{"no status", pair{err: peer.RemoteError("unknown request 22")}, 1, "stop all nodes"},
 		{"an old release", pair{report: monitor.Report{Supported: oldest - 1, Allowed: oldest - 1}}, oldest - 1, "stop all nodes"},
-		{"a held version", pair{report: monitor.Report{Supported: oldest, Allowed: oldest - 1}}, oldest - 1, "remove that setting"},
+		{"a held version", pair{report: monitor.Report{Supported: oldest, Allowed: oldest - 1}}, oldest - 1, "from every node, start the old binary again"},
 		{"a setting that is left over", pair{report: monitor.Report{Supported: oldest, Allowed: oldest - 1}}, oldest, ""},
 		{"the previous release", pair{report: monitor.Report{Supported: oldest, Allowed: oldest}}, oldest - 1, ""},
 		{"this release", pair{report: monitor.Report{Supported: latest, Allowed: latest}}, 1, ""},
