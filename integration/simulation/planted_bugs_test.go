@@ -73,7 +73,7 @@ var plantedBugs = []plantedBug{
 	}},
 	// The parts of a transaction meet their limits after it has committed.
 	{"limits-after-commit", byHistories("groups=3 workloads=moments actions=slow-route"), []build.Edit{
-		{File: "frontend/crossgroup/trial.go", Old: "return !t.alone &&", New: "return !PLANTED && !t.alone &&"},
+		{File: "frontend/crossgroup/trial.go", Old: "return !t.alone }", New: "return !PLANTED && !t.alone }"},
 	}},
 	// A run on previews edits the value that the next run borrows too.
 	{"loan-edited", byHistories("nodes=4 replicas=3 groups=6 workloads=moments actions=slow-route"), []build.Edit{
