@@ -57,13 +57,16 @@ type holderProgram func(addr, step string) string
 
 // prepareCase gives a case its proxy and a client, and returns a function that runs it and closes the client.
 // The program has started and reached the node by then, so neither counts towards the case's TTLs and timeouts.
+//
+// t must last as long as the program, which knows a case by the address of its proxy. A later case could otherwise
+// get the same port, and with it the closed client.
 func prepareCase(t *testing.T, node *cluster.Node, program holderProgram, c late.Case, key string) (run func() error) {
 	proxy, operator := &late.Proxy{}, node.Dial(t)
 	addr := serveProxy(t, proxy, node.Addr)
 	holder := func(step string) string { return program(addr, step) }
 	if c.Acquires() {
 		if got := holder("connect"); got != "connected" {
-			t.Fatalf("%s: connect: %s", c.Name, got)
+			return func() error { return fmt.Errorf("%s: connect: %s", c.Name, got) }
 		}
 	}
 	return func() error {
@@ -93,10 +96,11 @@ func runOnThePackages(t *testing.T, cases []late.Case, programs func(*testing.T)
 					all.Wait()
 				}
 				running <- struct{}{}
+				run := prepareCase(t, node, process, c, name+strconv.Itoa(i))
 				all.Go(func() {
 					defer func() { <-running }()
 					t.Run(c.Name, func(t *testing.T) {
-						if err := prepareCase(t, node, process, c, name+strconv.Itoa(i))(); err != nil {
+						if err := run(); err != nil {
 							t.Error(err)
 						}
 					})
