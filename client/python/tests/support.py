@@ -145,13 +145,16 @@ class Proxy:
         self.open.discard(client)
 
     def _replies(self, client, node, losing):
+        lost = b""
         with contextlib.suppress(OSError):
             while data := node.recv(1 << 16):
                 if self.silent:
                     continue
                 if not losing.is_set():
                     client.sendall(data)
-                elif data.endswith(bulk("done")):
+                    continue
+                lost += data
+                if bulk("done") in lost:  # after MONITOR, more lines may follow it
                     break
         _close(client, node)
 
