@@ -69,16 +69,16 @@ func TestTLSRefusals(t *testing.T) {
 	c := rig.StartTLS(t, 1)
 	good := c.Dial(t, 0, c.CA.Client(t, c.Own))
 	rig.RequireReply(t, good, "PONG", "PING")
-	stranger := cluster.NewCA(t)
+	otherCA := cluster.NewCA(t)
 	for what, config := range map[string]*tls.Config{
 		"no certificate":                 c.CA.Client(t),
-		"a certificate of another CA":    c.CA.Client(t, stranger.Issue(t, rig.NextHour())),
+		"a certificate of another CA":    c.CA.Client(t, otherCA.Issue(t, rig.NextHour())),
 		"an expired certificate":         c.CA.Client(t, c.CA.Issue(t, time.Now().Add(-time.Minute))),
 		"a certificate for other things": c.CA.Client(t, c.CA.Issue(t, rig.NextHour(), x509.ExtKeyUsageCodeSigning)),
 	} {
 		requireTurnedAway(t, what, c.Secure[0], config)
 	}
-	if _, err := cluster.DialTLS(c.Secure[0], stranger.Client(t, c.Own)); err == nil {
+	if _, err := cluster.DialTLS(c.Secure[0], otherCA.Client(t, c.Own)); err == nil {
 		t.Error("a client that believes another CA is content")
 	}
 	if _, err := cluster.Do(c.Secure[0], "PING"); err == nil {
@@ -93,7 +93,7 @@ func TestTLSRefusals(t *testing.T) {
 	// The same node, when it has been told to ask less.
 	c.Nodes[0].Do(t, "CONFIG", "SET", "tls-auth-clients", "optional")
 	rig.RequireReply(t, c.Dial(t, 0, c.CA.Client(t)), "PONG", "PING")
-	requireTurnedAway(t, "optional: a certificate of another CA", c.Secure[0], c.CA.Client(t, stranger.Issue(t, rig.NextHour())))
+	requireTurnedAway(t, "optional: a certificate of another CA", c.Secure[0], c.CA.Client(t, otherCA.Issue(t, rig.NextHour())))
 	c.Nodes[0].Do(t, "CONFIG", "SET", "tls-auth-clients", "no", "tls-protocols", "TLSv1.3")
 	rig.RequireReply(t, c.Dial(t, 0, c.CA.Client(t)), "PONG", "PING")
 	old := c.CA.Client(t)

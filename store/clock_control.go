@@ -54,7 +54,8 @@ func (c Clocks) NextDeadlineOf(key string) (next int64) {
 			if e == nil {
 				continue
 			}
-			if consider(e.expiry()); e.obj == &timedHashMarker {
+			consider(e.expiry())
+			if e.obj == &timedHashMarker {
 				consider(e.firstCompactDeadline())
 			} else if e.kind() != LockType && e.obj != nil && e.obj.notes != nil {
 				consider(e.obj.notes.first(&tx.s.head).expiry())

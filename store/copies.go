@@ -85,7 +85,8 @@ func (c Copies) load(key, data string, isPatch bool) (head keyHead, effects keyE
 	if !tx.turn.writes {
 		return head, effects, l.Err
 	}
-	if tx.Done(); selected == head.wanted {
+	tx.Done()
+	if selected == head.wanted {
 		return head, effects, l.Err
 	}
 	l.data = loadAreas.Get().(*slotData)

@@ -151,7 +151,8 @@ func (x *SlotExporter) endChunk() {
 		return
 	}
 	x.w.Byte(opEnd)
-	if x.w.Flush(); x.w.Err == nil {
+	x.w.Flush()
+	if x.w.Err == nil {
 		x.w.Err = x.send(x.chunk.Bytes())
 	}
 	x.chunk.Reset()

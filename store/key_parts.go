@@ -58,17 +58,20 @@ func (p keyPart) install(loaded *entry, isPatch bool) {
 	var version uint64
 	if written {
 		version = p.nextVersion()
-		if p.turn.touch(p.db, strings.Clone(p.key), false); old == nil {
+		p.turn.touch(p.db, strings.Clone(p.key), false)
+		if old == nil {
 			p.s.remade(p.db, pos, version)
 		}
 	}
 	if loaded != nil {
 		e := loaded.unindexed(p.s.epoch)
-		if e.setStamp(stamp); written {
+		e.setStamp(stamp)
+		if written {
 			e.version = version
 		}
 		p.s.cases.created(p.db, p.key, e.obj)
-		if p.db.insert(pos, e); p.isRecord {
+		p.db.insert(pos, e)
+		if p.isRecord {
 			eachInRecord(p.db.number-reserved, &e, p.Attachments().index)
 		}
 	}
@@ -84,7 +87,8 @@ func (e *entry) unindexed(epoch uint32) entry {
 	}
 	if o := moved.obj; o != nil {
 		o.epoch = epoch
-		if o.derived.Store(nil); o.notes != nil { // the loader does not keep it up to date
+		o.derived.Store(nil)
+		if o.notes != nil { // the loader does not keep it up to date
 			o.notes.indexed = [allClocks]int64{}
 		}
 	}

@@ -17,7 +17,8 @@ func (st *slotState) encode(w *encoder) {
 	st.created.encode(w)
 	w.Uint(st.arrived)
 	for _, data := range []*slotData{st.staged, st.released} {
-		if w.Bool(data != nil); data == nil {
+		w.Bool(data != nil)
+		if data == nil {
 			continue
 		}
 		w.String(data.slots.String())

@@ -190,7 +190,8 @@ func (d *Decoder) settle() {
 	d.sum.Write(d.pending)
 	if d.copy != nil {
 		d.copy.Buf = append(d.copy.Buf, d.pending...)
-		if d.copy.Spill(); d.copy.Err != nil {
+		d.copy.Spill()
+		if d.copy.Err != nil {
 			d.Fail(d.copy.Err)
 		}
 	}
