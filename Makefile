@@ -146,11 +146,11 @@ TEST_GOFLAGS = $(or $(call if-cached,$(CHECK_GOFLAGS)),$(call if-cached,$(INSTAL
 # The benchmarks, the sample programs, the long suites and their tools are left to "make test-all".
 QUICK_PACKAGES = $$($(LIST_TESTED) | grep -Ev '^coordd/(bench|examples|integration/|internal/testing/testrig)')
 # The server is linked once, before the tests that start it; go test reports a failure to build it.
-# Tests often wait, so more packages run at once than there are cores.
+# Tests often wait, so more packages run at once than there are cores. They make much garbage and keep little.
 test:
 	@export GOFLAGS="$(TEST_GOFLAGS)"; . internal/tools/steps.sh; \
 	go run -exec true ./cmd/coordd 2>/dev/null; \
-	step quick-tests $(GO_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) $(QUICK_PACKAGES); \
+	GOGC=400 step quick-tests $(GO_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) $(QUICK_PACKAGES); \
 	finish
 
 ### test-all    run the next four targets; they install Redis and client libraries, and disk faults need root

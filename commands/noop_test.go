@@ -11,6 +11,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -72,6 +73,7 @@ func checkNoOp(t rapid.TB, logged, idle *commands.Engine, index uint64, now int6
 }
 
 func TestEveryPollOfEveryStateAroundItsDeadline(t *testing.T) {
+	short.Skip(t)
 	states := map[string]string{
 		"absent":       "EXISTS k",
 		"polled queue": "RESERVE k w PX 500",

@@ -13,6 +13,7 @@ import (
 	"coordd/commands"
 	"coordd/commands/core"
 	"coordd/commands/internal/enginetest"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/store"
 )
@@ -96,6 +97,7 @@ var sharers = map[string]func(*commands.Table, *commands.Engine) (describe func(
 }
 
 func TestNoCommandChangesWhatIsShared(t *testing.T) {
+	short.Skip(t)
 	table := commands.NewTable(commands.DataGroups()...)
 	rapid.Check(t, func(t *rapid.T) {
 		entries := drawEntries(t, table, 4)

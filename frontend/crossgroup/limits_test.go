@@ -12,6 +12,7 @@ import (
 	"coordd/commands/errs"
 	"coordd/internal/features"
 	"coordd/internal/logcmd"
+	"coordd/internal/testing/short"
 	"coordd/resp"
 	"coordd/ring"
 	"coordd/store"
@@ -37,6 +38,7 @@ func (r *rig) fillLimited(bytes int) {
 
 // Each transaction has the call that costs much in the decider and in another group, and takes each way to its commit.
 func TestTransactionsMeetTheLimitsOfOneGroup(t *testing.T) {
+	short.Skip(t)
 	costly := []string{
 		"LRANGE #l 0 -1 ; DEL #l", "LPOP #l 100000", "GETDEL #s", "GET #s ; DEL #s", "SET #s x GET", "SORT #l ALPHA STORE #sorted",
 		"COPY #s #copy ; COPY #s #again", "LCS #s #s", "SETRANGE #new 30000 x",
