@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
 
 	"coordd/internal/testing/short"
+	"coordd/internal/testing/testport"
 	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server"
@@ -181,11 +183,7 @@ func TestSentinelPortIsAdvertisedOverTLS(t *testing.T) {
 
 func TestSentinelPortsForPlainAndTLSClients(t *testing.T) {
 	short.Skip(t)
-	freePort := func() string {
-		ln := listen(t, anyPort)
-		defer ln.Close()
-		return port(ln.Addr().String())
-	}
+	freePort := func() string { return strconv.Itoa(testport.Free(t, 1)) }
 	cfg := loopbackTLS()
 	var secure []string
 	c := servertest.StartCluster(t, 2, withSentinelPort(t), func(c *server.Config) {

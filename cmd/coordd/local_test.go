@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"coordd/internal/testing/short"
+	"coordd/internal/testing/testport"
 	"coordd/internal/testing/testwait"
 	"coordd/resp"
 	"coordd/server/standalone"
@@ -40,21 +41,10 @@ func (t *tape) String() string {
 	return t.text.String()
 }
 
-// freePort finds the first of n client ports that are free, as are the peer
-// ports above them. It looks below the ports that systems give to outgoing
-// connections, beginning at another place in each process.
+// freePort reserves n neighbouring client ports with their peer ports, and returns the first.
 func freePort(t *testing.T, n int) int {
 	t.Helper()
-	const first, count = 10000, 12000
-	for i := range count / n {
-		port := first + (os.Getpid()*37+i*n)%count
-		o := localOptions{nodes: n, port: port, dir: t.TempDir()}
-		if o.preflight(o.layout()) == nil {
-			return port
-		}
-	}
-	t.Fatal("no free ports")
-	return 0
+	return testport.Free(t, n, standalone.PeerPortOffset)
 }
 
 // running is a coordd local in this process.

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"coordd/internal/testing/testport"
 )
 
 // echo answers every call with who asked and what.
@@ -58,9 +60,7 @@ func TestCallsAreAnsweredSideBySide(t *testing.T) {
 }
 
 func TestACallToNobodyFailsSoon(t *testing.T) {
-	l := listen(t, nil)
-	addr := l.Addr().String()
-	l.Close()
+	addr := fmt.Sprint("127.0.0.1:", testport.Free(t, 1))
 	c := NewCaller(plain(), func() Identity { return Identity{} })
 	t.Cleanup(c.Close)
 	if _, err := c.Call(Addressee{Addr: addr}, 1, nil, 5*time.Second); err == nil {

@@ -9,11 +9,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"coordd/internal/testing/short"
+	"coordd/internal/testing/testport"
 	"coordd/resp"
 )
 
@@ -66,30 +68,8 @@ func Start(t testing.TB, s Server, args ...string) string {
 func StartProgram(t testing.TB, program string, args ...string) string {
 	t.Helper()
 	short.Skip(t)
-	const attempts = 5 // another process may take the port first
-	for range attempts {
-		if addr := freeAddr(t); run(t, program, addr, args) {
-			return addr
-		}
-	}
-	t.Fatalf("%s did not start on any of %d free ports", program, attempts)
-	return ""
-}
-
-func freeAddr(t testing.TB) string {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	return ln.Addr().String()
-}
-
-// run starts the server and waits until it answers (true) or exits (false).
-func run(t testing.TB, program, addr string, args []string) bool {
-	t.Helper()
-	host, port, _ := strings.Cut(addr, ":")
+	host, port := "127.0.0.1", strconv.Itoa(testport.Free(t, 1))
+	addr := net.JoinHostPort(host, port)
 	cmd := exec.Command(program, slices.Concat(args, []string{"--port", port, "--bind", host,
 		"--save", "", "--appendonly", "no", "--dir", t.TempDir()})...)
 	if err := cmd.Start(); err != nil {
@@ -109,13 +89,13 @@ func run(t testing.TB, program, addr string, args []string) bool {
 	for !answers(ctx, addr) {
 		select {
 		case <-exited:
-			return false
+			t.Fatalf("%s on %s has exited: %v", program, addr, cmd.ProcessState)
 		case <-ctx.Done():
 			t.Fatalf("%s on %s does not answer", program, addr)
 		case <-time.After(10 * time.Millisecond):
 		}
 	}
-	return true
+	return addr
 }
 
 func answers(ctx context.Context, addr string) bool {
@@ -124,7 +104,7 @@ func answers(ctx context.Context, addr string) bool {
 		return false
 	}
 	defer c.Close()
-	c.Timeout = time.Second // a listener that took the port may never reply
+	c.Timeout = time.Second
 	r, err := c.Do("PING")
 	return err == nil && r.Str == "PONG"
 }
