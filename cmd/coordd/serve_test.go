@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -42,11 +43,29 @@ func startServe(t *testing.T, args ...string) *serving {
 		}
 		cancel()
 		if err := <-ended; err != nil {
-			t.Errorf("serve: %v\n%s", err, s.stderr.String())
+			t.Errorf("serve: %v", err)
+		}
+		if t.Failed() {
+			t.Logf("stderr of %s:\n%s", s.addr, s.stderr.String())
 		}
 	}
 	t.Cleanup(s.stop)
 	return s
+}
+
+// do sends one command on a new connection.
+func (s *serving) do(t *testing.T, args ...string) resp.Reply {
+	t.Helper()
+	c, err := resp.Dial(t.Context(), s.addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	reply, err := c.Do(args...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return reply
 }
 
 // founders are the command lines of three nodes that found a cluster together.
@@ -96,26 +115,38 @@ func TestNodesAfterAnOutage(t *testing.T) {
 	for _, n := range nodes {
 		testwait.Until(t, "a node that serves", func() bool { return strings.Contains(n.stdout.String(), "next: ") })
 	}
+	// The banner comes before the first election, and a node that stops during that waits for a majority at its next start.
+	testwait.Until(t, "a write to group 0", func() bool {
+		return nodes[0].do(t, "CONFIG", "SET", "maxmemory", "1gb").Str == "OK"
+	})
 	for _, n := range nodes {
 		n.stop()
 	}
 	first := startServe(t, args[0]...)
-	testwait.Until(t, "it serves again", func() bool { return strings.Contains(first.stdout.String(), "next: ") })
-	c, err := resp.Dial(context.Background(), first.addr)
-	if err != nil {
+	requireFailingPeers(t, first, peers[1:])
+
+	first.stop()
+	members := filepath.Join(args[0][slices.Index(args[0], "--dir")+1], "members.json")
+	if err := os.RemoveAll(members); err != nil { // as if it had stopped before saving the others' client addresses
 		t.Fatal(err)
 	}
-	defer c.Close()
-	page, err := c.Do("CLUSTER", "NODES")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, addr := range peers[1:] {
+	requireFailingPeers(t, startServe(t, args[0]...), peers[1:])
+}
+
+// requireFailingPeers requires that a node lists its peers from the start, and then says that they may have failed.
+func requireFailingPeers(t *testing.T, n *serving, peers []string) {
+	t.Helper()
+	testwait.Until(t, "it serves again", func() bool { return strings.Contains(n.stdout.String(), "next: ") })
+	page := n.do(t, "CLUSTER", "NODES").Str
+	for _, addr := range peers {
 		_, port, _ := net.SplitHostPort(addr)
-		if !strings.Contains(page.Str, "@"+port+" slave,fail? ") {
-			t.Errorf("it does not say that %s may have failed:\n%s", addr, page.Str)
+		if !strings.Contains(page, "@"+port+" ") {
+			t.Fatalf("it does not list %s:\n%s", addr, page)
 		}
 	}
+	testwait.Until(t, "the peers may have failed", func() bool {
+		return strings.Count(n.do(t, "CLUSTER", "NODES").Str, ",fail? ") == len(peers)
+	})
 }
 
 // What a node says is next is true: who comes from elsewhere is let in.
