@@ -238,9 +238,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"coordd/store"
-	"coordd/commands/core"
 )
 
 var unsynced, lastLater sync.Map
