@@ -112,12 +112,11 @@ func TestNodesAfterAnOutage(t *testing.T) {
 	for i := range args {
 		nodes = append(nodes, startServe(t, args[i]...))
 	}
-	for _, n := range nodes {
-		testwait.Until(t, "a node that serves", func() bool { return strings.Contains(n.stdout.String(), "next: ") })
-	}
-	// The banner comes before the first election, and a node that stops during that waits for a majority at its next start.
-	testwait.Until(t, "a write to group 0", func() bool {
-		return nodes[0].do(t, "CONFIG", "SET", "maxmemory", "1gb").Str == "OK"
+	// Group 0 must have served: a node that stops during its first election waits for a majority at its next start.
+	members := filepath.Join(args[0][slices.Index(args[0], "--dir")+1], "members.json")
+	testwait.Until(t, "the first node has saved the members", func() bool {
+		saved, _ := os.ReadFile(members) // missing at first
+		return strings.Contains(string(saved), peers[1]) && strings.Contains(string(saved), peers[2])
 	})
 	for _, n := range nodes {
 		n.stop()
@@ -126,8 +125,7 @@ func TestNodesAfterAnOutage(t *testing.T) {
 	requireFailingPeers(t, first, peers[1:])
 
 	first.stop()
-	members := filepath.Join(args[0][slices.Index(args[0], "--dir")+1], "members.json")
-	if err := os.RemoveAll(members); err != nil { // as if it had stopped before saving the others' client addresses
+	if err := os.Remove(members); err != nil { // as if it had stopped before saving the others' client addresses
 		t.Fatal(err)
 	}
 	requireFailingPeers(t, startServe(t, args[0]...), peers[1:])
