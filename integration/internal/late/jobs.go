@@ -110,8 +110,8 @@ var failureRows = []row{
 		"mentions boom DEADSCAN NAME 0; stop -> stopped"},
 	{"failing for good is refused", "jobs", "INCR {NAME}:dead -> 1; push NAME final:0 1; work NAME 1 delay=600000 -> started; " +
 		"settled NAME -> 0/0/1/0; stop -> stopped"},
-	{"a retry at a given time", "jobs", "push NAME after:600000 1; work NAME 1 delay=1 -> started; settled NAME -> 0/0/1/0; sleep; " +
-		"LLEN NAME:log -> 1; stop -> stopped"},
+	{"a retry at a given time", "jobs", "push NAME after:600000 1; work NAME 1 delay=1 -> started; settled NAME -> 0/0/1/0; " +
+		"delayed-over NAME 500000; LLEN NAME:log -> 1; stop -> stopped"},
 	{"a hook that hangs", "jobs", "push NAME fail:0 2; push NAME good:0 1; work NAME 1 tries=1 hook=hang -> started; settled NAME -> 0/0/0/2; " +
 		"promptly stop -> stopped"},
 }
@@ -119,8 +119,8 @@ var failureRows = []row{
 var postponementRows = []row{
 	{"postponing uses no try", "jobs", "push NAME later:100 1; work NAME 1 tries=1 -> started; until-count NAME:log later:100/1 -> 3; " +
 		"INCR NAME:up -> 1; settled NAME -> 0/0/0/0; failures -> 0; logs ticket -> no; stop -> stopped"},
-	{"a postponed job waits", "jobs", "push NAME later:600000 1; work NAME 1 delay=1 -> started; settled NAME -> 0/0/1/0; sleep; " +
-		"LLEN NAME:log -> 1; stop -> stopped"},
+	{"a postponed job waits", "jobs", "push NAME later:600000 1; work NAME 1 delay=1 -> started; settled NAME -> 0/0/1/0; " +
+		"delayed-over NAME 500000; LLEN NAME:log -> 1; stop -> stopped"},
 	{"a postponed job goes to the back", "jobs", postponedFirst + "work NAME 1 -> started; until-count NAME:log good:300/1 -> 5; " +
 		"count NAME:log later:1/1 -> 1; stop -> stopped"},
 	{"a postponed job goes to the front", "jobs", postponedFirst + "work NAME 1 first=1 -> started; until-count NAME:log later:1/1 -> 3; " +

@@ -72,7 +72,7 @@ var table = []row{
 	{"try after release", locks, "hang-up LOCK; " + acquired + "trapped; release -> released; " + isFree},
 	{"wait after release", locks, blocked + waiting + unblock + "join -> held; release -> released; " + isFree},
 	{"renewal after release", locks, acquired + "hang-up EARLY LOCK; trapped; release -> released; " + isFree},
-	{"renewal after DEL", locks, acquired + "DEL NAME -> 1; sleep; lost -> yes; EXISTS NAME -> 0"},
+	{"renewal after DEL", locks, acquired + "DEL NAME -> 1; told; EXISTS NAME -> 0"},
 	{"renewal after the next hold", "named", acquired + "hang-up EARLY LOCK; trapped; release -> released; " +
 		"LOCK NAME me 600000 SHARED -> ; deliver; LOCK NAME other 1 SHARED -> ; sleep; EXISTS NAME -> 1"},
 	{"release after the next hold", "named", acquired + "hang-up UNLOCK; release -> released; trapped; LOCK NAME me 600000 -> ; deliver; EXISTS NAME -> 1"},
