@@ -122,29 +122,29 @@ func TestNodesAfterAnOutage(t *testing.T) {
 		n.stop()
 	}
 	first := startServe(t, args[0]...)
-	requireFailingPeers(t, first, peers[1:])
+	requireListed(t, first, peers[1:], "")
+	testwait.Until(t, "the peers may have failed", func() bool {
+		return strings.Count(first.do(t, "CLUSTER", "NODES").Str, ",fail? ") == len(peers[1:])
+	})
 
 	first.stop()
 	if err := os.Remove(members); err != nil { // as if it had stopped before saving the others' client addresses
 		t.Fatal(err)
 	}
-	requireFailingPeers(t, startServe(t, args[0]...), peers[1:])
+	requireListed(t, startServe(t, args[0]...), peers[1:], "slave,fail? ")
 }
 
-// requireFailingPeers requires that a node lists its peers from the start, and then says that they may have failed.
-func requireFailingPeers(t *testing.T, n *serving, peers []string) {
+// requireListed requires that a node's first reply to CLUSTER NODES has each peer, followed by flags.
+func requireListed(t *testing.T, n *serving, peers []string, flags string) {
 	t.Helper()
 	testwait.Until(t, "it serves again", func() bool { return strings.Contains(n.stdout.String(), "next: ") })
 	page := n.do(t, "CLUSTER", "NODES").Str
 	for _, addr := range peers {
 		_, port, _ := net.SplitHostPort(addr)
-		if !strings.Contains(page, "@"+port+" ") {
-			t.Fatalf("it does not list %s:\n%s", addr, page)
+		if want := "@" + port + " " + flags; !strings.Contains(page, want) {
+			t.Errorf("it does not list %q:\n%s", want, page)
 		}
 	}
-	testwait.Until(t, "the peers may have failed", func() bool {
-		return strings.Count(n.do(t, "CLUSTER", "NODES").Str, ",fail? ") == len(peers)
-	})
 }
 
 // What a node says is next is true: who comes from elsewhere is let in.
